@@ -55,7 +55,7 @@ LIBS := -luv -lssl -lcrypto -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 # ---- what must be installed --------------------------------------------------------------------------------------------
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
 NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h
-ifneq ($(filter-out clean help deps check demo nightly,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out clean help version deps check demo nightly,$(or $(MAKECMDGOALS),all)),)
 ifeq ($(wildcard build/tools-found),)
 MISSING := $(strip $(foreach t,$(firstword $(CC)) protoc-c,$(if $(shell command -v $(t)),,$(t))) \
   $(if $(shell command -v $(firstword $(CC))),$(foreach h,$(NEEDED_HEADERS),$(shell echo '#include <$(h)>' | $(CC) -E - >/dev/null 2>&1 || echo '<$(h)>'))))
@@ -154,13 +154,30 @@ $(B)/gen/%.o: $(GEN)/gen/%.c $(GEN_H) | build/inc/.done
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_GEN) -Ibuild/inc/proto -I$(GEN) -I$(GEN)/gen -MMD -MP -c -o $@ $<
 
+# ---- the version -----------------------------------------------------------------------------------------------------
+# A clone asks git for its commit. In a source archive `git archive` has written it into common/commit.txt; git is not asked there, since it
+# would answer for a repository around the unpacked folder. The header is written only when its text changes.
+RELEASE := 0.2.0
+COMMIT  := $(shell $(if $(wildcard .git),git rev-parse HEAD,cat common/commit.txt) 2>/dev/null | grep -oE '^[0-9a-f]{7}')
+FULL_VERSION := $(RELEASE)$(if $(COMMIT),+$(COMMIT))
+ifeq ($(findstring "$(FULL_VERSION)",$(shell cat $(GEN)/gen/version_text.h 2>/dev/null)),)
+.PHONY: $(GEN)/gen/version_text.h
+endif
+$(GEN)/gen/version_text.h:
+	@mkdir -p $(@D)
+	@echo '#define SKIFF_VERSION_TEXT "$(FULL_VERSION)"' >$@
+$(B)/common/version.o: $(GEN)/gen/version_text.h
+version: ## print the version that a build gets
+	@echo $(FULL_VERSION)
+.PHONY: version
+
 # ---- include views ---------------------------------------------------------------------------------------------------
 # Made while this file is read: as a recipe, they would be gone for a moment in which a parallel make looks for the headers behind
 # them, finds none, and takes everything that includes them for up to date.
 VIEW_OF = $(subst /,.,$(DIR_$(1)))
 VIEWS := $(foreach l,$(LAYERS),$(foreach d,$(DIR_$(l)) $(SEES_$(l)),$(call VIEW_OF,$(l)):$(d)))
 VIEWED := $(CURDIR) $(VIEWS) $(PRIVATE) $(wildcard $(foreach l,$(LAYERS),$(DIR_$(l))/*.h $(DIR_$(l))/*.def))
-ifneq ($(filter-out clean help,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out clean help version,$(or $(MAKECMDGOALS),all)),)
 ifneq ($(shell cat build/inc/.done 2>/dev/null),$(strip $(VIEWED)))
 $(shell rm -rf build/inc; mkdir -p build/inc/tests; ln -s $(foreach d,common proto controller broker tests,$(CURDIR)/$(d)) build/inc/tests; \
   for view in $(VIEWS); do into=build/inc/$${view/:/\/} from=$(CURDIR)/$${view#*:}; mkdir -p $$into; ln -s $$from/*.h $$into; \
