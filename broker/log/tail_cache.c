@@ -28,7 +28,10 @@ static void drop_tail(struct tail_entry *entry)
 {
     struct tail_cache *cache = entry->tail->cache;
     ASSERT(cache->bytes >= entry->charge);
-    cache->bytes -= entry->charge;
+    struct tail_entry *next = tail_next(entry->tail, entry);
+    size_t passed_on = next && next->buf == entry->buf ? entry->charge - sizeof *entry : 0;
+    if (next) next->charge += passed_on;
+    cache->bytes -= entry->charge - passed_on;
     list_remove(&entry->in_cache);
     list_remove(&entry->in_tail);
     buf_unref(entry->buf);
@@ -37,7 +40,7 @@ static void drop_tail(struct tail_entry *entry)
 
 void tail_deinit(struct tail *tail) { tail_truncate(tail, INT64_MIN); }
 
-/* If several batches share a buffer, only the oldest one is charged for it. When that one is dropped, the others still hold the buffer. */
+/* If several batches share a buffer, only the oldest one is charged for it. When that one is dropped, the next one takes the charge. */
 static size_t charge_of(const struct tail *tail, const struct buf *buf)
 {
     struct list_node *last = list_last(&tail->entries);
