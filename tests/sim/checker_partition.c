@@ -212,6 +212,9 @@ static void look_at_replica(struct checker *checker, uint32_t partition, const s
     bool is_same = before.is_seen && before.role == info->role && before.leader_epoch == info->leader_epoch &&
                    before.log_start == info->log_start && before.log_end == info->log_end && before.durable_end >= info->durable_end &&
                    before.high_watermark == info->high_watermark;
+    /* In one turn a leader can move its watermark, answer, and lose its directory. */
+    bool has_led = before.is_seen && before.role == PARTITION_LEADER;
+    if (has_led && info->role == PARTITION_OFFLINE) p->watermark = max_i64(p->watermark, info->high_watermark);
     if ((is_same && !before.owes_nothing) || info->role == PARTITION_OFFLINE) return;
     trace_replica(checker, partition, info);
     check_ends(checker, partition, info);
@@ -229,7 +232,7 @@ static void look_at_replica(struct checker *checker, uint32_t partition, const s
                                         .durable_end = max_i64(info->durable_end, min_i64(before.durable_end, info->log_end)),
                                         .high_watermark = info->high_watermark};
     /* In one turn a leader can move its watermark, answer, and lose its office. */
-    if (before.is_seen && before.role == PARTITION_LEADER && info->high_watermark > p->watermark) p->watermark = info->high_watermark;
+    if (has_led && info->high_watermark > p->watermark) p->watermark = info->high_watermark;
     if (info->role == PARTITION_LEADER) check_leader(checker, partition, &before, replica, info);
     /* Or take it, after a pause, and lose it again. */
     if (info->high_watermark > p->watermark && is_on_all_members(p, info->high_watermark - 1)) p->watermark = info->high_watermark;
