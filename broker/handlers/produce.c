@@ -9,6 +9,7 @@
  * closing the connection. */
 #include "broker/handlers/handler.h"
 #include "broker/handlers/topic_view.h"
+#include "broker/replica/producer_gaps.h"
 #include "common/assert.h"
 #include "proto/records/record_batch.h"
 
@@ -144,7 +145,7 @@ static void refuse_produce_call(struct produce_response_partition_responses *to,
     to->error_message = refusal.message ? slice_str(refusal.message) : error_text(refusal.error);
 }
 
-static void take_partition(struct produce_call *p, const struct image_topic *topic, const struct produce_request_partition_data *from,
+static void take_partition(struct produce_call *p, struct uuid topic_id, const struct produce_request_partition_data *from,
                            struct produce_response_partition_responses *to)
 {
     if (from->records.n == 0) {
@@ -153,7 +154,7 @@ static void take_partition(struct produce_call *p, const struct image_topic *top
         return;
     }
     size_t at = p->produce.partition_count++;
-    p->produce.partitions[at] = (struct produce_partition){.topic_id = topic->id,
+    p->produce.partitions[at] = (struct produce_partition){.topic_id = topic_id,
                                                            .partition = from->index,
                                                            .records = from->records,
                                                            .base_offset = -1,
@@ -170,7 +171,8 @@ static void take_topic(struct produce_call *p, const struct produce_request_topi
     struct call *call = p->call;
     const struct image_topic *topic = find_produce_topic(call, from);
     enum kafka_error unknown = call->api_version >= TOPIC_IDS_FROM ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    if (!topic && !refusal.error) refusal = (struct produce_refusal){unknown, NULL};
+    /* Batches for an unknown topic go to the partitions, too, which remember that they were refused. */
+    struct uuid topic_id = topic ? topic->id : call->api_version >= TOPIC_IDS_FROM ? from->topic_id : producer_gaps_id_of_name(from->name);
     if (topic && !refusal.error && !may_write(call, topic))
         refusal = (struct produce_refusal){KAFKA_INVALID_TOPIC_EXCEPTION, "Only the brokers write to internal topics."};
     *to = (struct produce_response_responses){.topic_id = from->topic_id, .partition_responses_count = from->partition_data_count};
@@ -186,8 +188,10 @@ static void take_topic(struct produce_call *p, const struct produce_request_topi
                                                                    .current_leader = {.leader_id = -1, .leader_epoch = -1}};
         if (refusal.error)
             refuse_produce_call(partition, refusal);
+        else if (!topic && from->partition_data[i].records.n == 0)
+            refuse_produce_call(partition, (struct produce_refusal){unknown, NULL});
         else
-            take_partition(p, topic, &from->partition_data[i], partition);
+            take_partition(p, topic_id, &from->partition_data[i], partition);
     }
 }
 

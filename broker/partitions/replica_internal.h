@@ -18,7 +18,6 @@
 #include "broker/partitions/disks.h"
 #include "broker/partitions/replica_manager.h"
 #include "broker/partitions/replica_metrics.h"
-#include "broker/replica/producer_gaps.h"
 
 struct replica_fetcher;
 struct replica_fetchers;
@@ -68,7 +67,6 @@ struct replica {
 
     /* replica_produce.c */
     struct list produced; /* produce_partition: to be appended at the end of this turn */
-    struct producer_gaps gaps;
     struct list_node to_append;
 
     struct list_node to_retain;      /* replica_retention.c */
@@ -175,6 +173,8 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
 /* Appends the batches of this turn to the logs. */
 void replica_produce_append(struct replica_manager *manager, int64_t now_us);
 void replica_refuse_queued(struct replica *replica, enum kafka_error error);
+/* Forgets refused batches that no longer count (producer_gaps.h). */
+void replica_produce_expire_gaps(const struct replica_manager *manager);
 void replica_produce_complete(struct produce_waiter *waiter);
 /* Calls done() of all requests that have their answer. */
 void replica_produce_answer(struct replica_manager *manager, int64_t now_us);

@@ -226,7 +226,6 @@ struct replica *replica_create(struct replica_manager *m, const struct image_top
     list_init(&replica->produced);
     list_init(&replica->watchers);
     list_init(&replica->deletions);
-    producer_gaps_init(&replica->gaps, env_random64(m->env));
     topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, &replica->settings);
     take_throttles(replica, topic);
     attach_log(replica, topic);
@@ -261,7 +260,6 @@ static void free_replica(struct replica *replica)
     list_remove(&replica->in_manager);
     partition_deinit(&replica->partition);
     topic_traffic_unref(&replica->manager->counters, replica->traffic);
-    producer_gaps_deinit(&replica->gaps);
     mem_free(replica);
 }
 

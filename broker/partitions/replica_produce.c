@@ -3,6 +3,7 @@
  * the batches of a producer keep their order. */
 #include "broker/partitions/batch_check.h"
 #include "broker/partitions/replica_internal.h"
+#include "broker/replica/producer_gaps.h"
 #include "common/arena.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -18,6 +19,7 @@ struct produce_queue {
     struct list to_append; /* replicas that have batches in `produced` */
     struct list waiting;   /* requests */
     struct list answered;  /* requests: done() is due */
+    struct producer_gaps gaps;
 };
 
 static void refuse_replica_produce(struct produce_partition *part, enum kafka_error error)
@@ -58,12 +60,33 @@ static void settle_refused(struct produce_partition *part, enum kafka_error erro
     settle_produce(part);
 }
 
-/* Refuses a batch that was not appended, and that the client will send again. */
-static void settle_postponed(struct replica *replica, struct produce_partition *part, enum kafka_error error)
+void replica_produce_expire_gaps(const struct replica_manager *m)
 {
-    int64_t now_us = env_now_us(replica->manager->env);
-    if (part->producer_id >= 0) producer_gaps_note(&replica->gaps, part->producer_id, part->producer_epoch, part->sequence, now_us);
+    int64_t life_ms = min_i64(PRODUCER_GAP_LIFE_MS, m->options.topic_defaults.log.producer_id_expiration_ms);
+    producer_gaps_expire(&m->produces->gaps, env_now_us(m->env) - life_ms * 1000);
+}
+
+/* Refuses a batch that was not appended, and that the client will send again. */
+static void settle_postponed(struct produce_partition *part, enum kafka_error error)
+{
+    struct replica_manager *m = part->request->manager;
+    struct producer_gap_key key = {part->topic_id, part->partition, part->producer_id};
+    replica_produce_expire_gaps(m);
+    if (part->producer_id >= 0) producer_gaps_note(&m->produces->gaps, &key, part->producer_epoch, part->sequence, env_now_us(m->env));
     settle_refused(part, error);
+}
+
+/* Whether an earlier batch of this producer was refused and has not come again. The topic may have been only a name then. */
+static bool follows_refused_batch(const struct produce_partition *part)
+{
+    struct replica_manager *m = part->request->manager;
+    struct producer_gap_key key = {part->topic_id, part->partition, part->producer_id};
+    replica_produce_expire_gaps(m);
+    if (!producer_gaps_admit(&m->produces->gaps, &key, part->producer_epoch, part->sequence)) return true;
+    const struct image_topic *topic = image_topic_by_id(m->image, part->topic_id);
+    if (!topic) return false;
+    key.topic_id = producer_gaps_id_of_name(slice_make(topic->name, topic->name_size));
+    return !producer_gaps_admit(&m->produces->gaps, &key, part->producer_epoch, part->sequence);
 }
 
 void replica_produce_complete(struct produce_waiter *waiter)
@@ -225,17 +248,12 @@ static void take_produce(struct replica_manager *m, struct produce_partition *pa
 {
     struct replica *replica = replica_find(m, part->topic_id, part->partition);
     m->counters.produce_batches++;
-    if (!replica) {
-        settle_refused(part, replica_absent_error(m, part->topic_id, part->partition));
-        return;
-    }
     read_producer(part);
-    enum kafka_error error = check_place(replica, part);
-    if (error != KAFKA_NONE) {
-        settle_postponed(replica, part, error);
-        return;
-    }
-    admit(replica, part);
+    enum kafka_error error = replica ? check_place(replica, part) : replica_absent_error(m, part->topic_id, part->partition);
+    if (replica && error == KAFKA_NONE)
+        admit(replica, part);
+    else
+        settle_postponed(part, error);
 }
 
 static void on_produce_timeout(struct env_timer *timer, int64_t now_us)
@@ -326,7 +344,7 @@ static void acknowledge(struct replica *replica, struct produce_partition *part,
     enum kafka_error error = error_of(batch->verdict, err);
     if (batch->verdict == PLOG_FAILED) {
         if (err == ERR_NO_SPACE) explain_full_disk(replica, part);
-        settle_postponed(replica, part, error);
+        settle_postponed(part, error);
         return;
     }
     if (error != KAFKA_NONE) {
@@ -354,9 +372,7 @@ static enum kafka_error check_append(struct replica *replica, struct produce_par
     /* This replica was a follower before, and its truncation has not ended. */
     if (plog_is_busy(replica->log)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     bool is_beginning = part->producer_id >= 0 && !plog_knows_producer(replica->log, part->producer_id);
-    if (is_beginning && !producer_gaps_admit(&replica->gaps, part->producer_id, part->producer_epoch, part->sequence))
-        return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
-    return KAFKA_NONE;
+    return is_beginning && follows_refused_batch(part) ? KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER : KAFKA_NONE;
 }
 
 /* The first batch in the queue, or NULL if its check has not ended. */
@@ -378,7 +394,7 @@ static size_t collect_produce(struct replica *replica, struct produce_partition 
         enum kafka_error error = check_append(replica, part);
         if (error != KAFKA_NONE) {
             dequeue(part);
-            settle_postponed(replica, part, error);
+            settle_postponed(part, error);
             continue;
         }
         parts[count] = part;
@@ -418,7 +434,7 @@ void replica_refuse_queued(struct replica *replica, enum kafka_error error)
     LIST_FOR_EACH (&replica->produced, node) {
         struct produce_partition *part = CONTAINER_OF(node, struct produce_partition, node);
         dequeue(part);
-        settle_postponed(replica, part, error);
+        settle_postponed(part, error);
     }
     if (list_is_linked(&replica->to_append)) list_remove(&replica->to_append);
 }
@@ -441,6 +457,7 @@ struct produce_queue *produce_queue_create(struct env *env)
     list_init(&queue->to_append);
     list_init(&queue->waiting);
     list_init(&queue->answered);
+    producer_gaps_init(&queue->gaps, env_random64(env));
     return queue;
 }
 
@@ -450,5 +467,6 @@ void produce_queue_destroy(struct produce_queue *queue, struct env *env)
     while ((node = list_pop_front(&queue->waiting)) != NULL) env_timer_clear(env, &CONTAINER_OF(node, struct replica_produce, node)->timer);
     while (list_pop_front(&queue->answered) != NULL) continue;
     batch_checker_destroy(queue->checker);
+    producer_gaps_deinit(&queue->gaps);
     mem_free(queue);
 }

@@ -69,17 +69,16 @@ void replica_retain_dir(void *manager, struct log_dir *dir)
     if (is_image_current(m)) log_dir_each_unclaimed(dir, retain_unclaimed, m);
 }
 
-static void expire_producers(struct replica *replica, int64_t now_us)
+static void expire_producers(struct replica *replica)
 {
-    int64_t silence_us = replica->settings.log.producer_id_expiration_ms * 1000;
-    producer_gaps_expire(&replica->gaps, saturating_add_i64(now_us, -silence_us));
     if (replica->partition.role != PARTITION_OFFLINE && !plog_is_busy(replica->log)) plog_expire_producers(replica->log);
 }
 
 static void on_producer_check(struct env_timer *timer, int64_t now_us)
 {
     const struct replica_manager *m = CONTAINER_OF(timer, struct retention, producers)->manager;
-    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) expire_producers(replica, now_us);
+    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) expire_producers(replica);
+    replica_produce_expire_gaps(m);
     env_timer_set(m->env, timer, saturating_add_i64(now_us, m->options.producer_check_ms * 1000));
 }
 

@@ -6,21 +6,29 @@
 
 struct producer_gap {
     struct list_node by_age;
-    int64_t producer_id;
+    struct producer_gap_key key;
     int16_t epoch;
     int32_t sequence;   /* of the first batch that was refused */
-    int64_t refused_us; /* when a batch was last refused */
+    int64_t refused_us; /* when that batch was last refused */
 };
+
+struct uuid producer_gaps_id_of_name(struct slice name)
+{
+    uint64_t hash = map_hash(0, name);
+    struct uuid id = UUID_ZERO; /* the first half stays zero, which that of a real id never is */
+    memcpy(id.bytes + sizeof hash, &hash, sizeof hash);
+    return id;
+}
 
 void producer_gaps_init(struct producer_gaps *gaps, uint64_t seed)
 {
-    map_init(&gaps->by_id, seed);
+    map_init(&gaps->by_key, seed);
     list_init(&gaps->by_age);
 }
 
 static void forget_gap(struct producer_gaps *gaps, struct producer_gap *gap)
 {
-    map_remove(&gaps->by_id, MAP_KEY(&gap->producer_id));
+    map_remove(&gaps->by_key, MAP_KEY(&gap->key));
     list_remove(&gap->by_age);
     mem_free(gap);
 }
@@ -35,30 +43,19 @@ void producer_gaps_deinit(struct producer_gaps *gaps)
 {
     struct producer_gap *gap = NULL;
     while ((gap = oldest(gaps)) != NULL) forget_gap(gaps, gap);
-    map_deinit(&gaps->by_id);
+    map_deinit(&gaps->by_key);
 }
 
-static struct producer_gap *add(struct producer_gaps *gaps, int64_t producer_id)
+void producer_gaps_note(struct producer_gaps *gaps, const struct producer_gap_key *key, int16_t epoch, int32_t sequence, int64_t now_us)
 {
-    if (map_count(&gaps->by_id) >= PRODUCER_GAPS_MAX) forget_gap(gaps, oldest(gaps));
-    struct producer_gap *gap = mem_alloc(sizeof *gap);
-    gap->producer_id = producer_id;
-    map_put(&gaps->by_id, MAP_KEY(&gap->producer_id), gap);
-    return gap;
-}
-
-void producer_gaps_note(struct producer_gaps *gaps, int64_t producer_id, int16_t epoch, int32_t sequence, int64_t now_us)
-{
-    ASSERT(producer_id >= 0);
-    struct producer_gap *gap = map_get(&gaps->by_id, MAP_KEY(&producer_id));
-    bool is_behind = gap && gap->epoch == epoch && gap->sequence <= sequence;
-    if (gap)
-        list_remove(&gap->by_age);
-    else
-        gap = add(gaps, producer_id);
-    if (!is_behind) gap->sequence = sequence;
-    gap->epoch = epoch;
-    gap->refused_us = now_us;
+    ASSERT(key->producer_id >= 0);
+    struct producer_gap *gap = map_get(&gaps->by_key, MAP_KEY(key));
+    if (gap && gap->epoch == epoch && gap->sequence < sequence) return;
+    if (gap) forget_gap(gaps, gap);
+    if (map_count(&gaps->by_key) >= PRODUCER_GAPS_MAX) forget_gap(gaps, oldest(gaps));
+    gap = mem_alloc(sizeof *gap);
+    *gap = (struct producer_gap){.key = *key, .epoch = epoch, .sequence = sequence, .refused_us = now_us};
+    map_put(&gaps->by_key, MAP_KEY(&gap->key), gap);
     list_push_back(&gaps->by_age, &gap->by_age);
 }
 
@@ -68,9 +65,9 @@ void producer_gaps_expire(struct producer_gaps *gaps, int64_t until_us)
     while ((gap = oldest(gaps)) != NULL && gap->refused_us <= until_us) forget_gap(gaps, gap);
 }
 
-bool producer_gaps_admit(struct producer_gaps *gaps, int64_t producer_id, int16_t epoch, int32_t sequence)
+bool producer_gaps_admit(struct producer_gaps *gaps, const struct producer_gap_key *key, int16_t epoch, int32_t sequence)
 {
-    struct producer_gap *gap = map_get(&gaps->by_id, MAP_KEY(&producer_id));
+    struct producer_gap *gap = map_get(&gaps->by_key, MAP_KEY(key));
     if (!gap || MUTANT("refused_beginning_is_forgotten")) return true;
     if (gap->epoch == epoch && gap->sequence < sequence) return false;
     forget_gap(gaps, gap);

@@ -1,32 +1,47 @@
-/* Batches of idempotent producers that were refused before the log knew the producer.
+/* Batches of idempotent producers that this node has refused, and that will come again.
  *
  * A producer that the log does not know may begin with any sequence number, because retention may have deleted its earlier batches
  * (I-NOSTATE). But a producer sends several batches without waiting. If this node has just refused its batch 0 (too few replicas, no space,
- * not the leader yet), it must not take batch 1 for such a beginning: batch 0 could never follow. So the node remembers the first batch
- * that it refused, and refuses all later ones until that one has come.
+ * not the leader yet, the topic not known yet), it must not take batch 1 for such a beginning: batch 0 could never follow. So the node
+ * remembers the first batch that it refused, and refuses all later ones until that one has come.
  *
- * At most PRODUCER_GAPS_MAX producers are remembered. The one that was refused longest ago is forgotten first, and each one after
- * producer.id.expiration.ms, as in the log's own producer state. Time comes with each call. Pure; one owner thread. */
+ * The refused batch may never come here, because another leader has taken it. So a refusal counts for a limited time, in which the producer
+ * gets the answer or gives up waiting for it. Refusals of the later batches do not prolong that time.
+ *
+ * There is one table for all partitions, because a refusal can be older than the replica. When it is full, the oldest refusal is forgotten.
+ * Time comes with each call. Pure; one owner thread. */
 #ifndef SKIFF_BROKER_REPLICA_PRODUCER_GAPS_H
 #define SKIFF_BROKER_REPLICA_PRODUCER_GAPS_H
 
 #include "common/list.h"
 #include "common/map.h"
+#include "common/uuid.h"
 
-#define PRODUCER_GAPS_MAX 1000 /* per partition: producers that begin while it refuses */
+#define PRODUCER_GAPS_MAX    50000 /* pairs of a producer and a partition: some 5 MB */
+#define PRODUCER_GAP_LIFE_MS 60000 /* twice the time that clients wait for an answer by default */
 
 struct producer_gaps {
-    struct map by_id;
-    struct list by_age; /* by the last refusal, the oldest first */
+    struct map by_key;
+    struct list by_age; /* the oldest first */
 };
+
+/* One producer in one partition. Without padding: its bytes are the key of a map. */
+struct producer_gap_key {
+    struct uuid topic_id;
+    int64_t partition;
+    int64_t producer_id;
+};
+
+/* Stands for the id of a topic of which only the name is known. */
+struct uuid producer_gaps_id_of_name(struct slice name);
 
 void producer_gaps_init(struct producer_gaps *gaps, uint64_t seed);
 void producer_gaps_deinit(struct producer_gaps *gaps);
 /* Remembers that this batch was refused. */
-void producer_gaps_note(struct producer_gaps *gaps, int64_t producer_id, int16_t epoch, int32_t sequence, int64_t now_us);
-/* Forgets producers whose last refusal was at `until_us` or before. */
+void producer_gaps_note(struct producer_gaps *gaps, const struct producer_gap_key *key, int16_t epoch, int32_t sequence, int64_t now_us);
+/* Forgets the refusals of `until_us` and before. */
 void producer_gaps_expire(struct producer_gaps *gaps, int64_t until_us);
 /* Whether the log may take this as the producer's first batch. If so, forgets the refusal. */
-bool producer_gaps_admit(struct producer_gaps *gaps, int64_t producer_id, int16_t epoch, int32_t sequence);
+bool producer_gaps_admit(struct producer_gaps *gaps, const struct producer_gap_key *key, int16_t epoch, int32_t sequence);
 
 #endif

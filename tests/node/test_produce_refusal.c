@@ -39,12 +39,43 @@ START_TEST(a_full_disk_is_named_and_the_records_can_be_sent_again)
 }
 END_TEST
 
+static int16_t produce_sequence(struct fixture *f, int32_t sequence)
+{
+    struct record_batch_spec spec;
+    struct record_batch_builder builder;
+    record_batch_spec_init(&spec);
+    spec.producer_id = 7;
+    spec.producer_epoch = 0;
+    spec.base_sequence = sequence;
+    record_batch_builder_init(&builder, &spec);
+    record_batch_builder_add(&builder, 1000, SLICE_NULL, SLICE_LITERAL("value"), NULL, 0);
+    struct buf *batch = record_batch_builder_finish(&builder);
+    record_batch_builder_deinit(&builder);
+    int16_t error = produce(f, 12, batch)->error_code;
+    buf_unref(batch);
+    return error;
+}
+
+/* A producer can learn of a new topic from another broker before its leader does. */
+START_TEST(i_gap_a_batch_that_came_before_the_topic_is_waited_for)
+{
+    struct fixture *f = fixture_create("");
+    ck_assert_int_eq(produce_sequence(f, 0), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
+    ck_assert_int_eq(produce_sequence(f, 1), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    ck_assert_int_eq(produce_sequence(f, 0), KAFKA_NONE);
+    ck_assert_int_eq(produce_sequence(f, 1), KAFKA_NONE);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("produce refusal");
     TCase *tcase = tcase_create("produce refusal");
     tcase_set_timeout(tcase, 300);
     tcase_add_test(tcase, a_full_disk_is_named_and_the_records_can_be_sent_again);
+    tcase_add_test(tcase, i_gap_a_batch_that_came_before_the_topic_is_waited_for);
     suite_add_tcase(suite, tcase);
     return run_suite(suite);
 }

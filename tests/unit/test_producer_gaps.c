@@ -2,6 +2,8 @@
 #include "broker/replica/producer_gaps.h"
 #include "tests/unit/suite.h"
 
+#define PRODUCER(id) (&(struct producer_gap_key){.producer_id = (id)})
+
 static struct producer_gaps gaps;
 
 static void setup(void) { producer_gaps_init(&gaps, 3); }
@@ -9,49 +11,49 @@ static void teardown(void) { producer_gaps_deinit(&gaps); }
 
 START_TEST(i_gap_nothing_passes_what_was_refused)
 {
-    ck_assert(producer_gaps_admit(&gaps, 7, 0, 5)); /* retention may have dropped its state */
-    producer_gaps_note(&gaps, 7, 0, 0, 1);
-    ck_assert(!producer_gaps_admit(&gaps, 7, 0, 3));
-    producer_gaps_note(&gaps, 7, 0, 3, 1); /* refused because of the first */
-    ck_assert(!producer_gaps_admit(&gaps, 7, 0, 3));
-    ck_assert(producer_gaps_admit(&gaps, 7, 0, 0));
-    ck_assert(producer_gaps_admit(&gaps, 7, 0, 3));
+    ck_assert(producer_gaps_admit(&gaps, PRODUCER(7), 0, 5)); /* retention may have dropped its state */
+    producer_gaps_note(&gaps, PRODUCER(7), 0, 0, 1);
+    ck_assert(!producer_gaps_admit(&gaps, PRODUCER(7), 0, 3));
+    producer_gaps_note(&gaps, PRODUCER(7), 0, 3, 1); /* refused because of the first */
+    ck_assert(!producer_gaps_admit(&gaps, PRODUCER(7), 0, 3));
+    ck_assert(producer_gaps_admit(&gaps, PRODUCER(7), 0, 0));
+    ck_assert(producer_gaps_admit(&gaps, PRODUCER(7), 0, 3));
 }
 END_TEST
 
 START_TEST(a_new_epoch_begins_anew)
 {
-    producer_gaps_note(&gaps, 7, 0, 0, 1);
-    ck_assert(producer_gaps_admit(&gaps, 7, 1, 9));
-    producer_gaps_note(&gaps, 7, 0, 4, 1);
-    producer_gaps_note(&gaps, 7, 2, 6, 1);
-    ck_assert(!producer_gaps_admit(&gaps, 7, 2, 8));
-    ck_assert(producer_gaps_admit(&gaps, 8, 2, 8));
+    producer_gaps_note(&gaps, PRODUCER(7), 0, 0, 1);
+    ck_assert(producer_gaps_admit(&gaps, PRODUCER(7), 1, 9));
+    producer_gaps_note(&gaps, PRODUCER(7), 0, 4, 1);
+    producer_gaps_note(&gaps, PRODUCER(7), 2, 6, 1);
+    ck_assert(!producer_gaps_admit(&gaps, PRODUCER(7), 2, 8));
+    ck_assert(producer_gaps_admit(&gaps, PRODUCER(8), 2, 8));
 }
 END_TEST
 
 START_TEST(memory_is_bounded_and_the_oldest_goes_first)
 {
-    for (int64_t id = 0; id <= PRODUCER_GAPS_MAX; id++) producer_gaps_note(&gaps, id, 0, 0, 1);
-    ck_assert_uint_eq(map_count(&gaps.by_id), PRODUCER_GAPS_MAX);
-    ck_assert(producer_gaps_admit(&gaps, 0, 0, 1));
-    ck_assert(!producer_gaps_admit(&gaps, 1, 0, 1));
+    for (int64_t id = 0; id <= PRODUCER_GAPS_MAX; id++) producer_gaps_note(&gaps, PRODUCER(id), 0, 0, 1);
+    ck_assert_uint_eq(map_count(&gaps.by_key), PRODUCER_GAPS_MAX);
+    ck_assert(producer_gaps_admit(&gaps, PRODUCER(0), 0, 1));
+    ck_assert(!producer_gaps_admit(&gaps, PRODUCER(1), 0, 1));
 }
 END_TEST
 
-START_TEST(who_is_silent_for_long_is_forgotten)
+START_TEST(a_batch_that_never_comes_again_is_forgotten)
 {
-    producer_gaps_note(&gaps, 7, 0, 5, 1000);
-    producer_gaps_note(&gaps, 8, 0, 5, 1001);
-    producer_gaps_note(&gaps, 7, 0, 6, 2000); /* refused because of the first */
-    producer_gaps_expire(&gaps, 999);
-    ck_assert_uint_eq(map_count(&gaps.by_id), 2);
+    producer_gaps_note(&gaps, PRODUCER(7), 0, 5, 1000);
+    producer_gaps_note(&gaps, PRODUCER(8), 0, 5, 1001);
+    producer_gaps_note(&gaps, PRODUCER(7), 0, 5, 2000); /* the same batch again */
+    producer_gaps_note(&gaps, PRODUCER(8), 0, 6, 2000); /* refused because of the first */
+    producer_gaps_expire(&gaps, 1000);
+    ck_assert_uint_eq(map_count(&gaps.by_key), 2);
     producer_gaps_expire(&gaps, 1999);
-    ck_assert_uint_eq(map_count(&gaps.by_id), 1);
-    ck_assert(producer_gaps_admit(&gaps, 8, 0, 6));
-    ck_assert(!producer_gaps_admit(&gaps, 7, 0, 6));
+    ck_assert(producer_gaps_admit(&gaps, PRODUCER(8), 0, 6));
+    ck_assert(!producer_gaps_admit(&gaps, PRODUCER(7), 0, 6));
     producer_gaps_expire(&gaps, 2000);
-    ck_assert(producer_gaps_admit(&gaps, 7, 0, 6));
+    ck_assert(producer_gaps_admit(&gaps, PRODUCER(7), 0, 6));
 }
 END_TEST
 
@@ -63,7 +65,7 @@ int main(void)
     tcase_add_test(tcase, i_gap_nothing_passes_what_was_refused);
     tcase_add_test(tcase, a_new_epoch_begins_anew);
     tcase_add_test(tcase, memory_is_bounded_and_the_oldest_goes_first);
-    tcase_add_test(tcase, who_is_silent_for_long_is_forgotten);
+    tcase_add_test(tcase, a_batch_that_never_comes_again_is_forgotten);
     suite_add_tcase(suite, tcase);
     return run_suite(suite);
 }
