@@ -26,6 +26,8 @@ enum private_api {
     PRIVATE_API_WATCH = 20105,
 };
 #define PRIVATE_API_VERSION 0
+/* A client that has this software name in ApiVersions is told the version of the node. */
+#define PRIVATE_SOFTWARE_NAME "skiff-cli"
 
 static inline bool private_api_is_raft(int32_t key) { return key >= PRIVATE_API_PROBE && key <= PRIVATE_API_RAFT_LAST; }
 

@@ -18,6 +18,8 @@ struct slice table_printable(struct arena *arena, struct slice text);
 void table_put(struct table *table, struct slice text);
 /* -1 means unknown and becomes "-". */
 void table_put_number(struct table *table, int64_t number);
+/* A size for people, such as "1.5 GiB"; "-" if it is negative. */
+struct slice table_bytes(struct arena *arena, int64_t bytes);
 /* Prints to stdout. */
 void table_print(const struct table *table);
 

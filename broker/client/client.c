@@ -120,6 +120,15 @@ void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t v
     return NULL;
 }
 
+void *client_ask_address(struct client *client, struct slice host, uint16_t port, int16_t api_key, int16_t version, const void *request)
+{
+    struct client_node node = {.id = -1, .port = port, .client = client};
+    (void)snprintf(node.host, sizeof node.host, "%.*s", SLICE_ARG(host));
+    void *response = ask(client, &node, api_key, version, request);
+    if (node.channel) channel_close(node.channel);
+    return response;
+}
+
 static void on_pause(struct env_timer *timer, int64_t now_us)
 {
     (void)now_us;

@@ -34,6 +34,8 @@ struct env *client_env(struct client *client);
 const struct client_node *client_nodes(const struct client *client, size_t *count);
 /* Returns the decoded answer, or NULL. `node` is the id of one of client_nodes(). */
 void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request);
+/* The same for any address, on a connection of its own. */
+void *client_ask_address(struct client *client, struct slice host, uint16_t port, int16_t api_key, int16_t version, const void *request);
 /* Sets client_reason(). */
 void client_complain(struct client *client, const char *format, ...) PRINTF_LIKE(2, 3);
 int64_t client_now_us(struct client *client);

@@ -1,5 +1,7 @@
 /* ApiVersions: the first request of every client (docs/PROTOCOL.md; KIP-511, KIP-584). */
 #include "broker/handlers/handler.h"
+#include "common/version.h"
+#include "proto/private_api.h"
 
 #define SUPPORTED_WITH_LEVEL_0_FROM 4 /* older clients fail on features whose lowest level is 0 (KAFKA-17492) */
 
@@ -75,6 +77,7 @@ enum request_progress handle_api_versions(struct call *call, const void *message
     }
     response.api_keys_count = (int32_t)handler_count;
     if (call->api_version >= 3) add_versions_features(call, &response);
+    if (slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME)) response.skiff_version = slice_str(SKIFF_VERSION);
     call_respond(call, &response);
     return REQUEST_DONE;
 }

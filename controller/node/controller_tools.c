@@ -3,6 +3,7 @@
  * NOT_LEADER_OR_FOLLOWER, as Kafka's do, and requests that change something with NOT_CONTROLLER. Changes are operations, like those that
  * brokers forward (controller_forward.c). */
 #include "common/assert.h"
+#include "common/version.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/reassign_control.h"
 #include "controller/node/controller_internal.h"
@@ -117,13 +118,14 @@ static void add_tool_features(struct tool_call *call, struct api_versions_respon
 
 static void serve_api_versions(struct tool_call *call, const void *message)
 {
-    (void)message;
+    const struct api_versions_request *request = message;
     struct api_versions_response response = {.finalized_features_epoch = -1};
     response.api_keys = arena_calloc(&call->arena, API_COUNT, sizeof *response.api_keys);
     for (size_t i = 0; i < API_COUNT; i++)
         response.api_keys[i] = (struct api_versions_response_api_keys){APIS[i].key, APIS[i].version_min, APIS[i].version_max};
     response.api_keys_count = (int32_t)API_COUNT;
     if (call->api_version >= FEATURES_FROM) add_tool_features(call, &response);
+    if (slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME)) response.skiff_version = slice_str(SKIFF_VERSION);
     answer_tool(call, &response);
 }
 

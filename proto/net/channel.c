@@ -8,6 +8,7 @@
 #include "proto/net/assembler.h"
 
 #define CORRELATION_BYTES 4
+#define API_VERSIONS_KEY  18 /* the header of its answer never has tagged fields (KIP-511) */
 /* This node chose the peer, so it trusts the announced length of answers up to this size: they get their whole buffer at once, and are read
  * into it without a copy. */
 #define WHOLE_BYTES_MAX (16 << 20)
@@ -102,7 +103,7 @@ static bool on_frame(struct channel *channel, struct buf *frame, int64_t now_us)
      * The sign of the difference is right even when ids wrap. */
     if ((int32_t)((uint32_t)correlation_id - (uint32_t)oldest) < 0) return true;
     if (!call || correlation_id != oldest) return false;
-    if (call->is_flexible) skip_tagged_fields(&r);
+    if (call->is_flexible && call->api_key != API_VERSIONS_KEY) skip_tagged_fields(&r);
     if (!reader_ok(&r)) return false;
     forget_channel(call);
     call->done(call, ERR_OK, frame, slice_make(r.p, r.left), now_us);

@@ -1,0 +1,57 @@
+/* The nodes and partitions of a cluster as a command sees them, put together from Kafka's admin requests. Everything in a view lives in the
+ * client's arena. */
+#ifndef SKIFF_BROKER_CLI_CLUSTER_VIEW_H
+#define SKIFF_BROKER_CLI_CLUSTER_VIEW_H
+
+#include "broker/client/client.h"
+#include "controller/metadata/image.h"
+
+#define VIEW_UNKNOWN (-1)
+/* The only release that does not tell its version. */
+#define VIEW_FIRST_RELEASE "0.1.0"
+
+/* A registered broker, a voter, or an id that partitions still name. */
+struct view_node {
+    int32_t id;
+    bool is_broker; /* registered as one */
+    bool is_controller, is_voter;
+    bool is_up;                       /* a broker: unfenced; another voter: in contact with the active controller */
+    bool is_cordoned;                 /* none of its log directories takes new replicas */
+    struct slice host, rack, version; /* null: none, or not known */
+    int32_t port;
+    struct uuid voter_directory;
+    int64_t replicas, leaders;
+    int64_t bytes, free_bytes; /* VIEW_UNKNOWN: it has not answered */
+};
+
+struct view_partition {
+    struct slice topic;
+    int32_t index, leader;
+    struct node_ids replicas, isr, adding, removing;
+    int64_t *sizes; /* of the log of each replica; 0 if its broker has not answered */
+};
+
+struct cluster_view {
+    struct client *client;
+    int32_t source; /* the broker that has described the cluster */
+    struct slice cluster_id;
+    int32_t active_controller; /* VIEW_UNKNOWN: the quorum has not answered, so the voters are not known either */
+    struct view_node *nodes;   /* in the order of their ids */
+    size_t node_count, node_capacity;
+    struct view_partition *partitions; /* in the order of topic and index */
+    size_t partition_count;
+    int64_t under_replicated, offline; /* partitions; replicas that a reassignment is adding do not count as missing */
+};
+
+/* Returns false if no broker describes the cluster: client_reason() says why. */
+NODISCARD bool view_load(struct cluster_view *view, struct client *client);
+/* Asks each running node for its version and its roles. */
+void view_load_versions(struct cluster_view *view);
+/* NULL: there is no such node. */
+struct view_node *view_node(const struct cluster_view *view, int32_t id);
+/* The size of the partition's log on that broker; 0 if it has none. */
+int64_t view_replica_bytes(const struct view_partition *partition, int32_t broker_id);
+/* The value of a setting on a running broker; null if it does not answer, or has no value. */
+struct slice view_broker_setting(const struct cluster_view *view, int32_t broker_id, const char *name);
+
+#endif

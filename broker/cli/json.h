@@ -1,0 +1,30 @@
+/* Prints JSON for scripts, value after value. The outermost value ends its line and is flushed, so that a reader can follow a stream of
+ * them. `key` is the name of the value in an object, and NULL elsewhere. Begin with `struct json json = {.out = stdout}`. */
+#ifndef SKIFF_BROKER_CLI_JSON_H
+#define SKIFF_BROKER_CLI_JSON_H
+
+#include "common/slice.h"
+
+#include <stdio.h>
+
+#define JSON_DEPTH_MAX 8
+
+struct json {
+    FILE *out;
+    char closers[JSON_DEPTH_MAX]; /* of the open objects and arrays */
+    size_t depth;
+    bool needs_comma;
+};
+
+void json_begin_object(struct json *json, const char *key);
+void json_begin_array(struct json *json, const char *key);
+/* Ends the innermost object or array. */
+void json_end(struct json *json);
+/* A null slice becomes null. Bytes that are not UTF-8 become U+FFFD. */
+void json_put_text(struct json *json, const char *key, struct slice text);
+void json_put_number(struct json *json, const char *key, int64_t number);
+/* A negative number means unknown and becomes null. */
+void json_put_known(struct json *json, const char *key, int64_t number);
+void json_put_flag(struct json *json, const char *key, bool flag);
+
+#endif
