@@ -110,11 +110,14 @@ static void share(const char *suffix, const char *settings)
     begin(&group, suffix, PARTITIONS);
     join(&group, 0, settings);
     await_owned(&group, PARTITIONS, 0);
+    /* If librdkafka 2.0.2 loses a partition while it asks where that begins, it goes back to the beginning later. */
+    send_to(&group, 1, 100);
+    await_handled(&group, 100);
     join(&group, 1, settings);
     await_owned(&group, 2, 2);
-    send_to(&group, 1, 400);
+    send_to(&group, 101, 400);
     await_handled(&group, 400);
-    kit_expect(group.members[0].handled && group.members[1].handled, "one member has handled everything");
+    kit_expect(group.members[0].handled > 100 && group.members[1].handled, "one member has handled everything");
     leave(&group, 1);
     await_owned(&group, PARTITIONS, 0);
     send_to(&group, 401, 800);
