@@ -216,6 +216,8 @@ $(B)/tests/%.o: tests/%.c $(GEN_H) | build/inc/.done
 	$(Q)$(CC) $(CFLAGS_ALL) -D_GNU_SOURCE -Ibuild/inc/tests -I$(GEN) -MMD -MP -c -o $@ $<
 SIM_OBJ := $(patsubst %.c,$(B)/%.o,$(filter-out tests/sim/main.c,$(sort $(wildcard tests/sim/*.c))))
 $(B)/libsim.a: $(SIM_OBJ)
+$(B)/libfixture.a: $(patsubst %.c,$(B)/%.o,$(sort $(wildcard tests/node/fixture/*.c)))
+$(B)/libsim.a $(B)/libfixture.a:
 	@mkdir -p $(@D)
 	@rm -f $@
 	$(Q)$(AR) rcs $@ $^
@@ -225,9 +227,9 @@ CHECK_LIBS := $(shell pkg-config --libs check 2>/dev/null || echo -lcheck -lsubu
 $(B)/tests/unit/%: $(B)/tests/unit/%.o $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(ARCHIVES)) $(LIBS) $(CHECK_LIBS)
-$(B)/tests/node/%: $(B)/tests/node/%.o $(ARCHIVES) $(B)/libsim.a
+$(B)/tests/node/test_%: $(B)/tests/node/test_%.o $(ARCHIVES) $(B)/libsim.a $(B)/libfixture.a
 	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a) $(LIBS) $(CHECK_LIBS)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a $(B)/libfixture.a) $(LIBS) $(CHECK_LIBS)
 unit: $(UNIT) ## build the unit tests
 check-unit: $(UNIT) ## run the unit tests (MODE=asan|tsan for sanitizers)
 	tests/run.sh $(UNIT)

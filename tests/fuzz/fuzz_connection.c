@@ -7,19 +7,7 @@
  * One node serves a few inputs in a row, since starting one takes longer than an input. */
 #include "common/assert.h"
 #include "tests/fuzz/fuzz.h"
-
-/* The fixture's checks, where no test runner is. */
-#include <check.h>
-#undef ck_assert
-#undef ck_assert_msg
-#undef ck_assert_int_eq
-#undef ck_abort_msg
-#define ck_assert(expression)          ASSERT(expression)
-#define ck_assert_msg(expression, ...) ASSERT(expression)
-#define ck_assert_int_eq(a, b)         ASSERT((a) == (b))
-#define ck_abort_msg(format, reason)   ASSERT((reason) == NULL)
-
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "broker/handlers/handler.h"
 #include "common/reader.h"
@@ -145,12 +133,12 @@ static void open_peer(struct fuzz_peer *peer)
     writer_init(&peer->came, 256);
     peer->asked_at = 0;
     peer->is_deaf = false;
-    peer->stream = env_connect(peer->f->client, "node", 9092, SIM_SECOND, on_event, peer);
+    peer->stream = env_connect(peer->f->client.env, "node0", 9092, SIM_SECOND, on_event, peer);
 }
 
 static void close_peer(struct fuzz_peer *peer)
 {
-    if (peer->stream) env_stream_close(peer->f->client, peer->stream);
+    if (peer->stream) env_stream_close(peer->f->client.env, peer->stream);
     peer->stream = NULL;
     writer_deinit(&peer->sent);
     writer_deinit(&peer->came);
@@ -164,7 +152,7 @@ static void send_bytes(struct fuzz_run *run, struct slice bytes)
         size_t n = run->piece && run->piece < bytes.n ? run->piece : bytes.n;
         struct env_piece piece = env_piece_buf(buf_copy(slice_make(bytes.p, n)));
         writer_bytes(&peer->sent, slice_make(bytes.p, n));
-        env_write(peer->f->client, peer->stream, &piece, 1);
+        env_write(peer->f->client.env, peer->stream, &piece, 1);
         bytes = slice_make(bytes.p + n, bytes.n - n);
         if (run->piece) sim_run_for(peer->f->sim, 100);
     }
@@ -259,9 +247,9 @@ static void operate(struct fuzz_run *run)
         } else if (peer->is_deaf || operation & 8) {
             peer->is_deaf = !peer->is_deaf;
             if (peer->is_deaf)
-                env_stream_pause(peer->f->client, peer->stream);
+                env_stream_pause(peer->f->client.env, peer->stream);
             else
-                env_stream_resume(peer->f->client, peer->stream);
+                env_stream_resume(peer->f->client.env, peer->stream);
         }
         break;
     default: break;
@@ -273,7 +261,7 @@ static void somebody_else_is_answered(struct fixture *f)
     static const struct api_versions_request request = {
         .client_software_name = {(const uint8_t *)"test", 4}, .client_software_version = {(const uint8_t *)"1.0", 3}, .node_id = -1};
     const struct api_versions_response *response = NULL;
-    if (!f->channel) fixture_connect(f);
+    if (!f->caller.channel) fixture_connect(f);
     response = fixture_ask(f, API_API_VERSIONS, 3, &request);
     ASSERT(response != NULL);
     ASSERT(response->error_code == KAFKA_NONE);

@@ -162,16 +162,9 @@ END_TEST
 
 int main(void)
 {
-    TCase *planted = tcase_create("planted faults");
-    tcase_add_test(planted, clean_history_passes);
-    tcase_add_test(planted, nothing_sent_is_no_success);
-    tcase_add_test(planted, drop_is_a_loss);
-    tcase_add_test(planted, duplicate_is_found_near_and_far);
-    tcase_add_test(planted, swap_is_out_of_order);
-    tcase_add_test(planted, change_is_a_stranger);
-    tcase_add_test(planted, move_is_misplaced);
-    tcase_add_test(planted, unacked_is_no_success);
-    Suite *suite = suite_create("verdict");
-    suite_add_tcase(suite, planted);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(clean_history_passes), TEST(nothing_sent_is_no_success), TEST(drop_is_a_loss),    TEST(duplicate_is_found_near_and_far),
+        TEST(swap_is_out_of_order), TEST(change_is_a_stranger),       TEST(move_is_misplaced), TEST(unacked_is_no_success),
+    };
+    return check_main("verdict", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* proto/net/admission and proto/net/address_limits: who may connect, and how fast, over the simulated network. */
 #include "common/mem.h"
 #include "proto/net/connection.h"
-#include "tests/sim/sim.h"
+#include "tests/node/fixture/host.h"
 #include "tests/unit/suite.h"
 
 #define PEERS_MAX 64
@@ -13,8 +13,7 @@ struct peer {
 };
 struct world {
     struct sim *sim;
-    struct sim_node *server_node, *client_nodes[CLIENTS];
-    struct env *server_env, *client_envs[CLIENTS];
+    struct host broker, clients[CLIENTS];
     struct server server;
     int64_t connecting_wait_us; /* what on_connecting() says */
     struct peer peers[PEERS_MAX];
@@ -38,23 +37,19 @@ static int64_t on_connecting(void *user, const char *address, int64_t now_us)
     return strcmp(address, "client0") == 0 ? w->connecting_wait_us : 0;
 }
 
-static void start_server(void *user, struct sim_node *node)
+static void start_server(void *user)
 {
     struct world *w = user;
     struct server_handler handler = {.on_request = on_request, .on_connecting = on_connecting, .user = w};
     uint16_t bound = 0;
-    w->server_env = sim_env_create(node);
-    server_init(&w->server, w->server_env, &limits, &handler);
+    server_init(&w->server, w->broker.env, &limits, &handler);
     ck_assert_int_eq(server_listen(&w->server, "PLAINTEXT", "", 9092, is_protected, &bound), ERR_OK);
 }
-static void destroy_server(void *user, struct sim_node *node)
+static void destroy_server(void *user)
 {
     struct world *w = user;
-    (void)node;
     server_deinit(&w->server);
 }
-static void start_client(void *user, struct sim_node *node) { *(struct env **)user = sim_env_create(node); }
-static void destroy_client(void *user, struct sim_node *node) { (void)user, (void)node; }
 
 static void setup(void)
 {
@@ -70,15 +65,10 @@ static struct world *begin(uint64_t seed)
 {
     static const char *const names[CLIENTS] = {"client0", "client1"};
     struct world *w = mem_alloc(sizeof *w);
-    struct sim_process server = {.start = start_server, .destroy = destroy_server, .user = w};
-    *w = (struct world){.sim = sim_create(seed)};
-    w->server_node = sim_node_add(w->sim, "broker", &server);
-    sim_node_start(w->server_node);
-    for (size_t i = 0; i < CLIENTS; i++) {
-        struct sim_process client = {.start = start_client, .destroy = destroy_client, .user = &w->client_envs[i]};
-        w->client_nodes[i] = sim_node_add(w->sim, names[i], &client);
-        sim_node_start(w->client_nodes[i]);
-    }
+    w->sim = sim_create(seed);
+    host_add(&w->broker, w->sim, "broker", (struct host_program){start_server, destroy_server, w});
+    sim_node_start(w->broker.node);
+    for (size_t i = 0; i < CLIENTS; i++) host_start_idle(&w->clients[i], w->sim, names[i]);
     return w;
 }
 
@@ -100,7 +90,7 @@ static void connect_some(struct world *w, size_t client, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct peer *peer = &w->peers[w->peer_count++];
-        peer->stream = env_connect(w->client_envs[client], "broker", 9092, 60 * SIM_SECOND, on_peer, peer);
+        peer->stream = env_connect(w->clients[client].env, "broker", 9092, 60 * SIM_SECOND, on_peer, peer);
     }
 }
 
@@ -201,13 +191,13 @@ START_TEST(single_addresses_have_limits_of_their_own)
     char reason[SETTING_REASON_MAX];
     limits.connections_per_ip_max = 2;
     struct world *w = begin(6);
-    ck_assert(address_limits_set(&w->server.overrides, w->server_env, SLICE_LITERAL("client0:4, nobody : 1"), reason));
+    ck_assert(address_limits_set(&w->server.overrides, w->broker.env, SLICE_LITERAL("client0:4, nobody : 1"), reason));
     connect_some(w, 0, 6);
     connect_some(w, 1, 6);
     sim_run_for(w->sim, SIM_SECOND);
     ck_assert_uint_eq(w->server.accepted_count, 4 + 2);
     ck_assert_uint_eq(closed_count(w), 2 + 4);
-    ck_assert(address_limits_set(&w->server.overrides, w->server_env, SLICE_LITERAL(""), reason));
+    ck_assert(address_limits_set(&w->server.overrides, w->broker.env, SLICE_LITERAL(""), reason));
     connect_some(w, 0, 1);
     sim_run_for(w->sim, SIM_SECOND);
     ck_assert_uint_eq(w->server.accepted_count, 6);
@@ -222,8 +212,8 @@ START_TEST(limits_of_addresses_that_make_no_sense_change_nothing)
     char reason[SETTING_REASON_MAX] = "";
     struct world *w = begin(7);
     struct address_limits *overrides = &w->server.overrides;
-    ck_assert(address_limits_set(overrides, w->server_env, SLICE_LITERAL("a:1,b:2,a:3"), reason));
-    ck_assert(!address_limits_set(overrides, w->server_env, slice_str(wrong[_i]), reason));
+    ck_assert(address_limits_set(overrides, w->broker.env, SLICE_LITERAL("a:1,b:2,a:3"), reason));
+    ck_assert(!address_limits_set(overrides, w->broker.env, slice_str(wrong[_i]), reason));
     ck_assert_ptr_nonnull(strstr(reason, "ADDRESS:COUNT"));
     ck_assert_uint_eq(address_limits_get(overrides, "a", 9), 3);
     ck_assert_uint_eq(address_limits_get(overrides, "b", 9), 2);
@@ -234,16 +224,14 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("admission");
-    TCase *tcase = tcase_create("admission");
-    suite_add_tcase(suite, tcase);
-    tcase_add_checked_fixture(tcase, setup, NULL);
-    tcase_add_test(tcase, beyond_the_rate_of_all_new_connections_wait);
-    tcase_add_test(tcase, a_rate_of_0_lets_one_in_each_second);
-    tcase_add_test(tcase, the_rate_may_change_and_the_server_may_end_while_somebody_waits);
-    tcase_add_test(tcase, other_nodes_are_not_held_back);
-    tcase_add_test(tcase, who_connects_too_often_is_closed_later_and_others_are_served);
-    tcase_add_test(tcase, single_addresses_have_limits_of_their_own);
-    tcase_add_loop_test(tcase, limits_of_addresses_that_make_no_sense_change_nothing, 0, sizeof wrong / sizeof *wrong);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(beyond_the_rate_of_all_new_connections_wait),
+        TEST(a_rate_of_0_lets_one_in_each_second),
+        TEST(the_rate_may_change_and_the_server_may_end_while_somebody_waits),
+        TEST(other_nodes_are_not_held_back),
+        TEST(who_connects_too_often_is_closed_later_and_others_are_served),
+        TEST(single_addresses_have_limits_of_their_own),
+        TEST_LOOP(limits_of_addresses_that_make_no_sense_change_nothing, 0, sizeof wrong / sizeof *wrong),
+    };
+    return check_main("admission", tests, COUNT_OF(tests), setup, NULL);
 }

@@ -2,7 +2,7 @@
 #include "broker/partitions/batch_check.h"
 #include "common/mem.h"
 #include "proto/records/record_walk.h"
-#include "tests/sim/sim.h"
+#include "tests/node/fixture/host.h"
 #include "tests/unit/suite.h"
 
 #define RECORDS 200
@@ -247,23 +247,18 @@ END_TEST
 
 struct stage {
     struct sim *sim;
-    struct sim_node *node;
-    struct env *env;
+    struct host host;
     struct batch_checker *checker;
     int done_count, dropped_count;
     int checked[8]; /* how often */
 };
 static struct stage stage;
 
-static void start(void *user, struct sim_node *node) { ((struct stage *)user)->env = sim_env_create(node); }
-static void destroy(void *user, struct sim_node *node) { (void)user, (void)node; }
-
 static void stage_begin(void)
 {
     stage = (struct stage){.sim = sim_create(1)};
-    stage.node = sim_node_add(stage.sim, "node", &(struct sim_process){.start = start, .destroy = destroy, .user = &stage});
-    sim_node_start(stage.node);
-    stage.checker = batch_checker_create(stage.env);
+    host_start_idle(&stage.host, stage.sim, "node");
+    stage.checker = batch_checker_create(stage.host.env);
 }
 
 static void on_done(struct batch_check *check)
@@ -349,19 +344,18 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("batch_check");
-    TCase *tcase = tcase_create("all");
-    tcase_add_loop_test(tcase, a_batch_in_another_codec_says_the_same, 0, 25);
-    tcase_add_test(tcase, a_level_makes_a_difference);
-    tcase_add_test(tcase, what_grows_beyond_max_message_bytes_is_refused);
-    tcase_add_test(tcase, a_bomb_is_refused_before_it_has_grown);
-    tcase_add_test(tcase, a_large_topic_takes_large_batches);
-    tcase_add_test(tcase, damage_inside_a_compressed_batch_is_the_producers);
-    tcase_add_loop_test(tcase, the_largest_time_is_that_of_the_records, 0, 5);
-    tcase_add_loop_test(tcase, wrong_offsets_are_put_right, 0, 5);
-    tcase_add_test(tcase, what_takes_long_is_not_for_the_loop);
-    tcase_add_test(tcase, all_that_is_submitted_is_checked_once);
-    tcase_add_test(tcase, what_is_under_way_when_the_process_ends_is_dropped);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(a_batch_in_another_codec_says_the_same, 0, 25),
+        TEST(a_level_makes_a_difference),
+        TEST(what_grows_beyond_max_message_bytes_is_refused),
+        TEST(a_bomb_is_refused_before_it_has_grown),
+        TEST(a_large_topic_takes_large_batches),
+        TEST(damage_inside_a_compressed_batch_is_the_producers),
+        TEST_LOOP(the_largest_time_is_that_of_the_records, 0, 5),
+        TEST_LOOP(wrong_offsets_are_put_right, 0, 5),
+        TEST(what_takes_long_is_not_for_the_loop),
+        TEST(all_that_is_submitted_is_checked_once),
+        TEST(what_is_under_way_when_the_process_ends_is_dropped),
+    };
+    return check_main("batch_check", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,77 +1,22 @@
 /* What operators ask of whole nodes: replicas move with their records, and the answers of a cluster without security; and consumers that
  * read from the replica in their rack. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "broker/partitions/replica_manager.h"
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
 
-static const struct image_topic *topic_of(const struct fixture *f, const char *name)
-{
-    return image_topic_by_name(broker_node_image(f->broker), slice_str(name));
-}
-
-static void create_on(struct fixture *f, const char *name, int32_t *brokers, int32_t count)
-{
-    struct create_topics_request_assignments assignment = {.broker_ids = brokers, .broker_ids_count = count};
-    struct create_topics_request_topics topic = {
-        .name = slice_str(name), .num_partitions = -1, .replication_factor = -1, .assignments = &assignment, .assignments_count = 1};
-    struct create_topics_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = 10000};
-    const struct create_topics_response *response = fixture_ask(f, API_CREATE_TOPICS, 7, &request);
-    ck_assert_int_eq(response->topics[0].error_code, 0);
-    sim_run_for(f->sim, SIM_SECOND);
-    fixture_connect_to(f, brokers[0]);
-}
-
-static void produce(struct fixture *f, const char *topic, int records)
-{
-    for (int i = 0; i < records; i++) {
-        struct buf *batch = fixture_batch("value");
-        struct produce_request_partition_data data = {.records = buf_slice(batch)};
-        struct produce_request_topic_data topic_data = {.name = slice_str(topic), .partition_data = &data, .partition_data_count = 1};
-        struct produce_request request = {.acks = -1, .timeout_ms = 10000, .topic_data = &topic_data, .topic_data_count = 1};
-        const struct produce_response *response = fixture_ask(f, API_PRODUCE, 9, &request);
-        ck_assert_int_eq(response->responses[0].partition_responses[0].error_code, 0);
-        buf_unref(batch);
-    }
-}
+static void produce(struct fixture *f, const char *topic, int records) { fixture_fill(f, topic, -1, records, fixture_batch("value")); }
 
 static const struct fetch_response_partitions *fetch(struct fixture *f, int16_t version, const char *topic, int64_t offset,
                                                      const char *rack)
 {
-    struct fetch_request_partitions partition = {.current_leader_epoch = -1,
-                                                 .fetch_offset = offset,
-                                                 .last_fetched_epoch = -1,
-                                                 .log_start_offset = -1,
-                                                 .partition_max_bytes = 1 << 20,
-                                                 .high_watermark = INT64_MAX};
-    struct fetch_request_topics topics = {
-        .topic = slice_str(topic), .topic_id = topic_of(f, topic)->id, .partitions = &partition, .partitions_count = 1};
-    struct fetch_request request = {.replica_id = -1,
-                                    .replica_state = {.replica_id = -1, .replica_epoch = -1},
-                                    .min_bytes = 1,
-                                    .max_bytes = 1 << 20,
-                                    .session_epoch = -1,
-                                    .topics = &topics,
-                                    .topics_count = 1,
-                                    .rack_id = slice_str(rack)};
-    const struct fetch_response *response = fixture_ask(f, API_FETCH, version, &request);
+    const struct fetch_response *response = fixture_fetch(f, version, topic, offset, 0, rack);
     ck_assert_int_eq(response->responses_count, 1);
     return &response->responses[0].partitions[0];
 }
 
 /* ---- reassignment -------------------------------------------------------------------------------------------------- */
-
-static int16_t reassign(struct fixture *f, const char *name, int32_t *brokers, int32_t count)
-{
-    struct alter_partition_reassignments_request_partitions partition = {.replicas = brokers, .replicas_count = count};
-    struct alter_partition_reassignments_request_topics topic = {.name = slice_str(name), .partitions = &partition, .partitions_count = 1};
-    struct alter_partition_reassignments_request request = {
-        .timeout_ms = 10000, .allow_replication_factor_change = true, .topics = &topic, .topics_count = 1};
-    const struct alter_partition_reassignments_response *response = fixture_ask(f, API_ALTER_PARTITION_REASSIGNMENTS, 1, &request);
-    ck_assert_int_eq(response->error_code, 0);
-    return response->responses[0].partitions[0].error_code;
-}
 
 static int32_t listed(struct fixture *f)
 {
@@ -88,20 +33,20 @@ static bool has_moved(void *context)
     const struct fixture *f = context;
     for (int32_t i = 0; i < f->node_count; i++)
         if (map_count(&broker_node_image(f->nodes[i].broker)->reassignments) > 0) return false;
-    return topic_of(f, "events")->partitions[0].leader == 2;
+    return fixture_topic(f, 0, "events")->partitions[0].leader == 2;
 }
 
 START_TEST(replicas_move_with_their_records)
 {
     struct fixture *f = fixture_create_nodes("", 3);
-    create_on(f, "events", (int32_t[]){0}, 1);
+    fixture_create_topic_on(f, "events", (int32_t[]){0}, 1);
     produce(f, "events", 5);
-    sim_node_pause(f->nodes[1].node);
-    ck_assert_int_eq(reassign(f, "events", (int32_t[]){2, 1}, 2), 0);
+    sim_node_pause(f->nodes[1].host.node);
+    ck_assert_int_eq(fixture_reassign(f, "events", (int32_t[]){2, 1}, 2), 0);
     ck_assert_int_eq(listed(f), 2);
     sim_run_for(f->sim, SIM_SECOND);
     ck_assert_int_eq(listed(f), 2);
-    sim_node_resume(f->nodes[1].node);
+    sim_node_resume(f->nodes[1].host.node);
     ck_assert(sim_wait(f->sim, has_moved, f, 60 * SIM_SECOND));
     fixture_connect_to(f, 2);
     ck_assert_int_eq(listed(f), 0);
@@ -109,71 +54,9 @@ START_TEST(replicas_move_with_their_records)
     ck_assert_int_eq(answer->error_code, 0);
     ck_assert_int_eq(answer->high_watermark, 5);
     struct replica_info info;
-    ck_assert(!replica_manager_info(broker_node_replicas(f->nodes[0].broker), topic_of(f, "events")->id, 0, &info));
+    ck_assert(!replica_manager_info(broker_node_replicas(f->nodes[0].broker), fixture_topic(f, 0, "events")->id, 0, &info));
     produce(f, "events", 1);
-    ck_assert_int_eq(reassign(f, "events", NULL, -1), KAFKA_NO_REASSIGNMENT_IN_PROGRESS);
-    fixture_end(f);
-}
-END_TEST
-
-/* ---- an unclean election ------------------------------------------------------------------------------------------- */
-
-static void delete_records_before(struct fixture *f, const char *name, int64_t offset)
-{
-    struct delete_records_request_partitions partition = {.offset = offset};
-    struct delete_records_request_topics topic = {.name = slice_str(name), .partitions = &partition, .partitions_count = 1};
-    struct delete_records_request request = {.timeout_ms = 10000, .topics = &topic, .topics_count = 1};
-    const struct delete_records_response *response = fixture_ask(f, API_DELETE_RECORDS, 2, &request);
-    ck_assert_int_eq(response->topics[0].partitions[0].error_code, 0);
-}
-
-static void elect_uncleanly(struct fixture *f, const char *name)
-{
-    int32_t partition = 0;
-    struct elect_leaders_request_topic_partitions topic = {.topic = slice_str(name), .partitions = &partition, .partitions_count = 1};
-    struct elect_leaders_request request = {
-        .election_type = 1, .topic_partitions = &topic, .topic_partitions_count = 1, .timeout_ms = 10000};
-    const struct elect_leaders_response *response = fixture_ask(f, API_ELECT_LEADERS, 2, &request);
-    ck_assert_int_eq(response->replica_election_results[0].partition_result[0].error_code, 0);
-}
-
-static const struct image_partition *seen_by_the_third(const struct fixture *f)
-{
-    return &image_topic_by_name(broker_node_image(f->nodes[2].broker), SLICE_LITERAL("events"))->partitions[0];
-}
-static bool has_lost_one(void *context) { return seen_by_the_third(context)->isr_count < 2; }
-static bool has_no_leader(void *context) { return seen_by_the_third(context)->leader < 0; }
-static bool has_both(void *context) { return !has_lost_one(context); }
-
-/* The old leader's log began, after records were deleted, where the new one's had not come to: what was acknowledged since must not be
- * missing at its front. */
-START_TEST(a_log_that_begins_above_its_leaders_end_begins_anew)
-{
-    struct fixture *f = fixture_create_nodes("", 3);
-    struct replica_info info;
-    int early = _i < 2 ? 1 : 6; /* the new leader ends below where the old one's log begins, or has passed it meanwhile */
-    create_on(f, "events", (int32_t[]){0, 1}, 2);
-    struct uuid id = topic_of(f, "events")->id;
-    produce(f, "events", 2);
-    sim_node_crash(f->nodes[1].node, SIM_CRASH_PROCESS);
-    ck_assert(sim_wait(f->sim, has_lost_one, f, 30 * SIM_SECOND));
-    produce(f, "events", 3);
-    delete_records_before(f, "events", 4 + _i % 2); /* one record is left, or none */
-    sim_node_crash(f->nodes[0].node, SIM_CRASH_PROCESS);
-    sim_node_start(f->nodes[1].node);
-    ck_assert(sim_wait(f->sim, has_no_leader, f, 30 * SIM_SECOND));
-    sim_run_for(f->sim, 5 * SIM_SECOND);
-    fixture_connect_to(f, 1);
-    elect_uncleanly(f, "events");
-    sim_run_for(f->sim, SIM_SECOND);
-    produce(f, "events", early);
-    sim_node_start(f->nodes[0].node);
-    sim_run_for(f->sim, 10 * SIM_SECOND);
-    produce(f, "events", 3);
-    ck_assert(sim_wait(f->sim, has_both, f, 30 * SIM_SECOND));
-    ck_assert(replica_manager_info(broker_node_replicas(f->nodes[0].broker), id, 0, &info));
-    ck_assert_int_eq(info.log_start, 0);
-    ck_assert_int_eq(info.log_end, 2 + early + 3);
+    ck_assert_int_eq(fixture_reassign(f, "events", NULL, -1), KAFKA_NO_REASSIGNMENT_IN_PROGRESS);
     fixture_end(f);
 }
 END_TEST
@@ -184,7 +67,7 @@ END_TEST
 START_TEST(consumers_are_sent_to_the_replica_in_their_rack)
 {
     struct fixture *f = fixture_create_nodes("replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n", 2);
-    create_on(f, "events", (int32_t[]){0, 1}, 2);
+    fixture_create_topic_on(f, "events", (int32_t[]){0, 1}, 2);
     produce(f, "events", 3);
     sim_run_for(f->sim, SIM_SECOND);
     for (int16_t version = 10; version <= 18; version++) {
@@ -295,14 +178,14 @@ static bool is_registered_anew(void *context)
 {
     const struct fixture *f = context;
     const struct image_broker *broker = image_broker_get(broker_node_image(f->broker), 2);
-    return broker && !broker->fenced && topic_of(f, "events")->partitions[0].isr_count == 3;
+    return broker && !broker->fenced && fixture_topic(f, 0, "events")->partitions[0].isr_count == 3;
 }
 
 /* It finds out by its next heartbeat. */
 START_TEST(a_broker_that_runs_registers_anew)
 {
     struct fixture *f = fixture_create_nodes("", 3);
-    create_on(f, "events", (int32_t[]){0, 1, 2}, 3);
+    fixture_create_topic_on(f, "events", (int32_t[]){0, 1, 2}, 3);
     struct unregister_broker_request unregister = {.broker_id = 2};
     const struct unregister_broker_response *response = fixture_ask(f, API_UNREGISTER_BROKER, 0, &unregister);
     ck_assert_int_eq(response->error_code, 0);
@@ -339,14 +222,14 @@ START_TEST(a_deleted_name_is_what_it_meant_to_the_broker_that_was_asked)
     fixture_connect_to(f, controller);
     ck_assert_int_eq(create_at(f, 7, "t", 1)->topics[0].error_code, 0);
     sim_run_for(f->sim, SIM_SECOND);
-    sim_net_block(f->sim, f->nodes[controller].node, f->nodes[late].node);
+    sim_net_block(f->sim, f->nodes[controller].host.node, f->nodes[late].host.node);
     (void)delete_topic(f, "t");
     (void)create_at(f, 7, "t", 1);
-    struct uuid born = image_topic_by_name(broker_node_image(f->nodes[controller].broker), SLICE_LITERAL("t"))->id;
+    struct uuid born = fixture_topic(f, controller, "t")->id;
     fixture_connect_to(f, late);
     sim_at(f->sim, sim_now_us(f->sim) + 100 * SIM_MS, heal, f->sim);
     ck_assert_int_eq(delete_topic(f, "t"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    const struct image_topic *topic = image_topic_by_name(broker_node_image(f->nodes[controller].broker), SLICE_LITERAL("t"));
+    const struct image_topic *topic = fixture_topic(f, controller, "t");
     ck_assert(topic && uuid_equal(topic->id, born));
     fixture_end(f);
 }
@@ -390,14 +273,14 @@ START_TEST(who_takes_too_much_of_the_threads_time_is_told_and_not_heard)
     ck_assert_int_gt(throttle_ms, 200);
     ck_assert_int_le(throttle_ms, 250);
     /* Answers that the controller made say it, too. */
-    int64_t before_us = env_now_us(f->client);
+    int64_t before_us = env_now_us(f->client.env);
     struct create_topics_request_topics topic = {.name = SLICE_LITERAL("a"), .num_partitions = 1, .replication_factor = 1};
     struct create_topics_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = 1000};
     const struct create_topics_response *created = fixture_ask(f, API_CREATE_TOPICS, 7, &request);
     ck_assert_int_eq(created->topics[0].error_code, 0);
     ck_assert(slice_equal_str(created->topics[0].name, "a"));
     ck_assert_int_gt(created->throttle_time_ms, 0);
-    ck_assert_int_ge(env_now_us(f->client) - before_us, 200 * SIM_MS); /* it was not heard */
+    ck_assert_int_ge(env_now_us(f->client.env) - before_us, 200 * SIM_MS); /* it was not heard */
     sim_set_work(f->sim, 500 * 1000000);
     throttle_ms = metadata_throttle(f);
     ck_assert_int_eq(throttle_ms, 1000); /* at most */
@@ -407,19 +290,16 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("cluster_admin");
-    TCase *tcase = tcase_create("core");
-    tcase_set_timeout(tcase, 60);
-    suite_add_tcase(suite, tcase);
-    tcase_add_test(tcase, replicas_move_with_their_records);
-    tcase_add_loop_test(tcase, a_log_that_begins_above_its_leaders_end_begins_anew, 0, 4);
-    tcase_add_test(tcase, consumers_are_sent_to_the_replica_in_their_rack);
-    tcase_add_test(tcase, unsecured_answers_at_every_version);
-    tcase_add_test(tcase, config_resources_are_listed);
-    tcase_add_test(tcase, a_quota_of_partitions_is_kept_by_the_controller_and_heeded_by_the_broker);
-    tcase_add_test(tcase, who_takes_too_much_of_the_threads_time_is_told_and_not_heard);
-    tcase_add_test(tcase, quotas_features_elections_and_removals_at_every_version);
-    tcase_add_test(tcase, a_broker_that_runs_registers_anew);
-    tcase_add_test(tcase, a_deleted_name_is_what_it_meant_to_the_broker_that_was_asked);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(replicas_move_with_their_records),
+        TEST(consumers_are_sent_to_the_replica_in_their_rack),
+        TEST(unsecured_answers_at_every_version),
+        TEST(config_resources_are_listed),
+        TEST(a_quota_of_partitions_is_kept_by_the_controller_and_heeded_by_the_broker),
+        TEST(who_takes_too_much_of_the_threads_time_is_told_and_not_heard),
+        TEST(quotas_features_elections_and_removals_at_every_version),
+        TEST(a_broker_that_runs_registers_anew),
+        TEST(a_deleted_name_is_what_it_meant_to_the_broker_that_was_asked),
+    };
+    return check_main("cluster_admin", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -4,7 +4,7 @@
 #include "common/writer.h"
 #include "proto/net/channel.h"
 #include "proto/net/connection.h"
-#include "tests/sim/sim.h"
+#include "tests/node/fixture/host.h"
 #include "tests/unit/suite.h"
 
 #include <stdio.h>
@@ -29,8 +29,7 @@ struct call {
 };
 struct world {
     struct sim *sim;
-    struct sim_node *server_node, *client_node;
-    struct env *server_env, *client_env;
+    struct host broker, client;
     struct server server;
     uint16_t port;
     struct request *parked[CALLS_MAX];
@@ -98,20 +97,16 @@ static struct server_limits limits = {.frame_bytes_max = 1 << 20,
                                       .connections_per_s_max = CONNECTION_RATE_UNLIMITED};
 static bool is_listener_protected;
 
-static void start_server(void *user, struct sim_node *node)
+static void start_server(void *user)
 {
     struct world *w = user;
-    w->server_env = sim_env_create(node);
     struct server_handler handler = {.on_request = on_request, .on_closed = on_connection_closed, .user = w};
-    server_init(&w->server, w->server_env, &limits, &handler);
+    server_init(&w->server, w->broker.env, &limits, &handler);
     ck_assert_int_eq(server_listen(&w->server, "PLAINTEXT", "", 9092, is_listener_protected, &w->port), ERR_OK);
 }
-static void start_client(void *user, struct sim_node *node) { ((struct world *)user)->client_env = sim_env_create(node); }
-static void destroy(void *user, struct sim_node *node) { (void)user, (void)node; }
-static void destroy_server(void *user, struct sim_node *node)
+static void destroy_server(void *user)
 {
     struct world *w = user;
-    (void)node;
     server_deinit(&w->server);
 }
 
@@ -119,12 +114,9 @@ static struct world *begin(uint64_t seed)
 {
     struct world *w = mem_alloc(sizeof *w);
     w->sim = sim_create(seed);
-    struct sim_process server = {.start = start_server, .destroy = destroy_server, .user = w};
-    struct sim_process client = {.start = start_client, .destroy = destroy, .user = w};
-    w->server_node = sim_node_add(w->sim, "broker", &server);
-    w->client_node = sim_node_add(w->sim, "client", &client);
-    sim_node_start(w->server_node);
-    sim_node_start(w->client_node);
+    host_add(&w->broker, w->sim, "broker", (struct host_program){start_server, destroy_server, w});
+    sim_node_start(w->broker.node);
+    host_start_idle(&w->client, w->sim, "client");
     return w;
 }
 
@@ -147,7 +139,7 @@ static void on_channel_closed(void *user, struct channel *channel, enum err err,
 static void open_channel_as(struct world *w, const char *client_id)
 {
     struct channel_handler handler = {.on_closed = on_channel_closed, .user = w};
-    w->channel = channel_open(w->client_env, "broker", 9092, client_id, 10 * SIM_SECOND, 8 << 20, &handler);
+    w->channel = channel_open(w->client.env, "broker", 9092, client_id, 10 * SIM_SECOND, 8 << 20, &handler);
 }
 static void open_channel(struct world *w) { open_channel_as(w, "tester"); }
 
@@ -306,14 +298,14 @@ static bool is_raw_closed(void *context) { return ((struct world *)context)->is_
 static void open_raw(struct world *w)
 {
     w->is_raw_closed = false;
-    w->raw = env_connect(w->client_env, "broker", 9092, SIM_SECOND, on_raw, w);
+    w->raw = env_connect(w->client.env, "broker", 9092, SIM_SECOND, on_raw, w);
     sim_run_for(w->sim, 10 * SIM_MS);
     ck_assert_ptr_nonnull(w->raw);
 }
 static void send_raw(struct world *w, struct slice bytes)
 {
     struct env_piece piece = env_piece_buf(buf_copy(bytes));
-    env_write(w->client_env, w->raw, &piece, 1);
+    env_write(w->client.env, w->raw, &piece, 1);
 }
 
 static const struct {
@@ -400,7 +392,7 @@ START_TEST(request_memory_is_overdrawn_by_one_frame_at_most)
     sim_after_each_event(w->sim, note_memory, w);
     for (size_t i = 0; i < 8; i++) {
         struct channel_handler handler = {.on_closed = on_channel_closed, .user = w};
-        channels[i] = channel_open(w->client_env, "broker", 9092, "tester", 10 * SIM_SECOND, 8 << 20, &handler);
+        channels[i] = channel_open(w->client.env, "broker", 9092, "tester", 10 * SIM_SECOND, 8 << 20, &handler);
         w->channel = channels[i];
         for (int k = 0; k < 2; k++) send_call(w, KEY_ECHO, 500000, 600 * SIM_SECOND);
     }
@@ -424,7 +416,7 @@ START_TEST(request_memory_is_shared_without_a_deadlock)
     struct channel *channels[8];
     for (size_t i = 0; i < 8; i++) {
         struct channel_handler handler = {.on_closed = on_channel_closed, .user = w};
-        channels[i] = channel_open(w->client_env, "broker", 9092, "tester", 10 * SIM_SECOND, 8 << 20, &handler);
+        channels[i] = channel_open(w->client.env, "broker", 9092, "tester", 10 * SIM_SECOND, 8 << 20, &handler);
         w->channel = channels[i];
         for (int k = 0; k < 3; k++) send_call(w, k == 1 ? KEY_APPEND : KEY_ECHO, 200000 + i, 600 * SIM_SECOND);
     }
@@ -504,10 +496,10 @@ START_TEST(a_frame_that_came_while_the_broker_stood_still_is_not_slow)
     open_channel(w);
     send_call(w, KEY_ECHO, 200000, 600 * SIM_SECOND);
     sim_run_for(w->sim, SIM_SECOND);
-    sim_node_pause(w->server_node);
+    sim_node_pause(w->broker.node);
     send_raw(w, slice_make(frame + FIRST, FRAME - FIRST));
     sim_run_for(w->sim, 100 * SIM_SECOND);
-    sim_node_resume(w->server_node);
+    sim_node_resume(w->broker.node);
     sim_run_for(w->sim, SIM_SECOND);
     ck_assert(!w->is_raw_closed && !w->is_channel_closed);
     ck_assert_uint_eq(w->parked_count, 1);
@@ -532,7 +524,7 @@ START_TEST(unread_answers_have_a_bound_over_all_connections)
     request->size = 900004;
     for (int i = 0; i < DEAF_PEERS; i++) {
         open_raw(w);
-        env_stream_pause(w->client_env, w->raw);
+        env_stream_pause(w->client.env, w->raw);
         for (int k = 0; k < DEAF_REQUESTS; k++) send_raw(w, buf_slice(request));
         sim_run_for(w->sim, SIM_MS);
     }
@@ -601,7 +593,7 @@ START_TEST(connections_per_address_are_limited)
     send_call(w, KEY_ECHO, 8, SIM_SECOND);
     wait_for_all(w);
     w->is_raw_closed = false;
-    w->raw = env_connect(w->client_env, "broker", 9092, SIM_SECOND, on_raw, w);
+    w->raw = env_connect(w->client.env, "broker", 9092, SIM_SECOND, on_raw, w);
     ck_assert(sim_wait(w->sim, is_raw_closed, w, SIM_SECOND));
     channel_close(w->channel);
     w->channel = NULL;
@@ -638,7 +630,7 @@ END_TEST
 START_TEST(a_connect_that_times_out_is_no_timeout_of_its_calls)
 {
     struct world *w = begin(9);
-    sim_net_block(w->sim, w->client_node, w->server_node);
+    sim_net_block(w->sim, w->client.node, w->broker.node);
     open_channel(w);
     send_call(w, KEY_ECHO, 8, 60 * SIM_SECOND);
     sim_run_for(w->sim, 20 * SIM_SECOND);
@@ -656,7 +648,7 @@ START_TEST(a_dead_peer_is_told_from_a_silent_one)
     open_channel(w);
     send_call(w, KEY_PARK, 8, 60 * SIM_SECOND);
     sim_run_for(w->sim, SIM_SECOND);
-    sim_node_crash(w->server_node, SIM_CRASH_PROCESS);
+    sim_node_crash(w->broker.node, SIM_CRASH_PROCESS);
     wait_for_all(w);
     ck_assert(w->is_channel_closed);
     ck_assert_int_eq(w->calls[0].err, w->channel_err);
@@ -693,31 +685,29 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("connection");
-    TCase *tcase = tcase_create("core");
-    tcase_set_timeout(tcase, 60);
-    suite_add_tcase(suite, tcase);
-    tcase_add_loop_test(tcase, calls_are_answered_whatever_the_network_does_to_the_bytes, 1, 6);
-    tcase_add_test(tcase, a_client_id_is_utf8);
-    tcase_add_test(tcase, answers_keep_the_order_of_the_requests);
-    tcase_add_test(tcase, a_blocked_request_holds_back_the_later_ones);
-    tcase_add_test(tcase, at_most_64_requests_are_unanswered);
-    tcase_add_test(tcase, a_request_without_answer_and_one_that_ends_the_connection);
-    tcase_add_loop_test(tcase, bad_frames_close_their_connection_only, 0, (int)(sizeof bad / sizeof *bad));
-    tcase_add_test(tcase, a_flood_of_bad_frames_costs_few_log_lines);
-    tcase_add_test(tcase, a_long_length_alone_takes_no_memory);
-    tcase_add_loop_test(tcase, request_memory_is_overdrawn_by_one_frame_at_most, 1, 4);
-    tcase_add_loop_test(tcase, request_memory_is_shared_without_a_deadlock, 1, 11);
-    tcase_add_test(tcase, large_answers_are_given_in_turns);
-    tcase_add_test(tcase, a_frame_that_came_while_the_broker_stood_still_is_not_slow);
-    tcase_add_test(tcase, slow_frames_give_way_when_others_wait_for_their_memory);
-    tcase_add_test(tcase, unread_answers_have_a_bound_over_all_connections);
-    tcase_add_test(tcase, idle_connections_are_closed_and_waiting_ones_are_not);
-    tcase_add_test(tcase, idle_connections_between_nodes_stay);
-    tcase_add_test(tcase, connections_per_address_are_limited);
-    tcase_add_test(tcase, a_call_that_times_out_leaves_the_channel_usable);
-    tcase_add_test(tcase, a_connect_that_times_out_is_no_timeout_of_its_calls);
-    tcase_add_test(tcase, a_dead_peer_is_told_from_a_silent_one);
-    tcase_add_test(tcase, requests_outlive_their_connection);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(calls_are_answered_whatever_the_network_does_to_the_bytes, 1, 6),
+        TEST(a_client_id_is_utf8),
+        TEST(answers_keep_the_order_of_the_requests),
+        TEST(a_blocked_request_holds_back_the_later_ones),
+        TEST(at_most_64_requests_are_unanswered),
+        TEST(a_request_without_answer_and_one_that_ends_the_connection),
+        TEST_LOOP(bad_frames_close_their_connection_only, 0, (int)(sizeof bad / sizeof *bad)),
+        TEST(a_flood_of_bad_frames_costs_few_log_lines),
+        TEST(a_long_length_alone_takes_no_memory),
+        TEST_LOOP(request_memory_is_overdrawn_by_one_frame_at_most, 1, 4),
+        TEST_LOOP(request_memory_is_shared_without_a_deadlock, 1, 11),
+        TEST(large_answers_are_given_in_turns),
+        TEST(a_frame_that_came_while_the_broker_stood_still_is_not_slow),
+        TEST(slow_frames_give_way_when_others_wait_for_their_memory),
+        TEST(unread_answers_have_a_bound_over_all_connections),
+        TEST(idle_connections_are_closed_and_waiting_ones_are_not),
+        TEST(idle_connections_between_nodes_stay),
+        TEST(connections_per_address_are_limited),
+        TEST(a_call_that_times_out_leaves_the_channel_usable),
+        TEST(a_connect_that_times_out_is_no_timeout_of_its_calls),
+        TEST(a_dead_peer_is_told_from_a_silent_one),
+        TEST(requests_outlive_their_connection),
+    };
+    return check_main("connection", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* Three whole nodes: what a client's admin request waits for when the active controller has just been killed. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
@@ -7,7 +7,7 @@
 static int32_t active_controller(const struct fixture *f)
 {
     for (int32_t i = 0; i < f->node_count; i++)
-        if (sim_node_is_running(f->nodes[i].node) && controller_node_is_leader(f->nodes[i].controller)) return i;
+        if (sim_node_is_running(f->nodes[i].host.node) && controller_node_is_leader(f->nodes[i].controller)) return i;
     return -1;
 }
 
@@ -19,7 +19,7 @@ START_TEST(a_topic_is_created_within_60_ms_of_the_controllers_death)
     int32_t killed = active_controller(f);
     fixture_connect_to(f, (killed + 1 + _i % 2) % 3);
     ck_assert_int_eq(fixture_create_topic(f, "before", 1), KAFKA_NONE);
-    sim_node_crash(f->nodes[killed].node, SIM_CRASH_PROCESS);
+    sim_node_crash(f->nodes[killed].host.node, SIM_CRASH_PROCESS);
     sim_run_for(f->sim, _i * 3 * SIM_MS);
     int64_t began_us = sim_now_us(f->sim);
     f->node_count = 2; /* replicas */
@@ -34,10 +34,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("controller_death");
-    TCase *tests = tcase_create("controller_death");
-    tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, a_topic_is_created_within_60_ms_of_the_controllers_death, 0, 40);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(a_topic_is_created_within_60_ms_of_the_controllers_death, 0, 40),
+    };
+    return check_main("controller_death", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* What the active controller's log tells an operator: who changed what, and what became of partitions. */
 #include "common/config/config.h"
 #include "controller/node/change_text.h"
-#include "tests/node/controller_fixture.h"
+#include "tests/node/fixture/controllers.h"
 #include "tests/unit/suite.h"
 
 static char lines[1 << 20];
@@ -24,22 +24,21 @@ static uint32_t count_lines(const char *part)
 }
 #define ck_assert_told(part) ck_assert_msg(count_lines(part) == 1, "told %u times: %s\n%s", count_lines(part), part, lines)
 
-static void listen_to(struct cluster *cluster)
+static void listen_to(struct controllers *cluster)
 {
-    ck_assert(sim_wait(cluster->sim, is_settled, cluster, 10 * SIM_SECOND));
+    ck_assert(sim_wait(cluster->sim, controllers_are_settled, cluster, 10 * SIM_SECOND));
     for (int32_t i = 0; i < cluster->count; i++) cluster->brokers[i].controller_env->logger = &READER;
     lines[lines_size = 0] = 0;
 }
 
 START_TEST(a_change_is_told_with_its_client_once_it_is_committed)
 {
-    struct cluster cluster;
-    struct admin admin;
-    start_cluster(&cluster, 3, 1);
+    struct controllers cluster;
+    controllers_start(&cluster, 3, 1);
     listen_to(&cluster);
-    create_topic(&cluster, "orders", 3, 2, KAFKA_NONE);
+    controllers_create_topic(&cluster, "orders", 3, 2, KAFKA_NONE);
     ck_assert_told("INFO client the-tool at 10.1.2.3 (User:ops) created 1 topic: orders (partitions 3, replicas 2)");
-    create_topic(&cluster, "orders", 3, 2, KAFKA_TOPIC_ALREADY_EXISTS);
+    controllers_create_topic(&cluster, "orders", 3, 2, KAFKA_TOPIC_ALREADY_EXISTS);
     ck_assert_uint_eq(count_lines("created"), 1);
     struct incremental_alter_configs_request_configs configs[] = {
         {.name = SLICE_LITERAL("cleanup.policy"), .value = SLICE_LITERAL("compact")},
@@ -48,27 +47,25 @@ START_TEST(a_change_is_told_with_its_client_once_it_is_committed)
         .resource_type = 2, .resource_name = SLICE_LITERAL("orders"), .configs = configs, .configs_count = 2};
     struct incremental_alter_configs_request change = {.resources = &resource, .resources_count = 1, .validate_only = true};
     struct incremental_alter_configs_response changed;
-    admin_request(&cluster, &admin, 0, API_INCREMENTAL_ALTER_CONFIGS, 1, &change, &changed);
-    arena_deinit(&admin.arena);
+    controllers_forward(&cluster, 0, API_INCREMENTAL_ALTER_CONFIGS, 1, &change, &changed);
     ck_assert_msg(count_lines("setting") == 0, "a check changes nothing");
     change.validate_only = false;
-    admin_request(&cluster, &admin, 0, API_INCREMENTAL_ALTER_CONFIGS, 1, &change, &changed);
-    arena_deinit(&admin.arena);
+    controllers_forward(&cluster, 0, API_INCREMENTAL_ALTER_CONFIGS, 1, &change, &changed);
     ck_assert_told("changed 2 settings: topic orders: cleanup.policy=compact, topic orders: retention.ms removed");
     ck_assert_told("WARN topic orders has cleanup.policy=compact, which does nothing yet");
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
 }
 END_TEST
 
 START_TEST(leaders_that_move_and_partitions_without_any_are_told_together)
 {
-    struct cluster cluster;
-    start_cluster(&cluster, 3, 2);
+    struct controllers cluster;
+    controllers_start(&cluster, 3, 2);
     listen_to(&cluster);
-    create_topic(&cluster, "wide", 90, 3, KAFKA_NONE);
-    create_topic(&cluster, "single", 30, 1, KAFKA_NONE);
-    int32_t killed = (leader_of(&cluster) + 1) % 3;
-    sim_node_crash(cluster.hosts[killed], SIM_CRASH_PROCESS);
+    controllers_create_topic(&cluster, "wide", 90, 3, KAFKA_NONE);
+    controllers_create_topic(&cluster, "single", 30, 1, KAFKA_NONE);
+    int32_t killed = (controllers_leader(&cluster) + 1) % 3;
+    sim_node_crash(cluster.brokers[killed].host.node, SIM_CRASH_PROCESS);
     sim_run_for(cluster.sim, 8 * SIM_SECOND);
     ck_assert_told("INFO 30 partitions have other leaders: wide-");
     ck_assert_told(" and 25 more");
@@ -76,23 +73,23 @@ START_TEST(leaders_that_move_and_partitions_without_any_are_told_together)
     char needed[32];
     snprintf(needed, sizeof needed, "(broker %d)", killed);
     ck_assert_uint_eq(count_lines(needed), 5);
-    sim_node_start(cluster.hosts[killed]);
-    ck_assert(sim_wait(cluster.sim, is_settled, &cluster, 10 * SIM_SECOND));
+    sim_node_start(cluster.brokers[killed].host.node);
+    ck_assert(sim_wait(cluster.sim, controllers_are_settled, &cluster, 10 * SIM_SECOND));
     sim_run_for(cluster.sim, 8 * SIM_SECOND);
     ck_assert_told("INFO 10 partitions are online again: single-");
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
 }
 END_TEST
 
 /* It led all the time what only it has, and leaves and comes back within milliseconds when it is heard of again. */
 START_TEST(a_gap_in_the_network_is_no_news_of_what_nobody_else_has)
 {
-    struct cluster cluster;
-    start_cluster(&cluster, 3, 4);
+    struct controllers cluster;
+    controllers_start(&cluster, 3, 4);
     listen_to(&cluster);
-    create_topic(&cluster, "single", 9, 1, KAFKA_NONE);
+    controllers_create_topic(&cluster, "single", 9, 1, KAFKA_NONE);
     sim_run_for(cluster.sim, 2 * SIM_SECOND);
-    int32_t absent = (leader_of(&cluster) + 1) % 3;
+    int32_t absent = (controllers_leader(&cluster) + 1) % 3;
     sim_net_partition(cluster.sim, 1u << absent, 7u & ~(1u << absent));
     sim_run_for(cluster.sim, 1500 * SIM_MS);
     sim_net_heal(cluster.sim);
@@ -101,28 +98,28 @@ START_TEST(a_gap_in_the_network_is_no_news_of_what_nobody_else_has)
     snprintf(heard, sizeof heard, "INFO broker %d is heard of again", absent);
     ck_assert_told(heard);
     ck_assert_msg(count_lines("offline") + count_lines("online") == 0, "%s", lines);
-    ck_assert(is_settled(&cluster));
-    sim_destroy(cluster.sim);
+    ck_assert(controllers_are_settled(&cluster));
+    controllers_end(&cluster);
 }
 END_TEST
 
 /* It comes back with another disk, and nobody has what was on the first. */
 START_TEST(partitions_whose_last_complete_replica_is_gone_are_told_with_the_way_out)
 {
-    struct cluster cluster;
-    start_cluster(&cluster, 3, 5);
+    struct controllers cluster;
+    controllers_start(&cluster, 3, 5);
     listen_to(&cluster);
-    create_topic(&cluster, "single", 9, 1, KAFKA_NONE);
-    int32_t replaced = (leader_of(&cluster) + 1) % 3;
-    sim_node_crash(cluster.hosts[replaced], SIM_CRASH_PROCESS);
+    controllers_create_topic(&cluster, "single", 9, 1, KAFKA_NONE);
+    int32_t replaced = (controllers_leader(&cluster) + 1) % 3;
+    sim_node_crash(cluster.brokers[replaced].host.node, SIM_CRASH_PROCESS);
     sim_run_for(cluster.sim, 8 * SIM_SECOND);
-    cluster.disk = 100;
-    sim_node_start(cluster.hosts[replaced]);
+    cluster.brokers[replaced].disk = 100;
+    sim_node_start(cluster.brokers[replaced].host.node);
     sim_run_for(cluster.sim, 8 * SIM_SECOND);
     ck_assert_told("ERROR 3 partitions have no replica left that proves to have all records");
     ck_assert_told("kafka-leader-election.sh --election-type unclean");
     ck_assert_uint_eq(count_lines("online again"), 0);
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
 }
 END_TEST
 
@@ -168,8 +165,7 @@ END_TEST
 /* It was on when the cluster was born, and has gone from the file since. */
 START_TEST(an_unclean_setting_of_the_metadata_is_told_with_the_way_to_remove_it)
 {
-    struct cluster cluster;
-    struct admin admin;
+    struct controllers cluster;
     static struct config file;
     config_init(&file, NULL, NULL);
     ck_assert_int_eq(config_finish(&file), ERR_OK);
@@ -179,31 +175,28 @@ START_TEST(an_unclean_setting_of_the_metadata_is_told_with_the_way_to_remove_it)
         .resource_type = 4, .resource_name = SLICE_LITERAL(""), .configs = &config, .configs_count = 1};
     struct incremental_alter_configs_request change = {.resources = &resource, .resources_count = 1};
     struct incremental_alter_configs_response changed;
-    start_cluster(&cluster, 3, 3);
+    controllers_start(&cluster, 3, 3);
     listen_to(&cluster);
     for (int32_t i = 0; i < 3; i++) cluster.brokers[i].controller->config.settings.file = &file;
-    admin_request(&cluster, &admin, 0, API_INCREMENTAL_ALTER_CONFIGS, 1, &change, &changed);
-    arena_deinit(&admin.arena);
-    sim_node_crash(cluster.hosts[leader_of(&cluster)], SIM_CRASH_PROCESS);
+    controllers_forward(&cluster, 0, API_INCREMENTAL_ALTER_CONFIGS, 1, &change, &changed);
+    sim_node_crash(cluster.brokers[controllers_leader(&cluster)].host.node, SIM_CRASH_PROCESS);
     sim_run_for(cluster.sim, 2 * SIM_SECOND);
     ck_assert_told("--delete-config unclean.leader.election.enable");
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
     config_deinit(&file);
 }
 END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("controller_news");
-    TCase *tests = tcase_create("controller_news");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, a_change_is_told_with_its_client_once_it_is_committed);
-    tcase_add_test(tests, leaders_that_move_and_partitions_without_any_are_told_together);
-    tcase_add_test(tests, a_gap_in_the_network_is_no_news_of_what_nobody_else_has);
-    tcase_add_test(tests, partitions_whose_last_complete_replica_is_gone_are_told_with_the_way_out);
-    tcase_add_test(tests, an_unclean_setting_of_the_metadata_is_told_with_the_way_to_remove_it);
-    tcase_add_test(tests, values_that_may_be_secret_are_not_told);
-    tcase_add_test(tests, a_thousand_topics_make_one_line);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_change_is_told_with_its_client_once_it_is_committed),
+        TEST(leaders_that_move_and_partitions_without_any_are_told_together),
+        TEST(a_gap_in_the_network_is_no_news_of_what_nobody_else_has),
+        TEST(partitions_whose_last_complete_replica_is_gone_are_told_with_the_way_out),
+        TEST(an_unclean_setting_of_the_metadata_is_told_with_the_way_to_remove_it),
+        TEST(values_that_may_be_secret_are_not_told),
+        TEST(a_thousand_topics_make_one_line),
+    };
+    return check_main("controller_news", tests, COUNT_OF(tests), NULL, NULL);
 }

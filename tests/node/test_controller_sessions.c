@@ -1,13 +1,13 @@
 /* What the active controller does about brokers that live but cannot lead: full disks, cut networks. */
-#include "tests/node/controller_fixture.h"
+#include "tests/node/fixture/controllers.h"
 #include "tests/unit/suite.h"
 
-static const struct image_topic *topic_seen_by(const struct cluster *cluster, int32_t id)
+static const struct image_topic *topic_seen_by(const struct controllers *cluster, int32_t id)
 {
     return image_topic_by_name(&cluster->brokers[id].image, SLICE_LITERAL("t"));
 }
 
-static int32_t led_by(const struct cluster *cluster, int32_t id)
+static int32_t led_by(const struct controllers *cluster, int32_t id)
 {
     int32_t count = 0;
     const struct image_topic *topic = topic_seen_by(cluster, id);
@@ -18,40 +18,38 @@ static int32_t led_by(const struct cluster *cluster, int32_t id)
 static bool leads_nothing(void *context)
 {
     const struct model_broker *broker = context;
-    return led_by(broker->cluster, broker->id) == 0;
+    return led_by(CONTAINER_OF(broker->peers, struct controllers, brokers[0]), broker->id) == 0;
 }
 
 static void set_full(struct model_broker *broker, bool is_full)
 {
     broker->is_full = is_full;
-    env_timer_set(broker->env, &broker->timer, env_now_us(broker->env));
+    env_timer_set(broker->host.env, &broker->timer, env_now_us(broker->host.env));
 }
 
 START_TEST(q_leader_a_full_broker_gives_its_leaderships_away_and_tells_the_next_controller)
 {
-    struct cluster cluster;
-    start_cluster(&cluster, 3, (uint64_t)_i + 700);
-    ck_assert(sim_wait(cluster.sim, is_settled, &cluster, 10 * SIM_SECOND));
-    create_topic(&cluster, "t", 9, 3, KAFKA_NONE);
-    struct model_broker *broker = &cluster.brokers[(leader_of(&cluster) + 1) % 3];
+    struct controllers cluster;
+    controllers_begin(&cluster, 3, (uint64_t)_i + 700);
+    controllers_create_topic(&cluster, "t", 9, 3, KAFKA_NONE);
+    struct model_broker *broker = &cluster.brokers[(controllers_leader(&cluster) + 1) % 3];
     ck_assert_int_eq(led_by(&cluster, broker->id), 3);
     set_full(broker, true);
     ck_assert(sim_wait(cluster.sim, leads_nothing, broker, 50 * SIM_MS));
-    int32_t controller = leader_of(&cluster);
-    sim_node_crash(cluster.hosts[controller], SIM_CRASH_PROCESS);
+    int32_t controller = controllers_leader(&cluster);
+    sim_node_crash(cluster.brokers[controller].host.node, SIM_CRASH_PROCESS);
     sim_run_for(cluster.sim, 5 * SIM_SECOND);
     ck_assert_int_eq(led_by(&cluster, broker->id), 0);
     ck_assert_int_ne(topic_seen_by(&cluster, broker->id)->partitions[0].leader, NO_LEADER);
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
 }
 END_TEST
 
 START_TEST(q_leader_where_all_brokers_are_full_leaderships_stay)
 {
-    struct cluster cluster;
-    start_cluster(&cluster, 3, 710);
-    ck_assert(sim_wait(cluster.sim, is_settled, &cluster, 10 * SIM_SECOND));
-    create_topic(&cluster, "t", 9, 3, KAFKA_NONE);
+    struct controllers cluster;
+    controllers_begin(&cluster, 3, 710);
+    controllers_create_topic(&cluster, "t", 9, 3, KAFKA_NONE);
     for (int32_t i = 0; i < 3; i++) set_full(&cluster.brokers[i], true);
     sim_run_for(cluster.sim, 5 * SIM_SECOND);
     const struct image_topic *topic = topic_seen_by(&cluster, 0);
@@ -59,19 +57,19 @@ START_TEST(q_leader_where_all_brokers_are_full_leaderships_stay)
     int64_t index = cluster.brokers[0].image.index;
     sim_run_for(cluster.sim, 10 * SIM_SECOND);
     ck_assert_msg(cluster.brokers[0].image.index == index, "nothing moves to and fro");
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
 }
 END_TEST
 
 /* ---- cut off --------------------------------------------------------------------------------------------------------- */
 
 /* Nothing passes between the node and all others, in either direction, and nobody is told. */
-static void black_hole(const struct cluster *cluster, int32_t id)
+static void black_hole(const struct controllers *cluster, int32_t id)
 {
     for (int32_t i = 0; i < cluster->count; i++) {
         if (i == id) continue;
-        sim_net_block(cluster->sim, cluster->hosts[i], cluster->hosts[id]);
-        sim_net_block(cluster->sim, cluster->hosts[id], cluster->hosts[i]);
+        sim_net_block(cluster->sim, cluster->brokers[i].host.node, cluster->brokers[id].host.node);
+        sim_net_block(cluster->sim, cluster->brokers[id].host.node, cluster->brokers[i].host.node);
     }
 }
 
@@ -80,7 +78,7 @@ static int32_t absent;
 /* Seen by the others: it leads nothing, is in no ISR, and everything has a leader. */
 static bool is_replaced(void *context)
 {
-    const struct cluster *cluster = context;
+    const struct controllers *cluster = context;
     const struct image_topic *topic = topic_seen_by(cluster, (absent + 1) % cluster->count);
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct image_partition *p = &topic->partitions[i];
@@ -89,15 +87,15 @@ static bool is_replaced(void *context)
     return true;
 }
 
-static void begin_with_topic(struct cluster *cluster, int32_t voters, int32_t count, uint64_t seed)
+static void begin_with_topic(struct controllers *cluster, int32_t voters, int32_t count, uint64_t seed)
 {
-    start_mixed_cluster(cluster, voters, count, seed);
-    ck_assert(sim_wait(cluster->sim, is_settled, cluster, 10 * SIM_SECOND));
-    create_topic(cluster, "t", 9, (int16_t)(count < 3 ? count : 3), KAFKA_NONE);
+    controllers_start_mixed(cluster, voters, count, seed);
+    ck_assert(sim_wait(cluster->sim, controllers_are_settled, cluster, 10 * SIM_SECOND));
+    controllers_create_topic(cluster, "t", 9, (int16_t)(count < 3 ? count : 3), KAFKA_NONE);
     sim_run_for(cluster->sim, 2 * SIM_SECOND);
 }
 
-static bool is_active_for(const struct cluster *cluster, int32_t viewer, int32_t id)
+static bool is_active_for(const struct controllers *cluster, int32_t viewer, int32_t id)
 {
     return image_is_active(&cluster->brokers[viewer].image, id);
 }
@@ -108,9 +106,9 @@ START_TEST(q_leader_a_machine_that_is_cut_off_is_replaced_in_1500_ms)
     static const int32_t shapes[][2] = {{3, 3}, {1, 3}, {3, 5}, {5, 5}};
     const int32_t *shape = shapes[_i % 4];
     bool is_controller = _i / 4 % 2 && shape[0] > 1;
-    struct cluster cluster;
+    struct controllers cluster;
     begin_with_topic(&cluster, shape[0], shape[1], (uint64_t)_i + 800);
-    absent = is_controller ? leader_of(&cluster) : (leader_of(&cluster) + 1) % shape[1];
+    absent = is_controller ? controllers_leader(&cluster) : (controllers_leader(&cluster) + 1) % shape[1];
     int64_t begin = sim_now_us(cluster.sim);
     black_hole(&cluster, absent);
     ck_assert_msg(sim_wait(cluster.sim, is_replaced, &cluster, 1500 * SIM_MS), "node %d still leads", absent);
@@ -119,47 +117,47 @@ START_TEST(q_leader_a_machine_that_is_cut_off_is_replaced_in_1500_ms)
     sim_run_until(cluster.sim, begin + 12 * SIM_SECOND);
     ck_assert(!is_active_for(&cluster, other, absent));
     sim_net_heal(cluster.sim);
-    ck_assert(sim_wait(cluster.sim, is_settled, &cluster, 15 * SIM_SECOND));
-    sim_destroy(cluster.sim);
+    ck_assert(sim_wait(cluster.sim, controllers_are_settled, &cluster, 15 * SIM_SECOND));
+    controllers_end(&cluster);
 }
 END_TEST
 
 /* SIGSTOP: its kernel goes on accepting. */
 START_TEST(q_leader_a_process_that_stands_still_for_5_s_is_not_replaced)
 {
-    struct cluster cluster;
+    struct controllers cluster;
     begin_with_topic(&cluster, 3, 3, (uint64_t)_i + 830);
-    int32_t controller = leader_of(&cluster), stopped = (controller + 1) % 3;
+    int32_t controller = controllers_leader(&cluster), stopped = (controller + 1) % 3;
     int64_t index = cluster.brokers[controller].image.index;
-    sim_node_pause(cluster.hosts[stopped]);
+    sim_node_pause(cluster.brokers[stopped].host.node);
     sim_run_for(cluster.sim, 5 * SIM_SECOND);
     ck_assert_int_eq(cluster.brokers[controller].image.index, index);
-    sim_node_resume(cluster.hosts[stopped]);
+    sim_node_resume(cluster.brokers[stopped].host.node);
     sim_run_for(cluster.sim, 5 * SIM_SECOND);
     ck_assert_int_eq(cluster.brokers[controller].image.index, index);
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
 }
 END_TEST
 
 /* The controller misses it, a majority does not. */
 START_TEST(q_leader_one_broken_link_replaces_nobody)
 {
-    struct cluster cluster;
+    struct controllers cluster;
     begin_with_topic(&cluster, 3, 3, (uint64_t)_i + 840);
-    int32_t controller = leader_of(&cluster), other = (controller + 1) % 3;
+    int32_t controller = controllers_leader(&cluster), other = (controller + 1) % 3;
     int64_t index = cluster.brokers[controller].image.index;
-    sim_net_block(cluster.sim, cluster.hosts[other], cluster.hosts[controller]);
-    sim_net_block(cluster.sim, cluster.hosts[controller], cluster.hosts[other]);
+    sim_net_block(cluster.sim, cluster.brokers[other].host.node, cluster.brokers[controller].host.node);
+    sim_net_block(cluster.sim, cluster.brokers[controller].host.node, cluster.brokers[other].host.node);
     sim_run_for(cluster.sim, 1900 * SIM_MS); /* Raft's patience with a silent leader is 2 s */
     ck_assert_int_eq(cluster.brokers[controller].image.index, index);
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
 }
 END_TEST
 
 /* Of two nobody can tell who is cut off. */
 START_TEST(q_leader_one_of_two_keeps_its_session)
 {
-    struct cluster cluster;
+    struct controllers cluster;
     begin_with_topic(&cluster, 1, 2, 850);
     int64_t index = cluster.brokers[0].image.index;
     black_hole(&cluster, 1);
@@ -167,35 +165,28 @@ START_TEST(q_leader_one_of_two_keeps_its_session)
     ck_assert_int_eq(cluster.brokers[0].image.index, index);
     sim_run_for(cluster.sim, 6 * SIM_SECOND);
     ck_assert(!is_active_for(&cluster, 0, 1));
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
 }
 END_TEST
 
 /* A moment without network: what it led comes back. */
 START_TEST(q_leader_who_is_heard_of_again_is_in_time)
 {
-    struct cluster cluster;
+    struct controllers cluster;
     begin_with_topic(&cluster, 3, 3, (uint64_t)_i + 860);
-    absent = (leader_of(&cluster) + 1) % 3;
+    absent = (controllers_leader(&cluster) + 1) % 3;
     black_hole(&cluster, absent);
     ck_assert(sim_wait(cluster.sim, is_replaced, &cluster, 1500 * SIM_MS));
     sim_net_heal(cluster.sim);
     sim_run_for(cluster.sim, 3 * SIM_SECOND);
-    ck_assert_msg(!reach_has_cut_off(&cluster.brokers[leader_of(&cluster)].controller->reach), "its replicas may join again");
-    ck_assert(is_settled(&cluster));
-    sim_destroy(cluster.sim);
+    ck_assert_msg(!reach_has_cut_off(&cluster.brokers[controllers_leader(&cluster)].controller->reach), "its replicas may join again");
+    ck_assert(controllers_are_settled(&cluster));
+    controllers_end(&cluster);
 }
 END_TEST
 
-static void ignore_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void report_silent(struct controllers *cluster, int32_t witness, int32_t silent)
 {
-    (void)call, (void)err, (void)frame, (void)body, (void)now_us;
-}
-
-static void report_silent(struct cluster *cluster, int32_t witness, int32_t silent)
-{
-    struct channel_call call = {.api_key = PRIVATE_API_WATCH, .done = ignore_answer};
-    struct channel_handler handler = {.on_closed = on_admin_closed};
     Skiff__Sender sender;
     Skiff__ProbeReport report, *reports = &report;
     Skiff__WatchRequest request;
@@ -205,58 +196,54 @@ static void report_silent(struct cluster *cluster, int32_t witness, int32_t sile
     sender.node_id = witness;
     report.broker_id = silent, report.is_silent = true;
     request.sender = &sender, request.n_reports = 1, request.reports = &reports;
-    struct env_piece piece = env_piece_buf(pb_pack(&request.base));
-    struct channel *channel = channel_open(cluster->brokers[witness].env, sim_node_host(cluster->hosts[leader_of(cluster)]),
-                                           CONTROLLER_PORT, "witness", SIM_SECOND, 1 << 20, &handler);
-    channel_send(channel, &call, &piece, 1, SIM_SECOND);
+    caller_connect(&cluster->caller, &cluster->brokers[witness].host, &cluster->brokers[controllers_leader(cluster)].host, CONTROLLER_PORT);
+    caller_send_raw(&cluster->caller, PRIVATE_API_WATCH, 0, false, pb_pack(&request.base));
     sim_run_for(cluster->sim, 10 * SIM_MS);
-    channel_close(channel);
+    caller_disconnect(&cluster->caller);
 }
 
 /* Two missed it for a moment, and it is elected again, or was never replaced. */
 START_TEST(q_leader_the_active_controller_is_not_cut_off)
 {
-    struct cluster cluster;
+    struct controllers cluster;
     begin_with_topic(&cluster, 3, 3, 870);
-    int32_t controller = leader_of(&cluster);
+    int32_t controller = controllers_leader(&cluster);
     for (int32_t i = 1; i < 3; i++) report_silent(&cluster, (controller + i) % 3, controller);
     ck_assert(!reach_has_cut_off(&cluster.brokers[controller].controller->reach));
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
 }
 END_TEST
 
 /* ---- answers --------------------------------------------------------------------------------------------------------- */
 
-static bool has_leader(void *context) { return leader_of(context) >= 0; }
+static bool has_leader(void *context) { return controllers_leader(context) >= 0; }
 
 START_TEST(a_topic_is_created_quickly_after_the_controller_was_killed)
 {
-    struct cluster cluster;
+    struct controllers cluster;
     begin_with_topic(&cluster, 3, 3, (uint64_t)_i + 900);
-    int32_t killed = leader_of(&cluster);
-    sim_node_crash(cluster.hosts[killed], SIM_CRASH_PROCESS);
+    int32_t killed = controllers_leader(&cluster);
+    sim_node_crash(cluster.brokers[killed].host.node, SIM_CRASH_PROCESS);
     ck_assert(sim_wait(cluster.sim, has_leader, &cluster, SIM_SECOND));
     int64_t begin = sim_now_us(cluster.sim);
-    create_topic(&cluster, "u", 3, 2, KAFKA_NONE);
+    controllers_create_topic(&cluster, "u", 3, 2, KAFKA_NONE);
     ck_assert_msg(sim_now_us(cluster.sim) - begin < 100 * SIM_MS, "took %lld us", (long long)(sim_now_us(cluster.sim) - begin));
-    sim_destroy(cluster.sim);
+    controllers_end(&cluster);
 }
 END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("controller_sessions");
-    TCase *tests = tcase_create("controller_sessions");
-    tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, q_leader_a_full_broker_gives_its_leaderships_away_and_tells_the_next_controller, 0, 5);
-    tcase_add_test(tests, q_leader_where_all_brokers_are_full_leaderships_stay);
-    tcase_add_loop_test(tests, q_leader_a_machine_that_is_cut_off_is_replaced_in_1500_ms, 0, 24);
-    tcase_add_loop_test(tests, q_leader_a_process_that_stands_still_for_5_s_is_not_replaced, 0, 5);
-    tcase_add_loop_test(tests, q_leader_one_broken_link_replaces_nobody, 0, 5);
-    tcase_add_test(tests, q_leader_the_active_controller_is_not_cut_off);
-    tcase_add_test(tests, q_leader_one_of_two_keeps_its_session);
-    tcase_add_loop_test(tests, q_leader_who_is_heard_of_again_is_in_time, 0, 5);
-    tcase_add_loop_test(tests, a_topic_is_created_quickly_after_the_controller_was_killed, 0, 10);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(q_leader_a_full_broker_gives_its_leaderships_away_and_tells_the_next_controller, 0, 5),
+        TEST(q_leader_where_all_brokers_are_full_leaderships_stay),
+        TEST_LOOP(q_leader_a_machine_that_is_cut_off_is_replaced_in_1500_ms, 0, 24),
+        TEST_LOOP(q_leader_a_process_that_stands_still_for_5_s_is_not_replaced, 0, 5),
+        TEST_LOOP(q_leader_one_broken_link_replaces_nobody, 0, 5),
+        TEST(q_leader_the_active_controller_is_not_cut_off),
+        TEST(q_leader_one_of_two_keeps_its_session),
+        TEST_LOOP(q_leader_who_is_heard_of_again_is_in_time, 0, 5),
+        TEST_LOOP(a_topic_is_created_quickly_after_the_controller_was_killed, 0, 10),
+    };
+    return check_main("controller_sessions", tests, COUNT_OF(tests), NULL, NULL);
 }

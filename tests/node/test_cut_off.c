@@ -1,12 +1,12 @@
 /* Three whole nodes, one of which loses its network for a moment and without a sign. Who decides what is in test_controller_sessions.c. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
 
 static const struct image_partition *partition_seen_by(const struct fixture *f, int32_t node)
 {
-    return &image_topic_by_name(broker_node_image(f->nodes[node].broker), SLICE_LITERAL("idle"))->partitions[0];
+    return &fixture_topic(f, node, "idle")->partitions[0];
 }
 
 static int32_t absent;
@@ -42,10 +42,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("cut_off");
-    TCase *tests = tcase_create("cut_off");
-    tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, p_isr_an_idle_replica_is_back_in_sync_after_a_gap_in_its_network, 0, 12);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(p_isr_an_idle_replica_is_back_in_sync_after_a_gap_in_its_network, 0, 12),
+    };
+    return check_main("cut_off", tests, COUNT_OF(tests), NULL, NULL);
 }

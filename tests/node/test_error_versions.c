@@ -1,5 +1,5 @@
 /* Errors that are younger than a version of an API: clients of that version do not know them, so they get an older one. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
@@ -100,36 +100,7 @@ START_TEST(deletion_that_is_switched_off_is_an_invalid_request_to_old_clients)
 }
 END_TEST
 
-/* A fetch that waits on a connection of its own. */
-struct waiting_fetch {
-    struct channel_call call;
-    struct channel *channel;
-    bool is_answered;
-    int16_t version, error;
-};
-
-static void on_fetched(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
-{
-    struct waiting_fetch *w = call->user;
-    struct arena arena;
-    (void)frame, (void)now_us;
-    arena_init(&arena, 1 << 20);
-    struct fetch_response *response = arena_alloc(&arena, sizeof *response);
-    ck_assert_int_eq(err, ERR_OK);
-    ck_assert_int_eq(codec_decode_exact(KMSG_FETCH_RESPONSE, w->version, body, &arena, response), ERR_OK);
-    ck_assert_int_eq(response->responses_count, 1);
-    w->error = response->responses[0].partitions[0].error_code;
-    w->is_answered = true;
-    arena_deinit(&arena);
-}
-static void on_waiting_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
-{
-    (void)user, (void)channel, (void)now_us;
-    ck_abort_msg("the connection of the waiting fetch: %s", err_text(err));
-}
-static bool is_answered(void *context) { return ((const struct waiting_fetch *)context)->is_answered; }
-
-static void begin_fetch(struct fixture *f, struct waiting_fetch *w, struct uuid topic_id, const char *name)
+static void begin_fetch(struct caller *caller, int16_t version, struct uuid topic_id, const char *name)
 {
     struct fetch_request_partitions partition = {
         .current_leader_epoch = -1, .last_fetched_epoch = -1, .log_start_offset = -1, .partition_max_bytes = 1000};
@@ -143,30 +114,26 @@ static void begin_fetch(struct fixture *f, struct waiting_fetch *w, struct uuid 
                                     .topics = &topics,
                                     .topics_count = 1,
                                     .rack_id = SLICE_LITERAL("")};
-    struct writer body;
-    writer_init(&body, 256);
-    ck_assert_int_eq(codec_encode(KMSG_FETCH_REQUEST, w->version, &request, &body), ERR_OK);
-    struct env_piece piece = env_piece_buf(writer_take(&body));
-    w->call = (struct channel_call){
-        .api_key = API_FETCH, .api_version = w->version, .is_flexible = w->version >= 12, .done = on_fetched, .user = w};
-    w->channel =
-        channel_open(f->client, "node", 9092, "waiting", SIM_SECOND, 1 << 20, &(struct channel_handler){.on_closed = on_waiting_closed});
-    channel_send(w->channel, &w->call, &piece, 1, 60 * SIM_SECOND);
+    caller_send(caller, API_FETCH, version, &request);
 }
 
 START_TEST(a_waiting_fetch_is_told_of_a_deletion_in_its_own_words)
 {
     for (int16_t version = 11; version <= 13; version++) {
         struct fixture *f = fixture_create("");
-        struct waiting_fetch w = {.version = version};
+        struct caller w = {0};
         ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
-        begin_fetch(f, &w, image_topic_by_name(broker_node_image(f->broker), SLICE_LITERAL("events"))->id, "events");
+        caller_connect(&w, &f->client, &f->nodes[0].host, BROKER_PORT);
+        begin_fetch(&w, version, fixture_topic(f, 0, "events")->id, "events");
         sim_run_for(f->sim, SIM_SECOND);
         ck_assert(!w.is_answered);
         ck_assert_int_eq(delete_topic(f, 6, "events"), 0);
-        ck_assert(sim_wait(f->sim, is_answered, &w, 10 * SIM_SECOND));
-        ck_assert_int_eq(w.error, version < 13 ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_UNKNOWN_TOPIC_ID);
-        channel_close(w.channel);
+        ck_assert(caller_wait(&w, 10 * SIM_SECOND));
+        const struct fetch_response *response = caller_answer(&w);
+        ck_assert_int_eq(response->responses_count, 1);
+        ck_assert_int_eq(response->responses[0].partitions[0].error_code,
+                         version < 13 ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_UNKNOWN_TOPIC_ID);
+        caller_end(&w);
         fixture_end(f);
     }
 }
@@ -174,14 +141,12 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("errors of versions");
-    TCase *tcase = tcase_create("errors of versions");
-    tcase_set_timeout(tcase, 300);
-    tcase_add_test(tcase, older_clients_get_older_errors);
-    tcase_add_test(tcase, only_who_names_ids_is_told_of_them);
-    tcase_add_test(tcase, errors_are_replaced_wherever_they_stand_in_an_answer);
-    tcase_add_test(tcase, deletion_that_is_switched_off_is_an_invalid_request_to_old_clients);
-    tcase_add_test(tcase, a_waiting_fetch_is_told_of_a_deletion_in_its_own_words);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(older_clients_get_older_errors),
+        TEST(only_who_names_ids_is_told_of_them),
+        TEST(errors_are_replaced_wherever_they_stand_in_an_answer),
+        TEST(deletion_that_is_switched_off_is_an_invalid_request_to_old_clients),
+        TEST(a_waiting_fetch_is_told_of_a_deletion_in_its_own_words),
+    };
+    return check_main("errors of versions", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,12 +1,12 @@
 /* A cluster some of whose disks are full: who leads, who is in sync, what producers are told, and how it ends. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 #include "tests/unit/suite.h"
 
 #define VOLUME ((int64_t)16 << 20)
 
 static const struct image_partition *seen_by(const struct fixture *f, int32_t node)
 {
-    return &image_topic_by_name(broker_node_image(f->nodes[node].broker), SLICE_LITERAL("events"))->partitions[0];
+    return &fixture_topic(f, node, "events")->partitions[0];
 }
 
 static char reason[1024]; /* of the last refusal */
@@ -14,11 +14,8 @@ static char reason[1024]; /* of the last refusal */
 static int16_t produce(struct fixture *f, int16_t acks)
 {
     struct buf *batch = fixture_batch("value");
-    struct produce_request_partition_data data = {.records = buf_slice(batch)};
-    struct produce_request_topic_data topic = {.name = SLICE_LITERAL("events"), .partition_data = &data, .partition_data_count = 1};
-    struct produce_request request = {.acks = acks, .timeout_ms = 30000, .topic_data = &topic, .topic_data_count = 1};
     fixture_connect_to(f, seen_by(f, 0)->leader);
-    const struct produce_response *response = fixture_ask(f, API_PRODUCE, 12, &request);
+    const struct produce_response *response = fixture_produce(f, 12, "events", acks, batch);
     buf_unref(batch);
     const struct produce_response_partition_responses *answer = &response->responses[0].partition_responses[0];
     (void)snprintf(reason, sizeof reason, "%.*s", SLICE_ARG(answer->error_message));
@@ -27,7 +24,7 @@ static int16_t produce(struct fixture *f, int16_t acks)
 
 static void set_space(struct fixture *f, int32_t node, bool has_space)
 {
-    sim_disk_set_capacity(f->nodes[node].node, has_space ? VOLUME : sim_disk_used(f->nodes[node].node) * 21 / 20);
+    sim_disk_set_capacity(f->nodes[node].host.node, has_space ? VOLUME : sim_disk_used(f->nodes[node].host.node) * 21 / 20);
 }
 
 static struct fixture *begin(void)
@@ -92,7 +89,7 @@ END_TEST
 static int64_t end_of(const struct fixture *f, int32_t node)
 {
     struct replica_info info;
-    struct uuid id = image_topic_by_name(broker_node_image(f->nodes[node].broker), SLICE_LITERAL("events"))->id;
+    struct uuid id = fixture_topic(f, node, "events")->id;
     ck_assert(replica_manager_info(broker_node_replicas(f->nodes[node].broker), id, 0, &info));
     return info.log_end;
 }
@@ -151,12 +148,12 @@ START_TEST(a_replica_comes_back_though_its_leader_heard_things_in_the_wrong_orde
     sim_run_for(f->sim, SIM_SECOND);
     ck_assert_int_eq(produce(f, -1), KAFKA_NONE);
     sim_run_for(f->sim, SIM_SECOND);
-    sim_node_pause(f->nodes[leader].node);
+    sim_node_pause(f->nodes[leader].host.node);
     set_space(f, full, false);
     ck_assert(sim_wait(f->sim, sees, &(struct view){f, full, 2}, 3 * SIM_SECOND));
     set_space(f, full, true);
     sim_run_for(f->sim, 1500 * SIM_MS);
-    sim_node_resume(f->nodes[leader].node);
+    sim_node_resume(f->nodes[leader].host.node);
     ck_assert(sim_wait(f->sim, sees, &(struct view){f, leader, 2}, SIM_SECOND));
     ck_assert(sim_wait(f->sim, sees, &(struct view){f, leader, 3}, 10 * SIM_SECOND));
     fixture_end(f);
@@ -167,7 +164,7 @@ static bool is_trimmed(void *context)
 {
     const struct fixture *f = context;
     struct replica_info info;
-    struct uuid id = image_topic_by_name(broker_node_image(f->nodes[0].broker), SLICE_LITERAL("events"))->id;
+    struct uuid id = fixture_topic(f, 0, "events")->id;
     for (int32_t i = 0; i < 3; i++)
         if (!replica_manager_info(broker_node_replicas(f->nodes[i].broker), id, 0, &info) || info.log_start != 1) return false;
     return true;
@@ -179,12 +176,8 @@ START_TEST(records_can_be_deleted_where_all_is_full)
     struct fixture *f = begin();
     for (int32_t i = 0; i < 3; i++) set_space(f, i, false);
     sim_run_for(f->sim, 5 * SIM_SECOND);
-    struct delete_records_request_partitions partition = {.offset = 1};
-    struct delete_records_request_topics topic = {.name = SLICE_LITERAL("events"), .partitions = &partition, .partitions_count = 1};
-    struct delete_records_request request = {.timeout_ms = 10000, .topics = &topic, .topics_count = 1};
     fixture_connect_to(f, seen_by(f, 0)->leader);
-    const struct delete_records_response *response = fixture_ask(f, API_DELETE_RECORDS, 2, &request);
-    ck_assert_int_eq(response->topics[0].partitions[0].error_code, KAFKA_NONE);
+    fixture_delete_records(f, "events", 1);
     ck_assert(is_trimmed(f));
     fixture_end(f);
 }
@@ -192,15 +185,13 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("full disk");
-    TCase *tcase = tcase_create("full disk");
-    tcase_set_timeout(tcase, 300);
-    tcase_add_loop_test(tcase, a_full_follower_holds_nobody_back, 0, 2);
-    tcase_add_test(tcase, a_full_leader_gives_its_leadership_away);
-    tcase_add_test(tcase, full_everywhere_means_refused_and_nothing_else);
-    tcase_add_test(tcase, records_can_be_deleted_where_all_is_full);
-    tcase_add_test(tcase, a_replica_comes_back_though_its_leader_heard_things_in_the_wrong_order);
-    tcase_add_test(tcase, a_leader_names_the_full_disks_of_others);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(a_full_follower_holds_nobody_back, 0, 2),
+        TEST(a_full_leader_gives_its_leadership_away),
+        TEST(full_everywhere_means_refused_and_nothing_else),
+        TEST(records_can_be_deleted_where_all_is_full),
+        TEST(a_replica_comes_back_though_its_leader_heard_things_in_the_wrong_order),
+        TEST(a_leader_names_the_full_disks_of_others),
+    };
+    return check_main("full disk", tests, COUNT_OF(tests), NULL, NULL);
 }

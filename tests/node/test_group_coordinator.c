@@ -1,6 +1,6 @@
 /* The group coordinators of whole nodes in the simulator: who has a group, what outlives its coordinator, and what those who wait
  * are told when it goes. What one coordinator does by itself is in test_group.c and test_group_offsets.c. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "broker/groups/group_coordinator.h"
 #include "common/metrics.h"
@@ -13,10 +13,7 @@
 
 /* ---- what a client does -------------------------------------------------------------------------------------------- */
 
-static const struct image_topic *offsets_topic(const struct fixture *f, int32_t node)
-{
-    return image_topic_by_name(broker_node_image(f->nodes[node].broker), SLICE_LITERAL(OFFSETS_TOPIC));
-}
+static const struct image_topic *offsets_topic(const struct fixture *f, int32_t node) { return fixture_topic(f, node, OFFSETS_TOPIC); }
 
 static int32_t find_once(struct fixture *f, int16_t *error)
 {
@@ -56,10 +53,7 @@ static void send_commit_with(struct fixture *f, const char *member, int32_t gene
                                             .retention_time_ms = -1,
                                             .topics = &topic,
                                             .topics_count = 1};
-    struct writer w;
-    writer_init(&w, 256);
-    ck_assert_int_eq(codec_encode(KMSG_OFFSET_COMMIT_REQUEST, 9, &request, &w), ERR_OK);
-    fixture_send_raw(f, API_OFFSET_COMMIT, 9, true, writer_take(&w));
+    caller_send(&f->caller, API_OFFSET_COMMIT, 9, &request);
 }
 
 static void send_commit(struct fixture *f, const char *member, int32_t generation, int64_t offset)
@@ -69,16 +63,9 @@ static void send_commit(struct fixture *f, const char *member, int32_t generatio
 
 static int16_t commit_error(struct fixture *f)
 {
-    struct arena arena;
-    struct offset_commit_response response;
-    ck_assert(sim_wait(f->sim, fixture_has_answer, f, 60 * SIM_SECOND));
-    ck_assert_int_eq(f->err, ERR_OK);
-    arena_init(&arena, 1 << 16);
-    ck_assert_int_eq(codec_decode_exact(KMSG_OFFSET_COMMIT_RESPONSE, 9, f->body, &arena, &response), ERR_OK);
-    ck_assert_int_eq(response.topics_count, 1);
-    int16_t error = response.topics[0].partitions[0].error_code;
-    arena_deinit(&arena);
-    return error;
+    const struct offset_commit_response *response = caller_answer(&f->caller);
+    ck_assert_int_eq(response->topics_count, 1);
+    return response->topics[0].partitions[0].error_code;
 }
 static int16_t commit_as(struct fixture *f, const char *member, int32_t generation, int64_t offset)
 {
@@ -157,20 +144,13 @@ static void send_join(struct fixture *f, const char *member)
     struct join_group_request request = join_request(&protocol, member);
     writer_init(&w, 256);
     ck_assert_int_eq(codec_encode(KMSG_JOIN_GROUP_REQUEST, 9, &request, &w), ERR_OK);
-    fixture_send_raw(f, API_JOIN_GROUP, 9, true, writer_take(&w));
+    caller_send_raw(&f->caller, API_JOIN_GROUP, 9, true, writer_take(&w));
 }
 
 static int16_t join_answer(struct fixture *f)
 {
-    struct arena arena;
-    struct join_group_response response;
-    ck_assert(sim_wait(f->sim, fixture_has_answer, f, 60 * SIM_SECOND));
-    ck_assert_int_eq(f->err, ERR_OK);
-    arena_init(&arena, 1 << 16);
-    ck_assert_int_eq(codec_decode_exact(KMSG_JOIN_GROUP_RESPONSE, 9, f->body, &arena, &response), ERR_OK);
-    int16_t error = response.error_code;
-    arena_deinit(&arena);
-    return error;
+    const struct join_group_response *response = caller_answer(&f->caller);
+    return response->error_code;
 }
 
 static int16_t sync_as(struct fixture *f, const struct joined *who)
@@ -300,7 +280,7 @@ START_TEST(g_offdur_offsets_members_and_generation_outlive_the_coordinator)
     ck_assert_int_eq(commit_as(f, who.member, who.generation, 41), KAFKA_NONE);
     ck_assert_int_eq(commit_as(f, who.member, who.generation, 42), KAFKA_NONE);
     ck_assert_int_eq(commit_as(f, who.member, who.generation + 1, 43), KAFKA_ILLEGAL_GENERATION);
-    sim_node_crash(f->nodes[first].node, _i ? SIM_CRASH_POWER : SIM_CRASH_PROCESS);
+    sim_node_crash(f->nodes[first].host.node, _i ? SIM_CRASH_POWER : SIM_CRASH_PROCESS);
     (void)find_other(f, first);
     for (int64_t offset = -2; offset < 0;) {
         offset = fetch_offset(f, &error);
@@ -325,8 +305,8 @@ START_TEST(g_offdur_offsets_outlive_all_nodes)
     (void)begin(&f, SETTINGS, 3);
     int16_t error = 0;
     ck_assert_int_eq(commit(f, 7), KAFKA_NONE);
-    for (int32_t i = 0; i < 3; i++) sim_node_crash(f->nodes[i].node, SIM_CRASH_POWER);
-    for (int32_t i = 0; i < 3; i++) sim_node_start(f->nodes[i].node);
+    for (int32_t i = 0; i < 3; i++) sim_node_crash(f->nodes[i].host.node, SIM_CRASH_POWER);
+    for (int32_t i = 0; i < 3; i++) sim_node_start(f->nodes[i].host.node);
     ck_assert(sim_wait(f->sim, fixture_is_active, f, 30 * SIM_SECOND));
     (void)find(f, 1);
     int64_t offset = -2;
@@ -364,7 +344,7 @@ static bool is_led_elsewhere(void *context)
 {
     struct lag *lag = context;
     for (int32_t i = 0; i < 3; i++) {
-        if (i == lag->leader || !sim_node_is_running(lag->f->nodes[i].node)) continue;
+        if (i == lag->leader || !sim_node_is_running(lag->f->nodes[i].host.node)) continue;
         if (offsets_topic(lag->f, i)->partitions[lag->partition].leader != i) continue;
         lag->leader = i;
         return true;
@@ -390,10 +370,10 @@ START_TEST(g_offdur_a_coordinator_that_loads_says_so)
     send_commit(f, "", -1, 8);
     ck_assert(sim_wait(f->sim, is_known_to_leader, &lag, SIM_SECOND));
     int32_t dead = lag.leader;
-    sim_node_crash(f->nodes[dead].node, SIM_CRASH_PROCESS);
+    sim_node_crash(f->nodes[dead].host.node, SIM_CRASH_PROCESS);
     ck_assert(sim_wait(f->sim, is_led_elsewhere, &lag, 20 * SIM_SECOND));
     /* What is committed it learns from the third node: not before it was asked. */
-    sim_net_block(f->sim, f->nodes[3 - dead - lag.leader].node, f->nodes[lag.leader].node);
+    sim_net_block(f->sim, f->nodes[3 - dead - lag.leader].host.node, f->nodes[lag.leader].host.node);
     fixture_connect_to(f, lag.leader);
     if (_i) ck_assert_int_eq(heartbeat(f, &who), KAFKA_NONE); /* of a member that is not known any more: it need not worry yet */
     was_loading = fetch_offset(f, &error) == -2 && error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -413,9 +393,9 @@ START_TEST(a_commit_takes_four_ways_and_one_flush)
     const int64_t way_us = 10 * SIM_MS, flush_us = 3 * SIM_MS;
     (void)begin(&f, SETTINGS, 3);
     sim_net_set_delay(f->sim, way_us, 0);
-    for (int i = 0; i < 3; i++) sim_disk_set_commit_latency(f->nodes[i].node, flush_us, 0);
+    for (int i = 0; i < 3; i++) sim_disk_set_commit_latency(f->nodes[i].host.node, flush_us, 0);
     ck_assert_int_eq(commit(f, 1), KAFKA_NONE);
-    sim_run_for(f->sim, SIM_SECOND); /* the followers wait at the leader again */
+    sim_run_for(f->sim, 250 * SIM_MS); /* the followers are in the middle of their long polls */
     int64_t began_us = sim_now_us(f->sim);
     ck_assert_int_eq(commit(f, 2), KAFKA_NONE);
     int64_t took_us = sim_now_us(f->sim) - began_us;
@@ -444,7 +424,7 @@ static uint64_t bytes_out(const struct replica_manager *manager)
 static void look_at_reading(void *context)
 {
     struct reading *reading = context;
-    if (!sim_node_is_running(reading->f->nodes[0].node) || !reading->f->nodes[0].broker) return;
+    if (!sim_node_is_running(reading->f->nodes[0].host.node) || !reading->f->nodes[0].broker) return;
     uint64_t bytes = bytes_out(broker_node_replicas(reading->f->nodes[0].broker));
     if (bytes > reading->bytes && bytes - reading->bytes > reading->largest) reading->largest = bytes - reading->bytes;
     reading->bytes = bytes;
@@ -464,9 +444,9 @@ START_TEST(a_long_log_is_loaded_between_other_things)
         ck_assert_int_eq(commit_error(f), KAFKA_NONE);
     }
     struct reading reading = {.f = f};
-    sim_node_crash(f->nodes[0].node, SIM_CRASH_PROCESS);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
     sim_after_each_event(f->sim, look_at_reading, &reading);
-    sim_node_start(f->nodes[0].node);
+    sim_node_start(f->nodes[0].host.node);
     ck_assert(sim_wait(f->sim, fixture_is_active, f, 30 * SIM_SECOND));
     fixture_connect(f);
     for (int tries = 0; tries < 100 && offset == -2; tries++, sim_run_for(f->sim, 20 * SIM_MS)) offset = fetch_offset(f, &error);
@@ -478,7 +458,6 @@ START_TEST(a_long_log_is_loaded_between_other_things)
 END_TEST
 
 static void on_stopped(void *user, bool is_clean) { *(bool *)user = is_clean; }
-static bool is_true(void *context) { return *(bool *)context; }
 
 /* A join that waits for the others is sent to the next coordinator, and so is who asks later. */
 START_TEST(who_waits_is_told_when_the_node_is_stopped)
@@ -492,11 +471,11 @@ START_TEST(who_waits_is_told_when_the_node_is_stopped)
     struct joined late = join_as(f, "");
     send_join(f, late.member); /* waits for `who`, who does not come */
     sim_run_for(f->sim, 100 * SIM_MS);
-    ck_assert(!f->is_answered);
+    ck_assert(!f->caller.is_answered);
     broker_node_stop(f->nodes[first].broker, 10000, on_stopped, &is_stopped);
     ck_assert_int_eq(join_answer(f), KAFKA_NOT_COORDINATOR);
     ck_assert(sim_wait(f->sim, is_true, &is_stopped, 15 * SIM_SECOND));
-    sim_node_exit(f->nodes[first].node);
+    sim_node_exit(f->nodes[first].host.node);
     (void)find_other(f, first);
     for (int tries = 0; tries < 100 && fetch_offset(f, &error) == -2; tries++) sim_run_for(f->sim, 10 * SIM_MS);
     ck_assert_int_eq(fetch_offset(f, &error), 5);
@@ -508,8 +487,8 @@ static void cut_off(const struct fixture *f, int32_t node)
 {
     for (int32_t i = 0; i < f->node_count; i++) {
         if (i == node) continue;
-        sim_net_block(f->sim, f->nodes[i].node, f->nodes[node].node);
-        sim_net_block(f->sim, f->nodes[node].node, f->nodes[i].node);
+        sim_net_block(f->sim, f->nodes[i].host.node, f->nodes[node].host.node);
+        sim_net_block(f->sim, f->nodes[node].host.node, f->nodes[i].host.node);
     }
 }
 
@@ -574,7 +553,7 @@ START_TEST(g_offmon_who_waits_for_a_rebalance_is_told_that_the_coordinator_is_cu
     struct joined late = join_as(f, "");
     send_join(f, late.member); /* waits until the first member's session is over */
     sim_run_for(f->sim, 100 * SIM_MS);
-    ck_assert(!f->is_answered);
+    ck_assert(!f->caller.is_answered);
     cut_off(f, first);
     ck_assert_int_eq(join_answer(f), KAFKA_NOT_COORDINATOR);
     fixture_end(f);
@@ -628,9 +607,9 @@ START_TEST(a_node_may_die_while_clients_wait)
     struct joined late = join_as(f, "");
     send_join(f, late.member);
     sim_run_for(f->sim, 100 * SIM_MS);
-    sim_node_crash(f->nodes[0].node, SIM_CRASH_PROCESS);
-    ck_assert(sim_wait(f->sim, fixture_has_answer, f, SIM_SECOND));
-    ck_assert_int_ne(f->err, ERR_OK);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    ck_assert(caller_wait(&f->caller, SIM_SECOND));
+    ck_assert_int_ne(f->caller.err, ERR_OK);
     fixture_end(f);
 }
 END_TEST
@@ -640,7 +619,7 @@ START_TEST(offsets_of_partitions_that_do_not_exist_are_refused)
 {
     struct fixture *f;
     (void)begin(&f, SETTINGS, 1);
-    struct uuid id = image_topic_by_name(broker_node_image(f->broker), SLICE_LITERAL(TOPIC))->id;
+    struct uuid id = fixture_topic(f, 0, TOPIC)->id;
     for (int16_t version = 2; version <= 10; version++) {
         struct offset_commit_request_partitions partitions[] = {
             {.partition_index = 1, .committed_offset = 5, .committed_leader_epoch = -1, .committed_metadata = SLICE_LITERAL("")},
@@ -701,12 +680,12 @@ START_TEST(g_offmon_offsets_of_a_topic_that_was_deleted_behind_the_coordinator_d
     int64_t offset = -2;
     int32_t coordinator = begin_with_one_replica(&f);
     ck_assert_int_eq(commit(f, 7), KAFKA_NONE);
-    sim_node_crash(f->nodes[coordinator].node, SIM_CRASH_PROCESS);
+    sim_node_crash(f->nodes[coordinator].host.node, SIM_CRASH_PROCESS);
     sim_run_for(f->sim, 15 * SIM_SECOND);
     fixture_connect_to(f, (coordinator + 1) % 3);
     ck_assert_int_eq(delete_topic(f), KAFKA_NONE);
     ck_assert_int_eq(fixture_create_topic(f, TOPIC, 1), 0);
-    sim_node_start(f->nodes[coordinator].node);
+    sim_node_start(f->nodes[coordinator].host.node);
     sim_run_for(f->sim, 5 * SIM_SECOND);
     ck_assert_int_eq(find(f, coordinator), coordinator);
     for (int tries = 0; tries < 100 && offset == -2; tries++, sim_run_for(f->sim, 20 * SIM_MS)) offset = fetch_offset(f, &error);
@@ -776,7 +755,7 @@ START_TEST(offsets_at_every_version)
 {
     struct fixture *f;
     (void)begin(&f, SETTINGS, 1);
-    struct uuid id = image_topic_by_name(broker_node_image(f->broker), SLICE_LITERAL(TOPIC))->id;
+    struct uuid id = fixture_topic(f, 0, TOPIC)->id;
     for (int16_t version = 2; version <= 10; version++) {
         struct offset_commit_request_partitions partition = {
             .committed_offset = 100 + version, .committed_leader_epoch = -1, .committed_metadata = SLICE_LITERAL("note")};
@@ -895,11 +874,12 @@ START_TEST(g_offmon_a_commit_in_doubt_counts_when_it_is_committed)
     int32_t first = find(f, 0), follower = (first + 1) % 3;
     ck_assert(sim_wait(f->sim, has_all_in_sync, f, 10 * SIM_SECOND));
     ck_assert_int_eq(commit(f, 1), KAFKA_NONE);
-    sim_node_pause(f->nodes[follower].node); /* the next batch is appended; the watermark waits until this one is fenced, and then, too */
+    sim_node_pause(
+        f->nodes[follower].host.node); /* the next batch is appended; the watermark waits until this one is fenced, and then, too */
     ck_assert_int_eq(commit(f, 2), KAFKA_COORDINATOR_NOT_AVAILABLE);
     ck_assert_int_eq(commit(f, 3), KAFKA_COORDINATOR_NOT_AVAILABLE); /* not even appended */
     ck_assert_int_eq(fetch_offset(f, &error), 1);
-    sim_node_resume(f->nodes[follower].node);
+    sim_node_resume(f->nodes[follower].host.node);
     for (error = -1; error; sim_run_for(f->sim, SIM_MS)) {
         error = commit(f, 4);
         ck_assert(!error || error == KAFKA_COORDINATOR_NOT_AVAILABLE);
@@ -913,32 +893,29 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("group_coordinator");
-    TCase *cluster = tcase_create("cluster"), *node = tcase_create("node");
-    tcase_set_timeout(cluster, 60);
-    tcase_add_test(cluster, the_offsets_topic_comes_when_it_is_asked_for);
-    tcase_add_loop_test(cluster, the_first_question_waits_for_the_offsets_topic, 0, 2);
-    tcase_add_loop_test(cluster, g_offdur_offsets_members_and_generation_outlive_the_coordinator, 0, 2);
-    tcase_add_test(cluster, g_offdur_offsets_outlive_all_nodes);
-    tcase_add_test(cluster, who_waits_is_told_when_the_node_is_stopped);
-    tcase_add_test(cluster, g_offmon_a_coordinator_that_is_cut_off_goes_silent_in_time);
-    tcase_add_test(cluster, g_offmon_who_waits_for_a_rebalance_is_told_that_the_coordinator_is_cut_off);
-    tcase_add_test(cluster, g_offmon_a_commit_in_doubt_counts_when_it_is_committed);
-    tcase_add_loop_test(cluster, g_offdur_a_coordinator_that_loads_says_so, 0, 2);
-    tcase_add_test(cluster, a_commit_takes_four_ways_and_one_flush);
-    tcase_add_test(cluster, g_offmon_offsets_of_a_topic_that_was_deleted_behind_the_coordinator_do_not_count);
-    tcase_add_test(node, a_long_log_is_loaded_between_other_things);
-    tcase_add_test(node, a_client_that_waits_may_leave);
-    tcase_add_test(node, a_node_may_die_while_clients_wait);
-    tcase_add_test(node, offsets_of_partitions_that_do_not_exist_are_refused);
-    tcase_add_test(node, a_group_that_is_named_twice_is_deleted_once);
-    tcase_add_test(node, expiry_may_be_put_off_for_ever);
-    tcase_add_test(node, who_asks_is_told_why_the_group_rebalanced);
-    tcase_add_test(node, strangers_do_not_write_to_internal_topics);
-    tcase_add_test(node, offsets_at_every_version);
-    tcase_add_test(node, offsets_of_partitions_that_are_not_there_are_not_deleted);
-    tcase_add_test(node, a_sync_says_of_what_protocol);
-    suite_add_tcase(suite, cluster);
-    suite_add_tcase(suite, node);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(the_offsets_topic_comes_when_it_is_asked_for),
+        TEST_LOOP(the_first_question_waits_for_the_offsets_topic, 0, 2),
+        TEST_LOOP(g_offdur_offsets_members_and_generation_outlive_the_coordinator, 0, 2),
+        TEST(g_offdur_offsets_outlive_all_nodes),
+        TEST(who_waits_is_told_when_the_node_is_stopped),
+        TEST(g_offmon_a_coordinator_that_is_cut_off_goes_silent_in_time),
+        TEST(g_offmon_who_waits_for_a_rebalance_is_told_that_the_coordinator_is_cut_off),
+        TEST(g_offmon_a_commit_in_doubt_counts_when_it_is_committed),
+        TEST_LOOP(g_offdur_a_coordinator_that_loads_says_so, 0, 2),
+        TEST(a_commit_takes_four_ways_and_one_flush),
+        TEST(g_offmon_offsets_of_a_topic_that_was_deleted_behind_the_coordinator_do_not_count),
+        TEST(a_long_log_is_loaded_between_other_things),
+        TEST(a_client_that_waits_may_leave),
+        TEST(a_node_may_die_while_clients_wait),
+        TEST(offsets_of_partitions_that_do_not_exist_are_refused),
+        TEST(a_group_that_is_named_twice_is_deleted_once),
+        TEST(expiry_may_be_put_off_for_ever),
+        TEST(who_asks_is_told_why_the_group_rebalanced),
+        TEST(strangers_do_not_write_to_internal_topics),
+        TEST(offsets_at_every_version),
+        TEST(offsets_of_partitions_that_are_not_there_are_not_deleted),
+        TEST(a_sync_says_of_what_protocol),
+    };
+    return check_main("group_coordinator", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -79,14 +79,12 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("group_history");
-    TCase *tcase = tcase_create("verdicts");
-    tcase_add_checked_fixture(tcase, begin, end);
-    tcase_add_test(tcase, what_may_be_is_accepted);
-    tcase_add_test(tcase, g_offdur_a_forgotten_offset_is_found);
-    tcase_add_test(tcase, g_offmon_an_offset_that_goes_back_is_found);
-    tcase_add_test(tcase, g_offmon_an_offset_that_nobody_committed_is_found);
-    tcase_add_test(tcase, g_own_a_partition_with_two_owners_is_found);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(what_may_be_is_accepted),
+        TEST(g_offdur_a_forgotten_offset_is_found),
+        TEST(g_offmon_an_offset_that_goes_back_is_found),
+        TEST(g_offmon_an_offset_that_nobody_committed_is_found),
+        TEST(g_own_a_partition_with_two_owners_is_found),
+    };
+    return check_main("group_history", tests, COUNT_OF(tests), begin, end);
 }

@@ -1,6 +1,6 @@
 /* Every API that a broker serves, at every version it advertises, asked of a whole node in the simulator. Numbers in names are
  * those of known traps of the protocol. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "broker/handlers/handler.h"
 #include "common/config/topic_config.h"
@@ -9,7 +9,7 @@
 
 static struct uuid topic_id_of(struct fixture *f, const char *name)
 {
-    const struct image_topic *topic = image_topic_by_name(broker_node_image(f->broker), slice_str(name));
+    const struct image_topic *topic = fixture_topic(f, 0, name);
     ck_assert_ptr_nonnull(topic);
     return topic->id;
 }
@@ -45,14 +45,13 @@ END_TEST
 START_TEST(api_versions_of_the_future_is_answered_with_one_row)
 {
     struct fixture *f = fixture_create("");
-    fixture_send_raw(f, API_API_VERSIONS, 77, true, buf_copy(SLICE_LITERAL("\x05odd bytes of a later schema")));
-    f->call.is_flexible = false;
-    ck_assert(sim_wait(f->sim, fixture_has_answer, f, SIM_SECOND));
-    ck_assert_int_eq(f->err, ERR_OK);
+    caller_send_raw(&f->caller, API_API_VERSIONS, 77, true, buf_copy(SLICE_LITERAL("\x05odd bytes of a later schema")));
+    ck_assert(caller_wait(&f->caller, SIM_SECOND));
+    ck_assert_int_eq(f->caller.err, ERR_OK);
     struct arena arena;
     struct api_versions_response response;
     arena_init(&arena, 1 << 16);
-    ck_assert_int_eq(codec_decode_exact(KMSG_API_VERSIONS_RESPONSE, 0, f->body, &arena, &response), ERR_OK);
+    ck_assert_int_eq(codec_decode_exact(KMSG_API_VERSIONS_RESPONSE, 0, f->caller.body, &arena, &response), ERR_OK);
     ck_assert_int_eq(response.error_code, KAFKA_UNSUPPORTED_VERSION);
     ck_assert_int_eq(response.api_keys_count, 1);
     ck_assert_int_eq(response.api_keys[0].api_key, API_API_VERSIONS);
@@ -84,11 +83,11 @@ START_TEST(what_is_not_served_closes_the_connection)
         int16_t key, version;
     } asked[] = {{9999, 0}, {API_JOIN_GROUP, 0}, {API_METADATA, 99}, {API_PRODUCE, 2}, {-1, 0}, {20000, 0}};
     for (size_t i = 0; i < sizeof asked / sizeof *asked; i++) {
-        fixture_send_raw(f, asked[i].key, asked[i].version, false, buf_copy(SLICE_LITERAL("\0\0\0\0\0\0\0\0")));
-        ck_assert(sim_wait(f->sim, fixture_has_answer, f, SIM_SECOND));
-        ck_assert_int_ne(f->err, ERR_OK);
+        caller_send_raw(&f->caller, asked[i].key, asked[i].version, false, buf_copy(SLICE_LITERAL("\0\0\0\0\0\0\0\0")));
+        ck_assert(caller_wait(&f->caller, SIM_SECOND));
+        ck_assert_int_ne(f->caller.err, ERR_OK);
         sim_run_for(f->sim, SIM_MS);
-        ck_assert(f->is_closed);
+        ck_assert(f->caller.is_closed);
         fixture_connect(f);
     }
     fixture_end(f);
@@ -104,11 +103,11 @@ START_TEST(what_is_behind_a_request_is_not_looked_at)
     struct metadata_response response;
     struct arena arena;
     ck_assert_int_eq(fixture_create_topic(f, "events", 3), 0);
-    fixture_send_raw(f, API_METADATA, 13, true, buf_copy(SLICE_LITERAL("\0\0\0\0\0\0\0")));
-    ck_assert(sim_wait(f->sim, fixture_has_answer, f, SIM_SECOND));
-    ck_assert_int_eq(f->err, ERR_OK);
+    caller_send_raw(&f->caller, API_METADATA, 13, true, buf_copy(SLICE_LITERAL("\0\0\0\0\0\0\0")));
+    ck_assert(caller_wait(&f->caller, SIM_SECOND));
+    ck_assert_int_eq(f->caller.err, ERR_OK);
     arena_init(&arena, 1 << 16);
-    ck_assert_int_eq(codec_decode_exact(KMSG_METADATA_RESPONSE, 13, f->body, &arena, &response), ERR_OK);
+    ck_assert_int_eq(codec_decode_exact(KMSG_METADATA_RESPONSE, 13, f->caller.body, &arena, &response), ERR_OK);
     ck_assert_int_eq(response.topics_count, 1);
     ck_assert(slice_equal_str(response.topics[0].name, "events"));
     arena_deinit(&arena);
@@ -125,7 +124,7 @@ START_TEST(metadata_at_every_version)
         struct metadata_request request = {.topics = &topic, .topics_count = 1, .allow_auto_topic_creation = true};
         const struct metadata_response *response = fixture_ask(f, API_METADATA, version, &request);
         ck_assert_int_eq(response->brokers_count, 1);
-        ck_assert(slice_equal_str(response->brokers[0].host, "node"));
+        ck_assert(slice_equal_str(response->brokers[0].host, "node0"));
         ck_assert_int_eq(response->brokers[0].port, 9092);
         ck_assert_int_eq(response->topics_count, 1);
         ck_assert_int_eq(response->topics[0].partitions_count, 3);
@@ -212,36 +211,13 @@ static const struct produce_response_partition_responses *produce(struct fixture
 {
     struct produce_request_partition_data data = {.index = partition, .records = records};
     struct produce_request_topic_data topic_data = {.name = slice_str(topic), .partition_data = &data, .partition_data_count = 1};
-    const struct image_topic *known = image_topic_by_name(broker_node_image(f->broker), slice_str(topic));
+    const struct image_topic *known = fixture_topic(f, 0, topic);
     if (known) topic_data.topic_id = known->id;
     struct produce_request request = {.acks = acks, .timeout_ms = 10000, .topic_data = &topic_data, .topic_data_count = 1};
     const struct produce_response *response = fixture_ask(f, API_PRODUCE, version, &request);
     ck_assert_int_eq(response->responses_count, 1);
     ck_assert_int_eq(response->responses[0].partition_responses_count, 1);
     return &response->responses[0].partition_responses[0];
-}
-
-static const struct fetch_response *fetch(struct fixture *f, int16_t version, const char *topic, int64_t offset, int32_t wait_ms)
-{
-    struct fetch_request_partitions partition = {.current_leader_epoch = -1,
-                                                 .fetch_offset = offset,
-                                                 .last_fetched_epoch = -1,
-                                                 .log_start_offset = -1,
-                                                 .partition_max_bytes = 1 << 20,
-                                                 .high_watermark = INT64_MAX};
-    struct fetch_request_topics topics = {.topic = slice_str(topic), .partitions = &partition, .partitions_count = 1};
-    const struct image_topic *known = image_topic_by_name(broker_node_image(f->broker), slice_str(topic));
-    if (known) topics.topic_id = known->id;
-    struct fetch_request request = {.replica_id = -1,
-                                    .replica_state = {.replica_id = -1, .replica_epoch = -1},
-                                    .max_wait_ms = wait_ms,
-                                    .min_bytes = 1,
-                                    .max_bytes = 1 << 20,
-                                    .session_epoch = -1,
-                                    .topics = &topics,
-                                    .topics_count = 1,
-                                    .rack_id = SLICE_LITERAL("")};
-    return fixture_ask(f, API_FETCH, version, &request);
 }
 
 START_TEST(produce_and_fetch_at_every_version)
@@ -258,7 +234,7 @@ START_TEST(produce_and_fetch_at_every_version)
         buf_unref(batch);
     }
     for (int16_t version = 4; version <= 18; version++) {
-        const struct fetch_response *response = fetch(f, version, "events", 3, 0);
+        const struct fetch_response *response = fixture_fetch(f, version, "events", 3, 0, "");
         ck_assert_int_eq(response->error_code, 0);
         ck_assert_int_eq(response->session_id, 0);
         ck_assert_int_eq(response->responses_count, 1);
@@ -362,13 +338,13 @@ START_TEST(zstd_is_for_clients_that_know_it)
     ck_assert_int_eq(produce(f, 9, "events", 0, 1, buf_slice(plain))->base_offset, 2);
     for (int16_t version = 4; version <= 18; version++) {
         /* What comes before it, then the error, then what comes behind it. */
-        const struct fetch_response_partitions *partition = fetch(f, version, "events", 0, 0)->responses[0].partitions;
+        const struct fetch_response_partitions *partition = fixture_fetch(f, version, "events", 0, 0, "")->responses[0].partitions;
         ck_assert_int_eq(partition->error_code, KAFKA_NONE);
         ck_assert_uint_eq(partition->records.n, version < 10 ? plain->size : 2 * plain->size + zstd->size);
-        partition = fetch(f, version, "events", 1, 0)->responses[0].partitions;
+        partition = fixture_fetch(f, version, "events", 1, 0, "")->responses[0].partitions;
         ck_assert_int_eq(partition->error_code, version < 10 ? KAFKA_UNSUPPORTED_COMPRESSION_TYPE : KAFKA_NONE);
         ck_assert_uint_eq(partition->records.n, version < 10 ? 0 : plain->size + zstd->size);
-        partition = fetch(f, version, "events", 2, 0)->responses[0].partitions;
+        partition = fixture_fetch(f, version, "events", 2, 0, "")->responses[0].partitions;
         ck_assert_int_eq(partition->error_code, KAFKA_NONE);
         ck_assert_uint_eq(partition->records.n, plain->size);
     }
@@ -387,17 +363,14 @@ START_TEST(acks_0_is_not_answered_and_errors_close)
         struct produce_request_partition_data data = {.index = round, .records = buf_slice(batch)};
         struct produce_request_topic_data topic = {.name = SLICE_LITERAL("events"), .partition_data = &data, .partition_data_count = 1};
         struct produce_request request = {.acks = 0, .timeout_ms = 10000, .topic_data = &topic, .topic_data_count = 1};
-        struct writer w;
-        writer_init(&w, 256);
-        ck_assert_int_eq(codec_encode(KMSG_PRODUCE_REQUEST, 7, &request, &w), ERR_OK);
-        fixture_send_raw(f, API_PRODUCE, 7, false, writer_take(&w));
+        caller_send(&f->caller, API_PRODUCE, 7, &request);
         sim_run_for(f->sim, SIM_SECOND);
-        ck_assert_int_eq(f->is_closed, round == 1);
-        ck_assert_int_eq(f->is_answered, round == 1);
-        if (round == 0) channel_cancel(&f->call);
+        ck_assert_int_eq(f->caller.is_closed, round == 1);
+        ck_assert_int_eq(f->caller.is_answered, round == 1);
+        if (round == 0) channel_cancel(&f->caller.call);
     }
     fixture_connect(f);
-    ck_assert_int_eq(fetch(f, 12, "events", 0, 0)->responses[0].partitions[0].high_watermark, 1);
+    ck_assert_int_eq(fixture_fetch(f, 12, "events", 0, 0, "")->responses[0].partitions[0].high_watermark, 1);
     buf_unref(batch);
     fixture_end(f);
 }
@@ -408,15 +381,15 @@ START_TEST(fetch_waits_for_records_and_tells_unknown_topics_at_once)
     struct fixture *f = fixture_create("");
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
     int64_t before_us = sim_now_us(f->sim);
-    const struct fetch_response *response = fetch(f, 12, "events", 0, 500);
+    const struct fetch_response *response = fixture_fetch(f, 12, "events", 0, 500, "");
     ck_assert_int_ge(sim_now_us(f->sim) - before_us, 500 * SIM_MS);
     ck_assert_int_eq(response->responses[0].partitions[0].error_code, 0);
     ck_assert_uint_eq(response->responses[0].partitions[0].records.n, 0);
     before_us = sim_now_us(f->sim);
-    response = fetch(f, 12, "absent", 0, 500);
+    response = fixture_fetch(f, 12, "absent", 0, 500, "");
     ck_assert_int_lt(sim_now_us(f->sim) - before_us, 100 * SIM_MS);
     ck_assert_int_eq(response->responses[0].partitions[0].error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    ck_assert_int_eq(fetch(f, 12, "events", 99, 0)->responses[0].partitions[0].error_code, KAFKA_OFFSET_OUT_OF_RANGE);
+    ck_assert_int_eq(fixture_fetch(f, 12, "events", 99, 0, "")->responses[0].partitions[0].error_code, KAFKA_OFFSET_OUT_OF_RANGE);
     fixture_end(f);
 }
 END_TEST
@@ -537,7 +510,7 @@ START_TEST(find_coordinator_at_every_version)
         ck_assert_int_eq(response->coordinators_count, 2);
         ck_assert(slice_equal_str(response->coordinators[1].key, "two"));
         ck_assert_int_eq(response->coordinators[1].error_code, KAFKA_NONE);
-        ck_assert(slice_equal_str(response->coordinators[1].host, "node"));
+        ck_assert(slice_equal_str(response->coordinators[1].host, "node0"));
         request.key_type = 9;
         response = fixture_ask(f, API_FIND_COORDINATOR, version, &request);
         ck_assert_int_eq(response->coordinators[1].error_code, KAFKA_INVALID_REQUEST);
@@ -764,18 +737,18 @@ START_TEST(settings_of_brokers_change_what_runs_or_are_refused)
     ck_assert_int_eq(alter_broker(f, "", "max.connections.per.ip.overrides", "nobody"), KAFKA_INVALID_REQUEST);
     ck_assert_int_eq(alter_broker(f, "", "max.connections.per.ip.overrides", "nobody:1"), 0);
     ck_assert_int_eq(alter_broker(f, "", "max.connections.per.ip", "0"), 0);
-    struct channel *first = f->channel;
-    f->channel = NULL;
+    struct channel *first = f->caller.channel;
+    f->caller.channel = NULL;
     fixture_connect(f);
     sim_run_for(f->sim, SIM_SECOND);
-    ck_assert(f->is_closed);
-    f->channel = first;
-    f->is_closed = false;
+    ck_assert(f->caller.is_closed);
+    f->caller.channel = first;
+    f->caller.is_closed = false;
     ck_assert_int_eq(alter_broker(f, "0", "max.connections.per.ip", "2"), 0); /* goes before that of all */
-    f->channel = NULL;
+    f->caller.channel = NULL;
     fixture_connect(f);
     sim_run_for(f->sim, SIM_SECOND);
-    ck_assert(!f->is_closed);
+    ck_assert(!f->caller.is_closed);
     channel_close(first);
     fixture_end(f);
 }
@@ -858,9 +831,9 @@ START_TEST(random_requests_do_no_harm)
         arena_deinit(&arena);
         struct buf *body = writer_take(&w);
         if (body->size > 0 && prng_chance(&prng, 1, 2)) body->data[prng_below(&prng, body->size)] ^= (uint8_t)(1 << prng_below(&prng, 8));
-        fixture_send_raw(f, handler->api_key, version, api_request_header_version(handler->api_key, version) == 2, body);
-        (void)sim_wait(f->sim, fixture_has_answer, f, 100 * SIM_MS);
-        if (f->is_answered && f->err == ERR_OK) continue;
+        caller_send_raw(&f->caller, handler->api_key, version, api_request_header_version(handler->api_key, version) == 2, body);
+        (void)caller_wait(&f->caller, 100 * SIM_MS);
+        if (f->caller.is_answered && f->caller.err == ERR_OK) continue;
         /* Closed, a produce without answer, or one that waits for long. */
         sim_run_for(f->sim, SIM_MS);
         fixture_connect(f);
@@ -884,39 +857,37 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("handlers");
-    TCase *tcase = tcase_create("core");
-    tcase_set_timeout(tcase, 60);
-    suite_add_tcase(suite, tcase);
-    tcase_add_test(tcase, api_versions_lists_what_is_served);
-    tcase_add_test(tcase, api_versions_of_the_future_is_answered_with_one_row);
-    tcase_add_test(tcase, api_versions_refuses_strange_software_names);
-    tcase_add_test(tcase, what_is_not_served_closes_the_connection);
-    tcase_add_test(tcase, what_is_behind_a_request_is_not_looked_at);
-    tcase_add_test(tcase, metadata_at_every_version);
-    tcase_add_test(tcase, all_topics_or_none);
-    tcase_add_test(tcase, a_topic_is_described_once_however_often_it_is_named);
-    tcase_add_test(tcase, topics_are_created_when_asked_for);
-    tcase_add_test(tcase, produce_and_fetch_at_every_version);
-    tcase_add_test(tcase, produce_says_what_is_wrong);
-    tcase_add_test(tcase, the_record_at_fault_is_named);
-    tcase_add_test(tcase, every_record_at_fault_is_named);
-    tcase_add_test(tcase, zstd_is_for_clients_that_know_it);
-    tcase_add_test(tcase, acks_0_is_not_answered_and_errors_close);
-    tcase_add_test(tcase, fetch_waits_for_records_and_tells_unknown_topics_at_once);
-    tcase_add_test(tcase, list_offsets_at_every_version);
-    tcase_add_test(tcase, offset_for_leader_epoch_and_init_producer_id_at_every_version);
-    tcase_add_test(tcase, find_coordinator_at_every_version);
-    tcase_add_test(tcase, nobody_coordinates_transactions);
-    tcase_add_test(tcase, topics_are_created_grown_and_deleted_at_every_version);
-    tcase_add_test(tcase, every_setting_is_described_with_its_origin);
-    tcase_add_test(tcase, settings_are_changed_and_wrong_ones_refused);
-    tcase_add_test(tcase, each_resource_is_altered_by_itself);
-    tcase_add_test(tcase, settings_of_one_broker_go_before_those_of_all);
-    tcase_add_test(tcase, settings_of_brokers_change_what_runs_or_are_refused);
-    tcase_add_test(tcase, the_cluster_and_its_quorum_are_described_at_every_version);
-    tcase_add_test(tcase, topic_partitions_come_in_pages);
-    tcase_add_loop_test(tcase, random_requests_do_no_harm, 1, 17);
-    tcase_add_test(tcase, topic_names_are_kafkas);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(api_versions_lists_what_is_served),
+        TEST(api_versions_of_the_future_is_answered_with_one_row),
+        TEST(api_versions_refuses_strange_software_names),
+        TEST(what_is_not_served_closes_the_connection),
+        TEST(what_is_behind_a_request_is_not_looked_at),
+        TEST(metadata_at_every_version),
+        TEST(all_topics_or_none),
+        TEST(a_topic_is_described_once_however_often_it_is_named),
+        TEST(topics_are_created_when_asked_for),
+        TEST(produce_and_fetch_at_every_version),
+        TEST(produce_says_what_is_wrong),
+        TEST(the_record_at_fault_is_named),
+        TEST(every_record_at_fault_is_named),
+        TEST(zstd_is_for_clients_that_know_it),
+        TEST(acks_0_is_not_answered_and_errors_close),
+        TEST(fetch_waits_for_records_and_tells_unknown_topics_at_once),
+        TEST(list_offsets_at_every_version),
+        TEST(offset_for_leader_epoch_and_init_producer_id_at_every_version),
+        TEST(find_coordinator_at_every_version),
+        TEST(nobody_coordinates_transactions),
+        TEST(topics_are_created_grown_and_deleted_at_every_version),
+        TEST(every_setting_is_described_with_its_origin),
+        TEST(settings_are_changed_and_wrong_ones_refused),
+        TEST(each_resource_is_altered_by_itself),
+        TEST(settings_of_one_broker_go_before_those_of_all),
+        TEST(settings_of_brokers_change_what_runs_or_are_refused),
+        TEST(the_cluster_and_its_quorum_are_described_at_every_version),
+        TEST(topic_partitions_come_in_pages),
+        TEST_LOOP(random_requests_do_no_harm, 1, 17),
+        TEST(topic_names_are_kafkas),
+    };
+    return check_main("handlers", tests, COUNT_OF(tests), NULL, NULL);
 }

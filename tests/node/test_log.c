@@ -1,6 +1,6 @@
 /* The partition log against a list model, and its promises one by one. */
 #include "broker/log/log_internal.h"
-#include "tests/node/log_bench.h"
+#include "tests/node/fixture/log.h"
 #include "tests/unit/suite.h"
 
 static struct batch_wish plain(int32_t epoch, int32_t records, size_t value_bytes)
@@ -21,13 +21,13 @@ START_TEST(an_unused_log_leaves_no_file_and_no_descriptor)
 {
     struct bench bench;
     begin(&bench, 1);
-    uint64_t operations = sim_disk_operations(bench.node);
+    uint64_t operations = sim_disk_operations(bench.host.node);
     ck_assert_int_eq(plog_start(bench.log), 0);
     ck_assert_int_eq(plog_end(bench.log), 0);
     struct plog_read read = {.limit = INT64_MAX, .file_limit = INT64_MAX, .bytes_max = 100};
     ck_assert_int_eq(plog_read(bench.log, &read), ERR_OK);
     ck_assert_int_eq(read.bytes, 0);
-    ck_assert_uint_eq(sim_disk_operations(bench.node), operations);
+    ck_assert_uint_eq(sim_disk_operations(bench.host.node), operations);
     ck_assert_uint_eq(bench.shared.files.files_open, 0);
     bench_end(&bench);
 }
@@ -76,9 +76,7 @@ START_TEST(who_knows_no_zstd_gets_file_ranges_that_end_before_it)
     struct plog_recovery report;
     bench_begin(&bench, 20);
     bench.tail_bytes_max = 0;
-    bench_start(&bench);
-    bench_make_log_dir(&bench);
-    bench_create(&bench);
+    bench_start_with_log(&bench);
     for (int i = 0; i < 6; i++) {
         struct batch_wish wish = plain(0, 3, 50);
         if (i == 4) wish.compression = COMPRESSION_ZSTD;
@@ -87,7 +85,7 @@ START_TEST(who_knows_no_zstd_gets_file_ranges_that_end_before_it)
     check_plain_ranges(&bench);
     for (int is_clean = 0; is_clean < 2; is_clean++) { /* headers read while recovering, and only when asked for */
         ck_assert_int_eq(plog_close_clean(bench.log), ERR_OK);
-        sim_node_crash(bench.node, SIM_CRASH_PROCESS);
+        sim_node_crash(bench.host.node, SIM_CRASH_PROCESS);
         bench_start(&bench);
         ck_assert_int_eq(bench_open(&bench, &(struct plog_claims){.is_clean = is_clean}, &report), ERR_OK);
         check_plain_ranges(&bench);
@@ -104,9 +102,9 @@ START_TEST(several_batches_of_a_turn_are_one_write)
     ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
     struct plog_batch batches[5];
     for (int i = 0; i < 5; i++) batches[i] = wish_batch(&wish);
-    uint64_t before = sim_disk_operations(bench.node);
+    uint64_t before = sim_disk_operations(bench.host.node);
     ck_assert_int_eq(plog_append_leader(bench.log, batches, 5, 0), ERR_OK);
-    ck_assert_uint_eq(sim_disk_operations(bench.node), before + 1);
+    ck_assert_uint_eq(sim_disk_operations(bench.host.node), before + 1);
     for (int i = 0; i < 5; i++) {
         ck_assert_int_eq(batches[i].verdict, PLOG_APPENDED);
         ck_assert_int_eq(batches[i].base_offset, 2 + 2 * i);
@@ -129,7 +127,7 @@ START_TEST(log_append_time_stamps_the_batch)
     struct plog_batch batch = wish_batch(&wish);
     struct record_batch head;
     ck_assert_int_eq(plog_append_leader(bench.log, &batch, 1, 7), ERR_OK);
-    ck_assert_int_eq(batch.append_time_ms, env_wall_ms(bench.env));
+    ck_assert_int_eq(batch.append_time_ms, env_wall_ms(bench.host.env));
     ck_assert_int_eq(record_batch_parse(buf_slice(batch.buf), &head), ERR_OK);
     ck_assert(record_batch_is_crc_valid(&head) && record_batch_is_log_append_time(&head));
     ck_assert_int_eq(head.max_timestamp, batch.append_time_ms);
@@ -167,7 +165,7 @@ START_TEST(l_order_a_follower_takes_only_what_continues_its_log)
     begin(&bench, 6);
     struct plog_follower_append out;
     struct batch_wish wish = {.epoch = 3, .records = 5, .value_bytes = 10};
-    struct buf *first = make_batch(&wish);
+    struct buf *first = batch_make(&wish);
     ck_assert_int_eq(plog_append_follower(bench.log, first, 0, first->size, 2, &out), ERR_CORRUPT); /* epoch above the request's */
     ck_assert_int_eq(plog_append_follower(bench.log, first, 0, first->size - 1, 3, &out), ERR_OK);  /* not all there */
     ck_assert_int_eq(out.bytes, 0);
@@ -175,14 +173,14 @@ START_TEST(l_order_a_follower_takes_only_what_continues_its_log)
     ck_assert_int_eq(out.bytes, (int64_t)first->size);
     model_push(&bench.model, buf_slice(first));
     wish.base_offset = 6;
-    struct buf *gap = make_batch(&wish);
+    struct buf *gap = batch_make(&wish);
     ck_assert_int_eq(plog_append_follower(bench.log, gap, 0, gap->size, 3, &out), ERR_CORRUPT);
     wish.base_offset = 5;
     wish.epoch = 2;
-    struct buf *older = make_batch(&wish);
+    struct buf *older = batch_make(&wish);
     ck_assert_int_eq(plog_append_follower(bench.log, older, 0, older->size, 3, &out), ERR_CORRUPT);
     wish.epoch = 3;
-    struct buf *flipped = make_batch(&wish);
+    struct buf *flipped = batch_make(&wish);
     flipped->data[flipped->size - 1] ^= 1;
     ck_assert_int_eq(plog_append_follower(bench.log, flipped, 0, flipped->size, 3, &out), ERR_CORRUPT);
     bench_check_all(&bench);
@@ -199,7 +197,7 @@ START_TEST(a_follower_accepts_batches_larger_than_its_segments)
     plog_configure(bench.log, &bench.config);
     struct plog_follower_append out;
     for (int i = 0; i < 3; i++) {
-        struct buf *large = make_batch(&(struct batch_wish){.base_offset = 2 * i, .records = 2, .value_bytes = 1000});
+        struct buf *large = batch_make(&(struct batch_wish){.base_offset = 2 * i, .records = 2, .value_bytes = 1000});
         ck_assert_int_eq(plog_append_follower(bench.log, large, 0, large->size, 0, &out), ERR_OK);
         model_push(&bench.model, buf_slice(large));
         buf_unref(large);
@@ -214,11 +212,11 @@ START_TEST(a_first_batch_that_straddles_the_start_is_taken_whole)
 {
     struct bench bench;
     begin(&bench, 8);
-    struct bench_op wait = BENCH_OP;
+    struct bench_op wait = bench_op_make();
     plog_truncate_fully(bench.log, 50, &wait.op);
     ck_assert(bench_wait(&bench, &wait) && wait.err == ERR_OK);
     struct plog_follower_append out;
-    struct buf *batch = make_batch(&(struct batch_wish){.base_offset = 45, .records = 10, .value_bytes = 10});
+    struct buf *batch = batch_make(&(struct batch_wish){.base_offset = 45, .records = 10, .value_bytes = 10});
     ck_assert_int_eq(plog_append_follower(bench.log, batch, 0, batch->size, 0, &out), ERR_OK);
     ck_assert_int_eq(plog_start(bench.log), 50);
     ck_assert_int_eq(plog_end(bench.log), 55);
@@ -237,7 +235,7 @@ END_TEST
 START_TEST(a_cut_into_the_first_batch_leaves_an_empty_log_where_it_began)
 {
     struct bench bench;
-    struct bench_op cut = BENCH_OP;
+    struct bench_op cut = bench_op_make();
     begin(&bench, 28);
     struct batch_wish wish = plain(1, 5, 10);
     for (int i = 0; i < 2; i++) ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
@@ -257,11 +255,11 @@ START_TEST(a_full_disk_leaves_the_log_at_its_last_good_batch)
     begin(&bench, 9);
     struct batch_wish wish = {.records = 3, .value_bytes = 200, .producer_id = 5};
     for (int i = 0; i < 4; i++, wish.sequence += 3) ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
-    sim_disk_set_capacity(bench.node, sim_disk_used(bench.node) + 100);
+    sim_disk_set_capacity(bench.host.node, sim_disk_used(bench.host.node) + 100);
     ck_assert_int_eq(bench_append(&bench, &wish), PLOG_FAILED);
     bench_check_all(&bench);
     ck_assert(!plog_is_failed(bench.log));
-    sim_disk_set_capacity(bench.node, 1 << 30);
+    sim_disk_set_capacity(bench.host.node, 1 << 30);
     /* The failed batch's sequence was not kept: the same batch is the next one. */
     ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
     bench_check_all(&bench);
@@ -275,7 +273,7 @@ START_TEST(a_failed_write_ends_the_log)
     begin(&bench, 10);
     struct batch_wish wish = plain(0, 1, 10);
     ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
-    sim_disk_fail_writes(bench.node, 1);
+    sim_disk_fail_writes(bench.host.node, 1);
     struct plog_batch batch = wish_batch(&wish);
     ck_assert_int_eq(plog_append_leader(bench.log, &batch, 1, 0), ERR_IO);
     ck_assert_int_eq(batch.verdict, PLOG_FAILED);
@@ -296,11 +294,11 @@ START_TEST(q_trunc_a_flush_that_a_truncation_overtook_does_not_count)
     for (int i = 0; i < 4; i++) ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
     struct file_set set;
     struct plog_flush flush;
-    struct bench_op commit = BENCH_OP, truncation = BENCH_OP;
+    struct bench_op commit = bench_op_make(), truncation = bench_op_make();
     file_set_init(&set);
     ck_assert(plog_flush_begin(bench.log, &set, &flush));
     ck_assert_int_eq(flush.end, 20);
-    file_set_commit(&set, bench.env, &commit.commit);
+    file_set_commit(&set, bench.host.env, &commit.commit);
     file_set_deinit(&set);
     plog_truncate_to(bench.log, 12, &truncation.op);
     model_truncate(&bench.model, 12);
@@ -322,7 +320,7 @@ START_TEST(a_failed_flush_ends_the_log)
     begin(&bench, 12);
     struct batch_wish wish = plain(0, 5, 10);
     ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
-    sim_disk_fail_commits(bench.node, 1);
+    sim_disk_fail_commits(bench.host.node, 1);
     ck_assert(!bench_flush(&bench));
     ck_assert(plog_is_failed(bench.log));
     ck_assert_int_eq(plog_flushed_end(bench.log), 0);
@@ -439,7 +437,7 @@ START_TEST(bytes_that_were_handed_out_survive_a_truncation)
     ck_assert_int_eq(bench_read(&bench, &read), ERR_OK);
     ck_assert(read.piece_count == 1 && read.pieces[0].file != NULL);
     struct buf *before = bench_bytes(&bench, &read);
-    struct bench_op wait = BENCH_OP;
+    struct bench_op wait = bench_op_make();
     plog_truncate_to(bench.log, 20, &wait.op);
     model_truncate(&bench.model, 20);
     ck_assert(bench_wait(&bench, &wait) && wait.err == ERR_OK);
@@ -458,14 +456,14 @@ START_TEST(l_clock_only_closed_segments_below_the_high_watermark_go)
 {
     struct bench bench;
     begin(&bench, 16);
-    int64_t now_ms = env_wall_ms(bench.env), two_hours_ms = 2LL * 3600 * 1000;
+    int64_t now_ms = env_wall_ms(bench.host.env), two_hours_ms = 2LL * 3600 * 1000;
     for (int i = 0; i < 40; i++) {
         struct batch_wish wish = {.records = 10, .value_bytes = 50, .timestamp_ms = i < 20 ? now_ms : now_ms + two_hours_ms};
         ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
     }
     int64_t size = plog_size(bench.log);
     bench_pass(&bench, 1000 * SIM_SECOND);
-    now_ms = env_wall_ms(bench.env);
+    now_ms = env_wall_ms(bench.host.env);
     ck_assert_uint_eq(plog_delete_old_segments(bench.log, -1, -1, now_ms, 400), 0);
     ck_assert_uint_eq(plog_delete_old_segments(bench.log, 500000, -1, now_ms, 30), 0); /* the high watermark is in the first */
     ck_assert_uint_gt(plog_delete_old_segments(bench.log, 500000, -1, now_ms, 400), 0);
@@ -473,7 +471,7 @@ START_TEST(l_clock_only_closed_segments_below_the_high_watermark_go)
     ck_assert_int_le(plog_start(bench.log), 200);
     ck_assert_uint_eq(plog_delete_old_segments(bench.log, 500000, -1, now_ms, 400), 0);
     bench_pass(&bench, 9000 * (int64_t)SIM_SECOND);
-    now_ms = env_wall_ms(bench.env);
+    now_ms = env_wall_ms(bench.host.env);
     ck_assert_uint_gt(plog_delete_old_segments(bench.log, 500000, -1, now_ms, 399), 0);
     ck_assert_uint_eq(plog_delete_old_segments(bench.log, -1, size, now_ms, 400), 0);
     bench.model.start = plog_start(bench.log);
@@ -487,7 +485,7 @@ END_TEST
 static void append_now(struct bench *bench, int count, size_t value_bytes)
 {
     for (int i = 0; i < count; i++) {
-        struct batch_wish wish = {.records = 10, .value_bytes = value_bytes, .timestamp_ms = env_wall_ms(bench->env)};
+        struct batch_wish wish = {.records = 10, .value_bytes = value_bytes, .timestamp_ms = env_wall_ms(bench->host.env)};
         ck_assert_int_eq(bench_append(bench, &wish), PLOG_APPENDED);
     }
 }
@@ -496,7 +494,7 @@ static void append_now(struct bench *bench, int count, size_t value_bytes)
 START_TEST(a_flush_looks_only_at_segments_that_have_changed)
 {
     struct bench bench;
-    struct bench_op cut = BENCH_OP;
+    struct bench_op cut = bench_op_make();
     begin(&bench, 27);
     const struct plog *log = bench.log;
     for (int i = 0; i < 5; i++) {
@@ -521,14 +519,15 @@ START_TEST(l_clock_an_active_segment_that_has_expired_as_a_whole_goes)
     append_now(&bench, 1, 50);
     bench_pass(&bench, 3 * SIM_SECOND);
     int64_t end = plog_end(bench.log);
-    ck_assert_uint_eq(plog_delete_old_segments(bench.log, 5000, -1, env_wall_ms(bench.env), end), 0); /* its last batch is young */
+    ck_assert_uint_eq(plog_delete_old_segments(bench.log, 5000, -1, env_wall_ms(bench.host.env), end), 0); /* its last batch is young */
     bench_pass(&bench, 3 * SIM_SECOND);
-    ck_assert_uint_eq(plog_delete_old_segments(bench.log, 5000, -1, env_wall_ms(bench.env), end - 1), 0); /* not all is committed */
-    ck_assert_uint_gt(plog_delete_old_segments(bench.log, 5000, -1, env_wall_ms(bench.env), end), 0);
+    ck_assert_uint_eq(plog_delete_old_segments(bench.log, 5000, -1, env_wall_ms(bench.host.env), end - 1), 0); /* not all is committed */
+    ck_assert_uint_gt(plog_delete_old_segments(bench.log, 5000, -1, env_wall_ms(bench.host.env), end), 0);
     ck_assert_int_eq(plog_start(bench.log), end);
     ck_assert_int_eq(plog_end(bench.log), end);
     append_now(&bench, 1, 50);
-    ck_assert_uint_gt(plog_delete_old_segments(bench.log, -1, 0, env_wall_ms(bench.env), plog_end(bench.log)), 0); /* retention.bytes=0 */
+    ck_assert_uint_gt(plog_delete_old_segments(bench.log, -1, 0, env_wall_ms(bench.host.env), plog_end(bench.log)),
+                      0); /* retention.bytes=0 */
     ck_assert_int_eq(plog_size(bench.log), 0);
     bench.model.start = plog_start(bench.log);
     sim_run_for(bench.sim, SIM_SECOND);
@@ -542,7 +541,7 @@ START_TEST(l_clock_a_clock_that_jumps_takes_nothing_from_the_active_segment)
     begin(&bench, 19);
     append_now(&bench, 3, 50);
     bench_pass(&bench, 3 * SIM_SECOND);
-    int64_t jumped_ms = env_wall_ms(bench.env) + 30LL * 24 * 3600 * 1000;
+    int64_t jumped_ms = env_wall_ms(bench.host.env) + 30LL * 24 * 3600 * 1000;
     ck_assert_uint_eq(plog_delete_old_segments(bench.log, 5000, -1, jumped_ms, plog_end(bench.log)), 0);
     ck_assert_int_eq(plog_start(bench.log), 0);
     bench_check_all(&bench);
@@ -559,10 +558,10 @@ START_TEST(l_clock_an_active_segment_that_is_mostly_below_the_log_start_is_close
     plog_configure(bench.log, &bench.config);
     append_now(&bench, 300, 1000);
     ck_assert(plog_advance_start(bench.log, 2000));
-    ck_assert_uint_eq(plog_delete_old_segments(bench.log, -1, -1, env_wall_ms(bench.env), 3000), 0); /* closed now */
+    ck_assert_uint_eq(plog_delete_old_segments(bench.log, -1, -1, env_wall_ms(bench.host.env), 3000), 0); /* closed now */
     append_now(&bench, 10, 1000);
     ck_assert(plog_advance_start(bench.log, 3050));
-    ck_assert_uint_eq(plog_delete_old_segments(bench.log, -1, -1, env_wall_ms(bench.env), 3100), 1);
+    ck_assert_uint_eq(plog_delete_old_segments(bench.log, -1, -1, env_wall_ms(bench.host.env), 3100), 1);
     ck_assert_int_lt(plog_size(bench.log), 200000);
     ck_assert_int_eq(plog_start(bench.log), 3050);
     bench.model.start = 3050;
@@ -580,7 +579,7 @@ START_TEST(segment_jitter_ends_a_segment_before_its_time)
     bench.config.segment_ms = 1000000;
     bench.config.segment_jitter_ms = 900000;
     plog_configure(bench.log, &bench.config);
-    int64_t first_ms = env_wall_ms(bench.env);
+    int64_t first_ms = env_wall_ms(bench.host.env);
     uint32_t early = 0;
     for (int i = 0; i < 40; i++) {
         uint32_t before = bench.log->segment_count;
@@ -601,7 +600,7 @@ START_TEST(d_resurrect_a_deleted_log_comes_back_empty)
     begin(&bench, 17);
     struct batch_wish wish = plain(0, 10, 50);
     for (int i = 0; i < 20; i++) ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
-    struct bench_op wait = BENCH_OP;
+    struct bench_op wait = bench_op_make();
     plog_write_epochs(bench.log); /* is under way when the log goes */
     plog_delete(bench.log, &wait.op);
     bench.log = NULL;
@@ -687,7 +686,7 @@ static void op_append_to_a_full_disk(struct fuzz *fuzz)
 {
     struct plog_batch batches[6];
     fuzz->was_full = true;
-    sim_disk_set_capacity(fuzz->bench.node, sim_disk_used(fuzz->bench.node) + below(fuzz, 1500));
+    sim_disk_set_capacity(fuzz->bench.host.node, sim_disk_used(fuzz->bench.host.node) + below(fuzz, 1500));
     for (int i = 0; i < 6; i++) {
         struct batch_wish wish = any_wish(fuzz);
         if (wish.producer_id) fuzz->sequences[wish.producer_id - 1] += wish.records;
@@ -700,7 +699,7 @@ static void op_append_to_a_full_disk(struct fuzz *fuzz)
         if (batches[i].verdict == PLOG_APPENDED) model_push(&fuzz->bench.model, buf_slice(batches[i].buf));
         buf_unref(batches[i].buf);
     }
-    sim_disk_set_capacity(fuzz->bench.node, 1 << 30);
+    sim_disk_set_capacity(fuzz->bench.host.node, 1 << 30);
     ck_assert_int_eq(plog_end(fuzz->bench.log), fuzz->bench.model.end);
     reset_sequences(fuzz);
 }
@@ -717,7 +716,7 @@ static void op_append_as_follower(struct fuzz *fuzz)
         wish.base_offset = next;
         next += wish.records;
         if (wish.producer_id) fuzz->sequences[wish.producer_id - 1] += wish.records;
-        struct buf *one = make_batch(&wish);
+        struct buf *one = batch_make(&wish);
         writer_bytes(&w, buf_slice(one));
         buf_unref(one);
     }
@@ -780,7 +779,7 @@ static void op_truncate(struct fuzz *fuzz)
     struct model *model = &fuzz->bench.model;
     int64_t span = prng_chance(&fuzz->prng, 1, 4) ? model->end - model->start : min_i64(20, model->end - model->start);
     int64_t offset = model->end - below(fuzz, span + 1);
-    struct bench_op wait = BENCH_OP;
+    struct bench_op wait = bench_op_make();
     plog_truncate_to(fuzz->bench.log, offset, &wait.op);
     model_truncate(model, offset);
     if (model->end < model->start) model->end = model->start; /* a batch that straddled the start went as a whole */
@@ -792,7 +791,7 @@ static void op_truncate(struct fuzz *fuzz)
 static void op_truncate_fully(struct fuzz *fuzz)
 {
     if (below(fuzz, 5) > 0) return;
-    struct bench_op wait = BENCH_OP;
+    struct bench_op wait = bench_op_make();
     int64_t offset = below(fuzz, 1000);
     plog_truncate_fully(fuzz->bench.log, offset, &wait.op);
     model_clear(&fuzz->bench.model, offset);
@@ -803,7 +802,7 @@ static void op_truncate_fully(struct fuzz *fuzz)
 static void op_retention(struct fuzz *fuzz)
 {
     struct model *model = &fuzz->bench.model;
-    (void)plog_delete_old_segments(fuzz->bench.log, -1, 6000 + below(fuzz, 8000), env_wall_ms(fuzz->bench.env), model->end);
+    (void)plog_delete_old_segments(fuzz->bench.log, -1, 6000 + below(fuzz, 8000), env_wall_ms(fuzz->bench.host.env), model->end);
     ck_assert_int_ge(plog_start(fuzz->bench.log), model->start);
     model->start = plog_start(fuzz->bench.log);
 }
@@ -835,7 +834,7 @@ static void op_reopen(struct fuzz *fuzz)
                                  .log_start = plog_start(bench->log),
                                  .is_clean = is_clean,
                                  .high_watermark = plog_start(bench->log)};
-    sim_node_crash(bench->node, SIM_CRASH_PROCESS);
+    sim_node_crash(bench->host.node, SIM_CRASH_PROCESS);
     bench_start(bench);
     enum err err = bench_open(bench, &claims, &report);
     if (err == ERR_NOT_FOUND) {
@@ -880,35 +879,33 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("log");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, an_unused_log_leaves_no_file_and_no_descriptor);
-    tcase_add_test(tcase, a_read_begins_with_the_batch_that_contains_the_offset);
-    tcase_add_test(tcase, who_knows_no_zstd_gets_file_ranges_that_end_before_it);
-    tcase_add_test(tcase, several_batches_of_a_turn_are_one_write);
-    tcase_add_test(tcase, log_append_time_stamps_the_batch);
-    tcase_add_test(tcase, i_dup_a_retry_gets_the_original_offset);
-    tcase_add_test(tcase, l_order_a_follower_takes_only_what_continues_its_log);
-    tcase_add_test(tcase, a_follower_accepts_batches_larger_than_its_segments);
-    tcase_add_test(tcase, a_first_batch_that_straddles_the_start_is_taken_whole);
-    tcase_add_loop_test(tcase, a_cut_into_the_first_batch_leaves_an_empty_log_where_it_began, 0, 3);
-    tcase_add_test(tcase, a_full_disk_leaves_the_log_at_its_last_good_batch);
-    tcase_add_test(tcase, a_failed_write_ends_the_log);
-    tcase_add_test(tcase, q_trunc_a_flush_that_a_truncation_overtook_does_not_count);
-    tcase_add_test(tcase, a_failed_flush_ends_the_log);
-    tcase_add_test(tcase, offsets_are_found_by_time);
-    tcase_add_loop_test(tcase, offsets_are_found_by_time_from_the_log_start_on, 0, 2);
-    tcase_add_test(tcase, epoch_ends_follow_kip_279);
-    tcase_add_test(tcase, bytes_that_were_handed_out_survive_a_truncation);
-    tcase_add_test(tcase, l_clock_only_closed_segments_below_the_high_watermark_go);
-    tcase_add_test(tcase, a_flush_looks_only_at_segments_that_have_changed);
-    tcase_add_test(tcase, l_clock_an_active_segment_that_has_expired_as_a_whole_goes);
-    tcase_add_test(tcase, l_clock_a_clock_that_jumps_takes_nothing_from_the_active_segment);
-    tcase_add_test(tcase, l_clock_an_active_segment_that_is_mostly_below_the_log_start_is_closed);
-    tcase_add_test(tcase, segment_jitter_ends_a_segment_before_its_time);
-    tcase_add_test(tcase, d_resurrect_a_deleted_log_comes_back_empty);
-    tcase_add_loop_test(tcase, random_operations_agree_with_a_list, 0, 10);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(an_unused_log_leaves_no_file_and_no_descriptor),
+        TEST(a_read_begins_with_the_batch_that_contains_the_offset),
+        TEST(who_knows_no_zstd_gets_file_ranges_that_end_before_it),
+        TEST(several_batches_of_a_turn_are_one_write),
+        TEST(log_append_time_stamps_the_batch),
+        TEST(i_dup_a_retry_gets_the_original_offset),
+        TEST(l_order_a_follower_takes_only_what_continues_its_log),
+        TEST(a_follower_accepts_batches_larger_than_its_segments),
+        TEST(a_first_batch_that_straddles_the_start_is_taken_whole),
+        TEST_LOOP(a_cut_into_the_first_batch_leaves_an_empty_log_where_it_began, 0, 3),
+        TEST(a_full_disk_leaves_the_log_at_its_last_good_batch),
+        TEST(a_failed_write_ends_the_log),
+        TEST(q_trunc_a_flush_that_a_truncation_overtook_does_not_count),
+        TEST(a_failed_flush_ends_the_log),
+        TEST(offsets_are_found_by_time),
+        TEST_LOOP(offsets_are_found_by_time_from_the_log_start_on, 0, 2),
+        TEST(epoch_ends_follow_kip_279),
+        TEST(bytes_that_were_handed_out_survive_a_truncation),
+        TEST(l_clock_only_closed_segments_below_the_high_watermark_go),
+        TEST(a_flush_looks_only_at_segments_that_have_changed),
+        TEST(l_clock_an_active_segment_that_has_expired_as_a_whole_goes),
+        TEST(l_clock_a_clock_that_jumps_takes_nothing_from_the_active_segment),
+        TEST(l_clock_an_active_segment_that_is_mostly_below_the_log_start_is_closed),
+        TEST(segment_jitter_ends_a_segment_before_its_time),
+        TEST(d_resurrect_a_deleted_log_comes_back_empty),
+        TEST_LOOP(random_operations_agree_with_a_list, 0, 10),
+    };
+    return check_main("log", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,46 +1,21 @@
 /* What operators ask of the logs of whole nodes: DeleteRecords, DescribeProducers, DescribeLogDirs, ends of followers' logs. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "broker/partitions/replica_manager.h"
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
 
-static const struct image_topic *topic_of(const struct fixture *f, int32_t node, const char *name)
-{
-    return image_topic_by_name(broker_node_image(f->nodes[node].broker), slice_str(name));
-}
-
 static void connect_to_leader(struct fixture *f, const char *topic)
 {
-    int32_t leader = topic_of(f, 0, topic)->partitions[0].leader;
+    int32_t leader = fixture_topic(f, 0, topic)->partitions[0].leader;
     ck_assert_int_ge(leader, 0);
     fixture_connect_to(f, leader);
 }
 
-/* Of today: the fixture's own batch is of 1970, which retention deletes at once. */
-static struct buf *batch_of_today(void)
-{
-    struct record_batch_spec spec;
-    struct record_batch_builder builder;
-    record_batch_spec_init(&spec);
-    record_batch_builder_init(&builder, &spec);
-    record_batch_builder_add(&builder, INT64_C(1790000000000), SLICE_LITERAL("key"), SLICE_LITERAL("value"), NULL, 0);
-    struct buf *batch = record_batch_builder_finish(&builder);
-    record_batch_builder_deinit(&builder);
-    return batch;
-}
-
+/* The records are recent: retention would delete those of fixture_batch() at once. */
 static void produce(struct fixture *f, const char *topic, int records)
 {
-    for (int i = 0; i < records; i++) {
-        struct buf *batch = batch_of_today();
-        struct produce_request_partition_data data = {.records = buf_slice(batch)};
-        struct produce_request_topic_data topic_data = {.name = slice_str(topic), .partition_data = &data, .partition_data_count = 1};
-        struct produce_request request = {.acks = -1, .timeout_ms = 10000, .topic_data = &topic_data, .topic_data_count = 1};
-        const struct produce_response *response = fixture_ask(f, API_PRODUCE, 9, &request);
-        ck_assert_int_eq(response->responses[0].partition_responses[0].error_code, 0);
-        buf_unref(batch);
-    }
+    fixture_fill(f, topic, -1, records, batch_of_value(1, INT64_C(1790000000000), "value"));
 }
 
 static struct delete_records_response_partitions delete_records(struct fixture *f, int16_t version, const char *topic, int32_t partition,
@@ -81,7 +56,7 @@ END_TEST
 static int64_t start_at(const struct fixture *f, int32_t node, const char *topic)
 {
     struct replica_info info;
-    const struct image_topic *known = topic_of(f, node, topic);
+    const struct image_topic *known = fixture_topic(f, node, topic);
     if (!known || !replica_manager_info(broker_node_replicas(f->nodes[node].broker), known->id, 0, &info)) return -1;
     return info.log_start;
 }
@@ -96,8 +71,8 @@ START_TEST(q_delete_deleted_records_stay_deleted_on_every_replica_when_the_power
     produce(f, "events", 5);
     ck_assert_int_eq(delete_records(f, 2, "events", 0, 4, 10000).error_code, 0);
     for (int32_t i = 0; i < 3; i++) ck_assert_int_eq(start_at(f, i, "events"), 4);
-    for (int32_t i = 0; i < 3; i++) sim_node_crash(f->nodes[i].node, SIM_CRASH_POWER);
-    for (int32_t i = 0; i < 3; i++) sim_node_start(f->nodes[i].node);
+    for (int32_t i = 0; i < 3; i++) sim_node_crash(f->nodes[i].host.node, SIM_CRASH_POWER);
+    for (int32_t i = 0; i < 3; i++) sim_node_start(f->nodes[i].host.node);
     ck_assert(sim_wait(f->sim, fixture_is_active, f, 60 * SIM_SECOND));
     for (int32_t i = 0; i < 3; i++) ck_assert_int_eq(start_at(f, i, "events"), 4);
     fixture_end(f);
@@ -111,12 +86,12 @@ START_TEST(delete_records_waits_for_a_silent_replica_and_times_out)
     sim_run_for(f->sim, SIM_SECOND);
     connect_to_leader(f, "events");
     produce(f, "events", 5);
-    int32_t follower = (topic_of(f, 0, "events")->partitions[0].leader + 1) % 3;
-    sim_node_pause(f->nodes[follower].node);
+    int32_t follower = (fixture_topic(f, 0, "events")->partitions[0].leader + 1) % 3;
+    sim_node_pause(f->nodes[follower].host.node);
     struct delete_records_response_partitions answer = delete_records(f, 2, "events", 0, 3, 1000);
     ck_assert_int_eq(answer.error_code, KAFKA_REQUEST_TIMED_OUT);
     ck_assert_int_lt(answer.low_watermark, 3);
-    sim_node_resume(f->nodes[follower].node);
+    sim_node_resume(f->nodes[follower].host.node);
     answer = delete_records(f, 2, "events", 0, 3, 20000);
     ck_assert_int_eq(answer.error_code, 0);
     ck_assert_int_eq(answer.low_watermark, 3);
@@ -141,7 +116,7 @@ START_TEST(a_debugging_client_is_told_the_end_of_a_followers_log)
     sim_run_for(f->sim, SIM_SECOND);
     connect_to_leader(f, "events");
     produce(f, "events", 5);
-    fixture_connect_to(f, (topic_of(f, 0, "events")->partitions[0].leader + 1) % 3);
+    fixture_connect_to(f, (fixture_topic(f, 0, "events")->partitions[0].leader + 1) % 3);
     ck_assert_int_eq(list_latest(f, -1).error_code, KAFKA_NOT_LEADER_OR_FOLLOWER);
     struct list_offsets_response_partitions answer = list_latest(f, -2);
     ck_assert_int_eq(answer.error_code, KAFKA_NONE);
@@ -194,7 +169,7 @@ START_TEST(producers_are_described_by_every_replica)
     ck_assert_int_eq(describe_producers(f, "events", 1)->error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     ck_assert_int_eq(describe_producers(f, "absent", 0)->error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     ck_assert_int_eq(describe_producers(f, "a b", 0)->error_code, KAFKA_INVALID_TOPIC_EXCEPTION);
-    fixture_connect_to(f, (topic_of(f, 0, "events")->partitions[0].leader + 1) % 3);
+    fixture_connect_to(f, (fixture_topic(f, 0, "events")->partitions[0].leader + 1) % 3);
     answer = describe_producers(f, "events", 0);
     ck_assert_int_eq(answer->error_code, 0);
     ck_assert_int_eq(answer->active_producers_count, 1);
@@ -239,15 +214,13 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("log_admin");
-    TCase *tcase = tcase_create("core");
-    tcase_set_timeout(tcase, 60);
-    suite_add_tcase(suite, tcase);
-    tcase_add_test(tcase, delete_records_at_every_version);
-    tcase_add_test(tcase, q_delete_deleted_records_stay_deleted_on_every_replica_when_the_power_fails);
-    tcase_add_test(tcase, delete_records_waits_for_a_silent_replica_and_times_out);
-    tcase_add_test(tcase, a_debugging_client_is_told_the_end_of_a_followers_log);
-    tcase_add_test(tcase, producers_are_described_by_every_replica);
-    tcase_add_test(tcase, log_dirs_are_described_at_every_version);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(delete_records_at_every_version),
+        TEST(q_delete_deleted_records_stay_deleted_on_every_replica_when_the_power_fails),
+        TEST(delete_records_waits_for_a_silent_replica_and_times_out),
+        TEST(a_debugging_client_is_told_the_end_of_a_followers_log),
+        TEST(producers_are_described_by_every_replica),
+        TEST(log_dirs_are_described_at_every_version),
+    };
+    return check_main("log_admin", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* Retention and producer ids when the wall clock is wrong (L-CLOCK): at the start, by a jump, or in what clients write. */
-#include "tests/node/log_bench.h"
+#include "tests/node/fixture/log.h"
 
 #include "broker/log/log_internal.h"
 #include "common/crc32c.h"
@@ -12,9 +12,7 @@
 static void begin(struct bench *bench, uint64_t seed)
 {
     bench_begin(bench, seed);
-    bench_start(bench);
-    bench_make_log_dir(bench);
-    bench_create(bench);
+    bench_start_with_log(bench);
 }
 
 /* Several closed segments and an open one. */
@@ -52,8 +50,8 @@ static void restart(struct bench *bench, bool is_clean, int64_t shift_ms)
     if (is_clean) CHECK(plog_close_clean(bench->log) == ERR_OK);
     struct plog_claims claims = {
         .recovery_point = plog_recovery_point(bench->log), .log_start = plog_start(bench->log), .is_clean = is_clean};
-    sim_node_crash(bench->node, SIM_CRASH_PROCESS);
-    sim_node_shift_wall_clock(bench->node, shift_ms);
+    sim_node_crash(bench->host.node, SIM_CRASH_PROCESS);
+    sim_node_shift_wall_clock(bench->host.node, shift_ms);
     bench_start(bench);
     CHECK(bench_open(bench, &claims, &report) == ERR_OK);
 }
@@ -61,7 +59,7 @@ static void restart(struct bench *bench, bool is_clean, int64_t shift_ms)
 /* A retention check; true when it deleted all that it may delete. */
 static bool check(struct bench *bench, int64_t retention_ms)
 {
-    uint32_t count = plog_delete_old_segments(bench->log, retention_ms, -1, env_wall_ms(bench->env), plog_end(bench->log));
+    uint32_t count = plog_delete_old_segments(bench->log, retention_ms, -1, env_wall_ms(bench->host.env), plog_end(bench->log));
     CHECK(count == 0 || plog_start(bench->log) == plog_end(bench->log));
     return count > 0;
 }
@@ -79,11 +77,11 @@ START_TEST(l_clock_a_clock_that_was_behind_at_the_start_takes_nothing)
 {
     struct bench bench;
     begin(&bench, 1);
-    append(&bench, env_wall_ms(bench.env));
+    append(&bench, env_wall_ms(bench.host.env));
     restart(&bench, _i, -30 * DAY_MS);
     ck_assert(!check(&bench, WEEK_MS));
-    append(&bench, env_wall_ms(bench.env) + 30 * DAY_MS); /* clients have the right time */
-    sim_node_shift_wall_clock(bench.node, 30 * DAY_MS);
+    append(&bench, env_wall_ms(bench.host.env) + 30 * DAY_MS); /* clients have the right time */
+    sim_node_shift_wall_clock(bench.host.node, 30 * DAY_MS);
     ck_assert(!check(&bench, WEEK_MS));
     pass(&bench, 3 * HOUR_MS, WEEK_MS);
     bench_pass(&bench, WEEK_MS * SIM_MS);
@@ -96,9 +94,9 @@ START_TEST(l_clock_what_a_clock_that_was_behind_has_stamped_is_not_old)
 {
     struct bench bench;
     begin(&bench, 2);
-    sim_node_shift_wall_clock(bench.node, -30 * DAY_MS);
-    append(&bench, env_wall_ms(bench.env));
-    sim_node_shift_wall_clock(bench.node, 30 * DAY_MS);
+    sim_node_shift_wall_clock(bench.host.node, -30 * DAY_MS);
+    append(&bench, env_wall_ms(bench.host.env));
+    sim_node_shift_wall_clock(bench.host.node, 30 * DAY_MS);
     ck_assert(!check(&bench, WEEK_MS));
     pass(&bench, 3 * HOUR_MS, WEEK_MS);
     bench_pass(&bench, WEEK_MS * SIM_MS);
@@ -111,13 +109,13 @@ START_TEST(l_clock_a_clock_that_jumps_ahead_takes_nothing)
 {
     struct bench bench;
     begin(&bench, 3);
-    append(&bench, env_wall_ms(bench.env));
+    append(&bench, env_wall_ms(bench.host.env));
     if (_i) restart(&bench, _i == 1, 0);
     pass(&bench, 2 * HOUR_MS, WEEK_MS);
-    sim_node_shift_wall_clock(bench.node, 30 * DAY_MS);
+    sim_node_shift_wall_clock(bench.host.node, 30 * DAY_MS);
     ck_assert(!check(&bench, WEEK_MS));
     pass(&bench, HOUR_MS / 2, WEEK_MS);
-    sim_node_shift_wall_clock(bench.node, -30 * DAY_MS); /* somebody has noticed */
+    sim_node_shift_wall_clock(bench.host.node, -30 * DAY_MS); /* somebody has noticed */
     pass(&bench, 3 * HOUR_MS, WEEK_MS);
     bench_end(&bench);
 }
@@ -127,7 +125,7 @@ START_TEST(l_clock_old_records_go_once_the_clock_has_proven_itself)
 {
     struct bench bench;
     begin(&bench, 4);
-    append(&bench, env_wall_ms(bench.env) - 30 * DAY_MS);
+    append(&bench, env_wall_ms(bench.host.env) - 30 * DAY_MS);
     if (_i) restart(&bench, _i == 1, 0);
     ck_assert(!check(&bench, WEEK_MS));
     pass(&bench, HOUR_MS - 300000, WEEK_MS);
@@ -141,7 +139,7 @@ START_TEST(l_clock_a_short_retention_does_not_wait_for_the_clock)
 {
     struct bench bench;
     begin(&bench, 5);
-    append(&bench, env_wall_ms(bench.env));
+    append(&bench, env_wall_ms(bench.host.env));
     if (_i) restart(&bench, _i == 1, 0);
     ck_assert(!check(&bench, 60000));
     bench_pass(&bench, 61 * (int64_t)SIM_SECOND);
@@ -166,7 +164,7 @@ START_TEST(l_clock_records_of_the_future_stay_until_their_time_has_come)
 {
     struct bench bench;
     begin(&bench, 7);
-    append(&bench, env_wall_ms(bench.env) + 30 * DAY_MS);
+    append(&bench, env_wall_ms(bench.host.env) + 30 * DAY_MS);
     if (_i) restart(&bench, _i == 1, 0);
     pass(&bench, 2 * HOUR_MS, WEEK_MS);
     bench_pass(&bench, 30 * DAY_MS * SIM_MS);
@@ -197,11 +195,11 @@ static void zero_time_index(struct bench *bench, int64_t base_offset)
     char *path = segment_path(bench->log->directory, base_offset, ".timeindex");
     struct env_file *file = NULL;
     int64_t size = 0;
-    ck_assert_int_eq(env_open(bench->env, path, ENV_OPEN_WRITE, &file), ERR_OK);
+    ck_assert_int_eq(env_open(bench->host.env, path, ENV_OPEN_WRITE, &file), ERR_OK);
     ck_assert_int_eq(env_file_size(file, &size), ERR_OK);
     ck_assert(size > 0 && size <= (int64_t)sizeof zeros);
     struct slice bytes = slice_make(zeros, (size_t)size);
-    ck_assert_int_eq(env_pwritev(bench->env, file, &bytes, 1, 0), ERR_OK);
+    ck_assert_int_eq(env_pwritev(bench->host.env, file, &bytes, 1, 0), ERR_OK);
     env_file_unref(file);
     mem_free(path);
 }
@@ -211,7 +209,7 @@ START_TEST(l_clock_a_lost_time_index_makes_no_record_old)
 {
     struct bench bench;
     begin(&bench, 10);
-    append(&bench, env_wall_ms(bench.env));
+    append(&bench, env_wall_ms(bench.host.env));
     for (uint32_t i = 0; i + 1 < bench.log->segment_count; i++) zero_time_index(&bench, bench.log->segments[i]->base_offset);
     restart(&bench, _i, 0);
     ck_assert(!check(&bench, WEEK_MS));
@@ -225,10 +223,10 @@ START_TEST(i_dup_a_clock_that_jumps_makes_no_retry_a_duplicate)
 {
     struct bench bench;
     begin(&bench, 9);
-    struct batch_wish wish = {.records = 3, .value_bytes = 5, .timestamp_ms = env_wall_ms(bench.env), .producer_id = 7};
+    struct batch_wish wish = {.records = 3, .value_bytes = 5, .timestamp_ms = env_wall_ms(bench.host.env), .producer_id = 7};
     ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
     if (_i) restart(&bench, _i == 1, 0);
-    sim_node_shift_wall_clock(bench.node, 2 * DAY_MS);
+    sim_node_shift_wall_clock(bench.host.node, 2 * DAY_MS);
     plog_expire_producers(bench.log);
     ck_assert_int_eq(bench_append(&bench, &wish), PLOG_DUPLICATE);
     bench_pass(&bench, DAY_MS * SIM_MS);
@@ -240,20 +238,18 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("log_age");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_set_timeout(tcase, 60);
-    /* 0: without a restart, 1: after an orderly one, 2: after a crash of the process. */
-    tcase_add_loop_test(tcase, l_clock_a_clock_that_was_behind_at_the_start_takes_nothing, 0, 2);
-    tcase_add_test(tcase, l_clock_what_a_clock_that_was_behind_has_stamped_is_not_old);
-    tcase_add_loop_test(tcase, l_clock_a_clock_that_jumps_ahead_takes_nothing, 0, 3);
-    tcase_add_loop_test(tcase, l_clock_old_records_go_once_the_clock_has_proven_itself, 0, 3);
-    tcase_add_loop_test(tcase, l_clock_a_short_retention_does_not_wait_for_the_clock, 0, 3);
-    tcase_add_loop_test(tcase, l_clock_records_of_1970_go_at_once, 0, 3);
-    tcase_add_loop_test(tcase, l_clock_records_of_the_future_stay_until_their_time_has_come, 0, 3);
-    tcase_add_loop_test(tcase, l_clock_records_without_a_time_are_as_old_as_their_file, 0, 3);
-    tcase_add_loop_test(tcase, l_clock_a_lost_time_index_makes_no_record_old, 0, 2);
-    tcase_add_loop_test(tcase, i_dup_a_clock_that_jumps_makes_no_retry_a_duplicate, 0, 3);
-    return run_suite(suite);
+    const struct test tests[] = {
+        /* 0: without a restart, 1: after an orderly one, 2: after a crash of the process. */
+        TEST_LOOP(l_clock_a_clock_that_was_behind_at_the_start_takes_nothing, 0, 2),
+        TEST(l_clock_what_a_clock_that_was_behind_has_stamped_is_not_old),
+        TEST_LOOP(l_clock_a_clock_that_jumps_ahead_takes_nothing, 0, 3),
+        TEST_LOOP(l_clock_old_records_go_once_the_clock_has_proven_itself, 0, 3),
+        TEST_LOOP(l_clock_a_short_retention_does_not_wait_for_the_clock, 0, 3),
+        TEST_LOOP(l_clock_records_of_1970_go_at_once, 0, 3),
+        TEST_LOOP(l_clock_records_of_the_future_stay_until_their_time_has_come, 0, 3),
+        TEST_LOOP(l_clock_records_without_a_time_are_as_old_as_their_file, 0, 3),
+        TEST_LOOP(l_clock_a_lost_time_index_makes_no_record_old, 0, 2),
+        TEST_LOOP(i_dup_a_clock_that_jumps_makes_no_retry_a_duplicate, 0, 3),
+    };
+    return check_main("log_age", tests, COUNT_OF(tests), NULL, NULL);
 }

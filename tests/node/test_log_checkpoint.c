@@ -1,6 +1,6 @@
 /* The text files of a log directory: Kafka's formats, and replacement that a crash cannot tear. */
 #include "broker/log/checkpoint.h"
-#include "tests/sim/sim.h"
+#include "tests/node/fixture/host.h"
 #include "tests/unit/suite.h"
 
 /* ---- formats ------------------------------------------------------------------------------------------------------- */
@@ -93,19 +93,13 @@ END_TEST
 
 struct bench {
     struct sim *sim;
-    struct sim_node *node;
-    struct env *env;
+    struct host host;
     struct file_replace replace;
     bool is_done;
     enum err err;
 };
 
-static void on_start(void *user, struct sim_node *node) { ((struct bench *)user)->env = sim_env_create(node); }
-static void on_destroy(void *user, struct sim_node *node)
-{
-    (void)node;
-    file_replace_abandon(&((struct bench *)user)->replace);
-}
+static void on_destroy(void *user) { file_replace_abandon(&((struct bench *)user)->replace); }
 static void on_replaced(struct file_replace *replace, enum err err, int64_t now_us)
 {
     struct bench *bench = CONTAINER_OF(replace, struct bench, replace);
@@ -113,12 +107,11 @@ static void on_replaced(struct file_replace *replace, enum err err, int64_t now_
     bench->is_done = true;
     bench->err = err;
 }
-static bool is_done(void *context) { return ((struct bench *)context)->is_done; }
 
 static bool content_is(struct bench *bench, const char *text)
 {
     struct buf *bytes = NULL;
-    enum err err = file_read_wait(bench->env, "/d", "f", 1000, &bytes);
+    enum err err = file_read_wait(bench->host.env, "/d", "f", 1000, &bytes);
     bool is_equal = !err && slice_equal_str(buf_slice(bytes), text);
     buf_unref(bytes);
     return is_equal;
@@ -130,24 +123,24 @@ static bool replace_once(enum sim_disk_outcome outcome, uint64_t at, bool waits)
     struct bench bench = {.replace.done = on_replaced};
     const char *root = "/";
     bench.sim = sim_create(at);
-    bench.node = sim_node_add(bench.sim, "n", &(struct sim_process){.start = on_start, .destroy = on_destroy, .user = &bench});
-    sim_disk_set_outcome(bench.node, outcome);
-    sim_node_start(bench.node);
-    ck_assert_int_eq(env_mkdir(bench.env, "/d"), ERR_OK);
-    ck_assert_int_eq(env_commit_wait(bench.env, NULL, 0, &root, 1), ERR_OK);
-    ck_assert_int_eq(file_replace_wait(bench.env, "/d", "f", SLICE_LITERAL("old")), ERR_OK);
-    sim_disk_crash_at(bench.node, sim_disk_operations(bench.node) + at);
+    host_add(&bench.host, bench.sim, "n", (struct host_program){.destroy = on_destroy, .user = &bench});
+    sim_disk_set_outcome(bench.host.node, outcome);
+    sim_node_start(bench.host.node);
+    ck_assert_int_eq(env_mkdir(bench.host.env, "/d"), ERR_OK);
+    ck_assert_int_eq(env_commit_wait(bench.host.env, NULL, 0, &root, 1), ERR_OK);
+    ck_assert_int_eq(file_replace_wait(bench.host.env, "/d", "f", SLICE_LITERAL("old")), ERR_OK);
+    sim_disk_crash_at(bench.host.node, sim_disk_operations(bench.host.node) + at);
     bool is_written = false;
     if (waits) {
-        is_written = file_replace_wait(bench.env, "/d", "f", SLICE_LITERAL("the new one")) == ERR_OK;
-    } else if (file_replace_start(&bench.replace, bench.env, "/d", "f", SLICE_LITERAL("the new one")) == ERR_OK) {
-        is_written = sim_wait(bench.sim, is_done, &bench, SIM_SECOND) && bench.err == ERR_OK;
+        is_written = file_replace_wait(bench.host.env, "/d", "f", SLICE_LITERAL("the new one")) == ERR_OK;
+    } else if (file_replace_start(&bench.replace, bench.host.env, "/d", "f", SLICE_LITERAL("the new one")) == ERR_OK) {
+        is_written = sim_wait(bench.sim, is_true, &bench.is_done, SIM_SECOND) && bench.err == ERR_OK;
     }
     sim_run_for(bench.sim, SIM_SECOND);
-    bool has_crashed = !sim_node_is_running(bench.node);
-    if (!has_crashed) sim_node_crash(bench.node, SIM_CRASH_POWER);
-    sim_disk_crash_at(bench.node, 0);
-    sim_node_start(bench.node);
+    bool has_crashed = !sim_node_is_running(bench.host.node);
+    if (!has_crashed) sim_node_crash(bench.host.node, SIM_CRASH_POWER);
+    sim_disk_crash_at(bench.host.node, 0);
+    sim_node_start(bench.host.node);
     ck_assert(content_is(&bench, "the new one") || (!is_written && content_is(&bench, "old")));
     sim_destroy(bench.sim);
     return has_crashed;
@@ -162,13 +155,12 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("log_checkpoint");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_add_test(tcase, offsets_are_kept_in_kafkas_text);
-    tcase_add_test(tcase, bad_offsets_are_refused);
-    tcase_add_test(tcase, meta_properties_round_trip);
-    tcase_add_test(tcase, partition_metadata_round_trips);
-    tcase_add_loop_test(tcase, a_crash_leaves_the_old_file_or_the_new_one, 0, SIM_DISK_OUTCOME_COUNT);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(offsets_are_kept_in_kafkas_text),
+        TEST(bad_offsets_are_refused),
+        TEST(meta_properties_round_trip),
+        TEST(partition_metadata_round_trips),
+        TEST_LOOP(a_crash_leaves_the_old_file_or_the_new_one, 0, SIM_DISK_OUTCOME_COUNT),
+    };
+    return check_main("log_checkpoint", tests, COUNT_OF(tests), NULL, NULL);
 }

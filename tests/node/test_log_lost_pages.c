@@ -1,11 +1,11 @@
 /* A flush fails, the process ends, and the next one finds in the page cache what the medium does not have. */
-#include "tests/node/log_bench.h"
+#include "tests/node/fixture/log.h"
 #include "tests/unit/suite.h"
 
 static void append(struct bench *bench, int batches, size_t value_bytes)
 {
     for (int i = 0; i < batches; i++) {
-        struct batch_wish wish = {.records = 3, .value_bytes = value_bytes, .timestamp_ms = env_wall_ms(bench->env)};
+        struct batch_wish wish = {.records = 3, .value_bytes = value_bytes, .timestamp_ms = env_wall_ms(bench->host.env)};
         CHECK(bench_append(bench, &wish) == PLOG_APPENDED);
     }
 }
@@ -13,7 +13,7 @@ static void append(struct bench *bench, int batches, size_t value_bytes)
 static void restart(struct bench *bench, enum sim_crash how, const struct plog_claims *claims)
 {
     struct plog_recovery report;
-    sim_node_crash(bench->node, how);
+    sim_node_crash(bench->host.node, how);
     bench_start(bench);
     enum err err = bench_open(bench, claims, &report);
     ck_assert_msg(err == ERR_OK, "%s", report.reason);
@@ -26,9 +26,7 @@ START_TEST(what_a_failed_flush_left_in_the_cache_is_not_called_durable)
     struct bench bench;
     bench_begin(&bench, 100 + (uint64_t)_i);
     bench.config.segment_bytes = _i % 2 ? 4000 : 1 << 20;
-    bench_start(&bench);
-    bench_make_log_dir(&bench);
-    bench_create(&bench);
+    bench_start_with_log(&bench);
     if (_i % 3) {
         append(&bench, 5, 300);
         ck_assert(bench_flush(&bench));
@@ -38,7 +36,7 @@ START_TEST(what_a_failed_flush_left_in_the_cache_is_not_called_durable)
     int64_t flushed = plog_flushed_end(bench.log);
     struct plog_claims claims = {.recovery_point = plog_recovery_point(bench.log), .high_watermark = flushed};
     append(&bench, 20, 300);
-    sim_disk_fail_commits(bench.node, 1);
+    sim_disk_fail_commits(bench.host.node, 1);
     ck_assert(!bench_flush(&bench));
     ck_assert(plog_is_failed(bench.log));
     restart(&bench, SIM_CRASH_PROCESS, &claims);
@@ -47,7 +45,7 @@ START_TEST(what_a_failed_flush_left_in_the_cache_is_not_called_durable)
     bench_check_all(&bench);
     append(&bench, 3, 300);
     ck_assert(bench_flush(&bench));
-    sim_disk_set_outcome(bench.node, SIM_DISK_DROP_ALL);
+    sim_disk_set_outcome(bench.host.node, SIM_DISK_DROP_ALL);
     claims.high_watermark = plog_flushed_end(bench.log);
     claims.recovery_point = plog_recovery_point(bench.log);
     restart(&bench, SIM_CRASH_POWER, &claims);
@@ -60,10 +58,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("log_lost_pages");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, what_a_failed_flush_left_in_the_cache_is_not_called_durable, 0, 12);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(what_a_failed_flush_left_in_the_cache_is_not_called_durable, 0, 12),
+    };
+    return check_main("log_lost_pages", tests, COUNT_OF(tests), NULL, NULL);
 }

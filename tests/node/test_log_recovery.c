@@ -1,7 +1,7 @@
 /* Recovery of the partition log: power fails at every file operation of a script that does everything a log does, with every
  * outcome that the simulated disk knows; then what comes back is held against the list of what was appended and flushed. */
 #include "broker/log/checkpoint.h"
-#include "tests/node/log_bench.h"
+#include "tests/node/fixture/log.h"
 #include "tests/unit/suite.h"
 
 /* ---- the script ---------------------------------------------------------------------------------------------------- */
@@ -21,9 +21,9 @@ struct script {
 static bool is_dead(struct script *script)
 {
     struct bench *bench = &script->bench;
-    if (!script->crash_at || sim_disk_operations(bench->node) < script->crash_at) return false;
+    if (!script->crash_at || sim_disk_operations(bench->host.node) < script->crash_at) return false;
     sim_run_for(bench->sim, SIM_SECOND);
-    ck_assert(!sim_node_is_running(bench->node));
+    ck_assert(!sim_node_is_running(bench->host.node));
     return true;
 }
 
@@ -74,7 +74,7 @@ static void checkpoint(struct script *script)
 static void truncate(struct script *script, int64_t offset)
 {
     struct bench *bench = &script->bench;
-    struct bench_op wait = BENCH_OP;
+    struct bench_op wait = bench_op_make();
     model_clear(&script->before, bench->model.count ? bench->model.batches[0].base : bench->model.start);
     for (size_t i = 0; i < bench->model.count; i++) model_push(&script->before, buf_slice(bench->model.batches[i].bytes));
     script->is_truncating = true;
@@ -96,7 +96,7 @@ static void truncate(struct script *script, int64_t offset)
 static void truncate_fully(struct script *script, int64_t offset)
 {
     struct bench *bench = &script->bench;
-    struct bench_op wait = BENCH_OP;
+    struct bench_op wait = bench_op_make();
     model_clear(&script->before, bench->model.batches[0].base);
     for (size_t i = 0; i < bench->model.count; i++) model_push(&script->before, buf_slice(bench->model.batches[i].bytes));
     script->is_truncating = true;
@@ -115,7 +115,7 @@ static void truncate_fully(struct script *script, int64_t offset)
 static void retain(struct script *script, int64_t bytes)
 {
     struct bench *bench = &script->bench;
-    (void)plog_delete_old_segments(bench->log, -1, bytes, env_wall_ms(bench->env), plog_flushed_end(bench->log));
+    (void)plog_delete_old_segments(bench->log, -1, bytes, env_wall_ms(bench->host.env), plog_flushed_end(bench->log));
     script->start_max = plog_start(bench->log);
     sim_run_for(bench->sim, 10 * SIM_MS);
     if (bench->log) bench->model.start = plog_start(bench->log);
@@ -126,7 +126,7 @@ static void roll_by_time(struct script *script)
 {
     struct bench *bench = &script->bench;
     bench_pass(bench, 2 * bench->config.segment_ms * 1000);
-    if (bench->log) ck_assert_uint_eq(plog_delete_old_segments(bench->log, -1, -1, env_wall_ms(bench->env), 0), 0);
+    if (bench->log) ck_assert_uint_eq(plog_delete_old_segments(bench->log, -1, -1, env_wall_ms(bench->host.env), 0), 0);
 }
 
 /* The segment is closed while a flush of all its bytes is under way: its index is not part of that flush. */
@@ -135,11 +135,11 @@ static void flush_over_roll(struct script *script)
     struct bench *bench = &script->bench;
     struct file_set set;
     struct plog_flush flush;
-    struct bench_op wait = BENCH_OP;
+    struct bench_op wait = bench_op_make();
     file_set_init(&set);
     bool is_begun = plog_flush_begin(bench->log, &set, &flush);
     ck_assert(is_begun || plog_is_failed(bench->log));
-    if (is_begun) file_set_commit(&set, bench->env, &wait.commit);
+    if (is_begun) file_set_commit(&set, bench->host.env, &wait.commit);
     file_set_deinit(&set);
     roll_by_time(script);
     if (!is_begun || !bench_wait(bench, &wait) || !bench->log) return;
@@ -196,10 +196,10 @@ static void script_begin(struct script *script, uint64_t seed)
     *script = (struct script){.epoch = 1};
     bench_begin(&script->bench, seed);
     script->bench.config.segment_bytes = 2500;
-    sim_disk_set_cold_rate(script->bench.node, 0);
+    sim_disk_set_cold_rate(script->bench.host.node, 0);
     bench_start(&script->bench);
     bench_make_log_dir(&script->bench);
-    script->first_operation = sim_disk_operations(script->bench.node) + 1;
+    script->first_operation = sim_disk_operations(script->bench.host.node) + 1;
     bench_create(&script->bench);
 }
 
@@ -293,7 +293,7 @@ static void check_life_after(struct script *script)
     struct plog_recovery report;
     int64_t end = plog_end(bench->log);
     struct plog_claims claims = script->claims;
-    sim_node_crash(bench->node, SIM_CRASH_POWER);
+    sim_node_crash(bench->host.node, SIM_CRASH_POWER);
     bench_start(bench);
     ck_assert_int_eq(bench_open(bench, &claims, &report), ERR_OK);
     ck_assert_int_eq(report.found, PLOG_WHOLE);
@@ -305,7 +305,7 @@ static void check_life_after(struct script *script)
     ck_assert_int_eq(plog_close_clean(bench->log), ERR_OK);
     ck_assert_int_eq(plog_flushed_end(bench->log), plog_end(bench->log));
     claims = (struct plog_claims){.log_start = plog_start(bench->log), .is_clean = true};
-    sim_node_crash(bench->node, SIM_CRASH_POWER);
+    sim_node_crash(bench->host.node, SIM_CRASH_POWER);
     bench_start(bench);
     ck_assert_int_eq(bench_open(bench, &claims, &report), ERR_OK);
     ck_assert_int_eq(report.scanned_bytes, 0);
@@ -317,10 +317,10 @@ static void check_after_crash(struct script *script, struct tally *tally)
     struct bench *bench = &script->bench;
     struct plog_recovery report;
     tally->runs++;
-    sim_disk_crash_at(bench->node, 0);
+    sim_disk_crash_at(bench->host.node, 0);
     bench_start(bench);
     struct env_file *file = NULL;
-    bool has_directory = env_open(bench->env, BENCH_DIR "/" BENCH_NAME "/partition.metadata", ENV_OPEN_READ, &file) == ERR_OK;
+    bool has_directory = env_open(bench->host.env, BENCH_DIR "/" BENCH_NAME "/partition.metadata", ENV_OPEN_READ, &file) == ERR_OK;
     env_file_unref(file);
     if (!has_directory) {
         ck_assert_int_eq(script->safe_end, 0);
@@ -345,7 +345,7 @@ static void count_operations(uint64_t *first, uint64_t *last)
     script_run(&script);
     bench_check_all(&script.bench);
     *first = script.first_operation;
-    *last = sim_disk_operations(script.bench.node);
+    *last = sim_disk_operations(script.bench.host.node);
     script_end(&script);
 }
 
@@ -354,10 +354,10 @@ static void crash_and_recover(uint64_t at, uint64_t round, enum sim_disk_outcome
     struct script script;
     script_begin(&script, at + 1000 * round);
     script.crash_at = at;
-    sim_disk_set_outcome(script.bench.node, outcome);
-    sim_disk_crash_at(script.bench.node, at);
+    sim_disk_set_outcome(script.bench.host.node, outcome);
+    sim_disk_crash_at(script.bench.host.node, at);
     script_run(&script);
-    ck_assert_msg(!sim_node_is_running(script.bench.node), "operation %llu", (unsigned long long)at);
+    ck_assert_msg(!sim_node_is_running(script.bench.host.node), "operation %llu", (unsigned long long)at);
     check_after_crash(&script, tally);
     script_end(&script);
 }
@@ -385,7 +385,7 @@ END_TEST
 static void delete_and_create(struct script *script)
 {
     struct bench *bench = &script->bench;
-    struct bench_op wait = BENCH_OP;
+    struct bench_op wait = bench_op_make();
     append(script, 8, 3, 200);
     flush(script);
     if (is_dead(script)) return;
@@ -429,16 +429,16 @@ START_TEST(d_resurrect_a_crash_never_mixes_two_topics)
     struct script script;
     script_begin(&script, 1);
     delete_and_create(&script);
-    uint64_t first = script.first_operation, last = sim_disk_operations(script.bench.node);
+    uint64_t first = script.first_operation, last = sim_disk_operations(script.bench.host.node);
     script_end(&script);
     for (uint64_t at = first; at <= last; at++) {
         script_begin(&script, at);
         script.crash_at = at;
-        sim_disk_set_outcome(script.bench.node, (enum sim_disk_outcome)_i);
-        sim_disk_crash_at(script.bench.node, at);
+        sim_disk_set_outcome(script.bench.host.node, (enum sim_disk_outcome)_i);
+        sim_disk_crash_at(script.bench.host.node, at);
         delete_and_create(&script);
         ck_assert(is_dead(&script));
-        sim_disk_crash_at(script.bench.node, 0);
+        sim_disk_crash_at(script.bench.host.node, 0);
         bench_start(&script.bench);
         check_identity(&script);
         script_end(&script);
@@ -451,10 +451,8 @@ END_TEST
 static void begin_empty(struct bench *bench, int outcome)
 {
     bench_begin(bench, 7);
-    bench_start(bench);
-    bench_make_log_dir(bench);
-    bench_create(bench);
-    sim_disk_set_outcome(bench->node, (enum sim_disk_outcome)outcome);
+    bench_start_with_log(bench);
+    sim_disk_set_outcome(bench->host.node, (enum sim_disk_outcome)outcome);
 }
 
 /* No checkpoint has told of its start yet. */
@@ -462,7 +460,7 @@ static void check_end_after_power_cut(struct bench *bench, int64_t end)
 {
     const struct plog_claims claims = {.recovery_point = end, .high_watermark = end};
     struct plog_recovery report;
-    sim_node_crash(bench->node, SIM_CRASH_POWER);
+    sim_node_crash(bench->host.node, SIM_CRASH_POWER);
     bench_start(bench);
     ck_assert_int_eq(bench_open(bench, &claims, &report), ERR_OK);
     ck_assert_int_eq(report.found, PLOG_WHOLE);
@@ -479,7 +477,7 @@ START_TEST(a_log_of_which_all_was_deleted_keeps_its_end)
         ck_assert_int_eq(bench_append(&bench, &(struct batch_wish){.records = 10, .value_bytes = 100}), PLOG_APPENDED);
     ck_assert(bench_flush(&bench));
     ck_assert(plog_advance_start(bench.log, 50));
-    ck_assert_uint_gt(plog_delete_old_segments(bench.log, -1, -1, env_wall_ms(bench.env), 50), 0);
+    ck_assert_uint_gt(plog_delete_old_segments(bench.log, -1, -1, env_wall_ms(bench.host.env), 50), 0);
     sim_run_for(bench.sim, SIM_SECOND);
     check_end_after_power_cut(&bench, 50);
 }
@@ -488,7 +486,7 @@ END_TEST
 START_TEST(a_log_that_starts_over_before_it_has_a_directory_keeps_its_end)
 {
     struct bench bench;
-    struct bench_op wait = BENCH_OP;
+    struct bench_op wait = bench_op_make();
     begin_empty(&bench, _i);
     plog_truncate_fully(bench.log, 50, &wait.op);
     ck_assert(bench_wait(&bench, &wait));
@@ -499,13 +497,11 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("log_recovery");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_set_timeout(tcase, 120);
-    tcase_add_loop_test(tcase, a_crash_at_every_file_operation_loses_nothing_that_was_flushed, 0, SIM_DISK_OUTCOME_COUNT);
-    tcase_add_loop_test(tcase, d_resurrect_a_crash_never_mixes_two_topics, 0, SIM_DISK_OUTCOME_COUNT);
-    tcase_add_loop_test(tcase, a_log_of_which_all_was_deleted_keeps_its_end, 0, SIM_DISK_OUTCOME_COUNT);
-    tcase_add_loop_test(tcase, a_log_that_starts_over_before_it_has_a_directory_keeps_its_end, 0, SIM_DISK_OUTCOME_COUNT);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(a_crash_at_every_file_operation_loses_nothing_that_was_flushed, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST_LOOP(d_resurrect_a_crash_never_mixes_two_topics, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST_LOOP(a_log_of_which_all_was_deleted_keeps_its_end, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST_LOOP(a_log_that_starts_over_before_it_has_a_directory_keeps_its_end, 0, SIM_DISK_OUTCOME_COUNT),
+    };
+    return check_main("log_recovery", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* Torn or rotten: every subset of the sectors that no flush had covered may be lost, and the log comes back by itself, with all
  * that was flushed and as much more as is whole; but what was flushed and is wrong is never cut. */
 #include "common/prng.h"
-#include "tests/node/log_bench.h"
+#include "tests/node/fixture/log.h"
 #include "tests/unit/suite.h"
 
 #define SECTOR         512
@@ -28,7 +28,7 @@ static void append(struct stage *stage)
 
 static void look(struct stage *stage)
 {
-    ck_assert(sim_disk_read(stage->bench.node, SEGMENT_PATH, stage->bytes, FILE_BYTES_MAX, &stage->size));
+    ck_assert(sim_disk_read(stage->bench.host.node, SEGMENT_PATH, stage->bytes, FILE_BYTES_MAX, &stage->size));
     ck_assert_uint_le(stage->size, FILE_BYTES_MAX);
 }
 
@@ -41,10 +41,8 @@ static void stage_begin(struct stage *stage, uint64_t seed)
     bench_begin(&stage->bench, seed);
     stage->bench.config.segment_bytes = (int64_t)FILE_BYTES_MAX;
     stage->prng = sim_prng(stage->bench.sim, "torn");
-    bench_start(&stage->bench);
-    bench_make_log_dir(&stage->bench);
-    bench_create(&stage->bench);
-    sim_disk_set_cold_rate(stage->bench.node, 0);
+    bench_start_with_log(&stage->bench);
+    sim_disk_set_cold_rate(stage->bench.host.node, 0);
 }
 
 static void stage_flush(struct stage *stage)
@@ -64,7 +62,7 @@ static void stage_close(struct stage *stage)
 static enum err open_with(struct stage *stage, const uint8_t *bytes, size_t size, const struct plog_claims *claims,
                           struct plog_recovery *report)
 {
-    sim_disk_write(stage->bench.node, SEGMENT_PATH, bytes, size);
+    sim_disk_write(stage->bench.host.node, SEGMENT_PATH, bytes, size);
     return bench_open(&stage->bench, claims, report);
 }
 
@@ -250,7 +248,7 @@ START_TEST(a_hole_reaches_over_segments)
     ck_assert_int_eq(report.found, PLOG_CUT);
     ck_assert_int_eq(plog_end(stage.bench.log), expected);
     stage_close(&stage);
-    sim_node_crash(stage.bench.node, SIM_CRASH_POWER);
+    sim_node_crash(stage.bench.host.node, SIM_CRASH_POWER);
     bench_start(&stage.bench);
     ck_assert_int_eq(bench_open(&stage.bench, &(struct plog_claims){0}, &report), ERR_OK);
     ck_assert_int_eq(report.found, PLOG_WHOLE);
@@ -276,16 +274,14 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("log_torn");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, any_subset_of_unflushed_sectors_may_be_lost, 0, 40);
-    tcase_add_loop_test(tcase, a_flipped_bit_in_what_was_flushed_is_never_cut, 0, 8);
-    tcase_add_test(tcase, a_flipped_bit_beside_a_sector_of_zeros_is_never_cut_below_the_checkpoints);
-    tcase_add_test(tcase, zeros_that_were_appended_are_no_hole);
-    tcase_add_test(tcase, a_short_file_is_damage_only_below_the_checkpoints);
-    tcase_add_test(tcase, a_hole_reaches_over_segments);
-    tcase_add_test(tcase, the_checkpointed_watermark_is_flushed);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(any_subset_of_unflushed_sectors_may_be_lost, 0, 40),
+        TEST_LOOP(a_flipped_bit_in_what_was_flushed_is_never_cut, 0, 8),
+        TEST(a_flipped_bit_beside_a_sector_of_zeros_is_never_cut_below_the_checkpoints),
+        TEST(zeros_that_were_appended_are_no_hole),
+        TEST(a_short_file_is_damage_only_below_the_checkpoints),
+        TEST(a_hole_reaches_over_segments),
+        TEST(the_checkpointed_watermark_is_flushed),
+    };
+    return check_main("log_torn", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* What a producer says about its records is checked against them: a whole node, asked as clients ask. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
@@ -24,12 +24,7 @@ static struct buf *batch_of(enum compression codec, const int64_t *times, int co
 
 static const struct produce_response_partition_responses *produce(struct fixture *f, const struct buf *batch)
 {
-    struct produce_request_partition_data data = {.index = 0, .records = buf_slice(batch)};
-    struct produce_request_topic_data topic = {.name = SLICE_LITERAL("events"), .partition_data = &data, .partition_data_count = 1};
-    struct produce_request request = {.acks = -1, .timeout_ms = 10000, .topic_data = &topic, .topic_data_count = 1};
-    const struct produce_response *response = fixture_ask(f, API_PRODUCE, 9, &request);
-    ck_assert_ptr_nonnull(response);
-    return &response->responses[0].partition_responses[0];
+    return &fixture_produce(f, 9, "events", -1, batch)->responses[0].partition_responses[0];
 }
 
 static int64_t offset_at(struct fixture *f, int64_t timestamp)
@@ -87,7 +82,7 @@ END_TEST
 START_TEST(each_time_in_a_compressed_batch_counts)
 {
     struct fixture *f = fixture_create("log.message.timestamp.before.max.ms=3600000\n");
-    int64_t now_ms = env_wall_ms(f->client), times[] = {now_ms, now_ms - 2 * 86400000, now_ms};
+    int64_t now_ms = env_wall_ms(f->client.env), times[] = {now_ms, now_ms - 2 * 86400000, now_ms};
     struct buf *batch = batch_of(COMPRESSION_LZ4, times, 3, 10);
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
     const struct produce_response_partition_responses *answer = produce(f, batch);
@@ -115,14 +110,12 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("produced records");
-    TCase *tcase = tcase_create("produced records");
-    tcase_set_timeout(tcase, 300);
-    tcase_add_loop_test(tcase, records_are_found_by_their_time_whatever_the_header_says, 0, 5);
-    tcase_add_loop_test(tcase, what_no_consumer_can_open_is_refused, 10, 11);
-    tcase_add_loop_test(tcase, what_no_consumer_can_open_is_refused, 20000, 20001);
-    tcase_add_test(tcase, each_time_in_a_compressed_batch_counts);
-    tcase_add_test(tcase, producers_can_be_trusted);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(records_are_found_by_their_time_whatever_the_header_says, 0, 5),
+        TEST_LOOP(what_no_consumer_can_open_is_refused, 10, 11),
+        TEST_LOOP(what_no_consumer_can_open_is_refused, 20000, 20001),
+        TEST(each_time_in_a_compressed_batch_counts),
+        TEST(producers_can_be_trusted),
+    };
+    return check_main("produced records", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,16 +1,12 @@
 /* What a producer is told when its records are not taken: an error that clients repeat without harm, and the true reason. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
 
 static const struct produce_response_partition_responses *produce(struct fixture *f, int16_t version, const struct buf *batch)
 {
-    struct produce_request_partition_data data = {.index = 0, .records = buf_slice(batch)};
-    struct produce_request_topic_data topic = {.name = SLICE_LITERAL("events"), .partition_data = &data, .partition_data_count = 1};
-    struct produce_request request = {.acks = -1, .timeout_ms = 10000, .topic_data = &topic, .topic_data_count = 1};
-    const struct produce_response *response = fixture_ask(f, API_PRODUCE, version, &request);
-    return &response->responses[0].partition_responses[0];
+    return &fixture_produce(f, version, "events", -1, batch)->responses[0].partition_responses[0];
 }
 
 static bool tells(const struct produce_response_partition_responses *answer, const char *words)
@@ -25,11 +21,11 @@ START_TEST(a_full_disk_is_named_and_the_records_can_be_sent_again)
     struct fixture *f = fixture_create("");
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
     struct buf *batch = fixture_batch("value");
-    sim_disk_set_capacity(f->nodes[0].node, sim_disk_used(f->nodes[0].node));
+    sim_disk_set_capacity(f->nodes[0].host.node, sim_disk_used(f->nodes[0].host.node));
     const struct produce_response_partition_responses *answer = produce(f, 12, batch);
     ck_assert_int_eq(answer->error_code, KAFKA_NOT_ENOUGH_REPLICAS);
     ck_assert_msg(tells(answer, "ode 0") && tells(answer, "/data is full"), "%.*s", SLICE_ARG(answer->error_message));
-    sim_disk_set_capacity(f->nodes[0].node, INT64_C(1) << 40);
+    sim_disk_set_capacity(f->nodes[0].host.node, INT64_C(1) << 40);
     sim_run_for(f->sim, SIM_SECOND); /* a full directory is looked at each second */
     answer = produce(f, 12, batch);
     ck_assert_int_eq(answer->error_code, KAFKA_NONE);
@@ -71,11 +67,9 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("produce refusal");
-    TCase *tcase = tcase_create("produce refusal");
-    tcase_set_timeout(tcase, 300);
-    tcase_add_test(tcase, a_full_disk_is_named_and_the_records_can_be_sent_again);
-    tcase_add_test(tcase, i_gap_a_batch_that_came_before_the_topic_is_waited_for);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_full_disk_is_named_and_the_records_can_be_sent_again),
+        TEST(i_gap_a_batch_that_came_before_the_topic_is_waited_for),
+    };
+    return check_main("produce refusal", tests, COUNT_OF(tests), NULL, NULL);
 }

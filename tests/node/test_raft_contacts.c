@@ -228,18 +228,16 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("raft_contacts");
-    TCase *tcase = tcase_create("all");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, controllers_that_are_down_are_named_ever_more_rarely);
-    tcase_add_test(tcase, a_name_that_is_unknown_is_called_so);
-    tcase_add_test(tcase, a_port_for_clients_is_recognized);
-    tcase_add_test(tcase, voter_lists_that_differ_are_shown);
-    tcase_add_test(tcase, an_address_where_another_node_answers);
-    tcase_add_test(tcase, another_cluster_is_called_so);
-    tcase_add_test(tcase, a_cluster_that_lost_most_of_its_disks_is_explained);
-    tcase_add_test(tcase, a_leader_sees_who_does_not_answer);
-    tcase_add_test(tcase, a_listed_controller_without_a_vote_is_named);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(controllers_that_are_down_are_named_ever_more_rarely),
+        TEST(a_name_that_is_unknown_is_called_so),
+        TEST(a_port_for_clients_is_recognized),
+        TEST(voter_lists_that_differ_are_shown),
+        TEST(an_address_where_another_node_answers),
+        TEST(another_cluster_is_called_so),
+        TEST(a_cluster_that_lost_most_of_its_disks_is_explained),
+        TEST(a_leader_sees_who_does_not_answer),
+        TEST(a_listed_controller_without_a_vote_is_named),
+    };
+    return check_main("raft_contacts", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -203,17 +203,15 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("raft_full_disk");
-    TCase *tcase = tcase_create("all");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_full_leader_hands_over_and_comes_back);
-    tcase_add_test(tcase, all_of_them_fill_up_together);
-    tcase_add_test(tcase, a_lone_controller_waits_for_space);
-    tcase_add_test(tcase, a_start_on_a_full_volume);
-    tcase_add_test(tcase, the_reserve_keeps_a_controller_going);
-    tcase_add_test(tcase, snapshots_wait_for_space);
-    tcase_add_test(tcase, a_learner_that_was_full_for_long_has_one_question);
-    tcase_add_test(tcase, without_a_file_descriptor_it_waits);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_full_leader_hands_over_and_comes_back),
+        TEST(all_of_them_fill_up_together),
+        TEST(a_lone_controller_waits_for_space),
+        TEST(a_start_on_a_full_volume),
+        TEST(the_reserve_keeps_a_controller_going),
+        TEST(snapshots_wait_for_space),
+        TEST(a_learner_that_was_full_for_long_has_one_question),
+        TEST(without_a_file_descriptor_it_waits),
+    };
+    return check_main("raft_full_disk", tests, COUNT_OF(tests), NULL, NULL);
 }

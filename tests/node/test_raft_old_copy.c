@@ -176,13 +176,11 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("raft_old_copy");
-    TCase *tcase = tcase_create("all");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, it_catches_up_from_anywhere, 0, 10);
-    tcase_add_test(tcase, it_says_so_and_comes_back_as_a_learner);
-    tcase_add_test(tcase, with_the_third_one_down_nothing_spins);
-    tcase_add_test(tcase, a_learner_just_catches_up);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(it_catches_up_from_anywhere, 0, 10),
+        TEST(it_says_so_and_comes_back_as_a_learner),
+        TEST(with_the_third_one_down_nothing_spins),
+        TEST(a_learner_just_catches_up),
+    };
+    return check_main("raft_old_copy", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -602,19 +602,17 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("raft_store");
-    TCase *tcase = tcase_create("all");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, r_dur_a_power_cut_at_every_operation, 0, SIM_DISK_OUTCOME_COUNT);
-    tcase_add_loop_test(tcase, r_dur_a_power_cut_among_deeper_and_deeper_cuts, 0, SIM_DISK_OUTCOME_COUNT);
-    tcase_add_loop_test(tcase, r_dur_a_power_cut_on_a_full_disk, 0, SIM_DISK_OUTCOME_COUNT);
-    tcase_add_test(tcase, damage_before_acknowledged_entries_is_refused);
-    tcase_add_test(tcase, damage_in_a_replaced_segment_does_not_matter);
-    tcase_add_test(tcase, a_torn_end_is_cut);
-    tcase_add_test(tcase, a_log_without_its_vote_is_refused);
-    tcase_add_test(tcase, another_nodes_directory_is_refused);
-    tcase_add_test(tcase, a_failed_commit_is_final);
-    tcase_add_test(tcase, what_a_failed_flush_left_in_memory_is_not_believed);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(r_dur_a_power_cut_at_every_operation, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST_LOOP(r_dur_a_power_cut_among_deeper_and_deeper_cuts, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST_LOOP(r_dur_a_power_cut_on_a_full_disk, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST(damage_before_acknowledged_entries_is_refused),
+        TEST(damage_in_a_replaced_segment_does_not_matter),
+        TEST(a_torn_end_is_cut),
+        TEST(a_log_without_its_vote_is_refused),
+        TEST(another_nodes_directory_is_refused),
+        TEST(a_failed_commit_is_final),
+        TEST(what_a_failed_flush_left_in_memory_is_not_believed),
+    };
+    return check_main("raft_store", tests, COUNT_OF(tests), NULL, NULL);
 }

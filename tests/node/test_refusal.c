@@ -1,5 +1,5 @@
 /* What is not served is refused in words that the client reads, and its connection stays. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "broker/handlers/handler.h"
 #include "common/prng.h"
@@ -90,20 +90,18 @@ START_TEST(a_client_that_wants_sasl_learns_that_there_is_none)
         ck_assert_ptr_nonnull(response);
         ck_assert_int_eq(response->error_code, KAFKA_ILLEGAL_SASL_STATE);
     }
-    ck_assert(!f->is_closed);
+    ck_assert(!f->caller.is_closed);
     fixture_end(f);
 }
 END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("refusal");
-    TCase *tcase = tcase_create("refusal");
-    tcase_set_timeout(tcase, 300);
-    tcase_add_test(tcase, errors_in_lists_stand_beside_what_was_asked);
-    tcase_add_test(tcase, an_answer_ends_at_the_cap);
-    tcase_add_test(tcase, every_api_that_is_not_served_says_so);
-    tcase_add_test(tcase, a_client_that_wants_sasl_learns_that_there_is_none);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(errors_in_lists_stand_beside_what_was_asked),
+        TEST(an_answer_ends_at_the_cap),
+        TEST(every_api_that_is_not_served_says_so),
+        TEST(a_client_that_wants_sasl_learns_that_there_is_none),
+    };
+    return check_main("refusal", tests, COUNT_OF(tests), NULL, NULL);
 }

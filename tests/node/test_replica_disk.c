@@ -1,5 +1,6 @@
 /* Disks that fail, fill up or stall under a replica manager: who is told, and what goes on. */
-#include "tests/node/replica_fixture.h"
+#include "broker/partitions/replica_internal.h"
+#include "tests/node/fixture/partitions.h"
 #include "tests/unit/suite.h"
 
 /* ---- reads that fail ---- */
@@ -12,15 +13,15 @@ static int32_t begin_session(struct world *w, const char *topic, int32_t count)
     struct fetch_position *positions = mem_calloc((size_t)count, sizeof *positions);
     struct fetching f;
     for (int32_t i = 0; i < count; i++) {
-        fetch(w, &f, topic, i, info(w, topic, i).log_end);
+        world_fetch(w, &f, topic, i, world_info(w, topic, i).log_end);
         positions[i] = f.position;
     }
     f.request.partitions = positions;
     f.request.partition_count = (size_t)count;
     f.request.session_epoch = FETCH_EPOCH_INITIAL;
     f.request.max_wait_ms = 0;
-    send(w, &f);
-    fetched(w, &f);
+    world_send(w, &f);
+    world_fetched(w, &f);
     int32_t id = f.request.answer_session_id;
     ck_assert_int_ne(id, FETCH_SESSION_NONE);
     replica_manager_release_fetch(&f.request);
@@ -41,10 +42,10 @@ static bool is_log_failed(void *log) { return plog_is_failed(log); }
 /* Retention's commit fails: the log is unusable, and nobody has noticed yet. */
 static void fail_log_silently(struct world *w, const char *topic, int32_t partition)
 {
-    int64_t end = info(w, topic, partition).log_end;
-    sim_disk_fail_commits(w->node, 1);
-    ck_assert_int_eq(replica_manager_advance_start(w->manager, topic_id(w, topic), partition, end - 1), KAFKA_NONE);
-    ck_assert(sim_wait(w->sim, is_log_failed, replica_find(w->manager, topic_id(w, topic), partition)->log, SIM_SECOND));
+    int64_t end = world_info(w, topic, partition).log_end;
+    sim_disk_fail_commits(w->host.node, 1);
+    ck_assert_int_eq(replica_manager_advance_start(w->manager, world_topic_id(w, topic), partition, end - 1), KAFKA_NONE);
+    ck_assert(sim_wait(w->sim, is_log_failed, replica_find(w->manager, world_topic_id(w, topic), partition)->log, SIM_SECOND));
     ck_assert(!w->has_failed);
 }
 
@@ -52,29 +53,29 @@ static void fill_segments(struct world *w, const char *topic, int32_t partitions
 {
     struct producing p;
     for (int32_t i = 0; i < 20 * partitions; i++) {
-        produce(w, &p, topic, i % partitions, -1, 3);
-        ck_assert_int_eq(produced(w, &p), KAFKA_NONE);
+        world_produce(w, &p, topic, i % partitions, -1, 3);
+        ck_assert_int_eq(world_produced(w, &p), KAFKA_NONE);
     }
 }
 
 /* All partitions of the directory have news then, also those that the fetch was not about. */
 START_TEST(a_fetch_that_finds_a_dead_directory_answers_what_it_was_asked_and_tells_the_rest_next)
 {
-    struct world w = {.segment_bytes = 1024};
-    begin(&w, 1, 1);
-    create_topic(&w, "t", IDLE_PARTITIONS, 1, 1);
+    struct world w;
+    world_begin_with(&w, 1, 1, (struct world_options){.segment_bytes = 1024});
+    world_create_topic(&w, "t", IDLE_PARTITIONS, 1, 1);
     fill_segments(&w, "t", 2);
     int32_t session = begin_session(&w, "t", IDLE_PARTITIONS);
     fail_log_silently(&w, "t", 0);
     struct fetch_position positions[2];
     struct fetching f;
     for (int32_t i = 0; i < 2; i++) {
-        fetch(&w, &f, "t", i, info(&w, "t", i).log_end - 1);
+        world_fetch(&w, &f, "t", i, world_info(&w, "t", i).log_end - 1);
         positions[i] = f.position;
     }
     fetch_in_session(&f, session, 1, positions, 2);
-    send(&w, &f);
-    fetched(&w, &f);
+    world_send(&w, &f);
+    world_fetched(&w, &f);
     ck_assert_uint_eq(f.request.result_count, 2);
     ck_assert_int_eq(f.request.results[0].error, KAFKA_KAFKA_STORAGE_ERROR);
     ck_assert_int_eq(f.request.results[1].error, KAFKA_NONE);
@@ -82,24 +83,24 @@ START_TEST(a_fetch_that_finds_a_dead_directory_answers_what_it_was_asked_and_tel
     ck_assert(w.has_failed);
 
     fetch_in_session(&f, session, 2, NULL, 0);
-    send(&w, &f);
-    fetched(&w, &f);
+    world_send(&w, &f);
+    world_fetched(&w, &f);
     ck_assert_uint_eq(f.request.result_count, IDLE_PARTITIONS);
     for (size_t i = 0; i < IDLE_PARTITIONS; i++) ck_assert_int_eq(f.request.results[i].error, KAFKA_KAFKA_STORAGE_ERROR);
     replica_manager_release_fetch(&f.request);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(a_log_that_fails_in_the_background_takes_its_directory_offline_though_nobody_reads_it)
 {
-    struct world w = {.segment_bytes = 1024};
-    begin(&w, 3, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    struct world w;
+    world_begin_with(&w, 3, 1, (struct world_options){.segment_bytes = 1024});
+    world_create_topic(&w, "t", 1, 1, 1);
     fill_segments(&w, "t", 1);
     fail_log_silently(&w, "t", 0);
     ck_assert(sim_wait(w.sim, is_true, &w.has_failed, 5 * SIM_SECOND));
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -107,15 +108,15 @@ static void on_listed(struct replica_list_offset *request, int64_t now_us) { (vo
 
 static void begin_with_cold_records(struct world *w)
 {
-    begin_fsync(w, 2, 1);
-    create_topic(w, "t", 1, 1, 1);
+    world_begin(w, 2, 1);
+    world_create_topic(w, "t", 1, 1, 1);
     struct producing p;
-    produce(w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(w, &p), KAFKA_NONE);
+    world_produce(w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(w, &p), KAFKA_NONE);
     sim_run_for(w->sim, 3 * SIM_SECOND); /* the checkpoint knows the high watermark */
-    restart(w, SIM_CRASH_PROCESS);
-    sim_disk_set_cold_rate(w->node, 1000000);
-    sim_disk_fail_reads(w->node, 1);
+    world_restart(w, SIM_CRASH_PROCESS);
+    sim_disk_set_cold_rate(w->host.node, 1000000);
+    sim_disk_fail_reads(w->host.node, 1);
 }
 
 START_TEST(a_record_that_the_disk_cannot_read_is_an_error_and_not_an_empty_answer)
@@ -123,14 +124,14 @@ START_TEST(a_record_that_the_disk_cannot_read_is_an_error_and_not_an_empty_answe
     struct world w;
     struct fetching f;
     begin_with_cold_records(&w);
-    fetch(&w, &f, "t", 0, 0);
-    send(&w, &f);
-    const struct fetch_result *result = fetched(&w, &f);
+    world_fetch(&w, &f, "t", 0, 0);
+    world_send(&w, &f);
+    const struct fetch_result *result = world_fetched(&w, &f);
     ck_assert_int_eq(result->error, KAFKA_KAFKA_STORAGE_ERROR);
     ck_assert(w.has_failed);
     ck_assert_ptr_nonnull(strstr(w.failure, "a read"));
     replica_manager_release_fetch(&f.request);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -139,12 +140,12 @@ START_TEST(a_time_that_the_disk_cannot_look_up_takes_the_directory_offline)
     struct world w;
     begin_with_cold_records(&w);
     struct replica_list_offset request = {
-        .topic_id = topic_id(&w, "t"), .current_leader_epoch = -1, .timestamp = 1, .done = on_listed, .user = &w};
+        .topic_id = world_topic_id(&w, "t"), .current_leader_epoch = -1, .timestamp = 1, .done = on_listed, .user = &w};
     replica_manager_list_offset(w.manager, &request);
     ck_assert(sim_wait(w.sim, is_true, &w.has_failed, SIM_SECOND));
     ck_assert_ptr_nonnull(strstr(w.failure, "a read"));
     ck_assert_int_eq(request.error, KAFKA_KAFKA_STORAGE_ERROR);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -155,40 +156,40 @@ END_TEST
 /* Of a volume of that size so much is free. */
 static void leave_free(struct world *w, int64_t size, int64_t free_bytes)
 {
-    size_t used = (size_t)(size - free_bytes - sim_disk_used(w->node));
+    size_t used = (size_t)(size - free_bytes - sim_disk_used(w->host.node));
     uint8_t *bytes = mem_calloc(used, 1);
-    sim_disk_write(w->node, "somebody-elses", bytes, used);
-    sim_disk_set_capacity(w->node, size);
+    sim_disk_write(w->host.node, "somebody-elses", bytes, used);
+    sim_disk_set_capacity(w->host.node, size);
     mem_free(bytes);
 }
 
 static enum kafka_error produce_one(struct world *w, const char *topic)
 {
     struct producing p;
-    produce(w, &p, topic, 0, -1, 1);
-    return produced(w, &p);
+    world_produce(w, &p, topic, 0, -1, 1);
+    return world_produced(w, &p);
 }
 
 START_TEST(a_directory_is_full_before_its_file_system_is)
 {
     struct world w;
-    begin_fsync(&w, 5, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 5, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     ck_assert_int_eq(produce_one(&w, "t"), KAFKA_NONE);
     leave_free(&w, VOLUME, VOLUME / 20); /* a tenth is reserved */
     sim_run_for(w.sim, 2 * SIM_SECOND);
     ck_assert_int_eq(produce_one(&w, "t"), KAFKA_NOT_ENOUGH_REPLICAS);
-    ck_assert_int_eq(info(&w, "t", 0).log_end, 1);
+    ck_assert_int_eq(world_info(&w, "t", 0).log_end, 1);
     struct fetching f;
-    fetch(&w, &f, "t", 0, 0);
-    send(&w, &f);
-    ck_assert_int_gt(fetched(&w, &f)->bytes, 0);
+    world_fetch(&w, &f, "t", 0, 0);
+    world_send(&w, &f);
+    ck_assert_int_gt(world_fetched(&w, &f)->bytes, 0);
     replica_manager_release_fetch(&f.request);
-    sim_disk_set_capacity(w.node, 2 * VOLUME);
+    sim_disk_set_capacity(w.host.node, 2 * VOLUME);
     sim_run_for(w.sim, SIM_SECOND);
     ck_assert_int_eq(produce_one(&w, "t"), KAFKA_NONE);
     ck_assert(!w.has_failed);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -196,69 +197,69 @@ END_TEST
 START_TEST(a_start_without_any_space_uses_what_was_kept_for_it)
 {
     struct world w;
-    begin_fsync(&w, 8, 1);
-    sim_disk_keep_reservations(w.node);
-    restart(&w, SIM_CRASH_PROCESS);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 8, 1);
+    sim_disk_keep_reservations(w.host.node);
+    world_restart(&w, SIM_CRASH_PROCESS);
+    world_create_topic(&w, "t", 1, 1, 1);
     ck_assert_int_eq(produce_one(&w, "t"), KAFKA_NONE);
     for (int i = 0; i < 2; i++) {
         bool is_written = false;
-        sim_node_crash(w.node, SIM_CRASH_PROCESS);
-        sim_disk_set_capacity(w.node, sim_disk_used(w.node));
-        sim_node_start(w.node);
+        sim_node_crash(w.host.node, SIM_CRASH_PROCESS);
+        sim_disk_set_capacity(w.host.node, sim_disk_used(w.host.node));
+        sim_node_start(w.host.node);
         int64_t epoch = image_broker_get(&w.meta.image, NODE)->epoch;
         replica_manager_write_epoch(w.manager, epoch, "the-cluster", on_epoch_written, &is_written);
         ck_assert(sim_wait(w.sim, is_true, &is_written, SIM_SECOND));
         replica_manager_start(w.manager, epoch);
-        sim_disk_set_capacity(w.node, INT64_MAX); /* there is space again, and some is kept again */
+        sim_disk_set_capacity(w.host.node, INT64_MAX); /* there is space again, and some is kept again */
         sim_run_for(w.sim, 2 * SIM_SECOND);
         ck_assert_int_eq(produce_one(&w, "t"), KAFKA_NONE);
     }
     ck_assert(!w.has_failed);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 /* What retention lets go makes room then, or somebody who frees space. */
 START_TEST(a_start_without_any_space_waits_for_some)
 {
-    struct world w = {.segment_bytes = 1024, .retention_bytes = _i == 0 ? 1024 : 0};
-    begin(&w, 6, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    struct world w;
+    world_begin_with(&w, 6, 1, (struct world_options){.segment_bytes = 1024, .retention_bytes = _i == 0 ? 1024 : 0});
+    world_create_topic(&w, "t", 1, 1, 1);
     for (int i = 0; i < 4; i++) fill_segments(&w, "t", 1);
     sim_run_for(w.sim, 3 * SIM_SECOND); /* the checkpoint knows the high watermark */
-    sim_node_crash(w.node, SIM_CRASH_PROCESS);
-    sim_disk_set_capacity(w.node, _i == 0 ? sim_disk_used(w.node) : 1);
-    sim_node_start(w.node);
+    sim_node_crash(w.host.node, SIM_CRASH_PROCESS);
+    sim_disk_set_capacity(w.host.node, _i == 0 ? sim_disk_used(w.host.node) : 1);
+    sim_node_start(w.host.node);
     int64_t epoch = image_broker_get(&w.meta.image, NODE)->epoch;
     bool is_written = false;
     replica_manager_write_epoch(w.manager, epoch, "the-cluster", on_epoch_written, &is_written);
     if (_i == 1) {
         sim_run_for(w.sim, 30 * SIM_SECOND);
         ck_assert(!is_written);
-        sim_disk_set_capacity(w.node, VOLUME);
+        sim_disk_set_capacity(w.host.node, VOLUME);
     }
     ck_assert(sim_wait(w.sim, is_true, &is_written, 15 * SIM_SECOND));
     ck_assert(!w.has_failed);
     replica_manager_start(w.manager, epoch);
-    ck_assert_int_eq(info(&w, "t", 0).log_end, 240);
-    ck_assert_int_eq(info(&w, "t", 0).log_start > 0, _i == 0);
-    end(&w);
+    ck_assert_int_eq(world_info(&w, "t", 0).log_end, 240);
+    ck_assert_int_eq(world_info(&w, "t", 0).log_start > 0, _i == 0);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(a_broker_joins_with_the_directories_that_work)
 {
     struct world w;
-    begin_fsync(&w, 7, 1);
+    world_begin(&w, 7, 1);
     w.dirs[1] = "second";
-    restart(&w, SIM_CRASH_PROCESS);
+    world_restart(&w, SIM_CRASH_PROCESS);
     bool is_written = false;
-    sim_disk_fail_commits(w.node, 1);
+    sim_disk_fail_commits(w.host.node, 1);
     replica_manager_write_epoch(w.manager, 2, "the-cluster", on_epoch_written, &is_written);
     ck_assert(sim_wait(w.sim, is_true, &is_written, 5 * SIM_SECOND));
     ck_assert_uint_eq(replica_manager_claims(w.manager).directory_count, 1);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -271,12 +272,12 @@ START_TEST(records_are_not_deleted_before_they_are_durable)
 {
     struct world w;
     struct producing p;
-    begin_fsync(&w, 9, 1);
-    create_topic(&w, "t", 1, 1, 1);
-    struct replica *replica = replica_find(w.manager, topic_id(&w, "t"), 0);
-    sim_disk_stall_commits(w.node, sim_now_us(w.sim) + SIM_SECOND);
-    produce(&w, &p, "t", 0, 1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_begin(&w, 9, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
+    struct replica *replica = replica_find(w.manager, world_topic_id(&w, "t"), 0);
+    sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + SIM_SECOND);
+    world_produce(&w, &p, "t", 0, 1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     replica->partition.high_watermark = 3;
     ck_assert_int_eq(replica_manager_advance_start(w.manager, replica->target.topic_id, 0, 3), KAFKA_NOT_LEADER_OR_FOLLOWER);
     struct replica_delete_records requests[2];
@@ -293,25 +294,25 @@ START_TEST(records_are_not_deleted_before_they_are_durable)
     replica_manager_delete_records(w.manager, &requests[0]);
     sim_run_for(w.sim, SIM_SECOND);
     ck_assert_int_eq(requests[0].error, KAFKA_NONE);
-    ck_assert_int_eq(info(&w, "t", 0).log_start, 3);
-    end(&w);
+    ck_assert_int_eq(world_info(&w, "t", 0).log_start, 3);
+    world_end(&w);
 }
 END_TEST
 
 /* Retention looks every five minutes. */
 START_TEST(producers_expire_by_a_clock_of_their_own)
 {
-    struct world w = {.producer_ms = 1000};
+    struct world w;
     struct producing p;
-    begin(&w, 10, 1);
-    create_topic(&w, "t", 1, 1, 1);
-    produce_batch(&w, &p, "t", 0, -1, make_batch(1, 7, 0));
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
-    const struct plog *log = replica_find(w.manager, topic_id(&w, "t"), 0)->log;
+    world_begin_with(&w, 10, 1, (struct world_options){.producer_ms = 1000});
+    world_create_topic(&w, "t", 1, 1, 1);
+    world_produce_batch(&w, &p, "t", 0, -1, batch_of_producer(1, 7, 0));
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    const struct plog *log = replica_find(w.manager, world_topic_id(&w, "t"), 0)->log;
     ck_assert(plog_knows_producer(log, 7));
     sim_run_for(w.sim, 3 * SIM_SECOND);
     ck_assert(!plog_knows_producer(log, 7));
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -321,19 +322,19 @@ END_TEST
 START_TEST(a_paused_process_does_not_blame_its_disk)
 {
     struct world w;
-    begin_fsync(&w, 100 + (uint64_t)_i, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 100 + (uint64_t)_i, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing p;
-    sim_disk_stall_commits(w.node, sim_now_us(w.sim) + SIM_SECOND);
-    produce(&w, &p, "t", 0, -1, 1);
+    sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + SIM_SECOND);
+    world_produce(&w, &p, "t", 0, -1, 1);
     sim_run_for(w.sim, SIM_SECOND / 2);
-    sim_node_pause(w.node);
+    sim_node_pause(w.host.node);
     sim_run_for(w.sim, 15 * SIM_SECOND);
-    sim_node_resume(w.node);
+    sim_node_resume(w.host.node);
     sim_run_for(w.sim, SIM_SECOND);
     ck_assert(!w.has_failed);
-    ck_assert_int_eq(info(&w, "t", 0).durable_end, 1);
-    end(&w);
+    ck_assert_int_eq(world_info(&w, "t", 0).durable_end, 1);
+    world_end(&w);
 }
 END_TEST
 
@@ -342,46 +343,44 @@ START_TEST(a_paused_leader_does_not_blame_its_followers)
     struct world w;
     struct producing p;
     struct fetching f;
-    begin_fsync(&w, 200 + (uint64_t)_i, 2);
-    create_topic(&w, "t", 2, 2, 1);
-    int32_t partition = led_here(&w, "t");
-    produce(&w, &p, "t", partition, 1, 1);
+    world_begin(&w, 200 + (uint64_t)_i, 2);
+    world_create_topic(&w, "t", 2, 2, 1);
+    int32_t partition = world_led_here(&w, "t");
+    world_produce(&w, &p, "t", partition, 1, 1);
     sim_run_for(w.sim, SIM_SECOND);
-    sim_node_pause(w.node);
+    sim_node_pause(w.host.node);
     sim_run_for(w.sim, 100 * SIM_SECOND);
-    fetch_as_follower(&w, &f, "t", partition, 1, meta_partition(&w.meta, "t", partition)->leader_epoch);
-    send(&w, &f);
-    sim_node_resume(w.node);
+    world_fetch_as_follower(&w, &f, "t", partition, 1, meta_partition(&w.meta, "t", partition)->leader_epoch);
+    world_send(&w, &f);
+    sim_node_resume(w.host.node);
     sim_run_for(w.sim, SIM_SECOND);
-    fetched(&w, &f);
+    world_fetched(&w, &f);
     replica_manager_release_fetch(&f.request);
-    ck_assert_ptr_null(replica_find(w.manager, topic_id(&w, "t"), partition)->alter);
-    ck_assert_int_eq(info(&w, "t", partition).high_watermark, 1);
+    ck_assert_ptr_null(replica_find(w.manager, world_topic_id(&w, "t"), partition)->alter);
+    ck_assert_int_eq(world_info(&w, "t", partition).high_watermark, 1);
     /* One that is silent from here on goes. */
-    produce(&w, &p, "t", partition, 1, 1);
+    world_produce(&w, &p, "t", partition, 1, 1);
     sim_run_for(w.sim, 60 * SIM_SECOND);
-    ck_assert_ptr_nonnull(replica_find(w.manager, topic_id(&w, "t"), partition)->alter);
-    end(&w);
+    ck_assert_ptr_nonnull(replica_find(w.manager, world_topic_id(&w, "t"), partition)->alter);
+    world_end(&w);
 }
 END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("replica_disk");
-    TCase *tcase = tcase_create("replica_disk");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_fetch_that_finds_a_dead_directory_answers_what_it_was_asked_and_tells_the_rest_next);
-    tcase_add_test(tcase, a_record_that_the_disk_cannot_read_is_an_error_and_not_an_empty_answer);
-    tcase_add_test(tcase, a_time_that_the_disk_cannot_look_up_takes_the_directory_offline);
-    tcase_add_test(tcase, a_log_that_fails_in_the_background_takes_its_directory_offline_though_nobody_reads_it);
-    tcase_add_test(tcase, a_directory_is_full_before_its_file_system_is);
-    tcase_add_test(tcase, a_start_without_any_space_uses_what_was_kept_for_it);
-    tcase_add_loop_test(tcase, a_start_without_any_space_waits_for_some, 0, 2);
-    tcase_add_test(tcase, a_broker_joins_with_the_directories_that_work);
-    tcase_add_loop_test(tcase, a_paused_process_does_not_blame_its_disk, 0, 8);
-    tcase_add_loop_test(tcase, a_paused_leader_does_not_blame_its_followers, 0, 8);
-    tcase_add_test(tcase, records_are_not_deleted_before_they_are_durable);
-    tcase_add_test(tcase, producers_expire_by_a_clock_of_their_own);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_fetch_that_finds_a_dead_directory_answers_what_it_was_asked_and_tells_the_rest_next),
+        TEST(a_record_that_the_disk_cannot_read_is_an_error_and_not_an_empty_answer),
+        TEST(a_time_that_the_disk_cannot_look_up_takes_the_directory_offline),
+        TEST(a_log_that_fails_in_the_background_takes_its_directory_offline_though_nobody_reads_it),
+        TEST(a_directory_is_full_before_its_file_system_is),
+        TEST(a_start_without_any_space_uses_what_was_kept_for_it),
+        TEST_LOOP(a_start_without_any_space_waits_for_some, 0, 2),
+        TEST(a_broker_joins_with_the_directories_that_work),
+        TEST_LOOP(a_paused_process_does_not_blame_its_disk, 0, 8),
+        TEST_LOOP(a_paused_leader_does_not_blame_its_followers, 0, 8),
+        TEST(records_are_not_deleted_before_they_are_durable),
+        TEST(producers_expire_by_a_clock_of_their_own),
+    };
+    return check_main("replica_disk", tests, COUNT_OF(tests), NULL, NULL);
 }

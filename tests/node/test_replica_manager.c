@@ -1,177 +1,182 @@
 /* broker/partitions/replica_manager on a simulated host: what a client is told, and when, against the disk. */
-#include "tests/node/replica_fixture.h"
+#include "broker/partitions/replica_internal.h"
+#include "tests/node/fixture/partitions.h"
 #include "tests/unit/suite.h"
 
 /* ---- produce ---- */
 
+/* Two brokers share the topic "t". Returns a partition that this broker leads. */
+static int32_t begin_as_leader(struct world *w, uint64_t seed, int32_t min_isr)
+{
+    world_begin(w, seed, 2);
+    world_create_topic(w, "t", 4, 2, min_isr);
+    return world_led_here(w, "t");
+}
+
 START_TEST(q_ack_all_waits_for_the_own_flush_and_acks_1_does_not)
 {
     struct world w;
-    begin_fsync(&w, 1, 1);
-    create_topic(&w, "t", 1, 1, 1);
-    sim_disk_stall_commits(w.node, sim_now_us(w.sim) + SIM_SECOND / 2);
+    world_begin(&w, 1, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
+    sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + SIM_SECOND / 2);
     struct producing one, all;
-    produce(&w, &one, "t", 0, 1, 3);
-    produce(&w, &all, "t", 0, -1, 2);
-    ck_assert_int_eq(produced(&w, &one), KAFKA_NONE);
+    world_produce(&w, &one, "t", 0, 1, 3);
+    world_produce(&w, &all, "t", 0, -1, 2);
+    ck_assert_int_eq(world_produced(&w, &one), KAFKA_NONE);
     ck_assert_int_eq(one.part.base_offset, 0);
     sim_run_for(w.sim, SIM_SECOND / 4);
     ck_assert(!all.is_done);
-    ck_assert_int_eq(info(&w, "t", 0).high_watermark, 0);
-    ck_assert_int_eq(info(&w, "t", 0).log_end, 5);
-    ck_assert_int_eq(produced(&w, &all), KAFKA_NONE);
+    ck_assert_int_eq(world_info(&w, "t", 0).high_watermark, 0);
+    ck_assert_int_eq(world_info(&w, "t", 0).log_end, 5);
+    ck_assert_int_eq(world_produced(&w, &all), KAFKA_NONE);
     ck_assert_int_eq(all.part.base_offset, 3);
-    ck_assert_int_eq(info(&w, "t", 0).high_watermark, 5);
-    end(&w);
+    ck_assert_int_eq(world_info(&w, "t", 0).high_watermark, 5);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(with_policy_os_the_page_cache_is_enough)
 {
-    struct world w = {.counts_unflushed = true};
-    begin(&w, 2, 1);
-    create_topic(&w, "t", 1, 1, 1);
-    sim_disk_stall_commits(w.node, INT64_MAX / 2);
+    struct world w;
+    world_begin_with(&w, 2, 1, (struct world_options){.counts_unflushed = true});
+    world_create_topic(&w, "t", 1, 1, 1);
+    sim_disk_stall_commits(w.host.node, INT64_MAX / 2);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 1);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
-    end(&w);
+    world_produce(&w, &p, "t", 0, -1, 1);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(batches_of_a_turn_share_one_commit_round)
 {
     struct world w;
-    begin_fsync(&w, 3, 1);
-    create_topic(&w, "t", 40, 1, 1);
+    world_begin(&w, 3, 1);
+    world_create_topic(&w, "t", 40, 1, 1);
     struct producing *p = mem_calloc(40, sizeof *p);
-    for (int32_t i = 0; i < 40; i++) produce(&w, &p[i], "t", i, -1, 1);
-    ck_assert_int_eq(produced(&w, &p[7]), KAFKA_NONE);
+    for (int32_t i = 0; i < 40; i++) world_produce(&w, &p[i], "t", i, -1, 1);
+    ck_assert_int_eq(world_produced(&w, &p[7]), KAFKA_NONE);
     for (int i = 0; i < 40; i++) ck_assert(p[i].is_done);
     mem_free(p);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(bad_requests_get_kafkas_errors_and_leave_no_trace)
 {
     struct world w;
-    begin_fsync(&w, 4, 2);
-    create_topic(&w, "t", 4, 1, 1);
-    int32_t here = led_here(&w, "t"), elsewhere = 0;
+    world_begin(&w, 4, 2);
+    world_create_topic(&w, "t", 4, 1, 1);
+    int32_t here = world_led_here(&w, "t"), elsewhere = 0;
     while (meta_partition(&w.meta, "t", elsewhere)->leader == NODE) elsewhere++;
     struct producing p;
-    produce(&w, &p, "t", elsewhere, 1, 1);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    world_produce(&w, &p, "t", elsewhere, 1, 1);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NOT_LEADER_OR_FOLLOWER);
     ck_assert_int_eq(p.part.leader_id, 1);
-    produce(&w, &p, "t", 9, 1, 1);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    struct buf *batch = make_batch(2, -1, -1);
+    world_produce(&w, &p, "t", 9, 1, 1);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    struct buf *batch = batch_of_producer(2, -1, -1);
     batch->data[70] ^= 1;
-    produce_batch(&w, &p, "t", here, 1, batch);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_CORRUPT_MESSAGE);
+    world_produce_batch(&w, &p, "t", here, 1, batch);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_CORRUPT_MESSAGE);
     ck_assert_int_eq(p.part.base_offset, -1);
-    ck_assert_int_eq(info(&w, "t", here).log_end, 0);
-    end(&w);
+    ck_assert_int_eq(world_info(&w, "t", here).log_end, 0);
+    world_end(&w);
 }
 END_TEST
 
 /* The large one is compressed by another thread; the small one behind it would be out of order without it. */
 START_TEST(i_seq_a_batch_waits_for_the_larger_one_before_it)
 {
-    struct world w = {.counts_unflushed = false, .compression = "zstd"};
-    begin(&w, 31, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    struct world w;
+    world_begin_with(&w, 31, 1, (struct world_options){.compression = "zstd"});
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing large, small;
-    produce_batch(&w, &large, "t", 0, -1, make_batch(3000, 7, 0));
-    produce_batch(&w, &small, "t", 0, -1, make_batch(1, 7, 3000));
-    ck_assert_int_eq(produced(&w, &small), KAFKA_NONE);
-    ck_assert_int_eq(produced(&w, &large), KAFKA_NONE);
+    world_produce_batch(&w, &large, "t", 0, -1, batch_of_producer(3000, 7, 0));
+    world_produce_batch(&w, &small, "t", 0, -1, batch_of_producer(1, 7, 3000));
+    ck_assert_int_eq(world_produced(&w, &small), KAFKA_NONE);
+    ck_assert_int_eq(world_produced(&w, &large), KAFKA_NONE);
     ck_assert_int_eq(large.part.base_offset, 0);
     ck_assert_int_eq(small.part.base_offset, 3000);
-    ck_assert_int_lt(info(&w, "t", 0).size_bytes, 4000); /* of 50,000 */
-    produce_batch(&w, &large, "t", 0, -1, make_batch(3000, 7, 0));
-    ck_assert_int_eq(produced(&w, &large), KAFKA_NONE); /* a retry */
+    ck_assert_int_lt(world_info(&w, "t", 0).size_bytes, 4000); /* of 50,000 */
+    world_produce_batch(&w, &large, "t", 0, -1, batch_of_producer(3000, 7, 0));
+    ck_assert_int_eq(world_produced(&w, &large), KAFKA_NONE); /* a retry */
     ck_assert_int_eq(large.part.base_offset, 0);
-    ck_assert_int_eq(info(&w, "t", 0).log_end, 3001);
-    end(&w);
+    ck_assert_int_eq(world_info(&w, "t", 0).log_end, 3001);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(a_batch_that_is_being_compressed_may_lose_its_replica_or_its_process)
 {
-    struct world w = {.counts_unflushed = false, .compression = "gzip"};
-    begin(&w, 32, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    struct world w;
+    world_begin_with(&w, 32, 1, (struct world_options){.compression = "gzip"});
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing large, small;
-    produce_batch(&w, &large, "t", 0, -1, make_batch(3000, -1, -1));
-    produce_batch(&w, &small, "t", 0, -1, make_batch(1, -1, -1));
-    delete_topic(&w, "t");
+    world_produce_batch(&w, &large, "t", 0, -1, batch_of_producer(3000, -1, -1));
+    world_produce_batch(&w, &small, "t", 0, -1, batch_of_producer(1, -1, -1));
+    world_delete_topic(&w, "t");
     replica_manager_apply(w.manager, &w.meta.delta);
-    ck_assert_int_eq(produced(&w, &large), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    ck_assert_int_eq(produced(&w, &small), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(world_produced(&w, &large), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(world_produced(&w, &small), KAFKA_NOT_LEADER_OR_FOLLOWER);
     sim_run_for(w.sim, SIM_SECOND);
-    create_topic(&w, "u", 1, 1, 1);
-    produce_batch(&w, &large, "u", 0, -1, make_batch(3000, -1, -1));
-    restart(&w, SIM_CRASH_PROCESS);
+    world_create_topic(&w, "u", 1, 1, 1);
+    world_produce_batch(&w, &large, "u", 0, -1, batch_of_producer(3000, -1, -1));
+    world_restart(&w, SIM_CRASH_PROCESS);
     sim_run_for(w.sim, SIM_SECOND);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(i_dup_a_retry_gets_the_original_offset_when_that_is_committed)
 {
     struct world w;
-    begin_fsync(&w, 5, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 5, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing p, other, again;
-    produce_batch(&w, &p, "t", 0, -1, make_batch(3, 7, 0));
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
-    sim_disk_stall_commits(w.node, sim_now_us(w.sim) + SIM_SECOND / 2);
-    produce(&w, &other, "t", 0, -1, 2);
-    produce_batch(&w, &again, "t", 0, -1, make_batch(3, 7, 0));
-    ck_assert_int_eq(produced(&w, &again), KAFKA_NONE);
+    world_produce_batch(&w, &p, "t", 0, -1, batch_of_producer(3, 7, 0));
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + SIM_SECOND / 2);
+    world_produce(&w, &other, "t", 0, -1, 2);
+    world_produce_batch(&w, &again, "t", 0, -1, batch_of_producer(3, 7, 0));
+    ck_assert_int_eq(world_produced(&w, &again), KAFKA_NONE);
     ck_assert_int_eq(again.part.base_offset, 0);
     ck_assert(!other.is_done);
-    ck_assert_int_eq(produced(&w, &other), KAFKA_NONE);
-    produce_batch(&w, &again, "t", 0, -1, make_batch(1, 7, 9));
-    ck_assert_int_eq(produced(&w, &again), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
-    end(&w);
+    ck_assert_int_eq(world_produced(&w, &other), KAFKA_NONE);
+    world_produce_batch(&w, &again, "t", 0, -1, batch_of_producer(1, 7, 9));
+    ck_assert_int_eq(world_produced(&w, &again), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(a_follower_that_stays_away_costs_the_produce_its_timeout)
 {
     struct world w;
-    begin_fsync(&w, 6, 2);
-    create_topic(&w, "t", 4, 2, 1);
-    int32_t here = led_here(&w, "t");
+    int32_t here = begin_as_leader(&w, 6, 1);
     struct producing p;
     int64_t before = sim_now_us(w.sim);
-    produce(&w, &p, "t", here, -1, 1);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_REQUEST_TIMED_OUT);
+    world_produce(&w, &p, "t", here, -1, 1);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_REQUEST_TIMED_OUT);
     ck_assert_int_ge(sim_now_us(w.sim) - before, SIM_SECOND);
-    ck_assert_int_eq(info(&w, "t", here).high_watermark, 0);
-    end(&w);
+    ck_assert_int_eq(world_info(&w, "t", here).high_watermark, 0);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(q_ack_refuses_before_the_append_below_min_insync_replicas)
 {
     struct world w;
-    begin_fsync(&w, 7, 2);
-    create_topic(&w, "t", 4, 2, 2);
-    int32_t here = led_here(&w, "t");
+    int32_t here = begin_as_leader(&w, 7, 2);
     struct producing waits, refused;
-    produce(&w, &waits, "t", here, -1, 1);
+    world_produce(&w, &waits, "t", here, -1, 1);
     sim_run_for(w.sim, 50 * SIM_MS);
     meta_fence(&w.meta, 1);
     replica_manager_apply(w.manager, &w.meta.delta);
-    ck_assert_int_eq(produced(&w, &waits), KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
-    produce(&w, &refused, "t", here, -1, 1);
-    ck_assert_int_eq(produced(&w, &refused), KAFKA_NOT_ENOUGH_REPLICAS);
-    ck_assert_int_eq(info(&w, "t", here).log_end, 1);
-    end(&w);
+    ck_assert_int_eq(world_produced(&w, &waits), KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
+    world_produce(&w, &refused, "t", here, -1, 1);
+    ck_assert_int_eq(world_produced(&w, &refused), KAFKA_NOT_ENOUGH_REPLICAS);
+    ck_assert_int_eq(world_info(&w, "t", here).log_end, 1);
+    world_end(&w);
 }
 END_TEST
 
@@ -180,114 +185,114 @@ END_TEST
 START_TEST(q_repeat_a_consumer_sees_nothing_above_the_watermark)
 {
     struct world w;
-    begin_fsync(&w, 8, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 8, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     int64_t flushed_at = sim_now_us(w.sim) + SIM_SECOND / 2;
-    sim_disk_stall_commits(w.node, flushed_at);
+    sim_disk_stall_commits(w.host.node, flushed_at);
     struct producing p;
-    produce(&w, &p, "t", 0, 1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, 1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     struct fetching f;
-    fetch(&w, &f, "t", 0, 0);
+    world_fetch(&w, &f, "t", 0, 0);
     f.request.max_wait_ms = 2000;
-    send(&w, &f);
-    const struct fetch_result *result = fetched(&w, &f);
+    world_send(&w, &f);
+    const struct fetch_result *result = world_fetched(&w, &f);
     ck_assert_int_ge(sim_now_us(w.sim), flushed_at);
     ck_assert_int_lt(sim_now_us(w.sim), flushed_at + 20 * SIM_MS);
     ck_assert_int_gt(result->bytes, 0);
     ck_assert_int_eq(result->high_watermark, 3);
     replica_manager_release_fetch(&f.request);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(an_empty_long_poll_ends_in_time_and_one_for_more_bytes_with_what_there_is)
 {
     struct world w;
-    begin_fsync(&w, 9, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 9, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct fetching f;
-    fetch(&w, &f, "t", 0, 0);
+    world_fetch(&w, &f, "t", 0, 0);
     int64_t before = sim_now_us(w.sim);
-    send(&w, &f);
-    const struct fetch_result *result = fetched(&w, &f);
+    world_send(&w, &f);
+    const struct fetch_result *result = world_fetched(&w, &f);
     ck_assert_int_ge(sim_now_us(w.sim) - before, 100 * SIM_MS);
     ck_assert_int_eq(result->bytes, 0);
     ck_assert_int_eq(result->error, KAFKA_NONE);
     replica_manager_release_fetch(&f.request);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 1);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
-    fetch(&w, &f, "t", 0, 0);
+    world_produce(&w, &p, "t", 0, -1, 1);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    world_fetch(&w, &f, "t", 0, 0);
     f.request.min_bytes = 1 << 20;
     before = sim_now_us(w.sim);
-    send(&w, &f);
-    result = fetched(&w, &f);
+    world_send(&w, &f);
+    result = world_fetched(&w, &f);
     ck_assert_int_ge(sim_now_us(w.sim) - before, 100 * SIM_MS);
     ck_assert_int_gt(result->bytes, 0);
     replica_manager_release_fetch(&f.request);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(offsets_outside_the_log_are_out_of_range_and_its_end_is_not)
 {
     struct world w;
-    begin_fsync(&w, 10, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 10, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 5);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 5);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     struct fetching f;
     for (int64_t offset = 4; offset <= 6; offset++) {
-        fetch(&w, &f, "t", 0, offset);
+        world_fetch(&w, &f, "t", 0, offset);
         f.request.max_wait_ms = 0;
-        send(&w, &f);
-        const struct fetch_result *result = fetched(&w, &f);
+        world_send(&w, &f);
+        const struct fetch_result *result = world_fetched(&w, &f);
         ck_assert_int_eq(result->error, offset <= 5 ? KAFKA_NONE : KAFKA_OFFSET_OUT_OF_RANGE);
         ck_assert_int_eq(result->bytes > 0, offset < 5);
         replica_manager_release_fetch(&f.request);
     }
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(a_negative_limit_of_bytes_is_none_at_all)
 {
     struct world w;
-    begin_fsync(&w, 10, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 10, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     struct fetching f;
-    fetch(&w, &f, "t", 0, 0);
+    world_fetch(&w, &f, "t", 0, 0);
     f.position.bytes_max = -1;
     f.request.min_bytes = 10; /* so that it is measured */
-    send(&w, &f);
-    ck_assert_int_gt(fetched(&w, &f)->bytes, 0); /* KIP-74: the first batch */
+    world_send(&w, &f);
+    ck_assert_int_gt(world_fetched(&w, &f)->bytes, 0); /* KIP-74: the first batch */
     replica_manager_release_fetch(&f.request);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(a_session_answers_only_what_changed)
 {
     struct world w;
-    begin_fsync(&w, 11, 1);
-    create_topic(&w, "t", 3, 1, 1);
+    world_begin(&w, 11, 1);
+    world_create_topic(&w, "t", 3, 1, 1);
     struct fetch_position positions[3];
     struct fetching f;
     for (int32_t i = 0; i < 3; i++) {
-        fetch(&w, &f, "t", i, 0);
+        world_fetch(&w, &f, "t", i, 0);
         positions[i] = f.position;
     }
     f.request.partitions = positions;
     f.request.partition_count = 3;
     f.request.session_epoch = FETCH_EPOCH_INITIAL;
     f.request.max_wait_ms = 0;
-    send(&w, &f);
-    fetched(&w, &f);
+    world_send(&w, &f);
+    world_fetched(&w, &f);
     ck_assert_uint_eq(f.request.result_count, 3);
     int32_t id = f.request.answer_session_id;
     ck_assert_int_ne(id, FETCH_SESSION_NONE);
@@ -296,18 +301,18 @@ START_TEST(a_session_answers_only_what_changed)
     f.request.session_id = id;
     f.request.session_epoch = 1;
     f.request.max_wait_ms = 500;
-    send(&w, &f);
+    world_send(&w, &f);
     sim_run_for(w.sim, 10 * SIM_MS);
     ck_assert(!f.is_done);
     struct producing p;
-    produce(&w, &p, "t", 2, -1, 1);
-    fetched(&w, &f);
+    world_produce(&w, &p, "t", 2, -1, 1);
+    world_fetched(&w, &f);
     ck_assert_uint_eq(f.request.result_count, 1);
     ck_assert_int_eq(f.request.results[0].partition, 2);
     ck_assert_int_gt(f.request.results[0].bytes, 0);
     replica_manager_release_fetch(&f.request);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
-    end(&w);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    world_end(&w);
 }
 END_TEST
 
@@ -316,111 +321,103 @@ END_TEST
 START_TEST(q_hw_a_follower_reads_the_unreplicated_tail_and_its_next_fetch_commits_it)
 {
     struct world w;
-    begin_fsync(&w, 12, 2);
-    create_topic(&w, "t", 4, 2, 2);
-    int32_t here = led_here(&w, "t");
+    int32_t here = begin_as_leader(&w, 12, 2);
     struct producing p;
-    produce(&w, &p, "t", here, -1, 4);
+    world_produce(&w, &p, "t", here, -1, 4);
     sim_run_for(w.sim, 50 * SIM_MS);
     ck_assert(!p.is_done);
     struct fetching f;
-    fetch_as_follower(&w, &f, "t", here, 0, -1);
-    send(&w, &f);
-    const struct fetch_result *result = fetched(&w, &f);
+    world_fetch_as_follower(&w, &f, "t", here, 0, -1);
+    world_send(&w, &f);
+    const struct fetch_result *result = world_fetched(&w, &f);
     ck_assert_int_gt(result->bytes, 0);
     ck_assert_int_eq(result->high_watermark, 0);
     ck_assert_ptr_null(result->pieces[0].file); /* above the watermark: never a file range */
     replica_manager_release_fetch(&f.request);
-    fetch_as_follower(&w, &f, "t", here, 4, meta_partition(&w.meta, "t", here)->leader_epoch);
-    send(&w, &f);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
-    ck_assert_int_eq(info(&w, "t", here).high_watermark, 4);
-    fetched(&w, &f);
+    world_fetch_as_follower(&w, &f, "t", here, 4, meta_partition(&w.meta, "t", here)->leader_epoch);
+    world_send(&w, &f);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    ck_assert_int_eq(world_info(&w, "t", here).high_watermark, 4);
+    world_fetched(&w, &f);
     replica_manager_release_fetch(&f.request);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(q_match_a_diverging_follower_is_answered_and_not_counted)
 {
     struct world w;
-    begin_fsync(&w, 13, 2);
-    create_topic(&w, "t", 4, 2, 1);
-    int32_t here = led_here(&w, "t");
+    int32_t here = begin_as_leader(&w, 13, 1);
     struct producing p;
-    produce(&w, &p, "t", here, 1, 4);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", here, 1, 4);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     sim_run_for(w.sim, 50 * SIM_MS);
     struct fetching f;
     int32_t epoch = meta_partition(&w.meta, "t", here)->leader_epoch;
-    fetch_as_follower(&w, &f, "t", here, 9, epoch);
-    send(&w, &f);
-    const struct fetch_result *result = fetched(&w, &f);
+    world_fetch_as_follower(&w, &f, "t", here, 9, epoch);
+    world_send(&w, &f);
+    const struct fetch_result *result = world_fetched(&w, &f);
     ck_assert_int_eq(result->error, KAFKA_NONE);
     ck_assert(result->is_diverging);
     ck_assert_int_eq(result->diverging_epoch, epoch);
     ck_assert_int_eq(result->diverging_end_offset, 4);
-    ck_assert_int_eq(info(&w, "t", here).high_watermark, 0);
+    ck_assert_int_eq(world_info(&w, "t", here).high_watermark, 0);
     replica_manager_release_fetch(&f.request);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(q_fence_a_fetch_of_another_leader_epoch_has_no_effect)
 {
     struct world w;
-    begin_fsync(&w, 14, 2);
-    create_topic(&w, "t", 4, 2, 1);
-    int32_t here = led_here(&w, "t");
+    int32_t here = begin_as_leader(&w, 14, 1);
     struct fetching f;
     static const enum kafka_error errors[] = {KAFKA_FENCED_LEADER_EPOCH, KAFKA_NONE, KAFKA_UNKNOWN_LEADER_EPOCH};
     meta_fence(&w.meta, 1); /* moves the epoch of what it led; not of ours */
     replica_manager_apply(w.manager, &w.meta.delta);
     int32_t epoch = meta_partition(&w.meta, "t", here)->leader_epoch;
     for (int32_t i = epoch > 0 ? 0 : 1; i < 3; i++) {
-        fetch(&w, &f, "t", here, 0);
+        world_fetch(&w, &f, "t", here, 0);
         f.request.max_wait_ms = 0;
         f.position.current_leader_epoch = epoch - 1 + i;
-        send(&w, &f);
-        ck_assert_int_eq(fetched(&w, &f)->error, errors[i]);
+        world_send(&w, &f);
+        ck_assert_int_eq(world_fetched(&w, &f)->error, errors[i]);
         replica_manager_release_fetch(&f.request);
     }
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(an_overtaken_long_poll_of_a_session_is_answered_at_once)
 {
     struct world w;
-    begin_fsync(&w, 15, 2);
-    create_topic(&w, "t", 4, 2, 1);
-    int32_t here = led_here(&w, "t");
+    int32_t here = begin_as_leader(&w, 15, 1);
     struct fetching first, poll, next;
-    fetch_as_follower(&w, &first, "t", here, 0, -1);
+    world_fetch_as_follower(&w, &first, "t", here, 0, -1);
     first.request.session_epoch = FETCH_EPOCH_INITIAL;
     first.request.max_wait_ms = 0;
-    send(&w, &first);
-    fetched(&w, &first);
+    world_send(&w, &first);
+    world_fetched(&w, &first);
     int32_t id = first.request.answer_session_id;
     replica_manager_release_fetch(&first.request);
-    fetch_as_follower(&w, &poll, "t", here, 0, -1);
+    world_fetch_as_follower(&w, &poll, "t", here, 0, -1);
     poll.request.session_id = id;
     poll.request.session_epoch = 1;
     poll.request.partition_count = 0;
     poll.request.max_wait_ms = 5000;
-    send(&w, &poll);
+    world_send(&w, &poll);
     sim_run_for(w.sim, 10 * SIM_MS);
     ck_assert(!poll.is_done);
     next = poll;
     next.request.user = &next;
     next.request.partitions = &next.position;
     next.request.session_epoch = 2;
-    send(&w, &next);
-    fetched(&w, &poll);
+    world_send(&w, &next);
+    world_fetched(&w, &poll);
     ck_assert_uint_eq(poll.request.result_count, 0);
     replica_manager_abandon_fetch(&next.request);
     replica_manager_release_fetch(&poll.request);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -435,7 +432,7 @@ static void on_listed(struct replica_list_offset *request, int64_t now_us)
 static struct replica_list_offset list_offset(struct world *w, const char *topic, int32_t partition, int64_t timestamp)
 {
     bool is_done = false;
-    struct replica_list_offset request = {.topic_id = topic_id(w, topic),
+    struct replica_list_offset request = {.topic_id = world_topic_id(w, topic),
                                           .partition = partition,
                                           .current_leader_epoch = -1,
                                           .timestamp = timestamp,
@@ -453,11 +450,11 @@ static struct replica_list_offset list_offset(struct world *w, const char *topic
 START_TEST(offsets_are_listed_with_the_epoch_they_have)
 {
     struct world w;
-    begin_fsync(&w, 16, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 16, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 5);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 5);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     struct replica_list_offset latest = list_offset(&w, "t", 0, LIST_OFFSETS_LATEST);
     ck_assert_int_eq(latest.error, KAFKA_NONE);
     ck_assert_int_eq(latest.offset, 5);
@@ -467,31 +464,29 @@ START_TEST(offsets_are_listed_with_the_epoch_they_have)
     ck_assert_int_eq(by_time.offset, 0);
     ck_assert_int_eq(by_time.found_timestamp, 1700000000000);
     ck_assert_int_eq(list_offset(&w, "t", 0, 1800000000000).offset, -1);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(q_hw_a_new_leader_does_not_tell_the_end_before_it_knows_it)
 {
     struct world w;
-    begin_fsync(&w, 17, 2);
-    create_topic(&w, "t", 4, 2, 1);
-    int32_t here = led_here(&w, "t");
+    int32_t here = begin_as_leader(&w, 17, 1);
     struct producing p;
-    produce(&w, &p, "t", here, 1, 5);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", here, 1, 5);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     sim_run_for(w.sim, 50 * SIM_MS);
     ck_assert_int_eq(list_offset(&w, "t", here, LIST_OFFSETS_LATEST).offset, 0);
-    restart(&w, SIM_CRASH_PROCESS); /* as if elected anew with unreplicated records */
+    world_restart(&w, SIM_CRASH_PROCESS); /* as if elected anew with unreplicated records */
     ck_assert_int_eq(list_offset(&w, "t", here, LIST_OFFSETS_LATEST).error, KAFKA_OFFSET_NOT_AVAILABLE);
     ck_assert_int_eq(list_offset(&w, "t", here, LIST_OFFSETS_EARLIEST).error, KAFKA_NONE);
     /* What it finds below the watermark of which it knows is true in any case. */
     ck_assert_int_eq(list_offset(&w, "t", here, 1).error, KAFKA_OFFSET_NOT_AVAILABLE);
-    replica_find(w.manager, topic_id(&w, "t"), here)->partition.high_watermark = 3;
+    replica_find(w.manager, world_topic_id(&w, "t"), here)->partition.high_watermark = 3;
     ck_assert_int_eq(list_offset(&w, "t", here, 1).error, KAFKA_NONE);
     ck_assert_int_eq(list_offset(&w, "t", here, 1).offset, 0);
     ck_assert_int_eq(list_offset(&w, "t", here, 1800000000000).error, KAFKA_OFFSET_NOT_AVAILABLE);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -501,21 +496,21 @@ START_TEST(acknowledged_records_survive_a_power_cut)
 {
     for (uint64_t seed = 1; seed <= 20; seed++) {
         struct world w;
-        begin_fsync(&w, seed, 1);
-        create_topic(&w, "t", 2, 1, 1);
+        world_begin(&w, seed, 1);
+        world_create_topic(&w, "t", 2, 1, 1);
         struct producing p;
         int64_t acked = 0;
         for (int i = 0; i < 10; i++) {
-            produce(&w, &p, "t", 1, -1, 3);
-            ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+            world_produce(&w, &p, "t", 1, -1, 3);
+            ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
             acked = p.part.base_offset + 3;
         }
-        produce(&w, &p, "t", 1, 1, 3);
-        restart(&w, SIM_CRASH_POWER);
-        ck_assert_int_ge(info(&w, "t", 1).log_end, acked);
+        world_produce(&w, &p, "t", 1, 1, 3);
+        world_restart(&w, SIM_CRASH_POWER);
+        ck_assert_int_ge(world_info(&w, "t", 1).log_end, acked);
         sim_run_for(w.sim, 50 * SIM_MS); /* what recovery found is flushed before it counts */
-        ck_assert_int_ge(info(&w, "t", 1).durable_end, acked);
-        end(&w);
+        ck_assert_int_ge(world_info(&w, "t", 1).durable_end, acked);
+        world_end(&w);
     }
 }
 END_TEST
@@ -534,26 +529,26 @@ static void on_stopped(void *user, bool is_clean)
 START_TEST(a_clean_end_leaves_the_mark_and_nothing_to_recover)
 {
     struct world w;
-    begin_fsync(&w, 21, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 21, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     ck_assert(!replica_manager_claims(w.manager).was_clean);
     struct producing last;
-    produce(&w, &last, "t", 0, 1, 2); /* its flush is under way when the end comes */
-    ck_assert_int_eq(produced(&w, &last), KAFKA_NONE);
+    world_produce(&w, &last, "t", 0, 1, 2); /* its flush is under way when the end comes */
+    ck_assert_int_eq(world_produced(&w, &last), KAFKA_NONE);
     struct stopping stopping = {0};
     replica_manager_stop(w.manager, on_stopped, &stopping);
     ck_assert(sim_wait(w.sim, is_true, &stopping.is_done, 5 * SIM_SECOND));
     ck_assert(stopping.is_clean);
-    restart(&w, SIM_CRASH_POWER);
+    world_restart(&w, SIM_CRASH_POWER);
     ck_assert(replica_manager_claims(w.manager).was_clean);
-    ck_assert_int_ge(info(&w, "t", 0).high_watermark, 3);
-    ck_assert_int_eq(info(&w, "t", 0).durable_end, 5);
-    restart(&w, SIM_CRASH_PROCESS);
+    ck_assert_int_ge(world_info(&w, "t", 0).high_watermark, 3);
+    ck_assert_int_eq(world_info(&w, "t", 0).durable_end, 5);
+    world_restart(&w, SIM_CRASH_PROCESS);
     ck_assert(!replica_manager_claims(w.manager).was_clean);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -561,37 +556,37 @@ END_TEST
 START_TEST(a_start_after_the_end_sets_nothing_aside)
 {
     struct world w;
-    begin_fsync(&w, 26, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 26, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
-    sim_node_crash(w.node, SIM_CRASH_PROCESS);
-    sim_node_start(w.node);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    sim_node_crash(w.host.node, SIM_CRASH_PROCESS);
+    sim_node_start(w.host.node);
     struct stopping stopping = {0};
     replica_manager_stop(w.manager, on_stopped, &stopping);
     replica_manager_start(w.manager, 2);
     ck_assert(sim_wait(w.sim, is_true, &stopping.is_done, 5 * SIM_SECOND));
-    restart(&w, SIM_CRASH_PROCESS);
+    world_restart(&w, SIM_CRASH_PROCESS);
     ck_assert_uint_eq(sim_mark_count(w.sim, "a stray log was set aside"), 0);
-    ck_assert_int_eq(info(&w, "t", 0).log_end, 3);
-    end(&w);
+    ck_assert_int_eq(world_info(&w, "t", 0).log_end, 3);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(the_broker_epoch_is_on_the_disk_when_it_says_so)
 {
     struct world w;
-    begin_fsync(&w, 22, 1);
+    world_begin(&w, 22, 1);
     bool is_written = false;
     replica_manager_write_epoch(w.manager, 42, "the-cluster", on_epoch_written, &is_written);
     ck_assert(sim_wait(w.sim, is_true, &is_written, 5 * SIM_SECOND));
-    restart(&w, SIM_CRASH_POWER);
+    world_restart(&w, SIM_CRASH_POWER);
     const struct disk_claims claims = replica_manager_claims(w.manager);
     ck_assert_uint_eq(claims.directory_count, 1);
     ck_assert_int_eq(claims.directories[0].written_epoch, 42);
     ck_assert_str_eq(claims.cluster_id, "the-cluster");
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -599,32 +594,32 @@ static bool is_attached(void *context)
 {
     struct world *w = context;
     struct replica_info unused;
-    return replica_manager_info(w->manager, topic_id(w, "t"), 0, &unused);
+    return replica_manager_info(w->manager, world_topic_id(w, "t"), 0, &unused);
 }
 
 /* Run 1: the topic is deleted and made again while the node is down. It finds the old log when it starts, and sets it aside (D-STRAY). */
 START_TEST(d_resurrect_a_topic_of_the_same_name_begins_empty)
 {
     struct world w;
-    begin_fsync(&w, 23, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 23, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
-    struct uuid old = topic_id(&w, "t");
-    delete_topic(&w, "t");
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    struct uuid old = world_topic_id(&w, "t");
+    world_delete_topic(&w, "t");
     if (_i == 0) replica_manager_apply(w.manager, &w.meta.delta); /* else the node is down meanwhile */
-    create_topic(&w, "t", 1, 1, 1);
-    if (_i == 1) restart(&w, SIM_CRASH_PROCESS);
+    world_create_topic(&w, "t", 1, 1, 1);
+    if (_i == 1) world_restart(&w, SIM_CRASH_PROCESS);
     ck_assert(sim_wait(w.sim, is_attached, &w, 5 * SIM_SECOND));
-    ck_assert_int_eq(info(&w, "t", 0).log_end, 0);
+    ck_assert_int_eq(world_info(&w, "t", 0).log_end, 0);
     struct replica_info unused;
     ck_assert(!replica_manager_info(w.manager, old, 0, &unused));
-    produce(&w, &p, "t", 0, -1, 1);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 1);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     ck_assert_int_eq(p.part.base_offset, 0);
     ck_assert_uint_eq(sim_mark_count(w.sim, "a stray log was set aside"), (uint64_t)_i);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -632,11 +627,11 @@ END_TEST
 START_TEST(d_resurrect_a_new_log_inherits_no_claims)
 {
     struct world w;
-    begin_fsync(&w, 27, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 27, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     sim_run_for(w.sim, 3 * SIM_SECOND); /* the checkpoints know of three records */
     struct delete_topics_request_topics named = {.name = slice_str("t")};
     struct delete_topics_request request = {.topics = &named, .topics_count = 1};
@@ -644,16 +639,16 @@ START_TEST(d_resurrect_a_new_log_inherits_no_claims)
     topic_delete(&w.meta.control, 6, &request, &response);
     meta_commit(&w.meta);
     if (_i == 0) replica_manager_apply(w.manager, &w.meta.delta); /* else the node is down meanwhile */
-    create_topic(&w, "t", 1, 1, 1);
-    if (_i == 1) restart(&w, SIM_CRASH_PROCESS);
+    world_create_topic(&w, "t", 1, 1, 1);
+    if (_i == 1) world_restart(&w, SIM_CRASH_PROCESS);
     ck_assert(sim_wait(w.sim, is_attached, &w, 5 * SIM_SECOND));
-    produce(&w, &p, "t", 0, 1, 1);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
-    restart(&w, SIM_CRASH_PROCESS);
+    world_produce(&w, &p, "t", 0, 1, 1);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    world_restart(&w, SIM_CRASH_PROCESS);
     ck_assert_uint_eq(replica_manager_claims(w.manager).damaged_count, 0);
-    ck_assert_int_eq(info(&w, "t", 0).log_end, 1);
-    ck_assert_int_eq(info(&w, "t", 0).high_watermark, 0);
-    end(&w);
+    ck_assert_int_eq(world_info(&w, "t", 0).log_end, 1);
+    ck_assert_int_eq(world_info(&w, "t", 0).high_watermark, 0);
+    world_end(&w);
 }
 END_TEST
 
@@ -669,31 +664,31 @@ START_TEST(d_resurrect_a_directory_that_comes_back_does_not_replace_what_was_fil
 {
     struct world w;
     struct producing p;
-    begin_fsync(&w, 30, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 30, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     write_epoch(&w, 1);
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     w.dirs[0] = "spare";
-    restart(&w, SIM_CRASH_POWER);
+    world_restart(&w, SIM_CRASH_POWER);
     write_epoch(&w, _i == 0 ? 2 : 1);
-    produce(&w, &p, "t", 0, -1, 5);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 5);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     w.dirs[0] = "data";
     w.dirs[1] = "spare";
-    restart(&w, SIM_CRASH_POWER);
+    world_restart(&w, SIM_CRASH_POWER);
     const struct disk_claims claims = replica_manager_claims(w.manager);
     ck_assert_uint_eq(claims.damaged_count, (size_t)_i); /* one that it cannot tell from the other it does not vouch for */
-    if (_i == 0) ck_assert_int_eq(info(&w, "t", 0).log_end, 5);
-    if (_i == 1) ck_assert(uuid_equal(claims.damaged[0].topic_id, topic_id(&w, "t")));
-    end(&w);
+    if (_i == 0) ck_assert_int_eq(world_info(&w, "t", 0).log_end, 5);
+    if (_i == 1) ck_assert(uuid_equal(claims.damaged[0].topic_id, world_topic_id(&w, "t")));
+    world_end(&w);
 }
 END_TEST
 
 /* ---- a controller that knows the broker no more, once ---- */
 
 struct forgetful_controller {
-    struct server server;
+    struct scripted_controller scripted;
     size_t duplicates; /* so many registrations are refused first: an earlier life of the broker may still be there */
     size_t registrations;
     size_t damaged[2]; /* lists that came with each */
@@ -743,26 +738,6 @@ static enum request_progress on_controller_request(void *user, struct request *r
     return REQUEST_DONE;
 }
 
-static void start_controller(void *user, struct sim_node *node)
-{
-    struct forgetful_controller *c = user;
-    struct server_limits limits = {.frame_bytes_max = 1 << 20,
-                                   .memory_bytes_max = 1 << 20,
-                                   .connections_max = 8,
-                                   .connections_per_ip_max = 8,
-                                   .connections_per_s_max = CONNECTION_RATE_UNLIMITED};
-    struct server_handler handler = {.on_request = on_controller_request, .user = c};
-    uint16_t bound = 0;
-    server_init(&c->server, sim_env_create(node), &limits, &handler);
-    ck_assert_int_eq(server_listen(&c->server, "CONTROLLER", "", 9093, true, &bound), ERR_OK);
-}
-
-static void destroy_controller(void *user, struct sim_node *node)
-{
-    (void)node;
-    server_deinit(&((struct forgetful_controller *)user)->server);
-}
-
 static bool is_registered_again(void *context) { return ((struct forgetful_controller *)context)->registrations == 2; }
 
 /* What was damaged may be filled and in sync by then. */
@@ -771,26 +746,26 @@ START_TEST(a_broker_that_registers_anew_does_not_report_damage_again)
     struct world w;
     struct producing p;
     struct forgetful_controller controller = {0};
-    begin_fsync(&w, 31, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 31, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     write_epoch(&w, 1);
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     w.dirs[0] = "spare";
-    restart(&w, SIM_CRASH_POWER);
+    world_restart(&w, SIM_CRASH_POWER);
     write_epoch(&w, 1);
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     w.dirs[0] = "data";
     w.dirs[1] = "spare";
-    restart(&w, SIM_CRASH_POWER);
-    struct sim_process process = {start_controller, destroy_controller, &controller};
-    sim_node_start(sim_node_add(w.sim, "controller", &process));
+    world_restart(&w, SIM_CRASH_POWER);
+    scripted_controller_start(&controller.scripted, w.sim,
+                              (struct server_handler){.on_request = on_controller_request, .user = &controller});
     controller_channel_on_leader(w.channel, 7, "controller", 9093, 1);
     ck_assert(sim_wait(w.sim, is_registered_again, &controller, 5 * SIM_SECOND));
     ck_assert_uint_eq(controller.damaged[0], 1);
     ck_assert_uint_eq(controller.damaged[1], 0);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
@@ -799,127 +774,125 @@ START_TEST(a_broker_that_found_its_controllers_late_waits_for_its_old_registrati
 {
     struct world w;
     struct forgetful_controller controller = {.duplicates = 3};
-    begin_fsync(&w, 32, 1);
-    struct sim_process process = {start_controller, destroy_controller, &controller};
-    sim_node_start(sim_node_add(w.sim, "controller", &process));
+    world_begin(&w, 32, 1);
+    scripted_controller_start(&controller.scripted, w.sim,
+                              (struct server_handler){.on_request = on_controller_request, .user = &controller});
     sim_run_for(w.sim, 300 * SIM_SECOND);
     controller_channel_on_leader(w.channel, 7, "controller", 9093, 1);
     ck_assert(sim_wait(w.sim, is_registered_again, &controller, 10 * SIM_SECOND));
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 /* The replica is taken away in the middle of a truncation that takes longer than the next log of that name needs to begin. */
 START_TEST(d_resurrect_a_truncation_ends_before_the_next_log_of_that_name_begins)
 {
-    struct world w = {.segment_bytes = 300};
+    struct world w;
     struct producing p;
-    begin(&w, 29, 2);
+    world_begin_with(&w, 29, 2, (struct world_options){.segment_bytes = 300});
     meta_fence(&w.meta, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     for (int i = 0; i < 30; i++) {
-        produce(&w, &p, "t", 0, -1, 3);
-        ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+        world_produce(&w, &p, "t", 0, -1, 3);
+        ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     }
     meta_fence(&w.meta, NODE);
     replica_manager_apply(w.manager, &w.meta.delta);
-    replica_truncate(replica_find(w.manager, topic_id(&w, "t"), 0), 1);
-    delete_topic(&w, "t");
+    replica_truncate(replica_find(w.manager, world_topic_id(&w, "t"), 0), 1);
+    world_delete_topic(&w, "t");
     replica_manager_apply(w.manager, &w.meta.delta);
     (void)meta_heartbeat(&w.meta, NODE, false, false);
     replica_manager_apply(w.manager, &w.meta.delta);
-    create_topic(&w, "t", 1, 1, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     ck_assert(sim_wait(w.sim, is_attached, &w, 5 * SIM_SECOND));
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     sim_run_for(w.sim, 5 * SIM_SECOND);
-    restart(&w, SIM_CRASH_POWER);
-    ck_assert_int_eq(info(&w, "t", 0).log_end, 3);
+    world_restart(&w, SIM_CRASH_POWER);
+    ck_assert_int_eq(world_info(&w, "t", 0).log_end, 3);
     ck_assert(!w.has_failed);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(a_full_disk_refuses_and_recovers)
 {
     struct world w;
-    begin_fsync(&w, 24, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 24, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
-    sim_disk_set_capacity(w.node, sim_disk_used(w.node));
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NOT_ENOUGH_REPLICAS);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    sim_disk_set_capacity(w.host.node, sim_disk_used(w.host.node));
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NOT_ENOUGH_REPLICAS);
     ck_assert(!w.has_failed);
-    sim_disk_set_capacity(w.node, INT64_MAX);
+    sim_disk_set_capacity(w.host.node, INT64_MAX);
     sim_run_for(w.sim, SIM_SECOND);
-    produce(&w, &p, "t", 0, -1, 3);
-    ck_assert_int_eq(produced(&w, &p), KAFKA_NONE);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     ck_assert_int_eq(p.part.base_offset, 3);
-    end(&w);
+    world_end(&w);
 }
 END_TEST
 
 START_TEST(a_failed_or_stalled_flush_takes_the_directory_offline)
 {
     struct world w;
-    begin_fsync(&w, 25, 1);
-    create_topic(&w, "t", 1, 1, 1);
+    world_begin(&w, 25, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
     if (_i == 0)
-        sim_disk_fail_commits(w.node, 1);
+        sim_disk_fail_commits(w.host.node, 1);
     else
-        sim_disk_stall_commits(w.node, sim_now_us(w.sim) + 60 * SIM_SECOND);
+        sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + 60 * SIM_SECOND);
     struct producing p;
-    produce(&w, &p, "t", 0, -1, 3);
+    world_produce(&w, &p, "t", 0, -1, 3);
     p.request.timeout_ms = 30000;
     ck_assert(sim_wait(w.sim, is_true, &w.has_failed, 20 * SIM_SECOND));
     ck_assert_ptr_nonnull(strstr(w.failure, "offline"));
-    ck_assert_int_eq(produced(&w, &p), _i == 0 ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_REQUEST_TIMED_OUT);
+    ck_assert_int_eq(world_produced(&w, &p), _i == 0 ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_REQUEST_TIMED_OUT);
     struct producing later;
-    produce(&w, &later, "t", 0, 1, 1);
-    ck_assert_int_eq(produced(&w, &later), KAFKA_KAFKA_STORAGE_ERROR);
-    end(&w);
+    world_produce(&w, &later, "t", 0, 1, 1);
+    ck_assert_int_eq(world_produced(&w, &later), KAFKA_KAFKA_STORAGE_ERROR);
+    world_end(&w);
 }
 END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("replica_manager");
-    TCase *tcase = tcase_create("replica_manager");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, q_ack_all_waits_for_the_own_flush_and_acks_1_does_not);
-    tcase_add_test(tcase, with_policy_os_the_page_cache_is_enough);
-    tcase_add_test(tcase, batches_of_a_turn_share_one_commit_round);
-    tcase_add_test(tcase, bad_requests_get_kafkas_errors_and_leave_no_trace);
-    tcase_add_test(tcase, i_seq_a_batch_waits_for_the_larger_one_before_it);
-    tcase_add_test(tcase, a_batch_that_is_being_compressed_may_lose_its_replica_or_its_process);
-    tcase_add_test(tcase, i_dup_a_retry_gets_the_original_offset_when_that_is_committed);
-    tcase_add_test(tcase, a_follower_that_stays_away_costs_the_produce_its_timeout);
-    tcase_add_test(tcase, q_ack_refuses_before_the_append_below_min_insync_replicas);
-    tcase_add_test(tcase, q_repeat_a_consumer_sees_nothing_above_the_watermark);
-    tcase_add_test(tcase, an_empty_long_poll_ends_in_time_and_one_for_more_bytes_with_what_there_is);
-    tcase_add_test(tcase, offsets_outside_the_log_are_out_of_range_and_its_end_is_not);
-    tcase_add_test(tcase, a_negative_limit_of_bytes_is_none_at_all);
-    tcase_add_test(tcase, a_session_answers_only_what_changed);
-    tcase_add_test(tcase, q_hw_a_follower_reads_the_unreplicated_tail_and_its_next_fetch_commits_it);
-    tcase_add_test(tcase, q_match_a_diverging_follower_is_answered_and_not_counted);
-    tcase_add_test(tcase, q_fence_a_fetch_of_another_leader_epoch_has_no_effect);
-    tcase_add_test(tcase, an_overtaken_long_poll_of_a_session_is_answered_at_once);
-    tcase_add_test(tcase, offsets_are_listed_with_the_epoch_they_have);
-    tcase_add_test(tcase, q_hw_a_new_leader_does_not_tell_the_end_before_it_knows_it);
-    tcase_add_test(tcase, acknowledged_records_survive_a_power_cut);
-    tcase_add_test(tcase, a_clean_end_leaves_the_mark_and_nothing_to_recover);
-    tcase_add_test(tcase, a_start_after_the_end_sets_nothing_aside);
-    tcase_add_test(tcase, the_broker_epoch_is_on_the_disk_when_it_says_so);
-    tcase_add_loop_test(tcase, d_resurrect_a_topic_of_the_same_name_begins_empty, 0, 2);
-    tcase_add_loop_test(tcase, d_resurrect_a_new_log_inherits_no_claims, 0, 2);
-    tcase_add_loop_test(tcase, d_resurrect_a_directory_that_comes_back_does_not_replace_what_was_filled_again, 0, 2);
-    tcase_add_test(tcase, a_broker_that_registers_anew_does_not_report_damage_again);
-    tcase_add_test(tcase, a_broker_that_found_its_controllers_late_waits_for_its_old_registration_to_end);
-    tcase_add_test(tcase, d_resurrect_a_truncation_ends_before_the_next_log_of_that_name_begins);
-    tcase_add_test(tcase, a_full_disk_refuses_and_recovers);
-    tcase_add_loop_test(tcase, a_failed_or_stalled_flush_takes_the_directory_offline, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(q_ack_all_waits_for_the_own_flush_and_acks_1_does_not),
+        TEST(with_policy_os_the_page_cache_is_enough),
+        TEST(batches_of_a_turn_share_one_commit_round),
+        TEST(bad_requests_get_kafkas_errors_and_leave_no_trace),
+        TEST(i_seq_a_batch_waits_for_the_larger_one_before_it),
+        TEST(a_batch_that_is_being_compressed_may_lose_its_replica_or_its_process),
+        TEST(i_dup_a_retry_gets_the_original_offset_when_that_is_committed),
+        TEST(a_follower_that_stays_away_costs_the_produce_its_timeout),
+        TEST(q_ack_refuses_before_the_append_below_min_insync_replicas),
+        TEST(q_repeat_a_consumer_sees_nothing_above_the_watermark),
+        TEST(an_empty_long_poll_ends_in_time_and_one_for_more_bytes_with_what_there_is),
+        TEST(offsets_outside_the_log_are_out_of_range_and_its_end_is_not),
+        TEST(a_negative_limit_of_bytes_is_none_at_all),
+        TEST(a_session_answers_only_what_changed),
+        TEST(q_hw_a_follower_reads_the_unreplicated_tail_and_its_next_fetch_commits_it),
+        TEST(q_match_a_diverging_follower_is_answered_and_not_counted),
+        TEST(q_fence_a_fetch_of_another_leader_epoch_has_no_effect),
+        TEST(an_overtaken_long_poll_of_a_session_is_answered_at_once),
+        TEST(offsets_are_listed_with_the_epoch_they_have),
+        TEST(q_hw_a_new_leader_does_not_tell_the_end_before_it_knows_it),
+        TEST(acknowledged_records_survive_a_power_cut),
+        TEST(a_clean_end_leaves_the_mark_and_nothing_to_recover),
+        TEST(a_start_after_the_end_sets_nothing_aside),
+        TEST(the_broker_epoch_is_on_the_disk_when_it_says_so),
+        TEST_LOOP(d_resurrect_a_topic_of_the_same_name_begins_empty, 0, 2),
+        TEST_LOOP(d_resurrect_a_new_log_inherits_no_claims, 0, 2),
+        TEST_LOOP(d_resurrect_a_directory_that_comes_back_does_not_replace_what_was_filled_again, 0, 2),
+        TEST(a_broker_that_registers_anew_does_not_report_damage_again),
+        TEST(a_broker_that_found_its_controllers_late_waits_for_its_old_registration_to_end),
+        TEST(d_resurrect_a_truncation_ends_before_the_next_log_of_that_name_begins),
+        TEST(a_full_disk_refuses_and_recovers),
+        TEST_LOOP(a_failed_or_stalled_flush_takes_the_directory_offline, 0, 2),
+    };
+    return check_main("replica_manager", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* What clients are told of settings, and which of them new topics get. */
 #include "common/config/topic_config.h"
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 #include "tests/unit/suite.h"
 
 enum { TOPIC = 2, BROKER = 4, LOGGER = 8 };
@@ -117,14 +117,12 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("settings_told");
-    TCase *tests = tcase_create("settings_told");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, what_a_value_means_is_told_not_what_was_typed);
-    tcase_add_test(tests, throttles_are_told_while_they_are_set);
-    tcase_add_test(tests, loggers_that_are_listed_are_described);
-    tcase_add_test(tests, rules_hold_while_a_node_runs);
-    tcase_add_test(tests, topics_that_a_broker_creates_are_as_its_own_file_says);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(what_a_value_means_is_told_not_what_was_typed),
+        TEST(throttles_are_told_while_they_are_set),
+        TEST(loggers_that_are_listed_are_described),
+        TEST(rules_hold_while_a_node_runs),
+        TEST(topics_that_a_broker_creates_are_as_its_own_file_says),
+    };
+    return check_main("settings_told", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -824,42 +824,37 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("sim");
-    TCase *disk = tcase_create("disk");
-    tcase_add_test(disk, disk_keeps_what_was_committed);
-    tcase_add_test(disk, disk_drops_uncommitted_bytes_and_names);
-    tcase_add_test(disk, disk_a_process_crash_loses_nothing);
-    tcase_add_test(disk, disk_a_file_tells_when_it_changed);
-    tcase_add_test(disk, disk_file_bytes_without_its_name_are_lost);
-    tcase_add_test(disk, disk_a_rename_may_outlive_the_bytes);
-    tcase_add_test(disk, disk_outcomes_tear_pages_sectors_and_tails);
-    tcase_add_test(disk, disk_a_failed_commit_is_not_made_good_by_the_next);
-    tcase_add_test(disk, disk_a_failed_commit_loses_pages_and_a_write_to_one_brings_it_back);
-    tcase_add_test(disk, disk_a_failed_commit_deceives_the_next_process_until_it_drops_the_cache);
-    tcase_add_test(disk, disk_drop_cache_keeps_what_is_dirty_and_tells_when_writing_it_fails);
-    tcase_add_test(disk, disk_a_failing_read_fails_whoever_waits_for_it);
-    tcase_add_test(disk, disk_nothing_is_in_memory_after_a_power_cut_until_it_was_read);
-    tcase_add_test(disk, disk_is_full_at_its_capacity);
-    tcase_add_test(disk, disk_keeps_what_was_reserved_for_its_file);
-    tcase_add_test(disk, disk_crash_at_every_operation);
-    tcase_add_test(disk, disk_commit_covers_only_what_came_before_the_call);
-    tcase_add_test(disk, disk_lists_in_name_order_and_locks);
-    suite_add_tcase(suite, disk);
-    TCase *net = tcase_create("network");
-    tcase_add_test(net, net_streams_keep_order_and_echo);
-    tcase_add_test(net, net_connect_failures_are_told_apart);
-    tcase_add_test(net, net_a_cut_stream_delivers_a_prefix);
-    tcase_add_test(net, net_a_blocked_direction_stalls_and_goes_on);
-    tcase_add_test(net, net_bytes_of_a_dead_process_still_arrive);
-    tcase_add_test(net, net_power_loss_is_silent_until_the_host_is_back);
-    tcase_add_test(net, net_pause_holds_bytes_back_and_the_window_slows_the_sender);
-    tcase_add_test(net, net_file_bytes_are_read_when_they_leave);
-    tcase_add_test(net, net_finish_sends_the_rest_and_then_closes);
-    suite_add_tcase(suite, net);
-    TCase *time = tcase_create("time");
-    tcase_add_test(time, time_a_call_that_waits_keeps_its_loop_from_everything_else);
-    tcase_add_test(time, time_timers_fire_no_earlier_and_not_while_paused);
-    tcase_add_test(time, equal_seeds_give_equal_hashes);
-    suite_add_tcase(suite, time);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(disk_keeps_what_was_committed),
+        TEST(disk_drops_uncommitted_bytes_and_names),
+        TEST(disk_a_process_crash_loses_nothing),
+        TEST(disk_a_file_tells_when_it_changed),
+        TEST(disk_file_bytes_without_its_name_are_lost),
+        TEST(disk_a_rename_may_outlive_the_bytes),
+        TEST(disk_outcomes_tear_pages_sectors_and_tails),
+        TEST(disk_a_failed_commit_is_not_made_good_by_the_next),
+        TEST(disk_a_failed_commit_loses_pages_and_a_write_to_one_brings_it_back),
+        TEST(disk_a_failed_commit_deceives_the_next_process_until_it_drops_the_cache),
+        TEST(disk_drop_cache_keeps_what_is_dirty_and_tells_when_writing_it_fails),
+        TEST(disk_a_failing_read_fails_whoever_waits_for_it),
+        TEST(disk_nothing_is_in_memory_after_a_power_cut_until_it_was_read),
+        TEST(disk_is_full_at_its_capacity),
+        TEST(disk_keeps_what_was_reserved_for_its_file),
+        TEST(disk_crash_at_every_operation),
+        TEST(disk_commit_covers_only_what_came_before_the_call),
+        TEST(disk_lists_in_name_order_and_locks),
+        TEST(net_streams_keep_order_and_echo),
+        TEST(net_connect_failures_are_told_apart),
+        TEST(net_a_cut_stream_delivers_a_prefix),
+        TEST(net_a_blocked_direction_stalls_and_goes_on),
+        TEST(net_bytes_of_a_dead_process_still_arrive),
+        TEST(net_power_loss_is_silent_until_the_host_is_back),
+        TEST(net_pause_holds_bytes_back_and_the_window_slows_the_sender),
+        TEST(net_file_bytes_are_read_when_they_leave),
+        TEST(net_finish_sends_the_rest_and_then_closes),
+        TEST(time_a_call_that_waits_keeps_its_loop_from_everything_else),
+        TEST(time_timers_fire_no_earlier_and_not_while_paused),
+        TEST(equal_seeds_give_equal_hashes),
+    };
+    return check_main("sim", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -96,12 +96,11 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("sim_checker");
-    TCase *tests = tcase_create("raft");
-    tcase_add_test(tests, r_complete_finds_a_leader_without_what_was_committed);
-    tcase_add_test(tests, r_complete_lets_a_candidate_sleep_on_its_votes);
-    tcase_add_test(tests, r_vote_finds_a_vote_that_elected_and_was_forgotten);
-    tcase_add_test(tests, r_vote_lets_a_vote_be_lost_that_elected_nobody);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(r_complete_finds_a_leader_without_what_was_committed),
+        TEST(r_complete_lets_a_candidate_sleep_on_its_votes),
+        TEST(r_vote_finds_a_vote_that_elected_and_was_forgotten),
+        TEST(r_vote_lets_a_vote_be_lost_that_elected_nobody),
+    };
+    return check_main("sim_checker", tests, COUNT_OF(tests), NULL, NULL);
 }

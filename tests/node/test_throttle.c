@@ -1,6 +1,6 @@
 /* Whole nodes that hold somebody back: clients above their quota (KIP-219), and replication under a throttle (KIP-73). The arithmetic is in
  * test_quota.c. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "broker/partitions/replica_manager.h"
 #include "broker/partitions/replica_throttle.h"
@@ -11,10 +11,7 @@
 #define VALUE_BYTES 10000
 #define RECORDS     100 /* a megabyte: ten seconds */
 
-static const struct image_topic *topic_of(const struct fixture *f)
-{
-    return image_topic_by_name(broker_node_image(f->broker), SLICE_LITERAL("events"));
-}
+static const struct image_topic *topic_of(const struct fixture *f) { return fixture_topic(f, 0, "events"); }
 
 static const struct produce_response *produce(struct fixture *f)
 {
@@ -22,10 +19,7 @@ static const struct produce_response *produce(struct fixture *f)
     memset(value, 'v', VALUE_BYTES);
     value[VALUE_BYTES] = 0;
     struct buf *batch = fixture_batch(value);
-    struct produce_request_partition_data data = {.records = buf_slice(batch)};
-    struct produce_request_topic_data topic = {.name = SLICE_LITERAL("events"), .partition_data = &data, .partition_data_count = 1};
-    struct produce_request request = {.acks = 1, .timeout_ms = 10000, .topic_data = &topic, .topic_data_count = 1};
-    const struct produce_response *response = fixture_ask(f, API_PRODUCE, 9, &request);
+    const struct produce_response *response = fixture_produce(f, 9, "events", 1, batch);
     ck_assert_int_eq(response->responses[0].partition_responses[0].error_code, 0);
     buf_unref(batch);
     return response;
@@ -33,22 +27,7 @@ static const struct produce_response *produce(struct fixture *f)
 
 static const struct fetch_response *fetch(struct fixture *f, int64_t offset)
 {
-    struct fetch_request_partitions partition = {.current_leader_epoch = -1,
-                                                 .fetch_offset = offset,
-                                                 .last_fetched_epoch = -1,
-                                                 .log_start_offset = -1,
-                                                 .partition_max_bytes = 1 << 20,
-                                                 .high_watermark = INT64_MAX};
-    struct fetch_request_topics topic = {.topic = SLICE_LITERAL("events"), .partitions = &partition, .partitions_count = 1};
-    struct fetch_request request = {.replica_id = -1,
-                                    .replica_state = {.replica_id = -1, .replica_epoch = -1},
-                                    .min_bytes = 1,
-                                    .max_bytes = 1 << 20,
-                                    .session_epoch = -1,
-                                    .topics = &topic,
-                                    .topics_count = 1,
-                                    .rack_id = SLICE_LITERAL("")};
-    const struct fetch_response *response = fixture_ask(f, API_FETCH, 12, &request);
+    const struct fetch_response *response = fixture_fetch(f, 12, "events", offset, 0, "");
     ck_assert_int_eq(response->responses[0].partitions[0].error_code, 0);
     return response;
 }
@@ -120,17 +99,7 @@ static void set_broker_config(struct fixture *f, int32_t broker, const char *nam
     fixture_connect_to(f, 0);
 }
 
-static void reassign(struct fixture *f)
-{
-    int32_t brokers[] = {0, 1};
-    struct alter_partition_reassignments_request_partitions partition = {.replicas = brokers, .replicas_count = 2};
-    struct alter_partition_reassignments_request_topics topic = {
-        .name = SLICE_LITERAL("events"), .partitions = &partition, .partitions_count = 1};
-    struct alter_partition_reassignments_request request = {
-        .timeout_ms = 10000, .allow_replication_factor_change = true, .topics = &topic, .topics_count = 1};
-    const struct alter_partition_reassignments_response *response = fixture_ask(f, API_ALTER_PARTITION_REASSIGNMENTS, 1, &request);
-    ck_assert_int_eq(response->responses[0].partitions[0].error_code, 0);
-}
+static void reassign(struct fixture *f) { ck_assert_int_eq(fixture_reassign(f, "events", (int32_t[]){0, 1}, 2), 0); }
 
 static bool is_in_sync(void *context) { return topic_of(context)->partitions[0].isr_count == 2; }
 
@@ -211,14 +180,10 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("throttle");
-    TCase *tcase = tcase_create("throttle");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_producer_above_its_quota_is_told_to_wait_and_not_heard);
-    tcase_add_test(tcase, a_consumer_above_its_quota_is_told_to_wait_and_not_heard);
-    tcase_add_loop_test(tcase, a_replica_that_moves_is_held_back_to_the_rate, 0, 2);
-    tcase_add_test(tcase, who_is_not_named_is_not_held_back);
-    tcase_add_test(tcase, a_throttle_that_is_taken_away_holds_nobody_back);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_producer_above_its_quota_is_told_to_wait_and_not_heard), TEST(a_consumer_above_its_quota_is_told_to_wait_and_not_heard),
+        TEST_LOOP(a_replica_that_moves_is_held_back_to_the_rate, 0, 2), TEST(who_is_not_named_is_not_held_back),
+        TEST(a_throttle_that_is_taken_away_holds_nobody_back),
+    };
+    return check_main("throttle", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* What a request holds while it waits, and how much it may ask for. */
-#include "tests/node/node_fixture.h"
+#include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
@@ -8,58 +8,26 @@
 
 #define PARTITIONS 70000 /* more than half of the memory for requests, as wire bytes */
 
-struct waiting {
-    struct channel_call call;
-    struct channel *channel;
-    bool is_answered;
-};
-
-static void on_answered(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
-{
-    (void)frame, (void)body, (void)now_us;
-    ck_assert_int_eq(err, ERR_OK);
-    ((struct waiting *)call->user)->is_answered = true;
-}
-static bool is_answered(void *context) { return ((const struct waiting *)context)->is_answered; }
-
-static void on_waiting_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
-{
-    (void)user, (void)channel, (void)now_us;
-    ck_abort_msg("the connection was closed: %s", err_text(err));
-}
-
-static void send(struct fixture *f, struct waiting *w, const char *host, int16_t key, const void *request)
-{
-    struct writer body;
-    writer_init(&body, 1 << 20);
-    ck_assert_int_eq(codec_encode(api_request(key), 1, request, &body), ERR_OK);
-    struct env_piece piece = env_piece_buf(writer_take(&body));
-    *w = (struct waiting){.call = {.api_key = key, .api_version = 1, .done = on_answered, .user = w}};
-    w->channel =
-        channel_open(f->client, host, 9092, "waiting", SIM_SECOND, 1 << 24, &(struct channel_handler){.on_closed = on_waiting_closed});
-    channel_send(w->channel, &w->call, &piece, 1, 600 * SIM_SECOND);
-}
-
 /* Partition 0 and tens of thousands that are not there. */
-static void begin_deletion(struct fixture *f, struct waiting *w, const char *host)
+static void begin_deletion(struct caller *caller)
 {
     struct delete_records_request_partitions *partitions = mem_calloc(PARTITIONS, sizeof *partitions);
     for (int32_t i = 0; i < PARTITIONS; i++)
         partitions[i] = (struct delete_records_request_partitions){.partition_index = i ? i + 1000 : 0, .offset = -1};
     struct delete_records_request_topics topic = {
         .name = SLICE_LITERAL("events"), .partitions = partitions, .partitions_count = PARTITIONS};
-    send(f, w, host, API_DELETE_RECORDS, &(struct delete_records_request){.topics = &topic, .topics_count = 1, .timeout_ms = 600000});
+    caller_send(caller, API_DELETE_RECORDS, 1, &(struct delete_records_request){.topics = &topic, .topics_count = 1, .timeout_ms = 600000});
     mem_free(partitions);
 }
 
 /* Answered at once, when it has been read. */
-static void begin_listing(struct fixture *f, struct waiting *w, const char *host)
+static void begin_listing(struct caller *caller)
 {
     struct list_offsets_request_partitions *partitions = mem_calloc(PARTITIONS, sizeof *partitions);
     for (int32_t i = 0; i < PARTITIONS; i++)
         partitions[i] = (struct list_offsets_request_partitions){.partition_index = i, .timestamp = -1};
     struct list_offsets_request_topics topic = {.name = SLICE_LITERAL("absent"), .partitions = partitions, .partitions_count = PARTITIONS};
-    send(f, w, host, API_LIST_OFFSETS, &(struct list_offsets_request){.replica_id = -1, .topics = &topic, .topics_count = 1});
+    caller_send(caller, API_LIST_OFFSETS, 1, &(struct list_offsets_request){.replica_id = -1, .topics = &topic, .topics_count = 1});
     mem_free(partitions);
 }
 
@@ -68,28 +36,24 @@ START_TEST(a_request_that_waits_leaves_room_for_others)
 {
     struct fixture *f = fixture_create_nodes("socket.request.max.bytes=1500000\nqueued.max.request.bytes=1500000\n", 2);
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
-    const struct image_topic *topic = image_topic_by_name(broker_node_image(f->broker), SLICE_LITERAL("events"));
+    const struct image_topic *topic = fixture_topic(f, 0, "events");
     int32_t leader = topic->partitions[0].leader;
-    struct waiting first, second;
+    struct caller first = {0}, second = {0};
     fixture_connect_to(f, leader);
-    struct buf *batch = fixture_batch("value");
-    struct produce_request_partition_data data = {.records = buf_slice(batch)};
-    struct produce_request_topic_data produced = {.name = SLICE_LITERAL("events"), .partition_data = &data, .partition_data_count = 1};
-    struct produce_request produce = {.acks = -1, .timeout_ms = 10000, .topic_data = &produced, .topic_data_count = 1};
-    const struct produce_response *answer = fixture_ask(f, API_PRODUCE, 9, &produce);
-    ck_assert_int_eq(answer->responses[0].partition_responses[0].error_code, 0);
-    sim_node_pause(f->nodes[1 - leader].node);
-    begin_deletion(f, &first, f->nodes[leader].host);
+    fixture_fill(f, "events", -1, 1, fixture_batch("value"));
+    sim_node_pause(f->nodes[1 - leader].host.node);
+    caller_connect(&first, &f->client, &f->nodes[leader].host, BROKER_PORT);
+    begin_deletion(&first);
     sim_run_for(f->sim, SIM_SECOND / 2);
     ck_assert(!first.is_answered);
-    begin_listing(f, &second, f->nodes[leader].host);
-    ck_assert(sim_wait(f->sim, is_answered, &second, SIM_SECOND / 2));
+    caller_connect(&second, &f->client, &f->nodes[leader].host, BROKER_PORT);
+    begin_listing(&second);
+    ck_assert(caller_wait(&second, SIM_SECOND / 2) && second.err == ERR_OK);
     ck_assert(!first.is_answered);
-    sim_node_resume(f->nodes[1 - leader].node);
-    ck_assert(sim_wait(f->sim, is_answered, &first, 60 * SIM_SECOND));
-    channel_close(first.channel);
-    channel_close(second.channel);
-    buf_unref(batch);
+    sim_node_resume(f->nodes[1 - leader].host.node);
+    ck_assert(caller_wait(&first, 60 * SIM_SECOND) && first.err == ERR_OK);
+    caller_end(&first);
+    caller_end(&second);
     fixture_end(f);
 }
 END_TEST
@@ -116,11 +80,9 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("waiting requests");
-    TCase *tcase = tcase_create("waiting requests");
-    tcase_set_timeout(tcase, 300);
-    tcase_add_test(tcase, a_request_that_waits_leaves_room_for_others);
-    tcase_add_test(tcase, a_million_partitions_are_too_much_at_once);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_request_that_waits_leaves_room_for_others),
+        TEST(a_million_partitions_are_too_much_at_once),
+    };
+    return check_main("waiting requests", tests, COUNT_OF(tests), NULL, NULL);
 }

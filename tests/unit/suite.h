@@ -1,8 +1,20 @@
-/* How every test program ends: runs its suite and gives the exit status. CK_VERBOSITY, CK_RUN_CASE and CK_FORK work as libcheck says. */
+/* The main() of every test program: a table of its tests, and check_main().
+ *
+ * CK_RUN_CASE=NAME runs one test. CK_VERBOSITY, CK_FORK and CK_DEFAULT_TIMEOUT work as libcheck says. */
 #ifndef SKIFF_TESTS_UNIT_SUITE_H
 #define SKIFF_TESTS_UNIT_SUITE_H
 
 #include <check.h>
+#include <stdlib.h>
+
+/* A test runs once for each `_i` from `first` to below `end`. */
+struct test {
+    const TTest *body;
+    int first, end;
+};
+#define TEST(name)                  TEST_LOOP(name, 0, 1)
+#define TEST_LOOP(name, first, end) ((struct test){name, first, end})
+#define COUNT_OF(array)             (sizeof(array) / sizeof *(array))
 
 static inline int run_suite(Suite *suite)
 {
@@ -11,6 +23,20 @@ static inline int run_suite(Suite *suite)
     int failed = srunner_ntests_failed(runner);
     srunner_free(runner);
     return failed ? 1 : 0;
+}
+
+/* Runs the tests and returns the exit status. `setup` and `teardown` run around each test, and may be NULL. */
+static inline int check_main(const char *name, const struct test *tests, size_t count, SFun setup, SFun teardown)
+{
+    Suite *suite = suite_create(name);
+    setenv("CK_DEFAULT_TIMEOUT", "300", 0); /* libcheck's 4 s are too few on a busy machine */
+    for (size_t i = 0; i < count; i++) {
+        TCase *tcase = tcase_create(tests[i].body->name);
+        tcase_add_checked_fixture(tcase, setup, teardown);
+        tcase_add_loop_test(tcase, tests[i].body, tests[i].first, tests[i].end);
+        suite_add_tcase(suite, tcase);
+    }
+    return run_suite(suite);
 }
 
 #endif

@@ -115,15 +115,14 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("clock_trust");
-    TCase *test = tcase_create("clock_trust");
-    tcase_add_test(test, a_loaded_age_counts_after_an_hour_of_agreement);
-    tcase_add_test(test, a_step_either_way_begins_the_hour_anew);
-    tcase_add_test(test, clocks_that_run_apart_a_little_agree);
-    tcase_add_test(test, a_long_turn_of_the_loop_is_no_step);
-    tcase_add_test(test, two_looks_a_day_apart_settle_the_clock);
-    tcase_add_test(test, a_time_of_1970_is_old_at_once);
-    tcase_add_test(test, a_time_in_the_future_is_not_old);
-    suite_add_tcase(suite, test);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_loaded_age_counts_after_an_hour_of_agreement),
+        TEST(a_step_either_way_begins_the_hour_anew),
+        TEST(clocks_that_run_apart_a_little_agree),
+        TEST(a_long_turn_of_the_loop_is_no_step),
+        TEST(two_looks_a_day_apart_settle_the_clock),
+        TEST(a_time_of_1970_is_old_at_once),
+        TEST(a_time_in_the_future_is_not_old),
+    };
+    return check_main("clock_trust", tests, COUNT_OF(tests), NULL, NULL);
 }

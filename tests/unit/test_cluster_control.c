@@ -301,22 +301,20 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("cluster_control");
-    TCase *tests = tcase_create("cluster_control");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, b_epoch_proven_claim_keeps_the_broker_eligible);
-    tcase_add_test(tests, b_epoch_unproven_claims_leave_isr_and_elr);
-    tcase_add_test(tests, b_epoch_crash_without_fsync_proves_nothing_but_a_clean_mark_does);
-    tcase_add_test(tests, b_epoch_damaged_replicas_leave_isr_and_elr);
-    tcase_add_test(tests, q_leader_a_replica_without_its_directory_is_never_left_alone_in_the_isr);
-    tcase_add_test(tests, b_epoch_the_last_replica_survives_a_failed_directory);
-    tcase_add_test(tests, b_epoch_live_broker_is_not_replaced);
-    tcase_add_test(tests, b_epoch_heartbeats_of_old_epochs_are_stale);
-    tcase_add_test(tests, unfencing_waits_for_the_own_registration);
-    tcase_add_test(tests, controlled_shutdown_moves_leaderships_before_the_broker_leaves);
-    tcase_add_test(tests, p_isr_no_config_is_stored_under_another_name_than_was_checked);
-    tcase_add_test(tests, p_isr_one_brokers_min_isr_empties_no_elr);
-    tcase_add_test(tests, foreign_cluster_and_level_are_refused);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(b_epoch_proven_claim_keeps_the_broker_eligible),
+        TEST(b_epoch_unproven_claims_leave_isr_and_elr),
+        TEST(b_epoch_crash_without_fsync_proves_nothing_but_a_clean_mark_does),
+        TEST(b_epoch_damaged_replicas_leave_isr_and_elr),
+        TEST(q_leader_a_replica_without_its_directory_is_never_left_alone_in_the_isr),
+        TEST(b_epoch_the_last_replica_survives_a_failed_directory),
+        TEST(b_epoch_live_broker_is_not_replaced),
+        TEST(b_epoch_heartbeats_of_old_epochs_are_stale),
+        TEST(unfencing_waits_for_the_own_registration),
+        TEST(controlled_shutdown_moves_leaderships_before_the_broker_leaves),
+        TEST(p_isr_no_config_is_stored_under_another_name_than_was_checked),
+        TEST(p_isr_one_brokers_min_isr_empties_no_elr),
+        TEST(foreign_cluster_and_level_are_refused),
+    };
+    return check_main("cluster_control", tests, COUNT_OF(tests), setup, teardown);
 }

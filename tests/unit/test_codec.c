@@ -380,27 +380,23 @@ START_TEST(printing_is_bounded_and_keeps_secrets)
 }
 END_TEST
 
-static Suite *codec_suite(void)
+int main(void)
 {
-    Suite *suite = suite_create("codec");
-    TCase *tcase = tcase_create("codec");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, every_message_and_version_round_trips);
-    tcase_add_test(tcase, array_counts_are_held_against_the_bytes_left);
-    tcase_add_test(tcase, no_array_is_longer_than_kafka_reads);
-    tcase_add_test(tcase, tagged_fields);
-    tcase_add_test(tcase, varints_that_overflow);
-    tcase_add_test(tcase, trailing_bytes);
-    tcase_add_test(tcase, honest_messages_fit_the_budget_by_construction);
-    tcase_add_test(tcase, a_message_over_its_budget_is_refused);
-    tcase_add_test(tcase, damaged_messages_are_harmless);
-    tcase_add_test(tcase, defaults_are_the_schemas);
-    tcase_add_test(tcase, fields_that_a_version_lacks_get_their_defaults);
-    tcase_add_test(tcase, a_value_that_the_version_cannot_carry);
-    tcase_add_test(tcase, records_may_be_left_out_of_the_output);
-    tcase_add_test(tcase, printing_is_bounded_and_keeps_secrets);
-    suite_add_tcase(suite, tcase);
-    return suite;
+    const struct test tests[] = {
+        TEST(every_message_and_version_round_trips),
+        TEST(array_counts_are_held_against_the_bytes_left),
+        TEST(no_array_is_longer_than_kafka_reads),
+        TEST(tagged_fields),
+        TEST(varints_that_overflow),
+        TEST(trailing_bytes),
+        TEST(honest_messages_fit_the_budget_by_construction),
+        TEST(a_message_over_its_budget_is_refused),
+        TEST(damaged_messages_are_harmless),
+        TEST(defaults_are_the_schemas),
+        TEST(fields_that_a_version_lacks_get_their_defaults),
+        TEST(a_value_that_the_version_cannot_carry),
+        TEST(records_may_be_left_out_of_the_output),
+        TEST(printing_is_bounded_and_keeps_secrets),
+    };
+    return check_main("codec", tests, COUNT_OF(tests), NULL, NULL);
 }
-
-int main(void) { return run_suite(codec_suite()); }

@@ -275,20 +275,19 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("common");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_add_test(tcase, crc32c_matches_the_check_value_and_the_portable_one);
-    tcase_add_test(tcase, crc32c_of_long_input_is_that_of_its_parts);
-    tcase_add_test(tcase, map_agrees_with_a_list_model);
-    tcase_add_test(tcase, map_iterates_in_insertion_order);
-    tcase_add_test(tcase, heap_pops_in_order_and_removes_from_the_middle);
-    tcase_add_test(tcase, varints_round_trip_and_reject_overflow);
-    tcase_add_test(tcase, reader_failure_is_sticky);
-    tcase_add_test(tcase, arena_rewinds_to_a_mark);
-    tcase_add_test(tcase, arena_keeps_to_its_cap);
-    tcase_add_test(tcase, uuid_text_round_trips);
-    tcase_add_test(tcase, str_parses_and_splits);
-    tcase_add_test(tcase, log_lines_of_a_flood_are_counted_not_written);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(crc32c_matches_the_check_value_and_the_portable_one),
+        TEST(crc32c_of_long_input_is_that_of_its_parts),
+        TEST(map_agrees_with_a_list_model),
+        TEST(map_iterates_in_insertion_order),
+        TEST(heap_pops_in_order_and_removes_from_the_middle),
+        TEST(varints_round_trip_and_reject_overflow),
+        TEST(reader_failure_is_sticky),
+        TEST(arena_rewinds_to_a_mark),
+        TEST(arena_keeps_to_its_cap),
+        TEST(uuid_text_round_trips),
+        TEST(str_parses_and_splits),
+        TEST(log_lines_of_a_flood_are_counted_not_written),
+    };
+    return check_main("common", tests, COUNT_OF(tests), NULL, NULL);
 }

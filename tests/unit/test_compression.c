@@ -206,18 +206,16 @@ END_TEST
 
 int main(void)
 {
-    TCase *tcase = tcase_create("compression");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, names_parse_back);
-    tcase_add_loop_test(tcase, round_trips_up_to_the_cap, 0, CODECS);
-    tcase_add_loop_test(tcase, bombs_stop_at_the_cap, 0, CODECS);
-    tcase_add_loop_test(tcase, every_cut_fails, 0, CODECS);
-    tcase_add_loop_test(tcase, damage_is_harmless, 0, CODECS);
-    tcase_add_test(tcase, snappy_reads_xerial_framing);
-    tcase_add_test(tcase, gzip_reads_several_members);
-    tcase_add_test(tcase, lz4_refuses_blocks_that_depend_on_each_other);
-    tcase_add_test(tcase, zstd_reads_frames_with_a_huge_window_without_allocating_it);
-    Suite *suite = suite_create("compression");
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(names_parse_back),
+        TEST_LOOP(round_trips_up_to_the_cap, 0, CODECS),
+        TEST_LOOP(bombs_stop_at_the_cap, 0, CODECS),
+        TEST_LOOP(every_cut_fails, 0, CODECS),
+        TEST_LOOP(damage_is_harmless, 0, CODECS),
+        TEST(snappy_reads_xerial_framing),
+        TEST(gzip_reads_several_members),
+        TEST(lz4_refuses_blocks_that_depend_on_each_other),
+        TEST(zstd_reads_frames_with_a_huge_window_without_allocating_it),
+    };
+    return check_main("compression", tests, COUNT_OF(tests), NULL, NULL);
 }

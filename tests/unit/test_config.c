@@ -277,22 +277,21 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("config");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_add_test(tcase, a_pasted_file_is_read);
-    tcase_add_test(tcase, relative_paths_are_told_as_absolute_ones);
-    tcase_add_test(tcase, old_names_work_and_are_explained);
-    tcase_add_test(tcase, comments_continuations_and_escapes);
-    tcase_add_test(tcase, what_would_protect_is_said_to_be_missing);
-    tcase_add_test(tcase, internal_names_of_kafka_are_known);
-    tcase_add_test(tcase, an_unknown_name_is_a_warning_with_the_nearest_one);
-    tcase_add_loop_test(tcase, a_wrong_value_names_its_place_and_what_is_allowed, 0, (int)(sizeof wrong / sizeof *wrong));
-    tcase_add_test(tcase, an_authorizer_that_is_not_there_stops_the_start);
-    tcase_add_test(tcase, overrides_win);
-    tcase_add_test(tcase, a_cluster_config_gives_listeners_and_voters);
-    tcase_add_test(tcase, a_node_may_be_a_controller_only_or_a_broker_only);
-    tcase_add_loop_test(tcase, wrong_listeners_are_explained, 0, (int)(sizeof wrong_listeners / sizeof *wrong_listeners));
-    tcase_add_test(tcase, topic_settings_have_valid_defaults_and_known_origins);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_pasted_file_is_read),
+        TEST(relative_paths_are_told_as_absolute_ones),
+        TEST(old_names_work_and_are_explained),
+        TEST(comments_continuations_and_escapes),
+        TEST(what_would_protect_is_said_to_be_missing),
+        TEST(internal_names_of_kafka_are_known),
+        TEST(an_unknown_name_is_a_warning_with_the_nearest_one),
+        TEST_LOOP(a_wrong_value_names_its_place_and_what_is_allowed, 0, (int)(sizeof wrong / sizeof *wrong)),
+        TEST(an_authorizer_that_is_not_there_stops_the_start),
+        TEST(overrides_win),
+        TEST(a_cluster_config_gives_listeners_and_voters),
+        TEST(a_node_may_be_a_controller_only_or_a_broker_only),
+        TEST_LOOP(wrong_listeners_are_explained, 0, (int)(sizeof wrong_listeners / sizeof *wrong_listeners)),
+        TEST(topic_settings_have_valid_defaults_and_known_origins),
+    };
+    return check_main("config", tests, COUNT_OF(tests), NULL, NULL);
 }

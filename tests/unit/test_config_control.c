@@ -305,26 +305,24 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("config_control");
-    TCase *tests = tcase_create("config_control");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, sets_and_deletes);
-    tcase_add_test(tests, appends_and_subtracts);
-    tcase_add_test(tests, a_resource_named_twice_is_not_changed);
-    tcase_add_test(tests, blanks_around_a_number_do_not_count);
-    tcase_add_test(tests, refuses_what_is_wrong);
-    tcase_add_test(tests, values_are_stored_in_one_form);
-    tcase_add_test(tests, throttled_replicas_are_pairs_or_a_star);
-    tcase_add_test(tests, a_long_list_takes_little_memory);
-    tcase_add_test(tests, a_long_list_is_joined_once);
-    tcase_add_test(tests, broker_defaults_hold_for_topics);
-    tcase_add_test(tests, appending_to_a_list_that_is_not_set);
-    tcase_add_test(tests, the_lags_of_compaction_go_together);
-    tcase_add_test(tests, p_isr_min_isr_of_all_brokers_stays);
-    tcase_add_test(tests, p_isr_min_isr_of_the_cluster_reaches_topics_without_their_own);
-    tcase_add_test(tests, p_isr_min_isr_of_a_topic_and_of_all_brokers_do_not_change_at_once);
-    tcase_add_test(tests, old_alter_replaces_the_whole);
-    tcase_add_test(tests, one_wrong_key_leaves_the_resource_alone);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(sets_and_deletes),
+        TEST(appends_and_subtracts),
+        TEST(a_resource_named_twice_is_not_changed),
+        TEST(blanks_around_a_number_do_not_count),
+        TEST(refuses_what_is_wrong),
+        TEST(values_are_stored_in_one_form),
+        TEST(throttled_replicas_are_pairs_or_a_star),
+        TEST(a_long_list_takes_little_memory),
+        TEST(a_long_list_is_joined_once),
+        TEST(broker_defaults_hold_for_topics),
+        TEST(appending_to_a_list_that_is_not_set),
+        TEST(the_lags_of_compaction_go_together),
+        TEST(p_isr_min_isr_of_all_brokers_stays),
+        TEST(p_isr_min_isr_of_the_cluster_reaches_topics_without_their_own),
+        TEST(p_isr_min_isr_of_a_topic_and_of_all_brokers_do_not_change_at_once),
+        TEST(old_alter_replaces_the_whole),
+        TEST(one_wrong_key_leaves_the_resource_alone),
+    };
+    return check_main("config_control", tests, COUNT_OF(tests), setup, teardown);
 }

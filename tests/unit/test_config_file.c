@@ -235,17 +235,16 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("config file");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_add_loop_test(tcase, a_file_means_the_same_however_it_was_saved, 0, (int)(sizeof saved / sizeof *saved));
-    tcase_add_loop_test(tcase, a_file_that_describes_no_node_is_refused, 0, (int)(sizeof refused / sizeof *refused));
-    tcase_add_test(tcase, an_override_replaces_the_file_under_any_name);
-    tcase_add_test(tcase, an_old_name_that_would_do_nothing_is_refused);
-    tcase_add_test(tcase, a_slip_in_an_override_is_refused);
-    tcase_add_test(tcase, a_directory_counts_once);
-    tcase_add_test(tcase, a_directory_that_is_not_there_yet_counts_once);
-    tcase_add_loop_test(tcase, a_directory_is_not_made_of_a_slip, 0, (int)(sizeof doubtful / sizeof *doubtful));
-    tcase_add_test(tcase, a_directory_named_in_another_encoding_is_not_lost);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(a_file_means_the_same_however_it_was_saved, 0, (int)(sizeof saved / sizeof *saved)),
+        TEST_LOOP(a_file_that_describes_no_node_is_refused, 0, (int)(sizeof refused / sizeof *refused)),
+        TEST(an_override_replaces_the_file_under_any_name),
+        TEST(an_old_name_that_would_do_nothing_is_refused),
+        TEST(a_slip_in_an_override_is_refused),
+        TEST(a_directory_counts_once),
+        TEST(a_directory_that_is_not_there_yet_counts_once),
+        TEST_LOOP(a_directory_is_not_made_of_a_slip, 0, (int)(sizeof doubtful / sizeof *doubtful)),
+        TEST(a_directory_named_in_another_encoding_is_not_lost),
+    };
+    return check_main("config file", tests, COUNT_OF(tests), NULL, NULL);
 }

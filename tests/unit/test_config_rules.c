@@ -97,10 +97,9 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("config_rules");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_add_loop_test(tcase, what_kafka_refuses_is_refused, 0, (int)(sizeof refused / sizeof *refused));
-    tcase_add_loop_test(tcase, what_kafka_takes_is_taken, 0, (int)(sizeof taken / sizeof *taken));
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(what_kafka_refuses_is_refused, 0, (int)(sizeof refused / sizeof *refused)),
+        TEST_LOOP(what_kafka_takes_is_taken, 0, (int)(sizeof taken / sizeof *taken)),
+    };
+    return check_main("config_rules", tests, COUNT_OF(tests), NULL, NULL);
 }

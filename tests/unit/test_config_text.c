@@ -130,12 +130,11 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("config text");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_add_loop_test(tcase, every_encoding_becomes_utf8, 0, (int)(sizeof encodings / sizeof *encodings));
-    tcase_add_test(tcase, what_is_no_character_becomes_a_question_mark);
-    tcase_add_test(tcase, a_strangers_text_is_made_legible);
-    tcase_add_loop_test(tcase, backslashes_do_what_they_do_in_java_and_say_so, 0, (int)(sizeof files / sizeof *files));
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(every_encoding_becomes_utf8, 0, (int)(sizeof encodings / sizeof *encodings)),
+        TEST(what_is_no_character_becomes_a_question_mark),
+        TEST(a_strangers_text_is_made_legible),
+        TEST_LOOP(backslashes_do_what_they_do_in_java_and_say_so, 0, (int)(sizeof files / sizeof *files)),
+    };
+    return check_main("config text", tests, COUNT_OF(tests), NULL, NULL);
 }

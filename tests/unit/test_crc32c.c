@@ -19,9 +19,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("crc32c");
-    TCase *tcase = tcase_create("crc32c");
-    tcase_add_test(tcase, the_value_of_two_pieces_is_that_of_the_whole);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(the_value_of_two_pieces_is_that_of_the_whole),
+    };
+    return check_main("crc32c", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -114,12 +114,10 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("dynamic_config");
-    TCase *tests = tcase_create("dynamic_config");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, a_stored_retention_of_nothing_does_not_count);
-    tcase_add_test(tests, a_stored_value_of_a_topic_is_reported_with_its_topic);
-    tcase_add_test(tests, rules_between_settings_hold_for_changes);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_stored_retention_of_nothing_does_not_count),
+        TEST(a_stored_value_of_a_topic_is_reported_with_its_topic),
+        TEST(rules_between_settings_hold_for_changes),
+    };
+    return check_main("dynamic_config", tests, COUNT_OF(tests), setup, teardown);
 }

@@ -146,11 +146,10 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("epoch_cache");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_add_test(tcase, l_epoch_agrees_with_the_list_of_offsets);
-    tcase_add_test(tcase, the_file_is_kafkas);
-    tcase_add_test(tcase, a_bad_file_is_refused);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(l_epoch_agrees_with_the_list_of_offsets),
+        TEST(the_file_is_kafkas),
+        TEST(a_bad_file_is_refused),
+    };
+    return check_main("epoch_cache", tests, COUNT_OF(tests), NULL, NULL);
 }

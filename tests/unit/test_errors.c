@@ -47,12 +47,11 @@ END_TEST
 
 int main(void)
 {
-    TCase *tcase = tcase_create("errors");
-    tcase_add_test(tcase, codes_are_kafkas);
-    tcase_add_test(tcase, every_code_has_texts);
-    tcase_add_test(tcase, codes_of_the_future_have_texts_too);
-    tcase_add_test(tcase, retriable_ones);
-    Suite *suite = suite_create("errors");
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(codes_are_kafkas),
+        TEST(every_code_has_texts),
+        TEST(codes_of_the_future_have_texts_too),
+        TEST(retriable_ones),
+    };
+    return check_main("errors", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -299,25 +299,23 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("fetch_session");
-    TCase *tcase = tcase_create("fetch_session");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_full_fetch_begins_a_session_and_the_next_names_only_what_changed);
-    tcase_add_test(tcase, wrong_ids_and_epochs_are_refused_with_kafkas_errors);
-    tcase_add_test(tcase, the_epoch_wraps_to_one);
-    tcase_add_test(tcase, forgotten_partitions_leave);
-    tcase_add_test(tcase, a_consumers_session_of_nothing_ends);
-    tcase_add_test(tcase, a_followers_session_of_nothing_stays);
-    tcase_add_test(tcase, a_follower_that_asks_from_the_same_place_again_hears_the_watermark_again);
-    tcase_add_test(tcase, a_follower_is_left_alone_with_what_it_was_given_until_it_asks_again);
-    tcase_add_test(tcase, a_consumers_entry_with_data_goes_behind_the_others);
-    tcase_add_test(tcase, a_follower_that_names_an_old_log_start_is_told_the_new_one_again);
-    tcase_add_test(tcase, a_newer_request_overtakes_the_parked_one);
-    tcase_add_test(tcase, without_a_slot_a_consumer_fetches_outside_sessions_and_a_follower_takes_one);
-    tcase_add_test(tcase, a_full_fetch_that_names_a_session_ends_it);
-    tcase_add_test(tcase, a_partition_named_twice_is_one_entry);
-    tcase_add_test(tcase, a_partition_named_twice_is_one_entry_without_a_session_too);
-    tcase_add_test(tcase, sessions_remember_so_many_partitions_and_no_more);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_full_fetch_begins_a_session_and_the_next_names_only_what_changed),
+        TEST(wrong_ids_and_epochs_are_refused_with_kafkas_errors),
+        TEST(the_epoch_wraps_to_one),
+        TEST(forgotten_partitions_leave),
+        TEST(a_consumers_session_of_nothing_ends),
+        TEST(a_followers_session_of_nothing_stays),
+        TEST(a_follower_that_asks_from_the_same_place_again_hears_the_watermark_again),
+        TEST(a_follower_is_left_alone_with_what_it_was_given_until_it_asks_again),
+        TEST(a_consumers_entry_with_data_goes_behind_the_others),
+        TEST(a_follower_that_names_an_old_log_start_is_told_the_new_one_again),
+        TEST(a_newer_request_overtakes_the_parked_one),
+        TEST(without_a_slot_a_consumer_fetches_outside_sessions_and_a_follower_takes_one),
+        TEST(a_full_fetch_that_names_a_session_ends_it),
+        TEST(a_partition_named_twice_is_one_entry),
+        TEST(a_partition_named_twice_is_one_entry_without_a_session_too),
+        TEST(sessions_remember_so_many_partitions_and_no_more),
+    };
+    return check_main("fetch_session", tests, COUNT_OF(tests), setup, teardown);
 }

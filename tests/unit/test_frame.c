@@ -178,18 +178,17 @@ END_TEST
 
 int main(void)
 {
-    TCase *tcase = tcase_create("frame");
-    tcase_add_test(tcase, sizes);
-    tcase_add_test(tcase, other_protocols_are_named);
-    tcase_add_test(tcase, header_versions);
-    tcase_add_test(tcase, client_ids_are_never_compact);
-    tcase_add_test(tcase, malformed_headers);
-    tcase_add_test(tcase, unknown_apis_are_read_as_far_as_their_header);
-    tcase_add_test(tcase, requests_and_responses_round_trip);
-    tcase_add_test(tcase, a_response_that_does_not_encode_leaves_no_trace);
-    tcase_add_test(tcase, the_size_counts_records_outside);
-    tcase_add_test(tcase, the_table_of_apis);
-    Suite *suite = suite_create("frame");
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(sizes),
+        TEST(other_protocols_are_named),
+        TEST(header_versions),
+        TEST(client_ids_are_never_compact),
+        TEST(malformed_headers),
+        TEST(unknown_apis_are_read_as_far_as_their_header),
+        TEST(requests_and_responses_round_trip),
+        TEST(a_response_that_does_not_encode_leaves_no_trace),
+        TEST(the_size_counts_records_outside),
+        TEST(the_table_of_apis),
+    };
+    return check_main("frame", tests, COUNT_OF(tests), NULL, NULL);
 }

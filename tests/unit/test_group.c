@@ -730,52 +730,49 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("group");
-    TCase *tcase = tcase_create("group");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_member_without_an_id_is_told_one_first);
-    tcase_add_test(tcase, an_id_that_is_not_used_expires_with_the_session);
-    tcase_add_test(tcase, a_pending_id_holds_a_rebalance_until_it_is_used_or_gone);
-    tcase_add_test(tcase, g_gen_requests_of_another_generation_or_member_are_refused);
-    tcase_add_test(tcase, g_gen_survives_the_coordinator);
-    tcase_add_test(tcase, g_leader_only_its_assignment_counts);
-    tcase_add_test(tcase, g_own_an_assignment_shows_when_it_is_committed);
-    tcase_add_test(tcase, an_assignment_that_cannot_be_stored_is_assigned_again);
-    tcase_add_test(tcase, the_initial_delay_is_extended_up_to_the_rebalance_timeout);
-    tcase_add_test(tcase, nobody_else_came_the_delay_ends);
-    tcase_add_test(tcase, the_protocol_that_all_have_and_most_prefer_is_selected);
-    tcase_add_test(tcase, a_group_of_any_type_and_bytes_is_coordinated);
-    tcase_add_test(tcase, joins_that_make_no_sense_are_refused);
-    tcase_add_test(tcase, a_leader_that_joins_again_starts_a_rebalance_a_follower_does_not);
-    tcase_add_test(tcase, a_changed_subscription_starts_a_rebalance);
-    tcase_add_test(tcase, a_join_that_was_lost_is_answered_again);
-    tcase_add_test(tcase, g_live_who_does_not_rejoin_is_out_after_the_rebalance_timeout);
-    tcase_add_test(tcase, a_leader_that_does_not_rejoin_is_replaced);
-    tcase_add_test(tcase, g_live_a_silent_member_is_out_after_its_session);
-    tcase_add_test(tcase, a_commit_keeps_the_session);
-    tcase_add_test(tcase, who_waits_needs_no_heartbeat);
-    tcase_add_test(tcase, g_live_who_joins_and_does_not_sync_is_out);
-    tcase_add_test(tcase, a_new_member_whose_client_is_gone_is_out_after_five_minutes);
-    tcase_add_test(tcase, sync_checks_the_protocol_that_the_client_names);
-    tcase_add_test(tcase, commits_wait_for_the_new_assignment);
-    tcase_add_test(tcase, commits_of_the_old_generation_count_while_others_rejoin);
-    tcase_add_test(tcase, the_last_one_leaves_an_empty_group_in_the_log);
-    tcase_add_test(tcase, leaving_while_waiting_ends_the_wait);
-    tcase_add_test(tcase, leave_of_old_versions_has_one_error_and_no_list);
-    tcase_add_test(tcase, group_max_size_holds);
-    tcase_add_test(tcase, a_loaded_group_over_capacity_rebalances);
-    tcase_add_test(tcase, a_static_member_needs_no_second_join_for_its_id);
-    tcase_add_test(tcase, a_static_member_comes_back_without_a_rebalance);
-    tcase_add_test(tcase, before_version_9_a_returning_leader_is_told_that_another_leads);
-    tcase_add_test(tcase, a_replacement_that_cannot_be_stored_is_taken_back);
-    tcase_add_test(tcase, g_live_a_replacement_that_was_stored_late_has_a_session);
-    tcase_add_test(tcase, a_replacement_with_another_choice_of_protocol_rebalances);
-    tcase_add_test(tcase, a_replacement_fences_who_waits);
-    tcase_add_test(tcase, a_static_member_that_does_not_rejoin_stays_until_its_session_ends);
-    tcase_add_test(tcase, an_administrator_removes_a_static_member_by_its_instance);
-    tcase_add_test(tcase, the_ring_of_reasons_keeps_the_last_ones);
-    tcase_add_test(tcase, a_new_group_whose_first_record_is_refused_does_not_exist);
-    tcase_set_timeout(tcase, 30);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_member_without_an_id_is_told_one_first),
+        TEST(an_id_that_is_not_used_expires_with_the_session),
+        TEST(a_pending_id_holds_a_rebalance_until_it_is_used_or_gone),
+        TEST(g_gen_requests_of_another_generation_or_member_are_refused),
+        TEST(g_gen_survives_the_coordinator),
+        TEST(g_leader_only_its_assignment_counts),
+        TEST(g_own_an_assignment_shows_when_it_is_committed),
+        TEST(an_assignment_that_cannot_be_stored_is_assigned_again),
+        TEST(the_initial_delay_is_extended_up_to_the_rebalance_timeout),
+        TEST(nobody_else_came_the_delay_ends),
+        TEST(the_protocol_that_all_have_and_most_prefer_is_selected),
+        TEST(a_group_of_any_type_and_bytes_is_coordinated),
+        TEST(joins_that_make_no_sense_are_refused),
+        TEST(a_leader_that_joins_again_starts_a_rebalance_a_follower_does_not),
+        TEST(a_changed_subscription_starts_a_rebalance),
+        TEST(a_join_that_was_lost_is_answered_again),
+        TEST(g_live_who_does_not_rejoin_is_out_after_the_rebalance_timeout),
+        TEST(a_leader_that_does_not_rejoin_is_replaced),
+        TEST(g_live_a_silent_member_is_out_after_its_session),
+        TEST(a_commit_keeps_the_session),
+        TEST(who_waits_needs_no_heartbeat),
+        TEST(g_live_who_joins_and_does_not_sync_is_out),
+        TEST(a_new_member_whose_client_is_gone_is_out_after_five_minutes),
+        TEST(sync_checks_the_protocol_that_the_client_names),
+        TEST(commits_wait_for_the_new_assignment),
+        TEST(commits_of_the_old_generation_count_while_others_rejoin),
+        TEST(the_last_one_leaves_an_empty_group_in_the_log),
+        TEST(leaving_while_waiting_ends_the_wait),
+        TEST(leave_of_old_versions_has_one_error_and_no_list),
+        TEST(group_max_size_holds),
+        TEST(a_loaded_group_over_capacity_rebalances),
+        TEST(a_static_member_needs_no_second_join_for_its_id),
+        TEST(a_static_member_comes_back_without_a_rebalance),
+        TEST(before_version_9_a_returning_leader_is_told_that_another_leads),
+        TEST(a_replacement_that_cannot_be_stored_is_taken_back),
+        TEST(g_live_a_replacement_that_was_stored_late_has_a_session),
+        TEST(a_replacement_with_another_choice_of_protocol_rebalances),
+        TEST(a_replacement_fences_who_waits),
+        TEST(a_static_member_that_does_not_rejoin_stays_until_its_session_ends),
+        TEST(an_administrator_removes_a_static_member_by_its_instance),
+        TEST(the_ring_of_reasons_keeps_the_last_ones),
+        TEST(a_new_group_whose_first_record_is_refused_does_not_exist),
+    };
+    return check_main("group", tests, COUNT_OF(tests), setup, teardown);
 }

@@ -291,10 +291,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("group_model");
-    TCase *tcase = tcase_create("group_model");
-    tcase_add_loop_test(tcase, g_own_g_gen_g_leader_g_offmon_hold_under_random_clients, 0, SEEDS);
-    tcase_set_timeout(tcase, 60);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(g_own_g_gen_g_leader_g_offmon_hold_under_random_clients, 0, SEEDS),
+    };
+    return check_main("group_model", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -805,52 +805,49 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("group_offsets");
-    TCase *tcase = tcase_create("group_offsets");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_simple_consumer_commits_to_a_group_that_nobody_joined);
-    tcase_add_test(tcase, a_generation_of_an_unknown_group_is_refused_by_version);
-    tcase_add_test(tcase, every_partition_asked_for_is_answered);
-    tcase_add_test(tcase, all_topics_are_fetched_when_none_is_named);
-    tcase_add_test(tcase, who_fetches_all_is_told_to_what_topic_each_was_committed);
-    tcase_add_test(tcase, metadata_has_a_limit_in_characters);
-    tcase_add_test(tcase, g_offmon_a_commit_shows_when_it_is_committed_in_the_order_of_the_log);
-    tcase_add_test(tcase, g_offmon_a_stable_fetch_waits_for_what_is_being_committed);
-    tcase_add_test(tcase, a_refused_commit_changes_nothing);
-    tcase_add_test(tcase, a_commit_in_doubt_is_answered_in_time_and_takes_effect_later);
-    tcase_add_test(tcase, offsets_of_a_topic_recreated_under_its_name_do_not_count);
-    tcase_add_test(tcase, offset_delete_checks_the_group_and_the_subscription);
-    tcase_add_test(tcase, g_proto_garbage_for_a_subscription_only_keeps_its_own_offsets);
-    tcase_add_test(tcase, offset_delete_counts_what_is_being_committed);
-    tcase_add_test(tcase, offset_delete_looks_once_at_what_is_being_committed);
-    tcase_add_test(tcase, offset_delete_looks_once_at_the_subscriptions);
-    tcase_add_test(tcase, a_commit_that_no_log_takes_is_refused_while_it_is_small);
-    tcase_add_test(tcase, a_group_with_a_long_name_can_be_deleted);
-    tcase_add_test(tcase, delete_group_checks_and_deletes_all);
-    tcase_add_test(tcase, a_large_group_is_deleted_in_several_appends);
-    tcase_add_test(tcase, who_comes_while_a_group_is_deleted_waits_for_the_outcome);
-    tcase_add_test(tcase, each_of_those_who_waited_gets_an_id_of_its_own);
-    tcase_add_test(tcase, a_refused_deletion_leaves_the_group_to_those_who_waited);
-    tcase_add_test(tcase, who_waits_for_a_deletion_in_doubt_is_answered_in_time);
-    tcase_add_test(tcase, g_exp_offsets_of_an_empty_group_expire_since_it_is_empty);
-    tcase_add_test(tcase, g_exp_offsets_of_a_simple_group_expire_since_their_commit);
-    tcase_add_loop_test(tcase, g_exp_a_jump_of_the_clock_makes_no_offset_older, 0, 4);
-    tcase_add_loop_test(tcase, g_exp_a_loaded_offset_waits_until_the_clocks_agree, 0, 2);
-    tcase_add_test(tcase, g_exp_a_commit_may_bring_its_own_expiry);
-    tcase_add_test(tcase, g_exp_a_running_consumer_group_loses_only_what_it_left);
-    tcase_add_test(tcase, g_exp_the_tombstone_is_committed_before_anything_is_forgotten);
-    tcase_add_test(tcase, g_exp_what_is_being_committed_again_does_not_expire);
-    tcase_add_test(tcase, g_exp_a_large_group_goes_in_rounds);
-    tcase_add_test(tcase, g_exp_times_without_sense_are_long_ago_or_never);
-    tcase_add_test(tcase, offsets_of_a_deleted_topic_go_with_it);
-    tcase_add_test(tcase, g_offdur_nothing_is_served_before_all_is_loaded);
-    tcase_add_test(tcase, g_race_who_waits_is_sent_on_when_the_coordinator_moves);
-    tcase_add_test(tcase, records_of_other_coordinators_are_skipped_and_counted);
-    tcase_add_test(tcase, memory_has_a_limit_and_known_offsets_go_on);
-    tcase_add_test(tcase, many_offsets_are_compact);
-    tcase_add_test(tcase, tools_see_groups_as_kafka_shows_them);
-    tcase_add_test(tcase, lists_filter_by_state_and_type_in_any_case);
-    tcase_set_timeout(tcase, 30);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_simple_consumer_commits_to_a_group_that_nobody_joined),
+        TEST(a_generation_of_an_unknown_group_is_refused_by_version),
+        TEST(every_partition_asked_for_is_answered),
+        TEST(all_topics_are_fetched_when_none_is_named),
+        TEST(who_fetches_all_is_told_to_what_topic_each_was_committed),
+        TEST(metadata_has_a_limit_in_characters),
+        TEST(g_offmon_a_commit_shows_when_it_is_committed_in_the_order_of_the_log),
+        TEST(g_offmon_a_stable_fetch_waits_for_what_is_being_committed),
+        TEST(a_refused_commit_changes_nothing),
+        TEST(a_commit_in_doubt_is_answered_in_time_and_takes_effect_later),
+        TEST(offsets_of_a_topic_recreated_under_its_name_do_not_count),
+        TEST(offset_delete_checks_the_group_and_the_subscription),
+        TEST(g_proto_garbage_for_a_subscription_only_keeps_its_own_offsets),
+        TEST(offset_delete_counts_what_is_being_committed),
+        TEST(offset_delete_looks_once_at_what_is_being_committed),
+        TEST(offset_delete_looks_once_at_the_subscriptions),
+        TEST(a_commit_that_no_log_takes_is_refused_while_it_is_small),
+        TEST(a_group_with_a_long_name_can_be_deleted),
+        TEST(delete_group_checks_and_deletes_all),
+        TEST(a_large_group_is_deleted_in_several_appends),
+        TEST(who_comes_while_a_group_is_deleted_waits_for_the_outcome),
+        TEST(each_of_those_who_waited_gets_an_id_of_its_own),
+        TEST(a_refused_deletion_leaves_the_group_to_those_who_waited),
+        TEST(who_waits_for_a_deletion_in_doubt_is_answered_in_time),
+        TEST(g_exp_offsets_of_an_empty_group_expire_since_it_is_empty),
+        TEST(g_exp_offsets_of_a_simple_group_expire_since_their_commit),
+        TEST_LOOP(g_exp_a_jump_of_the_clock_makes_no_offset_older, 0, 4),
+        TEST_LOOP(g_exp_a_loaded_offset_waits_until_the_clocks_agree, 0, 2),
+        TEST(g_exp_a_commit_may_bring_its_own_expiry),
+        TEST(g_exp_a_running_consumer_group_loses_only_what_it_left),
+        TEST(g_exp_the_tombstone_is_committed_before_anything_is_forgotten),
+        TEST(g_exp_what_is_being_committed_again_does_not_expire),
+        TEST(g_exp_a_large_group_goes_in_rounds),
+        TEST(g_exp_times_without_sense_are_long_ago_or_never),
+        TEST(offsets_of_a_deleted_topic_go_with_it),
+        TEST(g_offdur_nothing_is_served_before_all_is_loaded),
+        TEST(g_race_who_waits_is_sent_on_when_the_coordinator_moves),
+        TEST(records_of_other_coordinators_are_skipped_and_counted),
+        TEST(memory_has_a_limit_and_known_offsets_go_on),
+        TEST(many_offsets_are_compact),
+        TEST(tools_see_groups_as_kafka_shows_them),
+        TEST(lists_filter_by_state_and_type_in_any_case),
+    };
+    return check_main("group_offsets", tests, COUNT_OF(tests), setup, teardown);
 }

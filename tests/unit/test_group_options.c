@@ -132,13 +132,11 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("group_options");
-    TCase *options = tcase_create("options");
-    tcase_add_checked_fixture(options, setup, teardown);
-    tcase_add_test(options, each_way_to_reset);
-    tcase_add_test(options, other_actions);
-    tcase_add_test(options, what_makes_no_sense_is_refused);
-    tcase_add_test(options, help_names_every_option);
-    suite_add_tcase(suite, options);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(each_way_to_reset),
+        TEST(other_actions),
+        TEST(what_makes_no_sense_is_refused),
+        TEST(help_names_every_option),
+    };
+    return check_main("group_options", tests, COUNT_OF(tests), setup, teardown);
 }

@@ -231,16 +231,15 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("group_records");
-    TCase *tcase = tcase_create("group_records");
-    tcase_add_test(tcase, keys_are_kafkas);
-    tcase_add_test(tcase, keys_of_others_are_known_as_such_and_damage_is_noticed);
-    tcase_add_test(tcase, offsets_are_written_as_kafka_4_3_does);
-    tcase_add_test(tcase, offsets_of_every_version_are_read);
-    tcase_add_test(tcase, groups_of_every_version_are_read_and_written_as_kafka_4_3_does);
-    tcase_add_test(tcase, an_empty_group_is_written_as_kafka_4_3_does);
-    tcase_add_test(tcase, g_proto_topics_of_a_subscription_are_found);
-    tcase_add_test(tcase, g_proto_malformed_subscriptions_are_that_and_no_more);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(keys_are_kafkas),
+        TEST(keys_of_others_are_known_as_such_and_damage_is_noticed),
+        TEST(offsets_are_written_as_kafka_4_3_does),
+        TEST(offsets_of_every_version_are_read),
+        TEST(groups_of_every_version_are_read_and_written_as_kafka_4_3_does),
+        TEST(an_empty_group_is_written_as_kafka_4_3_does),
+        TEST(g_proto_topics_of_a_subscription_are_found),
+        TEST(g_proto_malformed_subscriptions_are_that_and_no_more),
+    };
+    return check_main("group_records", tests, COUNT_OF(tests), NULL, NULL);
 }

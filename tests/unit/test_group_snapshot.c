@@ -226,16 +226,14 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("group_snapshot");
-    TCase *tcase = tcase_create("all");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, g_offdur_the_log_may_begin_at_a_snapshot);
-    tcase_add_test(tcase, g_offdur_a_snapshot_does_not_undo_what_is_under_way);
-    tcase_add_test(tcase, g_offdur_an_append_that_is_refused_spoils_the_snapshot);
-    tcase_add_test(tcase, a_large_snapshot_goes_in_lots);
-    tcase_add_test(tcase, a_log_with_records_of_others_is_not_written_again);
-    tcase_add_test(tcase, a_snapshot_does_not_make_the_next_one_due);
-    tcase_add_loop_test(tcase, g_offdur_at_random, 0, 20);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(g_offdur_the_log_may_begin_at_a_snapshot),
+        TEST(g_offdur_a_snapshot_does_not_undo_what_is_under_way),
+        TEST(g_offdur_an_append_that_is_refused_spoils_the_snapshot),
+        TEST(a_large_snapshot_goes_in_lots),
+        TEST(a_log_with_records_of_others_is_not_written_again),
+        TEST(a_snapshot_does_not_make_the_next_one_due),
+        TEST_LOOP(g_offdur_at_random, 0, 20),
+    };
+    return check_main("group_snapshot", tests, COUNT_OF(tests), setup, teardown);
 }

@@ -162,17 +162,15 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("group_text");
-    TCase *texts = tcase_create("texts");
-    tcase_add_checked_fixture(texts, setup, teardown);
-    tcase_add_test(texts, times_are_read_as_kafka_reads_them);
-    tcase_add_test(texts, what_is_no_time_is_refused);
-    tcase_add_test(texts, durations_are_read_as_java_reads_them);
-    tcase_add_test(texts, what_is_no_duration_is_refused);
-    tcase_add_test(texts, scopes);
-    tcase_add_test(texts, plan_lines);
-    tcase_add_test(texts, plan_lines_as_spreadsheets_write_them);
-    tcase_add_test(texts, plan_lines_come_back);
-    suite_add_tcase(suite, texts);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(times_are_read_as_kafka_reads_them),
+        TEST(what_is_no_time_is_refused),
+        TEST(durations_are_read_as_java_reads_them),
+        TEST(what_is_no_duration_is_refused),
+        TEST(scopes),
+        TEST(plan_lines),
+        TEST(plan_lines_as_spreadsheets_write_them),
+        TEST(plan_lines_come_back),
+    };
+    return check_main("group_text", tests, COUNT_OF(tests), setup, teardown);
 }

@@ -193,20 +193,18 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("heartbeat");
-    TCase *tests = tcase_create("heartbeat");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, evidence_is_a_closed_connection_and_a_refused_dial);
-    tcase_add_test(tests, late_dial_says_nothing_about_the_next_incarnation);
-    tcase_add_test(tests, late_dial_says_nothing_in_the_next_office);
-    tcase_add_test(tests, dial_that_connects_proves_nothing_and_is_repeated);
-    tcase_add_test(tests, refusal_does_not_count_when_the_broker_spoke_meanwhile);
-    tcase_add_test(tests, silence_ends_a_session_after_the_timeout);
-    tcase_add_test(tests, stall_of_the_controller_is_no_silence_of_the_brokers);
-    tcase_add_test(tests, new_office_dials_all_and_gives_the_silent_a_full_timeout);
-    tcase_add_test(tests, wrongly_fenced_broker_is_judged_by_time_only);
-    tcase_add_test(tests, lowest_applied_counts_active_brokers_only);
-    tcase_add_test(tests, fenced_broker_is_replaced_as_soon_as_its_connection_is_gone);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(evidence_is_a_closed_connection_and_a_refused_dial),
+        TEST(late_dial_says_nothing_about_the_next_incarnation),
+        TEST(late_dial_says_nothing_in_the_next_office),
+        TEST(dial_that_connects_proves_nothing_and_is_repeated),
+        TEST(refusal_does_not_count_when_the_broker_spoke_meanwhile),
+        TEST(silence_ends_a_session_after_the_timeout),
+        TEST(stall_of_the_controller_is_no_silence_of_the_brokers),
+        TEST(new_office_dials_all_and_gives_the_silent_a_full_timeout),
+        TEST(wrongly_fenced_broker_is_judged_by_time_only),
+        TEST(lowest_applied_counts_active_brokers_only),
+        TEST(fenced_broker_is_replaced_as_soon_as_its_connection_is_gone),
+    };
+    return check_main("heartbeat", tests, COUNT_OF(tests), setup, teardown);
 }

@@ -197,15 +197,13 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("image");
-    TCase *tests = tcase_create("image");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, finds_what_was_replayed);
-    tcase_add_test(tests, delta_has_one_row_for_each_thing);
-    tcase_add_test(tests, a_listener_is_found_in_capitals_or_not);
-    tcase_add_test(tests, delta_forgets_what_came_and_went);
-    tcase_add_test(tests, snapshot_gives_the_same_image);
-    tcase_add_test(tests, ten_thousand_partitions_take_under_two_megabytes);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(finds_what_was_replayed),
+        TEST(delta_has_one_row_for_each_thing),
+        TEST(a_listener_is_found_in_capitals_or_not),
+        TEST(delta_forgets_what_came_and_went),
+        TEST(snapshot_gives_the_same_image),
+        TEST(ten_thousand_partitions_take_under_two_megabytes),
+    };
+    return check_main("image", tests, COUNT_OF(tests), setup, teardown);
 }

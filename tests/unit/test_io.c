@@ -734,32 +734,25 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("io");
-    TCase *streams = tcase_create("streams");
-    tcase_add_test(streams, stream_echoes_megabytes_with_pauses);
-    tcase_add_loop_test(streams, stream_reads_into_room, 0, sizeof room_sizes / sizeof *room_sizes);
-    tcase_add_test(streams, stream_resolves_names);
-    tcase_add_test(streams, listener_that_is_paused_accepts_nobody_until_it_goes_on);
-    tcase_add_test(streams, address_has_one_form);
-    tcase_add_test(streams, stream_sends_files_and_finishes);
-    tcase_add_test(streams, stream_resets_when_a_file_is_shorter_than_promised);
-    tcase_add_test(streams, stream_refused_is_told_exactly);
-    tcase_add_test(streams, stream_close_of_the_peer_is_a_reset);
-    tcase_add_test(streams, listener_survives_running_out_of_descriptors);
-    tcase_set_timeout(streams, 60);
-    suite_add_tcase(suite, streams);
-    TCase *files = tcase_create("files");
-    tcase_add_test(files, file_commit_read_and_work_complete_later);
-    tcase_add_test(files, file_commit_waits_for_a_descriptor);
-    tcase_add_test(files, file_operations_that_the_loop_does_not_live_to_see_are_dropped);
-    tcase_add_test(files, file_calls_that_answer_at_once);
-    tcase_add_test(files, file_reads_come_to_an_end_on_tmpfs);
-    tcase_add_test(files, file_drop_cache_lets_the_medium_speak);
-    suite_add_tcase(suite, files);
-    TCase *loops = tcase_create("loops");
-    tcase_add_test(loops, timers_fire_no_earlier_and_turn_ends_run);
-    tcase_add_test(loops, messages_cross_between_two_loops);
-    tcase_set_timeout(loops, 60);
-    suite_add_tcase(suite, loops);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(stream_echoes_megabytes_with_pauses),
+        TEST_LOOP(stream_reads_into_room, 0, sizeof room_sizes / sizeof *room_sizes),
+        TEST(stream_resolves_names),
+        TEST(listener_that_is_paused_accepts_nobody_until_it_goes_on),
+        TEST(address_has_one_form),
+        TEST(stream_sends_files_and_finishes),
+        TEST(stream_resets_when_a_file_is_shorter_than_promised),
+        TEST(stream_refused_is_told_exactly),
+        TEST(stream_close_of_the_peer_is_a_reset),
+        TEST(listener_survives_running_out_of_descriptors),
+        TEST(file_commit_read_and_work_complete_later),
+        TEST(file_commit_waits_for_a_descriptor),
+        TEST(file_operations_that_the_loop_does_not_live_to_see_are_dropped),
+        TEST(file_calls_that_answer_at_once),
+        TEST(file_reads_come_to_an_end_on_tmpfs),
+        TEST(file_drop_cache_lets_the_medium_speak),
+        TEST(timers_fire_no_earlier_and_turn_ends_run),
+        TEST(messages_cross_between_two_loops),
+    };
+    return check_main("io", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -232,14 +232,12 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("io_system");
-    TCase *tcase = tcase_create("io_system");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, file_calls_go_on_after_a_signal);
-    tcase_add_test(tcase, file_a_read_of_nothing_before_the_end_is_told_as_not_in_memory);
-    tcase_add_test(tcase, lane_flushes_of_one_round_run_at_the_same_time);
-    tcase_add_test(tcase, timer_that_became_due_while_the_machine_slept_fires_soon_after);
-    tcase_add_test(tcase, timer_is_on_time_where_the_machine_has_slept_before);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(file_calls_go_on_after_a_signal),
+        TEST(file_a_read_of_nothing_before_the_end_is_told_as_not_in_memory),
+        TEST(lane_flushes_of_one_round_run_at_the_same_time),
+        TEST(timer_that_became_due_while_the_machine_slept_fires_soon_after),
+        TEST(timer_is_on_time_where_the_machine_has_slept_before),
+    };
+    return check_main("io_system", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -64,11 +64,10 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("isr");
-    TCase *tcase = tcase_create("isr");
-    tcase_add_loop_test(tcase, q_hw_moves_to_the_least_end_of_the_maximal_isr, 0, (int)(sizeof cases / sizeof *cases));
-    tcase_add_test(tcase, q_hw_never_passes_a_member_exhaustively);
-    tcase_add_test(tcase, sets_hold_up_to_sixty_four_replicas);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(q_hw_moves_to_the_least_end_of_the_maximal_isr, 0, (int)(sizeof cases / sizeof *cases)),
+        TEST(q_hw_never_passes_a_member_exhaustively),
+        TEST(sets_hold_up_to_sixty_four_replicas),
+    };
+    return check_main("isr", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,7 +1,8 @@
 /* The schema compiler, run as the build runs it: what it refuses, where it says the fault is, and what it makes. */
 #include "common/mem.h"
 
-#include <check.h>
+#include "tests/unit/suite.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -117,16 +118,12 @@ END_TEST
 int main(void)
 {
     if (!mkdtemp(directory)) return 1;
-    TCase *tcase = tcase_create("kmsgc");
-    tcase_add_loop_test(tcase, faults_are_named_with_file_and_line, 0, sizeof refusals / sizeof refusals[0]);
-    tcase_add_test(tcase, structs_are_named_by_field_and_by_path_where_needed);
-    tcase_add_test(tcase, versions_that_look_alike_share_a_layout);
-    Suite *suite = suite_create("kmsgc");
-    suite_add_tcase(suite, tcase);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
+    const struct test tests[] = {
+        TEST_LOOP(faults_are_named_with_file_and_line, 0, sizeof refusals / sizeof refusals[0]),
+        TEST(structs_are_named_by_field_and_by_path_where_needed),
+        TEST(versions_that_look_alike_share_a_layout),
+    };
+    int status = check_main("kmsgc", tests, COUNT_OF(tests), NULL, NULL);
     static const char *const files[] = {"in.kmsg", "out.h", "out.c"};
     for (int i = 0; i < 3; i++) {
         char path[64];
@@ -134,5 +131,5 @@ int main(void)
         unlink(path);
     }
     rmdir(directory);
-    return failed != 0;
+    return status;
 }

@@ -116,15 +116,13 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("lease");
-    TCase *tcase = tcase_create("lease");
-    tcase_add_checked_fixture(tcase, setup, NULL);
-    tcase_add_test(tcase, a_lease_counts_from_when_the_question_left);
-    tcase_add_test(tcase, a_controller_that_was_confirmed_long_ago_promises_less);
-    tcase_add_test(tcase, a_promise_counts_when_the_metadata_of_then_is_applied);
-    tcase_add_test(tcase, a_lease_that_is_given_up_is_over);
-    tcase_add_test(tcase, a_lease_ends_by_the_wall_clock_when_the_other_missed_time);
-    tcase_add_test(tcase, an_office_begins_when_all_know_or_a_session_later);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_lease_counts_from_when_the_question_left),
+        TEST(a_controller_that_was_confirmed_long_ago_promises_less),
+        TEST(a_promise_counts_when_the_metadata_of_then_is_applied),
+        TEST(a_lease_that_is_given_up_is_over),
+        TEST(a_lease_ends_by_the_wall_clock_when_the_other_missed_time),
+        TEST(an_office_begins_when_all_know_or_a_session_later),
+    };
+    return check_main("lease", tests, COUNT_OF(tests), setup, NULL);
 }

@@ -130,12 +130,11 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("listeners");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_add_loop_test(tcase, capitals_and_repetitions_change_nothing, 0, (int)(sizeof alike / sizeof *alike));
-    tcase_add_loop_test(tcase, what_clients_could_not_use_is_refused_with_the_reason, 0, (int)(sizeof wrong / sizeof *wrong));
-    tcase_add_loop_test(tcase, hosts_that_kafka_takes_are_taken, 0, (int)(sizeof hosts / sizeof *hosts));
-    tcase_add_loop_test(tcase, an_advertised_port_needs_no_host, 0, (int)(sizeof hostless / sizeof *hostless));
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(capitals_and_repetitions_change_nothing, 0, (int)(sizeof alike / sizeof *alike)),
+        TEST_LOOP(what_clients_could_not_use_is_refused_with_the_reason, 0, (int)(sizeof wrong / sizeof *wrong)),
+        TEST_LOOP(hosts_that_kafka_takes_are_taken, 0, (int)(sizeof hosts / sizeof *hosts)),
+        TEST_LOOP(an_advertised_port_needs_no_host, 0, (int)(sizeof hostless / sizeof *hostless)),
+    };
+    return check_main("listeners", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -104,14 +104,12 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("memory_limit");
-    TCase *tcase = tcase_create("memory_limit");
-    suite_add_tcase(suite, tcase);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, without_groups_there_is_no_limit);
-    tcase_add_test(tcase, version_2_the_least_of_the_group_and_those_above);
-    tcase_add_test(tcase, version_1_beside_an_empty_version_2);
-    tcase_add_test(tcase, a_group_that_is_not_where_its_name_says_is_that_of_the_mount);
-    tcase_add_loop_test(tcase, requests_get_an_eighth_of_it, 0, sizeof shares / sizeof *shares);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(without_groups_there_is_no_limit),
+        TEST(version_2_the_least_of_the_group_and_those_above),
+        TEST(version_1_beside_an_empty_version_2),
+        TEST(a_group_that_is_not_where_its_name_says_is_that_of_the_mount),
+        TEST_LOOP(requests_get_an_eighth_of_it, 0, sizeof shares / sizeof *shares),
+    };
+    return check_main("memory_limit", tests, COUNT_OF(tests), setup, teardown);
 }

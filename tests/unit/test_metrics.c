@@ -235,17 +235,16 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("metrics");
-    TCase *tcase = tcase_create("metrics");
-    tcase_add_test(tcase, every_row_can_be_shown);
-    tcase_add_test(tcase, the_table_is_consistent);
-    tcase_add_test(tcase, a_value_has_both_names);
-    tcase_add_test(tcase, labels_are_escaped_or_left_out);
-    tcase_add_test(tcase, series_are_bounded);
-    tcase_add_test(tcase, pages_of_several_loops_are_one_text);
-    tcase_add_test(tcase, histograms_are_seconds_here_and_milliseconds_there);
-    tcase_add_test(tcase, quantiles_follow_the_last_minutes);
-    tcase_add_test(tcase, the_strict_reader_refuses);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(every_row_can_be_shown),
+        TEST(the_table_is_consistent),
+        TEST(a_value_has_both_names),
+        TEST(labels_are_escaped_or_left_out),
+        TEST(series_are_bounded),
+        TEST(pages_of_several_loops_are_one_text),
+        TEST(histograms_are_seconds_here_and_milliseconds_there),
+        TEST(quantiles_follow_the_last_minutes),
+        TEST(the_strict_reader_refuses),
+    };
+    return check_main("metrics", tests, COUNT_OF(tests), NULL, NULL);
 }

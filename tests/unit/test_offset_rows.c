@@ -138,11 +138,10 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("offset_rows");
-    TCase *tcase = tcase_create("offset_rows");
-    suite_add_tcase(suite, tcase);
-    tcase_add_loop_test(tcase, random_changes_agree_with_a_list, 0, 40);
-    tcase_add_test(tcase, rows_are_in_the_order_of_the_partitions);
-    tcase_add_test(tcase, an_ordinary_offset_takes_a_dozen_bytes);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(random_changes_agree_with_a_list, 0, 40),
+        TEST(rows_are_in_the_order_of_the_partitions),
+        TEST(an_ordinary_offset_takes_a_dozen_bytes),
+    };
+    return check_main("offset_rows", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -366,15 +366,14 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("partition");
     if (glob("tests/scenario/partition_*.txt", 0, NULL, &files) != 0) {
         (void)fprintf(stderr, "run me from the top of the tree: tests/scenario/partition_*.txt\n");
         return EXIT_FAILURE;
     }
-    TCase *tcase = tcase_create("transcripts");
-    tcase_add_loop_test(tcase, transcript, 0, (int)files.gl_pathc);
-    suite_add_tcase(suite, tcase);
-    int status = run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(transcript, 0, (int)files.gl_pathc),
+    };
+    int status = check_main("partition", tests, COUNT_OF(tests), NULL, NULL);
     globfree(&files);
     return status;
 }

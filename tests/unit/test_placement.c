@@ -161,14 +161,11 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("placement");
-    TCase *tests = tcase_create("placement");
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, six_brokers_in_three_racks_have_nine_each);
-    tcase_add_loop_test(tests, equal_racks_are_even_in_every_shape, 1, 8);
-    tcase_add_test(tests, unequal_racks_are_even_within);
-    tcase_add_test(tests, requests_are_even_as_a_whole);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(six_brokers_in_three_racks_have_nine_each),
+        TEST_LOOP(equal_racks_are_even_in_every_shape, 1, 8),
+        TEST(unequal_racks_are_even_within),
+        TEST(requests_are_even_as_a_whole),
+    };
+    return check_main("placement", tests, COUNT_OF(tests), setup, teardown);
 }

@@ -59,13 +59,11 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("producer_gaps");
-    TCase *tcase = tcase_create("producer_gaps");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, i_gap_nothing_passes_what_was_refused);
-    tcase_add_test(tcase, a_new_epoch_begins_anew);
-    tcase_add_test(tcase, memory_is_bounded_and_the_oldest_goes_first);
-    tcase_add_test(tcase, a_batch_that_never_comes_again_is_forgotten);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(i_gap_nothing_passes_what_was_refused),
+        TEST(a_new_epoch_begins_anew),
+        TEST(memory_is_bounded_and_the_oldest_goes_first),
+        TEST(a_batch_that_never_comes_again_is_forgotten),
+    };
+    return check_main("producer_gaps", tests, COUNT_OF(tests), setup, teardown);
 }

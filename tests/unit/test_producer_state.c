@@ -223,17 +223,16 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("producer_state");
-    TCase *tcase = tcase_create("core");
-    suite_add_tcase(suite, tcase);
-    tcase_add_test(tcase, i_dup_the_last_five_are_known);
-    tcase_add_test(tcase, i_gap_order_of_sequences_is_order_of_offsets);
-    tcase_add_test(tcase, i_gap_sequences_wrap_to_zero);
-    tcase_add_test(tcase, i_epoch_older_is_fenced_newer_starts_at_zero);
-    tcase_add_test(tcase, i_nostate_an_unknown_producer_may_start_anywhere);
-    tcase_add_test(tcase, i_expire_never_with_an_open_transaction);
-    tcase_add_test(tcase, a_marker_ends_the_transaction);
-    tcase_add_test(tcase, i_repl_a_snapshot_brings_all_back);
-    tcase_add_test(tcase, a_torn_snapshot_is_refused);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(i_dup_the_last_five_are_known),
+        TEST(i_gap_order_of_sequences_is_order_of_offsets),
+        TEST(i_gap_sequences_wrap_to_zero),
+        TEST(i_epoch_older_is_fenced_newer_starts_at_zero),
+        TEST(i_nostate_an_unknown_producer_may_start_anywhere),
+        TEST(i_expire_never_with_an_open_transaction),
+        TEST(a_marker_ends_the_transaction),
+        TEST(i_repl_a_snapshot_brings_all_back),
+        TEST(a_torn_snapshot_is_refused),
+    };
+    return check_main("producer_state", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -79,12 +79,10 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("purgatory");
-    TCase *tcase = tcase_create("purgatory");
-    tcase_add_checked_fixture(tcase, setup, NULL);
-    tcase_add_test(tcase, q_ack_completes_what_the_watermark_has_passed_in_order);
-    tcase_add_test(tcase, a_retry_of_an_older_batch_finds_its_place);
-    tcase_add_test(tcase, a_cancelled_waiter_is_gone_and_cancelling_twice_is_fine);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(q_ack_completes_what_the_watermark_has_passed_in_order),
+        TEST(a_retry_of_an_older_batch_finds_its_place),
+        TEST(a_cancelled_waiter_is_gone_and_cancelling_twice_is_fine),
+    };
+    return check_main("purgatory", tests, COUNT_OF(tests), setup, NULL);
 }

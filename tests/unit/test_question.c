@@ -107,12 +107,11 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("question");
-    TCase *tcase = tcase_create("question");
-    tcase_add_test(tcase, a_loop_that_runs_answers);
-    tcase_add_test(tcase, a_loop_that_comes_late_frees_what_was_given_up);
-    tcase_add_test(tcase, a_loop_that_never_comes_drops_it);
-    tcase_add_test(tcase, nobody_waits_at_a_closed_gate);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_loop_that_runs_answers),
+        TEST(a_loop_that_comes_late_frees_what_was_given_up),
+        TEST(a_loop_that_never_comes_drops_it),
+        TEST(nobody_waits_at_a_closed_gate),
+    };
+    return check_main("question", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -169,16 +169,14 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("quota");
-    TCase *tcase = tcase_create("quota");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, without_a_quota_nobody_waits);
-    tcase_add_test(tcase, a_debt_is_waited_for_and_the_mean_is_the_rate);
-    tcase_add_test(tcase, the_most_special_quota_holds);
-    tcase_add_test(tcase, a_default_holds_for_each_by_itself_and_a_users_quota_for_all_its_clients);
-    tcase_add_test(tcase, a_quota_may_change_while_somebody_owes);
-    tcase_add_test(tcase, strangers_with_many_names_cost_no_more_than_the_limit);
-    tcase_add_test(tcase, who_connects_too_often_waits_and_what_was_refused_does_not_count);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(without_a_quota_nobody_waits),
+        TEST(a_debt_is_waited_for_and_the_mean_is_the_rate),
+        TEST(the_most_special_quota_holds),
+        TEST(a_default_holds_for_each_by_itself_and_a_users_quota_for_all_its_clients),
+        TEST(a_quota_may_change_while_somebody_owes),
+        TEST(strangers_with_many_names_cost_no_more_than_the_limit),
+        TEST(who_connects_too_often_waits_and_what_was_refused_does_not_count),
+    };
+    return check_main("quota", tests, COUNT_OF(tests), setup, teardown);
 }

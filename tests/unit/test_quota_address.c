@@ -136,12 +136,10 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("quota_address");
-    TCase *tests = tcase_create("quota_address");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, addresses_are_read_as_the_system_reads_them);
-    tcase_add_test(tests, a_quota_is_of_an_address);
-    tcase_add_test(tests, an_address_holds_in_whatever_form_it_is_given);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(addresses_are_read_as_the_system_reads_them),
+        TEST(a_quota_is_of_an_address),
+        TEST(an_address_holds_in_whatever_form_it_is_given),
+    };
+    return check_main("quota_address", tests, COUNT_OF(tests), setup, teardown);
 }

@@ -757,36 +757,35 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("raft_core");
-    TCase *tcase = tcase_create("all");
-    tcase_add_test(tcase, r_vote_is_durable_before_it_is_told);
-    tcase_add_test(tcase, r_vote_refuses_a_shorter_log);
-    tcase_add_test(tcase, r_vote_pre_vote_changes_nothing);
-    tcase_add_test(tcase, votes_of_and_for_another_disk_are_void);
-    tcase_add_test(tcase, another_cluster_is_not_heard);
-    tcase_add_test(tcase, a_living_leader_is_not_voted_out);
-    tcase_add_test(tcase, succession_follows_the_rank);
-    tcase_add_test(tcase, a_split_vote_is_tried_again_within_50_ms);
-    tcase_add_test(tcase, a_leader_is_confirmed_as_of_when_its_answered_heartbeats_left);
-    tcase_add_test(tcase, entries_are_acknowledged_when_durable_and_heartbeats_at_once);
-    tcase_add_test(tcase, a_conflict_cuts_and_a_repetition_does_not);
-    tcase_add_test(tcase, a_leader_counts_itself_when_its_disk_does);
-    tcase_add_test(tcase, r_oldterm_entries_before_are_committed_by_the_own_first);
-    tcase_add_test(tcase, a_leader_that_nobody_answers_resigns);
-    tcase_add_test(tcase, one_voter_is_born_and_votes_in_one_write);
-    tcase_add_test(tcase, an_empty_directory_neither_votes_nor_campaigns_in_a_cluster);
-    tcase_add_test(tcase, a_learner_votes_when_it_is_asked_as_what_it_is);
-    tcase_add_test(tcase, a_voter_that_the_leader_does_not_count_follows_as_a_learner);
-    tcase_add_test(tcase, a_learner_without_a_leader_looks_for_one_soon);
-    tcase_add_test(tcase, an_empty_directory_joins_the_expected_cluster_only);
-    tcase_add_test(tcase, a_learner_takes_over_terms_of_leaders_only);
-    tcase_add_test(tcase, birth_waits_for_everybody_listed);
-    tcase_add_test(tcase, a_leader_proposes_batches_and_hands_over);
-    tcase_add_test(tcase, a_heartbeat_commits_only_what_is_known_to_match);
-    tcase_add_test(tcase, who_has_lost_what_it_confirmed_gives_up_its_vote);
-    tcase_add_test(tcase, a_follower_that_forgot_is_not_asked_again_at_once);
-    tcase_add_test(tcase, a_chunk_that_comes_again_is_answered_when_the_snapshot_is_there);
-    tcase_add_test(tcase, a_full_disk_takes_no_proposal_and_no_office);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(r_vote_is_durable_before_it_is_told),
+        TEST(r_vote_refuses_a_shorter_log),
+        TEST(r_vote_pre_vote_changes_nothing),
+        TEST(votes_of_and_for_another_disk_are_void),
+        TEST(another_cluster_is_not_heard),
+        TEST(a_living_leader_is_not_voted_out),
+        TEST(succession_follows_the_rank),
+        TEST(a_split_vote_is_tried_again_within_50_ms),
+        TEST(a_leader_is_confirmed_as_of_when_its_answered_heartbeats_left),
+        TEST(entries_are_acknowledged_when_durable_and_heartbeats_at_once),
+        TEST(a_conflict_cuts_and_a_repetition_does_not),
+        TEST(a_leader_counts_itself_when_its_disk_does),
+        TEST(r_oldterm_entries_before_are_committed_by_the_own_first),
+        TEST(a_leader_that_nobody_answers_resigns),
+        TEST(one_voter_is_born_and_votes_in_one_write),
+        TEST(an_empty_directory_neither_votes_nor_campaigns_in_a_cluster),
+        TEST(a_learner_votes_when_it_is_asked_as_what_it_is),
+        TEST(a_voter_that_the_leader_does_not_count_follows_as_a_learner),
+        TEST(a_learner_without_a_leader_looks_for_one_soon),
+        TEST(an_empty_directory_joins_the_expected_cluster_only),
+        TEST(a_learner_takes_over_terms_of_leaders_only),
+        TEST(birth_waits_for_everybody_listed),
+        TEST(a_leader_proposes_batches_and_hands_over),
+        TEST(a_heartbeat_commits_only_what_is_known_to_match),
+        TEST(who_has_lost_what_it_confirmed_gives_up_its_vote),
+        TEST(a_follower_that_forgot_is_not_asked_again_at_once),
+        TEST(a_chunk_that_comes_again_is_answered_when_the_snapshot_is_there),
+        TEST(a_full_disk_takes_no_proposal_and_no_office),
+    };
+    return check_main("raft_core", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -146,16 +146,15 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("raft_log");
-    TCase *tcase = tcase_create("all");
-    tcase_add_test(tcase, an_unknown_term_never_matches);
-    tcase_add_test(tcase, where_two_logs_may_agree);
-    tcase_add_test(tcase, r_dur_a_late_completion_counts_for_its_own_write_only);
-    tcase_add_test(tcase, truncation_takes_durability_back);
-    tcase_add_test(tcase, a_probe_is_one_message);
-    tcase_add_test(tcase, replication_has_a_window);
-    tcase_add_test(tcase, a_lost_snapshot_is_not_taken_for_installed);
-    tcase_add_test(tcase, a_learner_gets_one_answer_a_question);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(an_unknown_term_never_matches),
+        TEST(where_two_logs_may_agree),
+        TEST(r_dur_a_late_completion_counts_for_its_own_write_only),
+        TEST(truncation_takes_durability_back),
+        TEST(a_probe_is_one_message),
+        TEST(replication_has_a_window),
+        TEST(a_lost_snapshot_is_not_taken_for_installed),
+        TEST(a_learner_gets_one_answer_a_question),
+    };
+    return check_main("raft_log", tests, COUNT_OF(tests), NULL, NULL);
 }

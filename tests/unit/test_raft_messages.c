@@ -159,11 +159,10 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("raft_messages");
-    TCase *tests = tcase_create("raft_messages");
-    tcase_add_test(tests, r_notrunc_entries_of_an_older_term_than_what_is_committed_are_ignored);
-    tcase_add_test(tests, r_match_a_learner_acknowledges_in_the_term_of_its_leader_only);
-    tcase_add_test(tests, r_conf_messages_borrow_from_where_the_log_is_after_the_step);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(r_notrunc_entries_of_an_older_term_than_what_is_committed_are_ignored),
+        TEST(r_match_a_learner_acknowledges_in_the_term_of_its_leader_only),
+        TEST(r_conf_messages_borrow_from_where_the_log_is_after_the_step),
+    };
+    return check_main("raft_messages", tests, COUNT_OF(tests), NULL, NULL);
 }

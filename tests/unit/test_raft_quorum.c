@@ -138,15 +138,14 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("raft_quorum");
-    TCase *tcase = tcase_create("all");
-    tcase_add_test(tcase, index_of_one_set);
-    tcase_add_test(tcase, joint_index_needs_both_sets);
-    tcase_add_test(tcase, tally);
-    tcase_add_test(tcase, joint_tally_needs_both_sets);
-    tcase_add_test(tcase, voters_are_sorted_and_distinct);
-    tcase_add_test(tcase, membership_survives_its_entry);
-    tcase_add_test(tcase, r_conf_history_goes_back_on_truncation);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(index_of_one_set),
+        TEST(joint_index_needs_both_sets),
+        TEST(tally),
+        TEST(joint_tally_needs_both_sets),
+        TEST(voters_are_sorted_and_distinct),
+        TEST(membership_survives_its_entry),
+        TEST(r_conf_history_goes_back_on_truncation),
+    };
+    return check_main("raft_quorum", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -139,17 +139,15 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("reach");
-    TCase *tests = tcase_create("reach");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, a_majority_of_those_who_live_must_agree);
-    tcase_add_test(tests, of_two_nobody_is_cut_off);
-    tcase_add_test(tests, whoever_spoke_since_the_probe_began_is_not_silent);
-    tcase_add_test(tests, old_evidence_does_not_count);
-    tcase_add_test(tests, a_kernel_that_answers_is_asked_less_and_less_often);
-    tcase_add_test(tests, one_answer_to_anybody_ends_the_question);
-    tcase_add_test(tests, whoever_never_kept_a_watch_is_not_missed);
-    tcase_add_test(tests, a_new_controller_takes_the_evidence_that_elected_it);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_majority_of_those_who_live_must_agree),
+        TEST(of_two_nobody_is_cut_off),
+        TEST(whoever_spoke_since_the_probe_began_is_not_silent),
+        TEST(old_evidence_does_not_count),
+        TEST(a_kernel_that_answers_is_asked_less_and_less_often),
+        TEST(one_answer_to_anybody_ends_the_question),
+        TEST(whoever_never_kept_a_watch_is_not_missed),
+        TEST(a_new_controller_takes_the_evidence_that_elected_it),
+    };
+    return check_main("reach", tests, COUNT_OF(tests), setup, teardown);
 }

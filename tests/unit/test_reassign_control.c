@@ -506,28 +506,26 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("reassign_control");
-    TCase *tcase = tcase_create("core");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    suite_add_tcase(suite, tcase);
-    tcase_add_test(tcase, a_reassignment_ends_when_all_that_it_adds_are_in_sync);
-    tcase_add_test(tcase, a_reassignment_does_not_end_with_a_replica_whose_directory_is_offline);
-    tcase_add_test(tcase, q_leader_replicas_whose_directories_are_offline_are_no_isr);
-    tcase_add_test(tcase, fewer_replicas_or_another_order_need_no_wait);
-    tcase_add_test(tcase, a_reassignment_is_cancelled);
-    tcase_add_test(tcase, p_isr_a_removed_replica_ends_the_leader_epoch);
-    tcase_add_test(tcase, a_cancellation_never_leaves_only_those_who_lack_records);
-    tcase_add_test(tcase, a_reassignment_does_not_end_below_min_insync_replicas);
-    tcase_add_test(tcase, a_reassignment_ends_when_min_insync_replicas_is_lowered);
-    tcase_add_test(tcase, a_second_reassignment_replaces_the_first);
-    tcase_add_test(tcase, wrong_reassignments_are_refused);
-    tcase_add_test(tcase, internal_topics_get_more_replicas_as_brokers_join);
-    tcase_add_test(tcase, leaders_are_elected_when_asked_for);
-    tcase_add_test(tcase, b_epoch_a_broker_is_unregistered_and_epochs_go_on);
-    tcase_add_test(tcase, q_leader_a_broker_with_the_only_complete_copy_stays_registered);
-    tcase_add_test(tcase, feature_levels_are_changed_within_what_all_support);
-    tcase_add_test(tcase, an_older_level_writes_nothing_that_it_lacks);
-    tcase_add_test(tcase, a_quota_is_changed_once_in_an_entry);
-    tcase_add_test(tcase, quotas_are_stored_and_shown);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_reassignment_ends_when_all_that_it_adds_are_in_sync),
+        TEST(a_reassignment_does_not_end_with_a_replica_whose_directory_is_offline),
+        TEST(q_leader_replicas_whose_directories_are_offline_are_no_isr),
+        TEST(fewer_replicas_or_another_order_need_no_wait),
+        TEST(a_reassignment_is_cancelled),
+        TEST(p_isr_a_removed_replica_ends_the_leader_epoch),
+        TEST(a_cancellation_never_leaves_only_those_who_lack_records),
+        TEST(a_reassignment_does_not_end_below_min_insync_replicas),
+        TEST(a_reassignment_ends_when_min_insync_replicas_is_lowered),
+        TEST(a_second_reassignment_replaces_the_first),
+        TEST(wrong_reassignments_are_refused),
+        TEST(internal_topics_get_more_replicas_as_brokers_join),
+        TEST(leaders_are_elected_when_asked_for),
+        TEST(b_epoch_a_broker_is_unregistered_and_epochs_go_on),
+        TEST(q_leader_a_broker_with_the_only_complete_copy_stays_registered),
+        TEST(feature_levels_are_changed_within_what_all_support),
+        TEST(an_older_level_writes_nothing_that_it_lacks),
+        TEST(a_quota_is_changed_once_in_an_entry),
+        TEST(quotas_are_stored_and_shown),
+    };
+    return check_main("reassign_control", tests, COUNT_OF(tests), setup, teardown);
 }

@@ -278,19 +278,18 @@ END_TEST
 
 int main(void)
 {
-    TCase *tcase = tcase_create("record_batch");
-    tcase_add_loop_test(tcase, what_is_built_is_read_back_with_every_codec, 0, sizeof codecs / sizeof codecs[0]);
-    tcase_add_test(tcase, stamping_leaves_the_crc_valid);
-    tcase_add_test(tcase, sequences_wrap_to_zero);
-    tcase_add_test(tcase, a_flipped_bit_anywhere_is_noticed);
-    tcase_add_test(tcase, every_cut_is_noticed);
-    tcase_add_test(tcase, exactly_one_batch);
-    tcase_add_loop_test(tcase, headers_of_clients, 0, sizeof bad_headers / sizeof bad_headers[0]);
-    tcase_add_test(tcase, more_records_claimed_than_there_are);
-    tcase_add_test(tcase, topic_rules);
-    tcase_add_test(tcase, every_record_at_fault_is_listed);
-    tcase_add_test(tcase, compressed_records_are_opened_within_the_cap_or_trusted);
-    Suite *suite = suite_create("record_batch");
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(what_is_built_is_read_back_with_every_codec, 0, sizeof codecs / sizeof codecs[0]),
+        TEST(stamping_leaves_the_crc_valid),
+        TEST(sequences_wrap_to_zero),
+        TEST(a_flipped_bit_anywhere_is_noticed),
+        TEST(every_cut_is_noticed),
+        TEST(exactly_one_batch),
+        TEST_LOOP(headers_of_clients, 0, sizeof bad_headers / sizeof bad_headers[0]),
+        TEST(more_records_claimed_than_there_are),
+        TEST(topic_rules),
+        TEST(every_record_at_fault_is_listed),
+        TEST(compressed_records_are_opened_within_the_cap_or_trusted),
+    };
+    return check_main("record_batch", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -88,10 +88,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("record_walk");
-    TCase *tcase = tcase_create("record_walk");
-    tcase_set_timeout(tcase, 300);
-    tcase_add_loop_test(tcase, the_quick_walk_agrees_with_the_iterator, 0, 10);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST_LOOP(the_quick_walk_agrees_with_the_iterator, 0, 10),
+    };
+    return check_main("record_walk", tests, COUNT_OF(tests), NULL, NULL);
 }

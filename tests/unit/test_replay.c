@@ -279,12 +279,10 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("replay");
-    TCase *tests = tcase_create("replay");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, a_replay_stops_before_what_it_does_not_know);
-    tcase_add_test(tests, p_pe_epochs_never_go_back);
-    tcase_add_loop_test(tests, a_replay_random_operations_keep_the_invariants, 0, 50);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_replay_stops_before_what_it_does_not_know),
+        TEST(p_pe_epochs_never_go_back),
+        TEST_LOOP(a_replay_random_operations_keep_the_invariants, 0, 50),
+    };
+    return check_main("replay", tests, COUNT_OF(tests), NULL, NULL);
 }

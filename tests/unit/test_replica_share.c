@@ -230,11 +230,9 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("replica_share");
-    TCase *tcase = tcase_create("replica_share");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, each_partition_lives_in_exactly_one_of_two_managers);
-    tcase_add_test(tcase, two_managers_do_not_share_a_directory);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(each_partition_lives_in_exactly_one_of_two_managers),
+        TEST(two_managers_do_not_share_a_directory),
+    };
+    return check_main("replica_share", tests, COUNT_OF(tests), NULL, NULL);
 }

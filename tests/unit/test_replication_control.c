@@ -318,21 +318,19 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("replication_control");
-    TCase *tests = tcase_create("replication_control");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, p_isr_fenced_broker_leaves_the_isr_and_another_leads);
-    tcase_add_test(tests, p_isr_below_min_isr_those_who_leave_stay_eligible);
-    tcase_add_test(tests, q_leader_never_out_of_isr_and_elr_unless_allowed);
-    tcase_add_loop_test(tests, q_leader_unclean_elections_follow_the_file_unless_metadata_says_otherwise, 0, 6);
-    tcase_add_test(tests, p_pe_alter_partition_is_compare_and_set);
-    tcase_add_test(tests, p_isr_only_live_incarnations_join);
-    tcase_add_test(tests, p_pe_a_copy_of_a_refused_proposal_is_stale);
-    tcase_add_test(tests, q_leader_preferred_replica_gets_its_leadership_back);
-    tcase_add_test(tests, p_isr_replicas_without_space_leave_while_another_has_some);
-    tcase_add_test(tests, q_leader_preferred_replica_without_space_is_not_given_the_leadership);
-    tcase_add_test(tests, p_isr_lower_min_isr_clears_the_elr);
-    tcase_add_test(tests, fencing_a_broker_of_many_partitions_takes_several_batches);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(p_isr_fenced_broker_leaves_the_isr_and_another_leads),
+        TEST(p_isr_below_min_isr_those_who_leave_stay_eligible),
+        TEST(q_leader_never_out_of_isr_and_elr_unless_allowed),
+        TEST_LOOP(q_leader_unclean_elections_follow_the_file_unless_metadata_says_otherwise, 0, 6),
+        TEST(p_pe_alter_partition_is_compare_and_set),
+        TEST(p_isr_only_live_incarnations_join),
+        TEST(p_pe_a_copy_of_a_refused_proposal_is_stale),
+        TEST(q_leader_preferred_replica_gets_its_leadership_back),
+        TEST(p_isr_replicas_without_space_leave_while_another_has_some),
+        TEST(q_leader_preferred_replica_without_space_is_not_given_the_leadership),
+        TEST(p_isr_lower_min_isr_clears_the_elr),
+        TEST(fencing_a_broker_of_many_partitions_takes_several_batches),
+    };
+    return check_main("replication_control", tests, COUNT_OF(tests), setup, teardown);
 }

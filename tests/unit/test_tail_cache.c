@@ -31,9 +31,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("tail_cache");
-    TCase *tcase = tcase_create("tail_cache");
-    tcase_add_test(tcase, a_shared_buffer_counts_until_its_last_batch_is_dropped);
-    suite_add_tcase(suite, tcase);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(a_shared_buffer_counts_until_its_last_batch_is_dropped),
+    };
+    return check_main("tail_cache", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -490,25 +490,23 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("topic_control");
-    TCase *tests = tcase_create("topic_control");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, creates_with_defaults_and_says_what_it_made);
-    tcase_add_test(tests, refuses_what_kafka_refuses);
-    tcase_add_test(tests, many_names_are_held_against_many_topics_at_once);
-    tcase_add_test(tests, assignment_by_hand_is_checked);
-    tcase_add_test(tests, wrong_config_creates_nothing);
-    tcase_add_test(tests, topics_of_one_request_stand_or_fall_alone);
-    tcase_add_test(tests, d_resurrect_a_new_topic_of_the_same_name_has_another_id);
-    tcase_add_test(tests, what_is_to_be_deleted_twice_stays);
-    tcase_add_test(tests, what_is_to_be_deleted_by_name_and_by_id);
-    tcase_add_test(tests, what_is_to_grow_twice_is_answered_once);
-    tcase_add_test(tests, topics_grow);
-    tcase_add_test(tests, beyond_the_quota_partitions_neither_come_nor_go);
-    tcase_add_test(tests, clients_that_do_not_know_the_error_wait_afterwards);
-    tcase_add_test(tests, placement_spreads_leaders_and_followers);
-    tcase_add_test(tests, placement_uses_every_rack_and_fenced_brokers_last);
-    tcase_add_loop_test(tests, placement_is_no_worse_than_kafkas_in_racks, 0, sizeof kafkas_racks / sizeof *kafkas_racks);
-    suite_add_tcase(suite, tests);
-    return run_suite(suite);
+    const struct test tests[] = {
+        TEST(creates_with_defaults_and_says_what_it_made),
+        TEST(refuses_what_kafka_refuses),
+        TEST(many_names_are_held_against_many_topics_at_once),
+        TEST(assignment_by_hand_is_checked),
+        TEST(wrong_config_creates_nothing),
+        TEST(topics_of_one_request_stand_or_fall_alone),
+        TEST(d_resurrect_a_new_topic_of_the_same_name_has_another_id),
+        TEST(what_is_to_be_deleted_twice_stays),
+        TEST(what_is_to_be_deleted_by_name_and_by_id),
+        TEST(what_is_to_grow_twice_is_answered_once),
+        TEST(topics_grow),
+        TEST(beyond_the_quota_partitions_neither_come_nor_go),
+        TEST(clients_that_do_not_know_the_error_wait_afterwards),
+        TEST(placement_spreads_leaders_and_followers),
+        TEST(placement_uses_every_rack_and_fenced_brokers_last),
+        TEST_LOOP(placement_is_no_worse_than_kafkas_in_racks, 0, sizeof kafkas_racks / sizeof *kafkas_racks),
+    };
+    return check_main("topic_control", tests, COUNT_OF(tests), setup, teardown);
 }
