@@ -11,7 +11,7 @@
 
 enum cli_status { CLI_OK = 0, CLI_FAILED = 1, CLI_MISUSED = 2 };
 
-#define CLI_WORDS_MAX         8
+#define CLI_WORDS_MAX         64
 #define CLI_DEFAULT_BOOTSTRAP "localhost:9092"
 
 /* Exactly one of the last four members is set. What it points to keeps its value if the option is not given. */
