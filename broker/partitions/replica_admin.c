@@ -8,6 +8,11 @@
 
 /* ---- DeleteRecords --------------------------------------------------------------------------------------------------- */
 
+struct admin_part {
+    struct list deletions; /* struct replica_delete_records that wait for all replicas */
+};
+REPLICA_PART(admin);
+
 struct deletion_queue {
     struct list answered; /* done() is due. Requests that wait are in the list of their replica. */
 };
@@ -39,15 +44,15 @@ static void check_one(struct replica_delete_records *request)
         finish_deletion(request, KAFKA_REQUEST_TIMED_OUT);
 }
 
-void replica_check_deletions(struct replica *replica)
+void replica_check_deletions(const struct replica *replica)
 {
-    LIST_FOR_EACH (&replica->deletions, node) check_one(CONTAINER_OF(node, struct replica_delete_records, node));
+    LIST_FOR_EACH (&admin_part(replica)->deletions, node) check_one(CONTAINER_OF(node, struct replica_delete_records, node));
 }
 
-void replica_drop_deletions(struct replica *replica)
+void replica_drop_deletions(const struct replica *replica)
 {
     struct list_node *node = NULL;
-    while ((node = list_pop_front(&replica->deletions)) != NULL)
+    while ((node = list_pop_front(&admin_part(replica)->deletions)) != NULL)
         env_timer_clear(replica->manager->env, &CONTAINER_OF(node, struct replica_delete_records, node)->timer);
 }
 
@@ -75,7 +80,7 @@ static enum kafka_error check_deletion(const struct replica_delete_records *requ
 
 void replica_manager_delete_records(struct replica_manager *m, struct replica_delete_records *request)
 {
-    struct replica *replica = replica_find(m, request->topic_id, request->partition);
+    const struct replica *replica = replica_find(m, request->topic_id, request->partition);
     request->manager = m;
     request->replica = replica;
     request->low_watermark = -1;
@@ -95,7 +100,7 @@ void replica_manager_delete_records(struct replica_manager *m, struct replica_de
     if (plog_advance_start(replica->log, request->offset)) replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
     ASSERT(replica->partition.log_start >= request->offset);
     if (replica->durable_start < request->offset) disk_log_want_durable_start(replica->disk);
-    list_push_back(&replica->deletions, &request->node);
+    list_push_back(&admin_part(replica)->deletions, &request->node);
     env_timer_set(m->env, &request->timer, saturating_add_i64(env_now_us(m->env), max_i64(request->timeout_ms, 0) * 1000));
     check_one(request);
 }
@@ -149,3 +154,5 @@ size_t replica_manager_dir_infos(const struct replica_manager *m, struct replica
     }
     return count;
 }
+
+void replica_admin_init(const struct replica *replica) { list_init(&admin_part(replica)->deletions); }

@@ -17,20 +17,11 @@ static void on_log_durable(void *owner, int64_t end, uint32_t truncations, int64
 
 static void on_flush_end(void *owner)
 {
-    struct replica *replica = owner;
+    const struct replica *replica = owner;
     if (partition_needs_flush(&replica->partition) && !replica->partition.settings->counts_unflushed) disk_log_flush(replica->disk);
 }
 
-static void on_start_durable(void *owner, int64_t log_start)
-{
-    struct replica *replica = owner;
-    if (log_start <= replica->durable_start) return;
-    replica->durable_start = log_start;
-    replica_fetcher_on_start_durable(replica);
-    replica_check_deletions(replica);
-}
-
-void replica_truncate(struct replica *replica, int64_t offset)
+void replica_truncate(const struct replica *replica, int64_t offset)
 {
     if (offset < replica->partition.high_watermark) {
         log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: the leader's log ends below our high watermark: %lld < %lld",
@@ -43,7 +34,7 @@ void replica_truncate(struct replica *replica, int64_t offset)
     replica_feed_log(replica, PARTITION_TRUNCATED, plog_end(replica->log));
 }
 
-void replica_restart_log(struct replica *replica, int64_t offset)
+void replica_restart_log(const struct replica *replica, int64_t offset)
 {
     env_mark(replica->manager->env, "a follower fell behind its leader's log start");
     ASSERT(!partition_is_leader(&replica->partition));
@@ -53,7 +44,7 @@ void replica_restart_log(struct replica *replica, int64_t offset)
 
 /* ---- failure ---- */
 
-static void fail_replica(struct replica *replica)
+static void fail_replica(const struct replica *replica)
 {
     replica_refuse_queued(replica, KAFKA_KAFKA_STORAGE_ERROR);
     replica_fetcher_forget(replica);
@@ -65,7 +56,7 @@ static void report_offline(struct replica_manager *m, const struct log_dir *dir)
 {
     struct fetch_target *targets = mem_calloc(replica_manager_count(m) + 1, sizeof *targets);
     size_t count = 0;
-    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
         if (replica->dir == dir) targets[count++] = replica->target;
     if (m->channel) controller_channel_on_offline(m->channel, targets, count);
     mem_free(targets);
@@ -74,7 +65,7 @@ static void report_offline(struct replica_manager *m, const struct log_dir *dir)
 static void on_dir_failed(void *manager, const struct log_dir *dir, const char *reason)
 {
     struct replica_manager *m = manager;
-    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
         if (replica->dir == dir) fail_replica(replica);
     report_offline(m, dir);
     if (!disks_is_any_online(m->disks) && m->options.on_failed) m->options.on_failed(m->options.user, reason);
@@ -82,7 +73,7 @@ static void on_dir_failed(void *manager, const struct log_dir *dir, const char *
 
 void replica_on_read_error(struct replica_manager *m, struct fetch_target target, enum err err)
 {
-    struct replica *replica = replica_find(m, target.topic_id, target.partition);
+    const struct replica *replica = replica_find(m, target.topic_id, target.partition);
     if (!replica || replica->partition.role == PARTITION_OFFLINE) return;
     log_line(env_logger(m->env), LOG_ERROR, "log", "%s cannot be read: %s", plog_name(replica->log), err_text(err));
     /* After a read error the directory goes offline. A damaged batch says nothing about its other logs. */
@@ -106,7 +97,7 @@ void replica_tell_full(struct replica_manager *m)
 static void on_space(void *manager, const struct log_dir *dir)
 {
     struct replica_manager *m = manager;
-    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
         if (replica->dir == dir) replica_fetcher_on_space(replica);
     replica_tell_full_soon(m);
 }
@@ -134,7 +125,7 @@ static const struct disk_events disk_events = {
     .high_watermark = high_watermark_of,
     .on_durable = on_log_durable,
     .on_flush_end = on_flush_end,
-    .on_start_durable = on_start_durable,
+    .on_start_durable = replica_on_start_durable,
     .on_failed = on_dir_failed,
     .on_space = on_space,
     .on_space_wanted = replica_retain_dir,

@@ -14,6 +14,11 @@
 
 #define NEWS_DELAY_US 5000 /* a waiting follower learns a new high watermark at most this late; usually with the next record */
 
+struct fetch_part {
+    struct list watchers; /* fetch_entry.watch */
+};
+REPLICA_PART(fetch);
+
 struct fetch_queue {
     struct fetch_session_cache sessions;
     struct list parked;   /* requests that wait for news */
@@ -112,11 +117,11 @@ static bool find_divergence(const struct replica *replica, const struct fetch_po
 
 /* Fills in everything but the records: errors, divergence, a nearer replica, offsets. Returns the replica if the client may get records,
  * otherwise NULL. */
-static struct replica *begin_result(struct replica_fetch *request, const struct fetch_entry *entry, struct fetch_result *result)
+static const struct replica *begin_result(struct replica_fetch *request, const struct fetch_entry *entry, struct fetch_result *result)
 {
     struct replica_manager *m = request->manager;
     const struct fetch_position *position = &entry->position;
-    struct replica *replica = replica_find(m, position->target.topic_id, position->target.partition);
+    const struct replica *replica = replica_find(m, position->target.topic_id, position->target.partition);
     *result = (struct fetch_result){
         .topic_id = position->target.topic_id,
         .partition = position->target.partition,
@@ -161,7 +166,7 @@ static bool is_news(const struct fetch_entry *entry, const struct fetch_result *
 
 /* ---- is there enough? ---- */
 
-static int64_t measure_fetch(const struct replica_fetch *request, struct replica *replica, const struct fetch_position *position)
+static int64_t measure_fetch(const struct replica_fetch *request, const struct replica *replica, const struct fetch_position *position)
 {
     struct plog_read read = read_of(request, replica, position);
     if (read.limit <= read.offset || is_without_space(request, position)) return 0;
@@ -199,8 +204,8 @@ struct prospect {
 static void look_at_entry(struct replica_fetch *request, struct fetch_entry *entry, struct prospect *prospect)
 {
     struct fetch_result result;
-    struct replica *replica = begin_result(request, entry, &result);
-    if (replica && !list_is_linked(&entry->watch)) list_push_back(&replica->watchers, &entry->watch);
+    const struct replica *replica = begin_result(request, entry, &result);
+    if (replica && !list_is_linked(&entry->watch)) list_push_back(&fetch_part(replica)->watchers, &entry->watch);
     int64_t held_us = replica ? held_back_us(request, replica) : 0;
     int64_t bytes = replica && !held_us ? measure_fetch(request, replica, &entry->position) : 0;
     prospect->bytes += bytes;
@@ -317,7 +322,7 @@ static void report_failed_reads(struct replica_manager *m, const struct draft *d
     }
 }
 
-static enum finding read_records(struct replica_fetch *request, struct replica *replica, struct draft *draft, int64_t *left)
+static enum finding read_records(struct replica_fetch *request, const struct replica *replica, struct draft *draft, int64_t *left)
 {
     struct plog_read read = read_of(request, replica, &draft->entry->position);
     enum finding nothing = is_news(draft->entry, &draft->result) ? FINDING_NEWS : FINDING_NOTHING;
@@ -350,7 +355,7 @@ static enum finding read_records(struct replica_fetch *request, struct replica *
 
 static void draft_entry(struct replica_fetch *request, struct draft *draft, int64_t *left)
 {
-    struct replica *replica = begin_result(request, draft->entry, &draft->result);
+    const struct replica *replica = begin_result(request, draft->entry, &draft->result);
     draft->finding = replica ? read_records(request, replica, draft, left) : FINDING_GIVEN;
 }
 
@@ -455,7 +460,7 @@ static void park(struct replica_fetch *request, int64_t deadline_us)
 static void note_follower(struct replica_fetch *request, struct fetch_entry *entry, int64_t now_us)
 {
     const struct fetch_position *position = &entry->position;
-    struct replica *replica = replica_find(request->manager, position->target.topic_id, position->target.partition);
+    const struct replica *replica = replica_find(request->manager, position->target.topic_id, position->target.partition);
     if (!replica || check_access(request, replica, position) != KAFKA_NONE) return;
     struct fetch_result unused;
     struct partition_event event = {
@@ -520,18 +525,18 @@ static void on_fetch_timeout(struct env_timer *timer, int64_t now_us)
     wake(request);
 }
 
-void replica_fetch_wake(struct replica *replica)
+void replica_fetch_wake(const struct replica *replica)
 {
-    LIST_FOR_EACH (&replica->watchers, node) {
+    LIST_FOR_EACH (&fetch_part(replica)->watchers, node) {
         struct fetch_entry *entry = CONTAINER_OF(node, struct fetch_entry, watch);
         if (fetch_session_mark(entry) && entry->session->parked) wake(entry->session->parked);
     }
 }
 
-void replica_fetch_unwatch(struct replica *replica)
+void replica_fetch_unwatch(const struct replica *replica)
 {
     replica_fetch_wake(replica);
-    while (list_pop_front(&replica->watchers) != NULL) continue;
+    while (list_pop_front(&fetch_part(replica)->watchers) != NULL) continue;
 }
 
 /* ---- the request ---- */
@@ -646,3 +651,5 @@ void fetch_queue_destroy(struct fetch_queue *queue)
     fetch_session_cache_deinit(&queue->sessions);
     mem_free(queue);
 }
+
+void replica_fetch_init(const struct replica *replica) { list_init(&fetch_part(replica)->watchers); }

@@ -16,6 +16,29 @@
 #define WITHOUT_SPACE_US      1000000   /* between two fetches of a replica in a full log directory */
 #define FETCH_FRAME_BYTES_MAX (1 << 30) /* we trust the leader, and a first batch may be larger than the requested limit */
 
+/* The state of a follower's fetches from its leader (replica_fetcher.h). */
+enum replica_fetch_state {
+    REPLICA_FETCH_NONE,    /* no fetcher: not a follower, or its leader is not registered */
+    REPLICA_FETCH_READY,   /* the next request will name the replica */
+    REPLICA_FETCH_ASKED,   /* a request has named the replica, and the leader answers when it has news */
+    REPLICA_FETCH_BUSY,    /* flushing or truncating */
+    REPLICA_FETCH_DELAYED, /* after an error, or held back by a throttle */
+};
+struct fetcher_part {
+    struct replica_fetcher *fetcher;
+    enum replica_fetch_state state;
+    struct list_node in_fetcher;
+    struct list_node in_state; /* in the fetcher's list of the ready, or of the delayed */
+    int32_t asked_leader_epoch;
+    int64_t asked_offset;
+    int64_t leader_start;  /* the start of the leader's log, from an answer in this leader epoch; 0: none yet */
+    uint64_t asked_serial; /* number of the request that named the replica. Answers to earlier requests no longer count. */
+    int64_t delayed_until_us;
+    bool is_left_out;  /* our directory is full: between two requests, the leader's fetch session does not contain the partition */
+    uint32_t failures; /* in a row */
+};
+REPLICA_PART(fetcher);
+
 struct fetch_call {
     struct channel_call call;
     struct replica_fetcher *fetcher;
@@ -66,9 +89,9 @@ static int64_t fetcher_backoff_us(const struct replica_manager *m, uint32_t fail
 
 /* ---- states of a replica ---- */
 
-static void set_fetcher_state(struct replica *replica, enum replica_fetch_state state)
+static void set_fetcher_state(const struct replica *replica, enum replica_fetch_state state)
 {
-    struct replica_fetch_view *view = &replica->fetch;
+    struct fetcher_part *view = fetcher_part(replica);
     struct replica_fetcher *f = view->fetcher;
     ASSERT(f != NULL);
     if (list_is_linked(&view->in_state)) list_remove(&view->in_state);
@@ -80,10 +103,10 @@ static void set_fetcher_state(struct replica *replica, enum replica_fetch_state 
     schedule(f);
 }
 
-static void delay(struct replica *replica)
+static void delay(const struct replica *replica)
 {
     struct replica_manager *m = replica->manager;
-    replica->fetch.delayed_until_us = env_now_us(m->env) + fetcher_backoff_us(m, replica->fetch.failures++);
+    fetcher_part(replica)->delayed_until_us = env_now_us(m->env) + fetcher_backoff_us(m, fetcher_part(replica)->failures++);
     set_fetcher_state(replica, REPLICA_FETCH_DELAYED);
 }
 
@@ -97,29 +120,32 @@ static struct replica_throttle *fetcher_throttle_of(const struct replica *replic
 
 static void recall_forgotten(struct replica_fetcher *f, const struct replica *replica);
 
-static void make_ready_or_busy(struct replica *replica)
+static void make_ready_or_busy(const struct replica *replica)
 {
-    if (replica->fetch.is_left_out) recall_forgotten(replica->fetch.fetcher, replica);
-    replica->fetch.is_left_out = false;
+    if (fetcher_part(replica)->is_left_out) recall_forgotten(fetcher_part(replica)->fetcher, replica);
+    fetcher_part(replica)->is_left_out = false;
     struct replica_throttle *throttle = fetcher_throttle_of(replica);
     int64_t held_us = throttle ? replica_throttle_wait_us(throttle, env_now_us(replica->manager->env)) : 0;
     if (!partition_can_fetch(&replica->partition)) {
         set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     } else if (held_us > 0) {
-        replica->fetch.delayed_until_us = env_now_us(replica->manager->env) + held_us;
+        fetcher_part(replica)->delayed_until_us = env_now_us(replica->manager->env) + held_us;
         set_fetcher_state(replica, REPLICA_FETCH_DELAYED);
     } else {
         set_fetcher_state(replica, REPLICA_FETCH_READY);
     }
 }
 
-static struct replica *replica_in_state(struct list_node *node) { return CONTAINER_OF(node, struct replica, fetch.in_state); }
+static const struct replica *replica_in_state(struct list_node *node)
+{
+    return replica_of_fetcher(CONTAINER_OF(node, struct fetcher_part, in_state));
+}
 
 static void wake_delayed(struct replica_fetcher *f, int64_t now_us)
 {
     LIST_FOR_EACH (&f->delayed, node) {
-        struct replica *replica = replica_in_state(node);
-        if (replica->fetch.delayed_until_us <= now_us) make_ready_or_busy(replica);
+        const struct replica *replica = replica_in_state(node);
+        if (fetcher_part(replica)->delayed_until_us <= now_us) make_ready_or_busy(replica);
     }
 }
 
@@ -154,8 +180,8 @@ static void restart_session(struct replica_fetcher *f)
     f->is_beginning = false;
     f->forgotten_count = 0;
     LIST_FOR_EACH (&f->replicas, node) {
-        struct replica *replica = CONTAINER_OF(node, struct replica, fetch.in_fetcher);
-        if (replica->fetch.state == REPLICA_FETCH_ASKED) make_ready_or_busy(replica);
+        const struct replica *replica = replica_of_fetcher(CONTAINER_OF(node, struct fetcher_part, in_fetcher));
+        if (fetcher_part(replica)->state == REPLICA_FETCH_ASKED) make_ready_or_busy(replica);
     }
 }
 
@@ -183,9 +209,9 @@ static struct fetch_call *free_fetcher_call(struct replica_fetcher *f)
     UNREACHABLE();
 }
 
-static void name_replica(struct replica *replica, uint64_t serial, struct fetch_request_partitions *out)
+static void name_replica(const struct replica *replica, uint64_t serial, struct fetch_request_partitions *out)
 {
-    struct partition *p = &replica->partition;
+    const struct partition *p = &replica->partition;
     const struct replica_throttle *throttle = fetcher_throttle_of(replica);
     int32_t bytes_max = replica->manager->options.fetch_partition_bytes;
     if (throttle) bytes_max = replica_throttle_cut(throttle, bytes_max);
@@ -199,9 +225,9 @@ static void name_replica(struct replica *replica, uint64_t serial, struct fetch_
         .partition_max_bytes = log_dir_is_full(replica->dir) ? FETCH_WITHOUT_SPACE : bytes_max,
         .high_watermark = INT64_MAX,
     };
-    replica->fetch.asked_leader_epoch = p->leader_epoch;
-    replica->fetch.asked_offset = p->log_end;
-    replica->fetch.asked_serial = serial;
+    fetcher_part(replica)->asked_leader_epoch = p->leader_epoch;
+    fetcher_part(replica)->asked_offset = p->log_end;
+    fetcher_part(replica)->asked_serial = serial;
     set_fetcher_state(replica, REPLICA_FETCH_ASKED);
 }
 
@@ -212,7 +238,7 @@ static void name_ready(struct replica_fetcher *f, uint64_t serial, struct fetch_
     struct fetch_request_partitions *partitions = mem_calloc(count + 1, sizeof *partitions);
     struct fetch_request_topics *topics = mem_calloc(count + 1, sizeof *topics);
     while (!list_is_empty(&f->ready)) {
-        struct replica *replica = replica_in_state(list_first(&f->ready));
+        const struct replica *replica = replica_in_state(list_first(&f->ready));
         bool is_same = topic_count > 0 && uuid_equal(topics[topic_count - 1].topic_id, replica->target.topic_id);
         if (!is_same)
             topics[topic_count++] = (struct fetch_request_topics){.topic_id = replica->target.topic_id, .partitions = &partitions[i]};
@@ -281,18 +307,18 @@ static void send_fetch(struct replica_fetcher *f)
 
 /* ---- the answer ---- */
 
-static void start_over(struct replica *replica, int64_t leader_start)
+static void start_over(const struct replica *replica, int64_t leader_start)
 {
     log_line(env_logger(replica->manager->env), LOG_INFO, "replica", "%s: our log ends at %lld, the leader's starts at %lld: starting over",
              plog_name(replica->log), (long long)replica->partition.log_end, (long long)leader_start);
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     replica_restart_log(replica, leader_start);
-    if (replica->fetch.state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
+    if (fetcher_part(replica)->state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
 }
 
-static void on_divergence(struct replica *replica, const struct fetch_response_diverging_epoch *leader, int64_t leader_start)
+static void on_divergence(const struct replica *replica, const struct fetch_response_diverging_epoch *leader, int64_t leader_start)
 {
-    struct partition *p = &replica->partition;
+    const struct partition *p = &replica->partition;
     int32_t own_epoch = -1;
     int64_t own_end = 0;
     plog_epoch_end(replica->log, leader->epoch, &own_epoch, &own_end);
@@ -322,10 +348,10 @@ static void on_divergence(struct replica *replica, const struct fetch_response_d
              leader->epoch, (long long)leader->end_offset, (long long)target);
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     replica_truncate(replica, target);
-    if (replica->fetch.state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
+    if (fetcher_part(replica)->state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
 }
 
-static void on_out_of_range(struct replica *replica, int64_t leader_start)
+static void on_out_of_range(const struct replica *replica, int64_t leader_start)
 {
     const struct partition *p = &replica->partition;
     /* Our log is empty, so there is no epoch by which the leader could see the divergence: our start is above its end. */
@@ -340,13 +366,13 @@ static void on_out_of_range(struct replica *replica, int64_t leader_start)
     start_over(replica, leader_start);
 }
 
-static void on_error(struct replica *replica, const struct fetch_response_partitions *part)
+static void on_error(const struct replica *replica, const struct fetch_response_partitions *part)
 {
     if (part->error_code == KAFKA_OFFSET_OUT_OF_RANGE) {
         on_out_of_range(replica, part->log_start_offset);
         return;
     }
-    if (replica->fetch.failures == 6) /* after about a second of errors */
+    if (fetcher_part(replica)->failures == 6) /* after about a second of errors */
         log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: leader %d, epoch %d answers %s", plog_name(replica->log),
                  replica->partition.leader_id, replica->partition.leader_epoch, kafka_error_name(part->error_code));
     delay(replica);
@@ -354,32 +380,33 @@ static void on_error(struct replica *replica, const struct fetch_response_partit
 
 /* Moves our log start up to the leader's, but not above what is durable here: when all records are deleted, the log start alone says which
  * records this replica had. */
-static void follow_start(struct replica *replica)
+static void follow_start(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
-    int64_t start = min_i64(replica->fetch.leader_start, min_i64(p->high_watermark, partition_held_end(p)));
+    int64_t start = min_i64(fetcher_part(replica)->leader_start, min_i64(p->high_watermark, partition_held_end(p)));
     if (start > p->log_start && plog_advance_start(replica->log, start))
         replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
 }
 
-static void learn_offsets(struct replica *replica, const struct fetch_response_partitions *part, int64_t now_us)
+static void learn_offsets(const struct replica *replica, const struct fetch_response_partitions *part, int64_t now_us)
 {
     struct partition_event event = {
         .type = PARTITION_FETCHED, .now_us = now_us, .fetched = {.leader_high_watermark = part->high_watermark}};
     replica_feed(replica, &event);
-    replica->fetch.leader_start = part->log_start_offset;
+    fetcher_part(replica)->leader_start = part->log_start_offset;
     follow_start(replica);
 }
 
-static void on_fetcher_records(struct replica *replica, struct buf *frame, const struct fetch_response_partitions *part, int64_t now_us)
+static void on_fetcher_records(const struct replica *replica, struct buf *frame, const struct fetch_response_partitions *part,
+                               int64_t now_us)
 {
     struct plog_follower_append appended = {0};
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     enum err err = plog_append_follower(replica->log, frame, (size_t)(part->records.p - frame->data), part->records.n,
-                                        replica->fetch.asked_leader_epoch, &appended);
+                                        fetcher_part(replica)->asked_leader_epoch, &appended);
     if (plog_end(replica->log) > replica->partition.log_end) replica_feed_log(replica, PARTITION_APPENDED, plog_end(replica->log));
     if (err == ERR_OK && appended.bytes > 0) {
-        replica->fetch.failures = 0;
+        fetcher_part(replica)->failures = 0;
         disk_log_count_written(replica->disk, appended.bytes);
         replica->manager->counters.replication_bytes_in += (uint64_t)appended.bytes;
         if (replica->is_throttled[THROTTLE_FOLLOWER])
@@ -397,9 +424,9 @@ static void on_fetcher_records(struct replica *replica, struct buf *frame, const
 
 /* Our log directory is full: takes only the offsets, and fetches again after a while. Until then the leader's session must not contain the
  * partition. Otherwise a leader that does not know FETCH_WITHOUT_SPACE would answer at once, again and again. */
-static void wait_for_space_to_fetch(struct replica *replica, const struct fetch_response_partitions *part, int64_t now_us)
+static void wait_for_space_to_fetch(const struct replica *replica, const struct fetch_response_partitions *part, int64_t now_us)
 {
-    struct replica_fetch_view *view = &replica->fetch;
+    struct fetcher_part *view = fetcher_part(replica);
     learn_offsets(replica, part, now_us);
     remember_forgotten(view->fetcher, replica);
     view->is_left_out = true;
@@ -410,8 +437,8 @@ static void wait_for_space_to_fetch(struct replica *replica, const struct fetch_
 /* Whether the answer still counts: the replica must be in the leader epoch and at the offset with which the fetch left. */
 static bool is_fetcher_wanted(const struct fetch_call *call, const struct replica *replica)
 {
-    if (!replica || replica->fetch.fetcher != call->fetcher || replica->fetch.state != REPLICA_FETCH_ASKED) return false;
-    const struct replica_fetch_view *view = &replica->fetch;
+    if (!replica || fetcher_part(replica)->fetcher != call->fetcher || fetcher_part(replica)->state != REPLICA_FETCH_ASKED) return false;
+    const struct fetcher_part *view = fetcher_part(replica);
     const struct partition *p = &replica->partition;
     return call->serial >= view->asked_serial && view->asked_leader_epoch == p->leader_epoch && view->asked_offset == p->log_end;
 }
@@ -419,7 +446,7 @@ static bool is_fetcher_wanted(const struct fetch_call *call, const struct replic
 static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, struct uuid topic_id,
                                     const struct fetch_response_partitions *part, int64_t now_us)
 {
-    struct replica *replica = replica_find(call->fetcher->manager, topic_id, part->partition_index);
+    const struct replica *replica = replica_find(call->fetcher->manager, topic_id, part->partition_index);
     if (!is_fetcher_wanted(call, replica)) return;
     ASSERT(replica->partition.role == PARTITION_FOLLOWER);
     if (part->error_code != KAFKA_NONE)
@@ -528,7 +555,7 @@ static bool is_worth_sending(const struct replica_fetcher *f, int64_t now_us)
 static void set_fetcher_timer(struct replica_fetcher *f, int64_t now_us)
 {
     int64_t at_us = INT64_MAX;
-    LIST_FOR_EACH (&f->delayed, node) at_us = min_i64(at_us, replica_in_state(node)->fetch.delayed_until_us);
+    LIST_FOR_EACH (&f->delayed, node) at_us = min_i64(at_us, fetcher_part(replica_in_state(node))->delayed_until_us);
     if (!f->channel) at_us = min_i64(at_us, f->reconnect_at_us);
     if (f->channel && f->out == 0 && f->hold_until_us > now_us) at_us = min_i64(at_us, f->hold_until_us);
     if (at_us == INT64_MAX)
@@ -586,29 +613,29 @@ static struct replica_fetcher *find_fetcher(struct replica_manager *m, int32_t l
     return f;
 }
 
-void replica_fetcher_forget(struct replica *replica)
+void replica_fetcher_forget(const struct replica *replica)
 {
-    struct replica_fetcher *f = replica->fetch.fetcher;
+    struct replica_fetcher *f = fetcher_part(replica)->fetcher;
     if (!f) return;
     remember_forgotten(f, replica);
     set_fetcher_state(replica, REPLICA_FETCH_NONE);
-    list_remove(&replica->fetch.in_fetcher);
-    replica->fetch.fetcher = NULL;
+    list_remove(&fetcher_part(replica)->in_fetcher);
+    fetcher_part(replica)->fetcher = NULL;
 }
 
-static void join_fetcher(struct replica *replica, struct replica_fetcher *f)
+static void join_fetcher(const struct replica *replica, struct replica_fetcher *f)
 {
-    ASSERT(replica->fetch.fetcher == NULL);
-    replica->fetch.fetcher = f;
+    ASSERT(fetcher_part(replica)->fetcher == NULL);
+    fetcher_part(replica)->fetcher = f;
     recall_forgotten(f, replica);
-    list_push_back(&f->replicas, &replica->fetch.in_fetcher);
+    list_push_back(&f->replicas, &fetcher_part(replica)->in_fetcher);
     f->counts[REPLICA_FETCH_NONE]++;
 }
 
-void replica_fetcher_assign(struct replica *replica)
+void replica_fetcher_assign(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
-    struct replica_fetcher *old = replica->fetch.fetcher;
+    struct replica_fetcher *old = fetcher_part(replica)->fetcher;
     if (p->role != PARTITION_FOLLOWER) {
         replica_fetcher_forget(replica);
         return;
@@ -616,43 +643,44 @@ void replica_fetcher_assign(struct replica *replica)
     bool is_same = old && old->leader_id == p->leader_id;
     /* If we are not in the ISR, an idle partition must be named again: the controller may have removed us, and the leader takes us back
      * only after another fetch. */
-    bool is_asked = is_same && replica->fetch.asked_leader_epoch == p->leader_epoch && replica->fetch.state == REPLICA_FETCH_ASKED;
+    bool is_asked =
+        is_same && fetcher_part(replica)->asked_leader_epoch == p->leader_epoch && fetcher_part(replica)->state == REPLICA_FETCH_ASKED;
     if (is_asked && isr_has(p->isr, p->local)) return;
     if (!is_same) {
         replica_fetcher_forget(replica);
         join_fetcher(replica, find_fetcher(replica->manager, p->leader_id));
     }
-    replica->fetch.failures = 0;
-    replica->fetch.leader_start = 0;
+    fetcher_part(replica)->failures = 0;
+    fetcher_part(replica)->leader_start = 0;
     make_ready_or_busy(replica);
 }
 
-void replica_fetcher_on_durable(struct replica *replica)
+void replica_fetcher_on_durable(const struct replica *replica)
 {
     follow_start(replica);
-    if (replica->fetch.fetcher && replica->fetch.state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
+    if (fetcher_part(replica)->fetcher && fetcher_part(replica)->state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
 }
 
-void replica_fetcher_on_start_durable(struct replica *replica)
+void replica_fetcher_on_start_durable(const struct replica *replica)
 {
-    if (replica->fetch.fetcher && replica->fetch.state == REPLICA_FETCH_ASKED) make_ready_or_busy(replica);
+    if (fetcher_part(replica)->fetcher && fetcher_part(replica)->state == REPLICA_FETCH_ASKED) make_ready_or_busy(replica);
 }
 
-void replica_fetcher_remind(struct replica *replica)
+void replica_fetcher_remind(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
-    if (replica->fetch.state == REPLICA_FETCH_ASKED && !isr_has(p->isr, p->local)) make_ready_or_busy(replica);
+    if (fetcher_part(replica)->state == REPLICA_FETCH_ASKED && !isr_has(p->isr, p->local)) make_ready_or_busy(replica);
 }
 
-void replica_fetcher_on_space(struct replica *replica)
+void replica_fetcher_on_space(const struct replica *replica)
 {
-    enum replica_fetch_state state = replica->fetch.state;
+    enum replica_fetch_state state = fetcher_part(replica)->state;
     if (state == REPLICA_FETCH_ASKED || state == REPLICA_FETCH_DELAYED) make_ready_or_busy(replica);
 }
 
-void replica_fetcher_on_throttle(struct replica *replica)
+void replica_fetcher_on_throttle(const struct replica *replica)
 {
-    if (replica->fetch.fetcher && replica->fetch.state == REPLICA_FETCH_DELAYED) make_ready_or_busy(replica);
+    if (fetcher_part(replica)->fetcher && fetcher_part(replica)->state == REPLICA_FETCH_DELAYED) make_ready_or_busy(replica);
 }
 
 void replica_fetchers_on_broker(struct replica_manager *m, int32_t broker_id)
@@ -681,7 +709,7 @@ struct replica_fetchers *replica_fetchers_create(struct env *env)
 
 void replica_fetchers_destroy(struct replica_manager *m)
 {
-    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) replica_fetcher_forget(replica);
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) replica_fetcher_forget(replica);
     MAP_FOR_EACH (&m->fetchers->by_leader, struct replica_fetcher, f) destroy_fetcher(f);
     map_deinit(&m->fetchers->by_leader);
     mem_free(m->fetchers);

@@ -19,19 +19,19 @@
 #include "broker/partitions/replica_internal.h"
 
 /* To be called when role, leader or leader epoch of the replica may have changed. Moves it to the fetcher of its leader, or to none. */
-void replica_fetcher_assign(struct replica *replica);
+void replica_fetcher_assign(const struct replica *replica);
 /* To be called when the records of the replica are durable. It may then fetch again. */
-void replica_fetcher_on_durable(struct replica *replica);
+void replica_fetcher_on_durable(const struct replica *replica);
 /* To be called when the replica's log start is durable. Tells the leader. */
-void replica_fetcher_on_start_durable(struct replica *replica);
-void replica_fetcher_forget(struct replica *replica);
+void replica_fetcher_on_start_durable(const struct replica *replica);
+void replica_fetcher_forget(const struct replica *replica);
 /* To be called periodically. Names a replica again that is not in the ISR, even if its partition is idle. The leader takes it back into the
  * ISR only after a fetch, and may have counted the last one before it learned that the controller had removed the replica. */
-void replica_fetcher_remind(struct replica *replica);
+void replica_fetcher_remind(const struct replica *replica);
 /* To be called when the replica's log directory has become full, or has space again. */
-void replica_fetcher_on_space(struct replica *replica);
+void replica_fetcher_on_space(const struct replica *replica);
 /* To be called when the throttle of the replica may have changed. */
-void replica_fetcher_on_throttle(struct replica *replica);
+void replica_fetcher_on_throttle(const struct replica *replica);
 /* To be called when a broker has registered again, has another address, or is gone. */
 void replica_fetchers_on_broker(struct replica_manager *manager, int32_t broker_id);
 /* follower.replication.throttled.rate, in bytes a second; 0: no limit. */

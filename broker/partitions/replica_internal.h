@@ -19,7 +19,6 @@
 #include "broker/partitions/replica_manager.h"
 #include "broker/partitions/replica_metrics.h"
 
-struct replica_fetcher;
 struct replica_fetchers;
 struct replica_set;
 struct produce_queue;
@@ -28,31 +27,8 @@ struct offset_queue;
 struct deletion_queue;
 struct retention;
 
-/* The state of a follower's fetches from its leader (replica_fetcher.h). */
-enum replica_fetch_state {
-    REPLICA_FETCH_NONE,    /* no fetcher: not a follower, or its leader is not registered */
-    REPLICA_FETCH_READY,   /* the next request will name the replica */
-    REPLICA_FETCH_ASKED,   /* a request has named the replica, and the leader answers when it has news */
-    REPLICA_FETCH_BUSY,    /* flushing or truncating */
-    REPLICA_FETCH_DELAYED, /* after an error, or held back by a throttle */
-};
-struct replica_fetch_view {
-    struct replica_fetcher *fetcher;
-    enum replica_fetch_state state;
-    struct list_node in_fetcher;
-    struct list_node in_state; /* in the fetcher's list of the ready, or of the delayed */
-    int32_t asked_leader_epoch;
-    int64_t asked_offset;
-    int64_t leader_start;  /* the start of the leader's log, from an answer in this leader epoch; 0: none yet */
-    uint64_t asked_serial; /* number of the request that named the replica. Answers to earlier requests no longer count. */
-    int64_t delayed_until_us;
-    bool is_left_out;  /* our directory is full: between two requests, the leader's fetch session does not contain the partition */
-    uint32_t failures; /* in a row */
-};
-
-/* One partition on this node. */
+/* One partition on this node. It is passed as a pointer to const: only replica_manager.c changes these fields. */
 struct replica {
-    /* All files may read these fields. Only replica_manager.c changes them. */
     struct partition partition;
     struct disk_log *disk; /* the log and its directory, for calls to disks.h */
     struct plog *log;
@@ -62,19 +38,23 @@ struct replica {
     struct topic_settings settings;
     bool is_throttled[THROTTLE_SIDES]; /* as the leader, as a follower */
     struct topic_traffic *traffic;     /* counters of its topic; one reference */
-    struct list_node in_manager;
-    struct alter_partition *alter; /* the ISR proposal under way, or NULL */
+    int64_t durable_start;             /* the log start in the last checkpoint that was written, which a crash leaves */
 
-    /* replica_produce.c */
-    struct list produced; /* produce_partition: to be appended at the end of this turn */
-    struct list_node to_append;
-
-    struct list_node to_retain;      /* replica_retention.c */
-    struct list watchers;            /* replica_fetch.c: fetch_entry.watch */
-    struct replica_fetch_view fetch; /* replica_fetcher.c */
-    struct list deletions;           /* replica_admin.c: struct replica_delete_records that wait for all replicas */
-    int64_t durable_start;           /* replica_disk.c: the log start in the last checkpoint that was written, which a crash leaves */
+    /* Space for the state that one file keeps about the replica, in a struct that only this file knows. It begins as zeros. The parts lie
+     * here and not behind pointers, so that they cost neither allocations nor cache misses. */
+    struct {
+        uint64_t manager[3], produce[4], fetch[2], fetcher[12], admin[2], retention[2];
+    } parts;
 };
+
+/* For the file replica_NAME.c, which has defined struct NAME_part: defines NAME_part(replica) and its inverse, replica_of_NAME(part). */
+#define REPLICA_PART(name)                                                                                                                 \
+    static inline struct name##_part *name##_part(const struct replica *replica) { return (void *)(uintptr_t)replica->parts.name; }        \
+    __attribute__((unused)) static inline const struct replica *replica_of_##name(struct name##_part *part)                                \
+    {                                                                                                                                      \
+        return CONTAINER_OF((void *)part, struct replica, parts.name);                                                                     \
+    }                                                                                                                                      \
+    _Static_assert(sizeof(struct name##_part) <= sizeof((struct replica *)0)->parts.name, "enlarge the part in struct replica")
 
 /* All files of this room may read this. Only replica_manager.c changes it. Each pointer at the end leads to the state of one file. */
 struct replica_manager {
@@ -99,9 +79,9 @@ struct replica_manager {
 
 /* ---- replica_manager.c ---- */
 
-struct replica *replica_find(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
+const struct replica *replica_find(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
 /* Iterates over all replicas, in the order in which they were created. Begins with NULL. No replica may be deleted meanwhile. */
-struct replica *replica_next(const struct replica_manager *manager, const struct replica *previous);
+const struct replica *replica_next(const struct replica_manager *manager, const struct replica *previous);
 /* The error for a partition without a replica here: NOT_LEADER_OR_FOLLOWER if the image has the partition, otherwise UNKNOWN_TOPIC_ID or
  * UNKNOWN_TOPIC_OR_PARTITION. */
 enum kafka_error replica_absent_error(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
@@ -109,15 +89,17 @@ enum kafka_error replica_absent_error(const struct replica_manager *manager, str
 void replica_leader_hint(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, enum kafka_error error,
                          int32_t *leader_id, int32_t *leader_epoch);
 /* Gives an event to the state machine of the partition, and carries out the actions that this asks for. */
-void replica_feed(struct replica *replica, const struct partition_event *event);
-void replica_feed_log(struct replica *replica, enum partition_event_type type, int64_t offset);
+void replica_feed(const struct replica *replica, const struct partition_event *event);
+void replica_feed_log(const struct replica *replica, enum partition_event_type type, int64_t offset);
 /* Creates a replica, with the log that was found at the start or with a new one. NULL: this is not possible yet, and
  * replica_manager_apply_all() will be called when it is. */
-struct replica *replica_create(struct replica_manager *manager, const struct image_topic *topic, int32_t partition);
+const struct replica *replica_create(struct replica_manager *manager, const struct image_topic *topic, int32_t partition);
 /* To be called when settings of the topic or the node have changed. */
-void replica_reconfigure(struct replica *replica, const struct image_topic *topic);
+void replica_reconfigure(const struct replica *replica, const struct image_topic *topic);
+/* To be called when a checkpoint with this log start has been written. */
+void replica_on_start_durable(void *owner, int64_t log_start);
 /* Deletes the replica and its log. */
-void replica_delete(struct replica *replica);
+void replica_delete(const struct replica *replica);
 /* Asks for a call at the end of this loop turn. */
 static inline void replica_manager_schedule(struct replica_manager *manager) { env_at_turn_end(manager->env, &manager->turn_end); }
 /* Tells the controller at the end of the turn which replicas have no space. */
@@ -129,7 +111,7 @@ int64_t replica_visible_end(const struct replica *replica, bool is_read_committe
 
 /* For a follower whose log start is not part of its leader's history, because an unclean election has thrown away records. If it went on
  * from its start, it would lack acknowledged records below. So this deletes the replica and its log, and creates an empty one. */
-void replica_begin_anew(struct replica *replica);
+void replica_begin_anew(const struct replica *replica);
 
 /* ---- replica_retention.c ---- */
 
@@ -141,7 +123,8 @@ int64_t replica_deletable_end(const struct replica *replica);
  * again. */
 enum kafka_error replica_check_new_start(const struct replica *replica, int64_t offset);
 /* To be called when the log start has moved up. Deletes whole segments below it at the end of the turn. */
-void replica_retain_soon(struct replica *replica);
+void replica_retain_soon(const struct replica *replica);
+void replica_retain_cancel(const struct replica *replica);
 void replica_retain_queued(struct replica_manager *manager);
 /* Deletes old segments in one directory at once, also those of unclaimed logs (disks.h). */
 void replica_retain_dir(void *manager, struct log_dir *dir);
@@ -160,9 +143,9 @@ struct disks *replica_create_disks(struct replica_manager *manager);
 /* Reports that a log could not be read. The replica may have been deleted meanwhile. */
 void replica_on_read_error(struct replica_manager *manager, struct fetch_target target, enum err err);
 /* Cuts the log at `offset`. The replica can fetch again when the cut is durable. */
-void replica_truncate(struct replica *replica, int64_t offset);
+void replica_truncate(const struct replica *replica, int64_t offset);
 /* Empties the log, which then starts at `offset`. */
-void replica_restart_log(struct replica *replica, int64_t offset);
+void replica_restart_log(const struct replica *replica, int64_t offset);
 /* Tells the controller which replicas have no space. */
 void replica_tell_full(struct replica_manager *manager);
 /* Writes a reason for too few replicas in sync: the log directories of some brokers are full. Returns false if none is full. */
@@ -170,9 +153,10 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
 
 /* ---- replica_produce.c ---- */
 
+void replica_produce_init(const struct replica *replica);
 /* Appends the batches of this turn to the logs. */
 void replica_produce_append(struct replica_manager *manager, int64_t now_us);
-void replica_refuse_queued(struct replica *replica, enum kafka_error error);
+void replica_refuse_queued(const struct replica *replica, enum kafka_error error);
 /* Forgets refused batches that no longer count (producer_gaps.h). */
 void replica_produce_expire_gaps(const struct replica_manager *manager);
 void replica_produce_complete(struct produce_waiter *waiter);
@@ -184,8 +168,9 @@ void produce_queue_destroy(struct produce_queue *queue, struct env *env);
 
 /* ---- replica_fetch.c ---- */
 
-void replica_fetch_wake(struct replica *replica);
-void replica_fetch_unwatch(struct replica *replica);
+void replica_fetch_init(const struct replica *replica);
+void replica_fetch_wake(const struct replica *replica);
+void replica_fetch_unwatch(const struct replica *replica);
 void replica_fetch_run_woken(struct replica_manager *manager, int64_t now_us);
 void replica_fetch_finish_all(struct replica_manager *manager);
 void replica_fetch_answer(struct replica_manager *manager, int64_t now_us);
@@ -203,10 +188,11 @@ void offset_queue_destroy(struct offset_queue *queue);
 
 /* ---- replica_admin.c ---- */
 
+void replica_admin_init(const struct replica *replica);
 /* To be called when something has changed that a DeleteRecords may wait for. */
-void replica_check_deletions(struct replica *replica);
+void replica_check_deletions(const struct replica *replica);
 /* Drops the waiting requests without calling done(). */
-void replica_drop_deletions(struct replica *replica);
+void replica_drop_deletions(const struct replica *replica);
 void replica_deletions_answer(struct replica_manager *manager, int64_t now_us);
 struct deletion_queue *deletion_queue_create(void);
 void deletion_queue_destroy(struct deletion_queue *queue);

@@ -11,6 +11,12 @@
 #define STOP_AGAIN_US    2000
 #define STOP_PATIENCE_US 3000000 /* if the disks need longer to stop, there is no clean mark, and the next start recovers */
 
+struct manager_part {
+    struct list_node in_manager;
+    struct alter_partition *alter; /* the ISR proposal under way, or NULL */
+};
+REPLICA_PART(manager);
+
 /* The replicas of the node, and the timers for all of them. */
 struct replica_set {
     struct replica_manager *manager;
@@ -47,18 +53,26 @@ const struct replica_manager_options replica_manager_options_default = {
     .throttled_rates = {INT64_MAX, INT64_MAX},
 };
 
+/* This file allocates the replicas, and is the only one that may change them. */
+static struct replica *writable(const struct replica *replica) { return (struct replica *)(uintptr_t)replica; }
+
 /* ---- finding ---- */
 
-struct replica *replica_find(const struct replica_manager *m, struct uuid topic_id, int32_t partition)
+static const struct replica *replica_in_set(struct list_node *node)
+{
+    return replica_of_manager(CONTAINER_OF(node, struct manager_part, in_manager));
+}
+
+const struct replica *replica_find(const struct replica_manager *m, struct uuid topic_id, int32_t partition)
 {
     struct fetch_target target = {topic_id, partition};
     return map_get(&m->set->by_target, MAP_KEY(&target));
 }
 
-struct replica *replica_next(const struct replica_manager *m, const struct replica *previous)
+const struct replica *replica_next(const struct replica_manager *m, const struct replica *previous)
 {
-    struct list_node *node = previous ? list_next(&m->set->all, &previous->in_manager) : list_first(&m->set->all);
-    return node ? CONTAINER_OF(node, struct replica, in_manager) : NULL;
+    struct list_node *node = previous ? list_next(&m->set->all, &manager_part(previous)->in_manager) : list_first(&m->set->all);
+    return node ? replica_in_set(node) : NULL;
 }
 
 enum kafka_error replica_absent_error(const struct replica_manager *m, struct uuid topic_id, int32_t partition)
@@ -88,26 +102,26 @@ int64_t replica_visible_end(const struct replica *replica, bool is_read_committe
 
 static void on_isr_answer(struct alter_partition *item, int64_t now_us)
 {
-    struct replica *replica = item->user;
+    const struct replica *replica = item->user;
     struct partition_event event = {
         .type = PARTITION_ISR_ANSWERED,
         .now_us = now_us,
         .isr_answered = {.proposal = item->proposal, .error = item->error},
     };
-    replica->alter = NULL;
+    manager_part(replica)->alter = NULL;
     mem_free(item);
     replica_feed(replica, &event);
 }
 
-static void cancel_proposal(struct replica *replica)
+static void cancel_proposal(const struct replica *replica)
 {
-    if (!replica->alter) return;
-    controller_channel_cancel_alter(replica->manager->channel, replica->alter);
-    mem_free(replica->alter);
-    replica->alter = NULL;
+    if (!manager_part(replica)->alter) return;
+    controller_channel_cancel_alter(replica->manager->channel, manager_part(replica)->alter);
+    mem_free(manager_part(replica)->alter);
+    manager_part(replica)->alter = NULL;
 }
 
-static void send_proposal(struct replica *replica, const struct isr_proposal *proposal)
+static void send_proposal(const struct replica *replica, const struct isr_proposal *proposal)
 {
     struct replica_manager *m = replica->manager;
     cancel_proposal(replica); /* an older proposal, which newer metadata has made useless */
@@ -116,14 +130,14 @@ static void send_proposal(struct replica *replica, const struct isr_proposal *pr
     item->partition = replica->target.partition;
     item->proposal = *proposal;
     item->done = on_isr_answer;
-    item->user = replica;
+    item->user = writable(replica);
     const struct partition *p = &replica->partition;
     for (size_t i = 0; i < p->replica_count; i++) {
         if (!isr_has(proposal->isr, i)) continue;
         int64_t epoch = i == p->local ? m->broker_epoch : p->replicas[i].broker_epoch;
         item->members[item->member_count++] = (struct alter_partition_member){p->replicas[i].id, epoch};
     }
-    replica->alter = item;
+    manager_part(replica)->alter = item;
     controller_channel_alter_partition(m->channel, item);
 }
 
@@ -148,12 +162,12 @@ static void log_changes(const struct replica *replica, unsigned changed)
              (long long)p->log_end, (long long)p->high_watermark, (long long)p->durable_end);
 }
 
-void replica_feed(struct replica *replica, const struct partition_event *event)
+void replica_feed(const struct replica *replica, const struct partition_event *event)
 {
     struct partition_actions actions;
     bool could_fetch = partition_can_fetch(&replica->partition);
     int in_sync = isr_count(replica->partition.isr);
-    partition_step(&replica->partition, event, &actions);
+    partition_step(&writable(replica)->partition, event, &actions);
     LIST_FOR_EACH (&actions.completed, node) {
         list_remove(node);
         replica_produce_complete(CONTAINER_OF(node, struct produce_waiter, node));
@@ -171,7 +185,7 @@ void replica_feed(struct replica *replica, const struct partition_event *event)
     if (!could_fetch && partition_can_fetch(&replica->partition)) replica_fetcher_on_durable(replica);
 }
 
-void replica_feed_log(struct replica *replica, enum partition_event_type type, int64_t offset)
+void replica_feed_log(const struct replica *replica, enum partition_event_type type, int64_t offset)
 {
     struct partition_event event = {
         .type = type,
@@ -192,7 +206,7 @@ static void attach_log(struct replica *replica, const struct image_topic *topic)
     replica->dir = disk_log_dir(replica->disk);
 }
 
-static void configure(struct replica *replica)
+static void configure(const struct replica *replica)
 {
     struct partition_event event = {.type = PARTITION_CONFIGURED,
                                     .now_us = env_now_us(replica->manager->env),
@@ -207,25 +221,34 @@ static void take_throttles(struct replica *replica, const struct image_topic *to
             replica_throttle_names(topic, replica->target.partition, replica->manager->options.node_id, (enum throttle_side)side);
 }
 
-void replica_reconfigure(struct replica *replica, const struct image_topic *topic)
+void replica_reconfigure(const struct replica *replica, const struct image_topic *topic)
 {
     struct replica_manager *m = replica->manager;
-    topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, &replica->settings);
-    plog_configure(replica->log, &replica->settings.log);
-    take_throttles(replica, topic);
+    topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, &writable(replica)->settings);
+    plog_configure(replica->log, &writable(replica)->settings.log);
+    take_throttles(writable(replica), topic);
     replica_fetcher_on_throttle(replica);
     configure(replica);
 }
 
-struct replica *replica_create(struct replica_manager *m, const struct image_topic *topic, int32_t partition)
+void replica_on_start_durable(void *owner, int64_t log_start)
+{
+    struct replica *replica = owner;
+    if (log_start <= replica->durable_start) return;
+    replica->durable_start = log_start;
+    replica_fetcher_on_start_durable(replica);
+    replica_check_deletions(replica);
+}
+
+const struct replica *replica_create(struct replica_manager *m, const struct image_topic *topic, int32_t partition)
 {
     if (!disks_may_attach(m->disks, topic->name, partition, topic->id)) return NULL;
     struct replica *replica = mem_alloc(sizeof *replica);
     replica->manager = m;
     replica->target = (struct fetch_target){topic->id, partition};
-    list_init(&replica->produced);
-    list_init(&replica->watchers);
-    list_init(&replica->deletions);
+    replica_produce_init(replica);
+    replica_fetch_init(replica);
+    replica_admin_init(replica);
     topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, &replica->settings);
     take_throttles(replica, topic);
     attach_log(replica, topic);
@@ -235,14 +258,14 @@ struct replica *replica_create(struct replica_manager *m, const struct image_top
                    disk_log_high_watermark(replica->disk));
     map_put(&m->set->by_target, MAP_KEY(&replica->target), replica);
     replica->traffic = topic_traffic_ref(&m->counters, topic->id);
-    list_push_back(&m->set->all, &replica->in_manager);
+    list_push_back(&m->set->all, &manager_part(replica)->in_manager);
     m->set->is_full_stale |= log_dir_is_full(replica->dir);
     configure(replica);
     return replica;
 }
 
 /* Ends everything that the replica does, but keeps the log. */
-static void retire(struct replica *replica, enum partition_event_type why)
+static void retire(const struct replica *replica, enum partition_event_type why)
 {
     replica_refuse_queued(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     replica_fetcher_forget(replica);
@@ -255,20 +278,20 @@ static void retire(struct replica *replica, enum partition_event_type why)
 static void free_replica(struct replica *replica)
 {
     replica_fetch_unwatch(replica);
-    if (list_is_linked(&replica->to_retain)) list_remove(&replica->to_retain);
+    replica_retain_cancel(replica);
     map_remove(&replica->manager->set->by_target, MAP_KEY(&replica->target));
-    list_remove(&replica->in_manager);
+    list_remove(&manager_part(replica)->in_manager);
     partition_deinit(&replica->partition);
     topic_traffic_unref(&replica->manager->counters, replica->traffic);
     mem_free(replica);
 }
 
-void replica_delete(struct replica *replica)
+void replica_delete(const struct replica *replica)
 {
     retire(replica, PARTITION_REMOVED);
     replica->manager->set->is_full_stale |= log_dir_is_full(replica->dir);
     disk_log_delete(replica->disk);
-    free_replica(replica);
+    free_replica(writable(replica));
 }
 
 /* ---- time ---- */
@@ -281,7 +304,7 @@ static void set_replica_timer(struct replica_manager *m, struct env_timer *timer
 static void look_at_isrs(struct replica_manager *m, int64_t now_us)
 {
     LIST_FOR_EACH (&m->set->all, node) {
-        struct replica *replica = CONTAINER_OF(node, struct replica, in_manager);
+        const struct replica *replica = replica_in_set(node);
         struct partition_event event = {.type = PARTITION_TICK, .now_us = now_us};
         if (partition_is_leader(&replica->partition))
             replica_feed(replica, &event);
@@ -405,7 +428,7 @@ void replica_manager_stop(struct replica_manager *m, void (*done)(void *user, bo
     m->is_closing = true;
     stop_timers(m);
     LIST_FOR_EACH (&m->set->all, node) {
-        struct replica *replica = CONTAINER_OF(node, struct replica, in_manager);
+        const struct replica *replica = replica_in_set(node);
         if (replica->partition.role != PARTITION_OFFLINE) retire(replica, PARTITION_REMOVED);
     }
     replica_fetch_finish_all(m);
@@ -416,12 +439,12 @@ void replica_manager_stop(struct replica_manager *m, void (*done)(void *user, bo
     env_timer_set(m->env, &m->set->stop.timer, env_now_us(m->env) + 1);
 }
 
-static void destroy_replica(struct replica *replica)
+static void destroy_replica(const struct replica *replica)
 {
     LIST_FOR_EACH (&replica->partition.produce.waiters, node) list_remove(node);
     cancel_proposal(replica);
     replica_drop_deletions(replica);
-    free_replica(replica);
+    free_replica(writable(replica));
 }
 
 void replica_manager_destroy(struct replica_manager *m)
@@ -430,8 +453,8 @@ void replica_manager_destroy(struct replica_manager *m)
     stop_timers(m);
     replica_fetchers_destroy(m);
     replica_fetch_finish_all(m);
-    LIST_FOR_EACH (&m->set->all, node) replica_refuse_queued(CONTAINER_OF(node, struct replica, in_manager), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    LIST_FOR_EACH (&m->set->all, node) destroy_replica(CONTAINER_OF(node, struct replica, in_manager));
+    LIST_FOR_EACH (&m->set->all, node) replica_refuse_queued(replica_in_set(node), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    LIST_FOR_EACH (&m->set->all, node) destroy_replica(replica_in_set(node));
     produce_queue_destroy(m->produces, m->env);
     fetch_queue_destroy(m->fetches);
     offset_queue_destroy(m->offsets);
@@ -482,7 +505,7 @@ void replica_manager_each(const struct replica_manager *m,
                           void *context)
 {
     LIST_FOR_EACH (&m->set->all, node) {
-        const struct replica *replica = CONTAINER_OF(node, struct replica, in_manager);
+        const struct replica *replica = replica_in_set(node);
         struct replica_info info = info_of(replica);
         each(context, replica->target.topic_id, replica->target.partition, &info);
     }

@@ -108,7 +108,7 @@ struct produce_partition {
     /* For the manager. */
     struct list_node node;
     struct replica_produce *request;
-    struct replica *replica;
+    const struct replica *replica;
     struct produce_waiter waiter;
     struct buf *buf;           /* contains `records` while they wait for the append */
     struct batch_check *check; /* NULL: no check is under way */
@@ -255,7 +255,7 @@ struct replica_delete_records {
     int64_t low_watermark;  /* no live replica has records below it; -1 with an error other than REQUEST_TIMED_OUT */
     /* For the manager. */
     struct replica_manager *manager;
-    struct replica *replica;
+    const struct replica *replica;
     struct list_node node;
     struct env_timer timer;
     bool is_late; /* the time is up: the request still waits for our own disk, but not for other replicas */

@@ -5,7 +5,7 @@
 /* Until this process is registered, the image may contain the roles of an earlier process of this node. */
 static bool is_started(const struct replica_manager *m) { return m->broker_epoch >= 0; }
 
-static void assign(struct replica *replica, const struct image_partition *now)
+static void assign(const struct replica *replica, const struct image_partition *now)
 {
     struct replica_manager *m = replica->manager;
     struct partition_member members[REPLICAS_MAX];
@@ -35,7 +35,7 @@ static void assign(struct replica *replica, const struct image_partition *now)
 
 /* Tells the controller again that the replica is offline. It was told when the directory failed, but an older fetch that arrived late may
  * have brought the replica back into the ISR. */
-static void report_lost(struct replica *replica, const struct image_partition *now)
+static void report_lost(const struct replica *replica, const struct image_partition *now)
 {
     struct replica_manager *m = replica->manager;
     int32_t id = m->options.node_id;
@@ -59,7 +59,7 @@ static bool is_ours(const struct replica_manager *m, const struct image_topic *t
 static void apply_metadata_partition(struct replica_manager *m, const struct image_topic *topic, int32_t partition)
 {
     const struct image_partition *now = &topic->partitions[partition];
-    struct replica *replica = replica_find(m, topic->id, partition);
+    const struct replica *replica = replica_find(m, topic->id, partition);
     if (!is_ours(m, topic, partition)) {
         if (replica) replica_delete(replica);
         return;
@@ -72,7 +72,7 @@ static void apply_metadata_partition(struct replica_manager *m, const struct ima
         assign(replica, now);
 }
 
-void replica_begin_anew(struct replica *replica)
+void replica_begin_anew(const struct replica *replica)
 {
     struct replica_manager *m = replica->manager;
     struct fetch_target target = replica->target;
@@ -88,7 +88,7 @@ void replica_begin_anew(struct replica *replica)
 static void apply_removed_topic(struct replica_manager *m, const struct image_topic *topic)
 {
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        struct replica *replica = replica_find(m, topic->id, i);
+        const struct replica *replica = replica_find(m, topic->id, i);
         if (replica) replica_delete(replica);
     }
 }
@@ -96,7 +96,7 @@ static void apply_removed_topic(struct replica_manager *m, const struct image_to
 static void apply_topic_config(struct replica_manager *m, const struct image_topic *topic)
 {
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        struct replica *replica = replica_find(m, topic->id, i);
+        const struct replica *replica = replica_find(m, topic->id, i);
         if (replica && replica->partition.role != PARTITION_OFFLINE) replica_reconfigure(replica, topic);
     }
 }
@@ -116,7 +116,7 @@ static void take_rates(struct replica_manager *m)
 static void apply_broker_configs(struct replica_manager *m)
 {
     take_rates(m);
-    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
         const struct image_topic *topic = image_topic_by_id(m->image, replica->target.topic_id);
         if (topic && replica->partition.role != PARTITION_OFFLINE) replica_reconfigure(replica, topic);
     }
@@ -125,7 +125,7 @@ static void apply_broker_configs(struct replica_manager *m)
 /* To be called when brokers have changed: other replicas may now join an ISR, and leaders may have other addresses. */
 static void apply_brokers(struct replica_manager *m, const struct broker_list *brokers)
 {
-    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
         const struct fetch_target *target = &replica->target;
         const struct image_partition *now = image_partition_get(m->image, target->topic_id, target->partition);
         if (now && replica->partition.role == PARTITION_LEADER) assign(replica, now);
@@ -147,7 +147,7 @@ void replica_manager_apply(struct replica_manager *m, const struct image_delta *
 
 static void delete_unknown_replicas(struct replica_manager *m)
 {
-    for (struct replica *replica = replica_next(m, NULL), *next; replica; replica = next) {
+    for (const struct replica *replica = replica_next(m, NULL), *next; replica; replica = next) {
         next = replica_next(m, replica);
         if (!image_partition_get(m->image, replica->target.topic_id, replica->target.partition)) replica_delete(replica);
     }

@@ -47,7 +47,7 @@ static void add_in(struct traffic *traffic, int64_t messages, int64_t bytes)
     traffic->bytes_in += (uint64_t)bytes;
 }
 
-void replica_count_appended(struct replica *replica, int64_t messages, int64_t bytes)
+void replica_count_appended(const struct replica *replica, int64_t messages, int64_t bytes)
 {
     disk_log_count_written(replica->disk, bytes);
     ASSERT(messages > 0 && bytes > 0);
@@ -73,7 +73,7 @@ void replica_count_fetched(const struct replica_fetch *request)
     }
 }
 
-void replica_count_isr(struct replica *replica, int32_t before)
+void replica_count_isr(const struct replica *replica, int32_t before)
 {
     struct replica_counters *counters = &replica->manager->counters;
     int32_t now = isr_count(replica->partition.isr);

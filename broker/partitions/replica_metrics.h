@@ -35,10 +35,10 @@ struct topic_traffic *topic_traffic_ref(struct replica_counters *counters, struc
 void topic_traffic_unref(struct replica_counters *counters, struct topic_traffic *traffic);
 
 /* Counts a producer's batch that was appended. */
-void replica_count_appended(struct replica *replica, int64_t messages, int64_t bytes);
+void replica_count_appended(const struct replica *replica, int64_t messages, int64_t bytes);
 /* Counts the results of a request. */
 void replica_count_fetched(const struct replica_fetch *request);
 /* Counts a change of the in-sync set, which had `before` members. */
-void replica_count_isr(struct replica *replica, int32_t before);
+void replica_count_isr(const struct replica *replica, int32_t before);
 
 #endif

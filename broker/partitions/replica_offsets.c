@@ -82,7 +82,7 @@ static bool is_end_hidden(const struct replica_list_offset *request, const struc
     return !request->is_replica && !partition_is_end_known(&replica->partition);
 }
 
-static void search_time(struct replica_list_offset *request, struct replica *replica)
+static void search_time(struct replica_list_offset *request, const struct replica *replica)
 {
     struct plog_found_offset result = {.offset = -1};
     int64_t limit = search_limit(request, replica);
@@ -114,7 +114,7 @@ static enum kafka_error check_list_offset(const struct replica_list_offset *requ
 
 static void search(struct replica_list_offset *request)
 {
-    struct replica *replica = replica_find(request->manager, request->topic_id, request->partition);
+    const struct replica *replica = replica_find(request->manager, request->topic_id, request->partition);
     enum kafka_error error =
         replica ? check_list_offset(request, replica) : replica_absent_error(request->manager, request->topic_id, request->partition);
     if (error != KAFKA_NONE) {

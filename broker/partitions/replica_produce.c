@@ -14,6 +14,12 @@
 #define APPEND_BATCHES_MAX 64 /* of one partition in one append call */
 #define TIMEOUT_AGAIN_US   1000
 
+struct produce_part {
+    struct list produced; /* struct produce_partition: to be appended at the end of this turn */
+    struct list_node to_append;
+};
+REPLICA_PART(produce);
+
 struct produce_queue {
     struct batch_checker *checker;
     struct list to_append; /* replicas that have batches in `produced` */
@@ -136,16 +142,17 @@ static void read_producer(struct produce_partition *part)
     part->last_offset_delta = batch.last_offset_delta;
 }
 
-static void want_append(struct replica *replica)
+static void want_append(const struct replica *replica)
 {
-    if (!list_is_linked(&replica->to_append)) list_push_back(&replica->manager->produces->to_append, &replica->to_append);
+    if (!list_is_linked(&produce_part(replica)->to_append))
+        list_push_back(&replica->manager->produces->to_append, &produce_part(replica)->to_append);
     replica_manager_schedule(replica->manager);
 }
 
-static void enqueue(struct replica *replica, struct produce_partition *part)
+static void enqueue(const struct replica *replica, struct produce_partition *part)
 {
     part->buf = buf_ref(part->request->buf);
-    list_push_back(&replica->produced, &part->node);
+    list_push_back(&produce_part(replica)->produced, &part->node);
     part->replica = replica;
 }
 
@@ -180,7 +187,7 @@ static void take_faults(struct produce_partition *part, const struct batch_check
 
 static void end_check(struct produce_partition *part, struct batch_check *check)
 {
-    struct replica *replica = part->replica;
+    const struct replica *replica = part->replica;
     part->check = NULL;
     if (check->verdict.error == KAFKA_NONE) {
         take_checked(part, check);
@@ -232,7 +239,7 @@ static enum kafka_error check_place(const struct replica *replica, struct produc
     return error;
 }
 
-static void admit(struct replica *replica, struct produce_partition *part)
+static void admit(const struct replica *replica, struct produce_partition *part)
 {
     struct batch_check check = describe_check(replica, part);
     enqueue(replica, part);
@@ -246,7 +253,7 @@ static void admit(struct replica *replica, struct produce_partition *part)
 
 static void take_produce(struct replica_manager *m, struct produce_partition *part)
 {
-    struct replica *replica = replica_find(m, part->topic_id, part->partition);
+    const struct replica *replica = replica_find(m, part->topic_id, part->partition);
     m->counters.produce_batches++;
     read_producer(part);
     enum kafka_error error = replica ? check_place(replica, part) : replica_absent_error(m, part->topic_id, part->partition);
@@ -338,7 +345,7 @@ static void explain_full_disk(const struct replica *replica, struct produce_part
     explain_produce(part, reason);
 }
 
-static void acknowledge(struct replica *replica, struct produce_partition *part, const struct plog_batch *batch, enum err err,
+static void acknowledge(const struct replica *replica, struct produce_partition *part, const struct plog_batch *batch, enum err err,
                         int64_t now_us)
 {
     enum kafka_error error = error_of(batch->verdict, err);
@@ -365,7 +372,7 @@ static void acknowledge(struct replica *replica, struct produce_partition *part,
     replica_feed(replica, &event);
 }
 
-static enum kafka_error check_append(struct replica *replica, struct produce_partition *part)
+static enum kafka_error check_append(const struct replica *replica, struct produce_partition *part)
 {
     enum kafka_error error = check_place(replica, part);
     if (error != KAFKA_NONE) return error;
@@ -378,7 +385,7 @@ static enum kafka_error check_append(struct replica *replica, struct produce_par
 /* The first batch in the queue, or NULL if its check has not ended. */
 static struct produce_partition *next_checked(const struct replica *replica)
 {
-    LIST_FOR_EACH (&replica->produced, node) {
+    LIST_FOR_EACH (&produce_part(replica)->produced, node) {
         struct produce_partition *part = CONTAINER_OF(node, struct produce_partition, node);
         return part->check ? NULL : part;
     }
@@ -386,7 +393,7 @@ static struct produce_partition *next_checked(const struct replica *replica)
 }
 
 /* Takes up to APPEND_BATCHES_MAX batches from the queue. Refuses those that may no longer be appended. */
-static size_t collect_produce(struct replica *replica, struct produce_partition **parts, struct plog_batch *batches)
+static size_t collect_produce(const struct replica *replica, struct produce_partition **parts, struct plog_batch *batches)
 {
     struct produce_partition *part = NULL;
     size_t count = 0;
@@ -405,7 +412,7 @@ static size_t collect_produce(struct replica *replica, struct produce_partition 
     return count;
 }
 
-static void append_some(struct replica *replica, int64_t now_us)
+static void append_some(const struct replica *replica, int64_t now_us)
 {
     struct produce_partition *parts[APPEND_BATCHES_MAX];
     struct plog_batch batches[APPEND_BATCHES_MAX];
@@ -424,19 +431,19 @@ void replica_produce_append(struct replica_manager *m, int64_t now_us)
 {
     struct list_node *node = NULL;
     while ((node = list_pop_front(&m->produces->to_append)) != NULL) {
-        struct replica *replica = CONTAINER_OF(node, struct replica, to_append);
+        const struct replica *replica = replica_of_produce(CONTAINER_OF(node, struct produce_part, to_append));
         while (next_checked(replica)) append_some(replica, now_us);
     }
 }
 
-void replica_refuse_queued(struct replica *replica, enum kafka_error error)
+void replica_refuse_queued(const struct replica *replica, enum kafka_error error)
 {
-    LIST_FOR_EACH (&replica->produced, node) {
+    LIST_FOR_EACH (&produce_part(replica)->produced, node) {
         struct produce_partition *part = CONTAINER_OF(node, struct produce_partition, node);
         dequeue(part);
         settle_postponed(part, error);
     }
-    if (list_is_linked(&replica->to_append)) list_remove(&replica->to_append);
+    if (list_is_linked(&produce_part(replica)->to_append)) list_remove(&produce_part(replica)->to_append);
 }
 
 /* ---- all of them ---- */
@@ -470,3 +477,5 @@ void produce_queue_destroy(struct produce_queue *queue, struct env *env)
     producer_gaps_deinit(&queue->gaps);
     mem_free(queue);
 }
+
+void replica_produce_init(const struct replica *replica) { list_init(&produce_part(replica)->produced); }

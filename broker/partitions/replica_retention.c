@@ -3,6 +3,11 @@
 #include "common/checked.h"
 #include "common/mem.h"
 
+struct retention_part {
+    struct list_node to_retain;
+};
+REPLICA_PART(retention);
+
 struct retention {
     struct replica_manager *manager;
     struct env_timer retention, producers;
@@ -10,7 +15,7 @@ struct retention {
 };
 
 /* Tells the state machine of the partition where the log starts now. */
-static void tell_start(struct replica *replica)
+static void tell_start(const struct replica *replica)
 {
     if (plog_is_failed(replica->log))
         disk_log_on_error(replica->disk, "deleting old segments", ERR_IO);
@@ -36,7 +41,7 @@ enum kafka_error replica_check_new_start(const struct replica *replica, int64_t 
     return offset > replica_deletable_end(replica) ? KAFKA_NOT_LEADER_OR_FOLLOWER : KAFKA_NONE;
 }
 
-static void retain(struct replica *replica)
+static void retain(const struct replica *replica)
 {
     const struct replica_manager *m = replica->manager;
     if (m->is_closing || replica->partition.role == PARTITION_OFFLINE || plog_is_busy(replica->log)) return;
@@ -64,12 +69,12 @@ static void retain_unclaimed(void *manager, struct plog *log, int64_t high_water
 void replica_retain_dir(void *manager, struct log_dir *dir)
 {
     struct replica_manager *m = manager;
-    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
         if (replica->dir == dir) retain(replica);
     if (is_image_current(m)) log_dir_each_unclaimed(dir, retain_unclaimed, m);
 }
 
-static void expire_producers(struct replica *replica)
+static void expire_producers(const struct replica *replica)
 {
     if (replica->partition.role != PARTITION_OFFLINE && !plog_is_busy(replica->log)) plog_expire_producers(replica->log);
 }
@@ -77,7 +82,7 @@ static void expire_producers(struct replica *replica)
 static void on_producer_check(struct env_timer *timer, int64_t now_us)
 {
     const struct replica_manager *m = CONTAINER_OF(timer, struct retention, producers)->manager;
-    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) expire_producers(replica);
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) expire_producers(replica);
     replica_produce_expire_gaps(m);
     env_timer_set(m->env, timer, saturating_add_i64(now_us, m->options.producer_check_ms * 1000));
 }
@@ -85,28 +90,35 @@ static void on_producer_check(struct env_timer *timer, int64_t now_us)
 static void on_retention(struct env_timer *timer, int64_t now_us)
 {
     const struct replica_manager *m = CONTAINER_OF(timer, struct retention, retention)->manager;
-    for (struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
         retain(replica);
         if (m->options.counts_unflushed && partition_needs_flush(&replica->partition)) disk_log_flush(replica->disk);
     }
     env_timer_set(m->env, timer, saturating_add_i64(now_us, m->options.retention_check_ms * 1000));
 }
 
-void replica_retain_soon(struct replica *replica)
+void replica_retain_soon(const struct replica *replica)
 {
-    if (!list_is_linked(&replica->to_retain)) list_push_back(&replica->manager->retention->to_retain, &replica->to_retain);
+    if (!list_is_linked(&retention_part(replica)->to_retain))
+        list_push_back(&replica->manager->retention->to_retain, &retention_part(replica)->to_retain);
     replica_manager_schedule(replica->manager);
+}
+
+void replica_retain_cancel(const struct replica *replica)
+{
+    if (list_is_linked(&retention_part(replica)->to_retain)) list_remove(&retention_part(replica)->to_retain);
 }
 
 void replica_retain_queued(struct replica_manager *m)
 {
     struct list_node *node = NULL;
-    while ((node = list_pop_front(&m->retention->to_retain)) != NULL) retain(CONTAINER_OF(node, struct replica, to_retain));
+    while ((node = list_pop_front(&m->retention->to_retain)) != NULL)
+        retain(replica_of_retention(CONTAINER_OF(node, struct retention_part, to_retain)));
 }
 
 enum kafka_error replica_manager_advance_start(struct replica_manager *m, struct uuid topic_id, int32_t partition, int64_t offset)
 {
-    struct replica *replica = replica_find(m, topic_id, partition);
+    const struct replica *replica = replica_find(m, topic_id, partition);
     if (!replica) return replica_absent_error(m, topic_id, partition);
     enum kafka_error error = partition_check_leader(&replica->partition, -1);
     if (error == KAFKA_NONE) error = replica_check_new_start(replica, offset);

@@ -274,7 +274,7 @@ START_TEST(records_are_not_deleted_before_they_are_durable)
     struct producing p;
     world_begin(&w, 9, 1);
     world_create_topic(&w, "t", 1, 1, 1);
-    struct replica *replica = replica_find(w.manager, world_topic_id(&w, "t"), 0);
+    struct replica *replica = (struct replica *)(uintptr_t)replica_find(w.manager, world_topic_id(&w, "t"), 0);
     sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + SIM_SECOND);
     world_produce(&w, &p, "t", 0, 1, 3);
     ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
@@ -356,12 +356,12 @@ START_TEST(a_paused_leader_does_not_blame_its_followers)
     sim_run_for(w.sim, SIM_SECOND);
     world_fetched(&w, &f);
     replica_manager_release_fetch(&f.request);
-    ck_assert_ptr_null(replica_find(w.manager, world_topic_id(&w, "t"), partition)->alter);
+    ck_assert_int_eq(replica_find(w.manager, world_topic_id(&w, "t"), partition)->partition.proposal_state, PROPOSAL_NONE);
     ck_assert_int_eq(world_info(&w, "t", partition).high_watermark, 1);
     /* One that is silent from here on goes. */
     world_produce(&w, &p, "t", partition, 1, 1);
     sim_run_for(w.sim, 60 * SIM_SECOND);
-    ck_assert_ptr_nonnull(replica_find(w.manager, world_topic_id(&w, "t"), partition)->alter);
+    ck_assert_int_eq(replica_find(w.manager, world_topic_id(&w, "t"), partition)->partition.proposal_state, PROPOSAL_SENT);
     world_end(&w);
 }
 END_TEST

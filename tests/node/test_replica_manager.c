@@ -482,7 +482,8 @@ START_TEST(q_hw_a_new_leader_does_not_tell_the_end_before_it_knows_it)
     ck_assert_int_eq(list_offset(&w, "t", here, LIST_OFFSETS_EARLIEST).error, KAFKA_NONE);
     /* What it finds below the watermark of which it knows is true in any case. */
     ck_assert_int_eq(list_offset(&w, "t", here, 1).error, KAFKA_OFFSET_NOT_AVAILABLE);
-    replica_find(w.manager, world_topic_id(&w, "t"), here)->partition.high_watermark = 3;
+    struct replica *tampered = (struct replica *)(uintptr_t)replica_find(w.manager, world_topic_id(&w, "t"), here);
+    tampered->partition.high_watermark = 3;
     ck_assert_int_eq(list_offset(&w, "t", here, 1).error, KAFKA_NONE);
     ck_assert_int_eq(list_offset(&w, "t", here, 1).offset, 0);
     ck_assert_int_eq(list_offset(&w, "t", here, 1800000000000).error, KAFKA_OFFSET_NOT_AVAILABLE);
