@@ -37,16 +37,20 @@ bool cluster_has_endpoint(const struct image_broker *before, const Skiff__Regist
     return now && now->port == before->listeners[0].port && strcmp(now->host, before->listeners[0].host) == 0;
 }
 
-bool cluster_is_claim_proven(const struct image_broker *before, const Skiff__RegisterBrokerRequest *request)
+/* NULL if the broker still holds everything that it held in its last unfenced epoch. That is certain for the same process that registers
+ * again. Another process proves it by all the log directories that the broker had then, each written in that epoch, if nothing can have
+ * been lost in memory: the broker was shut down cleanly, or flushes before it acknowledges. */
+static const char *why_claim_fails(const struct image_broker *before, const Skiff__RegisterBrokerRequest *request)
 {
-    if (slice_equal(pb_slice(request->incarnation_id), slice_make(before->incarnation.bytes, 16))) return true;
-    if (!request->clean_shutdown && !before->is_flushing) return false;
+    if (slice_equal(pb_slice(request->incarnation_id), slice_make(before->incarnation.bytes, 16))) return NULL;
+    if (!request->clean_shutdown && !before->is_flushing) return "it did not shut down cleanly, and ran with log.flush.policy=os";
     /* All directories of that time are here, and none is an old copy: each has the last epoch in which the broker was unfenced. */
-    if (!cluster_has_directories(before, request)) return false;
-    if (MUTANT("old_copy_keeps_claim")) return true;
+    if (!cluster_has_directories(before, request)) return "one of its log directories is missing or new";
+    if (MUTANT("old_copy_keeps_claim")) return NULL;
     for (uint32_t i = 0; i < before->directory_count; i++)
-        if (directory_of(request, before->directories[i])->written_epoch < before->unfenced_epoch) return false;
-    return true;
+        if (directory_of(request, before->directories[i])->written_epoch < before->unfenced_epoch)
+            return "one of its log directories is an older copy";
+    return NULL;
 }
 
 static bool are_listeners_valid(const Skiff__RegisterBrokerRequest *request)
@@ -114,15 +118,20 @@ void cluster_register_broker(struct control *control, const Skiff__RegisterBroke
 {
     struct refusal refusal = check_registration(control, request, previous);
     if (is_refused(refusal)) {
+        refusal_log_write(&control->refusals, REFUSAL_REGISTRATION, "broker %d may not register: %.*s", request->broker_id,
+                          SLICE_ARG(refusal.message));
         refuse_broker(response->outcome, refusal);
         return;
     }
     const struct image_broker *before = image_broker_get(control->image, request->broker_id);
+    const char *doubt = before ? why_claim_fails(before, request) : NULL;
+    if (doubt)
+        refusal_log_write(&control->refusals, REFUSAL_REGISTRATION,
+                          "broker %d may have lost records, so its replicas no longer count as complete: %s", request->broker_id, doubt);
     /* The broker is fenced until it has recovered, so it leaves every ISR. It leaves the ELRs, too, if it cannot prove what it holds. */
     if (before)
-        replication_broker_leaves(control, request->broker_id,
-                                  cluster_is_claim_proven(before, request) ? BROKER_LEAVES_ISR : BROKER_LEAVES_ISR_AND_ELR,
-                                  request->damaged, request->n_damaged);
+        replication_broker_leaves(control, request->broker_id, doubt ? BROKER_LEAVES_ISR_AND_ELR : BROKER_LEAVES_ISR, request->damaged,
+                                  request->n_damaged);
     int64_t epoch = control->image->last_broker_epoch + 1;
     add_registration(control, request, epoch);
     response->broker_epoch = epoch;
@@ -178,15 +187,31 @@ static void shut_down(struct control *control, const struct image_broker *broker
     records_cut(control->records);
 }
 
+/* For a heartbeat that changes nothing: logs what the broker is waiting for, if anything. */
+static void explain_unchanged_broker(const struct control *control, const struct image_broker *broker,
+                                     const Skiff__BrokerHeartbeatRequest *request)
+{
+    const char *why = NULL;
+    if (request->want_shutdown && !broker->fenced) why = "may not end yet: another broker has not applied the moves of its leaderships";
+    if (!request->want_shutdown && broker->fenced)
+        why = request->applied_index < broker->registered_index ? "stays fenced: it has not applied the metadata up to its own registration"
+                                                                : "stays fenced: it reports that it is still starting";
+    if (why) refusal_log_write(&control->refusals, REFUSAL_FENCING, "broker %d (epoch %lld) %s", broker->id, (long long)broker->epoch, why);
+}
+
 void cluster_heartbeat(struct control *control, const Skiff__BrokerHeartbeatRequest *request, enum heartbeat_wish wish,
                        Skiff__BrokerHeartbeatResponse *response)
 {
     if (wish == HEARTBEAT_STALE) {
+        refusal_log_write(&control->refusals, REFUSAL_REGISTRATION,
+                          "a heartbeat of broker %d is refused: it has no registration with epoch %lld", request->broker_id,
+                          (long long)request->broker_epoch);
         response->outcome->error_code = KAFKA_STALE_BROKER_EPOCH;
         return;
     }
     const struct image_broker *broker = image_broker_get(control->image, request->broker_id);
     ASSERT(broker);
+    if (wish == HEARTBEAT_NOTHING) explain_unchanged_broker(control, broker, request);
     if (wish == HEARTBEAT_UNFENCE) unfence(control, broker);
     if (wish == HEARTBEAT_FENCE || wish == HEARTBEAT_LEAVE) cluster_fence_broker(control, broker->id);
     if (wish == HEARTBEAT_SHUT_DOWN) shut_down(control, broker);

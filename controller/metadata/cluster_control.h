@@ -22,10 +22,6 @@ enum previous_session { PREVIOUS_IS_GONE, PREVIOUS_MAY_LIVE };
 
 void cluster_register_broker(struct control *control, const Skiff__RegisterBrokerRequest *request, enum previous_session previous,
                              Skiff__RegisterBrokerResponse *response);
-/* Whether the broker still holds everything that it held in its last unfenced epoch. That is certain for the same process that registers
- * again. Another process proves it by all the log directories that the broker had then, each written in that epoch, if nothing can have
- * been lost in memory: the broker was shut down cleanly, or flushes before it acknowledges. */
-bool cluster_is_claim_proven(const struct image_broker *before, const Skiff__RegisterBrokerRequest *request);
 
 /* Whether the new process has every log directory of the previous one. A process locks its directories before it registers. So if the
  * previous connection has ended, too, this is evidence that the previous process is gone. */

@@ -10,6 +10,7 @@
 #include "common/prng.h"
 #include "controller/metadata/image.h"
 #include "controller/metadata/records.h"
+#include "controller/metadata/refusal_log.h"
 #include "proto/errors.h"
 
 /* From the static configuration of the controller that decides. Settings that must be alike on all nodes are in the metadata instead. */
@@ -34,6 +35,7 @@ struct control {
     const struct told_replicas *full;    /* replicas without disk space; may be NULL */
     const struct told_replicas *offline; /* replicas whose log directory is offline; may be NULL */
     const struct reach *reach;           /* brokers that are cut off; may be NULL */
+    struct refusal_log refusals;         /* out */
 };
 
 /* Why one item of a request is refused: a code and a text (in the arena, or static). KAFKA_NONE: it is not refused. */

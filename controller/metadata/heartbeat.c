@@ -147,6 +147,28 @@ int32_t heartbeats_next_lost(const struct heartbeats *heartbeats, const struct i
     return NO_BROKER;
 }
 
+bool heartbeats_has_evidence(const struct heartbeats *heartbeats, int32_t broker_id)
+{
+    const struct session *session = find_broker_session(heartbeats, broker_id);
+    return session && session->is_gone;
+}
+
+void heartbeats_explain(const struct heartbeats *heartbeats, const struct image *image, const struct refusal_log *log)
+{
+    MAP_FOR_EACH (&heartbeats->sessions, struct session, session) {
+        if (session->connection != NO_CONNECTION || is_session_over(heartbeats, session, log->now_us)) continue;
+        const struct image_broker *broker = image_broker_get(image, session->broker_id);
+        if (!broker || broker->fenced) continue;
+        refusal_log_write(
+            log, REFUSAL_FENCING,
+            "broker %d (epoch %lld) has no connection to this controller, but is fenced only after %lld ms of silence: %s:%u %s",
+            broker->id, (long long)broker->epoch, (long long)(heartbeats->timeout_us / 1000), broker->listeners[0].host,
+            broker->listeners[0].port,
+            session->timeout_only_until_us > log->now_us ? "has lately refused connections while the broker was running"
+                                                         : "does not refuse connections, so the broker may be running");
+    }
+}
+
 bool heartbeats_is_gone(const struct heartbeats *heartbeats, const struct image_broker *broker, int64_t now_us)
 {
     const struct session *session = find_broker_session(heartbeats, broker->id);

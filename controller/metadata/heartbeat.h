@@ -17,6 +17,7 @@
 #define SKIFF_CONTROLLER_METADATA_HEARTBEAT_H
 
 #include "controller/metadata/image.h"
+#include "controller/metadata/refusal_log.h"
 
 #define NO_CONNECTION 0
 #define NO_DIAL       0
@@ -62,6 +63,10 @@ void heartbeats_on_dialed(struct heartbeats *heartbeats, int32_t broker_id, uint
 void heartbeats_forgive(struct heartbeats *heartbeats, int64_t stalled_us);
 /* The next unfenced broker that is to be fenced now, from *at on; NO_BROKER at the end. */
 int32_t heartbeats_next_lost(const struct heartbeats *heartbeats, const struct image *image, uint32_t *at, int64_t now_us);
+/* Whether there is evidence that the broker is gone. */
+bool heartbeats_has_evidence(const struct heartbeats *heartbeats, int32_t broker_id);
+/* Logs for each unfenced broker without a connection why it is not fenced yet. */
+void heartbeats_explain(const struct heartbeats *heartbeats, const struct image *image, const struct refusal_log *log);
 /* Whether another process may take over the broker's registration. */
 bool heartbeats_is_gone(const struct heartbeats *heartbeats, const struct image_broker *broker, int64_t now_us);
 /* Whether the broker's session has a connection. */

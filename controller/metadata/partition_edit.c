@@ -5,6 +5,8 @@
 #include "common/mutant.h"
 #include "controller/metadata/told_replicas.h"
 
+#include <stdio.h>
+
 /* Looked up at each election, as in Kafka. A change of the file counts when the controller starts again. */
 static bool allows_unclean(const struct control *control, const struct image_topic *topic)
 {
@@ -19,6 +21,7 @@ void partition_edit_begin(struct partition_edit *edit, const struct control *con
     ASSERT(partition >= 0 && partition < topic->partition_count);
     *edit = (struct partition_edit){.image = image,
                                     .offline = control->offline,
+                                    .refusals = &control->refusals,
                                     .topic = topic,
                                     .partition = partition,
                                     .before = &topic->partitions[partition],
@@ -157,6 +160,38 @@ static void elect(struct partition_edit *edit)
     if (unclean != NO_LEADER) become_whole_isr(edit, unclean, true);
 }
 
+static const char *why_not_elected(const struct partition_edit *edit, int32_t broker_id)
+{
+    const struct image_broker *broker = image_broker_get(edit->image, broker_id);
+    if (!broker) return "is not registered";
+    if (is_offline(edit, broker_id)) return "has it in a log directory that failed";
+    if (may_lead(edit, broker_id))
+        return edit->after.leader == NO_LEADER ? "may lack acknowledged records, and unclean election is off" : "is not in sync";
+    if (broker->fenced) return "is fenced";
+    return broker->in_controlled_shutdown ? "is shutting down" : "is leaving";
+}
+
+void partition_edit_explain(const struct partition_edit *edit)
+{
+    const struct partition_state *after = &edit->after;
+    bool has_leader = after->leader != NO_LEADER;
+    char reasons[600] = "";
+    size_t used = 0;
+    for (uint32_t i = 0; i < (has_leader ? 1 : after->replica_count) && used < sizeof reasons; i++)
+        used += (size_t)snprintf(reasons + used, sizeof reasons - used, "%sbroker %d %s", i ? "; " : "", after->replicas[i],
+                                 why_not_elected(edit, after->replicas[i]));
+    refusal_log_write(edit->refusals, REFUSAL_ELECTION, "%s-%d %s: %s", edit->topic->name, edit->partition,
+                      has_leader ? "does not get its preferred leader" : "gets no leader", reasons);
+}
+
+/* Whether a running broker has a replica. If none has, the line about offline partitions (controller_news.c) says enough. */
+static bool has_running_replica(const struct partition_edit *edit)
+{
+    for (uint32_t i = 0; i < edit->after.replica_count; i++)
+        if (may_lead(edit, edit->after.replicas[i]) || is_offline(edit, edit->after.replicas[i])) return true;
+    return false;
+}
+
 /* ---- reassignment ---------------------------------------------------------------------------------------------------- */
 
 static void remove_all(int32_t *ids, uint32_t *count, struct node_ids gone)
@@ -277,6 +312,7 @@ bool partition_edit_finish(struct partition_edit *edit)
     complete_reassignment(edit);
     derive_elr(edit);
     elect(edit);
+    if (after->leader == NO_LEADER && has_running_replica(edit)) partition_edit_explain(edit);
     if (after->leader == NO_LEADER && after->isr_count > 0) { /* late fetches brought in only replicas whose directory is offline */
         after->isr_count = 0;
         derive_elr(edit);

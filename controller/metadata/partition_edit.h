@@ -33,6 +33,7 @@
 struct partition_edit {
     const struct image *image;
     const struct told_replicas *offline; /* replicas that may not lead */
+    const struct refusal_log *refusals;
     const struct image_topic *topic;
     int32_t partition;
     const struct image_partition *before;
@@ -61,5 +62,7 @@ bool partition_edit_revert(struct partition_edit *edit);
 bool partition_edit_finish(struct partition_edit *edit);
 /* Does the same, and adds the record of the change. */
 bool partition_edit_commit(struct partition_edit *edit, struct records *records);
+/* After the edit: logs for each replica that was wanted why it does not lead. */
+void partition_edit_explain(const struct partition_edit *edit);
 
 #endif

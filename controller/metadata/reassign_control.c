@@ -300,6 +300,7 @@ static struct refusal elect_one(struct control *control, const struct image_topi
     bool is_elected = partition_edit_commit(&edit, control->records);
     records_cut(control->records);
     if (is_elected) return NOT_REFUSED;
+    partition_edit_explain(&edit);
     return refuse_plainly(type == ELECTION_PREFERRED ? KAFKA_PREFERRED_LEADER_NOT_AVAILABLE : KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE);
 }
 

@@ -200,19 +200,18 @@ static enum kafka_error check_epochs(const struct image_partition *partition, in
     return KAFKA_NONE;
 }
 
-/* Whether the replica would be taken out of the ISR again at once. */
-static bool joins_in_vain(const struct control *control, const struct image_topic *topic, const Skiff__AlterPartitionItem *item,
-                          int32_t broker_id)
+/* NULL: the replica may be in the ISR. KIP-841, KIP-903: only a live incarnation that the leader has seen itself may join. */
+static const char *why_ineligible(const struct control *control, const struct image_topic *topic, int32_t partition,
+                                  const Skiff__IsrMember *member)
 {
-    if (node_ids_contain(image_isr(&topic->partitions[item->partition]), broker_id)) return false;
-    return !can_take_records(control, broker_id, topic, item->partition);
-}
-
-/* KIP-841, KIP-903: only a live incarnation that the leader has seen itself may join. */
-static bool may_be_in_isr(const struct image *image, const Skiff__IsrMember *member)
-{
-    const struct image_broker *broker = image_broker_get(image, member->broker_id);
-    return image_broker_is_active(broker) && member->broker_epoch == broker->epoch;
+    int32_t id = member->broker_id;
+    const struct image_broker *broker = image_broker_get(control->image, id);
+    if (!broker) return "is not registered";
+    if (!image_broker_is_active(broker)) return broker->fenced ? "is fenced" : "is shutting down";
+    if (member->broker_epoch != broker->epoch) return "has registered again since the leader heard from it";
+    /* A replica that cannot take records would be taken out of the ISR again at once. */
+    if (node_ids_contain(image_isr(&topic->partitions[partition]), id) || can_take_records(control, id, topic, partition)) return NULL;
+    return reach_is_cut_off(control->reach, id) ? "is cut off" : "has no disk space";
 }
 
 static enum kafka_error check_isr(const struct control *control, const struct image_topic *topic, const Skiff__AlterPartitionItem *item,
@@ -227,8 +226,13 @@ static enum kafka_error check_isr(const struct control *control, const struct im
     }
     if (!node_ids_contain((struct node_ids){isr, (uint32_t)item->n_isr}, partition->leader)) return KAFKA_INVALID_REQUEST;
     if (item->recovering && (item->n_isr > 1 || !partition->recovering)) return KAFKA_INVALID_REQUEST;
-    for (uint32_t i = 0; i < item->n_isr; i++)
-        if (!may_be_in_isr(control->image, item->isr[i]) || joins_in_vain(control, topic, item, isr[i])) return KAFKA_INELIGIBLE_REPLICA;
+    for (uint32_t i = 0; i < item->n_isr; i++) {
+        const char *why = why_ineligible(control, topic, item->partition, item->isr[i]);
+        if (!why) continue;
+        refusal_log_write(&control->refusals, REFUSAL_ISR, "%s-%d does not get the ISR that its leader proposes: broker %d %s", topic->name,
+                          item->partition, isr[i], why);
+        return KAFKA_INELIGIBLE_REPLICA;
+    }
     return KAFKA_NONE;
 }
 

@@ -68,6 +68,7 @@ struct operation {
     uint64_t connection;  /* the one that the request came on */
     int64_t broker_id;    /* the broker that the request is about */
     bool is_shutdown;     /* a heartbeat that starts a controlled shutdown */
+    bool has_evidence;    /* a fence that did not wait for the session timeout */
 };
 
 /* ---- the node -------------------------------------------------------------------------------------------------------- */
@@ -203,6 +204,8 @@ void news_on_committed(struct controller_node *node, int64_t now_us);
 void news_on_change(struct controller_node *node, const Skiff__ForwardRequest *request, struct slice change);
 /* Warns if the metadata still has an old setting that overrules the file. */
 void news_begin_office(struct controller_node *node);
+/* For the decisions of this moment. */
+struct refusal_log news_refusals(const struct controller_node *node);
 /* Writes the log lines for what was collected. */
 void news_end_office(struct controller_node *node);
 

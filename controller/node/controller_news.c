@@ -29,6 +29,7 @@ struct news {
     int64_t told_us;
     struct news_list lists[NEWS_KINDS];
     struct log_limit changes, compacted;
+    struct refusal_history *refusals;
 };
 
 /* ---- partitions ------------------------------------------------------------------------------------------------------ */
@@ -197,6 +198,11 @@ void news_begin_office(struct controller_node *node)
         "--entity-type brokers --entity-default --delete-config unclean.leader.election.enable");
 }
 
+struct refusal_log news_refusals(const struct controller_node *node)
+{
+    return (struct refusal_log){node->news->refusals, env_logger(node->env), env_now_us(node->env)};
+}
+
 void news_end_office(struct controller_node *node)
 {
     env_timer_clear(node->env, &node->news->timer);
@@ -209,6 +215,7 @@ void news_create(struct controller_node *node)
 {
     node->news = mem_alloc(sizeof *node->news);
     node->news->node = node;
+    node->news->refusals = refusal_history_create();
     node->news->told_us = INT64_MIN;
     env_timer_init(&node->news->timer, on_news_timer);
 }
@@ -216,5 +223,6 @@ void news_create(struct controller_node *node)
 void news_destroy(struct controller_node *node)
 {
     env_timer_clear(node->env, &node->news->timer);
+    refusal_history_destroy(node->news->refusals);
     mem_free(node->news);
 }

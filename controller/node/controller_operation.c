@@ -94,6 +94,7 @@ struct control operation_control(struct operation *operation)
                             .prng = &node->prng,
                             .arena = &operation->arena,
                             .records = &operation->records,
+                            .refusals = news_refusals(node),
                             .full = full,
                             .offline = &node->offline,
                             .reach = &node->reach};

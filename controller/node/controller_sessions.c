@@ -32,12 +32,20 @@ static void decide_fence(struct operation *operation)
     uint32_t at = 0;
     for (int32_t id; (id = heartbeats_next_lost(&node->heartbeats, &node->image, &at, env_now_us(node->env))) != NO_BROKER;)
         if (id == operation->broker_id) cluster_fence_broker(&control, id);
+    operation->has_evidence = heartbeats_has_evidence(&node->heartbeats, (int32_t)operation->broker_id);
 }
 
 static void fence_committed(struct operation *operation, int64_t now_us)
 {
     struct controller_node *node = operation->controller;
-    log_line(env_logger(node->env), LOG_WARN, "controller", "broker %d is fenced: it is gone or silent", (int32_t)operation->broker_id);
+    int32_t id = (int32_t)operation->broker_id;
+    if (operation->has_evidence)
+        log_line(env_logger(node->env), LOG_WARN, "controller",
+                 "broker %d is fenced: its connection has ended, and its port refuses new ones", id);
+    else
+        log_line(env_logger(node->env), LOG_WARN, "controller",
+                 "broker %d is fenced: it has sent no heartbeat for %lld ms (broker.session.timeout.ms)", id,
+                 (long long)(node->heartbeats.timeout_us / 1000));
     sessions_update(node, now_us);
     controller_retry_held(node);
 }
@@ -140,6 +148,9 @@ void sessions_update(struct controller_node *node, int64_t now_us)
     uint64_t dial;
     for (int32_t id; (id = heartbeats_next_dial(&node->heartbeats, &node->image, &dial, now_us)) != NO_BROKER;) dial_broker(node, id, dial);
     fence_lost(node, now_us);
+    struct refusal_log refusals = news_refusals(node);
+    heartbeats_explain(&node->heartbeats, &node->image, &refusals);
+    refusal_log_tick(&refusals);
     int64_t deadline = min_i64(heartbeats_deadline_us(&node->heartbeats, &node->image), controller_held_until_us(node));
     node->session_timer_us = min_i64(max_i64(deadline, now_us + UPDATE_AGAIN_US), now_us + TICK_US);
     env_timer_set(node->env, &node->session_timer, node->session_timer_us);

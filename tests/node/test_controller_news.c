@@ -1,5 +1,6 @@
 /* What the active controller's log tells an operator: who changed what, and what became of partitions. */
 #include "common/config/config.h"
+#include "common/log_limit.h"
 #include "controller/node/change_text.h"
 #include "tests/node/fixture/controllers.h"
 #include "tests/unit/suite.h"
@@ -69,6 +70,7 @@ START_TEST(leaders_that_move_and_partitions_without_any_are_told_together)
     sim_run_for(cluster.sim, 8 * SIM_SECOND);
     ck_assert_told("INFO 30 partitions have other leaders: wide-");
     ck_assert_told(" and 25 more");
+    ck_assert_told("is fenced: its connection has ended, and its port refuses new ones");
     ck_assert_told("ERROR 10 partitions are offline until brokers with all their records are back: single-");
     char needed[32];
     snprintf(needed, sizeof needed, "(broker %d)", killed);
@@ -77,11 +79,12 @@ START_TEST(leaders_that_move_and_partitions_without_any_are_told_together)
     ck_assert(sim_wait(cluster.sim, controllers_are_settled, &cluster, 10 * SIM_SECOND));
     sim_run_for(cluster.sim, 8 * SIM_SECOND);
     ck_assert_told("INFO 10 partitions are online again: single-");
+    ck_assert_msg(count_lines("(epoch ") + count_lines("gets no leader") == 0, "a plain restart needs no explanation:\n%s", lines);
     controllers_end(&cluster);
 }
 END_TEST
 
-/* It led all the time what only it has, and leaves and comes back within milliseconds when it is heard of again. */
+/* A broker that is cut off keeps the partitions that only it has. When it returns, it is fenced for a few milliseconds. */
 START_TEST(a_gap_in_the_network_is_no_news_of_what_nobody_else_has)
 {
     struct controllers cluster;
@@ -103,7 +106,7 @@ START_TEST(a_gap_in_the_network_is_no_news_of_what_nobody_else_has)
 }
 END_TEST
 
-/* It comes back with another disk, and nobody has what was on the first. */
+/* The broker comes back with a new disk, and no other broker has its records. */
 START_TEST(partitions_whose_last_complete_replica_is_gone_are_told_with_the_way_out)
 {
     struct controllers cluster;
@@ -118,6 +121,8 @@ START_TEST(partitions_whose_last_complete_replica_is_gone_are_told_with_the_way_
     sim_run_for(cluster.sim, 8 * SIM_SECOND);
     ck_assert_told("ERROR 3 partitions have no replica left that proves to have all records");
     ck_assert_told("kafka-leader-election.sh --election-type unclean");
+    ck_assert_told("its replicas no longer count as complete: one of its log directories is missing or new");
+    ck_assert_uint_eq(count_lines("may lack acknowledged records, and unclean election is off"), 3);
     ck_assert_uint_eq(count_lines("online again"), 0);
     controllers_end(&cluster);
 }
@@ -162,7 +167,7 @@ START_TEST(a_thousand_topics_make_one_line)
 }
 END_TEST
 
-/* It was on when the cluster was born, and has gone from the file since. */
+/* The setting was on when the cluster was created, and has been removed from the file since. */
 START_TEST(an_unclean_setting_of_the_metadata_is_told_with_the_way_to_remove_it)
 {
     struct controllers cluster;
@@ -187,6 +192,103 @@ START_TEST(an_unclean_setting_of_the_metadata_is_told_with_the_way_to_remove_it)
 }
 END_TEST
 
+/* ---- refusals ---- */
+
+/* Returns a broker whose node is not the active controller. */
+static struct model_broker *begin_listening(struct controllers *cluster)
+{
+    controllers_start(cluster, 3, 6);
+    listen_to(cluster);
+    return &cluster->brokers[(controllers_leader(cluster) + 1) % 3];
+}
+
+static const struct {
+    int8_t type; /* 0: preferred, 1: unclean */
+    int16_t replicas;
+    bool is_back; /* the broker has started again; a model broker never catches up */
+    const char *outcome, *reason;
+} ELECTIONS[] = {
+    {0, 3, false, "does not get its preferred leader", "is fenced"},
+    {0, 3, true, "does not get its preferred leader", "is not in sync"},
+    {1, 1, false, "gets no leader", "is fenced"},
+};
+
+START_TEST(refused_elections_are_explained_within_a_limit)
+{
+    struct controllers cluster;
+    struct model_broker *broker = begin_listening(&cluster);
+    controllers_create_topic(&cluster, "t", 90, ELECTIONS[_i].replicas, KAFKA_NONE);
+    sim_node_crash(broker->host.node, SIM_CRASH_PROCESS);
+    sim_run_for(cluster.sim, SIM_SECOND);
+    if (ELECTIONS[_i].is_back) sim_node_start(broker->host.node);
+    ck_assert(sim_wait(cluster.sim, controllers_are_settled, &cluster, 10 * SIM_SECOND));
+    struct elect_leaders_request request = {.election_type = ELECTIONS[_i].type, .topic_partitions_count = -1};
+    struct elect_leaders_response response;
+    for (int i = 0; i < 5; i++) controllers_forward(&cluster, controllers_leader(&cluster), API_ELECT_LEADERS, 2, &request, &response);
+    char line[100];
+    snprintf(line, sizeof line, "%s: broker %d %s", ELECTIONS[_i].outcome, broker->id, ELECTIONS[_i].reason);
+    ck_assert_uint_eq(count_lines(line), LOG_LIMIT_LINES);
+    sim_run_for(cluster.sim, LOG_LIMIT_INTERVAL_US + 2 * SIM_SECOND);
+    ck_assert_told("refused elections of partition leaders: 10 more");
+    controllers_end(&cluster);
+}
+END_TEST
+
+START_TEST(a_broker_that_stays_fenced_is_explained_once_a_minute)
+{
+    struct controllers cluster;
+    struct model_broker *broker = begin_listening(&cluster);
+    broker->is_starting = true;
+    sim_run_for(cluster.sim, 2 * SIM_SECOND);
+    ck_assert_uint_eq(count_lines("stays fenced"), 0);
+    sim_run_for(cluster.sim, 55 * SIM_SECOND);
+    ck_assert_told("stays fenced: it reports that it is still starting");
+    sim_run_for(cluster.sim, 10 * SIM_SECOND);
+    ck_assert_uint_eq(count_lines("stays fenced"), 2);
+    controllers_end(&cluster);
+}
+END_TEST
+
+START_TEST(a_fence_that_waits_for_the_timeout_is_explained)
+{
+    struct controllers cluster;
+    struct model_broker *broker = begin_listening(&cluster);
+    sim_node_pause(broker->host.node);
+    sim_net_cut(cluster.sim, broker->host.node, NULL);
+    sim_run_for(cluster.sim, 5 * SIM_SECOND);
+    ck_assert_told("but is fenced only after 9000 ms of silence");
+    ck_assert_told(":9092 does not refuse connections");
+    sim_run_for(cluster.sim, 5 * SIM_SECOND);
+    ck_assert_told("is fenced: it has sent no heartbeat for 9000 ms");
+    controllers_end(&cluster);
+}
+END_TEST
+
+START_TEST(a_shutdown_that_waits_for_another_broker_is_explained)
+{
+    struct controllers cluster;
+    struct model_broker *broker = begin_listening(&cluster);
+    sim_node_pause(cluster.brokers[(broker->id + 1) % 3].host.node);
+    broker->wants_shutdown = true;
+    sim_run_for(cluster.sim, 6 * SIM_SECOND);
+    ck_assert_told("may not end yet: another broker has not applied");
+    controllers_end(&cluster);
+}
+END_TEST
+
+START_TEST(a_second_process_with_the_same_id_is_explained)
+{
+    struct controllers cluster;
+    struct model_broker *broker = begin_listening(&cluster);
+    broker->epoch = 777;
+    broker->incarnation++;
+    sim_run_for(cluster.sim, 5 * SIM_SECOND);
+    ck_assert_told("it has no registration with epoch 777");
+    ck_assert_told("may not register: Another broker is registered with id");
+    controllers_end(&cluster);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -197,6 +299,11 @@ int main(void)
         TEST(an_unclean_setting_of_the_metadata_is_told_with_the_way_to_remove_it),
         TEST(values_that_may_be_secret_are_not_told),
         TEST(a_thousand_topics_make_one_line),
+        TEST_LOOP(refused_elections_are_explained_within_a_limit, 0, COUNT_OF(ELECTIONS)),
+        TEST(a_broker_that_stays_fenced_is_explained_once_a_minute),
+        TEST(a_fence_that_waits_for_the_timeout_is_explained),
+        TEST(a_shutdown_that_waits_for_another_broker_is_explained),
+        TEST(a_second_process_with_the_same_id_is_explained),
     };
     return check_main("controller_news", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -36,7 +36,8 @@ static inline void meta_init(struct meta *meta, uint64_t seed)
     prng_init(&meta->prng, seed);
     arena_init(&meta->arena, SIZE_MAX);
     records_init(&meta->records);
-    meta->control = (struct control){&meta->image, &meta->settings, &meta->prng, &meta->arena, &meta->records, NULL, NULL, NULL, NULL};
+    meta->control = (struct control){
+        .image = &meta->image, .settings = &meta->settings, .prng = &meta->prng, .arena = &meta->arena, .records = &meta->records};
 }
 
 static inline void meta_deinit(struct meta *meta)

@@ -149,8 +149,17 @@ START_TEST(p_pe_alter_partition_is_compare_and_set)
 }
 END_TEST
 
+static void keep_last_line(void *line, enum log_level level, const char *component, const char *text)
+{
+    (void)level, (void)component;
+    snprintf(line, LOG_LINE_MAX, "%s", text);
+}
+
 START_TEST(p_isr_only_live_incarnations_join)
 {
+    char line[LOG_LINE_MAX] = "";
+    struct logger logger = {.sink = keep_last_line, .context = line};
+    meta.control.refusals = (struct refusal_log){.history = refusal_history_create(), .logger = &logger};
     int32_t leader = 0;
     const struct image_partition *p = one_partition(1, &leader);
     int32_t second = image_replicas(p).ids[1], third = image_replicas(p).ids[2];
@@ -159,9 +168,13 @@ START_TEST(p_isr_only_live_incarnations_join)
     meta_fence(&meta, third);
     isr = (struct alter){.broker_id = leader, .leader_epoch = -1, .partition_epoch = -1, .isr = {leader, second, third}, .isr_count = 3};
     ck_assert_msg(meta_alter(&meta, "t", 0, &isr) == KAFKA_INELIGIBLE_REPLICA, "fenced");
+    ck_assert(strstr(line, "t-0 does not get the ISR") && strstr(line, "is fenced"));
     meta_heartbeat(&meta, third, false, false);
     isr.member_epoch = 1;
     ck_assert_msg(meta_alter(&meta, "t", 0, &isr) == KAFKA_INELIGIBLE_REPLICA, "an older incarnation");
+    ck_assert_ptr_nonnull(strstr(line, "has registered again"));
+    refusal_history_destroy(meta.control.refusals.history);
+    meta.control.refusals = (struct refusal_log){0};
     isr.member_epoch = 0;
     ck_assert_int_eq(meta_alter(&meta, "t", 0, &isr), KAFKA_NONE);
     ck_assert_uint_eq(p->isr_count, 3);
