@@ -14,10 +14,10 @@
 struct stream_options {
     const char *bootstrap, *topic;
     int32_t partitions, replicas;
-    uint64_t lines_min;             /* finish only after so many */
+    uint64_t lines_min;             /* the stream does not finish before it has sent so many lines */
     uint64_t lines_per_s;           /* pace until the end is asked for; 0: as fast as it goes */
     const char *min_insync;         /* min.insync.replicas of the topic */
-    const char *request_timeout_ms; /* after which the client gives up on a node that does not answer */
+    const char *request_timeout_ms; /* after this time the client gives up on a node */
 };
 
 struct stream_reader {
@@ -59,11 +59,11 @@ void stream_deinit(struct stream *s);
 void stream_start(struct stream *s);
 /* Gaps are measured from here. */
 void stream_mark(struct stream *s);
-/* Until every partition has acknowledged a record that was sent after the call; false after timeout_ms. */
+/* Waits until every partition has acknowledged a record that was sent after the call. Returns false after timeout_ms. */
 bool stream_await_acks(struct stream *s, int timeout_ms);
 /* "Topic: ... Partition: 0  Leader: 2  Replicas: 2,0,1  Isr: 0,1" for each partition. */
 bool stream_describe(struct stream *s, FILE *out);
-/* Until every partition has a leader and `members` in-sync replicas; false after timeout_ms. */
+/* Waits until every partition has a leader and `members` in-sync replicas. Returns false after timeout_ms. */
 bool stream_await_isr(struct stream *s, int members, int timeout_ms);
 void stream_print_gaps(struct stream *s, FILE *out);
 /* Sends up to lines_min, flushes, lets the live readers catch up and reads all again from offset 0. */

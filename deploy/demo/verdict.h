@@ -47,7 +47,8 @@ void verdict_acked(struct verdict *v, uint32_t number, int32_t partition, int64_
 /* `number` is what the record's header says; UINT32_MAX when it has none. */
 void verdict_read(struct verdict *v, enum reader_id reader, uint32_t number, int32_t partition, int64_t offset, struct slice key,
                   struct slice value);
-/* What a reader that has read everything must have seen.  True when nothing is wrong.  Once for each reader: it closes the digests. */
+/* Compares the records of a reader that has finished with those that were sent. Returns true if nothing is wrong. Call it only once for
+ * each reader: it closes the digests. */
 bool verdict_judge(struct verdict *v, enum reader_id reader, struct verdict_result *result);
 
 #endif

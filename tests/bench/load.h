@@ -6,9 +6,9 @@
 
 enum { PATIENCE_US = 120000000, RETRY_US = 1000 };
 
-/* Decimal; anything else is a mistake of the script. */
+/* Parses a decimal number. Any other text is a bug in the calling script. */
 int64_t load_number(const char *text);
-/* The exit code of a command that failed. */
+/* Reports what has failed, and returns the command's exit status. */
 int load_fail(const char *what);
 
 /* ---- load_groups.c ---- */

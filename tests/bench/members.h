@@ -7,7 +7,7 @@
 
 struct member {
     struct wire wire;
-    char id[128]; /* "": the coordinator gives it one */
+    char id[128]; /* empty until the coordinator has given the member an id */
     enum { MEMBER_OUTSIDE, MEMBER_JOINING, MEMBER_SYNCING, MEMBER_STABLE, MEMBER_BEATING } phase;
     int32_t generation;
 };
@@ -16,9 +16,9 @@ struct members {
     struct member *list;
     int count;
     int poller;
-    int32_t newest; /* generation */
-    int stable;     /* members in it */
-    int round;      /* a part of each member's subscription: whoever joins again brings news, which starts a rebalance */
+    int32_t newest; /* the newest generation */
+    int stable;     /* members that have synced in that generation */
+    int round;      /* a number in each subscription; it changes so that joining again starts a rebalance */
 };
 
 /* Connects to the group's coordinator, waiting until there is one. */
@@ -26,7 +26,7 @@ bool members_open(struct members *m, const char *address, const char *group, int
 void members_close(struct members *m);
 /* Every member joins (again); true when all are stable in one generation. */
 bool members_rebalance(struct members *m);
-/* A heartbeat of each, all answered. False: somebody must join again. */
+/* Sends a heartbeat for each member and waits for the answers. Returns false if a member must join again. */
 bool members_beat(struct members *m);
 
 #endif

@@ -27,7 +27,7 @@ struct buf *raw_frame(int16_t key, int16_t version, struct slice body);
 bool raw_describe(const char *address, const char *topic, struct raw_topic *out);
 void raw_topic_deinit(struct raw_topic *topic);
 const char *raw_leader_address(const struct raw_topic *topic, int32_t partition);
-/* The topic's Kafka error, or RAW_NO_ANSWER. */
+/* Returns Kafka's error code for the topic, or RAW_NO_ANSWER. */
 int raw_create_topic(const char *address, const char *topic, int32_t partitions, int16_t replicas);
 /* A whole Produce frame, acks as given: one batch of `records` records of `size` bytes each, to partition 0. */
 struct buf *raw_produce_frame(const char *topic, int16_t acks, int32_t records, size_t size);
@@ -35,7 +35,7 @@ struct buf *raw_produce_frame(const char *topic, int16_t acks, int32_t records, 
 int raw_produce_error(const struct buf *answer);
 /* The body of a Fetch of one partition, v4 (before zstd, before sessions) or v11. */
 void raw_put_fetch(struct writer *body, int16_t version, const char *topic, int32_t partition, int64_t offset, int32_t bytes_max);
-/* The group's coordinator; asks until there is one. False: the time is up. */
+/* Asks for the group's coordinator until there is one. Returns false when the time is up. */
 bool raw_await_coordinator(const char *address, const char *group, char coordinator[RAW_ADDRESS_MAX]);
 /* How many of the partitions that the broker at `address` leads answer ListOffsets without an error. */
 int32_t raw_count_serving(const char *address, const char *topic, const struct raw_topic *about);

@@ -1,4 +1,4 @@
-/* What each harness defines: libFuzzer calls it, and so does replay.c.  Returns 0; a fault ends the process. */
+/* The function that each harness defines. libFuzzer and replay.c call it. It returns 0; a fault ends the process. */
 #ifndef SKIFF_TESTS_FUZZ_FUZZ_H
 #define SKIFF_TESTS_FUZZ_FUZZ_H
 

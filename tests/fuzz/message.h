@@ -4,8 +4,8 @@
 
 #include "gen/kmsg.h"
 
-/* The first two bytes choose the message and its version, the rest is the message.  `choices` holds `count` messages.
- * What decodes stays within its budget, prints, encodes, and comes back the same. */
+/* The first two bytes choose one of the `count` messages in `choices` and its version. The rest is decoded as that message. If that
+ * succeeds, the message must stay within its memory budget, print, and be the same after encoding and decoding. */
 void fuzz_message(const enum kmsg *choices, size_t count, const uint8_t *data, size_t size);
 
 #endif

@@ -1,5 +1,5 @@
-/* A strict reader of Prometheus text (format 0.0.4), for tests: what it takes, Prometheus takes. Each family has HELP and TYPE, once,
- * before its samples, which stand together; no series comes twice; histograms add up. */
+/* A reader of Prometheus text (format 0.0.4) for tests, stricter than Prometheus. Each family must have HELP and TYPE once, followed by all
+ * its samples. No series may come twice, and histograms must add up. */
 #ifndef SKIFF_TESTS_INTEGRATION_EXPOSITION_H
 #define SKIFF_TESTS_INTEGRATION_EXPOSITION_H
 
@@ -13,13 +13,13 @@
 #define EXPOSITION_NAME_MAX     256
 
 struct exposition {
-    char error[512]; /* "" : it is well formed */
+    char error[512]; /* empty if the text is well formed */
     size_t line;
-    char families[EXPOSITION_FAMILIES_MAX][EXPOSITION_NAME_MAX]; /* the last one is open */
+    char families[EXPOSITION_FAMILIES_MAX][EXPOSITION_NAME_MAX]; /* samples belong to the last one */
     char type[16], helped[EXPOSITION_NAME_MAX];
     size_t family_count, sample_count;
     struct {
-        const char *at; /* in the text: name and labels */
+        const char *at; /* where its name and labels are in the text */
         size_t size;
         double value;
     } samples[EXPOSITION_SERIES_MAX];
@@ -39,7 +39,7 @@ static inline size_t exposition_name(const char *at)
     return *at && strchr(first, *at) ? strspn(at, rest) : 0;
 }
 
-/* "{a="b",...}"; 0: malformed. */
+/* Returns the length of the labels {a="b",...}, or 0 if they are malformed. */
 static inline size_t exposition_labels(const char *at)
 {
     const char *p = at;

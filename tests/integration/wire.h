@@ -17,19 +17,19 @@ struct wire {
     int32_t correlation; /* of the last request */
 };
 
-/* How the peer took what was sent. */
+/* What the peer did after a request. */
 enum wire_outcome { WIRE_ANSWERED, WIRE_CLOSED, WIRE_SILENT };
 
-/* "HOST:PORT".  False when nobody listens there or the time is up. */
+/* Connects to "HOST:PORT". Returns false if nothing listens there or the time is up. */
 bool wire_open(struct wire *w, const char *address, int timeout_ms);
 void wire_close(struct wire *w);
-/* All bytes, or false. */
+/* Returns false unless all bytes were sent. */
 bool wire_send(struct wire *w, struct slice bytes);
-/* One frame with a request header: v2 (flexible) or v1. */
+/* Sends one frame with a request header: v2 (flexible) or v1. */
 bool wire_send_request(struct wire *w, int16_t key, int16_t version, bool flexible, struct slice body);
-/* The next whole frame without its length; *frame is one reference, NULL unless WIRE_ANSWERED. */
+/* Receives the next frame, without its length. The caller owns *frame, which is NULL unless the result is WIRE_ANSWERED. */
 enum wire_outcome wire_receive(struct wire *w, struct buf **frame);
-/* Request and answer; NULL on any failure.  *body reads the answer after its header and borrows from the frame. */
+/* Sends a request and returns the frame of its answer, or NULL. *body borrows from the frame, and begins after the header. */
 struct buf *wire_call(struct wire *w, int16_t key, int16_t version, bool flexible, struct slice body, struct reader *answer);
 
 /* Strings and arrays as the older versions write them; a null string writes as null. */
@@ -42,9 +42,9 @@ struct slice wire_get_compact_string(struct reader *r);
 uint32_t wire_get_compact_count(struct reader *r);
 void wire_skip_tags(struct reader *r);
 
-/* A record batch: its header, then `records` records by the caller, then its length, then its CRC. */
+/* To write a record batch: begin it, write its `records` records, then fill in its length and last its CRC. */
 enum { WIRE_BATCH_LENGTH_AT = 8, WIRE_BATCH_CRC_AT = 17 };
-/* Returns where it begins. */
+/* Returns the position of the batch in the writer. */
 size_t wire_begin_batch(struct writer *w, int32_t records);
 void wire_end_batch(struct writer *w, size_t start);
 void wire_seal_batch(struct writer *w, size_t start);

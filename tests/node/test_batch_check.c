@@ -1,4 +1,4 @@
-/* broker/partitions/batch_check: valid or not, and in the topic's codec. */
+/* broker/partitions/batch_check: batches are validated, and converted to the topic's codec. */
 #include "broker/partitions/batch_check.h"
 #include "common/mem.h"
 #include "proto/records/record_walk.h"

@@ -1,4 +1,4 @@
-/* A broker's link to a controller that says what the test wants: what the broker tells, and what its lease makes of the answers. */
+/* A broker's channel to a scripted controller: what its heartbeats report, and how the answers change its lease. */
 #include "tests/node/fixture/partitions.h"
 #include "tests/unit/suite.h"
 

@@ -1,4 +1,4 @@
-/* Three whole nodes, one of which loses its network for a moment and without a sign. Who decides what is in test_controller_sessions.c. */
+/* Three whole nodes, one of which silently loses its network for a moment. test_controller_sessions.c tests the controller's part. */
 #include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"

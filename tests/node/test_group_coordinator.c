@@ -1,5 +1,5 @@
-/* The group coordinators of whole nodes in the simulator: who has a group, what outlives its coordinator, and what those who wait
- * are told when it goes. What one coordinator does by itself is in test_group.c and test_group_offsets.c. */
+/* The group coordinators of whole nodes: which node has a group, which state survives a failover, and how waiting requests are answered
+ * then. test_group.c and test_group_offsets.c test a coordinator by itself. */
 #include "tests/node/fixture/nodes.h"
 
 #include "broker/groups/group_coordinator.h"

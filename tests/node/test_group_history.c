@@ -1,4 +1,4 @@
-/* The judge of simulated groups is judged: it accepts what may be and finds what may not. */
+/* The checker of simulated groups must accept legal histories and reject illegal ones. */
 #include "tests/sim/member.h"
 #include "tests/unit/suite.h"
 

@@ -1,5 +1,5 @@
-/* Torn or rotten: every subset of the sectors that no flush had covered may be lost, and the log comes back by itself, with all
- * that was flushed and as much more as is whole; but what was flushed and is wrong is never cut. */
+/* Any subset of the unflushed sectors may be lost. The log must then recover all flushed batches, and the whole batches that follow them.
+ * Damage in flushed data must never be cut off. */
 #include "common/prng.h"
 #include "tests/node/fixture/log.h"
 #include "tests/unit/suite.h"

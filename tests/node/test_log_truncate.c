@@ -1,4 +1,4 @@
-/* The broker has one loop: a follower that cuts its log must not keep it from everything else while a large segment is read. */
+/* A follower that truncates a large segment must not block the broker's loop while it reads that segment. */
 #include "tests/node/fixture/log.h"
 #include "tests/unit/suite.h"
 

@@ -1,4 +1,4 @@
-/* What is not served is refused in words that the client reads, and its connection stays. */
+/* A request for an API that is not served gets an error that the client can decode, and the connection stays open. */
 #include "tests/node/fixture/nodes.h"
 
 #include "broker/handlers/handler.h"

@@ -1,4 +1,4 @@
-/* broker/partitions/replica_manager on a simulated host: what a client is told, and when, against the disk. */
+/* broker/partitions/replica_manager on a virtual host: the answers to requests, and what is durable when they are given. */
 #include "broker/partitions/replica_internal.h"
 #include "tests/node/fixture/partitions.h"
 #include "tests/unit/suite.h"

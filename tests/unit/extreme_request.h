@@ -14,11 +14,11 @@
 #include <stdio.h>
 
 #define EXTREME_STRING 32767
-#define EXTREME_TOPIC  "limits" /* exists */
+#define EXTREME_TOPIC  "limits" /* the test must create this topic */
 
-/* What stands in the small strings and in the int8s, most of which choose between kinds of resources. */
+/* Chooses the values of the small strings, and of the int8 fields, most of which are resource types. */
 enum extreme_shape {
-    EXTREME_STRANGERS,  /* a different name that nobody knows, wherever there are several */
+    EXTREME_STRANGERS,  /* each element of an array has another unknown name */
     EXTREME_SAME_TOPIC, /* the same topic over and over */
     EXTREME_SAME_NODE,  /* the same node */
     EXTREME_SHAPE_COUNT
@@ -30,7 +30,7 @@ struct extreme {
     enum extreme_shape shape;
     size_t frame_bytes;
     const char *field; /* the target's name; NULL: there are no more */
-    /* while it is built: */
+    /* Used while the request is built: */
     struct arena arena;
     int counter;
     int32_t count, serial;
@@ -84,7 +84,7 @@ static inline void extreme_fill_one(struct extreme *x, const struct schema_op *o
         if (extreme_is_target(x, op)) *(struct slice *)(void *)at = slice_make(x->text, x->bytes);
         return;
     case SCHEMA_INT8: *(int8_t *)at = extreme_kind(x); return;
-    case SCHEMA_INT16: *(int16_t *)(void *)at = -1; return; /* acks of all: else Produce has no answer */
+    case SCHEMA_INT16: *(int16_t *)(void *)at = -1; return; /* acks=all, because a Produce with acks=0 gets no answer */
     case SCHEMA_STRUCT:
         if (op->flags & SCHEMA_POINTER)
             extreme_fill_pointer(x, op, (void **)(void *)at);
@@ -149,7 +149,7 @@ static inline size_t extreme_size(struct extreme *x, int32_t count)
     return size;
 }
 
-/* False: there is no such target. Appends the body. */
+/* Appends the body of the request. Returns false if the message has no field with the number `target`. */
 static inline bool extreme_build(struct extreme *x, struct writer *w)
 {
     arena_init(&x->arena, SIZE_MAX);

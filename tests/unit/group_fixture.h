@@ -35,7 +35,7 @@ struct ask {
     struct offset_delete_request delete_offsets;
     struct offset_delete_request_topics delete_topic;
     struct offset_delete_request_partitions delete_partition;
-    struct ask *next; /* all of a fixture, to be freed */
+    struct ask *next; /* the list of all requests, which the fixture frees at its end */
 };
 
 struct fixture {
@@ -48,10 +48,10 @@ struct fixture {
     const struct group_append *flight[FLIGHT_MAX];
     uint64_t tokens[FLIGHT_MAX];
     size_t flight_count;
-    struct group_record *log; /* owned bytes */
+    struct group_record *log; /* the fixture owns the bytes of these records */
     size_t log_count, log_capacity;
     struct ask *asks;
-    struct ask *completed[FLIGHT_MAX * 4]; /* by the last step, in order */
+    struct ask *completed[FLIGHT_MAX * 4]; /* the requests that the last step answered, in order */
     size_t completed_count;
 };
 
@@ -134,7 +134,7 @@ static inline void refuse_one(struct fixture *f, enum kafka_error error)
 
 static inline void tick(struct fixture *f) { step(f, (struct group_event){.type = GROUP_EVENT_TICK}); }
 
-/* Time passes; every deadline on the way is kept. */
+/* Lets time pass, and steps the shard at each deadline on the way. */
 static inline void pass_ms(struct fixture *f, int64_t ms)
 {
     int64_t end = f->now_ms + ms;
@@ -212,10 +212,10 @@ static inline void send(struct fixture *f, struct ask *ask)
 struct joiner {
     int16_t version;
     const char *group, *member, *instance; /* NULL: the defaults "g", "", none */
-    const char *type;                      /* "consumer" */
-    const char *protocols[4];              /* {"range"} */
-    const char *metadata;                  /* "" */
-    int32_t session_ms, rebalance_ms;      /* 10 s, 60 s */
+    const char *type;                      /* default: "consumer" */
+    const char *protocols[4];              /* default: {"range"} */
+    const char *metadata;                  /* default: "" */
+    int32_t session_ms, rebalance_ms;      /* default: 10 s and 60 s */
     const char *reason;
 };
 
@@ -250,7 +250,7 @@ static inline struct ask *join(struct fixture *f, struct joiner j)
     return ask;
 }
 
-/* A NUL-terminated copy that lives as long as the request that it was told in. */
+/* Returns a NUL-terminated copy that lives as long as `ask`. */
 static inline const char *text_of(struct ask *ask, struct slice s)
 {
     return (const char *)arena_printf(&ask->request.arena, "%.*s", SLICE_ARG(s)).p;
@@ -307,11 +307,11 @@ static inline struct ask *leave(struct fixture *f, const char *member, const cha
 static inline int16_t leave_error(const struct ask *ask) { return ask->request.out.leave.members[0].error_code; }
 
 struct committer {
-    int16_t version; /* 9 */
+    int16_t version; /* default: 9 */
     const char *group, *member, *instance;
-    bool is_member; /* generation counts; else -1 */
+    bool is_member; /* false: the request has generation -1 */
     int32_t generation;
-    const char *topic; /* "t" */
+    const char *topic; /* default: "t" */
     int32_t partition;
     int64_t offset;
     const char *metadata;
@@ -386,7 +386,7 @@ static inline struct ask *delete_group(struct fixture *f, const char *group)
 
 static inline const struct group *find_group(const struct fixture *f, const char *group) { return group_shard_find(&f->shard, T(group)); }
 
-/* One dynamic member (version 3: no id to ask for first), joined and synced: Stable. Its id. */
+/* Makes a Stable group of one dynamic member, and returns the member's id. It joins with version 3, which takes one request. */
 static inline const char *stable_alone(struct fixture *f, struct joiner j)
 {
     struct ask *joined = join(f, j);
@@ -452,7 +452,7 @@ static inline void load_into(struct fixture *successor, const struct fixture *f)
     ck_assert_uint_eq(successor->shard.counters.records_malformed, 0);
 }
 
-/* Everything committed, and the members of each group that is Stable: as its successor will have them. */
+/* Loads a second shard from the log. It must have the same committed state, and the same members in each Stable group. */
 static inline void check_replay(const struct fixture *f)
 {
     struct fixture successor;

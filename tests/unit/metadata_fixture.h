@@ -168,7 +168,7 @@ static inline enum heartbeat_wish meta_heartbeat(struct meta *meta, int32_t id, 
     return wish;
 }
 
-/* Brokers 0 ... count-1, unfenced, that flush. */
+/* Registers and unfences the brokers 0 to count - 1, with log.flush.policy=fsync. */
 static inline void meta_start_brokers(struct meta *meta, int32_t count)
 {
     for (int32_t id = 0; id < count; id++) {
@@ -186,7 +186,7 @@ static inline void meta_fence(struct meta *meta, int32_t id)
 
 /* ---- topics ---------------------------------------------------------------------------------------------------------- */
 
-/* Its error code. */
+/* Returns the error code for the topic. */
 static inline int16_t meta_create_topic(struct meta *meta, const char *name, int32_t partitions, int16_t replicas, int32_t min_isr)
 {
     char text[16];

@@ -1,4 +1,4 @@
-/* Values of pieces that follow each other. */
+/* The CRC of two adjacent pieces, combined from the CRC of each. */
 #include "common/crc32c.h"
 #include "common/prng.h"
 #include "tests/unit/suite.h"

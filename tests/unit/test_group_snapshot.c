@@ -1,4 +1,5 @@
-/* The state written again: whatever was under way, and wherever the log then begins, a successor knows the same. */
+/* A coordinator writes its whole state to the log again. A successor must load the same state, whichever requests were under way and
+ * wherever the log then begins. */
 #include "broker/groups/group_log.h"
 #include "tests/unit/group_fixture.h"
 #include "tests/unit/suite.h"

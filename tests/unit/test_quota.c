@@ -1,4 +1,4 @@
-/* Client quotas on an image, in logical time: whose quota holds, and how long who exceeds it must be silent. */
+/* Client quotas on an image, in logical time: which quota applies to a client, and how long a client above it must wait. */
 #include "controller/metadata/quota.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"

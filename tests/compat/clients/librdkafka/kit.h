@@ -15,14 +15,14 @@ enum { KIT_TIMEOUT_MS = 30000 };
 struct kit_case {
     const char *name;
     void (*run)(void);
-    bool kills; /* begins with every node up, and has more time */
+    bool kills; /* the case kills nodes: it starts when all nodes are up, and gets more time */
 };
 
-/* Runs the cases one after the other and reports them in TAP; the exit status of the program. */
+/* Runs the cases one after the other and reports them in TAP. Returns the exit status of the program. */
 int kit_run(const struct kit_case *cases, size_t count);
 /* Ends the case as failed. */
 NORETURN void kit_fail(const char *format, ...) PRINTF_LIKE(1, 2);
-/* What the report says beside "passed". */
+/* Adds a remark to the report of a case that passes. */
 void kit_note(const char *format, ...) PRINTF_LIKE(1, 2);
 void kit_expect(bool is_right, const char *format, ...) PRINTF_LIKE(2, 3);
 void kit_expect_error(const char *what, rd_kafka_resp_err_t expected, rd_kafka_resp_err_t found);
@@ -32,7 +32,7 @@ char *kit_name(const char *suffix);
 /* Kills the leader of a partition (kill-leader.sh). */
 void kit_kill_leader(const char *topic, int32_t partition);
 
-/* What became of the records that a producer sent. */
+/* Counts the delivery reports of a producer. */
 struct kit_deliveries {
     size_t acked, failed;
     rd_kafka_resp_err_t error;
@@ -41,9 +41,9 @@ struct kit_deliveries {
 /* `settings` are "key=value" with blanks between them. Delivery reports count in `deliveries`, which may be NULL. */
 rd_kafka_t *kit_producer(const char *settings, struct kit_deliveries *deliveries);
 rd_kafka_t *kit_consumer(const char *group, const char *settings);
-/* A topic with three replicas, two of which must be in sync; its name. */
+/* Creates a topic with three replicas, two of which must be in sync. Returns its name. */
 char *kit_topic(const char *suffix, int partitions, const char *settings);
-/* Partitions of a topic as the cluster says. */
+/* Asks the cluster how many partitions the topic has. */
 int32_t kit_partition_count(const char *topic);
 
 /* A record to be sent; partition and timestamp_ms are the client's own unless set. */
@@ -53,14 +53,14 @@ struct kit_record {
     size_t key_size, value_size;
     int32_t partition;
     int64_t timestamp_ms;
-    rd_kafka_headers_t *headers; /* taken over */
+    rd_kafka_headers_t *headers; /* sending takes over the headers */
 };
 struct kit_record kit_record(const char *topic, const char *key, const char *value);
 rd_kafka_resp_err_t kit_try_send(rd_kafka_t *producer, const struct kit_record *record);
 void kit_send(rd_kafka_t *producer, const struct kit_record *record);
-/* Records FIRST to LAST: "value N" under one of 97 keys, N ms after `timestamp_ms` unless that is 0. */
+/* Sends records `first` to `last`. Record N has "value N" and one of 97 keys. Its time is N ms after `timestamp_ms`, unless that is 0. */
 void kit_send_numbered(rd_kafka_t *producer, const char *topic, int first, int last, int64_t timestamp_ms);
-/* Until every record is acknowledged. */
+/* Waits until every record is acknowledged. */
 void kit_flush(rd_kafka_t *producer, const struct kit_deliveries *deliveries);
 
 /* Messages that were read, in the order in which they came. */
@@ -70,11 +70,11 @@ struct kit_messages {
 };
 void kit_keep(struct kit_messages *messages, rd_kafka_message_t *message);
 void kit_forget(struct kit_messages *messages);
-/* Everything in a topic, by a consumer of its own. */
+/* Reads the whole topic with a new consumer. */
 void kit_read_all(const char *topic, struct kit_messages *out);
 /* The number in a value of kit_send_numbered(). */
 int kit_number(const rd_kafka_message_t *message);
-/* Each record of kit_send_numbered(1 to count) once, with its key, in order in its partition. */
+/* Checks that the records 1 to `count` of kit_send_numbered() are there once each, with their keys, and in order in each partition. */
 void kit_expect_numbered(const struct kit_messages *messages, int count);
 
 void cases_codec_none(void);
