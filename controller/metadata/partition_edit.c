@@ -33,9 +33,12 @@ void partition_edit_begin(struct partition_edit *edit, const struct control *con
     edit->min_isr = image_min_isr_configured(image, topic);
 }
 
-static struct node_ids isr_of(const struct partition_state *state) { return (struct node_ids){state->isr, state->isr_count}; }
-static struct node_ids replicas_of(const struct partition_state *state) { return (struct node_ids){state->replicas, state->replica_count}; }
-static struct node_ids elr_of(const struct partition_state *state) { return (struct node_ids){state->elr, state->elr_count}; }
+static struct node_ids state_isr(const struct partition_state *state) { return (struct node_ids){state->isr, state->isr_count}; }
+static struct node_ids state_replicas(const struct partition_state *state)
+{
+    return (struct node_ids){state->replicas, state->replica_count};
+}
+static struct node_ids state_elr(const struct partition_state *state) { return (struct node_ids){state->elr, state->elr_count}; }
 
 static void remove_id(int32_t *ids, uint32_t *count, int32_t id)
 {
@@ -96,11 +99,11 @@ static void derive_elr(struct partition_edit *edit)
     struct partition_state *after = &edit->after;
     after->elr_count = 0;
     if ((int32_t)after->isr_count >= effective_edit_minimum(edit)) return;
-    struct node_ids replicas = replicas_of(&edit->after);
+    struct node_ids replicas = state_replicas(&edit->after);
     for (uint32_t i = 0; i < replicas.count; i++) {
         int32_t id = replicas.ids[i];
         bool held_all = node_ids_contain(image_isr(edit->before), id) || node_ids_contain(image_elr(edit->before), id);
-        if (held_all && (id != edit->dropped || MUTANT("elr_keeps_dropped")) && !node_ids_contain(isr_of(after), id))
+        if (held_all && (id != edit->dropped || MUTANT("elr_keeps_dropped")) && !node_ids_contain(state_isr(after), id))
             after->elr[after->elr_count++] = id;
     }
 }
@@ -108,7 +111,7 @@ static void derive_elr(struct partition_edit *edit)
 /* The first replica that may lead and is among `candidates`. */
 static int32_t first_of(const struct partition_edit *edit, struct node_ids candidates)
 {
-    struct node_ids replicas = replicas_of(&edit->after);
+    struct node_ids replicas = state_replicas(&edit->after);
     for (uint32_t i = 0; i < replicas.count; i++)
         if (may_lead(edit, replicas.ids[i]) && node_ids_contain(candidates, replicas.ids[i])) return replicas.ids[i];
     return NO_LEADER;
@@ -131,7 +134,7 @@ static void become_whole_isr(struct partition_edit *edit, int32_t leader, bool i
 /* E4. */
 static int32_t unclean_candidate(const struct partition_edit *edit)
 {
-    if (edit->is_unclean_allowed) return first_of(edit, replicas_of(&edit->after));
+    if (edit->is_unclean_allowed) return first_of(edit, state_replicas(&edit->after));
     if (edit->after.isr_count || edit->after.elr_count) return NO_LEADER;
     int32_t last = edit->before->last_known_leader;
     const struct image_broker *broker = image_broker_get(edit->image, last);
@@ -143,15 +146,15 @@ static void elect(struct partition_edit *edit)
 {
     struct partition_state *after = &edit->after;
     int32_t preferred = after->replicas[0];
-    bool can_keep = may_lead(edit, after->leader) && node_ids_contain(isr_of(after), after->leader);
-    if (edit->wants_preferred && may_lead(edit, preferred) && node_ids_contain(isr_of(after), preferred)) {
+    bool can_keep = may_lead(edit, after->leader) && node_ids_contain(state_isr(after), after->leader);
+    if (edit->wants_preferred && may_lead(edit, preferred) && node_ids_contain(state_isr(after), preferred)) {
         after->leader = preferred;
         return;
     }
     if (can_keep) return;
-    after->leader = first_of(edit, isr_of(after));
+    after->leader = first_of(edit, state_isr(after));
     if (after->leader != NO_LEADER) return;
-    int32_t eligible = first_of(edit, elr_of(after));
+    int32_t eligible = first_of(edit, state_elr(after));
     if (eligible != NO_LEADER) {
         become_whole_isr(edit, eligible, false);
         return;
@@ -223,7 +226,7 @@ bool partition_edit_reassign(struct partition_edit *edit, struct node_ids target
     ASSERT(target.count > 0 && target.count <= REPLICAS_MAX);
     /* Replicas that an earlier reassignment was adding, and this one does not want, leave at once. */
     uint32_t leaving_count = without(leaving, adding_now, target);
-    struct node_ids began_with = {first, without(first, replicas_of(after), adding_now)};
+    struct node_ids began_with = {first, without(first, state_replicas(after), adding_now)};
     after->adding_count = without(after->adding, target, began_with);
     after->removing_count = without(after->removing, began_with, target);
     ASSERT(target.count + after->removing_count <= REPLICAS_MAX);
@@ -255,8 +258,8 @@ static void complete_reassignment(struct partition_edit *edit)
     int32_t staying[REPLICAS_MAX];
     if (after->adding_count + after->removing_count == 0) return;
     for (uint32_t i = 0; i < after->adding_count; i++)
-        if (!node_ids_contain(isr_of(after), after->adding[i])) return;
-    uint32_t staying_count = without(staying, isr_of(after), removing), replica_count = after->replica_count - removing.count;
+        if (!node_ids_contain(state_isr(after), after->adding[i])) return;
+    uint32_t staying_count = without(staying, state_isr(after), removing), replica_count = after->replica_count - removing.count;
     /* A late fetch may have brought in a replica whose directory is offline. It holds nothing that could replace the others. */
     for (uint32_t i = 0; i < staying_count; i++)
         if (is_offline(edit, staying[i])) return;
@@ -272,7 +275,7 @@ static bool is_reassignment_changed(const struct partition_edit *edit)
 {
     const struct image_reassignment *before = image_reassignment_get(edit->image, edit->topic->id, edit->partition);
     const struct partition_state *after = &edit->after;
-    return !node_ids_equal(replicas_of(after), image_replicas(edit->before)) ||
+    return !node_ids_equal(state_replicas(after), image_replicas(edit->before)) ||
            !node_ids_equal((struct node_ids){after->adding, after->adding_count}, image_adding(before)) ||
            !node_ids_equal((struct node_ids){after->removing, after->removing_count}, image_removing(before));
 }
@@ -284,8 +287,8 @@ static bool is_changed(const struct partition_edit *edit)
     const struct image_partition *before = edit->before;
     const struct partition_state *after = &edit->after;
     return edit->moves_on || after->leader != before->leader || after->recovering != before->recovering ||
-           after->last_known_leader != before->last_known_leader || !node_ids_equal(isr_of(after), image_isr(before)) ||
-           !node_ids_equal(elr_of(after), image_elr(before)) || is_reassignment_changed(edit);
+           after->last_known_leader != before->last_known_leader || !node_ids_equal(state_isr(after), image_isr(before)) ||
+           !node_ids_equal(state_elr(after), image_elr(before)) || is_reassignment_changed(edit);
 }
 
 static bool loses_replica(const struct partition_edit *edit)
@@ -293,7 +296,7 @@ static bool loses_replica(const struct partition_edit *edit)
     if (MUTANT("removal_without_leader_epoch")) return false;
     struct node_ids before = image_replicas(edit->before);
     for (uint32_t i = 0; i < before.count; i++)
-        if (!node_ids_contain(replicas_of(&edit->after), before.ids[i])) return true;
+        if (!node_ids_contain(state_replicas(&edit->after), before.ids[i])) return true;
     return false;
 }
 
@@ -317,7 +320,7 @@ bool partition_edit_finish(struct partition_edit *edit)
         after->isr_count = 0;
         derive_elr(edit);
     }
-    after->has_new_replicas = !node_ids_equal(replicas_of(after), image_replicas(before));
+    after->has_new_replicas = !node_ids_equal(state_replicas(after), image_replicas(before));
     if (after->leader != NO_LEADER)
         after->last_known_leader = NO_BROKER;
     else if (before->leader != NO_LEADER)
@@ -325,7 +328,7 @@ bool partition_edit_finish(struct partition_edit *edit)
     if (!is_changed(edit)) return false;
     after->leader_epoch = next_leader_epoch(edit);
     after->partition_epoch = before->partition_epoch + 1;
-    ASSERT_IMPLIES(after->leader != NO_LEADER, node_ids_contain(isr_of(after), after->leader));
+    ASSERT_IMPLIES(after->leader != NO_LEADER, node_ids_contain(state_isr(after), after->leader));
     ASSERT_IMPLIES((int32_t)after->isr_count >= effective_edit_minimum(edit), after->elr_count == 0);
     return true;
 }

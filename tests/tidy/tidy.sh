@@ -22,6 +22,9 @@ else
   echo "tidy: function lengths SKIPPED (no Universal Ctags)"
 fi
 
+twice=$(grep -oP '^static [^=(]*?\K\b[a-z]\w+(?=\()' $code | grep -v '^proto/kmsgc.c' | sort -u | awk -F: 'seen[$2] {print $2 ": " seen[$2] ", " $1} {seen[$2] = $1}')
+[ -n "$twice" ] && fail "static functions with the same name" "$twice"
+
 banned=$(grep -nE '\b(strcpy|strcat|sprintf|vsprintf|strncpy|strtok|atoi|atol|gets|alloca|rand|srand|gmtime|localtime|setjmp|longjmp)\(' $code | grep -vE '^[^:]+:[0-9]+: *(\*|/\*|//)')
 [ -n "$banned" ] && fail "banned calls" "$banned"
 memory=$(grep -nE '\b(malloc|calloc|realloc|free)\(' $(printf '%s\n' $code | grep -vE '^common/(mem\.c|io/)|^proto/kmsgc\.c$') | grep -vE 'mem_|_free\(|->free\(|\.free\(' )
