@@ -72,13 +72,23 @@ void replica_produce_expire_gaps(const struct replica_manager *m)
     producer_gaps_expire(&m->produces->gaps, env_now_us(m->env) - life_ms * 1000);
 }
 
+static struct producer_attempt attempt_of(const struct produce_partition *part)
+{
+    const struct replica *replica = replica_find(part->request->manager, part->topic_id, part->partition);
+    bool is_leader = replica && replica->partition.role == PARTITION_LEADER;
+    return (struct producer_attempt){.epoch = part->producer_epoch,
+                                     .sequence = part->sequence,
+                                     .led_epoch = is_leader ? replica->partition.leader_epoch : -1,
+                                     .log_start = replica ? replica->partition.log_start : 0};
+}
+
 /* Refuses a batch that was not appended, and that the client will send again. */
 static void settle_postponed(struct produce_partition *part, enum kafka_error error)
 {
     struct replica_manager *m = part->request->manager;
     struct producer_gap_key key = {part->topic_id, part->partition, part->producer_id};
     replica_produce_expire_gaps(m);
-    if (part->producer_id >= 0) producer_gaps_note(&m->produces->gaps, &key, part->producer_epoch, part->sequence, env_now_us(m->env));
+    if (part->producer_id >= 0) producer_gaps_note(&m->produces->gaps, &key, attempt_of(part), env_now_us(m->env));
     settle_refused(part, error);
 }
 
@@ -88,11 +98,11 @@ static bool follows_refused_batch(const struct produce_partition *part)
     struct replica_manager *m = part->request->manager;
     struct producer_gap_key key = {part->topic_id, part->partition, part->producer_id};
     replica_produce_expire_gaps(m);
-    if (!producer_gaps_admit(&m->produces->gaps, &key, part->producer_epoch, part->sequence)) return true;
+    if (!producer_gaps_admit(&m->produces->gaps, &key, attempt_of(part))) return true;
     const struct image_topic *topic = image_topic_by_id(m->image, part->topic_id);
     if (!topic) return false;
     key.topic_id = producer_gaps_id_of_name(slice_make(topic->name, topic->name_size));
-    return !producer_gaps_admit(&m->produces->gaps, &key, part->producer_epoch, part->sequence);
+    return !producer_gaps_admit(&m->produces->gaps, &key, attempt_of(part));
 }
 
 void replica_produce_complete(struct produce_waiter *waiter)

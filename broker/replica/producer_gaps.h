@@ -5,8 +5,9 @@
  * not the leader yet, the topic not known yet), it must not take batch 1 for such a beginning: batch 0 could never follow. So the node
  * remembers the first batch that it refused, and refuses all later ones until that one has come.
  *
- * The refused batch may never come here, because another leader has taken it. So a refusal counts for a limited time, in which the producer
- * gets the answer or gives up waiting for it. Refusals of the later batches do not prolong that time.
+ * The refused batch may never come here, because another leader has taken it. Then the log knows the producer, unless that batch was
+ * deleted since. So a refusal no longer counts if another node may have led since, and the log start has moved. In any case it counts only
+ * for the time in which a producer gets the answer or gives up waiting. Refusals of the later batches do not prolong that time.
  *
  * There is one table for all partitions, because a refusal can be older than the replica. When it is full, the oldest refusal is forgotten.
  * Time comes with each call. Pure; one owner thread. */
@@ -32,16 +33,24 @@ struct producer_gap_key {
     int64_t producer_id;
 };
 
+/* A batch, and the partition at the time when the batch comes. */
+struct producer_attempt {
+    int16_t epoch;
+    int32_t sequence;
+    int32_t led_epoch; /* the leader epoch if this node leads, otherwise -1 */
+    int64_t log_start; /* 0 without a replica */
+};
+
 /* Stands for the id of a topic of which only the name is known. */
 struct uuid producer_gaps_id_of_name(struct slice name);
 
 void producer_gaps_init(struct producer_gaps *gaps, uint64_t seed);
 void producer_gaps_deinit(struct producer_gaps *gaps);
 /* Remembers that this batch was refused. */
-void producer_gaps_note(struct producer_gaps *gaps, const struct producer_gap_key *key, int16_t epoch, int32_t sequence, int64_t now_us);
+void producer_gaps_note(struct producer_gaps *gaps, const struct producer_gap_key *key, struct producer_attempt attempt, int64_t now_us);
 /* Forgets the refusals of `until_us` and before. */
 void producer_gaps_expire(struct producer_gaps *gaps, int64_t until_us);
 /* Whether the log may take this as the producer's first batch. If so, forgets the refusal. */
-bool producer_gaps_admit(struct producer_gaps *gaps, const struct producer_gap_key *key, int16_t epoch, int32_t sequence);
+bool producer_gaps_admit(struct producer_gaps *gaps, const struct producer_gap_key *key, struct producer_attempt attempt);
 
 #endif
