@@ -42,7 +42,7 @@ static void print_config_table(void)
         (void)printf("| %s | %s | %s | ", setting->name, setting_type_name(setting->type),
                      setting->default_text ? setting->default_text : "");
         print_cell(setting->range);
-        (void)printf(" | %s | %s%s |\n", when[dynamic_config_mode(setting)],
+        (void)printf(" | %s | %s%s |\n", i == CONFIG_CORDONED_LOG_DIRS ? "one broker" : when[dynamic_config_mode(setting)],
                      setting->use == SETTING_WITHOUT_EFFECT ? "*without effect:* " : "", setting->doc);
     }
 }

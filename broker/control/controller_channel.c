@@ -2,6 +2,7 @@
 #include "broker/control/controller_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "controller/metadata/cordon.h"
 #include "controller/metadata/feature_control.h"
 
 #include <stdio.h>
@@ -328,6 +329,7 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
     request.broker_id = cc->options.node_id;
     request.broker_epoch = cc->broker_epoch;
     request.applied_index = cc->image->index;
+    request.is_cordoned = cordon_has_all(cordon_list(cc->image, cc->options.node_id, cc->options.cordoned_dirs), cc->options.log_dirs);
     request.want_fence = cc->phase != PHASE_STARTED;
     request.want_shutdown = cc->is_leaving;
     request.offline = controller_partition_lists(&arena, cc->offline, cc->offline_count, &request.n_offline);

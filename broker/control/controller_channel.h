@@ -55,9 +55,10 @@ struct controller_channel_options {
     struct uuid incarnation;                             /* a new one for each process */
     const struct controller_channel_listener *listeners; /* the first one is for other brokers; copied */
     size_t listener_count;
-    const char *rack;              /* "" : none; copied */
-    int64_t heartbeat_interval_ms; /* broker.heartbeat.interval.ms */
-    int64_t request_timeout_ms;    /* controller.socket.timeout.ms */
+    struct slice log_dirs, cordoned_dirs; /* as the file has them; borrowed */
+    const char *rack;                     /* "" : none; copied */
+    int64_t heartbeat_interval_ms;        /* broker.heartbeat.interval.ms */
+    int64_t request_timeout_ms;           /* controller.socket.timeout.ms */
     /* The broker was unfenced (true) or fenced: clients may be told that the node is ready. Optional. */
     void (*on_active)(void *user, bool is_active, int64_t now_us);
     /* The registration was refused for good: another living process has this node id, the cluster is another one, ... */

@@ -8,6 +8,7 @@
 #include "common/config/topic_config.h"
 #include "common/mem.h"
 #include "common/str.h"
+#include "controller/metadata/cordon.h"
 #include "proto/api.h"
 
 #include <stdio.h>
@@ -232,6 +233,16 @@ static bool check_connections(struct call *call, const struct setting *setting, 
     return false;
 }
 
+/* Returns why cordoned.log.dirs cannot have this value, or null. */
+static struct slice check_cordoned_dirs(struct call *call, struct slice resource_name, struct slice value)
+{
+    struct slice log_dirs = config_log_dirs(call->dispatch->config), unknown = cordon_find_unknown(value, log_dirs);
+    if (resource_name.n == 0) return SLICE_LITERAL("cordoned.log.dirs can only be set for one broker (--entity-name).");
+    if (slice_is_null(unknown)) return SLICE_NULL;
+    return arena_explain(&call->arena, "cordoned.log.dirs must be * or name directories of log.dirs: %.*s is not among %.*s.",
+                         SLICE_ARG(shown(unknown)), SLICE_ARG(log_dirs));
+}
+
 /* Returns why the change is refused, or null. `value` is null if the setting is to be removed. */
 static struct slice check_broker_setting(struct call *call, struct slice resource_name, struct slice name, struct slice value)
 {
@@ -247,6 +258,7 @@ static struct slice check_broker_setting(struct call *call, struct slice resourc
     if (mode == DYNAMIC_CONFIG_CLUSTER && resource_name.n > 0)
         return arena_printf(&call->arena, "%s can only be changed for all brokers (--entity-default): controllers decide by it.",
                             setting->name);
+    if (setting == &config_table[CONFIG_CORDONED_LOG_DIRS] && !slice_is_null(value)) return check_cordoned_dirs(call, resource_name, value);
     if (slice_is_null(value) || (setting_parse(setting, value, &number, reason) && check_connections(call, setting, value, number, reason)))
         return SLICE_NULL;
     return arena_printf(&call->arena, "%s=%.*s: it %s.", setting->name, SLICE_ARG(shown(value)), reason);

@@ -222,6 +222,7 @@ enum request_progress handle_describe_log_dirs(struct call *call, const void *me
         struct describe_log_dirs_response_results *to = &response.results[d];
         to->log_dir = slice_str(dirs[d].path);
         to->total_bytes = dirs[d].total_bytes;
+        to->is_cordoned = dirs[d].is_cordoned;
         to->usable_bytes = dirs[d].usable_bytes;
         to->error_code = dirs[d].is_online ? KAFKA_NONE : KAFKA_KAFKA_STORAGE_ERROR;
         if (!dirs[d].is_online) continue;

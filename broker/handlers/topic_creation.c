@@ -2,6 +2,7 @@
 
 #include "broker/groups/group_coordinator.h"
 #include "common/checked.h"
+#include "controller/metadata/cordon.h"
 
 #define CREATE_TOPICS_VERSION 5    /* in this version -1 partitions or replicas ask for the cluster's default */
 #define CREATIONS_MAX         1000 /* at once; clients that ask for another topic get "unknown" until some are done */
@@ -42,14 +43,15 @@ static void on_created(struct forward *forward, enum kafka_error error, struct b
     creation_destroy(creation);
 }
 
-/* The number of brokers in the cluster. Right after the start not all may have registered, so a combined node also counts the controllers
- * in its config. */
+/* The number of brokers that take replicas. Right after the start not all may have registered, so a combined node also counts the
+ * controllers in its config. */
 static int32_t count_nodes(const struct dispatch *dispatch)
 {
     struct slice voters = dispatch->config->values[CONFIG_CONTROLLER_QUORUM_VOTERS].text;
     int32_t brokers = (int32_t)map_count(&dispatch->image->brokers), listed = voters.n > 0;
     for (size_t i = 0; i < voters.n; i++) listed += voters.p[i] == ',';
-    return max_i32(brokers, config_has_role(dispatch->config, "controller") ? listed : 0);
+    int32_t nodes = max_i32(brokers, config_has_role(dispatch->config, "controller") ? listed : 0);
+    return max_i32(nodes - (int32_t)cordon_count_closed(dispatch->image), 1);
 }
 
 /* Kafka's settings for this topic, but with no more replicas than there are nodes: otherwise a cluster of one node could not create it. */

@@ -4,6 +4,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
+#include "controller/metadata/cordon.h"
 
 #include <stdio.h>
 
@@ -81,6 +82,7 @@ void disk_log_free(struct disk_log *log)
 /* A full directory is chosen only if all are full. */
 static bool is_emptier(const struct log_dir *a, const struct log_dir *b)
 {
+    if (a->is_cordoned != b->is_cordoned) return b->is_cordoned;
     return a->space.is_full == b->space.is_full ? a->attached_count < b->attached_count : b->space.is_full;
 }
 
@@ -138,6 +140,13 @@ bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition,
     disks->awaits_checkpoint = true;
     return false;
 }
+
+void disks_cordon(struct disks *disks, struct slice cordoned)
+{
+    for (size_t i = 0; i < disks->dir_count; i++) disks->dirs[i]->is_cordoned = cordon_has(cordoned, slice_str(disks->dirs[i]->path));
+}
+
+bool log_dir_is_cordoned(const struct log_dir *dir) { return dir->is_cordoned; }
 
 struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id,
                               const struct plog_config *config, void *owner)

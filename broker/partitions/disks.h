@@ -116,6 +116,9 @@ bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition,
  * another topic id is set aside (D-RESURRECT). */
 struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id,
                               const struct plog_config *config, void *owner);
+/* `cordoned` is a value of cordoned.log.dirs. These directories get a new log only if no other one is online. */
+void disks_cordon(struct disks *disks, struct slice cordoned);
+bool log_dir_is_cordoned(const struct log_dir *dir);
 /* Metadata is complete: logs that are still unclaimed belong to no replica of this node, and are set aside (D-STRAY). */
 void disks_set_unclaimed_aside(struct disks *disks);
 

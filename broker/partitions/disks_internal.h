@@ -54,6 +54,7 @@ struct log_dir {
     char *path;
     struct log_dir_meta meta;
     bool is_online;
+    bool is_cordoned;
     bool was_clean;              /* the last process that used the directory wrote the mark of a clean shutdown */
     const char *produce_refusal; /* see log_dir_produce_refusal() */
     struct list attached;        /* in the order in which they were attached */

@@ -76,7 +76,7 @@ struct replica_fetcher {
 
 struct replica_fetchers {
     struct map by_leader;
-    struct replica_throttle throttle;
+    struct replica_throttle throttle, move_throttle;
 };
 
 static void schedule(struct replica_fetcher *f) { env_at_turn_end(f->manager->env, &f->pump); }
@@ -114,8 +114,8 @@ static void delay(const struct replica *replica)
 static struct replica_throttle *fetcher_throttle_of(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
-    bool is_under = replica->is_throttled[THROTTLE_FOLLOWER] && !isr_has(p->isr, p->local);
-    return is_under ? &replica->manager->fetchers->throttle : NULL;
+    if ((!replica->is_moved_here && !replica->is_throttled[THROTTLE_FOLLOWER]) || isr_has(p->isr, p->local)) return NULL;
+    return replica->is_moved_here ? &replica->manager->fetchers->move_throttle : &replica->manager->fetchers->throttle;
 }
 
 static void recall_forgotten(struct replica_fetcher *f, const struct replica *replica);
@@ -411,6 +411,8 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
         replica->manager->counters.replication_bytes_in += (uint64_t)appended.bytes;
         if (replica->is_throttled[THROTTLE_FOLLOWER])
             replica_throttle_passed(&replica->manager->fetchers->throttle, appended.bytes, now_us);
+        if (replica->is_moved_here && fetcher_throttle_of(replica))
+            replica_throttle_passed(&replica->manager->fetchers->move_throttle, appended.bytes, now_us);
         learn_offsets(replica, part, now_us);
         make_ready_or_busy(replica);
         return;
@@ -698,7 +700,11 @@ void replica_fetchers_on_broker(struct replica_manager *m, int32_t broker_id)
     schedule(f);
 }
 
-void replica_fetchers_set_rate(struct replica_manager *m, double rate) { m->fetchers->throttle.rate = rate; }
+void replica_fetchers_set_rates(struct replica_manager *m, double rate, double move_rate)
+{
+    m->fetchers->throttle.rate = rate;
+    m->fetchers->move_throttle.rate = move_rate;
+}
 
 struct replica_fetchers *replica_fetchers_create(struct env *env)
 {

@@ -34,8 +34,8 @@ void replica_fetcher_on_space(const struct replica *replica);
 void replica_fetcher_on_throttle(const struct replica *replica);
 /* To be called when a broker has registered again, has another address, or is gone. */
 void replica_fetchers_on_broker(struct replica_manager *manager, int32_t broker_id);
-/* follower.replication.throttled.rate, in bytes a second; 0: no limit. */
-void replica_fetchers_set_rate(struct replica_manager *manager, double rate);
+/* follower.replication.throttled.rate, and the rate of the controller's own moves, in bytes a second; 0: no limit. */
+void replica_fetchers_set_rates(struct replica_manager *manager, double rate, double move_rate);
 struct replica_fetchers *replica_fetchers_create(struct env *env);
 void replica_fetchers_destroy(struct replica_manager *manager);
 

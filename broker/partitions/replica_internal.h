@@ -37,6 +37,7 @@ struct replica {
     struct fetch_target target; /* key in the map */
     struct topic_settings settings;
     bool is_throttled[THROTTLE_SIDES]; /* as the leader, as a follower */
+    bool is_moved_here;                /* by the controller, which has a throttle of its own (move_control.h) */
     struct topic_traffic *traffic;     /* counters of its topic; one reference */
     int64_t durable_start;             /* the log start in the last checkpoint that was written, which a crash leaves */
 

@@ -3,6 +3,7 @@
 #include "broker/partitions/replica_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "controller/metadata/move_control.h"
 
 #include <stdio.h>
 
@@ -219,6 +220,8 @@ static void take_throttles(struct replica *replica, const struct image_topic *to
     for (int side = 0; side < THROTTLE_SIDES; side++)
         replica->is_throttled[side] =
             replica_throttle_names(topic, replica->target.partition, replica->manager->options.node_id, (enum throttle_side)side);
+    replica->is_moved_here =
+        move_is_throttled(replica->manager->image, topic, replica->target.partition, replica->manager->options.node_id);
 }
 
 void replica_reconfigure(const struct replica *replica, const struct image_topic *topic)

@@ -55,6 +55,7 @@ struct replica_manager_options {
     int64_t producer_check_ms;               /* producer.id.expiration.check.interval.ms */
     int64_t reserved_bytes;                  /* log.dir.reserved.bytes; -1: by the size of the file system */
     int64_t throttled_rates[THROTTLE_SIDES]; /* leader., follower.replication.throttled.rate */
+    struct slice cordoned_dirs;              /* cordoned.log.dirs of the file; borrowed */
     bool is_rack_aware;                      /* replica.selector.class=RackAwareReplicaSelector */
     uint32_t fetch_sessions_max;             /* max.incremental.fetch.session.cache.slots */
     uint32_t open_files_max;
@@ -271,7 +272,7 @@ const struct producer *replica_manager_next_producer(const struct replica_manage
 struct replica_dir_info {
     const char *path;
     struct uuid id;
-    bool is_online;
+    bool is_online, is_cordoned;
     int64_t total_bytes, usable_bytes; /* of its file system; -1: unknown */
 };
 /* Describes all directories of log.dirs. Returns their number. */

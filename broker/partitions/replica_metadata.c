@@ -1,6 +1,8 @@
 /* Applies metadata to the replicas of this node: which there are, who leads them, and their settings. See replica_manager.h. */
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
+#include "controller/metadata/cordon.h"
+#include "controller/metadata/move_control.h"
 
 /* Until this process is registered, the image may contain the roles of an earlier process of this node. */
 static bool is_started(const struct replica_manager *m) { return m->broker_epoch >= 0; }
@@ -109,13 +111,20 @@ static double throttled_rate(const struct replica_manager *m, enum throttle_side
 static void take_rates(struct replica_manager *m)
 {
     replica_fetch_set_rate(m, throttled_rate(m, THROTTLE_LEADER));
-    replica_fetchers_set_rate(m, throttled_rate(m, THROTTLE_FOLLOWER));
+    replica_fetchers_set_rates(m, throttled_rate(m, THROTTLE_FOLLOWER), (double)move_throttle_rate(m->image));
+}
+
+static void take_cordons(struct replica_manager *m)
+{
+    int32_t id = m->options.node_id;
+    disks_cordon(m->disks, cordon_is_drained(m->image, id) ? SLICE_LITERAL("*") : cordon_list(m->image, id, m->options.cordoned_dirs));
 }
 
 /* To be called when defaults of the cluster or of this node have changed. */
 static void apply_broker_configs(struct replica_manager *m)
 {
     take_rates(m);
+    take_cordons(m);
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
         const struct image_topic *topic = image_topic_by_id(m->image, replica->target.topic_id);
         if (topic && replica->partition.role != PARTITION_OFFLINE) replica_reconfigure(replica, topic);
@@ -156,6 +165,8 @@ static void delete_unknown_replicas(struct replica_manager *m)
 void replica_manager_apply_all(struct replica_manager *m)
 {
     if (!is_started(m) || m->is_closing) return;
+    take_rates(m);
+    take_cordons(m);
     delete_unknown_replicas(m);
     const struct image_topic *topic = NULL;
     for (uint32_t at = 0; (topic = image_next_topic(m->image, &at)) != NULL;) {
@@ -173,7 +184,6 @@ void replica_manager_start(struct replica_manager *m, int64_t broker_epoch)
     if (m->is_closing) return; /* all logs are released now, but that does not make them strays */
     bool is_first = !is_started(m);
     m->broker_epoch = broker_epoch;
-    take_rates(m);
     replica_manager_apply_all(m);
     if (is_first) disks_set_unclaimed_aside(m->disks);
 }

@@ -90,11 +90,15 @@ struct replica_totals {
     int64_t log_bytes;
 };
 
-static void count_leader(const struct partition *p, struct replica_totals *totals)
+/* As in Kafka, a replica that a reassignment is adding does not count as missing. */
+static void count_leader(const struct replica *replica, struct replica_totals *totals)
 {
+    const struct partition *p = &replica->partition;
+    const struct fetch_target *target = &replica->target;
+    uint32_t adding = image_adding(image_reassignment_get(replica->manager->image, target->topic_id, target->partition)).count;
     int32_t in_sync = isr_count(p->isr), least = isr_effective_minimum(p->min_insync, p->replica_count);
     totals->leaders++;
-    totals->under_replicated += (size_t)in_sync < p->replica_count;
+    totals->under_replicated += (size_t)in_sync + adding < p->replica_count;
     totals->under_min_isr += in_sync < least;
     totals->at_min_isr += in_sync == least;
 }
@@ -117,7 +121,7 @@ static void put_totals(struct metrics *metrics, const struct replica_manager *m)
         totals.log_bytes += bytes;
         totals.offline += replica->partition.role == PARTITION_OFFLINE;
         if (!partition_is_leader(&replica->partition)) continue;
-        count_leader(&replica->partition, &totals);
+        count_leader(replica, &totals);
         /* Mostly the same topic as before, because the replicas of a topic were created together. */
         if (!topic || !uuid_equal(topic->id, replica->target.topic_id)) topic = image_topic_by_id(m->image, replica->target.topic_id);
         if (topic && !metrics_is_full(metrics, METRIC_HIGH_WATERMARK))

@@ -9,6 +9,7 @@
 #include "broker/settings/dynamic_config.h"
 #include "common/assert.h"
 #include "common/mem.h"
+#include "controller/metadata/cordon.h"
 #include "controller/metadata/replay.h"
 #include "controller/metadata/snapshot.h"
 #include "controller/metadata/update.h"
@@ -321,6 +322,15 @@ static enum err open_server(struct broker_node *node, char *reason)
     return ERR_INVALID;
 }
 
+/* Kafka refuses to start with this. Release 0.1.0 took any value, and its files must keep working. */
+static void warn_of_unknown_cordon(struct env *env, const struct config *config)
+{
+    struct slice log_dirs = config_log_dirs(config), unknown = cordon_find_unknown(config->values[CONFIG_CORDONED_LOG_DIRS].text, log_dirs);
+    if (slice_is_null(unknown)) return;
+    log_line(env_logger(env), LOG_WARN, "config", "%.*s in cordoned.log.dirs has no effect: write *, or some of %.*s", SLICE_ARG(unknown),
+             SLICE_ARG(log_dirs));
+}
+
 enum err broker_node_create(struct env *env, const struct broker_node_options *options, struct broker_node **out,
                             char reason[static CONFIG_LINE_MAX])
 {
@@ -336,6 +346,7 @@ enum err broker_node_create(struct env *env, const struct broker_node_options *o
     image_init(&node->image, env_random64(env));
     image_delta_init(&node->delta, &node->image);
     env_timer_init(&node->calm, on_calm);
+    warn_of_unknown_cordon(env, node->config);
     enum err err = open_server(node, reason);
     if (!err) err = try_listeners(node, reason);
     if (err)

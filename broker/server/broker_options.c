@@ -121,6 +121,7 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.is_rack_aware = selector && strcmp(selector, "org.apache.kafka.common.replica.RackAwareReplicaSelector") == 0;
     options.throttled_rates[THROTTLE_LEADER] = config_number(config, CONFIG_LEADER_REPLICATION_THROTTLED_RATE);
     options.throttled_rates[THROTTLE_FOLLOWER] = config_number(config, CONFIG_FOLLOWER_REPLICATION_THROTTLED_RATE);
+    options.cordoned_dirs = config->values[CONFIG_CORDONED_LOG_DIRS].text;
     options.open_files_max = open_files_max;
     options.tail_bytes_max = (size_t)min_i64(TAIL_BYTES_MAX, broker_server_limits(config).memory_bytes_max);
     return options;
@@ -148,6 +149,8 @@ struct controller_channel_options broker_channel_options(const struct config *co
     return (struct controller_channel_options){.node_id = config_node_id(config),
                                                .listeners = advertised,
                                                .listener_count = count,
+                                               .log_dirs = config_log_dirs(config),
+                                               .cordoned_dirs = config->values[CONFIG_CORDONED_LOG_DIRS].text,
                                                .rack = rack ? rack : "",
                                                .heartbeat_interval_ms = config_number(config, CONFIG_BROKER_HEARTBEAT_INTERVAL_MS),
                                                .request_timeout_ms = config_number(config, CONFIG_CONTROLLER_SOCKET_TIMEOUT_MS)};

@@ -15,6 +15,7 @@ static const enum config_key keys[] = {
     CONFIG_MAX_CONNECTIONS_PER_IP,
     CONFIG_MAX_CONNECTIONS_PER_IP_OVERRIDES,
     CONFIG_MAX_CONNECTION_CREATION_RATE,
+    CONFIG_CORDONED_LOG_DIRS,
     CONFIG_PRODUCER_ID_EXPIRATION_MS,
     CONFIG_BACKGROUND_THREADS,
     CONFIG_NUM_IO_THREADS,
@@ -32,6 +33,12 @@ static const enum config_key keys[] = {
     CONFIG_REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND,
 };
 
+/* Controllers decide by these, so a single broker cannot have its own. */
+static const enum config_key cluster_keys[] = {
+    CONFIG_MIN_INSYNC_REPLICAS, CONFIG_UNCLEAN_LEADER_ELECTION_ENABLE, CONFIG_BALANCER_ENABLE,
+    CONFIG_BALANCER_DELAY_MS,   CONFIG_BALANCER_BYTES_PER_SECOND,      CONFIG_DRAINED_BROKERS,
+};
+
 static bool is_default_of_topics(const struct setting *setting)
 {
     for (size_t i = 0; i < TOPIC_CONFIG_COUNT; i++)
@@ -43,8 +50,8 @@ enum dynamic_config_mode dynamic_config_mode(const struct setting *setting)
 {
     ASSERT(setting >= config_table && setting < config_table + CONFIG_COUNT);
     enum config_key key = (enum config_key)(setting - config_table);
-    /* Controllers elect leaders by these two, so a single broker cannot have its own. */
-    if (key == CONFIG_MIN_INSYNC_REPLICAS || key == CONFIG_UNCLEAN_LEADER_ELECTION_ENABLE) return DYNAMIC_CONFIG_CLUSTER;
+    for (size_t i = 0; i < sizeof cluster_keys / sizeof *cluster_keys; i++)
+        if (cluster_keys[i] == key) return DYNAMIC_CONFIG_CLUSTER;
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (keys[i] == key) return DYNAMIC_CONFIG_BROKER;
     return is_default_of_topics(setting) ? DYNAMIC_CONFIG_BROKER : DYNAMIC_CONFIG_NEVER;

@@ -261,6 +261,8 @@ enum err config_finish(struct config *config)
             "authorizer.class.name=%s: authorization is not available yet, and a node that should check must not serve without: "
             "remove the setting to let everybody in",
             config_text(config, CONFIG_AUTHORIZER_CLASS_NAME));
+    if (config->values[CONFIG_DRAINED_BROKERS].text.n > 0)
+        return fail_config(config, "drained.brokers belongs to the whole cluster, not to one node: remove it, and run skiff node drain");
     char reason[CONFIG_LINE_MAX];
     if (!config_rules_check(config, NULL, reason)) return fail_config(config, "%s", reason);
     if (config->values[CONFIG_PROCESS_ROLES].text.n == 0) set_derived(config, CONFIG_PROCESS_ROLES, slice_str("broker,controller"));

@@ -1,5 +1,6 @@
 #include "common/config/setting.h"
 
+#include "common/config/drain_order.h"
 #include "common/str.h"
 
 #include <math.h>
@@ -176,6 +177,18 @@ static bool check_words(const struct setting *setting, struct slice text, char *
     return true;
 }
 
+static bool check_drain_orders(struct slice list, char reason[static SETTING_REASON_MAX])
+{
+    struct drain_order order;
+    struct slice item;
+    for (size_t count = 0; list.n > 0 && str_split(&list, ',', &item); count++) {
+        if (count < DRAIN_ORDERS_MAX && drain_order_parse(item, &order)) continue;
+        (void)snprintf(reason, SETTING_REASON_MAX, "must be a list of at most %d times " SETTING_DRAIN_ORDERS, DRAIN_ORDERS_MAX);
+        return false;
+    }
+    return true;
+}
+
 bool setting_parse(const struct setting *setting, struct slice text, int64_t *number, char reason[static SETTING_REASON_MAX])
 {
     *number = 0;
@@ -192,6 +205,7 @@ bool setting_parse(const struct setting *setting, struct slice text, int64_t *nu
     case SETTING_CLASS:
     case SETTING_PASSWORD: break;
     }
+    if (strcmp(setting->range, SETTING_DRAIN_ORDERS) == 0) return check_drain_orders(text, reason);
     return strcmp(setting->range, SETTING_REPLICAS) == 0 ? check_replicas(setting, text, reason) : check_words(setting, text, reason);
 }
 

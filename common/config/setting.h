@@ -17,10 +17,12 @@
  * "this|that"                   one of these words; of a list, each item is one
  * SETTING_ANY_CASE "this|that"  the same in any letter case
  * SETTING_NOT_EMPTY             a text of one character or more, a list of one item or more
- * SETTING_REPLICAS              "*", or a list of pairs */
-#define SETTING_ANY_CASE  "any case: "
-#define SETTING_NOT_EMPTY "not empty"
-#define SETTING_REPLICAS  "*|PARTITION:BROKER"
+ * SETTING_REPLICAS              "*", or a list of pairs
+ * SETTING_DRAIN_ORDERS          a list of the items of drain_order.h */
+#define SETTING_ANY_CASE     "any case: "
+#define SETTING_NOT_EMPTY    "not empty"
+#define SETTING_REPLICAS     "*|PARTITION:BROKER"
+#define SETTING_DRAIN_ORDERS "BROKER[:SUCCESSOR][@RATE]"
 
 /* Numbered as in Kafka's DescribeConfigs response. */
 enum setting_type {
@@ -38,7 +40,7 @@ enum setting_type {
 enum setting_use {
     SETTING_USED,
     SETTING_WITHOUT_EFFECT, /* accepted so that configs for Kafka work; it tunes something that does not exist here */
-    SETTING_INTERNAL,       /* the same, but described only where it is set: Kafka has it for its own tests, or for the future */
+    SETTING_INTERNAL,       /* described only where it is set, because Kafka's brokers do not describe it */
 };
 
 struct setting {

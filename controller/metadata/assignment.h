@@ -12,5 +12,7 @@ struct refusal assignment_check_ids(struct control *control, struct node_ids rep
 struct refusal assignment_check_automatic(struct control *control, uint32_t replica_count);
 /* The first state of a partition: its active replicas are in sync, the first of them leads. */
 void assignment_first_state(const struct image *image, struct node_ids replicas, struct partition_state *state);
+/* Refuses a closed broker (cordon.h), unless it has a replica already, which `before` says. */
+struct refusal assignment_check_open(struct control *control, struct node_ids replicas, struct node_ids before);
 
 #endif

@@ -3,6 +3,8 @@
 #include "common/assert.h"
 #include "common/mutant.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/move_control.h"
+#include "controller/metadata/notes.h"
 #include "controller/metadata/replication_control.h"
 #include "proto/pb.h"
 
@@ -70,6 +72,14 @@ static bool are_directories_valid(const Skiff__RegisterBrokerRequest *request)
     return request->n_directories > 0 && request->n_directories <= LOG_DIRS_MAX;
 }
 
+/* A broker that is unregistered while it runs registers again. Without this check it would undo its removal. */
+static bool was_removed(const struct image *image, const Skiff__RegisterBrokerRequest *request)
+{
+    const char *text = note_of_broker(image, request->broker_id, NOTE_REMOVED);
+    struct uuid directory;
+    return text && uuid_parse(slice_str(text), &directory) && directory_of(request, directory);
+}
+
 static struct refusal check_registration(struct control *control, const Skiff__RegisterBrokerRequest *request,
                                          enum previous_session previous)
 {
@@ -82,6 +92,9 @@ static struct refusal check_registration(struct control *control, const Skiff__R
         return REFUSE(control, INVALID_REQUEST, "The registration of broker %d lacks a valid incarnation, listener or log directory.",
                       request->broker_id);
     const struct image_broker *before = image_broker_get(image, request->broker_id);
+    if (!before && was_removed(image, request))
+        return REFUSE(control, INVALID_REGISTRATION,
+                      "Broker %d was drained and removed from the cluster. To add it again, empty its log.dirs.", request->broker_id);
     if (!before && map_count(&image->brokers) >= BROKERS_MAX)
         return REFUSE(control, INVALID_REQUEST, "A cluster has at most %d brokers.", BROKERS_MAX);
     bool is_other = before && !slice_equal(pb_slice(request->incarnation_id), slice_make(before->incarnation.bytes, 16));
@@ -132,6 +145,8 @@ void cluster_register_broker(struct control *control, const Skiff__RegisterBroke
     if (before)
         replication_broker_leaves(control, request->broker_id, doubt ? BROKER_LEAVES_ISR_AND_ELR : BROKER_LEAVES_ISR, request->damaged,
                                   request->n_damaged);
+    else
+        move_on_broker_added(control, request->broker_id);
     int64_t epoch = control->image->last_broker_epoch + 1;
     add_registration(control, request, epoch);
     response->broker_epoch = epoch;
@@ -254,12 +269,14 @@ void cluster_unregister_broker(struct control *control, int32_t broker_id, struc
     struct refusal refusal = feature_check_level(control, 2, "Removals of brokers");
     if (!is_refused(refusal) && !broker)
         refusal = REFUSE(control, BROKER_ID_NOT_REGISTERED, "Broker ID %d is not currently registered", broker_id);
+    if (!is_refused(refusal)) refusal = move_check_removal(control, broker_id);
     if (!is_refused(refusal)) refusal = check_only_copies(control, broker_id);
     response->error_code = (int16_t)refusal.error;
     response->error_message = refusal.message;
     if (is_refused(refusal)) return;
     /* Without its registration the broker cannot prove what it holds when it comes back. */
     replication_broker_leaves(control, broker_id, BROKER_LEAVES_ISR_AND_ELR, NULL, 0);
+    move_on_broker_removed(control, broker);
     records_add_unregister_broker(control->records, broker);
     records_cut(control->records);
 }
@@ -280,5 +297,6 @@ void cluster_bootstrap(struct control *control, const char *cluster_id, const st
     (void)snprintf(text, sizeof text, "%d", defaults->min_insync_replicas);
     add_default(control, "min.insync.replicas", text);
     add_default(control, "log.flush.policy", defaults->is_flushing ? "fsync" : "os");
+    note_put_broker(control, NO_BROKER, NOTE_BALANCER, NOTE_BALANCER_FOUNDED);
     records_cut(control->records);
 }

@@ -5,6 +5,7 @@
 #include "common/config/config_rules.h"
 #include "common/limits.h"
 #include "common/str.h"
+#include "controller/metadata/notes.h"
 #include "controller/metadata/replication_control.h"
 #include "controller/metadata/topic_control.h"
 
@@ -13,8 +14,6 @@
 #define CONFIGS_MAX 1000 /* in one resource of a request: there are fewer keys, and the search for duplicates is quadratic */
 
 #define CONFIG_VALUE_MAX INT16_MAX /* Kafka's longest string; CONFIG_APPEND could make a list longer */
-
-enum config_operation { CONFIG_SET = 0, CONFIG_DELETE = 1, CONFIG_APPEND = 2, CONFIG_SUBTRACT = 3 };
 
 /* One resource of a request, with the values that it would have. */
 struct config_edit {
@@ -205,6 +204,7 @@ static struct refusal check_change(const struct config_edit *edit, struct slice 
     /* The stored text would end at the zero byte, and be another name or value than the one that was checked. */
     if ((name.n && memchr(name.p, 0, name.n)) || (value.n && memchr(value.p, 0, value.n)))
         return REFUSE(control, INVALID_CONFIG, "A config contains a zero byte.");
+    if (note_is_name(config_text_of(control, name))) return REFUSE(control, INVALID_CONFIG, "Unknown config name: %.*s", SLICE_ARG(name));
     if (value.n > CONFIG_VALUE_MAX)
         return REFUSE(control, INVALID_CONFIG, "%.*s has %zu bytes; at most %d can be stored.", SLICE_ARG(name), value.n, CONFIG_VALUE_MAX);
     if (is_min_isr_of_one_broker(edit, name))
@@ -395,6 +395,7 @@ static struct refusal alter_whole(struct config_edit *edit, const struct alter_c
             refusal = put_config(edit, config->name, config->value);
     }
     for (uint32_t i = 0; !is_refused(refusal) && i < edit->now->count; i++) {
+        if (note_is_name(edit->now->items[i].name)) continue;
         struct slice name = slice_str(edit->now->items[i].name);
         if (!has_key_before(&resource->configs->name, resource->configs_count, sizeof *resource->configs, name))
             refusal = put_config(edit, name, SLICE_NULL);

@@ -10,6 +10,8 @@
 
 /* Kafka's numbers of resource types. */
 enum config_resource { CONFIG_RESOURCE_TOPIC = 2, CONFIG_RESOURCE_BROKER = 4 };
+/* Those of the operations of IncrementalAlterConfigs. */
+enum config_operation { CONFIG_SET = 0, CONFIG_DELETE = 1, CONFIG_APPEND = 2, CONFIG_SUBTRACT = 3 };
 
 void config_incremental_alter(struct control *control, const struct incremental_alter_configs_request *request,
                               struct incremental_alter_configs_response *response);

@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "controller/metadata/cordon.h"
 
 #define NOBODY UINT32_MAX
 
@@ -19,7 +20,7 @@ static uint32_t rack_of(struct placement *placement, const char **names, const c
 
 void placement_init(struct placement *placement, const struct image *image, struct prng *prng)
 {
-    uint32_t total = map_count(&image->brokers);
+    uint32_t total = map_count(&image->brokers) - cordon_count_closed(image);
     const char **names = mem_calloc(total, sizeof(char *));
     *placement = (struct placement){.brokers = mem_calloc(total, sizeof *placement->brokers),
                                     .racks = mem_calloc(total, sizeof *placement->racks),
@@ -27,6 +28,7 @@ void placement_init(struct placement *placement, const struct image *image, stru
                                     .start = total ? (uint32_t)prng_below(prng, total) : 0};
     struct image_broker *broker;
     for (uint32_t at = 0; (broker = image_next_broker(image, &at));) {
+        if (cordon_is_closed(image, broker->id)) continue;
         uint32_t place = placement->count++; /* sorted by id: the order must not depend on that of registration */
         for (; place > 0 && placement->brokers[place - 1].id > broker->id; place--)
             placement->brokers[place] = placement->brokers[place - 1];
@@ -265,7 +267,7 @@ void placement_note(struct placement *placement, struct node_ids replicas)
     for (uint32_t i = 0; i < replicas.count; i++) {
         uint32_t at = 0;
         while (at < placement->count && placement->brokers[at].id != replicas.ids[i]) at++;
-        if (at == placement->count) continue; /* unregistered meanwhile */
+        if (at == placement->count) continue; /* unregistered or closed meanwhile */
         if (i == 0) placement->brokers[at].leaderships++;
         set[count++] = at;
     }

@@ -1,4 +1,4 @@
-/* Which brokers get the replicas of new partitions.
+/* Which brokers get the replicas of new partitions. Closed brokers (cordon.h) get none.
  *
  * 1. No rack gets a second replica of a partition before every rack has one. A fenced broker counts for its rack, too, and may get a
  *    replica, but never leads.

@@ -3,7 +3,9 @@
 #include "common/assert.h"
 #include "common/map.h"
 #include "controller/metadata/assignment.h"
+#include "controller/metadata/cordon.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/notes.h"
 #include "controller/metadata/partition_edit.h"
 
 /* ---- AlterPartitionReassignments ------------------------------------------------------------------------------------- */
@@ -36,6 +38,7 @@ static struct refusal change(struct control *control, const struct image_topic *
 {
     struct partition_edit edit;
     struct refusal refusal = assignment_check_ids(control, target, 0);
+    if (!is_refused(refusal)) refusal = assignment_check_open(control, target, image_replicas(&topic->partitions[partition]));
     if (!is_refused(refusal) && !may_change_factor) refusal = check_factor(control, topic, partition, target.count);
     if (is_refused(refusal)) return refusal;
     if (target.count + topic->partitions[partition].replica_count > REPLICAS_MAX)
@@ -59,8 +62,13 @@ static struct refusal reassign_one(struct control *control, bool may_change_fact
     if (asked->partition_index < 0 || asked->partition_index >= topic->partition_count)
         return REFUSE(control, UNKNOWN_TOPIC_OR_PARTITION, "Unable to find partition %.*s:%d.", SLICE_ARG(name), asked->partition_index);
     struct node_ids target = {asked->replicas, asked->replicas_count > 0 ? (uint32_t)asked->replicas_count : 0};
-    return asked->replicas_count < 0 ? cancel(control, topic, asked->partition_index)
-                                     : change(control, topic, asked->partition_index, target, may_change_factor);
+    struct refusal refusal = asked->replicas_count < 0 ? cancel(control, topic, asked->partition_index)
+                                                       : change(control, topic, asked->partition_index, target, may_change_factor);
+    if (is_refused(refusal)) return refusal;
+    /* An operator has decided: the controller neither cancels this reassignment nor balances the topic from now on. */
+    note_put_move(control, topic, asked->partition_index, NULL);
+    note_pin_topic(control, name);
+    return NOT_REFUSED;
 }
 
 /* A second item for a partition is refused: it would be decided on the state before the first. */
@@ -121,7 +129,7 @@ static struct hosts active_hosts(struct control *control, const struct image_top
     struct hosts hosts = {.items = arena_calloc(control->arena, map_count(&control->image->brokers), sizeof *hosts.items)};
     const struct image_broker *broker = NULL;
     for (uint32_t at = 0; (broker = image_next_broker(control->image, &at));) {
-        if (!image_broker_is_active(broker)) continue;
+        if (!image_broker_is_active(broker) || cordon_is_closed(control->image, broker->id)) continue;
         struct host *host = &hosts.items[hosts.count++];
         host->broker = broker;
         for (int32_t i = 0; i < topic->partition_count; i++)

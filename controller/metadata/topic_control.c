@@ -5,6 +5,7 @@
 #include "common/str.h"
 #include "controller/metadata/assignment.h"
 #include "controller/metadata/config_control.h"
+#include "controller/metadata/notes.h"
 #include "controller/metadata/partition_edit.h"
 #include "controller/metadata/placement.h"
 #include "controller/metadata/quota.h"
@@ -248,6 +249,7 @@ static struct refusal create_one(struct creation *creation, const struct create_
     if (!is_refused(refusal)) refusal = count_partitions(control, growth.count);
     if (is_refused(refusal)) return refusal;
     add_configs(control, topic);
+    if (topic->assignments_count) note_pin_topic(control, topic->name);
     result->topic_id = growth.topic_id;
     result->num_partitions = growth.count;
     result->replication_factor = (int16_t)growth.replica_count;
@@ -413,6 +415,7 @@ static struct refusal grow_by_hand(struct growth *growth, const struct create_pa
         if (is_refused(refusal)) return refusal;
         add_partition(growth, growth->first + i, replicas);
     }
+    note_pin_topic(control, topic->name);
     return NOT_REFUSED;
 }
 
@@ -434,7 +437,8 @@ static struct refusal grow_one(struct control *control, struct placement *placem
                             .topic_id = now->id,
                             .first = now->partition_count,
                             .count = topic->count - now->partition_count,
-                            .replica_count = now->partitions[0].replica_count};
+                            .replica_count = now->partitions[0].replica_count -
+                                             image_removing(image_reassignment_get(control->image, now->id, 0)).count};
     *total += growth.count;
     refusal = check_total(control, *total);
     bool is_by_hand = topic->assignments_count >= 0;

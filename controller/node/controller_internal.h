@@ -9,6 +9,7 @@
  *   controller_tools.c      Kafka's own APIs, for tools
  *   controller_sessions.c   dialing, fencing, preferred leaders
  *   controller_watch.c      which brokers are cut off
+ *   controller_mover.c      drains, the balancer, cordons
  *   controller_news.c       log lines about changes, for people
  *   controller_metrics.c    its part of /metrics */
 #ifndef SKIFF_CONTROLLER_NODE_CONTROLLER_INTERNAL_H
@@ -93,6 +94,7 @@ struct controller_node {
     int64_t set_aside_index; /* of the last records that took leaderships from live brokers */
     struct watch *watch;
     struct news *news;
+    struct mover *mover; /* NULL outside the office */
     struct locks locks;
     struct quotas quotas;                     /* for partitions that clients create and delete */
     struct list waiting, proposed, committed; /* struct operation */
@@ -194,6 +196,14 @@ void watch_on_word(struct controller_node *node, int32_t node_id, bool is_watchi
 void watch_on_request(struct operation *operation);
 /* Whether all unfenced brokers have a version that keeps a watch. */
 bool watch_is_kept_by_all(const struct controller_node *node);
+
+/* controller_mover.c */
+void mover_begin_office(struct controller_node *node, int64_t now_us);
+void mover_end_office(struct controller_node *node);
+/* The delta has the changes of a committed batch. */
+void mover_on_committed(struct controller_node *node, int64_t now_us);
+/* Notes whether the broker has cordoned all its log directories. */
+void mover_on_heartbeat(struct controller_node *node, const struct image_broker *broker, const Skiff__BrokerHeartbeatRequest *heartbeat);
 
 /* controller_news.c */
 void news_create(struct controller_node *node);

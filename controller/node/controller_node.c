@@ -63,6 +63,7 @@ static void on_controller_committed(void *user, int64_t index, int64_t term, str
     }
     VERIFY_ASSERT((image_check(&node->image), true));
     controller_count_elections(node);
+    mover_on_committed(node, now_us);
     news_on_committed(node, now_us);
     note_changes(node, now_us);
     publish_bytes(node, METADATA_UPDATE_RECORDS, bytes, index);
@@ -116,6 +117,7 @@ static void take_controller_office(struct controller_node *node, int64_t now_us)
     operation_submit(operation_create(node, &BOOTSTRAP, NULL, SIZE_MAX));
     sessions_begin(node, now_us);
     watch_begin_office(node, now_us);
+    mover_begin_office(node, now_us);
     news_begin_office(node);
 }
 
@@ -125,6 +127,7 @@ static void leave_controller_office(struct controller_node *node)
     operations_drop_all(node);
     sessions_end(node);
     watch_end_office(node);
+    mover_end_office(node);
     news_end_office(node);
 }
 
@@ -188,6 +191,7 @@ static void deinit_state(struct controller_node *node)
     operations_drop_all(node);
     controller_retry_held(node);
     sessions_end(node);
+    mover_end_office(node);
     watch_destroy(node);
     news_destroy(node);
     locks_deinit(&node->locks);

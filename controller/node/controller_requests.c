@@ -224,6 +224,7 @@ static void on_request_heartbeat(struct operation *operation)
         sessions_on_returning(node, request);
         sessions_on_full(node, request);
         sessions_on_offline(node, request);
+        mover_on_heartbeat(node, broker, request);
         operations_on_applied(node, now_us);
     }
     enum heartbeat_wish wish = wish_of(node, request);

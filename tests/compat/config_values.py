@@ -107,7 +107,9 @@ MAY_DIFFER = [
     ("file", r"controller\.quorum\.voters= *", "a cluster of one"),
     ("file", r"controller\.quorum\.bootstrap\.servers=.*", "not looked at where there are voters"),
     ("file", r"max\.connections\.per\.ip\.overrides=x", "refused when the broker opens its listeners"),
-    ("file", r"(cordoned\.log\.dirs|early\.start\.listeners)=.*", "without effect"),
+    ("file", r"early\.start\.listeners=.*", "without effect"),
+    ("file", r"cordoned\.log\.dirs=.*", "a directory that is not among log.dirs gets a warning"),
+    ("broker", r"cordoned\.log\.dirs=,", "empty items name nothing"),
     ("together", r"controller\.listener\.names=.*", "any letter case; one that is no listener does no harm"),
     ("together", r"advertised\.listeners=CONTROLLER.*", "the others are told as they are"),
     ("together", r"listeners=.*0\.0\.0\.0:9093", "clients are told this machine's name"),
@@ -129,7 +131,7 @@ MAY_DIFFER = [
     ("together", r"advertised\.listeners=.*:0", "no client could connect"),
     ("broker", r"unclean\.leader\.election\.enable=.*", "controllers decide by it, for all brokers alike"),
     ("(all )?brokers?", r"(super\.users|allow\.everyone\..*|config\.providers|metric\.reporters|principal\.builder\.class|sasl\..*|ssl\..*|remote\..*|"
-                        r"follower\.fetch\.last\..*|cordoned\..*|transaction\.partition\..*|group\..*|share\..*|log\.cleaner\..*)=.*",
+                        r"follower\.fetch\.last\..*|transaction\.partition\..*|group\..*|share\..*|log\.cleaner\..*)=.*",
      "what has no effect here cannot be changed while a broker runs"),
 ]
 
@@ -160,11 +162,11 @@ class Setting:
 
 def read_settings():
     """Those that Kafka has."""
-    own = "offsets.topic.snapshot.min.bytes"
+    own = ("offsets.topic.snapshot.min.bytes", "balancer.enable")
     for name in ("config.def", "topic_config.def"):
         with open(os.path.join(ROOT, "common", "config", name), encoding="utf-8") as file:
             rows = file.read().partition("/* -- Skiff's own -- */")[0].splitlines()
-        yield from (Setting(m) for m in map(Setting.ROW.match, rows) if m and m[3] != own)
+        yield from (Setting(m) for m in map(Setting.ROW.match, rows) if m and m[3] not in own)
 
 
 # ---- the ways ---------------------------------------------------------------------------------------------------------

@@ -1,0 +1,108 @@
+#include "controller/node/log_survey.h"
+
+#include "common/assert.h"
+#include "common/limits.h"
+#include "common/mem.h"
+#include "proto/api.h"
+#include "proto/codec.h"
+#include "proto/net/channel.h"
+
+#define DESCRIBE_LOG_DIRS_VERSION 5
+#define TIMEOUT_US                5000000
+
+struct survey_question {
+    struct channel_call call;
+    struct log_survey *survey;
+    struct channel *channel; /* NULL: it has broken */
+    int32_t broker_id;
+};
+
+struct log_survey {
+    struct env *env;
+    struct arena arena;
+    struct survey result;
+    struct survey_question *questions;
+    size_t question_count, open_count;
+    struct env_timer end;
+    void (*done)(void *user);
+    void *user;
+};
+
+static void on_survey_end(struct env_timer *timer, int64_t now_us)
+{
+    struct log_survey *survey = CONTAINER_OF(timer, struct log_survey, end);
+    (void)now_us;
+    survey->done(survey->user);
+}
+
+static void keep_survey_answer(struct log_survey *survey, int32_t broker_id, struct slice body)
+{
+    struct survey_answer *answer = &survey->result.answers[survey->result.count];
+    answer->broker_id = broker_id;
+    body = arena_copy(&survey->arena, body);
+    survey->arena.cap = survey->arena.used + codec_decode_budget(body.n);
+    enum err err = codec_decode_exact(KMSG_DESCRIBE_LOG_DIRS_RESPONSE, DESCRIBE_LOG_DIRS_VERSION, body, &survey->arena, &answer->dirs);
+    survey->arena.cap = SIZE_MAX;
+    if (err == ERR_OK && answer->dirs.error_code == 0) survey->result.count++;
+}
+
+static void on_survey_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+{
+    struct survey_question *question = CONTAINER_OF(call, struct survey_question, call);
+    struct log_survey *survey = question->survey;
+    (void)frame;
+    if (err == ERR_OK) keep_survey_answer(survey, question->broker_id, body);
+    if (--survey->open_count == 0) env_timer_set(survey->env, &survey->end, now_us);
+}
+
+static void on_survey_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+{
+    (void)channel, (void)err, (void)now_us;
+    ((struct survey_question *)user)->channel = NULL;
+}
+
+static void ask_survey_question(struct log_survey *survey, const struct image_broker *broker)
+{
+    struct survey_question *question = &survey->questions[survey->question_count++];
+    struct channel_handler handler = {.on_closed = on_survey_closed, .user = question};
+    struct describe_log_dirs_request request = {.topics_count = -1};
+    struct writer body;
+    writer_init(&body, 16);
+    enum err err = codec_encode(KMSG_DESCRIBE_LOG_DIRS_REQUEST, DESCRIBE_LOG_DIRS_VERSION, &request, &body);
+    ASSERT(err == ERR_OK);
+    struct env_piece piece = env_piece_buf(writer_take(&body));
+    question->survey = survey;
+    question->broker_id = broker->id;
+    question->call = (struct channel_call){
+        .api_key = API_DESCRIBE_LOG_DIRS, .api_version = DESCRIBE_LOG_DIRS_VERSION, .is_flexible = true, .done = on_survey_answer};
+    question->channel = channel_open(survey->env, broker->listeners[0].host, broker->listeners[0].port, "controller-survey", TIMEOUT_US,
+                                     DECODE_BYTES_MAX, &handler);
+    survey->open_count++;
+    channel_send(question->channel, &question->call, &piece, 1, TIMEOUT_US);
+}
+
+struct log_survey *log_survey_start(struct env *env, const struct image *image, void (*done)(void *user), void *user)
+{
+    struct log_survey *survey = mem_alloc(sizeof *survey);
+    const struct image_broker *broker = NULL;
+    *survey = (struct log_survey){.env = env, .done = done, .user = user};
+    arena_init(&survey->arena, SIZE_MAX);
+    env_timer_init(&survey->end, on_survey_end);
+    survey->questions = arena_calloc(&survey->arena, map_count(&image->brokers), sizeof *survey->questions);
+    survey->result.answers = arena_calloc(&survey->arena, map_count(&image->brokers), sizeof *survey->result.answers);
+    for (uint32_t at = 0; (broker = image_next_broker(image, &at));)
+        if (image_broker_is_active(broker)) ask_survey_question(survey, broker);
+    if (survey->open_count == 0) env_timer_set(env, &survey->end, env_now_us(env));
+    return survey;
+}
+
+const struct survey *log_survey_result(const struct log_survey *survey) { return &survey->result; }
+
+void log_survey_destroy(struct log_survey *survey)
+{
+    for (size_t i = 0; i < survey->question_count; i++)
+        if (survey->questions[i].channel) channel_close(survey->questions[i].channel);
+    env_timer_clear(survey->env, &survey->end);
+    arena_deinit(&survey->arena);
+    mem_free(survey);
+}
