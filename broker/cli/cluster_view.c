@@ -1,8 +1,10 @@
 #include "broker/cli/cluster_view.h"
 
 #include "common/checked.h"
+#include "common/config/drain_order.h"
 #include "common/str.h"
 #include "controller/metadata/config_control.h"
+#include "controller/metadata/move_plan.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/private_api.h"
@@ -16,6 +18,7 @@
 #define DESCRIBE_QUORUM_VERSION    2
 #define LIST_REASSIGNMENTS_VERSION 0
 #define METADATA_VERSION           9
+#define TOPICS_PER_REQUEST         1000
 #define VOTER_SILENCE_MS           3000 /* a voter that the active controller has not heard for longer counts as down */
 
 /* ---- nodes ----------------------------------------------------------------------------------------------------------- */
@@ -65,6 +68,16 @@ static bool load_view_brokers(struct cluster_view *view)
     return true;
 }
 
+/* A voter that comes back with an empty disk is an observer until the quorum has swapped that disk in. */
+static bool has_newer_disk(const struct describe_quorum_response_partitions *log,
+                           const struct describe_quorum_response_replica_state *voter)
+{
+    for (int32_t i = 0; i < log->observers_count; i++)
+        if (log->observers[i].replica_id == voter->replica_id && log->observers[i].last_fetch_timestamp > voter->last_fetch_timestamp)
+            return true;
+    return false;
+}
+
 static void add_view_voters(struct cluster_view *view, const struct describe_quorum_response_partitions *log)
 {
     int64_t latest_ms = 0; /* all times are those of the active controller's clock */
@@ -74,7 +87,9 @@ static void add_view_voters(struct cluster_view *view, const struct describe_quo
         struct view_node *node = find_or_add_view_node(view, voter->replica_id);
         node->is_controller = node->is_voter = true;
         node->voter_directory = voter->replica_directory_id;
-        if (!node->is_broker) node->is_up = node->id == log->leader_id || voter->last_fetch_timestamp > latest_ms - VOTER_SILENCE_MS;
+        bool is_heard = voter->last_fetch_timestamp >= 0 && voter->last_fetch_timestamp > latest_ms - VOTER_SILENCE_MS;
+        node->is_voting = node->id == log->leader_id || (is_heard && !has_newer_disk(log, voter));
+        if (!node->is_broker) node->is_up = node->is_voting;
     }
 }
 
@@ -209,6 +224,7 @@ static void load_view_sizes(struct cluster_view *view, struct view_node *node)
         client_ask(view->client, node->id, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &request);
     if (!response || response->error_code) return;
     node->bytes = 0;
+    node->free_bytes = plan_free_bytes(response);
     node->is_cordoned = true;
     for (int32_t d = 0; d < response->results_count; d++) {
         const struct describe_log_dirs_response_results *dir = &response->results[d];
@@ -217,27 +233,10 @@ static void load_view_sizes(struct cluster_view *view, struct view_node *node)
     }
 }
 
-bool view_load(struct cluster_view *view, struct client *client)
-{
-    size_t count = 0;
-    const struct client_node *brokers = client_nodes(client, &count);
-    bool is_described = false;
-    client_complain(client, "no broker has joined the cluster yet");
-    for (size_t i = 0; i < count && !is_described; i++) {
-        *view = (struct cluster_view){.client = client, .source = brokers[i].id, .active_controller = VIEW_UNKNOWN};
-        is_described = load_view_brokers(view) && load_view_assignments(view);
-    }
-    if (!is_described) return false;
-    for (size_t i = 0; i < view->partition_count; i++) count_view_partition(view, &view->partitions[i]);
-    for (size_t i = 0; i < view->node_count; i++)
-        if (view->nodes[i].is_up) load_view_sizes(view, &view->nodes[i]);
-    load_view_quorum(view);
-    return true;
-}
-
 /* ---- versions and settings ------------------------------------------------------------------------------------------- */
 
-struct slice view_broker_setting(const struct cluster_view *view, int32_t broker_id, const char *name)
+/* Null: the broker does not answer. Empty: it has no such setting. */
+static struct slice ask_broker_setting(const struct cluster_view *view, int32_t broker_id, const char *name)
 {
     struct slice key = slice_str(name);
     struct describe_configs_request_resources resource = {.resource_type = CONFIG_RESOURCE_BROKER,
@@ -247,8 +246,47 @@ struct slice view_broker_setting(const struct cluster_view *view, int32_t broker
     struct describe_configs_request request = {.resources = &resource, .resources_count = 1};
     const struct describe_configs_response *response =
         client_ask(view->client, broker_id, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request);
-    if (!response || response->results_count != 1 || response->results[0].configs_count != 1) return SLICE_NULL;
-    return response->results[0].configs[0].value;
+    if (!response || response->results_count != 1) return SLICE_NULL;
+    return response->results[0].configs_count == 1 ? response->results[0].configs[0].value : SLICE_LITERAL("");
+}
+
+/* Comes before the partitions: if these show a drained broker without replicas, it cannot have got one since. */
+static bool load_view_drains(struct cluster_view *view)
+{
+    struct slice orders = view->drain_orders = ask_broker_setting(view, view->source, config_table[CONFIG_DRAINED_BROKERS].name);
+    for (struct drain_order order; drain_order_next(&orders, &order);)
+        if (!drain_order_is_refill(&order)) find_or_add_view_node(view, order.broker_id)->is_drained = true;
+    return !slice_is_null(view->drain_orders);
+}
+
+static void set_view_min_isr(struct cluster_view *view, const struct describe_configs_response_results *topic)
+{
+    struct view_partition *partition = NULL;
+    int64_t number = 0;
+    if (topic->configs_count != 1 || !str_parse_i64(topic->configs[0].value, &number)) return; /* deleted meanwhile */
+    for (int32_t i = 0; (partition = find_view_partition(view, topic->resource_name, i)); i++) partition->min_isr = (int32_t)number;
+}
+
+bool view_load_min_isr(struct cluster_view *view)
+{
+    struct slice key = SLICE_LITERAL("min.insync.replicas");
+    struct describe_configs_request request = {0};
+    request.resources = arena_calloc(client_arena(view->client), TOPICS_PER_REQUEST, sizeof *request.resources);
+    for (size_t at = 0; at < view->partition_count;) {
+        for (request.resources_count = 0; at < view->partition_count && request.resources_count < TOPICS_PER_REQUEST; at++) {
+            if (view->partitions[at].index > 0) continue;
+            request.resources[request.resources_count++] =
+                (struct describe_configs_request_resources){.resource_type = CONFIG_RESOURCE_TOPIC,
+                                                            .resource_name = view->partitions[at].topic,
+                                                            .configuration_keys = &key,
+                                                            .configuration_keys_count = 1};
+        }
+        const struct describe_configs_response *response =
+            client_ask(view->client, view->source, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request);
+        if (!response) return false;
+        for (int32_t i = 0; i < response->results_count; i++) set_view_min_isr(view, &response->results[i]);
+    }
+    return true;
 }
 
 static struct slice ask_node_version(struct client *client, const struct view_node *node)
@@ -273,7 +311,27 @@ void view_load_versions(struct cluster_view *view)
         bool was_silent = node->is_broker && node->bytes == VIEW_UNKNOWN;
         if (!node->is_up || was_silent || slice_is_null(node->host)) continue;
         node->version = ask_node_version(view->client, node);
-        struct slice roles = node->is_voter ? SLICE_NULL : view_broker_setting(view, node->id, "process.roles"), role;
+        struct slice roles = node->is_voter ? SLICE_NULL : ask_broker_setting(view, node->id, "process.roles"), role;
         while (str_split(&roles, ',', &role)) node->is_controller |= slice_equal_str(str_trim(role), "controller");
     }
+}
+
+/* ---- the whole ------------------------------------------------------------------------------------------------------- */
+
+bool view_load(struct cluster_view *view, struct client *client)
+{
+    size_t count = 0;
+    const struct client_node *brokers = client_nodes(client, &count);
+    bool is_described = false;
+    client_complain(client, "no broker has joined the cluster yet");
+    for (size_t i = 0; i < count && !is_described; i++) {
+        *view = (struct cluster_view){.client = client, .source = brokers[i].id, .active_controller = VIEW_UNKNOWN};
+        is_described = load_view_drains(view) && load_view_brokers(view) && load_view_assignments(view);
+    }
+    if (!is_described) return false;
+    for (size_t i = 0; i < view->partition_count; i++) count_view_partition(view, &view->partitions[i]);
+    for (size_t i = 0; i < view->node_count; i++)
+        if (view->nodes[i].is_up) load_view_sizes(view, &view->nodes[i]);
+    load_view_quorum(view);
+    return true;
 }

@@ -10,12 +10,14 @@
 /* The only release that does not tell its version. */
 #define VIEW_FIRST_RELEASE "0.1.0"
 
-/* A registered broker, a voter, or an id that partitions still name. */
+/* A registered broker, a voter, or an id that partitions or drained.brokers still name. */
 struct view_node {
     int32_t id;
     bool is_broker; /* registered as one */
     bool is_controller, is_voter;
-    bool is_up;                       /* a broker: unfenced; another voter: in contact with the active controller */
+    bool is_up;                       /* a broker: unfenced; another node: is_voting */
+    bool is_voting;                   /* a voter in contact with the active controller, with the disk that the quorum knows */
+    bool is_drained;                  /* or being drained */
     bool is_cordoned;                 /* none of its log directories takes new replicas */
     struct slice host, rack, version; /* null: none, or not known */
     int32_t port;
@@ -27,6 +29,7 @@ struct view_node {
 struct view_partition {
     struct slice topic;
     int32_t index, leader;
+    int32_t min_isr; /* 0 before view_load_min_isr() */
     struct node_ids replicas, isr, adding, removing;
     int64_t *sizes; /* of the log of each replica; 0 if its broker has not answered */
 };
@@ -35,6 +38,7 @@ struct cluster_view {
     struct client *client;
     int32_t source; /* the broker that has described the cluster */
     struct slice cluster_id;
+    struct slice drain_orders; /* drained.brokers */
     int32_t active_controller; /* VIEW_UNKNOWN: the quorum has not answered, so the voters are not known either */
     struct view_node *nodes;   /* in the order of their ids */
     size_t node_count, node_capacity;
@@ -47,11 +51,11 @@ struct cluster_view {
 NODISCARD bool view_load(struct cluster_view *view, struct client *client);
 /* Asks each running node for its version and its roles. */
 void view_load_versions(struct cluster_view *view);
+/* Asks for min.insync.replicas of all topics. Returns false like view_load(). */
+NODISCARD bool view_load_min_isr(struct cluster_view *view);
 /* NULL: there is no such node. */
 struct view_node *view_node(const struct cluster_view *view, int32_t id);
 /* The size of the partition's log on that broker; 0 if it has none. */
 int64_t view_replica_bytes(const struct view_partition *partition, int32_t broker_id);
-/* The value of a setting on a running broker; null if it does not answer, or has no value. */
-struct slice view_broker_setting(const struct cluster_view *view, int32_t broker_id, const char *name);
 
 #endif

@@ -8,7 +8,8 @@ static const char *listed_state(const struct view_node *node)
     if (!node->is_broker && !node->is_voter) return "unregistered";
     if (!node->is_up) return "down";
     if (node->is_broker && node->bytes == VIEW_UNKNOWN) return "unreachable";
-    return "up";
+    if (node->is_drained) return node->replicas ? "draining" : "drained";
+    return node->is_cordoned ? "cordoned" : "up";
 }
 
 static const char *listed_roles(const struct view_node *node)

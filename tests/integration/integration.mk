@@ -30,6 +30,7 @@ $(B)/request-limits: $(B)/tests/integration/request_limits.o $(B)/tests/integrat
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $(filter %.o,$^) $(call GROUP,$(ARCHIVES)) $(LIBS)
 INTEGRATION_NEEDS := $(B)/limits $(B)/hostile $(B)/request-limits $(B)/scrape $(B)/group-watch $(B)/probe $(B)/admin $(B)/tear $(B)/bad-input $(B)/failover-client $(B)/disk-fault.so
 INTEGRATION := $(filter-out %/lib.sh %/crowd.sh,$(sort $(wildcard tests/integration/*.sh)))
+INTEGRATION += tests/integration/nodes/add_and_drain.sh
 CHECK_NEEDS += $(INTEGRATION_NEEDS)
 CHECK_RUN += $(INTEGRATION)
 
@@ -37,6 +38,10 @@ check-integration: all $(INTEGRATION_NEEDS) ## run the tests with real processes
 	tests/run.sh $(INTEGRATION)
 check-amnesia: all $(INTEGRATION_NEEDS) ## the amnesia test at its full length: 50 rounds
 	AMNESIA_ROUNDS=50 tests/run.sh -t 900 tests/integration/amnesia.sh
+check-nodes: all $(INTEGRATION_NEEDS) ## brokers are added, drained, replaced and removed under load
+	tests/run.sh -t 900 $(filter-out %/lib.sh,$(sort $(wildcard tests/integration/nodes/*.sh)))
+NIGHTLY += check-nodes
+.PHONY: check-nodes
 nightly-limits: all $(INTEGRATION_NEEDS)
 	LIMITS_FRAME_BYTES=1000000 BUDGET_ROUNDS=10 tests/run.sh -t 1800 tests/integration/request_limits.sh tests/integration/request_budget.sh
 nightly-cut-off: all $(INTEGRATION_NEEDS)
