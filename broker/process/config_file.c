@@ -102,7 +102,15 @@ struct reading {
     const char *path;
     int settings, known;
     char first[64]; /* the first name that is not known */
+    bool is_strict, is_refused;
 };
+
+/* Whether an unknown name is probably a misspelt one of ours, and would do nothing. Other unknown names may be Kafka's. */
+static bool is_slip(struct slice name)
+{
+    const struct setting *nearest = setting_nearest(config_table, CONFIG_COUNT, name);
+    return nearest && str_distance(name, slice_str(nearest->name)) <= SLIP_MAX;
+}
 
 static void on_note(void *user, int line, const char *note)
 {
@@ -130,6 +138,9 @@ static void look_at_property(struct reading *reading, const struct property *pro
     reading->settings++;
     if (setting) reading->known++;
     if (!setting && !reading->first[0]) (void)snprintf(reading->first, sizeof reading->first, "%.*s", SLICE_ARG(property->key));
+    if (!setting && reading->is_strict && is_slip(property->key))
+        reading->is_refused = !refuse_start("%s:%d: there is no setting %.*s; did you mean %s?", reading->path, property->line,
+                                            SLICE_ARG(property->key), setting_nearest(config_table, CONFIG_COUNT, property->key)->name);
     if (!setting || setting->use != SETTING_USED) return;
     const char *slip = config_slip(property->value);
     if (slip) warn_of_file(reading->config, "%s:%d: %s: %s", reading->path, property->line, setting->name, slip);
@@ -150,9 +161,9 @@ static bool is_understood(const struct reading *reading)
                         reading->path, reading->settings, reading->first);
 }
 
-static bool look_through(struct config *config, const char *path, struct slice text)
+static bool look_through(struct config *config, const char *path, struct slice text, bool is_strict)
 {
-    struct reading reading = {.config = config, .path = path};
+    struct reading reading = {.config = config, .path = path, .is_strict = is_strict};
     struct properties properties;
     struct property property;
     struct arena arena;
@@ -163,21 +174,24 @@ static bool look_through(struct config *config, const char *path, struct slice t
     for (struct arena_mark mark = arena_mark(&arena); properties_next(&properties, &arena, &property); arena_rewind(&arena, mark))
         look_at_property(&reading, &property);
     arena_deinit(&arena);
-    return is_understood(&reading);
+    return !reading.is_refused && is_understood(&reading);
 }
 
-bool config_file_read(struct config *config, const char *path)
+static bool read_config_file(struct config *config, const char *path, bool is_strict)
 {
     struct writer bytes, text;
     writer_init(&bytes, 4096);
     writer_init(&text, 4096);
     bool is_good = read_bytes(path, &bytes) && decode(config, path, writer_slice(&bytes), &text);
     if (is_good && config_load(config, path, writer_slice(&text))) is_good = refuse_start("%s", config->error);
-    if (is_good) is_good = look_through(config, path, writer_slice(&text));
+    if (is_good) is_good = look_through(config, path, writer_slice(&text), is_strict);
     writer_deinit(&bytes);
     writer_deinit(&text);
     return is_good;
 }
+
+bool config_file_read(struct config *config, const char *path) { return read_config_file(config, path, false); }
+bool config_file_read_strictly(struct config *config, const char *path) { return read_config_file(config, path, true); }
 
 /* ---- overrides ----------------------------------------------------------------------------------------------------- */
 
@@ -224,13 +238,6 @@ static bool check_old_name(const struct config *config, enum config_key key)
     if ((key == CONFIG_PORT || key == CONFIG_ADVERTISED_PORT) && names_port(text, value)) return true;
     return refuse_start("--override %s=%.*s has no effect beside %s=%.*s: override %s instead", config_table[key].name, SLICE_ARG(value),
                         config_table[list].name, SLICE_ARG(text), config_table[list].name);
-}
-
-/* Whether the name of an override is probably a misspelt one of ours, and would do nothing. Other unknown names may be Kafka's. */
-static bool is_slip(struct slice name)
-{
-    const struct setting *nearest = setting_nearest(config_table, CONFIG_COUNT, name);
-    return nearest && str_distance(name, slice_str(nearest->name)) <= SLIP_MAX;
 }
 
 static bool override(struct config *config, const char *assignment)

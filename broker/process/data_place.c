@@ -1,7 +1,10 @@
 #include "broker/process/data_place.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
+#include <ftw.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SYSTEM_PLACE "/var/lib/skiff"
+#define SYSTEM_PLACE     "/var/lib/skiff"
+#define THROWAWAY_PREFIX "skiff-throwaway-"
+#define OPEN_DIRS_MAX    8
 
 /* Returns the path in an environment variable, or "". Only absolute paths count, as the XDG base directory specification says. */
 static const char *place_path_of(const char *variable)
@@ -79,12 +84,16 @@ static bool take_place(struct data_place *place)
     return false;
 }
 
-static bool choose_temporary(struct data_place *place)
+static const char *temporary_base(void)
 {
     const char *base = getenv("TMPDIR");
-    if (!base || !*base) base = "/tmp";
-    (void)snprintf(place->path, sizeof place->path, "%s/skiff-XXXXXX", base);
-    place->is_temporary = true;
+    return base && *base ? base : "/tmp";
+}
+
+static bool choose_temporary(struct data_place *place, const char *prefix)
+{
+    const char *base = temporary_base();
+    (void)snprintf(place->path, sizeof place->path, "%s/%sXXXXXX", base, prefix);
     if (mkdtemp(place->path)) return true;
     (void)fprintf(stderr, "skiff: cannot make a directory for data in %s: %s%s%s: name one with --override log.dirs=DIRECTORY\n", base,
                   strerror(errno), *place->remark ? "; " : "", place->remark);
@@ -105,10 +114,49 @@ bool data_place_choose(struct data_place *place, int32_t node_id)
         (void)snprintf(place->remark, sizeof place->remark, "another node uses %s", place->path);
     else
         return true;
-    return choose_temporary(place);
+    place->is_temporary = choose_temporary(place, "skiff-");
+    return place->is_temporary;
+}
+
+/* ---- throwaway directories ----------------------------------------------------------------------------------------- */
+
+static int remove_throwaway_entry(const char *path, const struct stat *status, int type, struct FTW *walk)
+{
+    (void)status, (void)type, (void)walk;
+    (void)remove(path);
+    return 0;
+}
+
+/* Follows no link. */
+static void remove_throwaway(const char *path) { (void)nftw(path, remove_throwaway_entry, OPEN_DIRS_MAX, FTW_DEPTH | FTW_PHYS); }
+
+/* A node locks its directory before it puts anything into it. So a directory with content and without a lock has lost its node. */
+static void remove_if_abandoned(const char *name)
+{
+    char path[PATH_BYTES_MAX];
+    struct stat status;
+    (void)snprintf(path, sizeof path, "%s/%s", temporary_base(), name);
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) return;
+    bool was_ours = fstat(fd, &status) == 0 && status.st_uid == geteuid() && faccessat(fd, "controller", F_OK, 0) == 0;
+    if (was_ours && flock(fd, LOCK_EX | LOCK_NB) == 0 && !is_used_by_a_node(path)) remove_throwaway(path);
+    (void)close(fd);
+}
+
+bool data_place_choose_throwaway(struct data_place *place)
+{
+    DIR *dir = opendir(temporary_base());
+    for (const struct dirent *entry; dir && (entry = readdir(dir));)
+        if (fnmatch(THROWAWAY_PREFIX "??????", entry->d_name, 0) == 0) remove_if_abandoned(entry->d_name);
+    if (dir) (void)closedir(dir);
+    *place = (struct data_place){.lock = -1};
+    place->is_throwaway = choose_temporary(place, THROWAWAY_PREFIX);
+    if (place->is_throwaway) (void)take_place(place); /* no other node has the new directory */
+    return place->is_throwaway;
 }
 
 void data_place_leave(const struct data_place *place)
 {
+    if (place->is_throwaway) remove_throwaway(place->path);
     if (place->is_temporary) (void)rmdir(place->path); /* fails unless it is empty */
 }

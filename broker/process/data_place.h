@@ -13,11 +13,14 @@ struct data_place {
     char remark[PATH_BYTES_MAX + 256]; /* why the directory is a temporary one; "" otherwise */
     int lock;                          /* a descriptor: the directory is locked until the process ends */
     bool is_temporary;
+    bool is_throwaway; /* removed with all its records when the node ends */
 };
 
 /* False: no directory can be used, and stderr says why. */
 bool data_place_choose(struct data_place *place, int32_t node_id);
-/* After a start that failed: removes the temporary directory if it is empty. */
+/* For --port 0. Also removes the throwaway directories that killed nodes have left. */
+bool data_place_choose_throwaway(struct data_place *place);
+/* At the end: removes a throwaway directory, and a temporary one that a failed start has left empty. */
 void data_place_leave(const struct data_place *place);
 
 #endif

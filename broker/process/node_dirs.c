@@ -5,7 +5,11 @@
 #include "broker/process/refuse.h"
 #include "common/str.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define META_BYTES_MAX 65536
 
@@ -15,6 +19,10 @@ static bool explain_dir(const char *path, enum err err)
     if (err == ERR_EXISTS)
         return refuse_start("cannot make the directory %s: a file is in the way: remove it, or choose other log.dirs", path);
     if (err == ERR_NO_SPACE) return refuse_start("there is no space left for %s: free some, or choose other log.dirs", path);
+    if (getenv("STATE_DIRECTORY")) /* set by systemd, whose sandbox makes all other directories read-only */
+        return refuse_start("cannot use the directory %s: %s: make it writable for the user of the service, and name it in "
+                            "ReadWritePaths= of the unit (systemctl edit skiff)",
+                            path, err_text(err));
     return refuse_start("cannot use the directory %s: %s: make it writable, or choose other log.dirs", path, err_text(err));
 }
 
@@ -65,39 +73,63 @@ static bool take_given_id(struct node_dirs *dirs, struct env *env, const char *p
 
 /* ---- all of them --------------------------------------------------------------------------------------------------- */
 
-static bool prepare(struct node_dirs *dirs, struct env *env, const struct config *config, struct slice dir)
+typedef enum err make_dir_fn(struct env *env, const char *path);
+
+/* Whether the directory could be made and written: the nearest part of the path that exists must be a writable directory. */
+static enum err pretend_mkdir(struct env *env, const char *path)
+{
+    char part[PATH_BYTES_MAX];
+    struct stat status;
+    (void)env;
+    (void)snprintf(part, sizeof part, "%s", path);
+    while (stat(*part ? part : "/", &status) != 0) {
+        char *slash = strrchr(part, '/');
+        if (!slash || (errno != ENOENT && errno != ENOTDIR)) return errno == EACCES ? ERR_DENIED : ERR_IO;
+        *slash = '\0';
+    }
+    if (!S_ISDIR(status.st_mode)) return ERR_EXISTS;
+    return access(*part ? part : "/", W_OK | X_OK) == 0 ? ERR_OK : ERR_DENIED;
+}
+
+static bool prepare(struct node_dirs *dirs, struct env *env, const struct config *config, struct slice dir, make_dir_fn *make_dir)
 {
     char path[PATH_BYTES_MAX], reason[CONFIG_LINE_MAX];
     (void)snprintf(path, sizeof path, "%.*s", SLICE_ARG(dir));
-    enum err err = env_mkdir(env, path);
+    enum err err = make_dir(env, path);
     if (err) return explain_dir(path, err);
     if (log_dir_check(env, path, config_node_id(config), reason, sizeof reason)) return refuse_start("%s", reason);
     return take_given_id(dirs, env, path);
 }
 
-static bool prepare_controller(struct node_dirs *dirs, struct env *env, struct slice dir)
-{
-    char lock[PATH_BYTES_MAX + 8];
-    (void)snprintf(dirs->controller, sizeof dirs->controller, "%.*s/controller", SLICE_ARG(dir));
-    (void)snprintf(lock, sizeof lock, "%s/.lock", dirs->controller);
-    enum err err = env_mkdir(env, dirs->controller);
-    if (!err) err = env_lock_file(env, lock);
-    return err ? explain_dir(dirs->controller, err) : true;
-}
-
-bool node_dirs_prepare(struct node_dirs *dirs, struct env *env, const struct config *config)
+static bool prepare_each_dir(struct node_dirs *dirs, struct env *env, const struct config *config, make_dir_fn *make_dir)
 {
     const char *own = config_text(config, CONFIG_METADATA_LOG_DIR);
     struct slice rest = config_log_dirs(config), dir, metadata = own && *own ? str_trim(slice_str(own)) : SLICE_NULL;
     bool is_broker = config_has_role(config, "broker");
     *dirs = (struct node_dirs){.given_cluster_id = {{0}}};
-    if (!slice_is_null(metadata) && !prepare(dirs, env, config, metadata)) return false;
+    if (!slice_is_null(metadata) && !prepare(dirs, env, config, metadata, make_dir)) return false;
     /* A node that is only a controller needs just one directory. */
     while ((is_broker || slice_is_null(metadata)) && str_split(&rest, ',', &dir)) {
         dir = str_trim(dir);
         if (dir.n == 0) continue;
         if (slice_is_null(metadata)) metadata = dir;
-        if (!prepare(dirs, env, config, dir)) return false;
+        if (!prepare(dirs, env, config, dir, make_dir)) return false;
     }
-    return prepare_controller(dirs, env, metadata);
+    (void)snprintf(dirs->controller, sizeof dirs->controller, "%.*s/controller", SLICE_ARG(metadata));
+    enum err err = make_dir(env, dirs->controller);
+    return err ? explain_dir(dirs->controller, err) : true;
+}
+
+bool node_dirs_prepare(struct node_dirs *dirs, struct env *env, const struct config *config)
+{
+    char lock[PATH_BYTES_MAX + 8];
+    if (!prepare_each_dir(dirs, env, config, env_mkdir)) return false;
+    (void)snprintf(lock, sizeof lock, "%s/.lock", dirs->controller);
+    enum err err = env_lock_file(env, lock);
+    return err ? explain_dir(dirs->controller, err) : true;
+}
+
+bool node_dirs_check(struct node_dirs *dirs, struct env *env, const struct config *config)
+{
+    return prepare_each_dir(dirs, env, config, pretend_mkdir);
 }

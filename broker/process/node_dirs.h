@@ -15,5 +15,7 @@ struct node_dirs {
 
 /* False: one of them cannot be used, and stderr says why. */
 NODISCARD bool node_dirs_prepare(struct node_dirs *dirs, struct env *env, const struct config *config);
+/* The same checks, but nothing is made or locked. */
+NODISCARD bool node_dirs_check(struct node_dirs *dirs, struct env *env, const struct config *config);
 
 #endif

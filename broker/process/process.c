@@ -14,12 +14,15 @@
 #include "broker/admin/port_owner.h"
 #include "broker/admin/quorum_json.h"
 #include "broker/process/advertised_names.h"
+#include "broker/process/config_check.h"
 #include "broker/process/lone_node.h"
 #include "broker/process/memory_limit.h"
 #include "broker/process/node_dirs.h"
+#include "broker/process/parent_watch.h"
 #include "broker/process/refuse.h"
 #include "broker/process/seed_controllers.h"
 #include "broker/process/server_options.h"
+#include "broker/process/service_manager.h"
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
 #include "common/assert.h"
@@ -32,6 +35,7 @@
 #include "common/version.h"
 #include "controller/node/controller_node.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -53,7 +57,8 @@ struct process {
     struct logger logger; /* of both loops; holds lines back until the listeners are open, then writes to stderr */
     struct list held;
     struct config config;
-    struct data_place place; /* of a node without a config */
+    struct server_options options;
+    struct service_manager *service; /* NULL: not started by systemd */
     struct listeners listeners;
     struct io *main_io, *controller_io;
     struct controller_node *controller;
@@ -140,7 +145,7 @@ static void find_memory_limit(struct process *process)
 static void name_port_owner(const struct process *process, char reason[static CONFIG_LINE_MAX])
 {
     struct port_owner owner;
-    if (*process->place.path) { /* there is no config in which to change anything */
+    if (*process->options.place.path) { /* there is no config in which to change anything */
         const struct listener_config *listener = &process->listeners.items[0];
         (void)snprintf(reason, CONFIG_LINE_MAX,
                        "port %u is in use: stop the other program, or start beside it: skiff server --override port=%u", listener->port,
@@ -268,6 +273,12 @@ static int explain_controller(struct process *process, const struct listener_con
     return fail_process(reason);
 }
 
+static bool controller_serves(void *controller, char reason[static SERVICE_REASON_MAX])
+{
+    return controller_node_is_ready(controller, reason);
+}
+static bool broker_serves(void *broker, char reason[static SERVICE_REASON_MAX]) { return broker_node_is_ready(broker, reason); }
+
 static int start_controller(struct process *process)
 {
     const struct listener_config *listener = controller_listener(process);
@@ -278,6 +289,8 @@ static int start_controller(struct process *process)
     release_lines(process, LOG_INFO);
     process->controller_port = controller_node_port(process->controller);
     process->has_controller_thread = true;
+    service_manager_watch(process->service, "controller", io_env(process->controller_io), process->is_broker ? NULL : controller_serves,
+                          process->controller);
     io_start_thread(process->controller_io, "controller");
     return 0;
 }
@@ -290,9 +303,13 @@ static void greet(const struct process *process)
     uint16_t port = listener->advertised_port;
     if (port == 0)
         port = process->is_broker ? broker_node_port(process->broker, process->listeners.inter_broker) : process->controller_port;
-    (void)printf("skiff %s: %s %d on %s:%u, data in %.*s\n", SKIFF_VERSION, process->is_broker ? "broker" : "controller",
-                 config_node_id(&process->config), listener->advertised_host, port, SLICE_ARG(config_log_dirs(&process->config)));
-    (void)fflush(NULL);
+    if (process->options.prints_bootstrap)
+        (void)printf(strchr(listener->advertised_host, ':') ? "[%s]:%u\n" : "%s:%u\n", listener->advertised_host, port);
+    else
+        (void)printf("skiff %s: %s %d on %s:%u, data in %.*s\n", SKIFF_VERSION, process->is_broker ? "broker" : "controller",
+                     config_node_id(&process->config), listener->advertised_host, port, SLICE_ARG(config_log_dirs(&process->config)));
+    /* A parent that ended before this process could look at it shows only here: nobody reads the pipe. */
+    if (fflush(stdout) != 0 && errno == EPIPE && process->options.exits_with_parent) (void)raise(PARENT_GONE_SIGNAL);
 }
 
 static void on_process_active(void *user, int64_t now_us)
@@ -409,16 +426,32 @@ static void on_broker_stopped(void *user, bool is_clean)
     resign(process);
 }
 
-static void on_process_signal(void *user, int signal_number)
+static void stop_process(struct process *process, const char *remark)
 {
-    struct process *process = user;
-    if (process->is_stopping) _exit(128 + signal_number);
     process->is_stopping = true;
-    log_line(&process->logger, LOG_INFO, "server", "stopping: a second signal ends at once");
+    log_line(&process->logger, LOG_INFO, "server", "stopping: %s", remark);
+    service_manager_enter(process->service, SERVICE_STOPPING);
     if (process->broker)
         broker_node_stop(process->broker, CONTROLLED_SHUTDOWN_MS, on_broker_stopped, process);
     else
         resign(process);
+}
+
+static void on_process_signal(void *user, int signal_number)
+{
+    struct process *process = user;
+    if (process->is_stopping) {
+        data_place_leave(&process->options.place);
+        _exit(128 + signal_number);
+    }
+    stop_process(process, "a second signal ends at once");
+}
+
+static void on_parent_gone(void *user, int signal_number)
+{
+    struct process *process = user;
+    (void)signal_number;
+    if (!process->is_stopping) stop_process(process, "the parent process has ended (--exit-with-parent)");
 }
 
 /* SIGHUP comes when the terminal of a node is closed. nohup makes a process ignore it, and then it stays ignored. */
@@ -427,6 +460,7 @@ static void watch_signals(struct process *process)
     struct sigaction hangup;
     io_on_signal(process->main_io, SIGTERM, on_process_signal, process);
     io_on_signal(process->main_io, SIGINT, on_process_signal, process);
+    if (process->options.exits_with_parent) io_on_signal(process->main_io, PARENT_GONE_SIGNAL, on_parent_gone, process);
     if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
         io_on_signal(process->main_io, SIGHUP, on_process_signal, process);
 }
@@ -435,15 +469,17 @@ static void remark_on_data(const struct process *process)
 {
     struct slice rest = config_log_dirs(&process->config), dir;
     while (str_split(&rest, ',', &dir))
-        if (!*process->place.path && dir.n > 5 && memcmp(dir.p, "/tmp/", 5) == 0)
+        if (!*process->options.place.path && dir.n > 5 && memcmp(dir.p, "/tmp/", 5) == 0)
             log_line(&process->logger, LOG_WARN, "config", "%.*s is under /tmp: the system may delete it", SLICE_ARG(dir));
-    if (process->place.is_temporary)
-        log_line(&process->logger, LOG_WARN, "config", "%s: the data of this node is in the temporary %s", process->place.remark,
-                 process->place.path);
+    if (process->options.place.is_temporary)
+        log_line(&process->logger, LOG_WARN, "config", "%s: the data of this node is in the temporary %s", process->options.place.remark,
+                 process->options.place.path);
 }
 
 static int run_process(struct process *process)
 {
+    /* A signal ends other nodes at once while they recover their logs. A throwaway node has none, and must get to remove its data. */
+    if (process->options.place.is_throwaway) watch_signals(process);
     /* Ports and directories come first, so that mistakes in them are reported before anything is done. Then comes the controller: its
      * quorum need not wait for the logs of the broker. */
     if ((process->is_broker && listen_for_clients(process)) || open_admin(process) ||
@@ -453,13 +489,15 @@ static int run_process(struct process *process)
     admin_runs(process, CONTROLLER_LOOP);
     remark_on_data(process);
     if (process->is_broker && start_broker(process)) return 1;
+    if (!process->options.place.is_throwaway) watch_signals(process);
     /* Scripts that drive Kafka wait for these words. A broker says them when it takes clients. */
     if (!process->is_broker) {
         log_line(&process->logger, LOG_INFO, "server", "[KafkaRaftServer nodeId=%d] Kafka Server started",
                  config_node_id(&process->config));
         greet(process);
     }
-    watch_signals(process);
+    service_manager_watch(process->service, "main", io_env(process->main_io), process->is_broker ? broker_serves : NULL, process->broker);
+    service_manager_enter(process->service, SERVICE_RUNNING);
     admin_runs(process, MAIN_LOOP);
     io_run(process->main_io);
     return process->status;
@@ -473,12 +511,35 @@ static void release_process(struct process *process)
         io_join_thread(process->controller_io);
         controller_node_destroy(process->controller);
     }
+    service_manager_destroy(process->service);
     broker_node_destroy(process->broker);
     if (process->main_io) io_destroy(process->main_io);
     if (process->controller_io) io_destroy(process->controller_io);
     release_lines(process, LOG_ERROR);
+    data_place_leave(&process->options.place);
     config_deinit(&process->config);
     mem_free(process);
+}
+
+static int start_process(struct process *process)
+{
+    process->service = service_manager_create();
+    seed_controllers_ask(&process->config);
+    if (resolve_listeners(process)) return 1;
+    service_manager_enter(process->service, SERVICE_RECOVERING);
+    find_memory_limit(process);
+    process->main_io = io_create(&process->logger);
+    process->controller_io = io_create(&process->logger);
+    return run_process(process);
+}
+
+static int only_check_config(struct process *process)
+{
+    if (!config_check(&process->config, &process->logger)) return 1;
+    release_lines(process, LOG_WARN);
+    (void)printf("%s is good: node %d, %s, data in %.*s\n", process->options.file, config_node_id(&process->config),
+                 config_text(&process->config, CONFIG_PROCESS_ROLES), SLICE_ARG(config_log_dirs(&process->config)));
+    return 0;
 }
 
 int process_run_server(int argc, char **argv)
@@ -488,17 +549,10 @@ int process_run_server(int argc, char **argv)
     process->logger = (struct logger){.level = LOG_INFO, .sink = hold_line, .context = process};
     list_init(&process->held);
     config_init(&process->config, on_warning, process);
-    enum server_order order = server_options_read(&process->config, &process->place, argc, argv);
+    enum server_order order = server_options_read(&process->config, &process->options, argc, argv);
     int status = order == SERVER_WRONG;
-    if (order == SERVER_START) seed_controllers_ask(&process->config);
-    if (order == SERVER_START) status = resolve_listeners(process);
-    if (order == SERVER_START && !status) {
-        find_memory_limit(process);
-        process->main_io = io_create(&process->logger);
-        process->controller_io = io_create(&process->logger);
-        status = run_process(process);
-    }
-    if (status) data_place_leave(&process->place);
+    if (order == SERVER_START) status = start_process(process);
+    if (order == SERVER_CHECK) status = only_check_config(process);
     release_process(process);
     return status;
 }

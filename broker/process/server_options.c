@@ -1,15 +1,27 @@
 #include "broker/process/server_options.h"
 
 #include "broker/process/config_file.h"
+#include "broker/process/parent_watch.h"
+#include "broker/process/refuse.h"
+#include "common/str.h"
 
+#include <errno.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 static const char help[] = "usage: skiff server [--config FILE] [--override NAME=VALUE]...\n"
+                           "       skiff server --check-config FILE\n"
+                           "       skiff server --port 0 --print-bootstrap --exit-with-parent\n"
                            "\n"
                            "  --config FILE           a server.properties with Kafka's names\n"
                            "  --override NAME=VALUE   this setting, whatever the file says; may be given several times\n"
+                           "  --check-config FILE     say whether a node could start here with FILE; writes nothing, opens no port\n"
+                           "  --port PORT             of a node without a config; 0: a free port, and data that is removed at the end\n"
+                           "  --print-bootstrap       print only HOST:PORT on stdout, when clients can connect\n"
+                           "  --exit-with-parent      stop when the process that started this one has ended\n"
                            "\n"
                            "Without a config it is a single node on localhost:9092, which keeps its data in your home and prints where. "
                            "Another port, another place:\n"
@@ -31,43 +43,94 @@ static bool set_default(struct config *config, enum config_key key, const char *
     return config_is_set(config, key) || config_file_override(config, assignment);
 }
 
+/* Returns a free port of 127.0.0.1, or 0. A broker listens only after it has registered, and the system could give its port to another
+ * program meanwhile. This socket prevents that: it stays bound until the process ends, and never listens. */
+static uint16_t reserve_free_port(void)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof address;
+    int on = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) return 0;
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 && bind(fd, (struct sockaddr *)&address, size) == 0 &&
+        getsockname(fd, (struct sockaddr *)&address, &size) == 0)
+        return ntohs(address.sin_port);
+    (void)close(fd);
+    return 0;
+}
+
+static bool take_port_option(struct config *config, const char *text, bool *is_any_port)
+{
+    char listener[64];
+    int64_t port = 0;
+    if (!str_parse_i64(slice_str(text), &port) || port < 0 || port > UINT16_MAX)
+        return refuse_start("--port %s: give a number up to 65535, or 0 for a free port", text);
+    if (config_is_set(config, CONFIG_LISTENERS) || config_is_set(config, CONFIG_PORT) || config_is_set(config, CONFIG_HOST_NAME))
+        return refuse_start("--port and an override of listeners, port or host.name both say where to listen: leave one out");
+    *is_any_port = port == 0;
+    if (*is_any_port) port = reserve_free_port();
+    if (port == 0) return refuse_start("--port 0: cannot get a port on 127.0.0.1: %s", strerror(errno));
+    (void)snprintf(listener, sizeof listener, "PLAINTEXT://127.0.0.1:%d", (int)port);
+    return set_default(config, CONFIG_LISTENERS, listener);
+}
+
 /* Makes a single node that only this machine reaches. A consumer group on it does not wait for a second member. */
-static bool choose_defaults(struct config *config, struct data_place *place)
+static bool choose_defaults(struct config *config, struct server_options *options)
 {
     const char *host = config_text(config, CONFIG_HOST_NAME), *port = config_text(config, CONFIG_PORT);
     char listener[512];
+    bool is_any_port = false;
+    if (options->port && !take_port_option(config, options->port, &is_any_port)) return false;
     (void)snprintf(listener, sizeof listener, "PLAINTEXT://%s:%s", host ? host : "localhost", port ? port : "9092");
     if (!set_default(config, CONFIG_LISTENERS, listener) || !set_default(config, CONFIG_GROUP_INITIAL_REBALANCE_DELAY_MS, "0"))
         return false;
     if (config_is_set(config, CONFIG_LOG_DIRS) || config_is_set(config, CONFIG_LOG_DIR)) return true;
     int64_t old_id = config_number(config, CONFIG_BROKER_ID);
-    return data_place_choose(place, old_id >= 0 ? (int32_t)old_id : config_node_id(config)) &&
-           set_default(config, CONFIG_LOG_DIRS, place->path);
+    bool has_place = is_any_port ? data_place_choose_throwaway(&options->place)
+                                 : data_place_choose(&options->place, old_id >= 0 ? (int32_t)old_id : config_node_id(config));
+    return has_place && set_default(config, CONFIG_LOG_DIRS, options->place.path);
 }
 
-enum server_order server_options_read(struct config *config, struct data_place *place, int argc, char **argv)
+/* Collects the overrides at argv[1] and behind it: the file must be read before them, wherever it stands. */
+static enum server_order parse_server_arguments(struct server_options *options, int argc, char **argv, int *overrides)
 {
-    const char *file = NULL;
-    int overrides = 0;
     for (int i = 1; i < argc; i++) {
-        bool has_value = i + 1 < argc;
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
-            return (void)fputs(help, stdout), SERVER_DONE;
-        else if (strcmp(argv[i], "--override") == 0 && has_value)
-            argv[++overrides] = argv[++i]; /* collected at the front of argv: the file must be read before them, wherever it stands */
-        else if (strcmp(argv[i], "--config") == 0 && has_value && !file)
-            file = argv[++i];
-        else if (strcmp(argv[i], "--override") == 0 || (strcmp(argv[i], "--config") == 0 && !file))
-            return refuse_option("a value is missing behind ", argv[i]);
-        else if (argv[i][0] != '-' && !file)
-            file = argv[i];
+        const char *word = argv[i];
+        bool is_check = strcmp(word, "--check-config") == 0, is_config = is_check || strcmp(word, "--config") == 0;
+        bool is_override = strcmp(word, "--override") == 0, is_port = strcmp(word, "--port") == 0;
+        if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) return (void)fputs(help, stdout), SERVER_DONE;
+        if (is_config || is_override || is_port) i++;
+        if (i == argc) return refuse_option("a value is missing behind ", word);
+        options->is_check |= is_check;
+        if (is_override)
+            argv[++*overrides] = argv[i];
+        else if (is_port)
+            options->port = argv[i];
+        else if (strcmp(word, "--print-bootstrap") == 0)
+            options->prints_bootstrap = true;
+        else if (strcmp(word, "--exit-with-parent") == 0)
+            options->exits_with_parent = true;
+        else if (!is_config && word[0] == '-')
+            return refuse_option("there is no option ", word);
+        else if (options->file)
+            return refuse_option("one config is enough, there is also ", argv[i]);
         else
-            return refuse_option(file && argv[i][0] != '-' ? "one config is enough, there is also " : "there is no option ", argv[i]);
+            options->file = argv[i];
     }
-    if (file && !config_file_read(config, file)) return SERVER_WRONG;
+    if (options->file && options->port) return refuse_option("--port is for a node without a config: set listeners in ", options->file);
+    return options->is_check ? SERVER_CHECK : SERVER_START;
+}
+
+enum server_order server_options_read(struct config *config, struct server_options *options, int argc, char **argv)
+{
+    int overrides = 0;
+    enum server_order order = parse_server_arguments(options, argc, argv, &overrides);
+    const char *file = options->file;
+    if (order == SERVER_DONE || order == SERVER_WRONG) return order;
+    if (options->exits_with_parent) parent_watch_start(); /* early: a parent that has ended before cannot be noticed */
+    if (file && !(options->is_check ? config_file_read_strictly(config, file) : config_file_read(config, file))) return SERVER_WRONG;
     for (int i = 1; i <= overrides; i++)
         if (!config_file_override(config, argv[i])) return SERVER_WRONG;
-    if (!file && !choose_defaults(config, place)) return SERVER_WRONG;
+    if (!file && !choose_defaults(config, options)) return SERVER_WRONG;
     if (!config_file_check_dirs(config)) return SERVER_WRONG;
     if (config_finish(config)) {
         (void)fprintf(stderr, "skiff: %s\n", config->error);
@@ -76,5 +139,5 @@ enum server_order server_options_read(struct config *config, struct data_place *
     char here[PATH_BYTES_MAX];
     if (getcwd(here, sizeof here)) config_resolve_paths(config, here);
     config_file_unite_dirs(config);
-    return SERVER_START;
+    return order;
 }

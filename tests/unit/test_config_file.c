@@ -178,9 +178,9 @@ START_TEST(a_directory_that_is_not_there_yet_counts_once)
 {
     static char server[] = "server", option[] = "--override", dirs[] = "log.dirs=no-such,./no-such,.//no-such/,./././no-such";
     struct fixture *f = begin();
-    struct data_place place;
+    struct server_options options = {0};
     char *arguments[] = {server, option, dirs, NULL};
-    ck_assert_int_eq(server_options_read(&f->config, &place, 3, arguments), SERVER_START);
+    ck_assert_int_eq(server_options_read(&f->config, &options, 3, arguments), SERVER_START);
     struct slice found = config_log_dirs(&f->config);
     ck_assert_msg(!memchr(found.p, ',', found.n) && strstr(config_text(&f->config, CONFIG_LOG_DIRS), "/no-such"), "%.*s", SLICE_ARG(found));
     end(f);

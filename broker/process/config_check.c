@@ -1,0 +1,104 @@
+#include "broker/process/config_check.h"
+
+#include "broker/admin/http_library.h"
+#include "broker/process/lone_node.h"
+#include "broker/process/node_dirs.h"
+#include "broker/process/refuse.h"
+#include "common/io/io.h"
+#include "common/mem.h"
+#include "common/str.h"
+#include "proto/net/address_limits.h"
+
+#include <netdb.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Binds the address without a port. "" stands for all interfaces. */
+static bool is_bindable_host(const char *host)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
+    bool is_bindable = false;
+    if (!*host) return true;
+    if (getaddrinfo(host, NULL, &hints, &found) != 0) return false;
+    for (const struct addrinfo *at = found; at && !is_bindable; at = at->ai_next) {
+        int on = 1, fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (fd < 0) continue;
+        (void)setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on);
+        is_bindable = bind(fd, at->ai_addr, at->ai_addrlen) == 0;
+        (void)close(fd);
+    }
+    freeaddrinfo(found);
+    return is_bindable;
+}
+
+/* Checks an address of `listener` against this machine, and against the first `other_count` listeners. */
+static bool check_listener_address(const struct listener_config *listener, const struct listeners *listeners, size_t other_count)
+{
+    for (size_t i = 0; i < other_count; i++) {
+        const struct listener_config *other = &listeners->items[i];
+        bool has_same_host = !*other->host || !*listener->host || strcmp(other->host, listener->host) == 0;
+        if (listener->port && listener->port == other->port && has_same_host)
+            return refuse_start("%s and %s share port %u: give each its own", other->name, listener->name, listener->port);
+    }
+    return is_bindable_host(listener->host) ||
+           refuse_start("%s: this machine has no address %s (an address that only clients know belongs into advertised.listeners)",
+                        listener->name, listener->host);
+}
+
+/* A broker without controller.quorum.voters asks for them at its start. The check asks nobody: it puts a made-up voter in their place. */
+static bool assume_voters(struct config *config)
+{
+    struct slice seeds = config->values[CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].text, seed, host;
+    uint16_t port = 0;
+    if (seeds.n == 0 || config->values[CONFIG_CONTROLLER_QUORUM_VOTERS].text.n > 0 || config_has_role(config, "controller")) return true;
+    while (str_split(&seeds, ',', &seed))
+        if (!str_parse_host_port(str_trim(seed), &host, &port))
+            return refuse_start("controller.quorum.bootstrap.servers: %.*s is not of the form HOST:PORT", SLICE_ARG(seed));
+    config->values[CONFIG_CONTROLLER_QUORUM_VOTERS].text = slice_str(config_node_id(config) == 0 ? "1@localhost:1" : "0@localhost:1");
+    return true;
+}
+
+static bool check_all_listeners(const struct config *config, struct listeners *listeners)
+{
+    char reason[CONFIG_LINE_MAX];
+    if (listeners_parse(listeners, config, "localhost", reason)) return refuse_start("%s", reason);
+    for (size_t i = 0; i < listeners->count; i++)
+        if (!check_listener_address(&listeners->items[i], listeners, i)) return false;
+    return true;
+}
+
+static bool check_http_listener(const struct config *config, const struct listeners *listeners)
+{
+    struct listener_config http = {.name = "admin.http.listener"};
+    struct slice text = config->values[CONFIG_ADMIN_HTTP_LISTENER].text, host;
+    struct http_library library;
+    if (text.n == 0) return true;
+    if (!str_parse_host_port(text, &host, &http.port) || host.n > HOST_MAX)
+        return refuse_start("%s=%.*s: give HOST:PORT, e.g. 127.0.0.1:9644, or nothing for no HTTP", http.name, SLICE_ARG(text));
+    if (!http_library_load(&library))
+        return refuse_start("%s needs %s: install libmicrohttpd12, or set it to nothing", http.name, HTTP_LIBRARY_FILE);
+    if (!slice_equal_str(host, "0.0.0.0")) (void)snprintf(http.host, sizeof http.host, "%.*s", SLICE_ARG(host));
+    return check_listener_address(&http, listeners, listeners->count);
+}
+
+static bool check_connection_limits(const struct config *config, struct env *env)
+{
+    enum config_key key = CONFIG_MAX_CONNECTIONS_PER_IP_OVERRIDES;
+    char reason[SETTING_REASON_MAX];
+    return address_limits_check(env, config->values[key].text, reason) || refuse_start("%s: it %s", config_table[key].name, reason);
+}
+
+bool config_check(struct config *config, const struct logger *logger)
+{
+    struct io *io = io_create(logger);
+    struct listeners *listeners = mem_alloc(sizeof *listeners);
+    struct node_dirs dirs;
+    bool is_good = assume_voters(config) && check_all_listeners(config, listeners) && check_http_listener(config, listeners) &&
+                   check_connection_limits(config, io_env(io)) && node_dirs_check(&dirs, io_env(io), config) &&
+                   lone_node_check(config, listeners, dirs.controller, logger);
+    mem_free(listeners);
+    io_destroy(io);
+    return is_good;
+}

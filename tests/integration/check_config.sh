@@ -1,0 +1,35 @@
+#!/usr/bin/env bash
+# skiff server --check-config: refuses what a start would refuse, and touches neither the disk nor a running node.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+[[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own option"
+
+verdict() { # SETTING...: behind the config of node 0; prints what the check says, and its status
+  printf '%s\n' "$@" | cat "$work/cluster/0/server.properties" - >"$work/next.properties"
+  timeout 60 "$skiff" server --check-config "$work/next.properties" 2>&1
+  echo "status $?"
+}
+taken() { matches "$1" 'next.properties is good: node .*status 0$' "$(verdict "${@:2}")"; }
+refused() { matches "refused: $1" "^skiff: .*$2.*status 1\$" "$(verdict "${@:3}")"; }
+files() { find "$work/cluster" -printf '%p %s %T@ %C@\n' | sort; }
+
+start_cluster 1
+taken "the config of a running node, which has the ports and the locks"
+cluster stop >/dev/null
+before=$(files)
+taken "the config of a stopped node"
+taken "directories that are not there yet" "log.dirs=$work/cluster/new/a,$work/cluster/new/b"
+broker=(process.roles=broker "listeners=PLAINTEXT://$bootstrap" controller.quorum.voters=)
+taken "a broker does not wait for its controllers" "${broker[@]}" "controller.quorum.bootstrap.servers=127.0.0.1:$(free_port)"
+matches "a plug-in's setting is a warning" 'WARN.*our.plugin.colour.*status 0$' "$(verdict our.plugin.colour=red)"
+
+refused "a wrong value" 'next.properties:[0-9]+: num.partitions=many' num.partitions=many
+refused "a misspelt name" 'did you mean log.retention.hours' log.retention.huors=1
+refused "a wrong listener" 'listeners: PLAINTEXT:9092' listeners=PLAINTEXT:9092
+refused "an address of another machine" 'no address 192.0.2.1' admin.http.listener=192.0.2.1:9644
+refused "HTTP without a port" 'admin.http.listener=localhost: give HOST:PORT' admin.http.listener=localhost
+refused "one port for two things" "share port ${bootstrap##*:}" "admin.http.listener=0.0.0.0:${bootstrap##*:}"
+refused "a wrong limit" max.connections.per.ip.overrides max.connections.per.ip.overrides=127.0.0.1
+refused "a controller's address without a port" 'bootstrap.servers.*HOST:PORT' "${broker[@]}" controller.quorum.bootstrap.servers=localhost
+refused "the data of another node" 'node.* 0.*7' node.id=7 controller.quorum.voters=
+refused "a file in the place of a directory" 'a file is in the way' "log.dirs=$work/next.properties/data"
+same "no file was made or changed" "$before" "$(files)"
