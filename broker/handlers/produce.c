@@ -119,11 +119,13 @@ struct produce_refusal {
 };
 
 /* Errors that apply to every partition of the request. */
-static struct produce_refusal check_produce_request(const struct produce_request *request)
+static struct produce_refusal check_produce_request(const struct call *call, const struct produce_request *request)
 {
     if (request->acks < -1 || request->acks > 1) return (struct produce_refusal){KAFKA_INVALID_REQUIRED_ACKS, NULL};
     if (!slice_is_null(request->transactional_id))
         return (struct produce_refusal){KAFKA_INVALID_TXN_STATE, "Transactions are not served yet."};
+    if (request->is_restore && !call_is_allowed(call, ACL_ALTER))
+        return (struct produce_refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, "A restore needs the permission to alter the topic."};
     return (struct produce_refusal){KAFKA_NONE, NULL};
 }
 
@@ -208,6 +210,7 @@ enum request_progress handle_produce(struct call *call, const void *message)
     p->produce = (struct replica_produce){.buf = call->request->frame,
                                           .acks = request->acks,
                                           .api_version = call->api_version,
+                                          .is_restore = request->is_restore,
                                           .timeout_ms = request->timeout_ms,
                                           .partitions = arena_calloc(&call->arena, partition_count, sizeof *p->produce.partitions),
                                           .arena = &call->arena,
@@ -215,7 +218,7 @@ enum request_progress handle_produce(struct call *call, const void *message)
     p->response.throttle_time_ms = call_charge(call, QUOTA_PRODUCE, call->request->client_id, (int64_t)call->request->frame->size);
     p->response.responses_count = request->topic_data_count;
     p->response.responses = arena_calloc(&call->arena, (size_t)request->topic_data_count, sizeof *p->response.responses);
-    struct produce_refusal refusal = check_produce_request(request);
+    struct produce_refusal refusal = check_produce_request(call, request);
     for (int32_t i = 0; i < request->topic_data_count; i++) take_topic(p, &request->topic_data[i], refusal, &p->response.responses[i]);
     if (p->produce.partition_count == 0) {
         answer_produce(p);

@@ -123,6 +123,7 @@ struct replica_produce {
     struct buf *buf; /* borrowed during the call. Nobody else may read it any more, because the log writes offsets into its batches. */
     int16_t acks;    /* -1, 0, 1 */
     int16_t api_version;
+    bool is_restore; /* see struct record_batch_rules */
     int64_t timeout_ms;
     struct produce_partition *partitions;
     size_t partition_count;

@@ -132,6 +132,7 @@ static struct batch_check describe_check(const struct replica *replica, const st
         .rules =
             {
                 .is_from_client = true,
+                .is_restore = part->request->is_restore,
                 .needs_keys = settings->log.is_compacted,
                 .trusts_compressed = replica->manager->options.trusts_producers,
                 .bytes_max = (size_t)settings->max_message_bytes,
@@ -368,7 +369,8 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
         settle_refused(part, error);
         return;
     }
-    if (batch->verdict == PLOG_APPENDED) replica_count_appended(replica, part->last_offset_delta + 1, (int64_t)batch->size);
+    bool has_records = batch->size > RECORD_BATCH_HEADER;
+    if (batch->verdict == PLOG_APPENDED && has_records) replica_count_appended(replica, part->last_offset_delta + 1, (int64_t)batch->size);
     part->base_offset = batch->base_offset;
     part->append_time_ms = batch->append_time_ms;
     part->log_start_offset = replica->partition.log_start;

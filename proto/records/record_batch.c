@@ -4,12 +4,15 @@
 #include "common/assert.h"
 #include "common/crc32c.h"
 
-#define LENGTH_AT        8
-#define LEADER_EPOCH_AT  12
-#define CRC_AT           17
-#define ATTRIBUTES_AT    RECORD_BATCH_CRC_FROM
-#define MAX_TIMESTAMP_AT 35
-#define LENGTH_MIN       (RECORD_BATCH_HEADER - RECORD_BATCH_PREFIX)
+#define LENGTH_AT         8
+#define LEADER_EPOCH_AT   12
+#define CRC_AT            17
+#define ATTRIBUTES_AT     RECORD_BATCH_CRC_FROM
+#define MAX_TIMESTAMP_AT  35
+#define PRODUCER_ID_AT    43
+#define PRODUCER_EPOCH_AT 51
+#define SEQUENCE_AT       53
+#define LENGTH_MIN        (RECORD_BATCH_HEADER - RECORD_BATCH_PREFIX)
 
 static void put_batch_big_endian(uint8_t *at, uint64_t value, size_t n)
 {
@@ -115,6 +118,14 @@ void record_batch_set_max_timestamp(uint8_t *batch, size_t size, int64_t max_tim
 void record_batch_set_log_append_time(uint8_t *batch, size_t size, int64_t timestamp)
 {
     change_header(batch, size, batch[ATTRIBUTES_AT + 1] | RECORD_BATCH_LOG_APPEND_TIME, timestamp);
+}
+
+void record_batch_set_producer(uint8_t *batch, size_t size, int64_t producer_id, int16_t producer_epoch, int32_t base_sequence)
+{
+    put_batch_big_endian(batch + PRODUCER_ID_AT, (uint64_t)producer_id, 8);
+    put_batch_big_endian(batch + PRODUCER_EPOCH_AT, (uint64_t)producer_epoch, 2);
+    put_batch_big_endian(batch + SEQUENCE_AT, (uint64_t)base_sequence, 4);
+    record_batch_set_crc(batch, size);
 }
 
 enum err record_batch_convert(const struct record_batch *batch, struct slice records, enum compression type, int32_t level,

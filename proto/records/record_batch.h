@@ -87,6 +87,8 @@ void record_batch_stamp(uint8_t *batch, int64_t base_offset, int32_t partition_l
 /* The next two also adjust the CRC, without reading the records. `size` is the size of the batch. */
 void record_batch_set_max_timestamp(uint8_t *batch, size_t size, int64_t max_timestamp);
 void record_batch_set_log_append_time(uint8_t *batch, size_t size, int64_t timestamp);
+/* Computes the CRC anew: check it first. */
+void record_batch_set_producer(uint8_t *batch, size_t size, int64_t producer_id, int16_t producer_epoch, int32_t base_sequence);
 /* Computes the CRC anew, after other changes. */
 void record_batch_set_crc(uint8_t *batch, size_t size);
 
@@ -126,6 +128,7 @@ bool record_next_header(struct record *record, struct record_header *header);
 
 struct record_batch_rules {
     bool is_from_client;    /* refuse what only brokers may write, such as control batches, and producer ids without a sequence */
+    bool is_restore;        /* but accept gaps (record_batch_make_gap()) and log append times, which a restore brings back */
     bool needs_keys;        /* refuse records without a key: the topic is compacted */
     bool trusts_compressed; /* check only the header of compressed batches, unless needs_keys */
     size_t bytes_max;       /* max.message.bytes */
@@ -199,5 +202,8 @@ size_t record_batch_builder_size(const struct record_batch_builder *b);
 struct buf *record_batch_builder_finish(struct record_batch_builder *b);
 /* Frees the builder without making a batch. */
 void record_batch_builder_deinit(struct record_batch_builder *b);
+/* Returns a gap (one reference): a batch that takes up `span` offsets and holds no record, as Kafka's compaction leaves them. Replicas
+ * store it like any other, and consumers step over it. */
+struct buf *record_batch_make_gap(int32_t span);
 
 #endif

@@ -32,7 +32,7 @@ void record_batch_builder_add(struct record_batch_builder *b, int64_t timestamp,
     ASSERT(b->count < INT32_MAX);
     if (b->count == 0) b->base_timestamp = timestamp;
     b->max_timestamp = max_i64(b->max_timestamp, timestamp);
-    int64_t timestamp_delta = timestamp - b->base_timestamp;
+    int64_t timestamp_delta = (int64_t)((uint64_t)timestamp - (uint64_t)b->base_timestamp); /* wraps, as the sum of a reader does */
     size_t size =
         1 + varint_size(timestamp_delta) + varint_size(b->count) + field_size(key) + field_size(value) + varint_size(header_count);
     for (int32_t i = 0; i < header_count; i++) size += field_size(headers[i].key) + field_size(headers[i].value);
@@ -64,7 +64,7 @@ static int16_t attributes_of(const struct record_batch_spec *spec)
 }
 
 /* Writes the header and copies it to the space that was kept for it. */
-static void fill_header(const struct record_batch_builder *b, uint8_t *batch, size_t size)
+static void fill_header(const struct record_batch_builder *b, int32_t span, uint8_t *batch, size_t size)
 {
     struct writer h;
     writer_init(&h, RECORD_BATCH_HEADER);
@@ -74,7 +74,7 @@ static void fill_header(const struct record_batch_builder *b, uint8_t *batch, si
     writer_i8(&h, RECORD_BATCH_MAGIC);
     writer_u32(&h, 0); /* the CRC, set below */
     writer_i16(&h, attributes_of(&b->spec));
-    writer_i32(&h, b->count - 1);
+    writer_i32(&h, span - 1);
     writer_i64(&h, b->base_timestamp);
     writer_i64(&h, b->max_timestamp);
     writer_i64(&h, b->spec.producer_id);
@@ -107,8 +107,21 @@ struct buf *record_batch_builder_finish(struct record_batch_builder *b)
     if (b->spec.compression != COMPRESSION_NONE) compress(b);
     struct buf *buf = writer_take(&b->w);
     ASSERT(buf->size <= INT32_MAX);
-    fill_header(b, buf->data, buf->size);
+    fill_header(b, b->count, buf->data, buf->size);
     return buf;
 }
 
 void record_batch_builder_deinit(struct record_batch_builder *b) { writer_deinit(&b->w); }
+
+struct buf *record_batch_make_gap(int32_t span)
+{
+    struct record_batch_spec spec;
+    struct record_batch_builder b;
+    ASSERT(span > 0);
+    record_batch_spec_init(&spec);
+    record_batch_builder_init(&b, &spec);
+    b.base_timestamp = NO_TIMESTAMP;
+    struct buf *buf = writer_take(&b.w);
+    fill_header(&b, span, buf->data, buf->size);
+    return buf;
+}

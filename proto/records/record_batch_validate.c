@@ -32,12 +32,19 @@ struct record_batch_verdict record_batch_parse_produced(struct slice records, st
     return accept(out->max_timestamp);
 }
 
-/* Refuses what a client may not send. */
-static struct record_batch_verdict check_client_header(const struct record_batch *b)
+static bool is_gap(const struct record_batch *b)
 {
+    return b->count == 0 && b->attributes == 0 && record_batch_size(b) == RECORD_BATCH_HEADER && b->last_offset_delta >= 0 &&
+           b->last_offset_delta < INT32_MAX;
+}
+
+/* Refuses what a client may not send. */
+static struct record_batch_verdict check_client_header(const struct record_batch *b, bool is_restore)
+{
+    bool needs_records = !is_restore || !is_gap(b);
     if (b->base_offset != 0) return refuse_header(KAFKA_INVALID_RECORD, "The base offset of a client's batch must be 0.");
-    if (b->count < 1) return refuse_header(KAFKA_INVALID_RECORD, "The record batch has no records.");
-    if (b->last_offset_delta != b->count - 1)
+    if (needs_records && b->count < 1) return refuse_header(KAFKA_INVALID_RECORD, "The record batch has no records.");
+    if (needs_records && b->last_offset_delta != b->count - 1)
         return refuse_header(KAFKA_INVALID_RECORD, "The batch's last offset does not match its number of records.");
     if (record_batch_is_control(b)) return refuse_header(KAFKA_INVALID_RECORD, "Clients may not write control batches.");
     if (b->attributes & RECORD_BATCH_DELETE_HORIZON) return refuse_header(KAFKA_INVALID_RECORD, "Clients may not set a delete horizon.");
@@ -48,7 +55,7 @@ static struct record_batch_verdict check_client_header(const struct record_batch
     if (record_batch_is_transactional(b) && !record_batch_has_producer(b)) {
         return refuse_header(KAFKA_INVALID_RECORD, "The batch is transactional, but has no producer id.");
     }
-    if (record_batch_is_log_append_time(b))
+    if (record_batch_is_log_append_time(b) && !is_restore)
         return refuse_header(KAFKA_INVALID_TIMESTAMP, "Clients may not set the timestamp type to log append time.");
     return accept(b->max_timestamp);
 }
@@ -74,7 +81,7 @@ static struct record_batch_verdict check_records(struct record_walker *walker, c
     if (seen.err) return refuse_opening(seen.err);
     if (seen.fault_count > 0) return refuse_record(fault.error, fault.index, fault.message);
     if (!seen.is_whole) return refuse_record(KAFKA_INVALID_RECORD, seen.index, "The record is malformed.");
-    struct record_batch_verdict v = accept(seen.max_timestamp);
+    struct record_batch_verdict v = accept(record_batch_is_log_append_time(batch) ? batch->max_timestamp : seen.max_timestamp);
     v.is_misnumbered = seen.is_misnumbered;
     return v;
 }
@@ -95,7 +102,7 @@ static struct record_batch_verdict check_header(const struct record_batch *batch
     if (!compression_is_known(record_batch_compression(batch))) {
         return refuse_header(KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "The batch's compression is unknown.");
     }
-    return rules->is_from_client ? check_client_header(batch) : accept(batch->max_timestamp);
+    return rules->is_from_client ? check_client_header(batch, rules->is_restore) : accept(batch->max_timestamp);
 }
 
 static bool is_timestamp_allowed(int64_t timestamp, const struct record_batch_rules *rules)

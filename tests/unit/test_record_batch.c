@@ -276,6 +276,41 @@ START_TEST(compressed_records_are_opened_within_the_cap_or_trusted)
 }
 END_TEST
 
+START_TEST(only_a_restore_may_send_a_gap)
+{
+    struct record_batch_rules restore = lenient;
+    struct buf *gap = record_batch_make_gap(INT32_MAX), *hiding = build_plain(2);
+    restore.is_restore = true;
+    record_batch_set_producer(gap->data, gap->size, 7, 1, 5);
+    struct record_batch batch = parse(gap);
+    ck_assert(batch.count == 0 && record_batch_next_offset(&batch) == INT32_MAX);
+    ck_assert(batch.producer_id == 7 && batch.producer_epoch == 1 && batch.base_sequence == 5);
+    ck_assert_int_eq(validate(gap, &lenient).error, KAFKA_INVALID_RECORD);
+    ck_assert_int_eq(validate(gap, &restore).error, KAFKA_NONE);
+    set(gap, 23, INT32_MAX, 4); /* its span would overflow */
+    ck_assert_int_eq(validate(gap, &restore).error, KAFKA_INVALID_RECORD);
+    set(gap, 23, UINT32_MAX, 4); /* it would end before it begins */
+    ck_assert_int_eq(validate(gap, &restore).error, KAFKA_INVALID_RECORD);
+    set(hiding, 57, 0, 4); /* records behind a count of 0 */
+    ck_assert_int_eq(validate(hiding, &restore).error, KAFKA_INVALID_RECORD);
+    buf_unref(gap);
+    buf_unref(hiding);
+}
+END_TEST
+
+START_TEST(only_a_restore_may_send_a_log_append_time)
+{
+    struct record_batch_rules restore = lenient;
+    struct buf *buf = build_plain(3);
+    restore.is_restore = true;
+    record_batch_set_log_append_time(buf->data, buf->size, 77);
+    ck_assert_int_eq(validate(buf, &lenient).error, KAFKA_INVALID_TIMESTAMP);
+    ck_assert_int_eq(validate(buf, &restore).error, KAFKA_NONE);
+    ck_assert_int_eq(validate(buf, &restore).max_timestamp, 77);
+    buf_unref(buf);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -288,6 +323,8 @@ int main(void)
         TEST_LOOP(headers_of_clients, 0, sizeof bad_headers / sizeof bad_headers[0]),
         TEST(more_records_claimed_than_there_are),
         TEST(topic_rules),
+        TEST(only_a_restore_may_send_a_gap),
+        TEST(only_a_restore_may_send_a_log_append_time),
         TEST(every_record_at_fault_is_listed),
         TEST(compressed_records_are_opened_within_the_cap_or_trusted),
     };
