@@ -54,6 +54,7 @@ static int store_option_value(const struct cli_command *command, const struct cl
 {
     int64_t *number = option->number;
     if (option->text) *option->text = value;
+    if (option->texts) option->texts->at[option->texts->count++] = value;
     if (number && (!str_parse_i64(slice_str(value), number) || *number < 1 || *number > INT32_MAX))
         return cli_misused(command, "%s takes a number from 1 to %d, not '%s'", option->name, INT32_MAX, value);
     if (option->bytes && !parse_byte_count(slice_str(value), option->bytes))

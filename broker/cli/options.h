@@ -14,13 +14,20 @@ enum cli_status { CLI_OK = 0, CLI_FAILED = 1, CLI_MISUSED = 2 };
 #define CLI_WORDS_MAX         64
 #define CLI_DEFAULT_BOOTSTRAP "localhost:9092"
 
-/* Exactly one of the last four members is set. What it points to keeps its value if the option is not given. */
+/* The values of an option that may be repeated. `at` has room for argc of them. */
+struct cli_texts {
+    const char **at;
+    size_t count;
+};
+
+/* Exactly one of the last five members is set. What it points to keeps its value if the option is not given. */
 struct cli_option {
     const char *name;     /* with the dashes */
     const char *argument; /* name of the value in the help; NULL for a flag */
     const char *help;
     bool *flag;
     const char **text;
+    struct cli_texts *texts;
     int64_t *number; /* 1 to INT32_MAX */
     int64_t *bytes;  /* 1 or more; K, M and G behind the number are powers of 1024 */
 };

@@ -1,0 +1,31 @@
+/* Backup and restore of topics, as a client of a working cluster. docs/BACKUP.md says what they promise.
+ *
+ * Each function prints its progress to stdout and notes to stderr. It returns false after it has printed why it failed. Main thread. */
+#ifndef SKIFF_BROKER_BACKUP_BACKUP_H
+#define SKIFF_BROKER_BACKUP_BACKUP_H
+
+#include "common/slice.h"
+
+struct backup_setting {
+    struct slice name, value;
+};
+struct backup_options {
+    const char *directory;
+    const char *bootstrap;
+    int64_t timeout_ms;        /* how long one step is repeated */
+    const char *const *topics; /* names or shell patterns; none: all topics */
+    size_t topic_count;
+    bool is_without_offsets;
+    /* For a restore. */
+    int16_t replication_factor; /* 0: as it was */
+    bool may_expire;            /* records that are older than retention.ms are no reason to refuse */
+    const struct backup_setting *settings;
+    size_t setting_count;
+};
+
+bool backup_save(const struct backup_options *options);
+/* Reads every byte of the chosen topics and lists them. Needs no cluster. */
+bool backup_verify(const struct backup_options *options);
+bool backup_restore(const struct backup_options *options);
+
+#endif
