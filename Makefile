@@ -7,6 +7,8 @@ MODE   ?= release
 ifeq ($(origin CC),default)
 CC     := gcc
 endif
+# for programs that the build itself runs
+BUILD_CC := $(CC)
 # make V=1 prints the commands
 Q      := $(if $(V),,@)
 B      := build/$(MODE)
@@ -15,6 +17,26 @@ GEN    := build/gen
 .DELETE_ON_ERROR:
 .SECONDARY:
 SHELL  := /bin/bash
+
+# Goals that only build use all cores, unless -j says otherwise. Tests run one at a time: they measure time, and share folders in build/.
+# Make 4.3 shows the -j of a parent make only in the environment.
+BUILD_GOALS := all unit sim check-build install dist deb image build/%
+ifeq ($(filter-out $(BUILD_GOALS),$(MAKECMDGOALS))$(filter -j%,$(MAKEFLAGS) $(shell echo "$$MAKEFLAGS")),)
+MAKEFLAGS += -j$(shell nproc)
+endif
+
+# CROSS=arm64 or CROSS=amd64 builds for that architecture on the other one, with Debian's libraries from deploy/package/sysroot.sh.
+ifneq ($(CROSS),)
+TRIPLET_arm64 := aarch64-linux-gnu
+TRIPLET_amd64 := x86_64-linux-gnu
+TOOL_PREFIX := $(or $(TRIPLET_$(CROSS)),$(error CROSS=$(CROSS): give arm64 or amd64))-
+SYSROOT := build/sysroot-$(CROSS)
+$(if $(shell command -v $(TOOL_PREFIX)gcc),,$(error $(TOOL_PREFIX)gcc is missing: install crossbuild-essential-$(CROSS)))
+$(if $(wildcard $(SYSROOT)/shlibs),,$(error The libraries for $(CROSS) are missing: run deploy/package/sysroot.sh $(CROSS)))
+override CC := $(TOOL_PREFIX)gcc --sysroot=$(SYSROOT)
+AR     := $(TOOL_PREFIX)ar
+B      := $(B)-$(CROSS)
+endif
 
 # ---- compilers and flags (docs/STYLE.md) -----------------------------------------------------------------------------
 CC_IS_CLANG := $(shell $(CC) --version 2>/dev/null | grep -q clang && echo 1)
@@ -30,7 +52,10 @@ ifeq ($(WERROR),1)
 WARN += -Werror
 endif
 BASE   := -std=c17 -g3 -fno-omit-frame-pointer -fno-common -fno-strict-aliasing -fvisibility=hidden -pthread
-HARDEN := -fstack-protector-strong -fstack-clash-protection -fcf-protection=full -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 $(INIT_ZERO)
+CPU    := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null)))
+HARDEN_x86_64  := -fcf-protection=full
+HARDEN_aarch64 := -mbranch-protection=standard
+HARDEN := -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(CPU)) -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 $(INIT_ZERO)
 LDHARD := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 SAN_asan := -fsanitize=address,undefined -fno-sanitize-recover=all
 SAN_tsan := -fsanitize=thread
@@ -140,7 +165,7 @@ GEN_O += $(PB_O)
 build/kmsgc: proto/kmsgc.c
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(BASE) -O1 $(WARN) -o $@ $<
+	$(Q)$(BUILD_CC) $(BASE) -O1 $(WARN) -o $@ $<
 $(GEN)/gen/kmsg.h: build/kmsgc $(KMSG)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  KM $@")

@@ -1,0 +1,18 @@
+# Installing, and what is handed to other machines: build/dist.
+PREFIX     ?= /usr/local
+SYSCONFDIR ?= $(if $(filter /usr /usr/local,$(PREFIX:/=)),/etc,$(PREFIX)/etc)
+# The time of the commit. In a source archive it is the time of every file.
+SOURCE_DATE_EPOCH ?= $(shell $(if $(wildcard .git),git log -1 --format=%ct,stat -c %Y common/commit.txt))
+INSTALL_ENV = DESTDIR="$(DESTDIR)" PREFIX="$(PREFIX)" SYSCONFDIR="$(SYSCONFDIR)"
+PACKAGE_ENV = SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) RELEASE=$(RELEASE) COMMIT=$(COMMIT) TOOL_PREFIX=$(TOOL_PREFIX) SYSROOT=$(SYSROOT) \
+              ARCH=$(patsubst x86_64,amd64,$(patsubst aarch64,arm64,$(CPU)))
+
+install: $(B)/skiff ## install the program, its config and its service files (PREFIX=/usr/local DESTDIR=)
+	$(Q)$(INSTALL_ENV) deploy/package/install.sh $<
+uninstall: ## remove what install has put there, except the config
+	$(Q)$(INSTALL_ENV) deploy/package/install.sh --remove
+dist: $(B)/skiff ## archives of the program and of the source, in build/dist
+	$(Q)$(PACKAGE_ENV) deploy/package/dist.sh $< build/dist
+deb: $(B)/skiff ## a Debian package, in build/dist (CROSS=arm64 for the other architecture)
+	$(Q)$(PACKAGE_ENV) deploy/package/deb.sh $< build/dist
+.PHONY: install uninstall dist deb
