@@ -1,5 +1,8 @@
 # Sourced by the scripts in this folder, after tests/integration/lib.sh or instead of it (then `root` and `tools` are set).
 
+# What releases stored: COMMIT.tar.gz or COMMIT-NAME.tar.gz, and beside each a .txt with what the clients of that release saw.
+golden=$root/tests/golden/released
+
 # Builds a released commit from this checkout's own history, once, and sets `released` to its program.
 # The status is 1, with the reason in `why_not`, where the history does not have it.
 build_released() { # COMMIT
@@ -17,14 +20,14 @@ build_released() { # COMMIT
 # Prints what clients see of a cluster: for each partition the first and last offset, the number of records, and a checksum over offsets,
 # times, keys, values and headers; then the offsets that groups have committed.
 print_contents() { # BOOTSTRAP
-  local topic count partition records
+  local topic count partition records group
   kcat -b "$1" -L | sed -n 's/^  topic "\([^"]*\)" with \([0-9]*\) partitions:.*/\1 \2/p' | grep -v '^__' | LC_ALL=C sort |
     while read -r topic count; do
       for ((partition = 0; partition < count; partition++)); do
-        records=$(kcat -q -b "$1" -C -e -Z -t "$topic" -p "$partition" -o beginning -X check.crcs=true -f '%o %T %K %S %k %s %h\n')
+        records=$(kcat -q -b "$1" -C -e -Z -t "$topic" -p "$partition" -o beginning -X check.crcs=true -X fetch.wait.max.ms=10 -f '%o %T %K %S %k %s %h\n')
         awk -v name="$topic $partition" -v sum="$(sha256sum <<<"$records" | cut -c1-32)" \
           'NR == 1 { first = $1 } $1 ~ /^[0-9]+$/ { last = $1 } END { print name, first "-" last, NR, sum }' <<<"$records"
       done
     done
-  "$tools/group-watch" offsets "$1" readers | LC_ALL=C sort | sed 's/^/readers: /'
+  for group in readers "other group"; do "$tools/group-watch" offsets "$1" "$group" | LC_ALL=C sort | sed "s/^/$group: /"; done
 }

@@ -1,32 +1,22 @@
 #!/usr/bin/env bash
-# An upgrade goes node by node, and back: nodes of the released version are replaced by today's one after the other while records stream,
-# and then the other way round.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
-. "$root/tests/released/lib.sh"
-[[ -z ${SKIFF_SERVER:-} ]] || skip_all "the other version is Skiff's"
-
-swap_to() { # PROGRAM NAME
-  local node
-  for node in 0 1 2; do
-    must "$2: node $node stops" cluster stop "$node"
-    sed -i "s|^server=.*|server=$1|" "$work/cluster/cluster"
-    must "$2: node $node starts" cluster restart "$node"
-    must "$2: node $node is back in sync" ask await-isr 3
-    must "$2: every partition takes records" ask await-acks
-  done
+# An upgrade, the way back and the upgrade again, on three nodes that are both broker and controller.
+. "$(dirname "${BASH_SOURCE[0]}")/upgrade.sh"
+raw() { python3 "$root/tests/backup/ask.py" "$bootstrap" "$@"; }
+kept() { kcat -q -b "$bootstrap" -C -e -X fetch.wait.max.ms=10 -t kept -f '%o:%s\n' | xargs; }
+save_kept() {
+  "$tools/admin" "$bootstrap" create kept 1 3 && seq 5 | kcat -b "$bootstrap" -P -X enable.idempotence=true -t kept && raw trim kept 3 &&
+    tool backup "$work/backup" --topic kept && "$tools/admin" "$bootstrap" delete kept
 }
+command -v python3 >/dev/null || skip_all "python3 is not installed"
 
-today=$skiff
-for data in "$root"/tests/released/*.tar.gz; do
-  commit=$(basename "$data" .tar.gz)
-  build_released "$commit" || skip_all "$why_not"
-  skiff=$released
-  start_cluster 3 --set log.flush.policy=os
-  client_start "$bootstrap" "mixed-$commit" --rate 1000 --lines 40000
-  must "$commit: records stream" ask await-acks
-  must "$commit: all replicas are in sync" ask await-isr 3
-  swap_to "$today" "$commit to today's"
-  swap_to "$released" "today's to $commit"
-  check "$commit: nothing is lost, doubled or reordered" client_finish
-  must "$commit: the cluster is removed" cluster clean
-done
+start_old_cluster 3 3 0
+start_clients
+must "today's program makes a backup of the old cluster" save_kept
+swap_to new 0 1
+matches "a restore that needs today's brokers is refused" "broker 2 cannot restore.*Nothing was restored" "$(answer_of restore "$work/backup")"
+swap_to new 2
+check "now it works" tool restore "$work/backup"
+swap_to old 0 1 2
+same "the old nodes serve the restored topic" "3:4 4:5" "$(kept)"
+swap_to new 2 1 0
+finish_clients

@@ -1,6 +1,7 @@
 # What earlier releases wrote and say: their data opens, their nodes work beside today's.
-RELEASED := tests/released/old_data.sh tests/released/mixed_versions.sh
+RELEASED := $(addprefix tests/released/,version.sh old_data.sh mixed_versions.sh)
 CHECK_RUN += $(RELEASED)
 check-released: all $(INTEGRATION_NEEDS) ## open the data of released versions; run their nodes and today's in one cluster
-	tests/run.sh $(RELEASED)
+	tests/run.sh -t 900 $(RELEASED) tests/released/mixed_roles.sh
+NIGHTLY += check-released
 .PHONY: check-released
