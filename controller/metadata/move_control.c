@@ -210,12 +210,12 @@ static void start_move(struct step *step, const struct plan_partition *planned, 
                                               topic->name, planned->index, REPLICAS_MAX);
         return;
     }
-    bool is_possible = partition_edit_reassign(&edit, plan_replicas(planned));
-    ASSERT(is_possible); /* no reassignment is under way (M4), so no replica leaves now */
+    /* A new target cannot drop a replica that an earlier move has added while the ISR needs it. A later step tries again. */
+    if (!partition_edit_reassign(&edit, plan_replicas(planned))) return;
     partition_edit_commit(&edit, control->records);
     if (edit.after.adding_count == 0) return; /* only the preferred leader has changed */
     note_put_move(control, topic, planned->index, kind);
-    step->moves++;
+    step->moves += note_of_move(topic, planned->index) == NULL;
 }
 
 static void start_drain_moves(struct step *step)
@@ -223,10 +223,11 @@ static void start_drain_moves(struct step *step)
     struct plan plan;
     if (!begin_step_plan(step, &plan)) return;
     int64_t backlog = step->outcome.bytes_left;
-    for (size_t i = 0; i < plan.partition_count && step->moves < DRAIN_MOVES_MAX; i++) {
+    for (size_t i = 0; i < plan.partition_count; i++) {
         struct plan_partition *partition = &plan.partitions[i];
         bool is_enough_for_each_broker = step->moves + 1 >= plan.broker_count;
-        if (is_enough_for_each_broker && backlog / BACKLOG_SECONDS >= step->rate) break;
+        bool is_enough = step->moves >= DRAIN_MOVES_MAX || (is_enough_for_each_broker && backlog / BACKLOG_SECONDS >= step->rate);
+        if (is_enough && !note_of_move(image_topic_by_name(step->control->image, partition->topic), partition->index)) continue;
         enum plan_obstacle obstacle = plan_drain(&plan, partition);
         if (obstacle != PLAN_NO_OBSTACLE && !step->outcome.obstacle.n)
             step->outcome.obstacle = plan_explain(step->control->arena, partition, obstacle);

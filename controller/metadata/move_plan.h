@@ -11,7 +11,7 @@
  *  M3  A replica does not move to a rack where it meets more of the others than it does now. A drain breaks this rule only if no broker
  *      is left that could keep it, not even one that is down or full, and then sets `loses_rack`.
  *
- *  M4  A partition without a leader, or with a reassignment under way, stays as it is.
+ *  M4  A partition without a leader, or one that somebody else is moving, stays as it is.
  *
  * No allocation and no state but the plan: the same description always gives the same changes. */
 #ifndef SKIFF_CONTROLLER_METADATA_MOVE_PLAN_H

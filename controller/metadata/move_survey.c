@@ -57,7 +57,8 @@ static void add_surveyed_topic(struct surveying *s, const struct image_topic *to
         memcpy(partition->replicas, image_replicas(now).ids, partition->replica_count * sizeof *partition->replicas);
         partition->has_leader = now->leader != NO_LEADER;
         partition->is_in_sync = now->isr_count == now->replica_count;
-        partition->is_moving = reassignment != NULL;
+        /* A move of the controller's own may get another target: it might never end if one of its brokers has died. */
+        partition->is_moving = reassignment && !note_of_move(topic, i);
     }
 }
 
@@ -105,7 +106,6 @@ static void take_partition_size(struct surveying *s, const struct surveyed_log *
 static void reserve_missing_bytes(struct surveying *s, const struct surveyed_log *log)
 {
     const struct plan_partition *partition = log->partition;
-    if (!partition->is_moving) return;
     if (!node_ids_contain(image_adding(image_reassignment_get(s->image, log->topic->id, partition->index)), log->broker->id)) return;
     log->broker->free_bytes -= partition->bytes - log->bytes;
     if (note_of_move(log->topic, partition->index)) s->bytes_left += partition->bytes - log->bytes;

@@ -305,6 +305,21 @@ START_TEST(moves_to_a_dead_broker_go_elsewhere_after_the_delay)
 }
 END_TEST
 
+/* The first moves cannot end without broker 1, so its drain must not wait for them. */
+START_TEST(a_broker_that_dies_during_moves_can_be_drained)
+{
+    join(3, 4), join(4, 5);
+    set("t", "min.insync.replicas", "3");
+    set("", "drained.brokers", "0");
+    decide();
+    meta_fence(&meta, 1);
+    catch_up();
+    set("", "drained.brokers", "0,1");
+    finish();
+    ck_assert_int_eq(replicas_on(0) + replicas_on(1), 0);
+}
+END_TEST
+
 START_TEST(an_unregistered_broker_can_be_drained)
 {
     join(3, 4);
@@ -366,6 +381,7 @@ int main(void)
         TEST(a_drained_broker_is_emptied_and_stays_removed),
         TEST_LOOP(an_undrained_broker_gets_its_share_back, 0, 2),
         TEST(moves_to_a_dead_broker_go_elsewhere_after_the_delay),
+        TEST(a_broker_that_dies_during_moves_can_be_drained),
         TEST(an_unregistered_broker_can_be_drained),
         TEST(nothing_moves_without_the_sizes),
         TEST(the_throttle_of_a_refill_ends_with_it),

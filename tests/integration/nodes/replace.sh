@@ -53,13 +53,18 @@ must "it starts with an empty disk" start_nodes 4
 check "and is refilled under the throttle" fails_with 1 "left: .*not done" node replace 4 --throttle 4K --timeout 5
 must "or under a higher one" shows "Node 4 is complete" node replace 4 --throttle 100M
 
-must "broker 5 starts" start_nodes 5
+open=$work/cluster/5/data closed=$work/cluster/5/closed
+sed -i "s|^log.dirs=.*|log.dirs=$open,$closed|" "$work/cluster/5/server.properties"
+configure_node 5 "cordoned.log.dirs=$closed"
+must "broker 5 starts, with one of two directories cordoned" start_nodes 5
 must "node 0 stops" cluster stop 0
 must "and is down" await 60 is_state 0 down
 check "a voter that the majority needs is not removed" fails_with 1 "only 1 of 2 voters would run" node remove 2
 must "node 0 is back" start_nodes 0
 must "voter 2 is removed while it runs" shows "The quorum has 2 voter" node remove 2
 check "with its vote" listed "[(i, x['voter']) for i, x in n.items()] == [(0, True), (1, True), (4, False), (5, False)]"
+check "its replicas are in the open directory" shows single-0 ls "$open"
+check "and none in the cordoned one" lacks "single|pairs|stream" ls "$closed"
 for topic in pairs stream; do check "no rack has two replicas of a partition of $topic" spans_racks $topic; done
 must "the controller without a broker is removed, too" node remove 0
 check "the last voter is not" fails_with 1 "the only voter" node remove 1
