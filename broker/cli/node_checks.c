@@ -158,6 +158,10 @@ struct node_work node_drain_work(const struct cluster_view *view, const struct n
         if (partition->loses_rack && !work.rack_loss.n)
             work.rack_loss = arena_printf(arena, "%.*s-%d", SLICE_ARG(partition->topic), partition->index);
     }
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct plan_broker *broker = plan_broker(&plan, view->nodes[i].id);
+        if (broker) work.busiest_bytes = max_i64(work.busiest_bytes, view->nodes[i].free_bytes - broker->free_bytes);
+    }
     return work;
 }
 
@@ -171,6 +175,7 @@ struct node_work node_refill_work(const struct cluster_view *view, int32_t broke
         if (!node_ids_contain(partition->replicas, broker_id) || node_ids_contain(partition->isr, broker_id)) continue;
         work.replicas++;
         work.bytes += missing_bytes(partition, broker_id);
+        work.busiest_bytes = work.bytes;
         if (partition->leader != NO_LEADER || work.blocked++ > 0) continue;
         work.obstacle =
             arena_printf(client_arena(view->client),

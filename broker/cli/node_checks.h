@@ -7,6 +7,7 @@
 
 struct node_work {
     int64_t replicas, bytes; /* that have yet to be copied */
+    int64_t busiest_bytes;   /* what the broker that gets the most has to copy */
     int64_t blocked;         /* those of the replicas that cannot be copied */
     struct slice obstacle;   /* why the first of these cannot; null: there is none */
     struct slice rack_loss;  /* a partition that would be in fewer racks; null: none */

@@ -14,7 +14,7 @@
 
 void node_progress_measure(struct node_progress *progress, const struct node_work *work, int64_t now_us)
 {
-    progress->latest = (struct progress_sample){now_us, work->bytes};
+    progress->latest = (struct progress_sample){now_us, work->bytes, work->replicas};
     if (!progress->has_begun) {
         progress->has_begun = true;
         progress->began_us = progress->print_from_us = now_us;
@@ -24,17 +24,20 @@ void node_progress_measure(struct node_progress *progress, const struct node_wor
         progress->base = progress->next_base;
         progress->next_base = progress->latest;
     }
-    progress->replicas_left = work->replicas;
+    progress->busiest_bytes = work->busiest_bytes;
     progress->replicas_total = max_i64(progress->replicas_total, work->replicas);
     progress->bytes_total = max_i64(progress->bytes_total, work->bytes);
 }
 
 int64_t node_progress_seconds_left(const struct node_progress *progress)
 {
-    int64_t left = progress->latest.bytes_left, elapsed_us = progress->latest.at_us - progress->base.at_us;
-    if (left == 0) return progress->replicas_left == 0 ? 0 : -1;
-    int64_t speed = elapsed_us < WARM_UP_US ? progress->rate : (progress->base.bytes_left - left) * 1000 / (elapsed_us / 1000);
-    return speed > 0 ? (left - 1) / speed + 1 : -1;
+    const struct progress_sample *from = &progress->base, *to = &progress->latest;
+    int64_t elapsed_us = to->at_us - from->at_us;
+    if (to->replicas_left == 0) return 0;
+    if (elapsed_us < WARM_UP_US) return progress->rate ? max_i64(progress->busiest_bytes / progress->rate, 1) : -1;
+    int64_t left = to->bytes_left ? to->bytes_left : to->replicas_left;
+    int64_t gained = (to->bytes_left ? from->bytes_left : from->replicas_left) - left;
+    return gained > 0 ? max_i64(left * (elapsed_us / SECOND_US) / gained, 1) : -1;
 }
 
 static struct slice describe_time_left(const struct node_progress *progress, struct arena *arena)
@@ -43,7 +46,8 @@ static struct slice describe_time_left(const struct node_progress *progress, str
     if (seconds >= 3600) return arena_printf(arena, ", about %lld h %lld min", seconds / 3600, seconds % 3600 / 60);
     if (seconds >= 120) return arena_printf(arena, ", about %lld min", seconds / 60);
     if (seconds >= 0) return arena_printf(arena, ", about %lld s", seconds);
-    if (progress->latest.at_us - progress->base.at_us < HALF_WINDOW_US || progress->latest.bytes_left == 0) return SLICE_LITERAL("");
+    if (progress->latest.at_us - progress->base.at_us < HALF_WINDOW_US) return SLICE_LITERAL("");
+    if (progress->latest.bytes_left == 0) return SLICE_LITERAL(", waiting for replicas to be in sync: see whether a broker is down");
     return SLICE_LITERAL(", and not gaining: raise --throttle if producers write faster, or see the active controller's log");
 }
 
@@ -55,7 +59,7 @@ void node_progress_print(struct node_progress *progress, struct arena *arena)
     progress->print_from_us = now_us + min_i64(SECOND_US + (now_us - progress->began_us) / 20, LINE_GAP_MAX_US);
     struct slice left = table_bytes(arena, progress->latest.bytes_left), total = table_bytes(arena, progress->bytes_total);
     struct slice time_left = describe_time_left(progress, arena);
-    node_progress_say(progress, "progress", "  left: %lld of %lld replicas, %.*s of %.*s%.*s", (long long)progress->replicas_left,
+    node_progress_say(progress, "progress", "  left: %lld of %lld replicas, %.*s of %.*s%.*s", (long long)progress->latest.replicas_left,
                       (long long)progress->replicas_total, SLICE_ARG(left), SLICE_ARG(total), SLICE_ARG(time_left));
 }
 
@@ -77,7 +81,7 @@ void node_progress_say(const struct node_progress *progress, const char *event, 
     json_put_number(&json, "node", progress->job->id);
     json_put_text(&json, "message", slice_str(line + strspn(line, " ")));
     if (progress->has_begun) {
-        json_put_number(&json, "replicas_left", progress->replicas_left);
+        json_put_number(&json, "replicas_left", progress->latest.replicas_left);
         json_put_number(&json, "replicas_total", progress->replicas_total);
         json_put_number(&json, "bytes_left", progress->latest.bytes_left);
         json_put_number(&json, "bytes_total", progress->bytes_total);

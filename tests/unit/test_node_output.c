@@ -42,14 +42,15 @@ END_TEST
 
 static int64_t seconds_left(struct node_progress *progress, int64_t second, int64_t bytes)
 {
-    node_progress_measure(progress, &(struct node_work){.replicas = bytes > 0, .bytes = bytes}, second * 1000000);
+    node_progress_measure(progress, &(struct node_work){.replicas = bytes > 0, .bytes = bytes, .busiest_bytes = bytes / 2},
+                          second * 1000000);
     return node_progress_seconds_left(progress);
 }
 
 START_TEST(the_time_left_follows_the_recent_speed)
 {
     struct node_progress progress = {.rate = 100};
-    ck_assert_int_eq(seconds_left(&progress, 0, 10000), 100); /* by the throttle */
+    ck_assert_int_eq(seconds_left(&progress, 0, 10000), 50); /* by the throttle of two receivers */
     ck_assert_int_eq(seconds_left(&progress, 30, 4000), 20);
     ck_assert_int_eq(seconds_left(&progress, 60, 3700), 370);
     ck_assert_int_eq(seconds_left(&progress, 90, 3800), -1); /* producers are faster */
