@@ -207,7 +207,9 @@ START_TEST(a_topic_that_an_operator_has_placed_stays)
     ck_assert_int_eq(reassign("t", 0, 2, 1, 0), 0);
     /* Neither request for settings reaches the note. */
     ck_assert_int_eq(set("", NOTE_BALANCER, "x"), KAFKA_INVALID_CONFIG);
-    struct alter_configs_request_resources all = {.resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = SLICE_LITERAL("t")};
+    struct alter_configs_request_configs one = {.name = SLICE_LITERAL("retention.ms"), .value = SLICE_LITERAL("1000")};
+    struct alter_configs_request_resources all = {
+        .configs = &one, .configs_count = 1, .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = SLICE_LITERAL("t")};
     struct alter_configs_response response = {0};
     config_alter(&meta.control, &(struct alter_configs_request){.resources = &all, .resources_count = 1}, &response);
     ck_assert_int_eq(response.responses[0].error_code, 0);
