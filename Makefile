@@ -140,7 +140,7 @@ SEES_admin       := common common/config proto/net controller/raft controller/no
 SEES_client      := common common/io proto proto/net
 SEES_backup      := common proto proto/records broker/client
 SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/admin broker/client
-SEES_cli         := common common/config proto proto/net proto/records controller/metadata broker/log broker/settings broker/handlers broker/client broker/backup broker/process
+SEES_cli         := common common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata broker/log broker/settings broker/handlers broker/client broker/backup broker/process
 # Headers that only their own folder sees.
 PRIVATE := *_internal.h batch_check.h disks.h replica_fetcher.h replica_metrics.h
 # Layers that may touch the system; the others are linked into the simulator, too.

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-/* Nothing needs an escape: hosts were checked when the config was read, and the rest are texts of this program. */
+/* Nothing needs an escape: hosts were checked when they were read, and the rest are texts of this program. */
 void quorum_describe(const struct raft_node *node, struct writer *json)
 {
     struct raft_quorum_view view;

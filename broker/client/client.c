@@ -13,14 +13,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define CLIENT_NAME              "skiff"
-#define TRY_PAUSE_US             100000
-#define FRAME_BYTES_MAX          (100 << 20)
-#define ARENA_BYTES_MAX          (1ull << 30)
-#define REASON_BYTES             512
-#define METADATA_VERSION         9
-#define DESCRIBE_CLUSTER_VERSION 1
-#define ENDPOINT_CONTROLLERS     2
+#define CLIENT_NAME      "skiff"
+#define TRY_PAUSE_US     100000
+#define FRAME_BYTES_MAX  (100 << 20)
+#define ARENA_BYTES_MAX  (1ull << 30)
+#define REASON_BYTES     512
+#define METADATA_VERSION 9
 
 struct client {
     struct logger logger;
@@ -168,27 +166,8 @@ static bool find_brokers(struct client *client, struct client_node *seed)
     return true;
 }
 
-static bool find_controllers(struct client *client, struct client_node *seed)
-{
-    struct describe_cluster_request request;
-    codec_set_defaults(KMSG_DESCRIBE_CLUSTER_REQUEST, &request);
-    request.endpoint_type = ENDPOINT_CONTROLLERS;
-    const struct describe_cluster_response *answer = ask(client, seed, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, &request);
-    if (!answer) return false;
-    if (answer->error_code) {
-        client_complain(client, "%s:%u is no controller: %s", seed->host, seed->port, kafka_error_name(answer->error_code));
-        return false;
-    }
-    client->nodes = mem_calloc((size_t)answer->brokers_count, sizeof *client->nodes);
-    for (int32_t i = 0; i < answer->brokers_count; i++)
-        add_node(client, answer->brokers[i].broker_id, answer->brokers[i].host, answer->brokers[i].port);
-    return true;
-}
-
-typedef bool find_nodes_fn(struct client *client, struct client_node *seed);
-
 /* Asks one address of the list for the nodes of the cluster. */
-static bool try_client_address(struct client *client, struct slice address, find_nodes_fn *find_nodes)
+static bool try_client_address(struct client *client, struct slice address)
 {
     struct client_node seed = {.id = -1, .client = client};
     struct slice host;
@@ -197,23 +176,29 @@ static bool try_client_address(struct client *client, struct slice address, find
         return false;
     }
     (void)snprintf(seed.host, sizeof seed.host, "%.*s", SLICE_ARG(host));
-    bool is_known = find_nodes(client, &seed);
+    bool is_known = find_brokers(client, &seed);
     if (seed.channel) channel_close(seed.channel);
     return is_known;
 }
 
-static struct client *create_client(const char *bootstrap, int64_t timeout_ms, find_nodes_fn *find_nodes, const char **reason)
+struct client *client_create_unconnected(int64_t timeout_ms)
 {
-    static char why[REASON_BYTES];
     struct client *client = mem_alloc(sizeof *client);
     client->timeout_us = timeout_ms * 1000;
     client->logger = io_stderr_logger(LOG_ERROR);
     client->io = io_create(&client->logger);
     arena_init(&client->arena, ARENA_BYTES_MAX);
+    return client;
+}
+
+struct client *client_create(const char *bootstrap, int64_t timeout_ms, const char **reason)
+{
+    static char why[REASON_BYTES];
+    struct client *client = client_create_unconnected(timeout_ms);
     bool is_known = false;
     for (const char *at = bootstrap; *at && !is_known;) {
         size_t size = strcspn(at, ",");
-        is_known = try_client_address(client, str_trim(slice_make(at, size)), find_nodes);
+        is_known = try_client_address(client, str_trim(slice_make(at, size)));
         at += size + (at[size] == ',');
     }
     if (is_known) return client;
@@ -221,16 +206,6 @@ static struct client *create_client(const char *bootstrap, int64_t timeout_ms, f
     *reason = why;
     client_destroy(client);
     return NULL;
-}
-
-struct client *client_create(const char *bootstrap, int64_t timeout_ms, const char **reason)
-{
-    return create_client(bootstrap, timeout_ms, find_brokers, reason);
-}
-
-struct client *client_create_of_controllers(const char *bootstrap, int64_t timeout_ms, const char **reason)
-{
-    return create_client(bootstrap, timeout_ms, find_controllers, reason);
 }
 
 void client_destroy(struct client *client)

@@ -24,8 +24,8 @@ struct client_node {
 /* `bootstrap` is "HOST:PORT,...". NULL: no node answered, and *reason says why (static). `timeout_ms` is the time for one question, and
  * also how long one is repeated. */
 struct client *client_create(const char *bootstrap, int64_t timeout_ms, const char **reason);
-/* The same for addresses of controllers: client_nodes() are the voters of the quorum. */
-struct client *client_create_of_controllers(const char *bootstrap, int64_t timeout_ms, const char **reason);
+/* Knows no broker: for client_ask_address(). */
+struct client *client_create_unconnected(int64_t timeout_ms);
 void client_destroy(struct client *client);
 const char *client_reason(const struct client *client);
 struct arena *client_arena(struct client *client);

@@ -116,6 +116,8 @@ void respond_error(struct call *call, const void *message, enum kafka_error erro
     case API_ALTER_CLIENT_QUOTAS: alter_client_quotas_error(call, message, code, text); break;
     case API_UPDATE_FEATURES: call_respond(call, &(struct update_features_response){.error_code = code, .error_message = text}); break;
     case API_UNREGISTER_BROKER: call_respond(call, &(struct unregister_broker_response){.error_code = code, .error_message = text}); break;
+    case API_ADD_RAFT_VOTER: call_respond(call, &(struct add_raft_voter_response){.error_code = code, .error_message = text}); break;
+    case API_REMOVE_RAFT_VOTER: call_respond(call, &(struct remove_raft_voter_response){.error_code = code, .error_message = text}); break;
     default: UNREACHABLE();
     }
 }

@@ -1,8 +1,8 @@
 #include "broker/process/config_check.h"
 
 #include "broker/admin/http_library.h"
-#include "broker/process/lone_node.h"
 #include "broker/process/node_dirs.h"
+#include "broker/process/quorum_config.h"
 #include "broker/process/refuse.h"
 #include "common/io/io.h"
 #include "common/mem.h"
@@ -47,19 +47,6 @@ static bool check_listener_address(const struct listener_config *listener, const
                         listener->name, listener->host);
 }
 
-/* A broker without controller.quorum.voters asks for them at its start. The check asks nobody: it puts a made-up voter in their place. */
-static bool assume_voters(struct config *config)
-{
-    struct slice seeds = config->values[CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].text, seed, host;
-    uint16_t port = 0;
-    if (seeds.n == 0 || config->values[CONFIG_CONTROLLER_QUORUM_VOTERS].text.n > 0 || config_has_role(config, "controller")) return true;
-    while (str_split(&seeds, ',', &seed))
-        if (!str_parse_host_port(str_trim(seed), &host, &port))
-            return refuse_start("controller.quorum.bootstrap.servers: %.*s is not of the form HOST:PORT", SLICE_ARG(seed));
-    config->values[CONFIG_CONTROLLER_QUORUM_VOTERS].text = slice_str(config_node_id(config) == 0 ? "1@localhost:1" : "0@localhost:1");
-    return true;
-}
-
 static bool check_all_listeners(const struct config *config, struct listeners *listeners)
 {
     char reason[CONFIG_LINE_MAX];
@@ -95,9 +82,9 @@ bool config_check(struct config *config, const struct logger *logger)
     struct io *io = io_create(logger);
     struct listeners *listeners = mem_alloc(sizeof *listeners);
     struct node_dirs dirs;
-    bool is_good = assume_voters(config) && check_all_listeners(config, listeners) && check_http_listener(config, listeners) &&
+    bool is_good = check_all_listeners(config, listeners) && check_http_listener(config, listeners) &&
                    check_connection_limits(config, io_env(io)) && node_dirs_check(&dirs, io_env(io), config) &&
-                   lone_node_check(config, listeners, dirs.controller, logger);
+                   quorum_config_check(config, listeners, dirs.controller, logger);
     mem_free(listeners);
     io_destroy(io);
     return is_good;

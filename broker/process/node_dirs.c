@@ -71,6 +71,27 @@ static bool take_given_id(struct node_dirs *dirs, struct env *env, const char *p
                         meta.cluster_id);
 }
 
+/* Writes the file where no broker will. Only Kafka's tool needs it, so a node also starts without. */
+static void take_formatted_id(struct node_dirs *dirs, struct env *env, const struct config *config)
+{
+    char path[PATH_BYTES_MAX];
+    struct log_dir_meta meta;
+    struct writer w;
+    (void)snprintf(path, sizeof path, "%.*s", (int)(strlen(dirs->controller) - strlen("/controller")), dirs->controller);
+    if (read_node_meta(env, path, &meta)) {
+        dirs->formatted_id = meta.directory_id;
+        return;
+    }
+    bool is_of_broker = config_has_role(config, "broker") && config->values[CONFIG_METADATA_LOG_DIR].text.n == 0;
+    if (is_of_broker || !config_has_role(config, "controller")) return;
+    meta = (struct log_dir_meta){.node_id = config_node_id(config), .broker_epoch = -1};
+    while (!uuid_from_random(env_random64(env), env_random64(env), &meta.directory_id)) continue;
+    writer_init(&w, 256);
+    log_dir_meta_write(&meta, &w);
+    if (file_replace_wait(env, path, CHECKPOINT_META, writer_slice(&w)) == ERR_OK) dirs->formatted_id = meta.directory_id;
+    writer_deinit(&w);
+}
+
 /* ---- all of them --------------------------------------------------------------------------------------------------- */
 
 typedef enum err make_dir_fn(struct env *env, const char *path);
@@ -126,6 +147,7 @@ bool node_dirs_prepare(struct node_dirs *dirs, struct env *env, const struct con
     if (!prepare_each_dir(dirs, env, config, env_mkdir)) return false;
     (void)snprintf(lock, sizeof lock, "%s/.lock", dirs->controller);
     enum err err = env_lock_file(env, lock);
+    if (!err) take_formatted_id(dirs, env, config);
     return err ? explain_dir(dirs->controller, err) : true;
 }
 

@@ -15,12 +15,11 @@
 #include "broker/admin/quorum_json.h"
 #include "broker/process/advertised_names.h"
 #include "broker/process/config_check.h"
-#include "broker/process/lone_node.h"
 #include "broker/process/memory_limit.h"
 #include "broker/process/node_dirs.h"
 #include "broker/process/parent_watch.h"
+#include "broker/process/quorum_config.h"
 #include "broker/process/refuse.h"
-#include "broker/process/seed_controllers.h"
 #include "broker/process/server_options.h"
 #include "broker/process/service_manager.h"
 #include "broker/server/broker_node.h"
@@ -66,7 +65,6 @@ struct process {
     struct admin *admin; /* NULL: no HTTP */
     struct node_dirs dirs;
     uint16_t controller_port;
-    int32_t other_voters;
     bool is_controller, is_broker; /* process.roles */
     bool has_controller_thread;
     bool is_stopping;
@@ -122,8 +120,6 @@ static int resolve_listeners(struct process *process)
     if (listeners_parse(&process->listeners, &process->config, host, reason)) return fail_process(reason);
     process->is_controller = config_has_role(&process->config, "controller");
     process->is_broker = config_has_role(&process->config, "broker");
-    for (size_t i = 0; i < process->listeners.voter_count; i++)
-        if (process->listeners.voters[i].id != config_node_id(&process->config)) process->other_voters++;
     return 0;
 }
 
@@ -218,15 +214,6 @@ static struct controller_node_config *controller_config(struct process *process,
     const struct config *config = &process->config;
     struct controller_node_config *c = mem_alloc(sizeof *c);
     *c = (struct controller_node_config){
-        .raft = {.node_id = config_node_id(config),
-                 .directory = process->dirs.controller,
-                 .voter_count = (uint32_t)process->listeners.voter_count,
-                 .expected_cluster_id = process->is_broker ? broker_cluster_id(io_env(process->main_io), config) : (struct uuid){{0}},
-                 .proposed_cluster_id = process->dirs.given_cluster_id,
-                 .election_timeout_ms = config_is_set(config, CONFIG_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS)
-                                            ? config_number(config, CONFIG_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS)
-                                            : 0,
-                 .snapshot_log_bytes = config_number(config, CONFIG_METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS)},
         .listener_name = listener ? listener->name : NULL,
         .host = listener ? listener->host : NULL,
         .port = listener ? listener->port : 0,
@@ -249,13 +236,8 @@ static struct controller_node_config *controller_config(struct process *process,
         .on_failed = on_controller_failed,
         .user = process,
     };
-    for (size_t i = 0; i < process->listeners.voter_count; i++) {
-        const struct voter_config *from = &process->listeners.voters[i];
-        struct raft_node_voter *to = &c->raft.voters[i];
-        to->id = from->id;
-        to->port = from->port;
-        (void)snprintf(to->host, sizeof to->host, "%s", from->host);
-    }
+    quorum_config_fill(&c->raft, config, &process->listeners, &process->dirs);
+    if (process->is_broker) c->raft.expected_cluster_id = broker_cluster_id(io_env(process->main_io), config);
     return c;
 }
 
@@ -403,14 +385,17 @@ static void on_resign(struct env_message *message, int64_t now_us)
 {
     struct process *process = CONTAINER_OF(message, struct process, resign);
     process->resigned_us = now_us;
-    controller_node_resign(process->controller);
+    if (!controller_node_resign(process->controller)) {
+        io_stop(process->main_io);
+        return;
+    }
     env_timer_init(&process->resigning, on_resigning);
     env_timer_set(io_env(process->controller_io), &process->resigning, now_us);
 }
 
 static void resign(struct process *process)
 {
-    if (!process->is_controller || process->other_voters == 0) {
+    if (!process->is_controller) {
         io_stop(process->main_io);
         return;
     }
@@ -484,7 +469,8 @@ static int run_process(struct process *process)
      * quorum need not wait for the logs of the broker. */
     if ((process->is_broker && listen_for_clients(process)) || open_admin(process) ||
         !node_dirs_prepare(&process->dirs, io_env(process->controller_io), &process->config) ||
-        !lone_node_check(&process->config, &process->listeners, process->dirs.controller, &process->logger) || start_controller(process))
+        !quorum_config_check(&process->config, &process->listeners, process->dirs.controller, &process->logger) ||
+        start_controller(process))
         return 1;
     admin_runs(process, CONTROLLER_LOOP);
     remark_on_data(process);
@@ -524,7 +510,6 @@ static void release_process(struct process *process)
 static int start_process(struct process *process)
 {
     process->service = service_manager_create();
-    seed_controllers_ask(&process->config);
     if (resolve_listeners(process)) return 1;
     service_manager_enter(process->service, SERVICE_RECOVERING);
     find_memory_limit(process);

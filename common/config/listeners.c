@@ -318,16 +318,35 @@ static enum err parse_voter(struct listeners *listeners, struct slice text, char
     return ERR_OK;
 }
 
-/* Without controller.quorum.voters this node is the only controller. It listens on the loopback interface, unless `listeners` names another
- * one. */
+enum err listeners_check_seeds(const struct config *config, char reason[static CONFIG_LINE_MAX])
+{
+    const char *setting = config_table[CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].name;
+    struct slice rest = config->values[CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].text, part, host;
+    uint16_t port = 0;
+    size_t count = 0;
+    while (str_split(&rest, ',', &part)) {
+        part = str_trim(part);
+        if (part.n == 0) continue;
+        if (!str_parse_host_port(part, &host, &port) || port == 0 || host.n == 0 || host.n > HOST_MAX || memchr(host.p, '@', host.n))
+            return fail_listener(reason, "%s: %.*s is not of the form HOST:PORT", setting, SLICE_ARG(part));
+        if (check_host(setting, part, host, reason)) return ERR_INVALID;
+        if (++count > VOTERS_MAX) return fail_listener(reason, "%s: at most %d", setting, VOTERS_MAX);
+    }
+    if (count > 0) return ERR_OK;
+    return fail_listener(reason,
+                         "controller.quorum.voters: a node with process.roles=broker needs to know its controllers: ID@HOST:PORT, ..., or "
+                         "HOST:PORT, ... in %s",
+                         setting);
+}
+
+/* Without controller.quorum.voters a controller knows only itself by its id. It listens on the loopback interface, unless `listeners` names
+ * another one. */
 static enum err stand_alone(struct listeners *listeners, const struct config *config, char *reason)
 {
     struct listener_config *own = NULL;
     for (size_t i = 0; !own && i < listeners->count; i++)
         if (listeners->items[i].is_controller) own = &listeners->items[i];
-    if (!config_has_role(config, "controller"))
-        return fail_listener(reason,
-                             "controller.quorum.voters: a node with process.roles=broker needs to know its controllers: ID@HOST:PORT, ...");
+    if (!config_has_role(config, "controller")) return listeners_check_seeds(config, reason);
     if (!own && listeners->count == LISTENERS_MAX) return fail_listener(reason, "listeners: at most %d", LISTENERS_MAX);
     if (!own) {
         own = &listeners->items[listeners->count++];

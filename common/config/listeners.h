@@ -35,10 +35,13 @@ struct listeners {
 };
 
 /* `local_host` is this machine's name, which clients are told for listeners on all interfaces. On an error `reason` says what is wrong,
- * where, and what to do. A node without controller.quorum.voters is its own and only controller, on a port of the loopback interface. A
- * node that is only a controller has no other listener than that for controllers; one that is only a broker has none for controllers. */
+ * where, and what to do. Without controller.quorum.voters a broker has no voters here, and a controller only itself, by default on a port
+ * of the loopback interface. A node that is only a controller has no other listener than that for controllers; one that is only a broker
+ * has none for controllers. */
 NODISCARD enum err listeners_parse(struct listeners *listeners, const struct config *config, const char *local_host,
                                    char reason[static CONFIG_LINE_MAX]);
+/* Whether controller.quorum.bootstrap.servers is a list of addresses. */
+NODISCARD enum err listeners_check_seeds(const struct config *config, char reason[static CONFIG_LINE_MAX]);
 const struct listener_config *listeners_find(const struct listeners *listeners, struct slice name);
 /* Kafka writes the names of listeners in capitals, whatever the config does: INTERNAL and internal are one. Here they stay as they were
  * written, so that nodes which compare them byte by byte go on finding them. */

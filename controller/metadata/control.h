@@ -22,20 +22,27 @@ struct control_settings {
     uint32_t internal_replicas;         /* offsets.topic.replication.factor: what internal topics grow to as brokers join */
 };
 
+/* The highest skiff.version that all controllers are known to support, and one of them that supports no more. */
+struct controllers_level {
+    uint32_t level; /* 0: nobody was asked */
+    int32_t node_id;
+};
+
 struct told_replicas;
 struct reach;
 
 struct control {
     const struct image *image;
     const struct control_settings *settings;
-    struct prng *prng;                   /* placement, topic ids */
-    struct arena *arena;                 /* answers and scratch; lives until the answer is encoded */
-    struct records *records;             /* out */
-    struct quota_mutation *mutation;     /* quota that new and deleted partitions count for; may be NULL */
-    const struct told_replicas *full;    /* replicas without disk space; may be NULL */
-    const struct told_replicas *offline; /* replicas whose log directory is offline; may be NULL */
-    const struct reach *reach;           /* brokers that are cut off; may be NULL */
-    struct refusal_log refusals;         /* out */
+    struct prng *prng;                    /* placement, topic ids */
+    struct arena *arena;                  /* answers and scratch; lives until the answer is encoded */
+    struct records *records;              /* out */
+    struct quota_mutation *mutation;      /* quota that new and deleted partitions count for; may be NULL */
+    const struct told_replicas *full;     /* replicas without disk space; may be NULL */
+    const struct told_replicas *offline;  /* replicas whose log directory is offline; may be NULL */
+    const struct reach *reach;            /* brokers that are cut off; may be NULL */
+    struct refusal_log refusals;          /* out */
+    struct controllers_level controllers; /* only for decisions about features */
 };
 
 /* Why one item of a request is refused: a code and a text (in the arena, or static). KAFKA_NONE: it is not refused. */

@@ -5,7 +5,7 @@
 const struct feature FEATURES[] = {
     {"metadata.version", 7, 30, 30, true},
     {"eligible.leader.replicas.version", 0, 1, 1, true},
-    {"skiff.version", 1, 2, 2, false},
+    {"skiff.version", 1, SKIFF_LEVEL_MAX, SKIFF_LEVEL_MAX, false},
 };
 const size_t FEATURE_COUNT = sizeof FEATURES / sizeof *FEATURES;
 
@@ -33,7 +33,8 @@ struct refusal feature_check_level(struct control *control, uint32_t level, cons
     uint32_t now = image_feature_level(control->image, "skiff.version");
     if (now >= level) return NOT_REFUSED;
     return REFUSE(control, UNSUPPORTED_VERSION,
-                  "%s need skiff.version %u, and the cluster runs %u: when all nodes are of this version, run kafka-features upgrade "
+                  "%s need skiff.version %u, and the cluster runs %u: when all nodes are of this version, run `skiff features upgrade` or "
+                  "kafka-features upgrade "
                   "--feature skiff.version=%u.",
                   what, level, now, level);
 }
@@ -49,7 +50,14 @@ static const struct feature *find_feature(struct slice name)
     return NULL;
 }
 
-static bool is_supported_everywhere(const struct control *control, const struct feature *feature, uint32_t level)
+/* Our other features change no record, so every controller can follow them. */
+static uint32_t limit_of_controllers(const struct control *control, const struct feature *feature)
+{
+    return strcmp(feature->name, "skiff.version") == 0 && control->controllers.level ? control->controllers.level : feature->level_max;
+}
+
+/* NULL: all support it. */
+static const struct image_broker *find_broker_without(const struct control *control, const struct feature *feature, uint32_t level)
 {
     const struct image_broker *broker = NULL;
     for (uint32_t at = 0; (broker = image_next_broker(control->image, &at));) {
@@ -58,9 +66,9 @@ static bool is_supported_everywhere(const struct control *control, const struct 
             const struct image_feature *range = &broker->features[i];
             has |= strcmp(range->name, feature->name) == 0 && level >= range->level_min && level <= range->level_max;
         }
-        if (!has) return false;
+        if (!has) return broker;
     }
-    return true;
+    return NULL;
 }
 
 /* Level 0 removes a feature, if its lowest level is 0. */
@@ -83,9 +91,16 @@ static struct refusal update_one(struct control *control, struct slice name, int
         return REFUSE(control, INVALID_UPDATE_VERSION,
                       "Invalid update version %d for feature %s. Local controller only supports versions %u-%u", level, feature->name,
                       feature->level_min, feature->level_max);
-    if (wanted > 0 && !is_supported_everywhere(control, feature, wanted))
-        return REFUSE(control, INVALID_UPDATE_VERSION, "Invalid update version %d for feature %s. Not all brokers support it.", level,
-                      feature->name);
+    const struct image_broker *broker = wanted > 0 ? find_broker_without(control, feature, wanted) : NULL;
+    if (broker)
+        return REFUSE(control, INVALID_UPDATE_VERSION,
+                      "Invalid update version %d for feature %s. Not all brokers support it: upgrade broker %d.", level, feature->name,
+                      broker->id);
+    if (wanted > now && wanted > limit_of_controllers(control, feature))
+        return REFUSE(control, INVALID_UPDATE_VERSION,
+                      "Invalid update version %d for feature %s. Controller %d supports no more than %u, or has not answered: upgrade it, "
+                      "or start it.",
+                      level, feature->name, control->controllers.node_id, control->controllers.level);
     if (wanted < now && type == UPGRADE)
         return REFUSE(control, INVALID_UPDATE_VERSION,
                       "Invalid update version %d for feature %s. Can't downgrade the version of this feature without setting the upgrade "
@@ -127,6 +142,8 @@ void feature_update(struct control *control, int16_t version, const struct updat
 
 void feature_bootstrap(struct control *control)
 {
-    for (size_t i = 0; i < FEATURE_COUNT; i++)
-        if (FEATURES[i].level_first) records_add_feature(control->records, FEATURES[i].name, FEATURES[i].level_first);
+    for (size_t i = 0; i < FEATURE_COUNT; i++) {
+        uint32_t level = FEATURES[i].level_first, limit = limit_of_controllers(control, &FEATURES[i]);
+        if (level) records_add_feature(control->records, FEATURES[i].name, level < limit ? level : limit);
+    }
 }

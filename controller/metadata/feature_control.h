@@ -6,6 +6,11 @@
 #include "gen/controller_rpc.pb-c.h"
 #include "gen/kmsg.h"
 
+/* Levels of skiff.version. 2 brought quotas, reassignments and the removal of brokers. */
+#define SKIFF_LEVEL_WITHOUT_CARDS 2 /* the highest one of controllers that do not say theirs (RaftCard in proto/raft.proto) */
+#define SKIFF_LEVEL_VOTER_CHANGES 3 /* voters are added and removed, their addresses are in the log, quorums have generations */
+#define SKIFF_LEVEL_MAX           3
+
 struct feature {
     const char *name;
     uint32_t level_min, level_max;

@@ -1,7 +1,7 @@
 /* The cluster's metadata as of one index of the metadata log. The controller decides from it, and the broker answers from it.
  *
- * Only replay.h and snapshot.h change an image; all other code reads it. The controller and the broker of a process each own an image on
- * their own thread, without a lock. Both apply the same batches in the same order, so two images at the same index are equal
+ * Only replay.h, snapshot.h and salvage.h change an image; all other code reads it. The controller and the broker of a process each own an
+ * image on their own thread, without a lock. Both apply the same batches in the same order, so two images at the same index are equal
  * (image_hash()).
  *
  * Lookups are O(1). Replay and snapshots keep the order in which one iterates, so a run can be repeated bit for bit.

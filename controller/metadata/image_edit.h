@@ -1,4 +1,4 @@
-/* How replay.c and snapshot.c build an image: memory of topics, partitions, brokers and configs. No other code may use this.
+/* How replay.c, snapshot.c and salvage.c build an image: memory of topics, partitions, brokers and configs. No other code may use this.
  * These functions do not check whether a change makes sense; replay.c does. */
 #ifndef SKIFF_CONTROLLER_METADATA_IMAGE_EDIT_H
 #define SKIFF_CONTROLLER_METADATA_IMAGE_EDIT_H

@@ -306,6 +306,7 @@ static void decide_update_features(struct operation *operation)
     struct control control = operation_control(operation);
     struct update_features_response response;
     codec_set_defaults(KMSG_UPDATE_FEATURES_RESPONSE, &response);
+    control.controllers = voters_lowest_level(operation->controller);
     feature_update(&control, (int16_t)forwarded->request->api_version, forwarded->kafka, &response);
     operation->change = change_features(&operation->arena, forwarded->kafka);
     answer_forward(operation, &response);
@@ -346,24 +347,35 @@ static void tell_change(struct operation *operation, int64_t now_us)
     if (operation->change.n) news_on_change(operation->controller, forwarded->request, operation->change);
 }
 
+void forward_finish(struct operation *operation, const void *response)
+{
+    tell_change(operation, env_now_us(operation->controller->env));
+    answer_forward(operation, response);
+    operation_answer(operation);
+}
+
 struct forward_api {
     int16_t key;
     struct operation_kind kind;
+    void (*take)(struct operation *operation, const void *request); /* NULL: the operation is submitted */
 };
 
 /* A client that has changed metadata may go on at any broker, so the answers wait for all of them. */
 static const struct forward_api APIS[] = {
-    {API_CREATE_TOPICS, {"create topics", lock_created_topics, decide_create_topics, tell_change, true}},
-    {API_DELETE_TOPICS, {"delete topics", lock_deleted_topics, decide_delete_topics, tell_change, true}},
-    {API_CREATE_PARTITIONS, {"create partitions", lock_grown_topics, decide_create_partitions, tell_change, true}},
-    {API_INCREMENTAL_ALTER_CONFIGS, {"alter configs", lock_incremental, decide_incremental, tell_change, true}},
-    {API_ALTER_CONFIGS, {"alter configs", lock_altered_configs, decide_alter_configs, tell_change, true}},
-    {API_ELECT_LEADERS, {"elect leaders", lock_elected, decide_elect, tell_change, true}},
-    {API_ALTER_PARTITION_REASSIGNMENTS, {"reassign partitions", lock_reassigned, decide_reassign, tell_change, true}},
-    {API_ALTER_CLIENT_QUOTAS, {"alter client quotas", lock_quotas, decide_alter_quotas, tell_change, true}},
-    {API_UPDATE_FEATURES, {"update features", operation_lock_all_brokers, decide_update_features, tell_change, true}},
-    {API_UNREGISTER_BROKER, {"unregister broker", operation_lock_all_brokers, decide_unregister, tell_change, true}},
-    {API_DESCRIBE_QUORUM, {"describe quorum", lock_nothing, decide_describe_quorum, NULL, false}},
+    {API_CREATE_TOPICS, {"create topics", lock_created_topics, decide_create_topics, tell_change, true}, NULL},
+    {API_DELETE_TOPICS, {"delete topics", lock_deleted_topics, decide_delete_topics, tell_change, true}, NULL},
+    {API_CREATE_PARTITIONS, {"create partitions", lock_grown_topics, decide_create_partitions, tell_change, true}, NULL},
+    {API_INCREMENTAL_ALTER_CONFIGS, {"alter configs", lock_incremental, decide_incremental, tell_change, true}, NULL},
+    {API_ALTER_CONFIGS, {"alter configs", lock_altered_configs, decide_alter_configs, tell_change, true}, NULL},
+    {API_ELECT_LEADERS, {"elect leaders", lock_elected, decide_elect, tell_change, true}, NULL},
+    {API_ALTER_PARTITION_REASSIGNMENTS, {"reassign partitions", lock_reassigned, decide_reassign, tell_change, true}, NULL},
+    {API_ALTER_CLIENT_QUOTAS, {"alter client quotas", lock_quotas, decide_alter_quotas, tell_change, true}, NULL},
+    {API_UPDATE_FEATURES, {"update features", operation_lock_all_brokers, decide_update_features, tell_change, true}, NULL},
+    {API_UNREGISTER_BROKER, {"unregister broker", operation_lock_all_brokers, decide_unregister, tell_change, true}, NULL},
+    {API_ADD_RAFT_VOTER, {.name = "add voter"}, voters_on_add},
+    {API_REMOVE_RAFT_VOTER, {.name = "remove voter"}, voters_on_remove},
+    {API_UPDATE_RAFT_VOTER, {.name = "update voter"}, voters_on_update},
+    {API_DESCRIBE_QUORUM, {"describe quorum", lock_nothing, decide_describe_quorum, NULL, false}, NULL},
 };
 
 static const struct forward_api *find_forward(const Skiff__ForwardRequest *request)
@@ -373,7 +385,7 @@ static const struct forward_api *find_forward(const Skiff__ForwardRequest *reque
     return NULL;
 }
 
-static void refuse_forward(struct operation *operation, enum kafka_error error, const char *message)
+void forward_refuse(struct operation *operation, enum kafka_error error, const char *message)
 {
     struct request *request = operation->request;
     struct controller_node *node = operation->controller;
@@ -387,7 +399,7 @@ void controller_on_forward(struct operation *operation)
     const struct forward_api *api = find_forward(request);
     if (!api || request->api_version < INT16_MIN || request->api_version > INT16_MAX ||
         !api_has_version(api->key, (int16_t)request->api_version)) {
-        refuse_forward(operation, KAFKA_UNSUPPORTED_VERSION, "the controller does not serve this request");
+        forward_refuse(operation, KAFKA_UNSUPPORTED_VERSION, "the controller does not serve this request");
         return;
     }
     enum kmsg kmsg = api_request(api->key);
@@ -402,10 +414,13 @@ void controller_on_forward(struct operation *operation)
     enum err err = codec_decode_request(kmsg, (int16_t)request->api_version, pb_slice(request->body), &operation->arena, forwarded->kafka);
     operation->arena.cap = SIZE_MAX;
     if (err != ERR_OK) {
-        refuse_forward(operation, KAFKA_INVALID_REQUEST, "the forwarded request cannot be read");
+        forward_refuse(operation, KAFKA_INVALID_REQUEST, "the forwarded request cannot be read");
         return;
     }
-    operation_submit(operation);
+    if (api->take)
+        api->take(operation, forwarded->kafka);
+    else
+        operation_submit(operation);
 }
 
 /* Copies the text, because the connection may end while the operation goes on. */

@@ -7,6 +7,7 @@
  *   controller_requests.c   requests of brokers (20100-20103)
  *   controller_forward.c    clients' admin requests (20104)
  *   controller_tools.c      Kafka's own APIs, for tools
+ *   controller_voters.c     requests that change the voters
  *   controller_sessions.c   dialing, fencing, preferred leaders
  *   controller_watch.c      which brokers are cut off
  *   controller_mover.c      drains, the balancer, cordons
@@ -95,6 +96,8 @@ struct controller_node {
     struct watch *watch;
     struct news *news;
     struct mover *mover; /* NULL outside the office */
+    struct voter_request *voter_request; /* the one under way, or NULL */
+    struct env_timer voter_timer;
     struct locks locks;
     struct quotas quotas;                     /* for partitions that clients create and delete */
     struct list waiting, proposed, committed; /* struct operation */
@@ -119,6 +122,8 @@ struct operation *operation_create(struct controller_node *node, const struct op
 void operation_submit(struct operation *operation);
 /* Decides and answers at once: for operations that write no records. */
 void operation_decide_now(struct operation *operation);
+/* Sends operation->answer, and ends the operation. */
+void operation_answer(struct operation *operation);
 /* Ends the operation without an answer. The request belongs to the caller again. */
 void operation_forget(struct operation *operation);
 /* What a control function needs, for decide(). */
@@ -152,6 +157,17 @@ uint64_t controller_connection_id(struct controller_node *node, struct request *
 void controller_on_forward(struct operation *operation);
 /* A client has sent the request to this node, the active controller, without a broker in between. */
 void controller_on_direct(struct controller_node *node, struct request *request, struct slice body);
+/* End an operation that was never submitted: with Kafka's response, or with an error in place of one. */
+void forward_finish(struct operation *operation, const void *response);
+void forward_refuse(struct operation *operation, enum kafka_error error, const char *message);
+
+/* controller_voters.c */
+void voters_on_add(struct operation *operation, const void *message);
+void voters_on_remove(struct operation *operation, const void *message);
+void voters_on_update(struct operation *operation, const void *message);
+void voters_on_timer(struct env_timer *timer, int64_t now_us);
+void voters_end_office(struct controller_node *node);
+struct controllers_level voters_lowest_level(const struct controller_node *node);
 
 /* controller_tools.c */
 void controller_on_tool_request(struct controller_node *node, struct request *request);

@@ -2,6 +2,7 @@
 
 #include "common/assert.h"
 #include "common/mem.h"
+#include "controller/metadata/feature_control.h"
 #include "controller/metadata/snapshot.h"
 #include "controller/node/controller_internal.h"
 
@@ -25,10 +26,7 @@ static void publish_bytes(struct controller_node *node, enum metadata_update_typ
 static void publish_leader(struct controller_node *node)
 {
     if (!node->config.broker_env) return;
-    const struct raft_node_config *raft = &node->config.raft;
-    const struct raft_node_voter *leader = NULL;
-    for (uint32_t i = 0; i < raft->voter_count; i++)
-        if (raft->voters[i].id == node->leader.id) leader = &raft->voters[i];
+    const struct raft_node_voter *leader = raft_node_address(node->raft, node->leader.id);
     publish(node, metadata_update_create_leader(node->leader.id, node->leader.term, leader ? leader->host : "", leader ? leader->port : 0));
 }
 
@@ -43,12 +41,18 @@ void controller_fail(struct controller_node *node, const char *reason)
 
 bool controller_is_active(const struct controller_node *node) { return node->leader.is_self && !node->has_failed; }
 
+static void follow_feature_level(struct controller_node *node)
+{
+    if (node->raft && image_feature_level(&node->image, "skiff.version") >= SKIFF_LEVEL_VOTER_CHANGES) raft_node_allow_changes(node->raft);
+}
+
 /* Clears the delta after all others have used it. Leaders may have to move because of these changes. */
 static void note_changes(struct controller_node *node, int64_t now_us)
 {
     bool is_about_leaders =
         node->delta.partition_count || node->delta.brokers.count || node->delta.topics_configured.count || node->delta.broker_configs.count;
     if (is_about_leaders) sessions_balance_soon(node, now_us);
+    if (node->delta.features_changed) follow_feature_level(node);
     image_delta_clear(&node->delta, &node->image);
 }
 
@@ -104,6 +108,7 @@ static void decide_bootstrap(struct operation *operation)
     struct control control = operation_control(operation);
     char text[UUID_TEXT_SIZE];
     uuid_text(node->cluster_id, text);
+    control.controllers = voters_lowest_level(node);
     cluster_bootstrap(&control, text, &node->config.defaults);
 }
 
@@ -125,6 +130,7 @@ static void leave_controller_office(struct controller_node *node)
 {
     log_line(env_logger(node->env), LOG_INFO, "controller", "node %d is no longer the active controller", node->config.raft.node_id);
     operations_drop_all(node);
+    voters_end_office(node);
     sessions_end(node);
     watch_end_office(node);
     mover_end_office(node);
@@ -181,6 +187,7 @@ static void init_state(struct controller_node *node)
     env_timer_init(&node->session_timer, sessions_on_timer);
     env_timer_init(&node->balance_timer, sessions_on_balance);
     env_timer_init(&node->answer_timer, operations_on_answer_time);
+    env_timer_init(&node->voter_timer, voters_on_timer);
     env_timer_init(&node->retry_timer, operations_on_retry);
     node->leader.id = RAFT_NOBODY;
 }
@@ -189,6 +196,7 @@ static void deinit_state(struct controller_node *node)
 {
     node->leader = (struct raft_node_leader){.id = RAFT_NOBODY};
     operations_drop_all(node);
+    voters_end_office(node);
     controller_retry_held(node);
     sessions_end(node);
     mover_end_office(node);
@@ -234,6 +242,7 @@ enum err controller_node_create(struct env *env, const struct controller_node_co
     struct server_handler handler = {.on_request = controller_on_request, .on_closed = controller_on_closed, .user = node};
     node->env = env;
     node->config = *config;
+    node->config.raft.level = SKIFF_LEVEL_MAX;
     /* socket.request.max.bytes is about clients: a small one must not stop replication. */
     if (node->config.limits.frame_bytes_max < RAFT_FRAME_BYTES_MAX) node->config.limits.frame_bytes_max = RAFT_FRAME_BYTES_MAX;
     init_state(node);
@@ -245,12 +254,17 @@ enum err controller_node_create(struct env *env, const struct controller_node_co
         *out = NULL;
         return err;
     }
+    follow_feature_level(node);
     raft_node_start(node->raft);
     *out = node;
     return ERR_OK;
 }
 
-void controller_node_resign(struct controller_node *node) { raft_node_transfer(node->raft); }
+bool controller_node_resign(struct controller_node *node)
+{
+    raft_node_transfer(node->raft);
+    return raft_membership_now(raft_node_raft(node->raft))->current.count > 1;
+}
 
 void controller_node_destroy(struct controller_node *node)
 {

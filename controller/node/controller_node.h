@@ -40,8 +40,8 @@ struct controller_node_config {
 
 /* Recovers the log (waits for the disk), listens and joins the quorum. The config is copied, except what it points to. */
 NODISCARD enum err controller_node_create(struct env *env, const struct controller_node_config *config, struct controller_node **out);
-/* Hands the leadership to another voter, if this node leads. */
-void controller_node_resign(struct controller_node *node);
+/* Hands the leadership to another voter, if this node leads. False: there is no other one. */
+bool controller_node_resign(struct controller_node *node);
 /* No callback or update follows. Requests under way are dropped. */
 void controller_node_destroy(struct controller_node *node);
 

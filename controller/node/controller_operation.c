@@ -45,7 +45,7 @@ static void destroy_operation(struct operation *operation)
     mem_free(operation);
 }
 
-static void answer_operation(struct operation *operation)
+void operation_answer(struct operation *operation)
 {
     if (operation->request && operation->answer) {
         request_respond_buf(operation->request, operation->answer);
@@ -68,7 +68,7 @@ void operation_decide_now(struct operation *operation)
 {
     operation->kind->decide(operation);
     ASSERT(records_is_empty(&operation->records));
-    answer_operation(operation);
+    operation_answer(operation);
 }
 
 static void unlock_operation(struct operation *operation)
@@ -138,7 +138,7 @@ static void decide(struct operation *operation)
     if (operation->batch_count)
         refuse_operation(operation, KAFKA_POLICY_VIOLATION, "The request would change too much metadata at once.");
     else
-        answer_operation(operation);
+        operation_answer(operation);
 }
 
 static void propose_operation(struct operation *operation)
@@ -204,7 +204,7 @@ static void finish_operation(struct operation *operation, int64_t now_us)
     unlock_operation(operation);
     if (operation->kind->committed) operation->kind->committed(operation, now_us);
     if (!operation->kind->waits_for_brokers || is_applied(operation)) {
-        answer_operation(operation);
+        operation_answer(operation);
         return;
     }
     operation->answer_by_us = now_us + APPLIED_WAIT_US;
@@ -236,7 +236,7 @@ void operations_on_applied(struct controller_node *node, int64_t now_us)
         struct operation *operation = CONTAINER_OF(each, struct operation, node);
         if (operation->answer_by_us <= now_us || is_applied(operation)) move_to(operation, &due, OPERATION_COMMITTED);
     }
-    for (struct list_node *each; (each = list_first(&due));) answer_operation(CONTAINER_OF(each, struct operation, node));
+    for (struct list_node *each; (each = list_first(&due));) operation_answer(CONTAINER_OF(each, struct operation, node));
     struct list_node *first = list_first(&node->committed);
     if (first) env_timer_set(node->env, &node->answer_timer, CONTAINER_OF(first, struct operation, node)->answer_by_us);
 }
@@ -256,7 +256,7 @@ void operations_drop_all(struct controller_node *node)
     }
     while ((first = list_first(&node->waiting))) refuse_operation(CONTAINER_OF(first, struct operation, node), KAFKA_NOT_CONTROLLER, "");
     /* These are committed. It is no failure that some broker has not applied them yet. */
-    while ((first = list_first(&node->committed))) answer_operation(CONTAINER_OF(first, struct operation, node));
+    while ((first = list_first(&node->committed))) operation_answer(CONTAINER_OF(first, struct operation, node));
     env_timer_clear(node->env, &node->answer_timer);
     env_timer_clear(node->env, &node->retry_timer);
 }

@@ -45,6 +45,9 @@ static const struct tool_api APIS[] = {
     {API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, NULL},
     {API_UPDATE_FEATURES, 0, 2, NULL},
     {API_UNREGISTER_BROKER, 0, 0, NULL},
+    {API_ADD_RAFT_VOTER, 0, 1, NULL},
+    {API_REMOVE_RAFT_VOTER, 0, 0, NULL},
+    {API_UPDATE_RAFT_VOTER, 0, 0, NULL},
 };
 static const size_t API_COUNT = sizeof APIS / sizeof *APIS;
 
@@ -141,10 +144,39 @@ static void refuse_api_versions(struct tool_call *call, const struct tool_api *a
 
 /* ---- DescribeCluster ------------------------------------------------------------------------------------------------- */
 
+struct controller_list {
+    uint32_t count;
+    const struct raft_node_voter *items[2 * VOTERS_MAX];
+};
+
+static void list_controller(const struct controller_node *node, int32_t id, struct controller_list *list)
+{
+    const struct raft_node_voter *address = raft_node_address(node->raft, id);
+    for (uint32_t i = 0; i < list->count; i++)
+        if (list->items[i]->id == id) return;
+    if (address && list->count < 2 * VOTERS_MAX) list->items[list->count++] = address;
+}
+
+/* The voters; before this node knows any, those of its config. The leader adds the controllers that follow it without a vote. */
+static struct controller_list list_controllers(const struct controller_node *node, struct arena *arena)
+{
+    const struct raft_voters *voters = &raft_membership_now(raft_node_raft(node->raft))->current;
+    struct controller_list list = {0};
+    size_t count = raft_node_peers_status(node->raft, NULL, 0);
+    struct raft_peer_status *peers = arena_calloc(arena, count, sizeof *peers);
+    (void)raft_node_peers_status(node->raft, peers, count);
+    for (uint32_t i = 0; i < voters->count; i++) list_controller(node, voters->voters[i].id, &list);
+    for (uint32_t i = 0; voters->count == 0 && i < node->config.raft.voter_count; i++)
+        list_controller(node, node->config.raft.voters[i].id, &list);
+    for (size_t i = 0; i < count; i++)
+        if (!peers[i].is_broker_only) list_controller(node, peers[i].member.id, &list);
+    return list;
+}
+
 static void serve_describe_cluster(struct tool_call *call, const void *message)
 {
     const struct describe_cluster_request *request = message;
-    const struct raft_node_config *raft = &call->node->config.raft;
+    struct controller_list list = list_controllers(call->node, &call->arena);
     struct describe_cluster_response response = {
         .endpoint_type = ENDPOINT_CONTROLLERS,
         .cluster_id = slice_str(call->node->image.cluster_id),
@@ -160,10 +192,10 @@ static void serve_describe_cluster(struct tool_call *call, const void *message)
         answer_tool(call, &response);
         return;
     }
-    response.brokers = arena_calloc(&call->arena, raft->voter_count, sizeof *response.brokers);
-    for (uint32_t i = 0; i < raft->voter_count; i++)
+    response.brokers = arena_calloc(&call->arena, list.count, sizeof *response.brokers);
+    for (uint32_t i = 0; i < list.count; i++)
         response.brokers[response.brokers_count++] = (struct describe_cluster_response_brokers){
-            .broker_id = raft->voters[i].id, .host = slice_str(raft->voters[i].host), .port = raft->voters[i].port};
+            .broker_id = list.items[i]->id, .host = slice_str(list.items[i]->host), .port = list.items[i]->port};
     answer_tool(call, &response);
 }
 
@@ -209,12 +241,12 @@ static void describe_replicas(const struct controller_node *node, bool has_direc
 
 static void describe_nodes(const struct controller_node *node, struct arena *arena, struct describe_quorum_response *response)
 {
-    const struct raft_node_config *raft = &node->config.raft;
-    struct describe_quorum_response_listeners *listeners = arena_calloc(arena, raft->voter_count, sizeof *listeners);
-    response->nodes = arena_calloc(arena, raft->voter_count, sizeof *response->nodes);
-    response->nodes_count = (int32_t)raft->voter_count;
-    for (uint32_t i = 0; i < raft->voter_count; i++) {
-        const struct raft_node_voter *voter = &raft->voters[i];
+    struct controller_list list = list_controllers(node, arena);
+    struct describe_quorum_response_listeners *listeners = arena_calloc(arena, list.count, sizeof *listeners);
+    response->nodes = arena_calloc(arena, list.count, sizeof *response->nodes);
+    response->nodes_count = (int32_t)list.count;
+    for (uint32_t i = 0; i < list.count; i++) {
+        const struct raft_node_voter *voter = list.items[i];
         listeners[i].name = slice_str(node->config.listener_name);
         listeners[i].host = slice_str(voter->host);
         listeners[i].port = voter->port;

@@ -51,7 +51,8 @@ struct watch {
     struct list watchers; /* struct watcher */
     struct list probes;   /* struct watch_probe: the controller's own */
     /* A node's side. */
-    const struct raft_node_voter *leader; /* the controller that it watches, in the config; NULL: none */
+    const struct raft_node_voter *leader;  /* the controller that it watches; NULL: none */
+    struct raft_node_voter leader_address; /* `leader` points here */
     int64_t term;
     struct channel *channel;
     struct channel_call call;
@@ -98,8 +99,9 @@ static uint32_t count_alive(const struct controller_node *node, int64_t now_us)
     struct image_broker *broker;
     for (uint32_t at = 0; (broker = image_next_broker(&node->image, &at));)
         count += !broker->fenced || broker->id == node->config.raft.node_id || reach_is_watching(&node->reach, broker->id, now_us);
-    for (uint32_t i = 0; i < node->config.raft.voter_count; i++) {
-        int32_t id = node->config.raft.voters[i].id;
+    const struct raft_voters *voters = &raft_membership_now(raft_node_raft(node->raft))->current;
+    for (uint32_t i = 0; i < voters->count; i++) {
+        int32_t id = voters->voters[i].id;
         if (image_broker_get(&node->image, id)) continue;
         count += id == node->config.raft.node_id || reach_is_watching(&node->reach, id, now_us);
     }
@@ -294,14 +296,6 @@ static void on_watch_closed(void *user, struct channel *channel, enum err err, i
     watch_schedule(node);
 }
 
-/* NULL: not in controller.quorum.voters. */
-static const struct raft_node_voter *voter_address(const struct controller_node *node, int32_t id)
-{
-    for (uint32_t i = 0; i < node->config.raft.voter_count; i++)
-        if (node->config.raft.voters[i].id == id) return &node->config.raft.voters[i];
-    return NULL;
-}
-
 static void send_watch(struct controller_node *node, int64_t now_us)
 {
     struct watch *watch = node->watch;
@@ -387,14 +381,15 @@ static void on_watch_timer(struct env_timer *timer, int64_t now_us)
 void watch_on_leader(struct controller_node *node, int64_t now_us)
 {
     struct watch *watch = node->watch;
-    const struct raft_node_voter *leader = voter_address(node, node->leader.id);
+    const struct raft_node_voter *leader = raft_node_address(node->raft, node->leader.id);
     if (node->leader.id == node->config.raft.node_id) leader = NULL;
-    if (leader == watch->leader && node->leader.term == watch->term) return;
+    if (!leader == !watch->leader && node->leader.term == watch->term) return; /* a term has one leader */
     if (watch->channel) channel_close(watch->channel);
     if (watch->leader_probe) kernel_probe_cancel(watch->leader_probe);
     watch->channel = NULL;
     watch->leader_probe = NULL;
-    watch->leader = leader;
+    if (leader) watch->leader_address = *leader;
+    watch->leader = leader ? &watch->leader_address : NULL;
     watch->term = node->leader.term;
     watch->refusals = 0;
     watch->has_answered = false;

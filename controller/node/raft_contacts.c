@@ -23,7 +23,7 @@
 /* One of the other controllers. */
 struct contact {
     struct raft_contacts *contacts;
-    const struct raft_node_voter *address;
+    struct raft_node_voter address;
     enum raft_controller_state state;
     int64_t at_us;      /* when it said so */
     bool is_closing;    /* it took the last connection and closed it */
@@ -37,7 +37,7 @@ struct raft_contacts {
     struct env *env;
     const struct raft_node_config *config;
     struct raft_voters listed; /* ids only, sorted */
-    struct raft_voters voters; /* those that were compared with it last */
+    const struct raft_addresses *addresses;
     int32_t leader_id;
     int64_t lost_us;     /* since when no leader is known */
     int64_t interval_us; /* between the last line and the next */
@@ -45,6 +45,7 @@ struct raft_contacts {
     bool is_waiting;     /* for a leader: log lines come */
     bool has_asked;      /* has asked what listens there, for the next line */
     bool has_complained;
+    bool is_unborn; /* this node and the last one that answered */
     bool has_told_stranger;
     struct env_timer timer;
     size_t count;
@@ -61,11 +62,23 @@ void raft_voter_ids_text(const struct raft_voters *voters, char *text, size_t si
 
 /* ---- what they say --------------------------------------------------------------------------------------------------- */
 
+static void end_question(struct contact *contact);
+
+/* Adds a controller that is asked for the first time. If there is no room, it replaces the one that was not asked for longest. */
 static struct contact *find_contact(struct raft_contacts *contacts, int32_t node_id)
 {
-    for (size_t i = 0; i < contacts->count; i++)
-        if (contacts->items[i].address->id == node_id) return &contacts->items[i];
-    return NULL;
+    const struct raft_node_voter *address = raft_addresses_find(contacts->addresses, node_id);
+    struct contact *contact = NULL, *oldest = contacts->items;
+    if (!address) return NULL;
+    for (size_t i = 0; i < contacts->count; i++) {
+        if (contacts->items[i].address.id == node_id) contact = &contacts->items[i];
+        if (contacts->items[i].at_us < oldest->at_us) oldest = &contacts->items[i];
+    }
+    if (contact && raft_address_equal(&contact->address, address)) return contact;
+    if (!contact) contact = contacts->count < VOTERS_MAX ? &contacts->items[contacts->count++] : oldest;
+    end_question(contact);
+    *contact = (struct contact){.contacts = contacts, .address = *address};
+    return contact;
 }
 
 static void note_contact_answer(struct contact *contact, enum raft_controller_state state)
@@ -117,17 +130,19 @@ static void note_probe_answer(struct contact *contact, const struct raft_message
         (void)snprintf(
             contact->text, sizeof contact->text, "%s",
             is_unborn ? "its cluster has no leader, and counts another directory in this node's place: start the other controllers, with "
-                        "their directories; if those are lost for good, empty the metadata directory of this one, too"
+                        "their directories; if those are lost for good, run `skiff recover` there"
                       : "it knows no leader either");
         return;
     }
     (void)snprintf(contact->text, sizeof contact->text, "it is in no cluster yet and waits for the others");
-    if (has_same_ids(&answer->probe.voters, &contacts->listed)) return;
+    if (raft_is_seed_id(contact->address.id))
+        (void)snprintf(contact->text, sizeof contact->text, "node %d, which is in no cluster yet", answer->from.id);
+    if (answer->probe.voters.count == 0 || contacts->listed.count == 0 || has_same_ids(&answer->probe.voters, &contacts->listed)) return;
     raft_voter_ids_text(&answer->probe.voters, theirs, sizeof theirs);
     raft_voter_ids_text(&contacts->listed, ours, sizeof ours);
     contact->state = RAFT_CONTROLLER_FAILS;
-    (void)snprintf(contact->text, sizeof contact->text, "its controller.quorum.voters names %s, this node's %s: make them the same", theirs,
-                   ours);
+    (void)snprintf(contact->text, sizeof contact->text, "its %s names %s, this node's %s: make them the same",
+                   raft_controllers_setting(contacts->config), theirs, ours);
 }
 
 static void note_stranger(struct contact *contact, struct uuid theirs, struct uuid ours)
@@ -139,8 +154,8 @@ static void note_stranger(struct contact *contact, struct uuid theirs, struct uu
     (void)snprintf(contact->text, sizeof contact->text, "it belongs to cluster %s, this node's data to cluster %s", their_text, our_text);
     if (contact->contacts->has_told_stranger) return;
     contact->contacts->has_told_stranger = true;
-    log_line(env_logger(contact->contacts->env), LOG_ERROR, "raft",
-             "controller %d: %s: check controller.quorum.voters and the log directories", contact->address->id, contact->text);
+    log_line(env_logger(contact->contacts->env), LOG_ERROR, "raft", "the controller at %s:%u: %s: check %s and the log directories",
+             contact->address.host, contact->address.port, contact->text, raft_controllers_setting(contact->contacts->config));
 }
 
 bool raft_contacts_answered(struct raft_contacts *contacts, int32_t node_id, const struct raft_message *answer, struct uuid own_cluster,
@@ -153,9 +168,10 @@ bool raft_contacts_answered(struct raft_contacts *contacts, int32_t node_id, con
         return false;
     }
     contact->is_closing = contact->takes_clients = false;
+    contacts->is_unborn = is_unborn && uuid_is_zero(answer->cluster_id);
     note_contact_answer(contact, RAFT_CONTROLLER_ANSWERS);
     bool is_stranger = !uuid_is_zero(own_cluster) && !uuid_is_zero(answer->cluster_id) && !uuid_equal(own_cluster, answer->cluster_id);
-    if (answer->from.id != node_id) {
+    if (answer->from.id != node_id && !raft_is_seed_id(node_id)) {
         contact->state = RAFT_CONTROLLER_FAILS;
         (void)snprintf(contact->text, sizeof contact->text, "node %d answers there: each needs its own node.id and address",
                        answer->from.id);
@@ -166,6 +182,18 @@ bool raft_contacts_answered(struct raft_contacts *contacts, int32_t node_id, con
     }
     return is_stranger;
 }
+
+void raft_contacts_other_generation(struct raft_contacts *contacts, int32_t node_id, uint32_t theirs, uint32_t ours)
+{
+    struct contact *contact = find_contact(contacts, node_id);
+    if (!contact) return;
+    note_contact_answer(contact, RAFT_CONTROLLER_FAILS);
+    (void)snprintf(contact->text, sizeof contact->text, "it is of generation %u of the quorum, this node of %u: %s", theirs, ours,
+                   theirs == ours ? "`skiff recover` was run on two nodes; run it once more on the one whose metadata shall count"
+                                  : "its version is older than `skiff recover`: upgrade it");
+}
+
+void raft_contacts_set_listed(struct raft_contacts *contacts, const struct raft_voters *listed) { contacts->listed = *listed; }
 
 /* ---- what listens at a port that closes our connections? ------------------------------------------------------------- */
 
@@ -202,7 +230,7 @@ static void on_question_answered(struct channel_call *call, enum err err, struct
     if (err != ERR_OK && err != ERR_TIMEOUT) return; /* on_question_closed() follows */
     if (err == ERR_OK && contact->is_closing && lists_produce(body)) {
         contact->takes_clients = true;
-        raft_contacts_failed(contact->contacts, contact->address->id, ERR_RESET);
+        raft_contacts_failed(contact->contacts, contact->address.id, ERR_RESET);
     }
     end_question(contact);
 }
@@ -210,7 +238,7 @@ static void on_question_answered(struct channel_call *call, enum err err, struct
 static void ask_what_listens(struct contact *contact)
 {
     struct channel_handler handler = {.on_closed = on_question_closed, .user = contact};
-    contact->channel = channel_open(contact->contacts->env, contact->address->host, contact->address->port, "controller", QUESTION_US,
+    contact->channel = channel_open(contact->contacts->env, contact->address.host, contact->address.port, "controller", QUESTION_US,
                                     QUESTION_FRAME_MAX, &handler);
     contact->call = (struct channel_call){.api_key = API_VERSIONS, .done = on_question_answered};
     channel_send(contact->channel, &contact->call, NULL, 0, QUESTION_US);
@@ -223,11 +251,23 @@ static bool is_contact_fresh(const struct contact *contact)
     return contact->state != RAFT_CONTROLLER_UNKNOWN && env_now_us(contact->contacts->env) - contact->at_us < FRESH_US;
 }
 
+/* Leaves out a former voter that is no longer asked, and a seed whose node is known by its id. */
+static bool is_worth_naming(const struct contact *contact)
+{
+    const struct raft_contacts *contacts = contact->contacts;
+    for (size_t i = 0; raft_is_seed_id(contact->address.id) && i < contacts->count; i++) {
+        const struct contact *other = &contacts->items[i];
+        if (other->address.id >= 0 && is_contact_fresh(other) && raft_address_equal(&other->address, &contact->address)) return false;
+    }
+    return is_contact_fresh(contact) || raft_listed_address(contacts->config, contact->address.id);
+}
+
 static void describe_contact(const struct contact *contact, char text[static DESCRIPTION_MAX])
 {
     const char *what = is_contact_fresh(contact) ? contact->text : "not asked yet";
-    (void)snprintf(text, DESCRIPTION_MAX, "controller %d at %s:%u: %s", contact->address->id, contact->address->host,
-                   contact->address->port, *what ? what : "it answers");
+    char who[32] = "bootstrap server";
+    if (contact->address.id >= 0) (void)snprintf(who, sizeof who, "controller %d at", contact->address.id);
+    (void)snprintf(text, DESCRIPTION_MAX, "%s %s:%u: %s", who, contact->address.host, contact->address.port, *what ? what : "it answers");
 }
 
 /* Names as many controllers in a line as fit. */
@@ -237,14 +277,18 @@ static void complain(struct raft_contacts *contacts, int64_t now_us)
     size_t used = 0;
     for (size_t i = 0; i < contacts->count; i++) {
         describe_contact(&contacts->items[i], one);
-        used += (size_t)snprintf(all + used, sizeof all - used, "%s%s", used ? "; " : "", one);
+        if (is_worth_naming(&contacts->items[i])) used += (size_t)snprintf(all + used, sizeof all - used, "%s%s", used ? "; " : "", one);
         bool is_full = i + 1 == contacts->count || used + DESCRIPTION_MAX > LINE_ROOM;
-        if (!is_full) continue;
+        if (!is_full || used == 0) continue;
         log_line(env_logger(contacts->env), LOG_WARN, "raft", "no leader of the controllers is known for %" PRId64 " s: %s",
                  (now_us - contacts->lost_us) / 1000000, all);
+        contacts->has_complained = true;
         used = 0;
     }
-    contacts->has_complained = true;
+    if (contacts->config->seeds && contacts->is_unborn)
+        log_line(env_logger(contacts->env), LOG_WARN, "raft",
+                 "a new cluster begins when all of controller.quorum.bootstrap.servers run, each with that same list and a node.id of its "
+                 "own; to begin with one controller, name only that one");
 }
 
 static void on_contact_timer(struct env_timer *timer, int64_t now_us)
@@ -288,60 +332,33 @@ static void end_waiting(struct raft_contacts *contacts)
 void raft_contacts_leader(struct raft_contacts *contacts, int32_t leader_id)
 {
     contacts->leader_id = leader_id;
-    if (contacts->count == 0) return; /* nobody to wait for */
     if (leader_id == RAFT_NOBODY && !contacts->is_waiting) begin_waiting(contacts);
     if (leader_id != RAFT_NOBODY && contacts->is_waiting) end_waiting(contacts);
 }
 
 void raft_contacts_view(const struct raft_contacts *contacts, struct raft_quorum_view *view)
 {
-    *view = (struct raft_quorum_view){.leader_id = contacts->leader_id, .count = contacts->count};
+    *view = (struct raft_quorum_view){.leader_id = contacts->leader_id};
     for (size_t i = 0; i < contacts->count; i++) {
         const struct contact *contact = &contacts->items[i];
-        struct raft_controller_view *controller = &view->controllers[i];
-        *controller = (struct raft_controller_view){.id = contact->address->id, .port = contact->address->port};
-        (void)snprintf(controller->host, sizeof controller->host, "%s", contact->address->host);
+        if (!is_worth_naming(contact)) continue;
+        struct raft_controller_view *controller = &view->controllers[view->count++];
+        *controller = (struct raft_controller_view){.id = max_i32(contact->address.id, RAFT_NOBODY), .port = contact->address.port};
+        (void)snprintf(controller->host, sizeof controller->host, "%s", contact->address.host);
         if (!is_contact_fresh(contact)) continue;
         controller->state = contact->state;
         (void)snprintf(controller->text, sizeof controller->text, "%s", contact->text);
     }
 }
 
-/* ---- who votes? ------------------------------------------------------------------------------------------------------ */
-
-/* The voters in `all` that are not among `others`. */
-static struct raft_voters missing_from(const struct raft_voters *all, const struct raft_voters *others)
-{
-    struct raft_voters missing = {0};
-    for (uint32_t i = 0; i < all->count; i++)
-        if (!raft_voters_find(others, all->voters[i].id)) raft_voters_put(&missing, all->voters[i]);
-    return missing;
-}
-
-void raft_contacts_voters(struct raft_contacts *contacts, const struct raft_voters *voters)
-{
-    if (voters->count == 0 || has_same_ids(voters, &contacts->voters)) return;
-    contacts->voters = *voters;
-    if (has_same_ids(voters, &contacts->listed)) return;
-    struct raft_voters silent = missing_from(&contacts->listed, voters), unlisted = missing_from(voters, &contacts->listed);
-    char listed_text[200], voters_text[200], text[200];
-    raft_voter_ids_text(&contacts->listed, listed_text, sizeof listed_text);
-    raft_voter_ids_text(voters, voters_text, sizeof voters_text);
-    raft_voter_ids_text(silent.count ? &silent : &unlisted, text, sizeof text);
-    log_line(env_logger(contacts->env), LOG_WARN, "raft",
-             "controller.quorum.voters names %s, but those with a vote in this cluster are %s: %s %s", listed_text, voters_text, text,
-             silent.count
-                 ? "only follow, and cannot take over when the others are lost; this version adds no voter to a cluster that exists"
-                 : "cannot be reached from here: name them, too");
-}
-
 /* ---- life ------------------------------------------------------------------------------------------------------------ */
 
-struct raft_contacts *raft_contacts_create(struct env *env, const struct raft_node_config *config)
+struct raft_contacts *raft_contacts_create(struct env *env, const struct raft_node_config *config, const struct raft_addresses *addresses)
 {
     struct raft_contacts *contacts = mem_alloc(sizeof *contacts);
     contacts->env = env;
     contacts->config = config;
+    contacts->addresses = addresses;
     contacts->leader_id = RAFT_NOBODY;
     env_timer_init(&contacts->timer, on_contact_timer);
     for (uint32_t i = 0; i < config->voter_count; i++) {
@@ -349,7 +366,7 @@ struct raft_contacts *raft_contacts_create(struct env *env, const struct raft_no
         if (config->voters[i].id == config->node_id) continue;
         struct contact *contact = &contacts->items[contacts->count++];
         contact->contacts = contacts;
-        contact->address = &config->voters[i];
+        contact->address = config->voters[i];
     }
     return contacts;
 }

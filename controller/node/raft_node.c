@@ -1,4 +1,4 @@
-/* The loop around raft_step(). One event goes through process():
+/* The loop around raft_step(). One event goes through raft_node_process():
  *
  *     event -> raft_step() -> store (queued) -> messages that may leave -> deadline -> committed entries to the owner
  *
@@ -10,9 +10,9 @@
 
 #include "common/assert.h"
 #include "common/checked.h"
-#include "common/log_limit.h"
 #include "common/mem.h"
 #include "controller/node/raft_contacts.h"
+#include "controller/node/raft_node_internal.h"
 #include "controller/node/raft_outbox.h"
 #include "controller/node/raft_wire.h"
 #include "proto/pb.h"
@@ -33,39 +33,7 @@
 #define SNAPSHOT_RETRY_MOST_US  300000000
 #define SNAPSHOT_FACTOR         2 /* the log may grow to this many snapshots before the next one */
 
-struct raft_node {
-    struct env *env;
-    struct raft_node_config config;
-    struct raft_node_callbacks callbacks;
-    struct raft *raft;
-    struct raft_store *store;
-    struct raft_peers *peers;
-    struct raft_outbox *outbox;
-    struct raft_contacts *contacts;
-    struct raft_store_identity identity;
-
-    struct env_timer timer;
-    struct env_turn_end turn_end;
-
-    int64_t applied_index;
-    int64_t bytes_since_snapshot;
-    int64_t snapshot_at_us, snapshot_delay_us; /* after a snapshot that could not be written: when to try again, and the wait */
-    struct raft_node_leader told_leader;
-    struct log_limit refusals;
-    bool has_told_cluster;
-    bool has_found_leader; /* since the start */
-    bool is_started;
-    bool is_applying;
-    bool must_load;    /* an installed snapshot must be loaded before anything else is applied */
-    bool has_proposed; /* RAFT_REPLICATE is due */
-    bool has_failed;
-    enum err failure;
-    const char *failure_text;
-};
-
-static void process(struct raft_node *node, const struct raft_event *event);
-
-static struct raft_event make_event(struct raft_node *node, enum raft_event_type type)
+struct raft_event raft_node_event(struct raft_node *node, enum raft_event_type type)
 {
     return (struct raft_event){.type = type, .now_us = env_now_us(node->env), .random = env_random64(node->env)};
 }
@@ -99,8 +67,6 @@ static void tell_leader(struct raft_node *node)
     struct raft_node_leader leader = {.id = status.leader.id, .term = status.term};
     leader.is_self = status.role == RAFT_LEADER && node->applied_index >= status.term_first_index;
     raft_peers_watch(node->peers, status.role == RAFT_FOLLOWER || status.role == RAFT_LEARNER ? leader.id : RAFT_NOBODY);
-    if (leader.id != RAFT_NOBODY && node->applied_index > 0 && status.membership.outgoing.count == 0)
-        raft_contacts_voters(node->contacts, &status.membership.current);
     bool is_news =
         leader.id != node->told_leader.id || leader.term != node->told_leader.term || leader.is_self != node->told_leader.is_self;
     if (!is_news) return;
@@ -112,20 +78,26 @@ static void tell_leader(struct raft_node *node)
     if (node->callbacks.leader) node->callbacks.leader(node->callbacks.user, &leader, env_now_us(node->env));
 }
 
-static void load_snapshot(struct raft_node *node)
+/* `bytes` NULL: there is no snapshot yet. */
+static enum err give_snapshot(struct raft_node *node, const struct buf *bytes)
 {
     struct raft_status status;
-    struct buf *bytes = NULL;
-    node->must_load = false;
+    int64_t now_us = env_now_us(node->env);
     raft_status(node->raft, &status);
-    enum err err = raft_store_load_snapshot(node->store, &bytes);
-    if (err == ERR_OK) {
-        err = node->callbacks.load_snapshot(node->callbacks.user, status.snapshot.index, status.snapshot.term, buf_slice(bytes),
-                                            env_now_us(node->env));
-        buf_unref(bytes);
-    }
+    struct slice state = bytes ? raft_addresses_take_from(node->addresses, buf_slice(bytes)) : SLICE_NULL;
     node->applied_index = status.snapshot.index;
     node->bytes_since_snapshot = 0;
+    raft_addresses_read_log(node->addresses, node->applied_index, now_us);
+    return bytes ? node->callbacks.load_snapshot(node->callbacks.user, status.snapshot.index, status.snapshot.term, state, now_us) : ERR_OK;
+}
+
+static void load_snapshot(struct raft_node *node)
+{
+    struct buf *bytes = NULL;
+    node->must_load = false;
+    enum err err = raft_store_load_snapshot(node->store, &bytes);
+    if (err == ERR_OK) err = give_snapshot(node, bytes);
+    buf_unref(bytes);
     if (err != ERR_OK) fail_raft(node, err, "loading a snapshot");
 }
 
@@ -140,7 +112,7 @@ static void take_raft_snapshot(struct raft_node *node)
     if (enough < SNAPSHOT_FACTOR * status.snapshot.size) enough = SNAPSHOT_FACTOR * status.snapshot.size;
     if (node->bytes_since_snapshot < enough || node->applied_index <= status.snapshot.index) return;
     raft_describe_snapshot(node->raft, node->applied_index, &snapshot);
-    struct buf *bytes = node->callbacks.take_snapshot(node->callbacks.user);
+    struct buf *bytes = raft_addresses_put_before(node->addresses, node->callbacks.take_snapshot(node->callbacks.user));
     bool is_taken = raft_store_take_snapshot(node->store, &snapshot, bytes);
     buf_unref(bytes);
     if (is_taken) node->bytes_since_snapshot = 0;
@@ -148,27 +120,13 @@ static void take_raft_snapshot(struct raft_node *node)
     node->snapshot_at_us = is_taken ? 0 : now_us + node->snapshot_delay_us;
 }
 
-static void log_voters(struct raft_node *node, const struct raft_entry *entry)
-{
-    struct uuid cluster_id;
-    struct raft_membership membership;
-    char text[VOTERS_MAX * 40] = "";
-    size_t n = 0;
-    if (raft_membership_decode(buf_slice(entry->bytes), &cluster_id, &membership) != ERR_OK) return; /* checked when it was appended */
-    for (uint32_t i = 0; i < membership.current.count && n < sizeof text; i++) {
-        char directory_id[UUID_TEXT_SIZE];
-        uuid_text(membership.current.voters[i].directory_id, directory_id);
-        n += (size_t)snprintf(text + n, sizeof text - n, "%s%d (%s)", i ? ", " : "", membership.current.voters[i].id, directory_id);
-    }
-    log_line(env_logger(node->env), LOG_INFO, "raft", "voters: %s%s", text, membership.outgoing.count ? "; a change is on its way" : "");
-}
-
 static void apply_next(struct raft_node *node)
 {
     int64_t index = node->applied_index + 1;
     const struct raft_entry *entry = raft_entry_at(node->raft, index);
     int64_t term = entry->term;
-    if (entry->type == RAFT_ENTRY_VOTERS) log_voters(node, entry);
+    if (entry->type == RAFT_ENTRY_VOTERS) raft_voters_log(node, entry);
+    raft_addresses_on_applied(node->addresses, entry);
     struct buf *bytes = entry->type == RAFT_ENTRY_DATA ? buf_ref(entry->bytes) : NULL; /* the log may move under the callback */
     node->applied_index = index;
     node->bytes_since_snapshot += (int64_t)entry->bytes->size;
@@ -191,6 +149,7 @@ static void apply_raft(struct raft_node *node)
     }
     if (!node->has_failed) {
         tell_cluster(node);
+        raft_voters_check_config(node);
         take_raft_snapshot(node);
         tell_leader(node);
     }
@@ -201,13 +160,23 @@ static void apply_raft(struct raft_node *node)
 
 static void tell_loss(struct raft_node *node, const struct raft_actions *actions)
 {
-    node->identity.directory_id = *actions->persist.directory_id;
     log_line(env_logger(node->env), LOG_ERROR, "raft",
              "%s has lost metadata: this controller had confirmed entry %" PRId64
              ", and the log there ends earlier or has another one. An older copy of "
              "the directory was put back, or the disk lost what it had called durable. The controller gives up its vote, catches up from "
              "the leader, and gets a new one. Check the disk, and never restore such a directory from a copy; nothing else is to be done",
              raft_store_directory(node->store), actions->lost_index);
+}
+
+/* A broker that has worked with the old quorum may have partitions that the new one does not know. If it were given the new metadata now,
+ * it would take them for deleted. At a start it keeps their logs instead. So a process that has known a leader ends. */
+static void leave_old_generation(struct raft_node *node, uint64_t write)
+{
+    log_line(env_logger(node->env), LOG_WARN, "raft",
+             "`skiff recover` has made a new quorum for this cluster (generation %u). This node gives up its metadata, and its vote if it "
+             "had one, and takes the metadata of the new quorum",
+             raft_generation(node->raft).number);
+    if (node->has_found_leader) node->last_write = write;
 }
 
 /* Warns of a controller that has lost entries, if its version does not find that out by itself. */
@@ -230,24 +199,36 @@ static void tell_refusal(struct raft_node *node, const struct raft_actions *acti
 
 /* ---- the loop -------------------------------------------------------------------------------------------------------- */
 
-static void process(struct raft_node *node, const struct raft_event *event)
+static bool has_changed_voters(const struct raft *raft, const struct raft_actions *actions)
+{
+    for (int64_t index = actions->persist.append_from; index <= actions->persist.append_to; index++)
+        if (raft_entry_at(raft, index)->type == RAFT_ENTRY_VOTERS) return true;
+    return actions->persist.truncate_from != 0;
+}
+
+void raft_node_process(struct raft_node *node, const struct raft_event *event)
 {
     if (node->has_failed) return;
     struct raft_actions actions;
     raft_step(node->raft, event, &actions);
     raft_store_write(node->store, node->raft, &actions);
+    if (actions.persist.directory_id) node->identity.directory_id = *actions.persist.directory_id;
+    if (has_changed_voters(node->raft, &actions)) raft_addresses_read_log(node->addresses, node->applied_index, event->now_us);
     if (actions.persist.chunk) raft_store_chunk(node->store, actions.persist.chunk);
     for (size_t i = 0; i < actions.send_now_count; i++) raft_outbox_send(node->outbox, &actions.send_now[i]);
     for (size_t i = 0; i < actions.send_after_persist_count; i++)
         raft_outbox_send_after(node->outbox, actions.write, &actions.send_after_persist[i]);
     if (actions.compact_to) raft_store_compact(node->store, actions.compact_to);
+    if (actions.is_superseded) leave_old_generation(node, actions.write);
+    if (event->type == RAFT_CHANGE) node->voters.verdict = actions.change;
     if (actions.lost_index) tell_loss(node, &actions);
     if (actions.refusal != RAFT_REFUSES_NOTHING) tell_refusal(node, &actions);
     if (actions.forgetful_id != RAFT_NOBODY) tell_forgetful(node, actions.forgetful_id);
     if (actions.snapshot_installed) node->must_load = true;
     env_timer_set(node->env, &node->timer, actions.deadline_us);
     env_at_turn_end(node->env, &node->turn_end);
-    if (event->type != RAFT_PROPOSE) apply_raft(node); /* a proposal commits nothing; its caller is not called back */
+    /* These two commit nothing, and their caller is not called back. */
+    if (event->type != RAFT_PROPOSE && event->type != RAFT_CHANGE) apply_raft(node);
 }
 
 static void on_raft_turn_end(struct env_turn_end *turn_end, int64_t now_us)
@@ -255,8 +236,8 @@ static void on_raft_turn_end(struct env_turn_end *turn_end, int64_t now_us)
     struct raft_node *node = CONTAINER_OF(turn_end, struct raft_node, turn_end);
     if (node->has_proposed) {
         node->has_proposed = false;
-        struct raft_event event = make_event(node, RAFT_REPLICATE);
-        process(node, &event);
+        struct raft_event event = raft_node_event(node, RAFT_REPLICATE);
+        raft_node_process(node, &event);
     }
     if (!node->has_failed) raft_store_flush(node->store);
     if (node->has_failed && node->failure_text) {
@@ -270,57 +251,60 @@ static void on_raft_timer(struct env_timer *timer, int64_t now_us)
 {
     struct raft_node *node = CONTAINER_OF(timer, struct raft_node, timer);
     (void)now_us;
-    struct raft_event event = make_event(node, RAFT_TICK);
-    process(node, &event);
+    struct raft_event event = raft_node_event(node, RAFT_TICK);
+    raft_node_process(node, &event);
+    raft_voters_tend(node);
 }
 
 static void on_durable(void *user, uint64_t write, int64_t now_us)
 {
     struct raft_node *node = user;
     (void)now_us;
+    if (node->last_write && write >= node->last_write)
+        fail_raft(node, ERR_CLOSED, "its quorum was replaced by `skiff recover`: start it again, and it joins the new one");
     if (node->has_failed) return;
     raft_outbox_durable(node->outbox, write);
-    struct raft_event event = make_event(node, RAFT_PERSISTED);
+    struct raft_event event = raft_node_event(node, RAFT_PERSISTED);
     event.write = write;
-    process(node, &event);
+    raft_node_process(node, &event);
 }
 
 static void on_snapshot_taken(void *user, int64_t index, int64_t size, int64_t now_us)
 {
     struct raft_node *node = user;
     (void)now_us;
-    struct raft_event event = make_event(node, RAFT_SNAPSHOT_TAKEN);
+    struct raft_event event = raft_node_event(node, RAFT_SNAPSHOT_TAKEN);
     event.snapshot_taken.index = index;
     event.snapshot_taken.size = size;
-    process(node, &event);
+    raft_node_process(node, &event);
 }
 
 static void on_snapshot_installed(void *user, int64_t index, int64_t now_us)
 {
     struct raft_node *node = user;
     (void)now_us;
-    struct raft_event event = make_event(node, RAFT_SNAPSHOT_INSTALLED);
+    struct raft_event event = raft_node_event(node, RAFT_SNAPSHOT_INSTALLED);
     event.snapshot_installed.index = index;
-    process(node, &event);
+    raft_node_process(node, &event);
 }
 
 static void on_snapshot_refused(void *user, int64_t index, int64_t now_us)
 {
     struct raft_node *node = user;
     (void)now_us;
-    struct raft_event event = make_event(node, RAFT_SNAPSHOT_INSTALLED);
+    struct raft_event event = raft_node_event(node, RAFT_SNAPSHOT_INSTALLED);
     event.snapshot_installed.index = index;
     event.snapshot_installed.is_failed = true;
-    process(node, &event);
+    raft_node_process(node, &event);
 }
 
 static void on_disk_full(void *user, bool is_full, int64_t now_us)
 {
     struct raft_node *node = user;
     (void)now_us;
-    struct raft_event event = make_event(node, RAFT_DISK_FULL);
+    struct raft_event event = raft_node_event(node, RAFT_DISK_FULL);
     event.is_full = is_full;
-    process(node, &event);
+    raft_node_process(node, &event);
 }
 
 static void on_store_failed(void *user, enum err err, const char *what, int64_t now_us)
@@ -331,12 +315,7 @@ static void on_store_failed(void *user, enum err err, const char *what, int64_t 
 
 /* ---- from the network ------------------------------------------------------------------------------------------------ */
 
-static bool is_raft_listed(const struct raft_node_config *config)
-{
-    for (uint32_t i = 0; i < config->voter_count; i++)
-        if (config->voters[i].id == config->node_id) return true;
-    return false;
-}
+static bool has_controller_listener(const struct raft_node *node) { return raft_node_address(node, node->config.node_id) != NULL; }
 
 /* Keeps the answer for log lines and /ready. Raft itself ignores answers from other clusters. A voter that gets one goes on, because the
  * other controllers may be in the right cluster. A node that is only a broker, and has not found its own cluster, would wait for ever. */
@@ -346,8 +325,31 @@ static void note_peer_answer(struct raft_node *node, int32_t peer_id, const stru
     bool is_unborn = uuid_is_zero(own);
     if (is_unborn) own = node->config.expected_cluster_id;
     bool is_stranger = raft_contacts_answered(node->contacts, peer_id, answer, own, is_unborn);
-    if (is_stranger && !is_raft_listed(&node->config) && !node->has_found_leader)
-        fail_raft(node, ERR_INVALID, "the controllers in controller.quorum.voters belong to another cluster");
+    if (is_stranger && !has_controller_listener(node) && !node->has_found_leader)
+        fail_raft(node, ERR_INVALID, "the controllers that its config names belong to another cluster");
+}
+
+static void take_raft_message(struct raft_node *node, const struct raft_message *message, const struct raft_card *card, int32_t peer_id)
+{
+    struct uuid own = raft_cluster_id(node->raft);
+    struct raft_generation ours = raft_generation(node->raft), theirs = message->generation;
+    struct raft_event event = raft_node_event(node, RAFT_RECEIVE);
+    struct raft_voters listed;
+    bool are_born = !uuid_is_zero(own) && !uuid_is_zero(message->cluster_id);
+    bool is_foreign = are_born && !uuid_equal(own, message->cluster_id);
+    bool is_outdated = are_born && !is_foreign && theirs.number <= ours.number && (theirs.number != ours.number || theirs.tag != ours.tag);
+    if (is_outdated) raft_contacts_other_generation(node->contacts, peer_id, theirs.number, ours.number);
+    if (!is_foreign && !is_outdated) raft_addresses_hear(node->addresses, message, card, peer_id, event.now_us);
+    event.message = message;
+    raft_node_process(node, &event);
+    /* Only voters exchange heartbeats. If this node is removed later, it does not ask for a vote again before its next start. */
+    bool is_heartbeat = message->type == RAFT_HEARTBEAT || message->type == RAFT_HEARTBEAT_ANSWER;
+    if (is_heartbeat && raft_is_voter(node->raft) && raft_membership_is_settled(node->raft)) node->config.wants_vote = false;
+    if (!uuid_is_zero(own) || !raft_addresses_of_empty_seeds(node->addresses, &listed)) return;
+    raft_contacts_set_listed(node->contacts, &listed);
+    event = raft_node_event(node, RAFT_LISTED);
+    event.listed = &listed;
+    raft_node_process(node, &event);
 }
 
 /* False: this node does not understand the message. `peer_id`: the controller that was asked, for an answer (token 0). */
@@ -365,9 +367,7 @@ static bool receive_message(struct raft_node *node, struct slice body, uint64_t 
     if (!token) note_peer_answer(node, peer_id, is_sound ? &message : NULL);
     if (is_sound) {
         message.request = token;
-        struct raft_event event = make_event(node, RAFT_RECEIVE);
-        event.message = &message;
-        process(node, &event);
+        take_raft_message(node, &message, &parts.card, peer_id);
     }
     raft_wire_release(&parts);
     arena_deinit(&arena);
@@ -387,18 +387,18 @@ static void on_send_failed(void *user, int32_t node_id, enum err err, int64_t no
     struct raft_node *node = user;
     (void)now_us;
     raft_contacts_failed(node->contacts, node_id, err);
-    struct raft_event event = make_event(node, RAFT_SEND_FAILED);
+    struct raft_event event = raft_node_event(node, RAFT_SEND_FAILED);
     event.node_id = node_id;
-    process(node, &event);
+    raft_node_process(node, &event);
 }
 
 static void on_broken(void *user, int32_t node_id, int64_t now_us)
 {
     struct raft_node *node = user;
     (void)now_us;
-    struct raft_event event = make_event(node, RAFT_CONNECTION_BROKEN);
+    struct raft_event event = raft_node_event(node, RAFT_CONNECTION_BROKEN);
     event.node_id = node_id;
-    process(node, &event);
+    raft_node_process(node, &event);
 }
 
 enum request_progress raft_node_on_request(struct raft_node *node, struct request *request)
@@ -433,6 +433,7 @@ static void make_raft_config(const struct raft_node *node, struct raft_config *c
 {
     *config = (struct raft_config){
         .self = {node->config.node_id, node->identity.directory_id},
+        .seed_count = raft_count_seeds(node->config.seeds),
         .expected_cluster_id = node->config.expected_cluster_id,
         .proposed_cluster_id = node->identity.proposed_cluster_id,
         .heartbeat_us = node->config.heartbeat_ms * 1000,
@@ -465,12 +466,6 @@ static enum err open_store(struct raft_node *node, const char *directory, struct
         raft_store_open(node->env, directory, node->config.node_id, node->config.proposed_cluster_id, &callbacks, &node->store, recovered);
     if (err != ERR_OK) return err;
     if (!is_alone(&node->config)) err = raft_store_settle(node->store);
-    if (err == ERR_OK && recovered->snapshot_bytes) {
-        const struct raft_snapshot *snapshot = &recovered->raft.snapshot;
-        err = node->callbacks.load_snapshot(node->callbacks.user, snapshot->index, snapshot->term, buf_slice(recovered->snapshot_bytes),
-                                            env_now_us(node->env));
-        node->applied_index = snapshot->index;
-    }
     if (err != ERR_OK) raft_store_forget(recovered);
     return err;
 }
@@ -492,6 +487,7 @@ static struct raft_outbox *create_outbox(struct raft_node *node)
         .env = node->env,
         .store = node->store,
         .peers = node->peers,
+        .addresses = node->addresses,
         .fetch_timeout_us = node->config.fetch_timeout_ms * 1000,
         .failed = on_store_failed,
         .user = node,
@@ -513,23 +509,23 @@ static struct raft_node *allocate(struct env *env, const struct raft_node_config
     return node;
 }
 
-/* Whether this node has a vote, but is not in controller.quorum.voters. A change of the config cannot give a vote back. */
+/* Whether this node has a vote, but is no controller. A change of the config cannot give a vote back. */
 static bool is_runaway_voter(const struct raft_node *node)
 {
     struct raft_status status;
     raft_status(node->raft, &status);
-    if (status.role == RAFT_UNBORN || status.role == RAFT_LEARNER || is_raft_listed(&node->config)) return false;
-    log_line(
-        env_logger(node->env), LOG_ERROR, "raft",
-        "node %d is one of the voters of its cluster: name it in controller.quorum.voters, with the controller among its process.roles",
-        node->config.node_id);
+    if (status.role == RAFT_UNBORN || status.role == RAFT_LEARNER || has_controller_listener(node)) return false;
+    log_line(env_logger(node->env), LOG_ERROR, "raft",
+             "node %d is one of the voters of its cluster: start it with the controller among its process.roles, and run `skiff quorum "
+             "remove` before you take that role away",
+             node->config.node_id);
     return true;
 }
 
 enum err raft_node_create(struct env *env, const struct raft_node_config *config, const struct raft_node_callbacks *callbacks,
                           struct raft_node **out)
 {
-    ASSERT(config->voter_count > 0 && config->voter_count <= VOTERS_MAX);
+    ASSERT((config->voter_count > 0 || config->seeds) && config->voter_count <= VOTERS_MAX);
     ASSERT(callbacks->committed && callbacks->take_snapshot && callbacks->load_snapshot && callbacks->failed);
     *out = NULL;
     struct raft_node *node = allocate(env, config, callbacks);
@@ -541,14 +537,15 @@ enum err raft_node_create(struct env *env, const struct raft_node_config *config
         node->identity = recovered.identity;
         make_raft_config(node, &raft_config);
         node->raft = raft_create(&raft_config, &recovered.raft, env_now_us(env), env_random64(env));
-        node->peers = raft_peers_create(env, &node->config, &handler);
-        node->contacts = raft_contacts_create(env, &node->config);
+        node->addresses = raft_addresses_create(&node->config, node->raft);
+        node->peers = raft_peers_create(env, config->node_id, node->addresses, &handler);
+        node->contacts = raft_contacts_create(env, &node->config, node->addresses);
         node->outbox = create_outbox(node);
         log_start(node, &recovered);
-        if (is_runaway_voter(node)) {
+        err = is_runaway_voter(node) ? ERR_INVALID : give_snapshot(node, recovered.snapshot_bytes);
+        if (err != ERR_OK)
             raft_node_destroy(node);
-            err = ERR_INVALID;
-        } else
+        else
             *out = node;
     } else {
         if (node->store) raft_store_close(node->store);
@@ -564,8 +561,8 @@ void raft_node_start(struct raft_node *node)
     ASSERT(!node->is_started);
     node->is_started = true;
     raft_contacts_leader(node->contacts, RAFT_NOBODY);
-    struct raft_event event = make_event(node, RAFT_TICK);
-    process(node, &event);
+    struct raft_event event = raft_node_event(node, RAFT_TICK);
+    raft_node_process(node, &event);
 }
 
 void raft_node_destroy(struct raft_node *node)
@@ -576,6 +573,7 @@ void raft_node_destroy(struct raft_node *node)
     raft_contacts_destroy(node->contacts);
     raft_outbox_destroy(node->outbox);
     raft_store_close(node->store);
+    raft_addresses_destroy(node->addresses);
     raft_destroy(node->raft);
     mem_free(node);
 }
@@ -589,9 +587,9 @@ enum err raft_node_propose(struct raft_node *node, struct buf *bytes, int64_t *i
     if (!raft_is_leader(node->raft)) return ERR_CLOSED;
     int64_t before = raft_last_index(node->raft);
     if (before - raft_commit_index(node->raft) >= UNCOMMITTED_MAX) return ERR_LIMIT;
-    struct raft_event event = make_event(node, RAFT_PROPOSE);
+    struct raft_event event = raft_node_event(node, RAFT_PROPOSE);
     event.entry = bytes;
-    process(node, &event);
+    raft_node_process(node, &event);
     if (raft_last_index(node->raft) == before) return ERR_CLOSED; /* handing over */
     node->has_proposed = true;
     *index = before + 1;
@@ -601,9 +599,9 @@ enum err raft_node_propose(struct raft_node *node, struct buf *bytes, int64_t *i
 
 void raft_node_transfer(struct raft_node *node)
 {
-    struct raft_event event = make_event(node, RAFT_TRANSFER);
+    struct raft_event event = raft_node_event(node, RAFT_TRANSFER);
     event.node_id = RAFT_NOBODY;
-    process(node, &event);
+    raft_node_process(node, &event);
 }
 
 void raft_node_on_silent_kernel(struct raft_node *node, int32_t node_id) { on_broken(node, node_id, env_now_us(node->env)); }

@@ -18,14 +18,27 @@ struct raft_node_voter {
     char host[HOST_MAX + 1];
 };
 
+/* What a node says of itself with each message: RaftCard in proto/raft.proto. */
+struct raft_card {
+    uint32_t level;
+    bool wants_vote;
+    struct uuid formatted_id;
+    struct raft_node_voter address, leader; /* port 0: none */
+};
+
 struct raft_node_config {
     int32_t node_id;
     const char *directory; /* of the metadata log; created when missing; copied */
     uint32_t voter_count;  /* controller.quorum.voters */
     struct raft_node_voter voters[VOTERS_MAX];
-    struct uuid expected_cluster_id; /* of the records on this node, or zero; an empty directory then joins no other cluster */
-    struct uuid proposed_cluster_id; /* from `storage format`, or zero: a random one */
-    int64_t heartbeat_ms;            /* 0 in one of these three: its default */
+    const char *seeds;                 /* controller.quorum.bootstrap.servers, in place of the voters; must stay; NULL: none */
+    struct raft_node_voter advertised; /* of a controller that is not among `voters`; port 0: this node is only a broker */
+    bool wants_vote;                   /* controller.quorum.auto.join.enable */
+    uint32_t level;                    /* the highest skiff.version of this build */
+    struct uuid formatted_id;          /* the directory.id in meta.properties, or zero */
+    struct uuid expected_cluster_id;   /* of the records on this node, or zero; an empty directory then joins no other cluster */
+    struct uuid proposed_cluster_id;   /* from `storage format`, or zero: a random one */
+    int64_t heartbeat_ms;              /* 0 in one of these three: its default */
     int64_t election_timeout_ms;
     int64_t fetch_timeout_ms;
     int64_t snapshot_log_bytes; /* the next snapshot is taken after so many committed bytes at the earliest */
@@ -47,8 +60,8 @@ enum raft_controller_state {
 struct raft_quorum_view {
     int32_t leader_id; /* RAFT_NOBODY: none known */
     size_t count;
-    struct raft_controller_view { /* each of controller.quorum.voters but this node */
-        int32_t id;
+    struct raft_controller_view { /* the other controllers that are listed, or were asked */
+        int32_t id;               /* RAFT_NOBODY: only an address is known */
         uint16_t port;
         char host[HOST_MAX + 1];
         enum raft_controller_state state;
@@ -100,6 +113,15 @@ void raft_node_transfer(struct raft_node *node);
 /* The kernel of that node no longer answers. This counts as a broken connection: a follower campaigns, and gets no vote from controllers
  * that still hear the leader. */
 void raft_node_on_silent_kernel(struct raft_node *node, int32_t node_id);
+/* All nodes understand entries with addresses (skiff.version 3). Until then only the disk of a voter can be replaced. */
+void raft_node_allow_changes(struct raft_node *node);
+/* Begins to make these the voters. New ones must be learners. */
+enum raft_change_verdict raft_node_change_voters(struct raft_node *node, const struct raft_voters *wanted);
+/* The next change writes this address into the log. */
+void raft_node_move_voter(struct raft_node *node, struct raft_member voter, const struct raft_node_voter *to);
+/* NULL: not known, or no controller. Both are valid until the next event. */
+const struct raft_node_voter *raft_node_address(const struct raft_node *node, int32_t id);
+const struct raft_card *raft_node_card(const struct raft_node *node, struct raft_member member);
 /* For DescribeQuorum. */
 void raft_node_status(const struct raft_node *node, struct raft_status *status);
 size_t raft_node_peers_status(const struct raft_node *node, struct raft_peer_status *peers, size_t capacity);
@@ -109,7 +131,7 @@ void raft_node_quorum_view(const struct raft_node *node, struct raft_quorum_view
 int64_t raft_node_confirmed_us(const struct raft_node *node);
 int64_t raft_node_applied_index(const struct raft_node *node);
 struct uuid raft_node_directory_id(const struct raft_node *node);
-/* For checkers. */
+/* For reading. */
 const struct raft *raft_node_raft(const struct raft_node *node);
 
 #endif

@@ -77,13 +77,24 @@ void raft_outbox_release(struct raft_outbox *outbox, uint64_t token) { mem_free(
 
 /* ---- sending --------------------------------------------------------------------------------------------------------- */
 
+static void encode_with_card(const struct raft_outbox *outbox, const struct raft_message *message, struct slice chunk,
+                             struct env_piece pieces[static 2])
+{
+    struct raft_card card;
+    raft_addresses_own_card(outbox->config.addresses, message, &card);
+    pieces[0] = env_piece_buf(raft_wire_encode(message, chunk));
+    pieces[1] = env_piece_buf(raft_wire_encode_card(&card));
+}
+
 static void answer_peer(struct raft_outbox *outbox, const struct raft_message *message, struct slice chunk)
 {
     struct incoming_request *incoming = map_remove(&outbox->requests, MAP_KEY(&message->request));
     if (!incoming) return; /* its connection broke */
     struct request *request = incoming->request;
     mem_free(incoming);
-    request_respond_buf(request, raft_wire_encode(message, chunk));
+    struct env_piece pieces[2];
+    encode_with_card(outbox, message, chunk, pieces);
+    request_respond(request, pieces, 2);
 }
 
 static enum raft_lane lane_of(const struct raft_message *message)
@@ -97,8 +108,9 @@ static void ask_peer(struct raft_outbox *outbox, const struct raft_message *mess
 {
     enum raft_lane lane = lane_of(message);
     int64_t timeout_us = outbox->config.fetch_timeout_us * (lane == RAFT_LANE_DATA ? 5 : 1); /* a slow disk is not a dead one */
-    struct buf *body = raft_wire_encode(message, chunk);
-    raft_peers_send(outbox->config.peers, message->to.id, lane, raft_wire_key(message->type), body, timeout_us);
+    struct env_piece pieces[2];
+    encode_with_card(outbox, message, chunk, pieces);
+    raft_peers_send(outbox->config.peers, message->to.id, lane, raft_wire_key(message->type), pieces, 2, timeout_us);
 }
 
 static void deliver_outbox(struct raft_outbox *outbox, const struct raft_message *message, struct slice chunk)

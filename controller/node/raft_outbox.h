@@ -15,6 +15,7 @@ struct raft_outbox_config {
     struct env *env;
     struct raft_store *store;
     struct raft_peers *peers;
+    const struct raft_addresses *addresses;
     int64_t fetch_timeout_us;
     void (*failed)(void *user, enum err err, const char *what, int64_t now_us); /* a snapshot cannot be read */
     void *user;

@@ -8,7 +8,8 @@
 #include <stdio.h>
 
 #define CONNECT_TIMEOUT_US 1000000
-#define REDIAL_US          20000 /* a watched peer: how soon its restart, or its end, is noticed */
+#define REDIAL_US          20000                             /* a watched peer: how soon its restart, or its end, is noticed */
+#define PEERS_MAX          (4 * VOTERS_MAX + RAFT_CARDS_MAX) /* seeds, listed nodes, both sets of voters, and all that have sent a card */
 
 struct peer_call {
     struct channel_call call;
@@ -23,27 +24,23 @@ struct peer_lane {
 };
 
 struct peer {
+    struct list_node node;
     struct raft_peers *peers;
-    struct raft_node_voter address;
+    struct raft_node_voter address; /* port 0: not known */
     struct peer_lane lanes[RAFT_LANES];
     struct env_timer redial;
+    struct env_timer lost; /* tells the owner of requests that were dropped inside one of its calls */
 };
 
 struct raft_peers {
     struct env *env;
     struct raft_peers_handler handler;
     char client_id[32];
-    int32_t watched;
+    int32_t own_id, watched;
+    const struct raft_addresses *addresses;
     uint32_t count;
-    struct peer list[VOTERS_MAX];
+    struct list list; /* the one that was used last stands last */
 };
-
-static struct peer *find_raft_peer(struct raft_peers *peers, int32_t node_id)
-{
-    for (uint32_t i = 0; i < peers->count; i++)
-        if (peers->list[i].address.id == node_id) return &peers->list[i];
-    return NULL;
-}
 
 static void free_peer_call(struct peer_call *call)
 {
@@ -107,44 +104,90 @@ static void on_redial(struct env_timer *timer, int64_t now_us)
     if (!peer->lanes[RAFT_LANE_CONTROL].channel) open_lane(&peer->lanes[RAFT_LANE_CONTROL]);
 }
 
+static void on_requests_lost(struct env_timer *timer, int64_t now_us)
+{
+    const struct peer *peer = CONTAINER_OF(timer, struct peer, lost);
+    peer->peers->handler.send_failed(peer->peers->handler.user, peer->address.id, ERR_UNRESOLVED, now_us);
+}
+
+/* ---- peers come, move and go ----------------------------------------------------------------------------------------- */
+
+static void destroy_raft_peer(struct peer *peer)
+{
+    for (int lane = 0; lane < RAFT_LANES; lane++) close_lane(&peer->lanes[lane]);
+    env_timer_clear(peer->peers->env, &peer->redial);
+    env_timer_clear(peer->peers->env, &peer->lost);
+    list_remove(&peer->node);
+    peer->peers->count--;
+    mem_free(peer);
+}
+
+static struct peer *find_or_add_peer(struct raft_peers *peers, int32_t node_id)
+{
+    LIST_FOR_EACH (&peers->list, node) {
+        struct peer *peer = CONTAINER_OF(node, struct peer, node);
+        if (peer->address.id == node_id) return peer;
+    }
+    LIST_FOR_EACH (&peers->list, node)
+        if (peers->count == PEERS_MAX) destroy_raft_peer(CONTAINER_OF(node, struct peer, node));
+    struct peer *peer = mem_alloc(sizeof *peer);
+    peer->peers = peers;
+    peer->address.id = node_id;
+    env_timer_init(&peer->redial, on_redial);
+    env_timer_init(&peer->lost, on_requests_lost);
+    for (int lane = 0; lane < RAFT_LANES; lane++) {
+        peer->lanes[lane].peer = peer;
+        list_init(&peer->lanes[lane].calls);
+    }
+    list_push_back(&peers->list, &peer->node);
+    peers->count++;
+    return peer;
+}
+
+/* The peer at the address that it has now. NULL: none is known. */
+static struct peer *locate_peer(struct raft_peers *peers, int32_t node_id)
+{
+    const struct raft_node_voter *address = raft_addresses_find(peers->addresses, node_id);
+    struct peer *peer = find_or_add_peer(peers, node_id);
+    list_remove(&peer->node);
+    list_push_back(&peers->list, &peer->node);
+    if (address && raft_address_equal(address, &peer->address)) return peer;
+    for (int lane = 0; lane < RAFT_LANES; lane++) close_lane(&peer->lanes[lane]);
+    if (!address || peer->address.port != 0) env_timer_set(peers->env, &peer->lost, env_now_us(peers->env) + REDIAL_US);
+    if (!address) return NULL;
+    peer->address = *address;
+    return peer;
+}
+
 /* ---- the owner's side ------------------------------------------------------------------------------------------------ */
 
-struct raft_peers *raft_peers_create(struct env *env, const struct raft_node_config *config, const struct raft_peers_handler *handler)
+struct raft_peers *raft_peers_create(struct env *env, int32_t node_id, const struct raft_addresses *addresses,
+                                     const struct raft_peers_handler *handler)
 {
     struct raft_peers *peers = mem_alloc(sizeof *peers);
     peers->env = env;
     peers->handler = *handler;
+    peers->addresses = addresses;
+    peers->own_id = node_id;
     peers->watched = RAFT_NOBODY;
-    (void)snprintf(peers->client_id, sizeof peers->client_id, "controller-%d", config->node_id);
-    for (uint32_t i = 0; i < config->voter_count; i++) {
-        if (config->voters[i].id == config->node_id) continue;
-        struct peer *peer = &peers->list[peers->count++];
-        peer->peers = peers;
-        peer->address = config->voters[i];
-        env_timer_init(&peer->redial, on_redial);
-        for (int lane = 0; lane < RAFT_LANES; lane++) {
-            peer->lanes[lane].peer = peer;
-            list_init(&peer->lanes[lane].calls);
-        }
-    }
+    list_init(&peers->list);
+    (void)snprintf(peers->client_id, sizeof peers->client_id, "controller-%d", node_id);
     return peers;
 }
 
 void raft_peers_destroy(struct raft_peers *peers)
 {
-    for (uint32_t i = 0; i < peers->count; i++) {
-        for (int lane = 0; lane < RAFT_LANES; lane++) close_lane(&peers->list[i].lanes[lane]);
-        env_timer_clear(peers->env, &peers->list[i].redial);
-    }
+    LIST_FOR_EACH (&peers->list, node) destroy_raft_peer(CONTAINER_OF(node, struct peer, node));
     mem_free(peers);
 }
 
-void raft_peers_send(struct raft_peers *peers, int32_t node_id, enum raft_lane lane_index, int16_t api_key, struct buf *body,
-                     int64_t timeout_us)
+void raft_peers_send(struct raft_peers *peers, int32_t node_id, enum raft_lane lane_index, int16_t api_key, struct env_piece *pieces,
+                     size_t count, int64_t timeout_us)
 {
-    struct peer *peer = find_raft_peer(peers, node_id);
-    if (!peer) { /* a voter that is not in controller.quorum.voters: its address is unknown */
-        buf_unref(body);
+    /* An earlier directory of this node can be a voter in an old part of the log. */
+    struct peer *peer = node_id == peers->own_id ? NULL : locate_peer(peers, node_id);
+    if (!peer) {
+        for (size_t i = 0; i < count; i++) buf_unref(pieces[i].buf);
         return;
     }
     struct peer_lane *lane = &peer->lanes[lane_index];
@@ -155,14 +198,13 @@ void raft_peers_send(struct raft_peers *peers, int32_t node_id, enum raft_lane l
     call->call.api_version = PRIVATE_API_VERSION;
     call->call.done = on_raft_answer;
     list_push_back(&lane->calls, &call->node);
-    struct env_piece piece = env_piece_buf(body);
-    channel_send(lane->channel, &call->call, &piece, 1, timeout_us);
+    channel_send(lane->channel, &call->call, pieces, count, timeout_us);
 }
 
 void raft_peers_watch(struct raft_peers *peers, int32_t node_id)
 {
     if (peers->watched == node_id) return;
     peers->watched = node_id;
-    struct peer *peer = find_raft_peer(peers, node_id);
+    struct peer *peer = node_id == RAFT_NOBODY ? NULL : locate_peer(peers, node_id);
     if (peer && !peer->lanes[RAFT_LANE_CONTROL].channel) open_lane(&peer->lanes[RAFT_LANE_CONTROL]);
 }

@@ -9,7 +9,7 @@
 #define SKIFF_CONTROLLER_NODE_RAFT_PEERS_H
 
 #include "common/env.h"
-#include "controller/node/raft_node.h"
+#include "controller/node/raft_addresses.h"
 
 struct raft_peers;
 
@@ -24,10 +24,12 @@ struct raft_peers_handler {
     void (*broken)(void *user, int32_t node_id, int64_t now_us);
 };
 
-struct raft_peers *raft_peers_create(struct env *env, const struct raft_node_config *config, const struct raft_peers_handler *handler);
+struct raft_peers *raft_peers_create(struct env *env, int32_t node_id, const struct raft_addresses *addresses,
+                                     const struct raft_peers_handler *handler);
 void raft_peers_destroy(struct raft_peers *peers);
-/* Takes over the reference of the body. A request to a node id that is not configured is dropped. */
-void raft_peers_send(struct raft_peers *peers, int32_t node_id, enum raft_lane lane, int16_t api_key, struct buf *body, int64_t timeout_us);
+/* Takes over the pieces. A request to a node whose address is not known fails. */
+void raft_peers_send(struct raft_peers *peers, int32_t node_id, enum raft_lane lane, int16_t api_key, struct env_piece *pieces,
+                     size_t count, int64_t timeout_us);
 /* The peer to watch; RAFT_NOBODY: none. */
 void raft_peers_watch(struct raft_peers *peers, int32_t node_id);
 

@@ -1,7 +1,8 @@
 /* Shared by the files of the metadata store. No other file includes it.
  *
  *   raft_store.c           opening, queueing, committing, and a full volume
- *   raft_store_transfer.c  snapshots: the own ones, the leader's, and parts that are read for a peer */
+ *   raft_store_transfer.c  snapshots: the own ones, the leader's, and parts that are read for a peer
+ *   raft_recovery.c        the first snapshot and hard state of a new generation */
 #ifndef SKIFF_CONTROLLER_NODE_RAFT_STORE_INTERNAL_H
 #define SKIFF_CONTROLLER_NODE_RAFT_STORE_INTERNAL_H
 

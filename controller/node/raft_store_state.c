@@ -48,6 +48,9 @@ enum err store_state_write(struct store_state *state, const struct raft_hard_sta
     write_member(&w, hard_state->vote);
     writer_u8(&w, (uint8_t)hard_state->founders.count);
     for (uint32_t i = 0; i < hard_state->founders.count; i++) write_member(&w, hard_state->founders.voters[i]);
+    /* Older versions have padding here, which is zero like the first generation. */
+    writer_u32(&w, hard_state->generation.number);
+    writer_u32(&w, hard_state->generation.tag);
     size_t padding = CONTENT_BYTES - 4 - writer_size(&w);
     memset(writer_reserve(&w, padding), 0, padding);
     writer_u32(&w, crc32c(writer_slice(&w)));
@@ -82,6 +85,8 @@ static bool parse_slot(struct slice bytes, struct slot *slot)
     if (count > VOTERS_MAX) return false;
     slot->hard_state.founders.count = count;
     for (uint32_t i = 0; i < count; i++) slot->hard_state.founders.voters[i] = read_member(&r);
+    slot->hard_state.generation.number = reader_u32(&r);
+    slot->hard_state.generation.tag = reader_u32(&r);
     return reader_ok(&r) && slot->hard_state.term >= 0 && raft_voters_are_valid(&slot->hard_state.founders);
 }
 

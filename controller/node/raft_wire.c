@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
+#include "controller/node/raft_addresses.h"
 #include "controller/raft/raft_membership.h"
 #include "gen/raft.pb-c.h"
 #include "proto/pb.h"
@@ -69,6 +70,8 @@ static struct buf *pack(const struct raft_message *message, Skiff__RaftEnvelope 
     envelope->from = &from;
     envelope->to = &to;
     envelope->cluster_id = uuid_bytes(&message->cluster_id);
+    envelope->generation = message->generation.number;
+    envelope->generation_tag = message->generation.tag;
     envelope->term = message->term;
     struct buf *buf = pb_pack(&envelope->base);
     envelope->from = envelope->to = NULL;
@@ -84,6 +87,8 @@ static struct buf *encode_probe(const struct raft_message *message)
     put_member(&leader, &message->probe.leader);
     probe.is_born = message->probe.is_born;
     probe.proposed_cluster_id = uuid_bytes(&message->probe.proposed_cluster_id);
+    probe.outside_index = message->probe.outside_index;
+    probe.outside_term = message->probe.outside_term;
     probe.leader = &leader;
     probe.n_voters = put_voters(&voters, &message->probe.voters);
     probe.voters = voters.pointers;
@@ -273,6 +278,22 @@ struct buf *raft_wire_encode(const struct raft_message *message, struct slice ch
     UNREACHABLE();
 }
 
+struct buf *raft_wire_encode_card(const struct raft_card *card)
+{
+    Skiff__RaftEnvelope envelope = SKIFF__RAFT_ENVELOPE__INIT;
+    Skiff__RaftCard out;
+    skiff__raft_card__init(&out);
+    out.level = card->level;
+    out.host = pb_lend(card->address.host);
+    out.port = card->address.port;
+    out.wants_vote = card->wants_vote;
+    out.formatted_id = uuid_bytes(&card->formatted_id);
+    out.leader_host = pb_lend(card->leader.host);
+    out.leader_port = card->leader.port;
+    envelope.card = &out;
+    return pb_pack(&envelope.base);
+}
+
 /* ---- decoding -------------------------------------------------------------------------------------------------------- */
 
 /* Larger terms and indexes are refused, because sums with them must not overflow. */
@@ -306,6 +327,8 @@ static bool get_voters(size_t count, Skiff__RaftMember **in, struct raft_voters 
 static bool decode_probe(const Skiff__RaftProbe *in, struct raft_message *message)
 {
     message->probe.is_born = in->is_born;
+    message->probe.outside_index = in->outside_index;
+    message->probe.outside_term = in->outside_term;
     return get_uuid(in->proposed_cluster_id, &message->probe.proposed_cluster_id) && get_member(in->leader, &message->probe.leader) &&
            get_voters(in->n_voters, in->voters, &message->probe.voters);
 }
@@ -356,6 +379,16 @@ static void decode_follow(const Skiff__RaftFollow *in, struct raft_message *mess
     message->follow.snapshot_offset = in->snapshot_offset;
 }
 
+/* An address that cannot be one counts as absent. */
+static void decode_card(const Skiff__RaftCard *in, int32_t id, struct raft_card *card)
+{
+    card->level = in->level;
+    card->wants_vote = in->wants_vote;
+    (void)get_uuid(in->formatted_id, &card->formatted_id);
+    (void)raft_address_set(&card->address, id, slice_str(in->host), in->port);
+    (void)raft_address_set(&card->leader, RAFT_NOBODY, slice_str(in->leader_host), in->leader_port);
+}
+
 static bool decode_body(const Skiff__RaftEnvelope *in, struct arena *arena, struct raft_message *message, struct raft_wire_parts *parts)
 {
     switch (in->body_case) {
@@ -404,6 +437,7 @@ static bool decode_body(const Skiff__RaftEnvelope *in, struct arena *arena, stru
     case SKIFF__RAFT_ENVELOPE__BODY_FOLLOW:
         message->type = RAFT_FOLLOW;
         decode_follow(in->follow, message);
+        message->follow.is_broker_only = in->card && in->card->port == 0;
         return true;
     case SKIFF__RAFT_ENVELOPE__BODY__NOT_SET:
     case _SKIFF__RAFT_ENVELOPE__BODY__CASE_IS_INT_SIZE: break;
@@ -421,6 +455,8 @@ bool raft_wire_decode(struct slice bytes, struct arena *arena, struct raft_messa
                     get_uuid(in->cluster_id, &message->cluster_id) && message->from.id >= 0 && !uuid_is_zero(message->from.directory_id) &&
                     is_number(in->term);
     message->term = in->term;
+    message->generation = (struct raft_generation){in->generation, in->generation_tag};
+    if (in->card) decode_card(in->card, message->from.id, &parts->card);
     if (is_sound && decode_body(in, arena, message, parts)) return true;
     raft_wire_release(parts);
     return false;

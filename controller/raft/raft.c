@@ -1,4 +1,4 @@
-/* The engine: dispatch_raft, the changes of role, and what they share.
+/* The engine: the dispatch of events, the changes of role, and what they share.
  *
  *                            founded, or found in the cluster's voters
  *     UNBORN ----------------------------------------------------------+
@@ -14,7 +14,7 @@
  *                                                                     v                                 |
  *                    (TIMEOUT_NOW comes here at once)             CANDIDATE                             |
  *                                                      majority did   |         higher term, no majority|
- *                                                                     v         heard, voted out        |
+ *                                                                     v         heard                   |
  *                                                                  LEADER ------------------------------+
  *
  *     transition                    function                      caused by
@@ -23,7 +23,8 @@
  *     UNBORN -> FOLLOWER            raft_become_follower          raft_birth.c: all have promised, or named among the voters
  *     any but UNBORN -> FOLLOWER    raft_become_follower          a higher term; a leader's message; a lost round; resignation
  *     FOLLOWER <-> LEARNER          raft_become_follower          raft_follower.c: the membership changed
- *     FOLLOWER -> LEARNER           raft_become_learner           raft_follower.c: the disk has lost what it had confirmed
+ *     FOLLOWER -> LEARNER           raft_become_follower          raft_probe.c: told that it was removed
+ *     any but UNBORN -> LEARNER     raft_become_another           the disk has lost what it had confirmed; a later generation
  *     FOLLOWER -> PRE_CANDIDATE     raft_become_pre_candidate     raft_election.c: deadline
  *     PRE_CANDIDATE -> CANDIDATE    raft_become_candidate         raft_election.c: tally, TIMEOUT_NOW, one voter
  *     CANDIDATE -> LEADER           raft_become_leader            raft_election.c: tally
@@ -129,6 +130,7 @@ struct raft_message raft_message_make(const struct raft *raft, enum raft_message
         .from = raft->config.self,
         .to = to,
         .cluster_id = raft_cluster_id(raft),
+        .generation = raft->hard.generation,
         .term = raft->hard.term,
     };
 }
@@ -164,24 +166,6 @@ void raft_keep_request(struct raft *raft)
     raft->open_request = 0;
 }
 
-void raft_send_probe_answer(struct raft *raft, struct raft_member to, uint64_t request)
-{
-    struct raft_message answer = raft_message_make(raft, RAFT_PROBE_ANSWER, to);
-    answer.request = request;
-    answer.probe.leader = raft->leader;
-    answer.probe.proposed_cluster_id = raft->config.proposed_cluster_id;
-    answer.probe.is_born = raft->role != RAFT_UNBORN;
-    const struct raft_membership *membership = raft_membership_now(raft);
-    if (!answer.probe.is_born) {
-        raft_birth_describe(raft, &answer.probe.voters);
-    } else {
-        /* Of a joint membership the old voters. A founder that has not heard of the founding may be needed to commit the new membership, so
-         * it must learn that it is a voter. It cannot be elected with its empty log: a majority of the old voters has the first entry. */
-        answer.probe.voters = raft_membership_is_joint(membership) ? membership->outgoing : membership->current;
-    }
-    raft_send_now(raft, &answer);
-}
-
 /* ---- small things ---------------------------------------------------------------------------------------------------- */
 
 int64_t raft_random_below(struct raft *raft, int64_t bound)
@@ -210,12 +194,22 @@ bool raft_is_voter(const struct raft *raft)
     return !raft->is_disowned && raft_membership_contains(raft_membership_now(raft), raft->config.self);
 }
 
+int32_t raft_rank_by_id(const struct raft *raft)
+{
+    const struct raft_voters *voters = &raft_membership_now(raft)->current;
+    int32_t rank = 0;
+    for (uint32_t i = 0; i < voters->count; i++) rank += voters->voters[i].id < raft->config.self.id;
+    return rank;
+}
+
 void raft_set_leader(struct raft *raft, struct raft_member leader)
 {
     raft->leader = leader;
     raft->leader_contact_us = raft->now_us;
     raft->is_leader_connected = leader.id != RAFT_NOBODY;
-    if (raft->is_leader_connected) raft->election_attempts = 0;
+    if (!raft->is_leader_connected) return;
+    raft->election_attempts = 0;
+    raft->hear_all_until_us = INT64_MIN;
 }
 
 /* ---- roles ----------------------------------------------------------------------------------------------------------- */
@@ -244,6 +238,18 @@ void raft_become_learner(struct raft *raft)
     raft->state.learner.asked_us = RAFT_NEVER;
     raft->state.learner.probe_deadline_us = raft->now_us;
     raft->state.learner.probe_delay_us = RAFT_FIRST_PROBE_US;
+}
+
+void raft_become_another(struct raft *raft)
+{
+    uint64_t high, low;
+    do {
+        high = (uint64_t)raft_random_below(raft, INT64_MAX);
+        low = (uint64_t)raft_random_below(raft, INT64_MAX);
+    } while (!uuid_from_random(high, low, &raft->config.self.directory_id));
+    raft->actions->persist.directory_id = &raft->config.self.directory_id;
+    raft_persist_hard_state(raft);
+    raft_become_learner(raft);
 }
 
 void raft_become_follower(struct raft *raft, int64_t term, struct raft_member leader)
@@ -317,26 +323,34 @@ static bool is_for_another_directory(const struct raft *raft, const struct raft_
            (!uuid_is_zero(message->to.directory_id) && !uuid_equal(message->to.directory_id, raft->config.self.directory_id));
 }
 
-static void receive_probe_answer(struct raft *raft, const struct raft_message *message)
-{
-    /* The peer answers like this what it cannot serve yet: for the leader that is a request without an answer. */
-    if (raft->role == RAFT_LEADER) raft_leader_on_send_failed(raft, message->from.id);
-    if (!message->probe.is_born || is_foreign(raft, message)) return;
-    /* A learner takes over a term only from its leader. The term of a candidate may never have a leader, and the learner would then refuse
-     * the leader of a lower term, which nobody has deposed. */
-    if (raft->role == RAFT_LEARNER)
-        raft_learner_hear(raft, message);
-    else if (message->term > raft->hard.term)
-        raft_become_follower(raft, message->term, RAFT_NO_MEMBER);
-}
-
 static void receive_probe(struct raft *raft, const struct raft_message *message)
 {
-    if (raft->role == RAFT_UNBORN && !is_foreign(raft, message))
+    /* The peer answers like this what it cannot serve yet: for the leader that is a request without an answer. */
+    if (raft->role == RAFT_LEADER && message->type == RAFT_PROBE_ANSWER) raft_leader_on_send_failed(raft, message->from.id);
+    if (is_foreign(raft, message)) return;
+    if (raft->role == RAFT_UNBORN)
         raft_birth_hear(raft, message);
-    else if (message->type == RAFT_PROBE_ANSWER)
-        receive_probe_answer(raft, message);
-    if (message->type == RAFT_PROBE) raft_send_probe_answer(raft, message->from, message->request);
+    else if (message->probe.is_born && !uuid_is_zero(message->cluster_id))
+        raft_probe_hear(raft, message);
+    if (raft->role == RAFT_PRE_CANDIDATE && message->type == RAFT_PROBE_ANSWER) raft_election_on_probe_answer(raft, message->from.id);
+}
+
+/* R-GEN. Returns whether the message may be looked at. The answer to a refused request tells its sender our generation.
+ *
+ * A node that hears of a later generation stores that together with a new directory id, so it never votes with the old quorum again. Its
+ * log may have committed entries that the new quorum does not have. The log of a new generation begins with a snapshot far beyond all of
+ * them (controller/node/raft_recovery.h), which replaces them like any snapshot. */
+static bool admit_generation(struct raft *raft, const struct raft_message *message)
+{
+    struct raft_generation own = raft->hard.generation, other = message->generation;
+    if (raft->role == RAFT_UNBORN || !uuid_equal(message->cluster_id, raft->hard.cluster_id) || MUTANT("generation_ignored")) return true;
+    if (other.number <= own.number) return other.number == own.number && other.tag == own.tag;
+    raft->hard.generation = other;
+    raft->hard.founders.count = 0;
+    raft->actions->is_superseded = true;
+    raft_become_another(raft);
+    raft_set_leader(raft, RAFT_NO_MEMBER);
+    return false;
 }
 
 /* The message is of this node's own term. */
@@ -386,6 +400,7 @@ static void refuse_old_term(struct raft *raft, const struct raft_message *messag
 static void step_message(struct raft *raft, const struct raft_message *message)
 {
     ASSERT(message->type < RAFT_MESSAGE_TYPES);
+    if (!admit_generation(raft, message)) return;
     if (message->type == RAFT_PROBE || message->type == RAFT_PROBE_ANSWER) {
         receive_probe(raft, message);
         return;
@@ -482,6 +497,8 @@ static void dispatch_raft(struct raft *raft, const struct raft_event *event)
     case RAFT_CONNECTION_BROKEN: raft_election_on_connection_broken(raft, event->node_id); break;
     case RAFT_SEND_FAILED: send_failed(raft, event->node_id); break;
     case RAFT_DISK_FULL: raft_election_on_disk_full(raft, event->is_full); break;
+    case RAFT_CHANGE: raft->actions->change = raft_change_begin(raft, event->change.voters, event->change.addresses); break;
+    case RAFT_LISTED: raft_birth_set_listed(raft, event->listed); break;
     }
 }
 
@@ -609,7 +626,7 @@ static void take_up_role(struct raft *raft)
 struct raft *raft_create(const struct raft_config *config, const struct raft_recovered *recovered, int64_t now_us, uint64_t random)
 {
     ASSERT(config->self.id >= 0 && !uuid_is_zero(config->self.directory_id));
-    ASSERT(config->listed_count > 0 && config->listed_count <= VOTERS_MAX);
+    ASSERT(config->listed_count + config->seed_count > 0 && config->listed_count <= VOTERS_MAX);
     ASSERT(config->heartbeat_us > 0 && config->heartbeat_us < config->fetch_timeout_us);
     struct raft *raft = mem_alloc(sizeof *raft);
     raft->config = *config;
@@ -622,7 +639,8 @@ struct raft *raft_create(const struct raft_config *config, const struct raft_rec
     raft->random = random;
     recover_log(raft, recovered);
     recover_history(raft, recovered);
-    for (uint32_t i = 0; i < config->listed_count; i++) raft->rank += config->listed[i] < config->self.id;
+    raft->rank = raft_rank_by_id(raft);
+    raft->hear_all_until_us = raft->hard.term > 0 ? now_us + config->election_timeout_us : INT64_MIN;
     raft->role = RAFT_FOLLOWER;
     take_up_role(raft);
     raft->before.role = raft->role;
@@ -669,6 +687,8 @@ bool raft_is_leader(const struct raft *raft) { return raft->role == RAFT_LEADER;
 int64_t raft_commit_index(const struct raft *raft) { return raft->commit_index; }
 int64_t raft_last_index(const struct raft *raft) { return raft_log_last_index(&raft->log); }
 int64_t raft_term(const struct raft *raft) { return raft->hard.term; }
+struct raft_generation raft_generation(const struct raft *raft) { return raft->hard.generation; }
+struct raft_member raft_known_leader(const struct raft *raft) { return raft->leader; }
 struct uuid raft_cluster_id(const struct raft *raft) { return raft->role == RAFT_UNBORN ? UUID_ZERO : raft->hard.cluster_id; }
 
 const struct raft_entry *raft_entry_at(const struct raft *raft, int64_t index) { return raft_log_at(&raft->log, index); }

@@ -18,6 +18,8 @@
  *     learner      Follows the log without a vote: a broker that is no controller, or a controller whose disk was replaced.
  *     unborn       A node with an empty directory, which has not found or founded a cluster yet.
  *     founders     The members that the first voters have agreed on before there was a log.
+ *     seed         An address in controller.quorum.bootstrap.servers. Nobody has said which node is there.
+ *     generation   Counts how often `skiff recover` has made a new quorum for this cluster. Messages of other generations have no effect.
  * Indexes and terms (of leaders) start at 1; 0 means "before the first".
  *
  * Pointers in actions are valid until the next raft_step(). One owner thread. */
@@ -31,6 +33,9 @@
 #include "common/uuid.h"
 
 #define RAFT_NOBODY (-1)
+/* Probes for a seed are addressed to a number that no node can have. */
+static inline int32_t raft_seed_id(uint32_t place) { return -2 - (int32_t)place; }
+static inline bool raft_is_seed_id(int32_t id) { return id < RAFT_NOBODY; }
 
 /* ---- members --------------------------------------------------------------------------------------------------------- */
 
@@ -81,18 +86,25 @@ struct raft_snapshot {
 
 /* ---- what must survive ----------------------------------------------------------------------------------------------- */
 
+struct raft_generation {
+    uint32_t number; /* 0: the quorum that the founders began */
+    uint32_t tag;    /* random: tells two quorums apart that were made from two disks of the same generation */
+};
+
 struct raft_hard_state {
     int64_t term;
     struct raft_member vote; /* given in `term`; RAFT_NO_MEMBER: none */
     struct uuid cluster_id;  /* zero until a cluster is promised, founded or found */
     /* The membership before entry 1. In term 0 only a promise, which may change. Empty if this node took no part in the founding. */
     struct raft_voters founders;
+    struct raft_generation generation;
 };
 
 struct raft_config {
     struct raft_member self;
-    uint32_t listed_count; /* controller.quorum.voters, sorted. A node that is not among them stays a learner. */
+    uint32_t listed_count; /* controller.quorum.voters, sorted. They found the cluster, and are asked for its leader. */
     int32_t listed[VOTERS_MAX];
+    uint32_t seed_count;
     struct uuid expected_cluster_id; /* zero: an empty directory may join any */
     struct uuid proposed_cluster_id; /* used if this node has the lowest id among the founders */
     int64_t heartbeat_us;            /* between two heartbeats of a leader */
@@ -140,15 +152,18 @@ struct raft_message {
     struct raft_member from;
     struct raft_member to;  /* directory id zero: any directory of that node id */
     struct uuid cluster_id; /* zero: the sender is in none yet */
-    int64_t term;           /* the sender's; of a pre-vote request: the term it would campaign in */
-    uint64_t request;       /* received: the transport's number for this request; sent: the request that this answers, 0 if none */
+    struct raft_generation generation;
+    int64_t term;     /* the sender's; of a pre-vote request: the term it would campaign in */
+    uint64_t request; /* received: the transport's number for this request; sent: the request that this answers, 0 if none */
     union {
         struct {
             bool is_born; /* false: the sender's directory is empty and in no cluster */
             struct uuid proposed_cluster_id;
             struct raft_member leader; /* the one that the sender knows, or RAFT_NO_MEMBER */
             struct raft_voters voters; /* born: the sender's membership; unborn: the founders it promised, or else the listed ids alone */
-        } probe;                       /* PROBE and PROBE_ANSWER */
+            /* A committed entry after which the receiver's node id is not among the voters; 0: the sender knows none. */
+            int64_t outside_index, outside_term;
+        } probe; /* PROBE and PROBE_ANSWER */
         struct {
             bool is_pre_vote;
             bool is_transfer; /* the leader itself asked for this election, so a voter does not refuse because the leader is alive */
@@ -195,6 +210,7 @@ struct raft_message {
             bool is_rejected;
             int64_t index, hint_index, hint_term;
             int64_t snapshot_index, snapshot_offset;
+            bool is_broker_only; /* the sender has no listener for controllers, and can never be a voter */
         } follow;
     };
 };
@@ -213,6 +229,8 @@ enum raft_event_type {
     RAFT_CONNECTION_BROKEN,  /* the connection to `node_id` is gone */
     RAFT_SEND_FAILED,        /* a request to `node_id` has no answer and will get none */
     RAFT_DISK_FULL,          /* is_full true: writes wait for space; false: they become durable again */
+    RAFT_CHANGE,             /* the leader shall make these the voters; actions->change says what came of it */
+    RAFT_LISTED,             /* the node ids behind all seeds are known: an unborn node takes them for config.listed */
 };
 
 struct raft_event {
@@ -230,8 +248,13 @@ struct raft_event {
             int64_t index;
             bool is_failed;
         } snapshot_installed;
-        int32_t node_id; /* TRANSFER, CONNECTION_BROKEN, SEND_FAILED */
-        bool is_full;    /* DISK_FULL */
+        struct {
+            const struct raft_voters *voters;
+            struct slice addresses; /* go into the entry unread: raft_membership_addresses() */
+        } change;
+        const struct raft_voters *listed; /* LISTED */
+        int32_t node_id;                  /* TRANSFER, CONNECTION_BROKEN, SEND_FAILED */
+        bool is_full;                     /* DISK_FULL */
     };
 };
 
@@ -257,6 +280,16 @@ enum raft_refusal {
     RAFT_REFUSES_FULL_DISK,     /* a vote would not become durable */
 };
 
+/* After any but the first two the same change may be asked for again a little later. */
+enum raft_change_verdict {
+    RAFT_CHANGE_NOT_LEADER,
+    RAFT_CHANGE_BEGUN, /* it is over when raft_membership_is_settled() */
+    RAFT_CHANGE_BUSY,  /* also if the leader itself is to be removed: it hands over, and its successor must be asked */
+    RAFT_CHANGE_BEHIND,
+    RAFT_CHANGE_UNREACHED,
+    RAFT_CHANGE_NO_MAJORITY,
+};
+
 struct raft_actions {
     struct {
         const struct raft_hard_state *hard_state; /* NULL: unchanged */
@@ -274,7 +307,9 @@ struct raft_actions {
     bool snapshot_installed;              /* load the installed snapshot before applying anything */
     int64_t compact_to;                   /* entries up to here are no longer needed on disk; 0: no change */
     bool leader_changed;                  /* look at raft_status() */
-    int64_t lost_index;        /* this directory has lost entries up to here that it had confirmed, and so gave up its vote; 0: no */
+    int64_t lost_index; /* this directory has lost entries up to here that it had confirmed, and so gave up its vote; 0: no */
+    bool is_superseded; /* this node has heard of a later generation, and has left its own */
+    enum raft_change_verdict change;
     enum raft_refusal refusal; /* of a vote, in this step */
     int32_t refused_id;        /* the candidate */
     int32_t forgetful_id;      /* leader: this voter has lost entries that it had confirmed; RAFT_NOBODY: none */
@@ -307,6 +342,7 @@ struct raft_peer_status {
     int64_t match_index;
     int64_t last_contact_us;   /* the last answer; INT64_MIN: none in this term */
     int64_t last_caught_up_us; /* when it last had all that the leader had */
+    bool is_broker_only;
 };
 
 struct raft_status {
@@ -327,10 +363,17 @@ struct raft_status {
 void raft_status(const struct raft *raft, struct raft_status *status);
 /* The parts of the status that are asked for often. */
 bool raft_is_leader(const struct raft *raft);
+bool raft_is_voter(const struct raft *raft);
 int64_t raft_commit_index(const struct raft *raft);
 int64_t raft_last_index(const struct raft *raft);
 int64_t raft_term(const struct raft *raft);
 struct uuid raft_cluster_id(const struct raft *raft);
+struct raft_generation raft_generation(const struct raft *raft);
+struct raft_member raft_known_leader(const struct raft *raft);
+/* The last one in the log, committed or not. Valid until the next raft_step(). */
+const struct raft_membership *raft_membership_now(const struct raft *raft);
+/* Whether that membership is committed and not joint. */
+bool raft_membership_is_settled(const struct raft *raft);
 /* Leader: a majority followed this node at this time, so no other leader had been elected by then. INT64_MIN: unknown, or no leader. */
 int64_t raft_confirmed_us(const struct raft *raft);
 /* Leader: fills at most `capacity` places, this node included. Returns how many there are. */
@@ -341,12 +384,17 @@ const struct raft_entry *raft_entry_at(const struct raft *raft, int64_t index);
 void raft_describe_snapshot(const struct raft *raft, int64_t index, struct raft_snapshot *snapshot);
 const char *raft_role_name(enum raft_role role);
 const char *raft_refusal_text(enum raft_refusal refusal);
+const char *raft_change_text(enum raft_change_verdict verdict);
 const char *raft_message_name(enum raft_message_type type);
 /* Whether messages of this type are requests, which want an answer. An APPEND or SNAPSHOT that answers a FOLLOW wants none. */
 bool raft_message_is_request(enum raft_message_type type);
 
 /* Entry 1 and every later change of the voters, as RAFT_ENTRY_VOTERS carries it. */
 struct buf *raft_membership_encode(struct uuid cluster_id, const struct raft_membership *membership);
+/* With addresses the entry has a format that needs skiff.version 3. */
+struct buf *raft_membership_encode_with(struct uuid cluster_id, const struct raft_membership *membership, struct slice addresses);
+/* Empty if the entry has none. */
+struct slice raft_membership_addresses(struct slice bytes);
 NODISCARD enum err raft_membership_decode(struct slice bytes, struct uuid *cluster_id, struct raft_membership *membership);
 
 #endif

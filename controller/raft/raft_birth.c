@@ -1,6 +1,7 @@
 /* How a node with an empty directory founds a cluster, or finds one.
  *
- * Such a node knows only the nodes that controller.quorum.voters lists. It probes them all, and finds one of two things.
+ * Such a node knows only the nodes that controller.quorum.voters lists, or only seeds. It probes them all. When all seeds have answered,
+ * their node ids count as the list. The node finds one of two things.
  *
  * Everybody listed is as empty as this node, and has the same list. Then the cluster is founded:
  *
@@ -67,14 +68,7 @@ void raft_birth_describe(const struct raft *raft, struct raft_voters *voters)
 static void probe_peers(struct raft *raft)
 {
     raft->state.unborn.probed_us = raft->now_us;
-    for (uint32_t i = 0; i < raft->config.listed_count; i++) {
-        if (raft->config.listed[i] == raft->config.self.id) continue;
-        struct raft_message probe = raft_message_make(raft, RAFT_PROBE, (struct raft_member){.id = raft->config.listed[i]});
-        probe.probe.proposed_cluster_id = raft->config.proposed_cluster_id;
-        probe.probe.leader = RAFT_NO_MEMBER;
-        raft_birth_describe(raft, &probe.probe.voters);
-        raft_send_now(raft, &probe);
-    }
+    raft_probe_all(raft);
 }
 
 /* Another node has news: probe soon, but not more often than every RAFT_FIRST_PROBE_US. */
@@ -107,6 +101,14 @@ void raft_birth_begin(struct raft *raft)
     raft->state.unborn.probe_delay_us = RAFT_FIRST_PROBE_US;
 }
 
+void raft_birth_set_listed(struct raft *raft, const struct raft_voters *listed)
+{
+    if (raft->role != RAFT_UNBORN || raft->config.listed_count > 0) return;
+    raft->config.listed_count = listed->count;
+    for (uint32_t i = 0; i < listed->count; i++) raft->config.listed[i] = listed->voters[i].id;
+    raft_birth_begin(raft);
+}
+
 /* ---- founding -------------------------------------------------------------------------------------------------------- */
 
 static void persist_founders(struct raft *raft, struct uuid cluster_id, const struct raft_voters *founders)
@@ -117,6 +119,7 @@ static void persist_founders(struct raft *raft, struct uuid cluster_id, const st
     raft->hard.founders = *founders;
     raft_persist_hard_state(raft);
     raft->history.items[0].membership.current = *founders;
+    raft->rank = raft_rank_by_id(raft);
 }
 
 static void promise_birth(struct raft *raft, const struct raft_voters *founders)
@@ -181,6 +184,7 @@ static void join_cluster(struct raft *raft, const struct raft_message *message)
         /* The cluster has a leader, so a majority has voted, and its founders are final. Without a leader they are not: all nodes that have
          * sealed may forget it by a restart. */
         voters.count = 0;
+        raft->hard.generation = message->generation;
         persist_founders(raft, message->cluster_id, &voters);
         raft_become_learner(raft);
         raft_learner_hear(raft, message);

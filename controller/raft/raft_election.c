@@ -104,16 +104,26 @@ static void ask_for_votes(struct raft *raft, bool is_pre_vote, bool is_transfer)
     }
 }
 
+/* Voters that start after a long time may have been given up for lost, and one of the others may know a later generation. So they do not
+ * elect each other before every voter has answered or failed to, for at most an election timeout (R-GEN). */
+static bool waits_for_all(const struct raft *raft)
+{
+    if (raft->now_us >= raft->hear_all_until_us || MUTANT("start_without_hearing_all")) return false;
+    for (uint32_t i = 0; i < raft->state.candidate.voter_count; i++)
+        if (raft->state.candidate.votes[i] == RAFT_VOTE_MISSING && !raft->state.candidate.has_abstained[i]) return true;
+    return false;
+}
+
 static void count_votes(struct raft *raft)
 {
     ASSERT(raft->role == RAFT_PRE_CANDIDATE || raft->role == RAFT_CANDIDATE);
     switch (raft_quorum_tally(raft_membership_now(raft), vote_of, raft)) {
     case RAFT_TALLY_OPEN: break;
     case RAFT_TALLY_WON:
-        if (raft->role == RAFT_PRE_CANDIDATE)
-            raft_become_candidate(raft, false);
-        else
+        if (raft->role == RAFT_CANDIDATE)
             raft_become_leader(raft);
+        else if (!waits_for_all(raft))
+            raft_become_candidate(raft, false);
         break;
     case RAFT_TALLY_LOST: raft_become_follower(raft, raft->hard.term, RAFT_NO_MEMBER); break;
     }
@@ -151,6 +161,7 @@ void raft_election_campaign(struct raft *raft)
         raft_election_rearm(raft);
         return;
     }
+    if (raft->election_attempts > 0) raft_probe_others(raft); /* the voters that this node knows may all have been replaced */
     raft_become_pre_candidate(raft);
 }
 
@@ -220,6 +231,10 @@ static void note_refusal(struct raft *raft, const struct raft_message *message, 
 
 static void on_pre_vote(struct raft *raft, const struct raft_message *message)
 {
+    if (is_leader_alive(raft) && raft_is_outsider(raft, message->from.id)) {
+        raft_send_probe_answer(raft, message->from, message->request); /* tells the candidate that it was removed */
+        return;
+    }
     struct raft_message answer = raft_answer_make(raft, RAFT_VOTE_ANSWER, message);
     answer.vote_answer.is_pre_vote = true;
     enum raft_refusal refusal = find_pre_vote_refusal(raft, message);
@@ -286,6 +301,14 @@ void raft_election_on_vote_answer(struct raft *raft, const struct raft_message *
     /* The answer to a pre-vote carries the voter's term, which may be below ours. A vote counts only in our own term. */
     if (!is_pre_vote && message->term != raft->hard.term) return;
     record_vote(raft, message->from, message->vote_answer.is_granted);
+    count_votes(raft);
+}
+
+void raft_election_on_probe_answer(struct raft *raft, int32_t node_id)
+{
+    ASSERT(raft->role == RAFT_PRE_CANDIDATE);
+    for (uint32_t i = 0; i < raft->state.candidate.voter_count; i++)
+        raft->state.candidate.has_abstained[i] |= raft->state.candidate.voters[i].id == node_id;
     count_votes(raft);
 }
 

@@ -79,17 +79,8 @@ static bool is_refused_for_ever(struct raft *raft, const struct raft_message *me
  * had been replaced: it follows as a learner, and becomes a voter again when it has caught up (raft_change.c). */
 static void give_up_vote(struct raft *raft, int64_t lost_index)
 {
-    struct uuid directory_id;
-    uint64_t high, low;
-    do {
-        high = (uint64_t)raft_random_below(raft, INT64_MAX);
-        low = (uint64_t)raft_random_below(raft, INT64_MAX);
-    } while (!uuid_from_random(high, low, &directory_id));
     raft->actions->lost_index = lost_index;
-    raft->config.self.directory_id = directory_id;
-    raft->actions->persist.directory_id = &raft->config.self.directory_id;
-    raft_persist_hard_state(raft);
-    raft_become_learner(raft);
+    raft_become_another(raft);
     raft_learner_follow(raft);
 }
 
@@ -202,17 +193,6 @@ void raft_learner_follow(struct raft *raft)
     raft->state.learner.probe_deadline_us = raft->now_us + raft->config.fetch_timeout_us;
 }
 
-static void probe_listed(struct raft *raft)
-{
-    for (uint32_t i = 0; i < raft->config.listed_count; i++) {
-        if (raft->config.listed[i] == raft->config.self.id) continue;
-        struct raft_message probe = raft_message_make(raft, RAFT_PROBE, (struct raft_member){.id = raft->config.listed[i]});
-        probe.probe.is_born = true;
-        probe.probe.leader = RAFT_NO_MEMBER;
-        raft_send_now(raft, &probe);
-    }
-}
-
 static void look_for_leader(struct raft *raft, int64_t delay_us)
 {
     raft_set_leader(raft, RAFT_NO_MEMBER);
@@ -238,7 +218,7 @@ void raft_learner_tick(struct raft *raft)
     int64_t delay = raft->state.learner.probe_delay_us;
     raft->state.learner.probe_delay_us = min_i64(2 * delay, raft->config.heartbeat_us);
     look_for_leader(raft, delay + raft_random_below(raft, delay));
-    probe_listed(raft);
+    raft_probe_all(raft);
 }
 
 /* Whether this PROBE_ANSWER may be the answer to our FOLLOW. Then no FOLLOW is under way any more. */

@@ -224,7 +224,7 @@ static void advance_commit(struct raft *raft)
     if (!raft_log_matches(&raft->log, index, raft->hard.term) && !MUTANT("commit_of_old_term")) return; /* 5.4.2, R4 */
     raft_commit_to(raft, index);
     raft_change_committed(raft);
-    if (raft->role == RAFT_LEADER) tell_commit(raft);
+    tell_commit(raft);
 }
 
 void raft_leader_persisted(struct raft *raft)
@@ -301,6 +301,7 @@ void raft_leader_tick(struct raft *raft)
     forget_lost_learners(raft);
     send_heartbeats(raft);
     if (raft->is_full) raft_leader_transfer(raft, RAFT_NOBODY);
+    raft_change_committed(raft);
     raft_change_consider(raft);
 }
 
@@ -352,7 +353,6 @@ static void take_answer(struct raft *raft, struct raft_progress *peer, bool is_r
     if (peer->state == RAFT_PROGRESS_PROBE) raft_progress_become_replicate(peer);
     struct raft_member member = peer->member;
     if (is_news) advance_commit(raft);
-    if (raft->role != RAFT_LEADER) return; /* the membership that was committed does not have this node any more */
     peer = raft_leader_peer(raft, member); /* a committed membership moves the peers in memory */
     if (!peer) return;
     /* The peer acknowledged after the majority had, so it was not told when the commit index moved. */
@@ -440,6 +440,7 @@ void raft_leader_on_follow(struct raft *raft, const struct raft_message *message
     if (!peer) return;
     release_follow(raft, peer);
     peer->follow_request = message->request;
+    peer->is_broker_only = message->follow.is_broker_only;
     peer->last_asked_us = peer->last_contact_us = raft->now_us;
     raft_keep_request(raft);
     if (message->follow.is_snapshot)
@@ -494,13 +495,13 @@ size_t raft_peers_status(const struct raft *raft, struct raft_peer_status *peers
     size_t count = raft->state.leader.peer_count + 1;
     for (size_t i = 0; i < count && i < capacity; i++) {
         if (i == 0) {
-            peers[0] = (struct raft_peer_status){raft->config.self, raft_is_voter(raft), raft_log_last_index(&raft->log), raft->now_us,
-                                                 raft->now_us};
+            peers[0] = (struct raft_peer_status){raft->config.self, raft_is_voter(raft), raft_log_last_index(&raft->log),
+                                                 raft->now_us,      raft->now_us,        false};
             continue;
         }
         const struct raft_progress *peer = &raft->state.leader.peers[i - 1];
-        peers[i] =
-            (struct raft_peer_status){peer->member, peer->is_voter, peer->match_index, peer->last_contact_us, peer->last_caught_up_us};
+        peers[i] = (struct raft_peer_status){peer->member,          peer->is_voter,          peer->match_index,
+                                             peer->last_contact_us, peer->last_caught_up_us, peer->is_broker_only};
     }
     return count;
 }

@@ -6,6 +6,7 @@
 #include "common/writer.h"
 
 #define MEMBERSHIP_FORMAT 1
+#define ADDRESSES_FORMAT  2 /* the same, and addresses up to the end */
 
 const struct raft_member *raft_voters_find(const struct raft_voters *voters, int32_t id)
 {
@@ -44,6 +45,14 @@ void raft_voters_put(struct raft_voters *voters, struct raft_member member)
     voters->count++;
 }
 
+void raft_voters_remove(struct raft_voters *voters, int32_t id)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < voters->count; i++)
+        if (voters->voters[i].id != id) voters->voters[kept++] = voters->voters[i];
+    voters->count = kept;
+}
+
 bool raft_voters_are_valid(const struct raft_voters *voters)
 {
     if (voters->count > VOTERS_MAX) return false;
@@ -72,14 +81,20 @@ static void encode_voters(struct writer *w, const struct raft_voters *voters)
 
 struct buf *raft_membership_encode(struct uuid cluster_id, const struct raft_membership *membership)
 {
+    return raft_membership_encode_with(cluster_id, membership, SLICE_NULL);
+}
+
+struct buf *raft_membership_encode_with(struct uuid cluster_id, const struct raft_membership *membership, struct slice addresses)
+{
     ASSERT(raft_voters_are_valid(&membership->current));
     ASSERT(membership->current.count > 0);
     struct writer w;
     writer_init(&w, 32 + 20 * (size_t)(membership->current.count + membership->outgoing.count));
-    writer_u8(&w, MEMBERSHIP_FORMAT);
+    writer_u8(&w, addresses.n ? ADDRESSES_FORMAT : MEMBERSHIP_FORMAT);
     writer_bytes(&w, slice_make(cluster_id.bytes, 16));
     encode_voters(&w, &membership->current);
     encode_voters(&w, &membership->outgoing);
+    if (addresses.n) writer_bytes(&w, addresses);
     return writer_take(&w);
 }
 
@@ -103,18 +118,34 @@ static void decode_voters(struct reader *r, struct raft_voters *voters)
     }
 }
 
-enum err raft_membership_decode(struct slice bytes, struct uuid *cluster_id, struct raft_membership *membership)
+static enum err read_membership(struct slice bytes, struct uuid *cluster_id, struct raft_membership *membership, struct slice *addresses)
 {
     *membership = (struct raft_membership){0};
     *cluster_id = UUID_ZERO;
     struct reader r = reader_make(bytes);
-    if (reader_u8(&r) != MEMBERSHIP_FORMAT) return ERR_CORRUPT;
+    uint8_t format = reader_u8(&r);
+    if (format != MEMBERSHIP_FORMAT && format != ADDRESSES_FORMAT) return ERR_CORRUPT;
     read_member_uuid(&r, cluster_id);
     decode_voters(&r, &membership->current);
     decode_voters(&r, &membership->outgoing);
+    *addresses = format == ADDRESSES_FORMAT ? reader_bytes(&r, r.left) : SLICE_NULL;
     bool is_valid = reader_done(&r) && membership->current.count > 0 && raft_voters_are_valid(&membership->current) &&
                     raft_voters_are_valid(&membership->outgoing);
     return is_valid ? ERR_OK : ERR_CORRUPT;
+}
+
+enum err raft_membership_decode(struct slice bytes, struct uuid *cluster_id, struct raft_membership *membership)
+{
+    struct slice addresses;
+    return read_membership(bytes, cluster_id, membership, &addresses);
+}
+
+struct slice raft_membership_addresses(struct slice bytes)
+{
+    struct uuid cluster_id;
+    struct raft_membership membership;
+    struct slice addresses = SLICE_NULL;
+    return read_membership(bytes, &cluster_id, &membership, &addresses) == ERR_OK ? addresses : SLICE_NULL;
 }
 
 /* ---- history --------------------------------------------------------------------------------------------------------- */

@@ -11,6 +11,7 @@ bool raft_voters_contain(const struct raft_voters *voters, struct raft_member me
 bool raft_voters_equal(const struct raft_voters *a, const struct raft_voters *b);
 /* Keeps the order; replaces the directory id of a voter that is there. Asserts that there is room. */
 void raft_voters_put(struct raft_voters *voters, struct raft_member member);
+void raft_voters_remove(struct raft_voters *voters, int32_t id);
 /* Sorted, distinct ids >= 0, directory ids that are set. */
 bool raft_voters_are_valid(const struct raft_voters *voters);
 bool raft_membership_contains(const struct raft_membership *membership, struct raft_member member);

@@ -12,6 +12,7 @@ void raft_progress_init(struct raft_progress *progress, struct raft_member membe
         .is_voter = is_voter,
         .next_index = next_index,
         .last_contact_us = INT64_MIN,
+        .reached_us = INT64_MIN,
         .last_caught_up_us = INT64_MIN,
         .confirmed_us = INT64_MIN,
         .last_asked_us = INT64_MIN,

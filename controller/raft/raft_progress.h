@@ -35,6 +35,8 @@ struct raft_progress {
     int64_t last_caught_up_us;
     int64_t confirmed_us;  /* when the newest heartbeat left that the peer has answered: it followed us at that time or later */
     int64_t last_asked_us; /* learner: when its last FOLLOW came */
+    int64_t reached_us;    /* learner: when it last answered a probe */
+    bool is_broker_only;   /* learner: see raft_message.follow */
 };
 
 void raft_progress_init(struct raft_progress *progress, struct raft_member member, bool is_voter, int64_t next_index);

@@ -84,7 +84,8 @@ union raft_role_state {
         uint32_t voter_count; /* of a joint membership: the old and the new ones */
         struct raft_member voters[2 * VOTERS_MAX];
         enum raft_vote_state votes[2 * VOTERS_MAX];
-        uint64_t own_vote_write; /* candidate: its own vote counts when this write is durable */
+        bool has_abstained[2 * VOTERS_MAX]; /* the node has answered, but cannot vote: its disk is empty, or another one */
+        uint64_t own_vote_write;            /* candidate: its own vote counts when this write is durable */
         bool is_transfer;
         int64_t deadline_us;
     } candidate; /* and pre-candidate */
@@ -97,6 +98,7 @@ union raft_role_state {
         int32_t transfer_to; /* RAFT_NOBODY: not handing over */
         bool is_transfer_sent;
         int64_t transfer_deadline_us;
+        struct raft_voters outgoing; /* the old voters, while the second entry of a change is not committed */
     } leader;
 };
 
@@ -117,7 +119,8 @@ struct raft {
     bool is_leader_connected;
     int32_t rank; /* this node's place in the succession: 0 campaigns first */
     /* True after a leader addressed another directory id under our node id: our disk was replaced, or is an old copy. We must not vote
-     * then, though our own log may still name us as a voter. That part of our log was never committed. */
+     * then, though our own log may still name us as a voter. That part of our log was never committed. Also true after another node told us
+     * that we were removed. */
     bool is_disowned;
     bool is_full; /* the disk is full: nothing becomes durable */
     /* The last APPEND whose prev_index did not match our log, and how often in a row it came. */
@@ -129,6 +132,8 @@ struct raft {
 
     int64_t election_deadline_us; /* follower: campaign then */
     uint32_t election_attempts;   /* rounds of votes since a leader was known */
+    int64_t hear_all_until_us;    /* after a start, a pre-vote waits for every voter until then (raft_election.c) */
+    int64_t leader_probe_us;      /* no probe for a leader that we only heard of before then */
 
     /* A snapshot that is coming in; index 0: none. */
     struct {
@@ -178,28 +183,43 @@ void raft_send_now(struct raft *raft, const struct raft_message *message);
 void raft_send_after_persist(struct raft *raft, const struct raft_message *message);
 /* Says that the request which this step received will be answered by a later step. */
 void raft_keep_request(struct raft *raft);
-/* "This is who I am, and whom I follow": the answer to a probe, and to every request that cannot be served. */
-void raft_send_probe_answer(struct raft *raft, struct raft_member to, uint64_t request);
 
 /* Uniform in [0, bound). */
 int64_t raft_random_below(struct raft *raft, int64_t bound);
 /* least << attempts, at most `most`, plus up to the same again at random. */
 int64_t raft_backoff(struct raft *raft, int64_t least_us, uint32_t attempts, int64_t most_us);
-const struct raft_membership *raft_membership_now(const struct raft *raft);
-bool raft_is_voter(const struct raft *raft);
+/* This node's place in the succession until a leader tells it. */
+int32_t raft_rank_by_id(const struct raft *raft);
 void raft_set_leader(struct raft *raft, struct raft_member leader);
 
 void raft_become_unborn(struct raft *raft);
 void raft_become_learner(struct raft *raft);
+/* Takes a new directory id, which is among the voters of no membership, and becomes a learner. */
+void raft_become_another(struct raft *raft);
 /* Takes over `term`; if it is higher than hard.term the vote is forgotten. A node that is no voter becomes, or stays, a learner. */
 void raft_become_follower(struct raft *raft, int64_t term, struct raft_member leader);
 void raft_become_pre_candidate(struct raft *raft);
 void raft_become_candidate(struct raft *raft, bool is_transfer);
 void raft_become_leader(struct raft *raft);
 
+/* ---- raft_probe.c ---------------------------------------------------------------------------------------------------- */
+
+/* No-op for this node's own id. */
+void raft_send_probe(struct raft *raft, int32_t node_id);
+void raft_send_probe_answer(struct raft *raft, struct raft_member to, uint64_t request);
+/* Probes the seeds, and the listed nodes that are no voters. */
+void raft_probe_others(struct raft *raft);
+/* The same, and the voters. */
+void raft_probe_all(struct raft *raft);
+/* Takes a PROBE or a PROBE_ANSWER from a node of this cluster. */
+void raft_probe_hear(struct raft *raft, const struct raft_message *message);
+/* Whether this node id has no vote, and no change is under way, as far as this node knows. */
+bool raft_is_outsider(const struct raft *raft, int32_t node_id);
+
 /* ---- raft_birth.c ---------------------------------------------------------------------------------------------------- */
 
 void raft_birth_begin(struct raft *raft);
+void raft_birth_set_listed(struct raft *raft, const struct raft_voters *listed);
 void raft_birth_tick(struct raft *raft);
 void raft_birth_persisted(struct raft *raft);
 void raft_birth_probe_soon(struct raft *raft);
@@ -220,6 +240,7 @@ void raft_election_tick(struct raft *raft);
 void raft_election_persisted(struct raft *raft);
 void raft_election_on_vote(struct raft *raft, const struct raft_message *message);
 void raft_election_on_vote_answer(struct raft *raft, const struct raft_message *message);
+void raft_election_on_probe_answer(struct raft *raft, int32_t node_id);
 void raft_election_on_timeout_now(struct raft *raft, const struct raft_message *message);
 void raft_election_on_connection_broken(struct raft *raft, int32_t node_id);
 void raft_election_on_send_failed(struct raft *raft, int32_t node_id);
@@ -247,9 +268,10 @@ int64_t raft_leader_deadline(const struct raft *raft);
 
 /* ---- raft_change.c --------------------------------------------------------------------------------------------------- */
 
+enum raft_change_verdict raft_change_begin(struct raft *raft, const struct raft_voters *wanted, struct slice addresses);
 /* Changes the voters if a replaced disk has caught up and no other change is under way (4.1). */
 void raft_change_consider(struct raft *raft);
-/* After the commit index moved: finishes a joint membership. */
+/* After the commit index moved, and with each heartbeat: finishes a joint membership. */
 void raft_change_committed(struct raft *raft);
 
 /* ---- raft_follower.c, raft_install.c --------------------------------------------------------------------------------- */

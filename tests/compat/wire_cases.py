@@ -489,6 +489,8 @@ for name_, build_ in {
 }.items():
     case("UpdateFeatures", name_, build_)
 table("UpdateFeatures", {"nothing": {"TimeoutMs": 10000}})
+table("AddRaftVoter", {"another cluster": {"ClusterId": "other"}, "nobody": {"ClusterId": None, "VoterId": -1}})
+table("RemoveRaftVoter", {"another cluster": {"ClusterId": "other"}, "nobody": {"ClusterId": None, "VoterId": -1}})
 table("UnregisterBroker", {"not there": {"BrokerId": 9}, "-1": {"BrokerId": -1}})
 
 

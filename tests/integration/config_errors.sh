@@ -46,10 +46,10 @@ write_config "listeners=PLAINTEXT://127.0.0.1:$client_port,CONTROLLER://192.0.2.
 refused "also for the controller" 'listener CONTROLLER: this machine has no address 192\.0\.2\.1'
 
 other=$(free_port)
-write_config controller.quorum.voters= "controller.quorum.bootstrap.servers=127.0.0.1:$controller_port,127.0.0.1:$other"
-refused "controllers that name each other for bootstrap only" "names another controller, 127\.0\.0\.1:$other: .*controller\.quorum\.voters=ID@HOST:PORT"
-write_config controller.quorum.voters= "controller.quorum.bootstrap.servers=192.0.2.1:$controller_port"
-refused "the same port of another machine" "names another controller, 192\.0\.2\.1"
+write_config controller.quorum.voters= "controller.quorum.bootstrap.servers=1@127.0.0.1:$other"
+refused "a bootstrap server with a node id" "bootstrap\.servers: 1@127\.0\.0\.1:$other is not of the form HOST:PORT"
+write_config controller.quorum.voters= "controller.quorum.bootstrap.servers=127.0.0.1:$other" "listeners=PLAINTEXT://127.0.0.1:$client_port"
+refused "a controller that its bootstrap server could not reach" "names another controller, 127\.0\.0\.1:$other, .*CONTROLLER://HOST:PORT"
 
 touch "$work/file"
 write_config "log.dirs=$work/file/data"

@@ -31,7 +31,7 @@ start_node() { # NAME; sets `pid`
 }
 start_node broker
 broker=$pid
-waits() { grep -q "waits for a controller in controller.quorum.bootstrap.servers: nobody answers at localhost:$controller_port" "$work/broker.log"; }
+waits() { grep -q "no leader of the controllers is known .* localhost:$controller_port: nothing listens there" "$work/broker.log"; }
 check "the broker says that it waits" await 20 waits
 start_node controller
 controller=$pid
@@ -45,5 +45,4 @@ done
 start_node broker
 must "it waits again" await 20 waits
 kill "$pid"
-wait "$pid"
-check "one that waits can be stopped" test $? -gt 128
+check "one that waits can be stopped" wait "$pid"

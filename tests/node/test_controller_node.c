@@ -433,7 +433,7 @@ START_TEST(tools_are_told_what_is_served)
         bool is_served = version <= 4;
         ck_assert(tool_request(&cluster, 0, API_API_VERSIONS, version, is_served ? version : 0, &request, &response));
         ck_assert_int_eq(response.error_code, is_served ? KAFKA_NONE : KAFKA_UNSUPPORTED_VERSION);
-        ck_assert_int_eq(response.api_keys_count, is_served ? 7 : 1);
+        ck_assert_int_eq(response.api_keys_count, is_served ? 10 : 1);
         ck_assert_int_eq(response.finalized_features_count, version >= 3 && is_served ? 3 : 0);
     }
     ck_assert_msg(!tool_request(&cluster, 0, API_METADATA, 1, 1, NULL, NULL), "a broker's API ends the connection");
@@ -468,6 +468,51 @@ START_TEST(tools_change_the_cluster_through_the_active_controller)
     ck_assert(tool_request(&cluster, leader, API_UPDATE_FEATURES, 1, 1, &request, &response));
     ck_assert_int_eq(response.error_code, KAFKA_INVALID_UPDATE_VERSION);
     ck_assert_msg(!tool_request(&cluster, leader, API_UPDATE_FEATURES, 1, 1, NULL, NULL), "a request without a body ends the connection");
+    controllers_end(&cluster);
+}
+END_TEST
+
+/* The voter is removed and added again. controller.quorum.voters has its address, so UpdateRaftVoter can only confirm that. */
+START_TEST(tools_change_the_voters)
+{
+    struct controllers cluster;
+    struct remove_raft_voter_response removed;
+    struct add_raft_voter_response added;
+    struct update_raft_voter_response updated;
+    controllers_begin(&cluster, 3, 653);
+    int32_t leader = controllers_leader(&cluster), id = (leader + 1) % 3;
+    const struct raft_node *node = controller_node_raft(cluster.brokers[leader].controller);
+    const struct raft *raft = raft_node_raft(node);
+    const struct raft_node_voter *address = raft_node_address(node, id);
+    struct uuid directory = raft_membership_now(raft)->current.voters[id].directory_id;
+    struct remove_raft_voter_request removal = {.voter_id = id, .voter_directory_id = directory};
+    struct add_raft_voter_request_listeners at = {
+        .name = SLICE_LITERAL("CONTROLLER"), .host = slice_str(address->host), .port = address->port};
+    struct add_raft_voter_request add = {.timeout_ms = 3000,
+                                         .voter_id = id,
+                                         .voter_directory_id = directory,
+                                         .listeners = &at,
+                                         .listeners_count = 1,
+                                         .ack_when_committed = true};
+    struct update_raft_voter_request_listeners moved = {.name = at.name, .host = at.host, .port = at.port};
+    struct update_raft_voter_request update = {.voter_id = id, .voter_directory_id = directory, .listeners = &moved, .listeners_count = 1};
+    for (int again = 0; again < 2; again++) {
+        ck_assert(tool_request(&cluster, leader, API_REMOVE_RAFT_VOTER, 0, 0, &removal, &removed));
+        ck_assert_int_eq(removed.error_code, again ? KAFKA_VOTER_NOT_FOUND : KAFKA_NONE);
+    }
+    ck_assert(raft_membership_is_settled(raft) && raft_membership_now(raft)->current.count == 2);
+    for (int again = 0; again < 2; again++) {
+        ck_assert(tool_request(&cluster, leader, API_ADD_RAFT_VOTER, 1, 1, &add, &added));
+        ck_assert_int_eq(added.error_code, again ? KAFKA_DUPLICATE_VOTER : KAFKA_NONE);
+    }
+    ck_assert(raft_membership_is_settled(raft) && raft_membership_now(raft)->current.count == 3);
+    ck_assert(tool_request(&cluster, leader, API_UPDATE_RAFT_VOTER, 0, 0, &update, &updated));
+    ck_assert_int_eq(updated.error_code, KAFKA_FENCED_LEADER_EPOCH);
+    update.current_leader_epoch = updated.current_leader.leader_epoch;
+    for (int elsewhere = 0; elsewhere < 2; elsewhere++, moved.port++) {
+        ck_assert(tool_request(&cluster, leader, API_UPDATE_RAFT_VOTER, 0, 0, &update, &updated));
+        ck_assert_int_eq(updated.error_code, elsewhere ? KAFKA_INVALID_REQUEST : KAFKA_NONE);
+    }
     controllers_end(&cluster);
 }
 END_TEST
@@ -680,6 +725,7 @@ int main(void)
         TEST(a_quorum_request_that_repeats_itself_is_refused),
         TEST(tools_find_the_active_controller_from_any),
         TEST(tools_are_told_what_is_served),
+        TEST(tools_change_the_voters),
         TEST(tools_change_the_cluster_through_the_active_controller),
         TEST(tools_ask_the_active_controller_about_reassignments),
         TEST_LOOP(a_replay_faults_from_a_seed_leave_equal_images, 0, 30),

@@ -395,7 +395,7 @@ START_TEST(a_commit_takes_four_ways_and_one_flush)
     sim_net_set_delay(f->sim, way_us, 0);
     for (int i = 0; i < 3; i++) sim_disk_set_commit_latency(f->nodes[i].host.node, flush_us, 0);
     ck_assert_int_eq(commit(f, 1), KAFKA_NONE);
-    int64_t took_us = INT64_MAX; /* the quickest of five: the simulated network holds back a part of a message now and then */
+    int64_t took_us = INT64_MAX; /* the quickest of five: one in a hundred turns of a simulated loop comes up to 2 ms late */
     for (int offset = 2; offset < 7; offset++) {
         sim_run_for(f->sim, 250 * SIM_MS); /* the followers are in the middle of their long polls */
         int64_t began_us = sim_now_us(f->sim);

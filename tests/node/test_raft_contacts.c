@@ -217,11 +217,9 @@ START_TEST(a_listed_controller_without_a_vote_is_named)
     rig->nodes[0].config.voter_count = 3;
     raft_rig_start_all(rig);
     ck_assert_int_eq(raft_rig_write(rig, 3, 100), 3);
-    sim_run_for(rig->sim, 5 * SIM_SECOND);
-    for (int i = 0; i < 3; i++)
-        ck_assert_int_eq(
-            raft_rig_lines(rig, i, "WARN controller.quorum.voters names 0, 1, 2, but those with a vote in this cluster are 0: 1, 2 only"),
-            1);
+    sim_run_for(rig->sim, 10 * SIM_SECOND);
+    ck_assert_int_eq(raft_rig_lines(rig, 0, "WARN controllers without a vote: 1, 2."), 1);
+    for (int i = 0; i < 3; i++) ck_assert_int_eq(raft_rig_lines(rig, i, "the voters (0) are lost: run `skiff quorum add ID"), 1);
     raft_rig_destroy(rig);
 }
 END_TEST

@@ -415,6 +415,20 @@ static void see_commit(struct raft_checker *checker, int n, const struct raft *r
     node->commit_index = raft->commit_index;
 }
 
+static void see_voter_change(struct raft_checker *checker, int n, const struct raft *raft)
+{
+    const struct raft_history_item *last = raft_history_last(&raft->history);
+    if (raft->history.count < 2 || last->index <= raft->state.leader.term_first_index) return;
+    const struct raft_membership *before = &last[-1].membership, *after = &last->membership;
+    const struct raft_voters *kept = raft_membership_is_joint(after) ? &after->outgoing : &after->current;
+    if (raft->commit_index < raft->state.leader.term_first_index)
+        violate(checker, "R-CONF: leader %d changes the voters before an entry of its term is committed", n);
+    if (raft->commit_index < last[-1].index || (raft_membership_is_joint(before) && raft_membership_is_joint(after)))
+        violate(checker, "R-CONF: leader %d changes the voters while another change is under way", n);
+    if (!raft_voters_equal(kept, &before->current)) violate(checker, "R-CONF: leader %d changes the voters in one step", n);
+    if (!raft_membership_contains(after, raft->config.self)) violate(checker, "R-CONF: leader %d appends its own removal", n);
+}
+
 /* ---- the whole ------------------------------------------------------------------------------------------------------- */
 
 void raft_checker_observe(struct raft_checker *checker, int n, const struct raft *raft, uint64_t incarnation)
@@ -441,6 +455,7 @@ void raft_checker_observe(struct raft_checker *checker, int n, const struct raft
     see_hard_state(checker, node, raft);
     if (raft->role == RAFT_CANDIDATE) see_candidate(checker, raft);
     if (raft->role == RAFT_LEADER) see_new_leader(checker, n, raft, incarnation);
+    if (raft->role == RAFT_LEADER) see_voter_change(checker, n, raft);
     see_commit(checker, n, raft);
     if (node->applied_index > 0 && node->applied_index <= checker->committed_index &&
         checker->committed[node->applied_index].digest != node->applied_digest)

@@ -10,6 +10,7 @@
  *     R-COMPLETE a new leader has everything that was ever committed
  *     R-OLDTERM  a leader commits only up to an entry of its own term
  *     R-HW       what a leader commits is durable on a majority of each voter set
+ *     R-CONF     voters change through a joint membership, one change at a time, after a commit of the leader's own term
  *     R-NOTRUNC  nothing committed is ever truncated
  *     R-SAFE     what is applied is what was committed, in order, without gaps
  *     R-SNAP     a snapshot's state is the state of the log up to there; a leader never loads one

@@ -4,57 +4,12 @@
 #include "common/mem.h"
 #include "common/reader.h"
 #include "common/writer.h"
-#include "controller/node/raft_node.h"
+#include "controller/raft/raft_membership.h"
 #include "proto/private_api.h"
-#include "tests/sim/raft_checker.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/raft_cluster_internal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-
-#define NODES_MAX     8
-#define PORT          9093
-#define PROPOSALS_MAX 100000
-
-struct cluster;
-
-struct replica {
-    struct cluster *cluster;
-    int number;
-    struct sim_node *node;
-    struct env *env; /* of the running process */
-    struct server server;
-    struct raft_node *raft;
-    uint64_t incarnation;
-    bool is_wiped;         /* its new disk is not among the voters yet */
-    struct uuid directory; /* zero: not known since the last wipe */
-    /* The state machine: a hash of everything it was given. */
-    int64_t applied_index;
-    uint64_t digest;
-    bool is_leader;
-};
-
-struct proposal {
-    int64_t index, term;
-    uint64_t id;
-    int replica;
-    uint64_t incarnation;
-    bool is_acknowledged;
-};
-
-struct cluster {
-    const struct raft_cluster_options *options;
-    struct raft_cluster_result *result;
-    struct sim *sim;
-    struct raft_checker *checker;
-    struct replica replicas[NODES_MAX];
-    int count;
-    struct prng workload, faults;
-    bool is_peaceful;
-    struct proposal *proposals;
-    size_t proposal_count;
-    int64_t last_leader_term;
-};
 
 static void fail_run(void *context, const char *text)
 {
@@ -166,6 +121,7 @@ static void fill_config(const struct replica *replica, struct raft_node_config *
         .directory = "/data/metadata",
         .voter_count = (uint32_t)cluster->options->voters,
         .snapshot_log_bytes = 2000,
+        .level = 1,
     };
     for (int i = 0; i < cluster->options->voters; i++) {
         config->voters[i].id = i;
@@ -198,14 +154,17 @@ static void start(void *user, struct sim_node *node)
     };
     struct raft_node_config config;
     fill_config(replica, &config);
+    replica->port = PORT;
+    if (replica->cluster->options->spares) raft_operator_configure(replica, &config);
     server_init(&replica->server, replica->env, &limits, &handler);
     enum err err = raft_node_create(replica->env, &config, &callbacks, &replica->raft);
     uint16_t bound = 0;
-    if (err == ERR_OK) err = server_listen(&replica->server, "CONTROLLER", "", PORT, true, &bound);
+    if (err == ERR_OK) err = server_listen(&replica->server, "CONTROLLER", "", replica->port, true, &bound);
     if (err != ERR_OK) {
         fail_run(replica->cluster, "R-DUR: a node does not start from its own disk");
         return;
     }
+    raft_node_allow_changes(replica->raft);
     raft_node_start(replica->raft);
 }
 
@@ -246,7 +205,8 @@ static void check(void *context)
 static void propose(struct cluster *cluster)
 {
     if (cluster->proposal_count == PROPOSALS_MAX) return;
-    struct replica *replica = &cluster->replicas[prng_below(&cluster->workload, (uint64_t)cluster->options->voters)];
+    struct replica *replica =
+        &cluster->replicas[prng_below(&cluster->workload, (uint64_t)(cluster->options->voters + cluster->options->spares))];
     if (!replica->raft || !sim_node_is_running(replica->node)) return;
     uint64_t id = cluster->proposal_count;
     struct writer w;
@@ -280,27 +240,29 @@ static const struct raft *some_leader(const struct cluster *cluster)
     return NULL;
 }
 
-/* A disk may be lost while all others are whole: every committed entry keeps a majority of voters that have it, or would not be
- * outvoted. Whole again means: a leader has the new directory in its committed, final membership. */
+/* Whether the leader's committed, final membership no longer counts on the lost disk, and will not again: a leader may still give a vote
+ * to a learner that it heard a second ago. */
+static bool is_loss_over(const struct cluster *cluster, const struct replica *replica, const struct raft *leader)
+{
+    const struct raft_member *voter = raft_voters_find(&raft_membership_now(leader)->current, replica->number);
+    if (!replica->raft || replica->applied_index == 0 || !raft_membership_is_settled(leader)) return false;
+    if (!voter) return sim_now_us(cluster->sim) - replica->wiped_us > 3 * SIM_SECOND;
+    return uuid_equal(voter->directory_id, raft_node_directory_id(replica->raft));
+}
+
+/* One disk may be lost at a time, among three voters or more, also in the middle of a change. */
 static bool may_wipe(struct cluster *cluster)
 {
     const struct raft *leader = some_leader(cluster);
-    struct raft_status status;
-    if (!leader || raft_checker_committed(cluster->checker) < 3) return false;
-    raft_status(leader, &status);
-    if (status.membership.outgoing.count > 0) return false;
-    for (int i = 0; i < cluster->options->voters; i++) {
+    if (!leader || raft_commit_index(leader) < max_i64(raft_checker_committed(cluster->checker), 3)) return false;
+    cluster->has_three_voters |=
+        cluster->options->voters_least >= 3 && raft_membership_is_settled(leader) && raft_membership_now(leader)->current.count >= 3;
+    for (int i = 0; i < cluster->count; i++) {
         struct replica *replica = &cluster->replicas[i];
-        if (!replica->is_wiped) continue;
-        if (!replica->raft) return false;
-        struct uuid directory = raft_node_directory_id(replica->raft);
-        bool is_back = false;
-        for (uint32_t v = 0; v < status.membership.current.count; v++)
-            is_back |= uuid_equal(status.membership.current.voters[v].directory_id, directory);
-        if (!is_back || status.commit_index < status.term_first_index) return false;
+        if (replica->is_wiped && !is_loss_over(cluster, replica, leader)) return false;
         replica->is_wiped = false;
     }
-    return true;
+    return cluster->has_three_voters;
 }
 
 /* In the middle of the birth: the others may have taken the old disk for a founder's. */
@@ -314,6 +276,7 @@ static void wipe_at_birth(void *context)
     replica->directory = UUID_ZERO;
     raft_checker_wiped(cluster->checker, replica->number);
     replica->is_wiped = true;
+    replica->wiped_us = sim_now_us(cluster->sim);
     cluster->result->wipes++;
     sim_at(cluster->sim, sim_now_us(cluster->sim) + prng_range(&cluster->faults, 0, 20 * SIM_MS), restart, replica);
 }
@@ -337,7 +300,7 @@ static void free_up(void *context) { sim_disk_set_capacity(((struct replica *)co
 static void crash(struct cluster *cluster, struct replica *replica)
 {
     bool is_power = prng_chance(&cluster->faults, 1, 2);
-    bool is_wipe = cluster->options->voters > 1 && prng_chance(&cluster->faults, 1, 4) && may_wipe(cluster);
+    bool is_wipe = may_wipe(cluster) && prng_chance(&cluster->faults, 1, 4);
     int64_t pause = prng_chance(&cluster->faults, 1, 2) ? prng_range(&cluster->faults, 0, 20 * SIM_MS)
                                                         : prng_range(&cluster->faults, 0, 5 * SIM_SECOND);
     if (!sim_node_is_running(replica->node)) return;
@@ -349,6 +312,7 @@ static void crash(struct cluster *cluster, struct replica *replica)
         free_up(replica);
         raft_checker_wiped(cluster->checker, replica->number);
         replica->is_wiped = true;
+        replica->wiped_us = sim_now_us(cluster->sim);
         cluster->result->wipes++;
     }
     sim_at(cluster->sim, sim_now_us(cluster->sim) + pause, restart, replica);
@@ -422,7 +386,7 @@ static void partition(struct cluster *cluster)
     cluster->result->partitions++;
 }
 
-static void fault(void *context)
+void raft_cluster_fault(void *context)
 {
     struct cluster *cluster = context;
     if (cluster->is_peaceful) return;
@@ -447,6 +411,13 @@ static void fault(void *context)
     case 11: fail_flush(cluster, replica); break;
     case 12: fill_up(cluster, replica); break;
     }
+}
+
+static void fault(void *context)
+{
+    struct cluster *cluster = context;
+    if (cluster->is_peaceful) return;
+    raft_cluster_fault(cluster);
     int64_t pause =
         prng_chance(&cluster->faults, 1, 3) ? prng_range(&cluster->faults, 0, 5 * SIM_MS) : prng_range(&cluster->faults, 0, 1500 * SIM_MS);
     sim_at(cluster->sim, sim_now_us(cluster->sim) + pause, fault, cluster);
@@ -469,7 +440,7 @@ static bool has_converged(void *context)
         if (!replica->raft || replica->applied_index != status.commit_index) return false;
         raft_status(raft_node_raft(replica->raft), &other);
         if (other.term != status.term || other.leader.id != status.leader.id) return false;
-        if (i < cluster->options->voters && other.role == RAFT_LEARNER) return false;
+        if ((raft_voters_find(&status.membership.current, i) == NULL) != (other.role == RAFT_LEARNER)) return false;
         if (replica->digest != cluster->replicas[0].digest) return false;
     }
     return true;
@@ -513,6 +484,7 @@ static void run_phases(struct cluster *cluster)
     }
     if (cluster->options->has_faults) plan_birth(cluster, last_us);
     sim_at(cluster->sim, 1, client, cluster);
+    if (cluster->options->spares) sim_at(cluster->sim, 1, raft_operator_act, cluster);
     if (cluster->options->has_faults) sim_at(cluster->sim, 300 * SIM_MS, fault, cluster);
     for (int64_t end = sim_now_us(cluster->sim) + cluster->options->fault_us; sim_now_us(cluster->sim) < end && !has_failed(cluster);)
         if (!sim_step(cluster->sim)) break;
@@ -540,7 +512,7 @@ void raft_cluster_run(const struct raft_cluster_options *options, struct raft_cl
     cluster->result = result;
     cluster->sim = sim_create(options->seed);
     cluster->checker = raft_checker_create(fail_run, cluster);
-    cluster->count = options->voters + options->learners;
+    cluster->count = options->voters + options->spares + options->learners;
     ASSERT(cluster->count <= NODES_MAX);
     cluster->workload = sim_prng(cluster->sim, "raft workload");
     cluster->faults = sim_prng(cluster->sim, "raft faults");

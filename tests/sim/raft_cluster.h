@@ -8,8 +8,10 @@
 
 struct raft_cluster_options {
     uint64_t seed;
-    int voters;   /* 1, 3 or 5 */
-    int learners; /* further nodes that are no voters */
+    int voters;            /* 1, 3 or 5 */
+    int spares;            /* further controllers. With them nodes know only seeds, and an operator changes the voters. */
+    uint32_t voters_least; /* the operator asks for no fewer; below 3 no disk is lost */
+    int learners;          /* further nodes that are no voters */
     bool has_faults;
     int64_t fault_us; /* how long faults last */
 };
@@ -22,7 +24,7 @@ struct raft_cluster_result {
     int64_t committed;
     int64_t acknowledged;
     int64_t virtual_us;
-    uint32_t crashes, wipes, partitions, leaders, snapshots_installed, full_disks;
+    uint32_t crashes, wipes, partitions, leaders, snapshots_installed, full_disks, changes;
 };
 
 /* Faults for a while, then peace: one leader, everything acknowledged is there, everybody has it. */

@@ -83,9 +83,11 @@ static void start(void *user, struct sim_node *host)
     struct raft_node_callbacks callbacks = {node, on_committed, on_take_snapshot, on_load_snapshot, on_leader, NULL, on_failed};
     uint16_t bound = 0;
     server_init(&node->server, node->env, &limits, &handler);
+    if (node->before_start) node->before_start(node);
     node->start_err = raft_node_create(node->env, &node->config, &callbacks, &node->raft);
     if (node->start_err != ERR_OK) return;
     node->start_err = server_listen(&node->server, "CONTROLLER", "", RIG_PORT, true, &bound);
+    raft_node_allow_changes(node->raft);
     raft_node_start(node->raft);
 }
 
@@ -103,7 +105,7 @@ static void destroy(void *user, struct sim_node *host)
 static void fill_config(struct raft_rig *rig, int number)
 {
     struct raft_node_config *config = &rig->nodes[number].config;
-    *config = (struct raft_node_config){.node_id = number, .directory = RIG_DIRECTORY, .voter_count = (uint32_t)rig->count};
+    *config = (struct raft_node_config){.node_id = number, .directory = RIG_DIRECTORY, .voter_count = (uint32_t)rig->count, .level = 1};
     for (int i = 0; i < rig->count; i++) {
         config->voters[i].id = i;
         config->voters[i].port = RIG_PORT;

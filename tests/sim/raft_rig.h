@@ -19,8 +19,9 @@ struct rig_node {
     struct env *env;
     struct logger logger;
     struct server server;
-    struct raft_node_config config; /* may be changed before a start; at first all nodes of the rig are voters */
-    struct raft_node *raft;         /* NULL: does not run, or could not start */
+    struct raft_node_config config;              /* may be changed before a start; at first all nodes of the rig are voters */
+    struct raft_node *raft;                      /* NULL: does not run, or could not start */
+    void (*before_start)(struct rig_node *node); /* optional: runs in the new process, before it opens its disk */
     enum err start_err;
     bool has_failed; /* the raft node said so: a process would have ended */
     int64_t applied_index;

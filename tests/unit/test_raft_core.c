@@ -50,6 +50,7 @@ static void setup(struct fixture *f, uint32_t voters, int64_t count)
     recovered.entries = entries;
     *f = (struct fixture){.now_us = 1000 * MS, .random = 1};
     f->raft = raft_create(&config, &recovered, f->now_us, 1);
+    f->raft->hear_all_until_us = INT64_MIN; /* as if it had run for a while; test_raft_voters.c has the first election after a start */
 }
 
 static void step(struct fixture *f, struct raft_event event)

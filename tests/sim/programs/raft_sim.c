@@ -32,6 +32,8 @@ static void choose(const struct arguments *arguments, uint64_t seed, struct raft
     *options = (struct raft_cluster_options){
         .seed = seed,
         .voters = arguments->voters ? arguments->voters : voters[seed % 6],
+        .spares = seed % 5 < 3 ? 2 : 0,
+        .voters_least = seed % 5 == 0 ? 1 : 3,
         .learners = seed % 4 == 0 ? 1 : 0,
         .has_faults = seed % 16 != 15,
         .fault_us = arguments->seconds * 1000000,
@@ -56,6 +58,7 @@ static bool run(const struct arguments *arguments, uint64_t seed, struct raft_cl
     total->acknowledged += result.acknowledged;
     total->virtual_us += result.virtual_us;
     total->crashes += result.crashes;
+    total->changes += result.changes;
     total->wipes += result.wipes;
     total->partitions += result.partitions;
     total->leaders += result.leaders;
@@ -125,13 +128,14 @@ int main(int argc, char **argv)
     setvbuf(stdout, NULL, _IOLBF, 0);
     uint64_t failed = 0;
     for (uint64_t seed = arguments.from; seed <= arguments.to && failed < 5; seed++) failed += !run(&arguments, seed, &total);
-    bool is_vacuous = arguments.to - arguments.from >= 100 &&
-                      (!total.crashes || !total.wipes || !total.partitions || !total.snapshots_installed || !total.full_disks);
+    bool is_vacuous = arguments.to - arguments.from >= 100 && (!total.crashes || !total.wipes || !total.partitions ||
+                                                               !total.snapshots_installed || !total.full_disks || !total.changes);
     printf("%s - raft under faults, seeds %" PRIu64 "-%" PRIu64 "\n", failed ? "not ok" : "ok", arguments.from, arguments.to);
     if (is_vacuous) printf("not ok - a declared fault never happened\n");
     printf("# %" PRIu64 " events, %" PRId64 " s of virtual time, %" PRId64 " entries committed, %" PRId64
-           " acknowledged, %u leaders, %u crashes, %u wiped disks, %u partitions, %u full disks, %u snapshots loaded\n",
+           " acknowledged, %u leaders, %u crashes, %u wiped disks, %u partitions, %u full disks, %u snapshots loaded, %u changes of the "
+           "voters\n",
            total.events, total.virtual_us / 1000000, total.committed, total.acknowledged, total.leaders, total.crashes, total.wipes,
-           total.partitions, total.full_disks, total.snapshots_installed);
+           total.partitions, total.full_disks, total.snapshots_installed, total.changes);
     return failed || is_vacuous;
 }

@@ -1,0 +1,124 @@
+#include "broker/process/quorum_config.h"
+
+#include "broker/process/refuse.h"
+#include "common/str.h"
+
+#include <dirent.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Whether the address is this machine's: no other can be bound. */
+static bool can_bind(const struct addrinfo *address)
+{
+    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool is_own = fd >= 0 && bind(fd, address->ai_addr, address->ai_addrlen) == 0;
+    if (fd >= 0) (void)close(fd);
+    return is_own;
+}
+
+static bool is_this_machine(struct slice host)
+{
+    char name[HOST_MAX + 1];
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
+    bool is_own = false;
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_ARG(host));
+    if (host.n == 0) return true;
+    if (getaddrinfo(name, NULL, &hints, &found) != 0) return false;
+    for (const struct addrinfo *at = found; at && !is_own; at = at->ai_next) is_own = can_bind(at);
+    freeaddrinfo(found);
+    return is_own;
+}
+
+/* NULL for a node that is only a broker. */
+static const struct listener_config *find_own_controller(const struct listeners *listeners)
+{
+    for (size_t i = 0; i < listeners->count; i++)
+        if (listeners->items[i].is_controller) return &listeners->items[i];
+    return NULL;
+}
+
+static bool is_own_seed(struct slice seed, const struct listener_config *own)
+{
+    struct slice host;
+    uint16_t port = 0;
+    if (!own || !str_parse_host_port(seed, &host, &port)) return false;
+    return (port == own->advertised_port && slice_equal_str(host, own->advertised_host)) || (port == own->port && is_this_machine(host));
+}
+
+/* The first seed that is not this node's own controller; null if there is none, or the seeds do not count. */
+static struct slice find_other_seed(const struct config *config, const struct listeners *listeners)
+{
+    struct slice rest = config->values[CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].text, part;
+    if (str_trim(config->values[CONFIG_CONTROLLER_QUORUM_VOTERS].text).n > 0) return SLICE_NULL;
+    while (str_split(&rest, ',', &part))
+        if (str_trim(part).n > 0 && !is_own_seed(str_trim(part), find_own_controller(listeners))) return str_trim(part);
+    return SLICE_NULL;
+}
+
+static bool can_use_seeds(const struct config *config, const struct listeners *listeners, char reason[static CONFIG_LINE_MAX])
+{
+    const struct listener_config *own = find_own_controller(listeners);
+    if (listeners_check_seeds(config, reason) != ERR_OK) return false;
+    if (!own || (own->advertised_port != 0 && strcmp(own->advertised_host, "0.0.0.0") != 0)) return true;
+    struct slice other = find_other_seed(config, listeners);
+    (void)snprintf(reason, CONFIG_LINE_MAX,
+                   "controller.quorum.bootstrap.servers names another controller, %.*s, which could not connect to this one: write "
+                   "controller.listener.names=CONTROLLER, and CONTROLLER://HOST:PORT in listeners and advertised.listeners",
+                   SLICE_ARG(other));
+    return false;
+}
+
+/* Whether the node has founded a cluster: only then is there a log or a snapshot. A failed start leaves only the votes and the lock. */
+static bool has_metadata(const char *directory)
+{
+    DIR *dir = opendir(directory);
+    bool has = false;
+    for (struct dirent *entry; dir && (entry = readdir(dir));) {
+        const char *suffix = strrchr(entry->d_name, '.');
+        has |= entry->d_name[0] != '.' && suffix && strcmp(suffix, ".tmp") != 0;
+    }
+    if (dir) (void)closedir(dir);
+    return has;
+}
+
+bool quorum_config_check(const struct config *config, const struct listeners *listeners, const char *controller_directory,
+                         const struct logger *logger)
+{
+    char reason[CONFIG_LINE_MAX];
+    if (slice_is_null(find_other_seed(config, listeners)) || can_use_seeds(config, listeners, reason)) return true;
+    if (!has_metadata(controller_directory)) return refuse_start("%s", reason);
+    log_line(logger, LOG_WARN, "config", "%s. Until then that setting has no effect", reason);
+    return true;
+}
+
+static void set_quorum_address(struct raft_node_voter *to, int32_t id, const char *host, uint16_t port)
+{
+    to->id = id;
+    to->port = port;
+    (void)snprintf(to->host, sizeof to->host, "%s", host);
+}
+
+void quorum_config_fill(struct raft_node_config *raft, const struct config *config, const struct listeners *listeners,
+                        const struct node_dirs *dirs)
+{
+    const struct listener_config *own = find_own_controller(listeners);
+    enum config_key timeout = CONFIG_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS;
+    char reason[CONFIG_LINE_MAX];
+    *raft = (struct raft_node_config){.node_id = config_node_id(config),
+                                      .directory = dirs->controller,
+                                      .wants_vote = own && config_flag(config, CONFIG_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE),
+                                      .formatted_id = dirs->formatted_id,
+                                      .proposed_cluster_id = dirs->given_cluster_id,
+                                      .election_timeout_ms = config_is_set(config, timeout) ? config_number(config, timeout) : 0,
+                                      .snapshot_log_bytes = config_number(config, CONFIG_METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS)};
+    if (!slice_is_null(find_other_seed(config, listeners)) && can_use_seeds(config, listeners, reason)) {
+        raft->seeds = config_text(config, CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS);
+        if (own) set_quorum_address(&raft->advertised, raft->node_id, own->advertised_host, own->advertised_port);
+        return;
+    }
+    for (size_t i = 0; i < listeners->voter_count; i++)
+        set_quorum_address(&raft->voters[raft->voter_count++], listeners->voters[i].id, listeners->voters[i].host,
+                           listeners->voters[i].port);
+}

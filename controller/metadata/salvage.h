@@ -1,0 +1,20 @@
+/* Turns the last metadata of a lost quorum into the first of a new one (`skiff recover`).
+ *
+ * The old quorum may have decided more than this image has, and brokers and clients may remember that. So:
+ *
+ *  1. Leader epochs, partition epochs, broker epochs and producer ids jump ahead, and none is given twice. Otherwise two different records
+ *     could have the same offset and leader epoch, and a new producer's batches could be taken for duplicates.
+ *
+ *  2. All brokers are fenced, and every replica that held all committed records is in the ELR, as after a power cut of all. The first of
+ *     them that registers with its disk leads. If they were fenced one by one, only the last ones would stay eligible: the lost ones.
+ *
+ *  3. skiff.version is one whose nodes know generations. */
+#ifndef SKIFF_CONTROLLER_METADATA_SALVAGE_H
+#define SKIFF_CONTROLLER_METADATA_SALVAGE_H
+
+#include "controller/metadata/image.h"
+
+/* `generations`: how many lie between the one that wrote the image and the new one; at least 1. */
+void image_salvage(struct image *image, int32_t generations);
+
+#endif

@@ -1,0 +1,76 @@
+#include "controller/node/raft_recovery.h"
+
+#include "common/checked.h"
+#include "common/mem.h"
+#include "controller/node/raft_store_internal.h"
+
+/* What one generation has room for: a thousand entries a second for 30 years, an election a minute for as long. */
+#define INDEXES_OF_GENERATION INT64_C(1000000000000)
+#define TERMS_OF_GENERATION   INT64_C(20000000)
+
+enum err raft_recovery_open(struct raft_recovery *recovery, struct env *env, const struct raft_node_config *config)
+{
+    *recovery = (struct raft_recovery){0};
+    struct raft_store_recovered *found = &recovery->found;
+    struct raft_store_callbacks none = {0}; /* nothing is queued, so none is called */
+    enum err err = raft_store_open(env, config->directory, config->node_id, UUID_ZERO, &none, &recovery->store, found);
+    if (err != ERR_OK) return err;
+    struct raft_config idle = {
+        .self = {config->node_id, found->identity.directory_id}, .seed_count = 1, .heartbeat_us = 1, .fetch_timeout_us = 2};
+    recovery->raft = raft_create(&idle, &found->raft, 0, 0);
+    recovery->addresses = raft_addresses_create(config, recovery->raft);
+    if (found->snapshot_bytes) recovery->state = raft_addresses_take_from(recovery->addresses, buf_slice(found->snapshot_bytes));
+    raft_addresses_read_log(recovery->addresses, found->raft.snapshot.index, 0);
+    if (raft_last_index(recovery->raft) > 0) return ERR_OK;
+    raft_recovery_close(recovery);
+    return ERR_NOT_FOUND;
+}
+
+int32_t raft_recovery_generations_passed(const struct raft_recovery *recovery)
+{
+    int64_t next = (int64_t)raft_generation(recovery->raft).number + 1;
+    return (int32_t)max_i64(min_i64(next, RAFT_GENERATIONS_MAX) - raft_last_index(recovery->raft) / INDEXES_OF_GENERATION, 1);
+}
+
+static enum err write_first_snapshot(struct raft_store *store, const struct raft_snapshot *snapshot, struct slice state)
+{
+    struct store_snapshot_writer *writer = &store->own.writer;
+    enum err err = store_snapshot_begin(writer, snapshot);
+    if (err == ERR_OK) err = store_snapshot_append(writer, state);
+    if (err == ERR_OK) err = store_snapshot_end(writer);
+    return err == ERR_OK ? env_commit_wait(store->env, &writer->file, 1, NULL, 0) : err;
+}
+
+enum err raft_recovery_commit(struct raft_recovery *recovery, struct slice state)
+{
+    struct raft_store *store = recovery->store;
+    const char *directory = store->directory;
+    const struct raft_hard_state *before = &recovery->found.raft.hard_state;
+    if (before->generation.number >= RAFT_GENERATIONS_MAX) return ERR_LIMIT;
+    uint32_t number = before->generation.number + 1;
+    struct raft_hard_state hard = {.term = max_i64(number * TERMS_OF_GENERATION, before->term + 1),
+                                   .vote = RAFT_NO_MEMBER,
+                                   .cluster_id = before->cluster_id,
+                                   .generation = {number, (uint32_t)env_random64(store->env)}};
+    struct raft_snapshot snapshot = {
+        .index = max_i64(number * INDEXES_OF_GENERATION, raft_last_index(recovery->raft) + 1),
+        .term = hard.term,
+        .size = (int64_t)state.n,
+        .membership.current = {1, {{store->state.identity.node_id, store->state.identity.directory_id}}},
+    };
+    /* The snapshot is written before the generation and named after it, so that a full volume changes nothing. */
+    enum err err = write_first_snapshot(store, &snapshot, state);
+    if (err == ERR_OK) err = store_state_write(&store->state, &hard);
+    if (err == ERR_OK) err = env_commit_wait(store->env, &store->state.file, 1, NULL, 0);
+    if (err == ERR_OK) err = store_snapshot_rename(&store->own.writer);
+    return err == ERR_OK ? env_commit_wait(store->env, NULL, 0, &directory, 1) : err;
+}
+
+void raft_recovery_close(struct raft_recovery *recovery)
+{
+    raft_addresses_destroy(recovery->addresses);
+    raft_destroy(recovery->raft);
+    raft_store_close(recovery->store);
+    buf_unref(recovery->found.snapshot_bytes);
+    mem_free(recovery->found.raft.entries);
+}
