@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Five voters become three under a verified producer: the active controller is removed while it runs, and then a node that has died.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+
+start_cluster 5 --set controller.quorum.auto.join.enable=true --set offsets.topic.num.partitions=5
+client_start "$bootstrap" stream --partitions 5 --rate 200 --lines 1000
+must "records stream" ask await-acks
+must "all five vote" await 60 listed "[x['voter'] for x in n.values()] == [True] * 5"
+
+find_raft_leader
+must "the active controller is removed" node remove "$leader"
+has_ended() { ! "$probe" versions "$(address_of "$1")"; }
+check "and ends" await 60 has_ended "$leader"
+check "without its vote" listed "$leader not in n and len(n) == 4"
+
+dead=$(((leader + 1) % 5))
+must "another voter dies" cluster kill "$dead"
+must "and is removed" node remove "$dead"
+check "three voters have all replicas" await 60 listed "[x['voter'] for x in n.values()] == [True] * 3 and not cluster['under_replicated_partitions']"
+check "of the stream nothing is lost, doubled or reordered" client_finish
