@@ -15,4 +15,6 @@ dist: $(B)/skiff ## archives of the program and of the source, in build/dist
 	$(Q)$(PACKAGE_ENV) deploy/package/dist.sh $< build/dist
 deb: $(B)/skiff ## a Debian package, in build/dist (CROSS=arm64 for the other architecture)
 	$(Q)$(PACKAGE_ENV) deploy/package/deb.sh $< build/dist
-.PHONY: install uninstall dist deb
+image: $(B)/skiff ## a container image for `docker load`, in build/dist; needs no network and no container engine
+	$(Q)$(PACKAGE_ENV) deploy/container/image.sh $< build/dist
+.PHONY: install uninstall dist deb image

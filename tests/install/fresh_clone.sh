@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# The last commit builds and packs in a fresh clone, and in the source archive that this clone makes.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+[[ -e $root/.git ]] || skip_all "this is not a git clone"
+command -v dpkg-shlibdeps >/dev/null || skip_all "dpkg-dev is not installed"
+
+must "git clone" git clone --quiet "$root" "$work/source"
+must "make install dist deb image in the clone" quiet_make -C "$work/source" install dist deb image DESTDIR="$work/of-clone"
+same "git sees no new file" "" "$(git -C "$work/source" status --short)"
+mv "$work/source/build/dist" "$work"
+rm -rf "$work/source" && mkdir "$work/source" # the same path, which goes into the program's build id
+tar -C "$work/source" --strip-components=1 -xf "$work"/dist/*-source.tar.gz
+must "make install deb in the source archive" quiet_make -C "$work/source" install deb DESTDIR="$work/of-archive"
+check "both packages are the same, byte for byte" cmp "$work"/dist/*.deb "$work"/source/build/dist/*.deb
+rm -rf "$work/source"
+
+start_node "$work/of-clone/usr/local/bin/skiff"
+check "without its source the program takes records" produce "$address"
+check "and gives them back" has_records "$address"
+stop_node

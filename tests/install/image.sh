@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# The container image without a container engine: its own scripts in a chroot, as its own user, in a network of their own.
+if [[ ${1:-} != inside ]]; then
+  reason=$(unshare --net --mount busybox true 2>&1) || { echo "1..0 # SKIP image: needs root and busybox: $reason"; exit 0; }
+  exec unshare --net "$0" inside
+fi
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+busybox ip link set lo up
+
+must "make image, without a network" quiet_make -C "$root" --old-file build/release/skiff image
+tar -C "$work" -xf "$(built "skiff-*-image-$arch.tar")"
+bytes=$(stat -c %s "$work/skiff.tar")
+check "at most 15 MB above its base: $bytes bytes" test "$bytes" -le 15000000
+
+fresh_container() {
+  rm -rf "$work/root" && mkdir "$work/root"
+  tar -C "$work/root" -xf "$work/base.tar" && tar -C "$work/root" -xf "$work/skiff.tar"
+  echo '127.0.0.1 localhost' >"$work/root/etc/hosts"
+  touch "$work/root/dev/null"
+}
+enter() { # [VARIABLE=VALUE]... COMMAND...; replaces the calling shell
+  # shellcheck disable=SC2016 # for the inner shell
+  exec unshare --mount sh -c 'mount --bind /dev/null "$0/dev/null" && exec chroot --userspec=1000:1000 "$0" /bin/env -i PATH=/usr/bin:/bin "$@"' \
+    "$work/root" "$@" 2>&1
+}
+start() { # NAME [VARIABLE=VALUE]... COMMAND...
+  : >"$work/log"
+  enter "${@:2}" >>"$work/log" &
+  background=($!)
+  check "$1" await 60 grep 'Kafka Server started' "$work/log" || { cat "$work/log"; exit 1; }
+}
+refused() { matches "refused: $1" "$2.*status 1" "$( (enter "${@:3}" timeout 60 /etc/kafka/docker/run); echo "status $?")"; }
+
+fresh_container
+start "it starts without a variable" /etc/kafka/docker/run
+check "it takes records" produce 127.0.0.1:9092
+check "SIGTERM reaches the node" stop_node
+start "it starts again, with HTTP" KAFKA_ADMIN_HTTP_LISTENER=127.0.0.1:9644 /etc/kafka/docker/run
+check "with its records" has_records 127.0.0.1:9092
+is_ready() (enter wget -q -O - http://127.0.0.1:9644/ready)
+check "a health check can ask /ready" await 60 is_ready
+stop_node
+refused "the id of another cluster" 'has the data of cluster' CLUSTER_ID=4L6g3nShT-eMCtK--X86sw
+refused "an id that is none" 'is not 22 letters' CLUSTER_ID=mine
+refused "a wrong value" 'num.partitions=many' KAFKA_NUM_PARTITIONS=many
+
+fresh_container
+kraft=(CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk KAFKA_NODE_ID=7 'KAFKA_LISTENERS=PLAINTEXT://:9093,CONTROLLER://:9094' KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER
+  KAFKA_CONTROLLER_QUORUM_VOTERS=7@localhost:9094 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9093)
+start "Confluent's script starts it" "${kraft[@]}" /etc/confluent/docker/run
+check "with the id that was asked for" grep 'in cluster MkU3OEVBNTcwNTJENDM2Qg' "$work/log"
+check "on the port that was asked for" produce 127.0.0.1:9093
+stop_node
+start "Apache's script starts it on the same volume" "${kraft[@]}" /etc/kafka/docker/run
+check "with the same records" has_records 127.0.0.1:9093
+stop_node
+
+printf 'broker.id = 3\nlog.dir=/tmp/data' >"$work/root/mnt/shared/config/server.properties"
+same "a mounted file, then variables; none of the JVM or of Kubernetes" \
+  $'broker.id = 3\nlog.dir=/tmp/data\na.b_c-d=x=y z\nlisteners=PLAINTEXT://:1' \
+  "$(enter $'KAFKA_A_B__C___D=x=y\nz' KAFKA_LISTENERS=PLAINTEXT://:1 KAFKA_HEAP_OPTS=-Xmx1g KAFKA_PORT=tcp://localhost:9092 \
+    KAFKA_SERVICE_HOST=localhost KAFKA_PORT_9092_TCP_PROTO=tcp /etc/kafka/docker/print-config)"

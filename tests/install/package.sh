@@ -1,0 +1,90 @@
+#!/usr/bin/env bash
+# The Debian package, the unit, the archive and the SysV script, on a host of tests/deploy/hosts.sh.
+hosts=$(dirname "$0")/../deploy/hosts.sh
+[[ ${HOSTS:-} ]] || exec "$hosts" run 1 "$0"
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+
+config=/etc/skiff/server.properties
+apt='DEBIAN_FRONTEND=noninteractive apt-get -y -o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts=/dev/null'
+unit() { host systemctl show --value -p "$1" skiff; }
+serves_without() { [[ $(unit MainPID) != @(0|"$1") && $(unit StatusText) == serving ]]; } # PID
+records_are_there() { check "$1: the records are there" await 60 has_records 127.0.0.1:9092 host; }
+drop_in() { printf '%s\n' '[Service]' "$@" | host 'install -D -m 644 /dev/stdin /run/systemd/system/skiff.service.d/test.conf && systemctl daemon-reload'; }
+
+package=$(built "skiff_*_$arch.deb")
+if command -v lintian >/dev/null; then
+  check "lintian finds nothing" lintian --fail-on error,warning,info --display-info "$package"
+else
+  skip "lintian finds nothing" "lintian is not installed"
+fi
+# An earlier commit of the same release, whose id sorts last.
+release=$(dpkg-deb --field "$package" Version | cut -d+ -f1)
+older=$(cd "$root" && SOURCE_DATE_EPOCH=1700000000 RELEASE=$release COMMIT=fffffff ARCH=$arch TOOL_PREFIX='' SYSROOT='' deploy/package/deb.sh "$skiff" "$work")
+"$hosts" copy 1 "$older" /srv/older.deb
+"$hosts" copy 1 "$package" /srv/newer.deb
+
+# ---- the package and the unit ----------------------------------------------------------------------------------------
+must "apt installs it" host "$apt install /srv/older.deb"
+same "it founds no cluster by itself" "inactive disabled " "$(unit ActiveState) $(unit UnitFileState) $(host ls /var/lib/skiff)"
+must "it starts" host systemctl enable --now skiff
+check "and serves" await 60 serves_without 0
+same "as its own user" skiff "$(host stat -c %U "/proc/$(unit MainPID)")"
+check "it takes records" produce 127.0.0.1:9092 host
+same "systemd finds no fault in the unit" "" "$(host systemd-analyze verify skiff.service 2>&1 | grep skiff)"
+exposure=$(host systemd-analyze security skiff | sed -n 's/.*Overall exposure.*: \([0-9.]*\).*/\1/p')
+matches "its exposure is below 3: $exposure" '^[012]\.' "$exposure"
+
+pid=$(unit MainPID)
+host "echo admin.http.listener=localhost:9644 >>$config"
+must "apt upgrades it" host "$apt install /srv/newer.deb"
+check "which restarts the node" await 60 serves_without "$pid"
+check "with the changed config: HTTP works in the sandbox" await 60 host busybox wget -O - http://127.0.0.1:9644/metrics
+records_are_there "after the upgrade"
+pid=$(unit MainPID)
+host "echo num.partitions=many >>$config"
+check "an upgrade names a wrong setting" shows num.partitions=many host dpkg -i /srv/newer.deb
+same "and leaves the node running" "$pid" "$(unit MainPID)"
+
+host "sed -i '\$c log.dirs=/srv/data' $config; install -d -o skiff /srv/data"
+check "data outside the sandbox fails the start" host '! systemctl restart skiff'
+check "and the journal says what to do" await 60 shows '/srv/data.*ReadWritePaths=' host journalctl
+drop_in ReadWritePaths=/srv/data
+check "which helps" host systemctl restart skiff
+drop_in WatchdogSec=5 LimitCORE=0
+host "sed -i '\$d' $config; systemctl restart skiff"
+for signal in KILL STOP; do
+  pid=$(unit MainPID)
+  host systemctl kill --signal "$signal" skiff
+  check "after SIG$signal systemd starts a new process" await 180 serves_without "$pid"
+done
+check "the second time by the watchdog" shows 'skiff.service: Watchdog timeout' host journalctl
+"$hosts" crash 1
+must "the host crashes and boots" "$hosts" boot 1
+records_are_there "after the boot"
+
+check "apt purges it" host "$apt purge skiff"
+same "no file and no process is left" "" "$(host 'find /etc /usr/bin /usr/lib/systemd /usr/share/doc -name "*skiff*"; pgrep -u skiff')"
+
+# ---- the archive -----------------------------------------------------------------------------------------------------
+must "the archive installs" host "tar -xz -C / --strip-components=1 --no-overwrite-dir && cp $config.example $config &&
+  systemd-sysusers && systemctl daemon-reload && systemctl start skiff" <"$(built "skiff-*-linux-$arch.tar.gz")"
+records_are_there "after the purge"
+check "hardstop ends a node of systemd, too" host 'service skiff hardstop && ! pgrep -u skiff'
+
+# ---- the SysV script -------------------------------------------------------------------------------------------------
+sysv() { host "SYSTEMCTL_SKIP_REDIRECT=1 /etc/init.d/skiff $1" 2>&1; echo "status $?"; }
+same "SysV: status of a stopped node" $'Stopped\nstatus 3' "$(sysv status)"
+matches "SysV: start" 'Running [0-9]+.status 0$' "$(sysv start)"
+running="Running $(host pgrep -u skiff)"$'\nstatus 0'
+same "SysV: status" "$running" "$(sysv status)"
+same "SysV: a second start changes nothing" "$running" "$(sysv start)"
+matches "SysV: restart" '^Stopped.*Running [0-9]+.status 0$' "$(sysv restart)"
+same "SysV: hardstop" $'Stopped\nstatus 0' "$(sysv hardstop)"
+check "SysV: which is no clean stop" host test ! -e /var/lib/skiff/.kafka_cleanshutdown
+sysv start >/dev/null
+records_are_there SysV
+same "SysV: stop" $'Stopped\nstatus 0' "$(sysv stop)"
+check "SysV: which is a clean one" host test -e /var/lib/skiff/.kafka_cleanshutdown
+host "echo 1 >/run/skiff.pid; echo num.partitions=many >>$config"
+same "SysV: another program has the old pid" $'Stopped\nstatus 3' "$(sysv status)"
+matches "SysV: a failed start says why" 'num.partitions=many.*status 1$' "$(sysv start)"
