@@ -2,6 +2,7 @@
 
 #include "broker/admin/http_library.h"
 #include "broker/process/node_dirs.h"
+#include "broker/process/own_address.h"
 #include "broker/process/quorum_config.h"
 #include "broker/process/refuse.h"
 #include "common/io/io.h"
@@ -9,29 +10,7 @@
 #include "common/str.h"
 #include "proto/net/address_limits.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
 #include <stdio.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-/* Binds the address without a port. "" stands for all interfaces. */
-static bool is_bindable_host(const char *host)
-{
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
-    bool is_bindable = false;
-    if (!*host) return true;
-    if (getaddrinfo(host, NULL, &hints, &found) != 0) return false;
-    for (const struct addrinfo *at = found; at && !is_bindable; at = at->ai_next) {
-        int on = 1, fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (fd < 0) continue;
-        (void)setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on);
-        is_bindable = bind(fd, at->ai_addr, at->ai_addrlen) == 0;
-        (void)close(fd);
-    }
-    freeaddrinfo(found);
-    return is_bindable;
-}
 
 /* Checks an address of `listener` against this machine, and against the first `other_count` listeners. */
 static bool check_listener_address(const struct listener_config *listener, const struct listeners *listeners, size_t other_count)
@@ -42,7 +21,7 @@ static bool check_listener_address(const struct listener_config *listener, const
         if (listener->port && listener->port == other->port && has_same_host)
             return refuse_start("%s and %s share port %u: give each its own", other->name, listener->name, listener->port);
     }
-    return is_bindable_host(listener->host) ||
+    return is_own_address(slice_str(listener->host)) ||
            refuse_start("%s: this machine has no address %s (an address that only clients know belongs into advertised.listeners)",
                         listener->name, listener->host);
 }
@@ -77,7 +56,7 @@ static bool check_connection_limits(const struct config *config, struct env *env
     return address_limits_check(env, config->values[key].text, reason) || refuse_start("%s: it %s", config_table[key].name, reason);
 }
 
-bool config_check(struct config *config, const struct logger *logger)
+bool config_check(const struct config *config, const struct logger *logger)
 {
     struct io *io = io_create(logger);
     struct listeners *listeners = mem_alloc(sizeof *listeners);

@@ -6,7 +6,7 @@
 #include "common/config/config.h"
 #include "common/logger.h"
 
-/* Takes a finished config, which is of no use for a start afterwards. False: stderr says what is wrong. */
-NODISCARD bool config_check(struct config *config, const struct logger *logger);
+/* Takes a finished config. False: stderr says what is wrong. */
+NODISCARD bool config_check(const struct config *config, const struct logger *logger);
 
 #endif

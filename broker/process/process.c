@@ -511,7 +511,6 @@ static int start_process(struct process *process)
 {
     process->service = service_manager_create();
     if (resolve_listeners(process)) return 1;
-    service_manager_enter(process->service, SERVICE_RECOVERING);
     find_memory_limit(process);
     process->main_io = io_create(&process->logger);
     process->controller_io = io_create(&process->logger);

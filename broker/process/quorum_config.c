@@ -1,35 +1,11 @@
 #include "broker/process/quorum_config.h"
 
+#include "broker/process/own_address.h"
 #include "broker/process/refuse.h"
 #include "common/str.h"
 
 #include <dirent.h>
-#include <netdb.h>
 #include <stdio.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-/* Whether the address is this machine's: no other can be bound. */
-static bool can_bind(const struct addrinfo *address)
-{
-    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool is_own = fd >= 0 && bind(fd, address->ai_addr, address->ai_addrlen) == 0;
-    if (fd >= 0) (void)close(fd);
-    return is_own;
-}
-
-static bool is_this_machine(struct slice host)
-{
-    char name[HOST_MAX + 1];
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
-    bool is_own = false;
-    (void)snprintf(name, sizeof name, "%.*s", SLICE_ARG(host));
-    if (host.n == 0) return true;
-    if (getaddrinfo(name, NULL, &hints, &found) != 0) return false;
-    for (const struct addrinfo *at = found; at && !is_own; at = at->ai_next) is_own = can_bind(at);
-    freeaddrinfo(found);
-    return is_own;
-}
 
 /* NULL for a node that is only a broker. */
 static const struct listener_config *find_own_controller(const struct listeners *listeners)
@@ -44,7 +20,7 @@ static bool is_own_seed(struct slice seed, const struct listener_config *own)
     struct slice host;
     uint16_t port = 0;
     if (!own || !str_parse_host_port(seed, &host, &port)) return false;
-    return (port == own->advertised_port && slice_equal_str(host, own->advertised_host)) || (port == own->port && is_this_machine(host));
+    return (port == own->advertised_port && slice_equal_str(host, own->advertised_host)) || (port == own->port && is_own_address(host));
 }
 
 /* The first seed that is not this node's own controller; null if there is none, or the seeds do not count. */

@@ -72,10 +72,8 @@ static bool notify_manager(struct service_manager *manager, const char *text)
 
 static void notify_status(struct service_manager *manager)
 {
-    static const char *const phases[] = {[SERVICE_SEEKING] = "not serving: looking for the controllers",
-                                         [SERVICE_RECOVERING] = "not serving: recovering the logs",
-                                         [SERVICE_RUNNING] = "serving",
-                                         [SERVICE_STOPPING] = "stopping"};
+    static const char *const phases[] = {
+        [SERVICE_RECOVERING] = "not serving: recovering the logs", [SERVICE_RUNNING] = "serving", [SERVICE_STOPPING] = "stopping"};
     char status[STATUS_MAX];
     if (manager->phase == SERVICE_RUNNING && !manager->is_serving)
         (void)snprintf(status, sizeof status, "STATUS=not serving: %s", manager->reason);
@@ -87,8 +85,7 @@ static void notify_status(struct service_manager *manager)
 static bool is_start_over(const struct service_manager *manager, int64_t now_us)
 {
     bool has_waited = now_us - manager->phase_began_us >= (int64_t)SERVICE_PEERS_WAIT_MS * 1000;
-    if (manager->phase == SERVICE_RUNNING) return manager->is_serving || has_waited;
-    return manager->phase == SERVICE_SEEKING && has_waited;
+    return manager->phase == SERVICE_RUNNING && (manager->is_serving || has_waited);
 }
 
 /* A stopping node ends its loops on purpose. The manager has a time limit of its own for that. */
@@ -188,7 +185,7 @@ struct service_manager *service_manager_create(void)
     const char *name = getenv("NOTIFY_SOCKET");
     if (!name || !*name) return NULL;
     struct service_manager *manager = mem_alloc(sizeof *manager);
-    *manager = (struct service_manager){.logger = io_stderr_logger(LOG_INFO), .phase_began_us = service_clock_us(), .reason = "starting"};
+    *manager = (struct service_manager){.logger = io_stderr_logger(LOG_INFO), .reason = "starting"};
     if (!open_notify_socket(manager, name)) {
         log_line(&manager->logger, LOG_WARN, "server", "NOTIFY_SOCKET=%s cannot be used: %s: no service manager hears from this node", name,
                  strerror(errno));

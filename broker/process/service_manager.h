@@ -8,7 +8,7 @@
  * WATCHDOG=1: every running loop has had a turn since the last such message. It does not depend on the quorum, since restarting this node
  * would not bring the others back.
  *
- * A thread of its own sends the messages, because the main thread has no loop yet while it looks for controllers or recovers logs. The
+ * A thread of its own sends the messages, so that the log can name a loop that stands still, whichever it is. The
  * functions are for the main thread, and do nothing with a NULL manager. */
 #ifndef SKIFF_BROKER_PROCESS_SERVICE_MANAGER_H
 #define SKIFF_BROKER_PROCESS_SERVICE_MANAGER_H
@@ -19,7 +19,6 @@
 #define SERVICE_REASON_MAX    256
 
 enum service_phase {
-    SERVICE_SEEKING,    /* asks controller.quorum.bootstrap.servers for the controllers */
     SERVICE_RECOVERING, /* reads its own disks, for as long as that takes */
     SERVICE_RUNNING,
     SERVICE_STOPPING,
@@ -29,7 +28,7 @@ struct service_manager;
 /* Called on the thread of a loop. False: `reason` says why the node does not serve. */
 typedef bool service_serves_fn(void *user, char reason[static SERVICE_REASON_MAX]);
 
-/* NULL if no service manager listens. Begins in SERVICE_SEEKING. */
+/* NULL if no service manager listens. Begins in SERVICE_RECOVERING. */
 struct service_manager *service_manager_create(void);
 void service_manager_enter(struct service_manager *manager, enum service_phase phase);
 /* Call it just before the loop of `env` starts to run. One of the loops has a `serves`, the other one NULL. */

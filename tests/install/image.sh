@@ -26,6 +26,7 @@ enter() { # [VARIABLE=VALUE]... COMMAND...; replaces the calling shell
 start() { # NAME [VARIABLE=VALUE]... COMMAND...
   : >"$work/log"
   enter "${@:2}" >>"$work/log" &
+  # shellcheck disable=SC2034 # for lib.sh
   background=($!)
   check "$1" await 60 grep 'Kafka Server started' "$work/log" || { cat "$work/log"; exit 1; }
 }
