@@ -1,0 +1,21 @@
+---
+# meta/argument_specs.yml describes these. skiff_node_id has no default: an id must not change with the order of the inventory.
+skiff_roles: [broker, controller]
+skiff_rack: ""
+skiff_host: ""
+skiff_listeners:
+  - {name: PLAINTEXT, bind: ":9092"}
+skiff_controller_listener: {name: CONTROLLER, bind: ":9093"}
+skiff_http_listener: 127.0.0.1:9644
+skiff_data_dirs: [/var/lib/skiff]
+skiff_settings: {}
+skiff_memory_max: infinity
+
+skiff_binary: "{{ role_path }}/../../../../build/release/skiff"
+skiff_package: ""
+skiff_tool_binary: ""
+
+skiff_topics: []
+skiff_wait_seconds: 600
+skiff_drain_throttle: ""
+skiff_purge_data: false

@@ -1,0 +1,84 @@
+---
+argument_specs:
+  main:
+    short_description: Check the settings of a node, and install and start it if it does not run
+    options: &options
+      skiff_node_id:
+        description: The node's id, unique in the cluster. It never changes.
+        type: int
+        required: true
+      skiff_roles:
+        description: Brokers keep records, controllers keep the metadata.
+        type: list
+        elements: str
+        choices: [broker, controller]
+      skiff_rack:
+        description: The replicas of a partition are spread over racks.
+        type: str
+      skiff_host:
+        description: The name or address under which clients and nodes reach this host. If empty, ansible_host or the inventory name.
+        type: str
+      skiff_listeners:
+        description: The listeners of a broker. Other brokers and the playbooks use the first.
+        type: list
+        elements: dict
+        options: &listener
+          name: {description: The name of the listener., type: str, required: true}
+          bind: {description: "ADDRESS:PORT, or :PORT for all addresses.", type: str, required: true}
+          advertise: {description: "HOST:PORT to connect to. By default skiff_host and the port of bind.", type: str}
+      skiff_controller_listener:
+        description: The listener of a controller.
+        type: dict
+        options: *listener
+      skiff_http_listener:
+        description: ADDRESS:PORT of /ready and /metrics. The playbooks need it.
+        type: str
+      skiff_data_dirs:
+        description: Directories that only Skiff uses, one for each disk. The first also holds the metadata.
+        type: list
+        elements: str
+      skiff_settings:
+        description: Any other lines of server.properties, by Kafka's names.
+        type: dict
+      skiff_memory_max:
+        description: The service's MemoryMax, such as 512M, 4G or 50%. The page cache counts.
+        type: str
+      skiff_binary:
+        description: The program to install, a file on the control machine.
+        type: str
+      skiff_package:
+        description: A .deb on the control machine, installed instead of skiff_binary.
+        type: str
+      skiff_tool_binary:
+        description: A current program that checks settings and asks the cluster. Only needed to install 0.1.0, which can do neither.
+        type: str
+      skiff_topics:
+        description: Topics to create or to change. Other topics and other settings stay as they are.
+        type: list
+        elements: dict
+        options:
+          name: {description: The name of the topic., type: str, required: true}
+          partitions: {description: It can only grow. By default num.partitions., type: int}
+          replication_factor: {description: For a new topic; an existing one with fewer replicas is an error. By default default.replication.factor., type: int}
+          settings: {description: Settings of the topic., type: dict}
+      skiff_wait_seconds:
+        description: The least time to wait for a node to get ready, and for all replicas to be in sync.
+        type: int
+      skiff_drain_throttle:
+        description: Bytes a second for drain.yml, such as 50M. If empty, the default of `skiff node drain`.
+        type: str
+      skiff_purge_data:
+        description: Whether uninstall.yml also deletes the records and the user.
+        type: bool
+  join:
+    short_description: Add a node to a running cluster, or replace one
+    options: *options
+  request_restart:
+    short_description: Mark a node for a rolling restart
+    options: *options
+  drain:
+    short_description: Move all replicas off a node and remove it from the cluster
+    options: *options
+  uninstall:
+    short_description: Remove Skiff from a host
+    options: *options

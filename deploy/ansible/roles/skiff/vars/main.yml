@@ -1,0 +1,49 @@
+---
+skiff_config_path: /etc/skiff/server.properties
+skiff_unit_path: /etc/systemd/system/skiff.service
+skiff_drop_in_path: /etc/systemd/system/skiff.service.d/ansible.conf
+
+# The stage holds the program that is to be installed, so that it can check the settings while the old one runs.
+skiff_stage: /usr/local/lib/skiff
+skiff_staged_program: "{{ skiff_stage }}/usr/bin/skiff"
+skiff_tool: "{{ skiff_stage ~ '/tool' if skiff_tool_binary else skiff_staged_program }}"
+skiff_package_checksum_path: "{{ skiff_stage }}/installed-package.sha1"
+
+# Marks let a later run go on where one stopped. The first two are in /run because a reboot also restarts the node.
+skiff_marks:
+  changing: /run/skiff-changing
+  restart: /run/skiff-restart-requested
+  drained: /etc/skiff/drained
+
+# A library of the program, and the Debian package that has or provides it.
+skiff_libraries:
+  libuv.so.1: libuv1
+  libssl.so.3: libssl3
+  libzstd.so.1: libzstd1
+  liblz4.so.1: liblz4-1
+  libz.so.1: zlib1g
+  libsnappy.so.1: libsnappy1v5
+  libprotobuf-c.so.1: libprotobuf-c1
+  libmicrohttpd.so.12: libmicrohttpd12
+
+# Settings that the role writes from its own variables.
+skiff_reserved_settings:
+  [node.id, broker.id, process.roles, broker.rack, listeners, advertised.listeners, listener.security.protocol.map, inter.broker.listener.name,
+   controller.listener.names, controller.quorum.voters, admin.http.listener, log.dirs, log.dir]
+
+skiff_absent_states: [down, unreachable, unregistered]
+skiff_poll_seconds: 2
+skiff_polls: "{{ skiff_wait_seconds | int // skiff_poll_seconds + 1 }}"
+
+skiff_self: "{{ skiff_nodes | selectattr('name', '==', inventory_hostname) | first }}"
+skiff_brokers: "{{ skiff_nodes | selectattr('roles', 'contains', 'broker') }}"
+skiff_controllers: "{{ skiff_nodes | selectattr('roles', 'contains', 'controller') }}"
+skiff_other_brokers: "{{ skiff_brokers | rejectattr('name', '==', inventory_hostname) | map(attribute='address') | join(',') }}"
+# The address that the node has now comes last: it is the only one that answers when the inventory changes all ports.
+skiff_bootstrap: "{{ (skiff_brokers | map(attribute='address') + skiff_found.addresses) | unique | join(',') }}"
+skiff_directories: "{{ skiff_data_dirs + [skiff_settings.get('metadata.log.dir')] | select }}"
+
+# Read from the results of tasks.
+skiff_version: "{{ skiff_validation.stdout | default('') | regex_search('[0-9][^ \n]*') }}"
+skiff_problems: "{{ lookup('ansible.builtin.template', 'problems.j2') | default('', true) | trim }}"
+skiff_member: "{{ (skiff_listing.stdout | from_json).nodes | selectattr('id', '==', skiff_self.id) | first | default({}) }}"
