@@ -17,6 +17,7 @@
 #
 # A host is a systemd-nspawn container. Its disk is an overlay in memory over this machine's root file system, so it has the same
 # packages and changes nothing here. The mounts and the network are in namespaces of this script, with no route to the outside.
+# Install no package on this machine while hosts run: they would see the half-done work.
 set -euo pipefail
 
 usage() { sed -n '2,15s/^# \{0,1\}//p' "$0" >&2; exit 2; }
