@@ -18,6 +18,7 @@ if [[ $(pkg-config --variable=systemdsystemunitdir systemd 2>/dev/null) == /lib/
 fi
 rm "$docs/LICENSE"
 install -m 644 deploy/package/debian/copyright "$docs"
+install -D -m 644 deploy/package/debian/lintian-overrides "$tree/usr/share/lintian/overrides/skiff"
 install -D -t "$tree/DEBIAN" deploy/package/debian/{postinst,prerm,postrm}
 cp deploy/package/debian/control "$stage/debian"
 tee "$docs/changelog" >"$stage/debian/changelog" <<END
