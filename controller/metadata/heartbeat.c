@@ -6,6 +6,7 @@
 
 #define DIAL_BACKOFF_FIRST_US 5000
 #define DIAL_BACKOFF_MAX_US   1000000
+#define RECONNECT_US          500000   /* a shorter break needs no explanation */
 #define TIMEOUT_ONLY_US       60000000 /* after a wrong fence */
 
 void heartbeats_init(struct heartbeats *heartbeats, int64_t timeout_us)
@@ -44,6 +45,7 @@ static struct session *begin_session(struct heartbeats *heartbeats, const struct
     *session = (struct session){.broker_id = broker->id,
                                 .epoch = broker->epoch,
                                 .contact_us = now_us,
+                                .closed_us = now_us,
                                 .dial_at_us = now_us,
                                 .timeout_only_until_us = session->timeout_only_until_us};
     return session;
@@ -85,7 +87,7 @@ int32_t heartbeats_on_closed(struct heartbeats *heartbeats, uint64_t connection,
     MAP_FOR_EACH (&heartbeats->sessions, struct session, session) {
         if (session->connection != connection) continue;
         session->connection = NO_CONNECTION;
-        session->dial_at_us = now_us;
+        session->closed_us = session->dial_at_us = now_us;
         session->dial_backoff_us = 0;
         return session->broker_id;
     }
@@ -158,7 +160,7 @@ void heartbeats_explain(const struct heartbeats *heartbeats, const struct image 
     MAP_FOR_EACH (&heartbeats->sessions, struct session, session) {
         if (session->connection != NO_CONNECTION || is_session_over(heartbeats, session, log->now_us)) continue;
         const struct image_broker *broker = image_broker_get(image, session->broker_id);
-        if (!broker || broker->fenced) continue;
+        if (!broker || broker->fenced || log->now_us - session->closed_us < RECONNECT_US) continue;
         refusal_log_write(
             log, REFUSAL_FENCING,
             "broker %d (epoch %lld) has no connection to this controller, but is fenced only after %lld ms of silence: %s:%u %s",

@@ -29,6 +29,7 @@ struct session {
     int64_t epoch;       /* broker epoch */
     uint64_t connection; /* the current one; NO_CONNECTION */
     int64_t contact_us;  /* last heard */
+    int64_t closed_us;   /* since when the connection is missing */
     int64_t dial_at_us;  /* the next dial while the connection is missing */
     int64_t dial_backoff_us;
     int64_t timeout_only_until_us;

@@ -289,6 +289,30 @@ START_TEST(a_second_process_with_the_same_id_is_explained)
 }
 END_TEST
 
+START_TEST(a_refused_vote_is_explained)
+{
+    struct controllers cluster;
+    struct model_broker *broker = begin_listening(&cluster);
+    sim_net_block(cluster.sim, cluster.brokers[controllers_leader(&cluster)].host.node, broker->host.node);
+    sim_run_for(cluster.sim, 8 * SIM_SECOND);
+    ck_assert_uint_gt(count_lines("does not get the vote of this one: "), 0);
+    controllers_end(&cluster);
+}
+END_TEST
+
+START_TEST(short_breaks_of_a_connection_do_not_add_up_to_a_long_one)
+{
+    struct controllers cluster;
+    struct model_broker *broker = begin_listening(&cluster);
+    for (int i = 0; i < 3; i++) {
+        sim_net_cut(cluster.sim, broker->host.node, NULL);
+        sim_run_for(cluster.sim, 3 * SIM_SECOND);
+    }
+    ck_assert_uint_eq(count_lines("has no connection"), 0);
+    controllers_end(&cluster);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -304,6 +328,8 @@ int main(void)
         TEST(a_fence_that_waits_for_the_timeout_is_explained),
         TEST(a_shutdown_that_waits_for_another_broker_is_explained),
         TEST(a_second_process_with_the_same_id_is_explained),
+        TEST(a_refused_vote_is_explained),
+        TEST(short_breaks_of_a_connection_do_not_add_up_to_a_long_one),
     };
     return check_main("controller_news", tests, COUNT_OF(tests), NULL, NULL);
 }
