@@ -289,8 +289,12 @@ void disks_measure(const struct disks *disks, struct metrics *metrics)
 {
     size_t offline = 0, full = 0;
     for (size_t i = 0; i < disks->dir_count; i++) {
-        offline += !disks->dirs[i]->is_online;
-        full += disks->dirs[i]->is_online && disks->dirs[i]->space.is_full;
+        const struct log_dir *dir = disks->dirs[i];
+        offline += !dir->is_online;
+        full += dir->is_online && dir->space.is_full;
+        if (!dir->is_online || dir->space.total_bytes == 0) continue;
+        metrics_put_one(metrics, METRIC_DIR_FREE_BYTES, dir->path, (double)dir->space.free_bytes);
+        metrics_put_one(metrics, METRIC_DIR_SIZE_BYTES, dir->path, (double)dir->space.total_bytes);
     }
     metrics_put(metrics, METRIC_FULL_DIRS, (double)full);
     metrics_put(metrics, METRIC_OFFLINE_DIRS, (double)offline);

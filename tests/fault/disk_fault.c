@@ -2,7 +2,7 @@
  *
  * The file named by $SKIFF_FAULT holds one line, or nothing: "CALL ERRNO-NUMBER PART-OF-PATH", e.g. "pwritev 28 /orders-0/".
  * While it says so, that call on a file whose path contains the part fails with that error, or with -1 does not return.  Read
- * anew at each call, so a test switches the fault on and off from outside.
+ * anew at each call, so a test switches the fault on and off from outside. Below -1, -N delays the call by N milliseconds.
  *
  * The file named by $SKIFF_CLOCK holds the seconds by which the wall clock is ahead. */
 #include <dlfcn.h>
@@ -38,8 +38,10 @@ static int read_plan(const char *call, int fd)
 static int planned_error(const char *call, int fd)
 {
     int error;
-    while ((error = read_plan(call, fd)) < 0) (void)usleep(10000);
-    return error;
+    while ((error = read_plan(call, fd)) == -1) (void)usleep(10000);
+    if (error >= 0) return error;
+    (void)usleep((useconds_t)-error * 1000);
+    return 0;
 }
 
 static int sync_with(const char *call, int fd)

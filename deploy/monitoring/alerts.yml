@@ -1,0 +1,123 @@
+# Alert rules for Prometheus. Each cluster is one scrape job whose name begins with "skiff" (prometheus.yml).
+# critical: clients are affected or records are at risk now. warning: it can wait for the morning.
+groups:
+  - name: skiff
+    rules:
+      - alert: SkiffNoActiveController
+        expr: count by (job) (up{job=~"skiff.*"}) unless sum by (job) (skiff_active_controller) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has no active controller: no failed leader is replaced."
+          runbook: docs/RUNBOOK.md#skiffnoactivecontroller
+
+      - alert: SkiffPartitionsOffline
+        expr: max by (job) (skiff_offline_partitions) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partitions of {{ $labels.job }} without a leader: {{ $value }}. They can be neither read nor written."
+          runbook: docs/RUNBOOK.md#skiffpartitionsoffline
+
+      - alert: SkiffUnderMinIsr
+        expr: sum by (job) (skiff_under_min_isr_partitions) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partitions of {{ $labels.job }} that refuse acks=all for lack of replicas: {{ $value }}."
+          runbook: docs/RUNBOOK.md#skiffunderminisr
+
+      - alert: SkiffUncleanElection
+        expr: sum by (job) (increase(skiff_unclean_leader_elections_total[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has elected a replica that was not in sync. Acknowledged records may be lost."
+          runbook: docs/RUNBOOK.md#skiffuncleanelection
+
+      - alert: SkiffDiskFailed
+        expr: skiff_offline_log_dirs > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} has failed."
+          runbook: docs/RUNBOOK.md#skiffdiskfailed
+
+      - alert: SkiffDiskFull
+        expr: skiff_full_log_dirs > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} is full and takes no records."
+          runbook: docs/RUNBOOK.md#skiffdiskfull
+
+      - alert: SkiffNodeDown
+        expr: up{job=~"skiff.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer."
+          runbook: docs/RUNBOOK.md#skiffnodedown
+
+      - alert: SkiffBrokerFenced
+        expr: max by (job) (skiff_fenced_brokers) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Brokers of {{ $labels.job }} that are registered but do not serve: {{ $value }}."
+          runbook: docs/RUNBOOK.md#skiffbrokerfenced
+
+      - alert: SkiffUnderReplicated
+        expr: sum by (job) (skiff_under_replicated_partitions) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Partitions of {{ $labels.job }} with a replica that is not in sync: {{ $value }}."
+          runbook: docs/RUNBOOK.md#skiffunderreplicated
+
+      - alert: SkiffDiskFilling
+        expr: skiff_log_dir_free_bytes / skiff_log_dir_size_bytes < 0.2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.dir }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} of its space left."
+          runbook: docs/RUNBOOK.md#skiffdiskfilling
+
+      - alert: SkiffDiskSlow
+        expr: rate(skiff_flush_seconds_sum[5m]) / rate(skiff_flush_seconds_count[5m]) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A flush on {{ $labels.instance }} takes {{ $value | humanizeDuration }} on average."
+          runbook: docs/RUNBOOK.md#skiffdiskslow
+
+      - alert: SkiffOutOfFiles
+        expr: process_open_fds{job=~"skiff.*"} / process_max_fds > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
+          runbook: docs/RUNBOOK.md#skiffoutoffiles
+
+      - alert: SkiffGroupLag
+        # Not skiff_group_lag, which lacks the partitions that have no replica on the coordinator.
+        expr: sum by (job, group, topic) (max by (job, topic, partition) (skiff_partition_high_watermark) - on (job, topic, partition) group_right () max by (job, group, topic, partition) (skiff_group_committed_offset)) > 100000
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value | humanize }} records behind in {{ $labels.topic }}."
+          runbook: docs/RUNBOOK.md#skiffgrouplag
+
+      - alert: SkiffFewVoters
+        expr: max by (job) (skiff_raft_voters) < 3 and count by (job) (up{job=~"skiff.*"}) >= 3
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The quorum of {{ $labels.job }} stops if one voter fails. Voters: {{ $value }}."
+          runbook: docs/RUNBOOK.md#skifffewvoters
+
+      - alert: SkiffMixedVersions
+        expr: count by (job) (count by (job, version) (skiff_build_info)) > 1
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes of {{ $labels.job }} run {{ $value }} different versions."
+          runbook: docs/RUNBOOK.md#skiffmixedversions

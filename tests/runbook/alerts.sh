@@ -1,0 +1,237 @@
+#!/usr/bin/env bash
+# For each alert: causes the trouble, sees the alert fire in a real Prometheus, runs the steps of its page, and sees all alerts end.
+#
+#   tests/runbook/alerts.sh [ALERT]...
+. "$(dirname "${BASH_SOURCE[0]}")/../fault/volumes.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+need python3 curl jq kcat prlimit ss
+
+# ---- Prometheus ------------------------------------------------------------------------------------------------------
+# Debian's packages are only unpacked, because installing them would start a service. Newer releases have promtool in a package of its own.
+find_prometheus() {
+  local folder=$root/build/prometheus program
+  PATH=$PATH:$folder/usr/bin
+  for program in prometheus promtool; do
+    command -v "$program" >/dev/null ||
+      (cd "$work" && apt-get download "$program" && dpkg-deb -x "$program"_*.deb "$folder") >"$work/output" 2>&1 ||
+      skip_all "$program is not installed, and apt-get cannot download it: $(tail -n 1 "$work/output")"
+  done
+}
+
+# Runs the files of deploy/monitoring with this cluster's nodes, and with seconds in place of minutes.
+start_prometheus() {
+  local targets
+  targets=$(for i in 0 1 2; do setting_of "$i" admin.http.listener; done | jq -Rnc '[inputs]')
+  sed -E '/^ *for:/d; s/\[[0-9]+m\]/[10s]/g' "$monitoring/alerts.yml" >"$work/alerts.yml"
+  sed "s/15s/1s/; s/targets: .*/targets: $targets/" "$monitoring/prometheus.yml" >"$work/prometheus.yml"
+  prometheus=127.0.0.1:$(unused_port)
+  prometheus --config.file="$work/prometheus.yml" --storage.tsdb.path="$work/samples" --web.listen-address="$prometheus" \
+    >"$work/prometheus.log" 2>&1 &
+  background+=($!)
+}
+holds() { curl -fsS "http://$prometheus/api/v1/query" --data-urlencode "query=$1" | jq -e '.data.result != []'; } # QUERY
+firing() { curl -fsS "http://$prometheus/api/v1/alerts" | jq -r '.data.alerts[] | "\(.labels.alertname): \(.annotations.summary)"'; }
+
+# Like `await`, at a pace that suits Prometheus. Lists the alerts if the time runs out.
+eventually() { # COMMAND...
+  local deadline=$((SECONDS + 90))
+  until "$@"; do
+    ((SECONDS < deadline)) || { firing; return 1; }
+    sleep 0.3
+  done
+}
+fires() { must "$page fires" eventually shows "^$page: .*$1" firing; } # REGEX for the summary
+# All nodes were scraped for longer than the rules' interval after TIME, and no alert fires.
+is_quiet() { holds "count(timestamp(skiff_build_info) > $1 + 2) == 3 unless on () ALERTS" >/dev/null; } # TIME
+
+before_page() { on_node 1; }
+after_page() {
+  must "$page: all alerts have ended" eventually is_quiet "$(date +%s.%N)"
+  must "$page: the first records and offsets are there" await 60 has_orders
+}
+
+# ---- troubles --------------------------------------------------------------------------------------------------------
+fault() { printf '%s' "$2" >"$work/cluster/$1/fault"; } # NODE PLAN (tests/fault/disk_fault.c)
+free_mb() { df -m --output=avail "$TEST_VOLUMES/$1" | tail -n 1; } # NODE
+leave_free() { given fallocate -l "$(($(free_mb "$1") - $2))M" "$TEST_VOLUMES/$1/somebody-elses"; } # NODE MEGABYTES
+produce_megabytes() { head -c "$2M" /dev/zero | tr '\0' x | fold -w 10000 | kcat -b "$bootstrap" -P -t "$1"; } # TOPIC COUNT
+
+# ---- the pages -------------------------------------------------------------------------------------------------------
+page_skiffnoactivecontroller() {
+  given cluster kill 0
+  given cluster kill 2
+  fires "skiff has no"
+  given await 30 shows '"id":0.*"id":2' curl -s "http://$HTTP/ready"
+  step 1 "the connection is refused"
+  for i in 0 2; do on_node "$i" && step 2; done
+  step 3
+}
+
+page_skiffpartitionsoffline() {
+  lose_the_complete_replica offline
+  fires "without a leader: 1\."
+  step 1 "offline-0"
+  find_raft_leader && on_node "$leader"
+  step 2 "offline-0 gets no leader: broker $ahead is"
+  on_node "$ahead"
+  step 3
+  same "$page: no record is lost" 15 "$(consume offline | wc -l)"
+}
+
+page_skiffunderminisr() {
+  create_topic pairs --partitions 3 --replication-factor 2
+  given cluster kill 1
+  fires "replicas: [1-9]"
+  step 1 "pairs-"
+  step 3
+  for i in 0 1 2; do check "$page: partition $i takes records without the node" produce pairs 10 -p "$i"; done
+  step 2
+  step 4 "min.insync.replicas"
+}
+
+page_skiffuncleanelection() {
+  lose_the_complete_replica unclean
+  given eventually holds 'skiff_offline_partitions > 0'
+  given admin topic apply unclean unclean.leader.election.enable=true
+  fires "skiff has elected"
+  find_raft_leader && on_node "$leader"
+  given await 30 shows "was not in sync" node_log "$leader"
+  step 1 "unclean-0 \(broker $behind\)"
+  step 2 "unclean.leader.election.enable"
+  on_node "$ahead"
+  DATA=$(dirname "$(find "$TEST_VOLUMES/$ahead" -name unclean-0)") PARTITION=0 SAVED=$work/saved step 3
+  step 4
+  same "$page: the topic has the records of the elected replica" 10 "$(consume unclean | wc -l)"
+  check "$page: the copy has more" test "$(cat "$work"/saved/unclean-0/*.log | wc -c)" -gt "$(cat "$TEST_VOLUMES/$ahead"/*/unclean-0/*.log | wc -c)"
+}
+
+page_skiffdiskfailed() {
+  create_topic spread --partitions 8
+  fault 1 "fdatasync 5 /second/"
+  given produce spread 1000 -X sticky.partitioning.linger.ms=0
+  fires "$HTTP"
+  step 1 "second is offline"
+  fault 1 ""
+  step 2
+}
+
+page_skiffdiskfull() {
+  create_topic bulky segment.bytes=1048576 --partitions 1
+  given produce_megabytes bulky 80
+  leave_free 1 5
+  fires "$HTTP"
+  step 1 'topic="bulky"'
+  BYTES=2000000 step 2
+  step 3
+  after_page
+  relieve_volume 1
+}
+
+page_skiffnodedown() {
+  given cluster kill 1
+  fires "$HTTP of skiff"
+  step 1 "down|unreachable"
+  step 2 INFO
+  step 3
+}
+
+page_skiffbrokerfenced() {
+  given cluster pause 1
+  fires "do not serve: 1\."
+  step 1 down
+  find_raft_leader && on_node "$leader"
+  step 2 "broker 1 is fenced: it has sent no heartbeat"
+  on_node 1
+  step 3
+}
+
+page_skiffunderreplicated() {
+  given cluster stop 1
+  fires "not in sync: [1-9]"
+  step 1 "orders-0 lacks \[1\]"
+  step 2 INFO
+  step 3
+}
+
+page_skiffdiskfilling() {
+  create_topic growing segment.bytes=1048576 --partitions 1
+  given produce_megabytes growing 40
+  leave_free 1 35
+  fires "$DATA on $HTTP has 1[0-9.]+%"
+  step 1 'topic="growing"'
+  MILLISECONDS=1000 step 2
+  after_page
+  relieve_volume 1
+}
+
+page_skiffdiskslow() {
+  client_start "$bootstrap" slow --rate 100 --lines 100
+  given ask await-acks
+  fault 1 "fdatasync -500 /slow-"
+  fires "$HTTP takes [0-9.]+m?s"
+  step 1 skiff_flush_seconds_count
+  step 2
+  check "$page: the other nodes take records" ask await-acks
+  fault 1 ""
+  step 3
+  check "$page: nothing is lost, doubled or reordered" client_finish
+}
+
+page_skiffoutoffiles() {
+  local files=("/proc/$(node_pid 1)/fd"/*)
+  given prlimit --pid "$(node_pid 1)" --nofile=$((${#files[@]} * 9 / 8)):
+  fires "$HTTP uses [0-9.]+%"
+  step 1 "[0-9]+ 127.0.0.1"
+  FILES=$(ulimit -Hn) step 2
+}
+
+page_skiffgrouplag() {
+  export GROUP=reports
+  create_topic clicks --partitions 1 --replication-factor 2
+  given produce clicks 150001
+  given "$tools/admin" "$bootstrap" commit reports clicks 1
+  fires "reports is 150k records behind in clicks"
+  step 1 150000
+  step 3 150001
+}
+
+page_skifffewvoters() {
+  given admin quorum remove 1
+  fires "Voters: 2\."
+  step 1 "1 +learner"
+  step 2
+}
+
+page_skiffmixedversions() {
+  find_previous_release || return
+  # The previous release can only be part of a cluster that it has founded.
+  given cluster stop
+  for i in 0 1 2; do rm -r "${TEST_VOLUMES:?}/$i"/* && install_on "$i" "$released"; done
+  given cluster start --wait
+  create_orders
+  for i in 0 2; do install_on "$i" "$tools/skiff" && given cluster restart "$i" --wait; done
+  fires "run 2 different"
+  step 1 " 0\.1\.0 "
+  PACKAGE=$tools/skiff step 2
+}
+
+find_prometheus
+check "promtool accepts the config and its rules" promtool check config "$monitoring/prometheus.yml"
+check "the rules wait, and keep clusters apart" promtool test rules "$here/timing.yml"
+
+configure_nodes 3
+for i in 0 1 2; do
+  given give_volume "$i" 200m
+  set_setting "$i" log.dirs "$TEST_VOLUMES/$i/data,$TEST_VOLUMES/$i/second"
+done
+given cluster start --wait
+start_prometheus
+create_orders
+must "a sound cluster has no alert" eventually is_quiet "$(date +%s.%N)"
+has_data() { produce traffic 100 && "$here/queries.py" data "$monitoring" "$prometheus"; }
+check "every query of the dashboard has data" eventually has_data
+tail -n 1 "$work/output" | sed 's/^/# /'
+
+run_pages Alerts "$@"
+kill "${background[@]}" && wait "${background[@]}"
+background=()
