@@ -16,15 +16,6 @@ struct test {
 #define TEST_LOOP(name, first, end) ((struct test){name, first, end})
 #define COUNT_OF(array)             (sizeof(array) / sizeof *(array))
 
-static inline int run_suite(Suite *suite)
-{
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed ? 1 : 0;
-}
-
 /* Runs the tests and returns the exit status. `setup` and `teardown` run around each test, and may be NULL. */
 static inline int check_main(const char *name, const struct test *tests, size_t count, SFun setup, SFun teardown)
 {
@@ -36,7 +27,11 @@ static inline int check_main(const char *name, const struct test *tests, size_t 
         tcase_add_loop_test(tcase, tests[i].body, tests[i].first, tests[i].end);
         suite_add_tcase(suite, tcase);
     }
-    return run_suite(suite);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed ? 1 : 0;
 }
 
 #endif
