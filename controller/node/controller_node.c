@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/mem.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/notes.h"
 #include "controller/metadata/snapshot.h"
 #include "controller/node/controller_internal.h"
 
@@ -159,6 +160,12 @@ static void on_cluster(void *user, struct uuid cluster_id, struct uuid directory
     node->cluster_id = cluster_id;
 }
 
+static bool is_node_removed(void *user, int32_t node_id)
+{
+    const struct controller_node *node = user;
+    return note_of_broker(&node->image, node_id, NOTE_REMOVED) != NULL;
+}
+
 static void on_raft_failed(void *user, enum err err, const char *reason, int64_t now_us)
 {
     (void)err, (void)now_us;
@@ -220,6 +227,7 @@ static enum err open_raft(struct controller_node *node)
         .load_snapshot = on_load_snapshot,
         .leader = on_leader,
         .cluster = on_cluster,
+        .is_removed = is_node_removed,
         .failed = on_raft_failed,
     };
     return raft_node_create(node->env, &node->config.raft, &callbacks, &node->raft);

@@ -83,6 +83,8 @@ struct raft_node_callbacks {
     void (*leader)(void *user, const struct raft_node_leader *leader, int64_t now_us);
     /* The cluster's id is known. Called once per start. */
     void (*cluster)(void *user, struct uuid cluster_id, struct uuid directory_id, int64_t now_us);
+    /* Optional. Whether an operator has removed this node from the cluster. Then only an operator gives it a vote. */
+    bool (*is_removed)(void *user, int32_t node_id);
     /* The disk has failed, or has lost what it confirmed. No callback follows; destroy the node. */
     void (*failed)(void *user, enum err err, const char *reason, int64_t now_us);
 };

@@ -53,6 +53,7 @@ static struct raft_voters find_aspirants(const struct raft_node *node, bool must
     (void)raft_peers_status(node->raft, peers, count);
     for (size_t i = 0; i < count && voters->count + found.count < VOTERS_MAX; i++) {
         const struct raft_card *card = raft_node_card(node, peers[i].member);
+        if (must_want_vote && node->callbacks.is_removed && node->callbacks.is_removed(node->callbacks.user, peers[i].member.id)) continue;
         if (card && (card->wants_vote || !must_want_vote) && !raft_voters_find(voters, peers[i].member.id))
             raft_voters_put(&found, peers[i].member);
     }

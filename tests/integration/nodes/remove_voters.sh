@@ -11,7 +11,10 @@ find_raft_leader
 must "the active controller is removed" node remove "$leader"
 has_ended() { ! "$probe" versions "$(address_of "$1")"; }
 check "and ends" await 60 has_ended "$leader"
-check "without its vote" listed "$leader not in n and len(n) == 4"
+is_refused_twice() { (($(node_log "$leader" | grep -c "refuses this broker") >= 2)); }
+must "a service manager starts it again" cluster restart "$leader"
+check "it is refused again" await 60 is_refused_twice
+check "and has not taken its vote back" listed "$leader not in n and len(n) == 4"
 
 dead=$(((leader + 1) % 5))
 must "another voter dies" cluster kill "$dead"
