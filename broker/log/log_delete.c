@@ -235,6 +235,7 @@ void plog_delete(struct plog *log, struct plog_op *op)
     ASSERT(op->done != NULL && !log->is_deleted);
     const char *log_dir = log->log_dir;
     log->is_deleted = true;
+    log->has_directory |= log->has_made_directory;
     if (log->epochs_write) log->epochs_write->replace.is_cancelled = true;
     tail_truncate(&log->tail, INT64_MIN);
     struct deletion *deletion = mem_alloc(sizeof *deletion);

@@ -78,7 +78,8 @@ struct plog {
     /* -- durability -- */
     struct file_set unsynced, flushing;
     bool is_flushing;
-    bool has_directory;
+    bool has_directory;                /* with partition.metadata in it */
+    bool has_made_directory;           /* perhaps without: the disk was full. A deletion must remove it all the same. */
     bool is_metadata_dirty;            /* partition.metadata exists, but may not be durable */
     int64_t recovery_claimed;          /* largest recovery point or high watermark that may be in a checkpoint file */
     bool has_limit;                    /* RECOVERY_LIMIT_FILE exists */

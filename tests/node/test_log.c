@@ -594,6 +594,29 @@ START_TEST(segment_jitter_ends_a_segment_before_its_time)
 }
 END_TEST
 
+static void expect_no_entry(void *context, const char *name, bool is_directory)
+{
+    (void)context, (void)is_directory;
+    ck_abort_msg("%s is left", name);
+}
+
+/* If the partition came back in another log directory, the next start would find it twice, and might keep the empty one. */
+START_TEST(a_directory_that_a_full_disk_left_unfinished_is_deleted)
+{
+    struct bench bench;
+    begin(&bench, 17);
+    struct batch_wish wish = plain(0, 10, 50);
+    sim_disk_set_capacity(bench.host.node, sim_disk_used(bench.host.node));
+    ck_assert_int_eq(bench_append(&bench, &wish), PLOG_FAILED);
+    struct bench_op wait = bench_op_make();
+    plog_delete(bench.log, &wait.op);
+    bench.log = NULL;
+    ck_assert(bench_wait(&bench, &wait) && wait.err == ERR_OK);
+    ck_assert_int_eq(env_list(bench.shared.env, BENCH_DIR, expect_no_entry, NULL), ERR_OK);
+    bench_end(&bench);
+}
+END_TEST
+
 START_TEST(d_resurrect_a_deleted_log_comes_back_empty)
 {
     struct bench bench;
@@ -904,6 +927,7 @@ int main(void)
         TEST(l_clock_a_clock_that_jumps_takes_nothing_from_the_active_segment),
         TEST(l_clock_an_active_segment_that_is_mostly_below_the_log_start_is_closed),
         TEST(segment_jitter_ends_a_segment_before_its_time),
+        TEST(a_directory_that_a_full_disk_left_unfinished_is_deleted),
         TEST(d_resurrect_a_deleted_log_comes_back_empty),
         TEST_LOOP(random_operations_agree_with_a_list, 0, 10),
     };
