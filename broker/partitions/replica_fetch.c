@@ -76,6 +76,14 @@ static enum kafka_error check_access(const struct replica_fetch *request, const 
     return position->offset < p->log_start ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NONE;
 }
 
+/* A consumer without a rack asks a follower only because it takes it for the leader. That follower may have lost its disk and be catching
+ * up. After OFFSET_OUT_OF_RANGE the consumer would jump to the end or to the beginning of the log. */
+static enum kafka_error error_beyond_end(const struct replica_fetch *request, const struct replica *replica)
+{
+    bool is_mistaken = replica->partition.role != PARTITION_LEADER && request->rack.n == 0;
+    return is_mistaken ? KAFKA_NOT_LEADER_OR_FOLLOWER : KAFKA_OFFSET_OUT_OF_RANGE;
+}
+
 /* ---- the nearest replica (KIP-392) ---- */
 
 static bool is_in_rack(const struct replica_manager *m, int32_t broker_id, struct slice rack)
@@ -134,7 +142,7 @@ static const struct replica *begin_result(struct replica_fetch *request, const s
         replica ? check_access(request, replica, position) : replica_absent_error(m, position->target.topic_id, position->target.partition);
     ASSERT(replica || (error != KAFKA_NONE && error != KAFKA_OFFSET_OUT_OF_RANGE));
     bool is_diverging = error == KAFKA_NONE && find_divergence(replica, position, result);
-    if (error == KAFKA_NONE && !is_diverging && position->offset > replica->partition.log_end) error = KAFKA_OFFSET_OUT_OF_RANGE;
+    if (error == KAFKA_NONE && !is_diverging && position->offset > replica->partition.log_end) error = error_beyond_end(request, replica);
     result->error = error;
     replica_leader_hint(m, result->topic_id, result->partition, result->error, &result->leader_id, &result->leader_epoch);
     /* A follower whose log ends below this offset empties it, and starts again from here. */

@@ -44,7 +44,9 @@ static bool note(struct stream_reader *reader, rd_kafka_message_t **messages, ss
     (void)pthread_mutex_lock(&s->lock);
     for (ssize_t i = 0; i < count; i++) {
         const rd_kafka_message_t *m = messages[i];
-        if (m->err) continue; /* transient: librdkafka goes on by itself */
+        if (m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET)
+            (void)fprintf(stderr, "the reader of partition %d stops: %s\n", reader->partition, rd_kafka_message_errstr(m));
+        if (m->err) continue; /* after other errors librdkafka goes on by itself */
         verdict_read(&s->verdict, reader->id, number_of(m), m->partition, m->offset, slice_make(m->key, m->key_len),
                      slice_make(m->payload, m->len));
         *position = m->offset + 1;

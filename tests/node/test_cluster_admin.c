@@ -92,6 +92,7 @@ START_TEST(consumers_are_sent_to_the_replica_in_their_rack)
         ck_assert_int_eq(answer->preferred_read_replica, -1);
         ck_assert_int_eq(answer->high_watermark, 3);
         ck_assert_int_eq(fetch(f, version, "events", 9, "rack1")->error_code, KAFKA_OFFSET_OUT_OF_RANGE);
+        ck_assert_int_eq(fetch(f, version, "events", 9, "")->error_code, KAFKA_NOT_LEADER_OR_FOLLOWER); /* it meant the leader */
     }
     fixture_end(f);
 }
