@@ -406,7 +406,8 @@ static int64_t commit_delay(const struct sim_env *env)
 {
     struct disk *disk = &env->node->disk;
     int64_t delay_us = sim_delay(&disk->prng, disk->commit_least_us, disk->commit_mean_us);
-    int64_t stall_us = disk->stall_until_us - env->node->sim->now_us - env->blocked.duration_us;
+    int64_t waited_us = env->node->is_starting ? env->node->start_blocked_us : env->blocked.duration_us;
+    int64_t stall_us = disk->stall_until_us - env->node->sim->now_us - waited_us;
     return stall_us > delay_us ? stall_us : delay_us;
 }
 
