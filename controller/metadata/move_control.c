@@ -132,8 +132,8 @@ static bool is_move_wanted(const struct step *step, const char *kind, const stru
         if (cordon_is_drained(image, adding.ids[i]) || (step->is_calm && !image_is_active(image, adding.ids[i]))) return false;
     if (strcmp(kind, NOTE_MOVE_BALANCE) == 0) return step->is_balancer_on;
     for (uint32_t i = 0; i < removing.count; i++)
-        if (!cordon_is_drained(image, removing.ids[i])) return false;
-    return true;
+        if (cordon_is_drained(image, removing.ids[i])) return true;
+    return removing.count == 0;
 }
 
 /* Returns false if the new replicas are needed by now to keep enough in sync. */
