@@ -178,7 +178,8 @@ static int write_new_quorum(struct recover_run *run)
 {
     struct writer state;
     uint32_t generation = raft_generation(run->recovery.raft).number + 1;
-    image_salvage(&run->image, raft_recovery_generations_passed(&run->recovery));
+    image_salvage(&run->image, raft_recovery_generations_passed(&run->recovery), (struct node_ids){run->lost, run->lost_count},
+                  &run->config);
     writer_init(&state, 4096);
     snapshot_write(&run->image, &state);
     enum err err = raft_recovery_commit(&run->recovery, writer_slice(&state));
@@ -231,7 +232,7 @@ int command_recover(int argc, char **argv)
     bool is_dry = false, is_confirmed = false;
     const struct cli_option options[] = {
         {"--config", "FILE", "the server.properties of this node", .text = &file},
-        {"--lost", "ID,...", "nodes whose records are gone, for the report (all other voters)", .text = &lost},
+        {"--lost", "ID,...", "nodes whose records are gone (all other voters)", .text = &lost},
         {"--dry-run", NULL, "only show what would be kept and lost", .flag = &is_dry},
         {"--yes", NULL, "do not ask", .flag = &is_confirmed},
     };

@@ -4,6 +4,7 @@
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/str.h"
+#include "controller/metadata/partition_edit.h"
 #include "proto/records/record_batch.h"
 
 #include <dirent.h>
@@ -122,6 +123,8 @@ void recover_report_partitions(const struct image *image, const struct config *c
     arena_init(&arena, SIZE_MAX);
     table_begin(&table, &arena, titles, sizeof titles / sizeof *titles);
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) {
+        if (topic_allows_unclean(image, topic, config))
+            (void)printf("%s gets unclean.leader.election.enable=false: undo that when all survivors run.\n", topic->name);
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct image_partition *p = &topic->partitions[i];
             bool is_whole = count_survivors(image_isr(p), lost) + count_survivors(image_elr(p), lost) > 0;

@@ -8,11 +8,11 @@
 #include <stdio.h>
 
 /* Looked up at each election, as in Kafka. A change of the file counts when the controller starts again. */
-static bool allows_unclean(const struct control *control, const struct image_topic *topic)
+bool topic_allows_unclean(const struct image *image, const struct image_topic *topic, const struct config *file)
 {
-    const char *text = image_topic_config(control->image, topic, "unclean.leader.election.enable", "unclean.leader.election.enable");
+    const char *text = image_topic_config(image, topic, "unclean.leader.election.enable", "unclean.leader.election.enable");
     if (text) return text[0] == 't' || text[0] == 'T';
-    return control->settings->file && config_flag(control->settings->file, CONFIG_UNCLEAN_LEADER_ELECTION_ENABLE);
+    return file && config_flag(file, CONFIG_UNCLEAN_LEADER_ELECTION_ENABLE);
 }
 
 void partition_edit_begin(struct partition_edit *edit, const struct control *control, const struct image_topic *topic, int32_t partition)
@@ -28,7 +28,7 @@ void partition_edit_begin(struct partition_edit *edit, const struct control *con
                                     .leaving = NO_BROKER,
                                     .arriving = NO_BROKER,
                                     .dropped = NO_BROKER,
-                                    .is_unclean_allowed = allows_unclean(control, topic)};
+                                    .is_unclean_allowed = topic_allows_unclean(image, topic, control->settings->file)};
     partition_state_of(image, topic, partition, &edit->after);
     edit->min_isr = image_min_isr_configured(image, topic);
 }

@@ -47,6 +47,8 @@ struct partition_edit {
     bool moves_on;           /* the partition epoch grows even if nothing else changes */
 };
 
+/* unclean.leader.election.enable. `file`: the config of the controller, or NULL. */
+bool topic_allows_unclean(const struct image *image, const struct image_topic *topic, const struct config *file);
 void partition_edit_begin(struct partition_edit *edit, const struct control *control, const struct image_topic *topic, int32_t partition);
 /* Takes the broker out of the ISR, and sets `leaving`. */
 void partition_edit_leave(struct partition_edit *edit, int32_t broker_id);

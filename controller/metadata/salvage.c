@@ -3,11 +3,30 @@
 #include "common/limits.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/image_edit.h"
+#include "controller/metadata/partition_edit.h"
 
 #define EPOCH_JUMP       1000000
 #define PRODUCER_ID_JUMP INT64_C(1000000000000)
 
-static void salvage_partition(struct image_partition *partition, int32_t jump)
+static int32_t first_survivor(struct node_ids nodes, struct node_ids lost)
+{
+    for (uint32_t i = 0; i < nodes.count; i++)
+        if (!node_ids_contain(lost, nodes.ids[i])) return nodes.ids[i];
+    return NO_BROKER;
+}
+
+static void put_survivors_first(struct image_partition *partition, struct node_ids lost)
+{
+    int32_t ordered[REPLICAS_MAX] = {0};
+    uint32_t count = 0;
+    struct node_ids replicas = image_replicas(partition);
+    for (int is_lost = 0; is_lost <= 1; is_lost++)
+        for (uint32_t i = 0; i < replicas.count; i++)
+            if (node_ids_contain(lost, replicas.ids[i]) == is_lost) ordered[count++] = replicas.ids[i];
+    image_partition_set_replicas(partition, (struct node_ids){ordered, count});
+}
+
+static void salvage_partition(struct image_partition *partition, int32_t jump, struct node_ids lost)
 {
     int32_t complete[REPLICAS_MAX] = {0};
     uint32_t count = 0;
@@ -15,18 +34,26 @@ static void salvage_partition(struct image_partition *partition, int32_t jump)
     for (uint32_t i = 0; i < replicas.count; i++)
         if (node_ids_contain(image_isr(partition), replicas.ids[i]) || node_ids_contain(image_elr(partition), replicas.ids[i]))
             complete[count++] = replicas.ids[i];
+    int32_t best = first_survivor((struct node_ids){complete, count}, lost);
+    if (best == NO_BROKER) {
+        best = first_survivor(replicas, lost);
+        put_survivors_first(partition, lost);
+    }
     image_partition_set_isr(partition, (struct node_ids){complete, 0}, (struct node_ids){complete, count});
     if (partition->leader != NO_LEADER) partition->last_known_leader = partition->leader;
+    if (node_ids_contain(lost, partition->last_known_leader)) partition->last_known_leader = best;
     partition->leader = NO_LEADER;
     partition->leader_epoch += jump;
     partition->partition_epoch += jump;
 }
 
-void image_salvage(struct image *image, int32_t generations)
+void image_salvage(struct image *image, int32_t generations, struct node_ids lost, const struct config *file)
 {
     int32_t jump = generations * EPOCH_JUMP;
-    MAP_FOR_EACH (&image->topics, struct image_topic, topic)
-        for (int32_t i = 0; i < topic->partition_count; i++) salvage_partition(&topic->partitions[i], jump);
+    MAP_FOR_EACH (&image->topics, struct image_topic, topic) {
+        for (int32_t i = 0; i < topic->partition_count; i++) salvage_partition(&topic->partitions[i], jump, lost);
+        if (topic_allows_unclean(image, topic, file)) (void)image_configs_set(&topic->configs, "unclean.leader.election.enable", "false");
+    }
     MAP_FOR_EACH (&image->brokers, struct image_broker, broker) broker->fenced = true;
     image->last_broker_epoch += jump;
     image->next_producer_id += generations * PRODUCER_ID_JUMP;

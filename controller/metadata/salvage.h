@@ -8,13 +8,20 @@
  *  2. All brokers are fenced, and every replica that held all committed records is in the ELR, as after a power cut of all. The first of
  *     them that registers with its disk leads. If they were fenced one by one, only the last ones would stay eligible: the lost ones.
  *
- *  3. skiff.version is one whose nodes know generations. */
+ *  3. Empty nodes will start under the ids of the lost ones. An unclean election must not prefer them to a survivor, which would then cut
+ *     off all its records. So survivors come first where none was in sync, and one of them counts as the last leader.
+ *
+ *  4. Topics no longer allow unclean elections: the broker that starts first would lead, even if one that was in sync is about to start.
+ *
+ *  5. skiff.version is one whose nodes know generations. */
 #ifndef SKIFF_CONTROLLER_METADATA_SALVAGE_H
 #define SKIFF_CONTROLLER_METADATA_SALVAGE_H
 
+#include "common/config/config.h"
 #include "controller/metadata/image.h"
 
-/* `generations`: how many lie between the one that wrote the image and the new one; at least 1. */
-void image_salvage(struct image *image, int32_t generations);
+/* `generations`: how many lie between the one that wrote the image and the new one; at least 1. `lost`: nodes whose records are gone.
+ * `file`: the config of the controller, or NULL. */
+void image_salvage(struct image *image, int32_t generations, struct node_ids lost, const struct config *file);
 
 #endif
