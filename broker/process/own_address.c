@@ -2,6 +2,7 @@
 
 #include "common/limits.h"
 
+#include <ifaddrs.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -30,4 +31,52 @@ bool is_own_address(struct slice host)
     for (const struct addrinfo *at = found; at && !is_own; at = at->ai_next) is_own = can_bind(at);
     freeaddrinfo(found);
     return is_own;
+}
+
+/* Empty for anything but an IP address. */
+static void ip_as_text(const struct sockaddr *address, char text[static NI_MAXHOST])
+{
+    text[0] = 0;
+    if (!address || (address->sa_family != AF_INET && address->sa_family != AF_INET6)) return;
+    socklen_t size = address->sa_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
+    (void)getnameinfo(address, size, text, NI_MAXHOST, NULL, 0, NI_NUMERICHOST);
+}
+
+static bool is_same_ip(const char *ip, const struct sockaddr *address)
+{
+    char text[NI_MAXHOST];
+    ip_as_text(address, text);
+    return strcmp(ip, text) == 0;
+}
+
+/* With ip_nonlocal_bind any address can be bound, so the interfaces decide, unless a sandbox hides them. */
+static bool is_ip_of_interface(const char *ip, const struct addrinfo *address)
+{
+    struct ifaddrs *interfaces = NULL;
+    bool is_own = strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
+    if (getifaddrs(&interfaces) != 0) return is_own || can_bind(address);
+    for (const struct ifaddrs *at = interfaces; at; at = at->ifa_next) is_own |= is_same_ip(ip, at->ifa_addr);
+    freeifaddrs(interfaces);
+    return is_own;
+}
+
+bool is_any_address(const char *host) { return !*host || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0; }
+
+bool leads_only_to_listener(struct slice host, const char *bound_host)
+{
+    char name[HOST_MAX + 1], ip[NI_MAXHOST];
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL, *bound = NULL;
+    bool is_listening = is_any_address(bound_host), is_only_here = true;
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_ARG(host));
+    if (is_any_address(name)) return true;
+    if (getaddrinfo(name, NULL, &hints, &found) != 0) return false;
+    if (!is_listening && getaddrinfo(bound_host, NULL, &hints, &bound) != 0) bound = NULL;
+    for (const struct addrinfo *at = found; at; at = at->ai_next) {
+        ip_as_text(at->ai_addr, ip);
+        is_only_here &= is_ip_of_interface(ip, at);
+        for (const struct addrinfo *each = bound; each; each = each->ai_next) is_listening |= is_same_ip(ip, each->ai_addr);
+    }
+    if (bound) freeaddrinfo(bound);
+    freeaddrinfo(found);
+    return is_listening && is_only_here;
 }

@@ -3,9 +3,11 @@
 #include "broker/process/own_address.h"
 #include "broker/process/refuse.h"
 #include "common/str.h"
+#include "controller/node/raft_addresses.h"
 
 #include <dirent.h>
 #include <stdio.h>
+#include <unistd.h>
 
 /* NULL for a node that is only a broker. */
 static const struct listener_config *find_own_controller(const struct listeners *listeners)
@@ -20,7 +22,8 @@ static bool is_own_seed(struct slice seed, const struct listener_config *own)
     struct slice host;
     uint16_t port = 0;
     if (!own || !str_parse_host_port(seed, &host, &port)) return false;
-    return (port == own->advertised_port && slice_equal_str(host, own->advertised_host)) || (port == own->port && is_own_address(host));
+    return (port == own->advertised_port && slice_equal_str(host, own->advertised_host)) ||
+           (port == own->port && leads_only_to_listener(host, own->host));
 }
 
 /* The first seed that is not this node's own controller; null if there is none, or the seeds do not count. */
@@ -37,7 +40,7 @@ static bool can_use_seeds(const struct config *config, const struct listeners *l
 {
     const struct listener_config *own = find_own_controller(listeners);
     if (listeners_check_seeds(config, reason) != ERR_OK) return false;
-    if (!own || (own->advertised_port != 0 && strcmp(own->advertised_host, "0.0.0.0") != 0)) return true;
+    if (!own || own->advertised_port != 0) return true;
     struct slice other = find_other_seed(config, listeners);
     (void)snprintf(reason, CONFIG_LINE_MAX,
                    "controller.quorum.bootstrap.servers names another controller, %.*s, which could not connect to this one: write "
@@ -89,9 +92,13 @@ void quorum_config_fill(struct raft_node_config *raft, const struct config *conf
                                       .proposed_cluster_id = dirs->given_cluster_id,
                                       .election_timeout_ms = config_is_set(config, timeout) ? config_number(config, timeout) : 0,
                                       .snapshot_log_bytes = config_number(config, CONFIG_METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS)};
+    if (own && str_trim(config->values[CONFIG_CONTROLLER_QUORUM_VOTERS].text).n == 0) {
+        set_quorum_address(&raft->advertised, raft->node_id, own->advertised_host, own->advertised_port);
+        if (is_any_address(own->advertised_host)) (void)gethostname(raft->advertised.host, HOST_MAX);
+    }
     if (!slice_is_null(find_other_seed(config, listeners)) && can_use_seeds(config, listeners, reason)) {
         raft->seeds = config_text(config, CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS);
-        if (own) set_quorum_address(&raft->advertised, raft->node_id, own->advertised_host, own->advertised_port);
+        raft->only_joins = raft_count_seeds(raft->seeds) == 1; /* a name for several machines can lead each one to itself */
         return;
     }
     for (size_t i = 0; i < listeners->voter_count; i++)

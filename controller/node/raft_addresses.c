@@ -1,5 +1,6 @@
 #include "controller/node/raft_addresses.h"
 
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "common/reader.h"
@@ -15,7 +16,8 @@ struct known_member {
     struct raft_member member;
     struct raft_card card;
     int64_t heard_us;
-    bool is_hearsay; /* the address comes from another node */
+    int64_t follows_since_us, followed_term; /* its first FOLLOW of that term to this node; 0: none */
+    bool is_hearsay;                         /* the address comes from another node */
 };
 
 struct raft_addresses {
@@ -128,10 +130,20 @@ const struct raft_node_voter *raft_addresses_find(const struct raft_addresses *a
     if (raft_is_seed_id(id)) return address_among(addresses->seeds, addresses->seed_count, id);
     if (id == config->node_id) return config->advertised.port ? &config->advertised : NULL;
     struct raft_member member = member_with_id(addresses->raft, id);
-    const struct known_member *known = member.id == RAFT_NOBODY ? newest_known(addresses, id) : find_known(addresses, member);
+    const struct known_member *newest = newest_known(addresses, id), *known = find_known(addresses, member);
+    bool is_replaced = raft_is_leader(addresses->raft) && newest && newest->followed_term == raft_term(addresses->raft) &&
+                       newest->heard_us - max_i64(newest->follows_since_us, known ? known->heard_us : INT64_MIN) > CARD_FRESH_US;
+    if (member.id == RAFT_NOBODY || is_replaced) known = newest;
     if (!known && (found = address_among(addresses->logged, addresses->logged_count, id)) != NULL) return found;
-    if (!known) known = newest_known(addresses, id);
+    if (!known) known = newest;
     return known ? &known->card.address : NULL;
+}
+
+/* A controller that has founded its cluster alone may reach itself at an address that is of no use to others. */
+static const struct raft_node_voter *address_for_others(const struct raft_addresses *addresses, int32_t id)
+{
+    const struct raft_node_config *config = addresses->config;
+    return id == config->node_id && config->advertised.port ? &config->advertised : raft_addresses_find(addresses, id);
 }
 
 /* ---- cards ----------------------------------------------------------------------------------------------------------- */
@@ -145,9 +157,9 @@ const struct raft_card *raft_addresses_card(const struct raft_addresses *address
 void raft_addresses_own_card(const struct raft_addresses *addresses, const struct raft_message *message, struct raft_card *card)
 {
     const struct raft_node_config *config = addresses->config;
-    const struct raft_node_voter *own = raft_addresses_find(addresses, config->node_id);
+    const struct raft_node_voter *own = address_for_others(addresses, config->node_id);
     const struct raft_node_voter *leader =
-        message->type == RAFT_PROBE_ANSWER ? raft_addresses_find(addresses, message->probe.leader.id) : NULL;
+        message->type == RAFT_PROBE_ANSWER ? address_for_others(addresses, message->probe.leader.id) : NULL;
     *card = (struct raft_card){.level = config->level, .wants_vote = config->wants_vote, .formatted_id = config->formatted_id};
     if (own) card->address = *own;
     if (leader) card->leader = *leader;
@@ -187,10 +199,16 @@ void raft_addresses_hear(struct raft_addresses *addresses, const struct raft_mes
                          int32_t asked_id, int64_t now_us)
 {
     struct known_member *known = card->address.port ? note_member(addresses, message->from, now_us) : find_known(addresses, message->from);
-    if (known && card->address.port)
-        *known = (struct known_member){.member = message->from, .card = *card, .heard_us = now_us};
-    else if (known)
+    if (known && card->address.port) {
+        known->card = *card;
+        known->is_hearsay = false;
+    } else if (known) {
         known->card.level = 0; /* it was started again with an older version, or as a broker */
+    }
+    if (known && message->type == RAFT_FOLLOW && known->followed_term != message->term) {
+        known->followed_term = message->term;
+        known->follows_since_us = now_us;
+    }
     if (message->type != RAFT_PROBE_ANSWER) return;
     if (card->leader.port && !has_fresh_card(find_known(addresses, message->probe.leader), now_us))
         raft_addresses_move(addresses, message->probe.leader, &card->leader, now_us);
@@ -212,7 +230,7 @@ bool raft_addresses_of_empty_seeds(const struct raft_addresses *addresses, struc
         if (id == RAFT_NOBODY || raft_voters_find(ids, id)) return false;
         raft_voters_put(ids, (struct raft_member){.id = id});
     }
-    return ids->count > 0;
+    return ids->count > 0 && !addresses->config->only_joins;
 }
 
 /* ---- in the log: for each voter its id i32, port u16, length of the host u8, and the host ---------------------------- */
@@ -231,9 +249,9 @@ struct buf *raft_addresses_encode(const struct raft_addresses *addresses, const 
     const struct raft_voters *voters = &raft_membership_now(addresses->raft)->current;
     struct writer w;
     writer_init(&w, 256);
-    for (uint32_t i = 0; i < voters->count; i++) write_address(&w, raft_addresses_find(addresses, voters->voters[i].id));
+    for (uint32_t i = 0; i < voters->count; i++) write_address(&w, address_for_others(addresses, voters->voters[i].id));
     for (uint32_t i = 0; i < wanted->count; i++)
-        if (!raft_voters_find(voters, wanted->voters[i].id)) write_address(&w, raft_addresses_find(addresses, wanted->voters[i].id));
+        if (!raft_voters_find(voters, wanted->voters[i].id)) write_address(&w, address_for_others(addresses, wanted->voters[i].id));
     return writer_take(&w);
 }
 

@@ -32,7 +32,8 @@ struct raft_node_config {
     uint32_t voter_count;  /* controller.quorum.voters */
     struct raft_node_voter voters[VOTERS_MAX];
     const char *seeds;                 /* controller.quorum.bootstrap.servers, in place of the voters; must stay; NULL: none */
-    struct raft_node_voter advertised; /* of a controller that is not among `voters`; port 0: this node is only a broker */
+    struct raft_node_voter advertised; /* where other controllers reach this one; port 0: see `voters`, or nowhere */
+    bool only_joins;                   /* founds no cluster, even if it finds itself behind the seeds */
     bool wants_vote;                   /* controller.quorum.auto.join.enable */
     uint32_t level;                    /* the highest skiff.version of this build */
     struct uuid formatted_id;          /* the directory.id in meta.properties, or zero */

@@ -12,8 +12,6 @@
 #include "controller/node/raft_addresses.h"
 #include "controller/node/raft_store.h"
 
-#define RAFT_GENERATIONS_MAX 100 /* their terms fit the 32 bits that Kafka's tools show */
-
 struct raft_recovery {
     struct raft *raft; /* what is on the disk, for reading; it never takes a step */
     struct raft_addresses *addresses;

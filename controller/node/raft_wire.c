@@ -453,7 +453,7 @@ bool raft_wire_decode(struct slice bytes, struct arena *arena, struct raft_messa
     if (!in) return false;
     bool is_sound = get_member(in->from, &message->from) && get_member(in->to, &message->to) &&
                     get_uuid(in->cluster_id, &message->cluster_id) && message->from.id >= 0 && !uuid_is_zero(message->from.directory_id) &&
-                    is_number(in->term);
+                    is_number(in->term) && in->generation <= RAFT_GENERATIONS_MAX;
     message->term = in->term;
     message->generation = (struct raft_generation){in->generation, in->generation_tag};
     if (in->card) decode_card(in->card, message->from.id, &parts->card);

@@ -86,6 +86,7 @@ struct raft_snapshot {
 
 /* ---- what must survive ----------------------------------------------------------------------------------------------- */
 
+#define RAFT_GENERATIONS_MAX 100 /* their terms fit the 32 bits that Kafka's tools show */
 struct raft_generation {
     uint32_t number; /* 0: the quorum that the founders began */
     uint32_t tag;    /* random: tells two quorums apart that were made from two disks of the same generation */

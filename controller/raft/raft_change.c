@@ -103,8 +103,7 @@ static bool has_replaced(struct raft *raft, const struct raft_progress *learner)
 {
     const struct raft_membership *membership = raft_membership_now(raft);
     const struct raft_member *old = raft_voters_find(&membership->current, learner->member.id);
-    if (learner->is_broker_only && !MUTANT("broker_replaces_voter")) return false;
-    if (learner->is_voter || !old || raft_member_equal(*old, raft->config.self)) return false;
+    if (learner->is_voter || learner->is_broker_only || !old || raft_member_equal(*old, raft->config.self)) return false;
     if (learner->match_index < raft->commit_index) return false;
     const struct raft_progress *voter = raft_leader_peer(raft, *old);
     ASSERT(voter);
@@ -117,7 +116,7 @@ void raft_change_consider(struct raft *raft)
     if (!may_change(raft)) return;
     for (size_t i = 0; i < raft->state.leader.peer_count; i++) {
         const struct raft_progress *peer = &raft->state.leader.peers[i];
-        if (!has_replaced(raft, peer)) continue;
+        if (!has_replaced(raft, peer) || judge_newcomer(raft, peer->member) != RAFT_CHANGE_BEGUN) continue;
         struct raft_membership joint = {.outgoing = raft_membership_now(raft)->current};
         joint.current = joint.outgoing;
         raft_voters_put(&joint.current, peer->member);

@@ -199,9 +199,14 @@ static bool is_leader_alive(const struct raft *raft)
     return raft->is_leader_connected && raft->now_us - raft->leader_contact_us < raft->config.fetch_timeout_us;
 }
 
-/* The candidate has the node id of a voter but another directory id: its disk was wiped, or it is an old one that was replaced. */
-static bool is_void(const struct raft *raft, struct raft_member candidate)
+/* The candidate has the node id of a voter but another directory id: its disk was wiped, or it is an old one that was replaced. Unless its
+ * log is ahead of ours: then the voters may have changed while this node was away. */
+static bool is_void(const struct raft *raft, const struct raft_message *message)
 {
+    struct raft_member candidate = message->from;
+    bool is_level =
+        message->vote.last_term == raft_log_last_term(&raft->log) && message->vote.last_index == raft_log_last_index(&raft->log);
+    if (is_up_to_date(raft, message) && !is_level) return false;
     const struct raft_membership *membership = raft_membership_now(raft);
     bool is_known_id = raft_voters_find(&membership->current, candidate.id) || raft_voters_find(&membership->outgoing, candidate.id);
     return is_known_id && !raft_membership_contains(membership, candidate) && !MUTANT("wiped_voter_votes");
@@ -211,7 +216,7 @@ static bool is_void(const struct raft *raft, struct raft_member candidate)
  * learner may not have that entry yet (4.2.2). A request for an earlier directory of this node never comes this far. */
 static enum raft_refusal find_refusal(const struct raft *raft, const struct raft_message *message)
 {
-    if (is_void(raft, message->from)) return RAFT_REFUSES_DIRECTORY;
+    if (is_void(raft, message)) return RAFT_REFUSES_DIRECTORY;
     if (raft->incoming.is_installing) return RAFT_REFUSES_WHILE_LOADING;
     if (raft->is_full) return RAFT_REFUSES_FULL_DISK;
     return is_up_to_date(raft, message) ? RAFT_REFUSES_NOTHING : RAFT_REFUSES_SHORTER_LOG;
@@ -260,7 +265,7 @@ static enum raft_refusal find_early_refusal(const struct raft *raft, const struc
     if (message->term < raft->hard.term) return RAFT_REFUSES_OLD_TERM;
     bool is_disturbing = is_leader_alive(raft) && !message->vote.is_transfer && message->term > raft->hard.term;
     if (is_disturbing) return RAFT_REFUSES_LIVE_LEADER;
-    return is_void(raft, message->from) ? RAFT_REFUSES_DIRECTORY : RAFT_REFUSES_NOTHING;
+    return is_void(raft, message) ? RAFT_REFUSES_DIRECTORY : RAFT_REFUSES_NOTHING;
 }
 
 void raft_election_on_vote(struct raft *raft, const struct raft_message *message)

@@ -88,7 +88,10 @@ void raft_probe_hear(struct raft *raft, const struct raft_message *message)
     bool is_answer = message->type == RAFT_PROBE_ANSWER;
     bool is_removed = raft->role != RAFT_LEARNER && is_told_of_removal(raft, message);
     struct raft_progress *peer = raft->role == RAFT_LEADER && is_answer ? raft_leader_peer(raft, message->from) : NULL;
-    if (peer) peer->reached_us = raft->now_us;
+    if (peer && !peer->is_voter) {
+        peer->reached_us = raft->now_us;
+        raft_change_consider(raft);
+    }
     if (is_removed) {
         raft->is_disowned = true;
         raft_become_follower(raft, raft->hard.term, RAFT_NO_MEMBER);

@@ -46,3 +46,13 @@ start_node broker
 must "it waits again" await 20 waits
 kill "$pid"
 check "one that waits can be stopped" wait "$pid"
+
+# Both addresses are this machine's, and the port is the same.
+for id in 1 2; do
+  printf '%s\n' process.roles=controller "node.id=$id" controller.listener.names=CONTROLLER "listeners=CONTROLLER://127.0.0.$id:$controller_port" \
+    "controller.quorum.bootstrap.servers=127.0.0.1:$controller_port,127.0.0.2:$controller_port" "log.dirs=$work/pair$id" >"$work/pair$id.properties"
+  start_node "pair$id"
+done
+check "two controllers that name each other become one cluster" await 30 grep -q 'voters: 1 (.*), 2 (' "$work/pair2.log"
+kill "${background[@]: -2}"
+wait "${background[@]: -2}"

@@ -70,7 +70,7 @@ static bool votes_again(void *context)
 {
     const struct quorum *quorum = context;
     struct raft_status status = status_of(quorum->rig, quorum->node);
-    return status.role == RAFT_FOLLOWER && quorum->rig->nodes[quorum->node].applied_index == status.last_index && status.leader.id >= 0;
+    return status.role != RAFT_LEARNER && quorum->rig->nodes[quorum->node].applied_index == status.last_index && status.leader.id >= 0;
 }
 
 /* However much is missing, and whatever the leader has left of it. */

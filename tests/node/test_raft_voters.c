@@ -138,17 +138,37 @@ START_TEST(a_replaced_voter_may_have_another_address)
 }
 END_TEST
 
-START_TEST(a_broker_with_the_id_of_a_lost_voter_gets_no_vote)
+/* 0: it is only a broker; 1: it advertises a wrong port. */
+START_TEST(a_replacement_that_cannot_be_reached_gets_no_vote)
 {
     configure(0, THREE);
     start("012");
     cut_power(2);
     rig->nodes[3].config.node_id = 2;
-    rig->nodes[3].config.advertised.port = 0;
+    rig->nodes[3].config.advertised.port = _i ? RIG_PORT + 1 : 0;
     start("3");
     run_seconds(10);
     ck_assert(!raft_is_voter(raft_of(3)));
     expect_all_to_follow();
+}
+END_TEST
+
+/* Node 4 still counts the old disk of node 1, which has the longest log of the three that run. */
+START_TEST(a_voter_that_was_away_votes_for_a_replaced_disk)
+{
+    configure(0, THREE ",node3:9093,node4:9093");
+    start("01234");
+    cut_power(4);
+    cut_power(1);
+    sim_disk_wipe(rig->nodes[1].host);
+    start("1");
+    run_seconds(10);
+    cut_power(2);
+    run_seconds(5);
+    ck_assert_int_eq(raft_rig_write(rig, 1, 10), 1);
+    for (int i = 0; i < 4; i++) cut_power(i);
+    start("124");
+    ck_assert_int_eq(leader(), 1);
 }
 END_TEST
 
@@ -311,7 +331,8 @@ int main(void)
         TEST(two_seeds_with_one_node_id_found_nothing),
         TEST_LOOP(voters_find_each_other_when_their_seed_is_gone, 0, 2),
         TEST_LOOP(a_replaced_voter_may_have_another_address, 0, 3),
-        TEST(a_broker_with_the_id_of_a_lost_voter_gets_no_vote),
+        TEST_LOOP(a_replacement_that_cannot_be_reached_gets_no_vote, 0, 2),
+        TEST(a_voter_that_was_away_votes_for_a_replaced_disk),
         TEST_LOOP(one_voter_becomes_three_in_one_change, 0, 3),
         TEST(r_conf_a_controller_that_cannot_be_reached_gets_no_vote),
         TEST(r_conf_a_controller_that_is_behind_gets_no_vote),

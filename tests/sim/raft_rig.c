@@ -80,7 +80,7 @@ static void start(void *user, struct sim_node *host)
                                    .connections_per_ip_max = 100,
                                    .connections_per_s_max = CONNECTION_RATE_UNLIMITED};
     struct server_handler handler = {.on_request = on_request, .user = node};
-    struct raft_node_callbacks callbacks = {node, on_committed, on_take_snapshot, on_load_snapshot, on_leader, NULL, on_failed};
+    struct raft_node_callbacks callbacks = {node, on_committed, on_take_snapshot, on_load_snapshot, on_leader, .failed = on_failed};
     uint16_t bound = 0;
     server_init(&node->server, node->env, &limits, &handler);
     if (node->before_start) node->before_start(node);

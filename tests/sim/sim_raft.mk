@@ -8,7 +8,7 @@ RAFT_MUTANTS := vote_before_flush leader_counts_unflushed commit_of_old_term wip
                 recovered_without_commit replaced_at_once recovered_from_page_cache cut_before_durable \
                 change_before_own_commit two_changes_at_once change_without_joint leader_removes_itself removed_voter_is_not_told
 # Guards against mistakes of operators, and generations: a story of tests/node/test_raft_voters.c must notice each.
-VOTER_MUTANTS := voter_added_behind voter_added_unreached change_without_majority broker_replaces_voter join_rests_at_two \
+VOTER_MUTANTS := voter_added_behind voter_added_unreached change_without_majority join_rests_at_two \
                  founded_without_all_seeds addresses_not_logged generation_ignored start_without_hearing_all
 check-mutants-raft: ## planted bugs in Raft: each must be found
 	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS build/mutants/tests/sim/programs/raft_sim build/mutants/tests/node/test_raft_voters

@@ -182,8 +182,8 @@ START_TEST(votes_of_and_for_another_disk_are_void)
 {
     struct fixture f;
     setup(&f, 3, 2);
-    struct raft_message vote = vote_from(1, 2, 9, 1);
-    vote.from = member(1, 99); /* node 1, wiped */
+    struct raft_message vote = vote_from(1, 2, 2, 1);
+    vote.from = member(1, 99); /* node 1, wiped, with no entry that could have made it a voter */
     receive(&f, vote);
     ck_assert(!now(&f, RAFT_VOTE_ANSWER)->vote_answer.is_granted);
     vote = vote_from(1, 2, 9, 1);
