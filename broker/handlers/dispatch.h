@@ -37,6 +37,7 @@ struct dispatch {
     bool is_stopping;      /* no request may begin to wait any more */
     struct list creations; /* struct topic_creation: topics that are being created because a client asked for them */
     uint32_t creation_count;
+    int64_t brokers_awaited_until_us; /* 0 before the first of them */
     struct log_limit creation_log;
     struct leader_hold hold;
     struct quotas quotas;

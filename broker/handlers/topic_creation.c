@@ -4,8 +4,9 @@
 #include "common/checked.h"
 #include "controller/metadata/cordon.h"
 
-#define CREATE_TOPICS_VERSION 5    /* in this version -1 partitions or replicas ask for the cluster's default */
-#define CREATIONS_MAX         1000 /* at once; clients that ask for another topic get "unknown" until some are done */
+#define CREATE_TOPICS_VERSION 5       /* in this version -1 partitions or replicas ask for the cluster's default */
+#define BROKERS_WAIT_US       5000000 /* see count_nodes() */
+#define CREATIONS_MAX         1000    /* at once; clients that ask for another topic get "unknown" until some are done */
 #define CREATION_TIMEOUT_MS   10000
 
 struct topic_creation {
@@ -44,13 +45,14 @@ static void on_created(struct forward *forward, enum kafka_error error, struct b
 }
 
 /* The number of brokers that take replicas. Right after the start not all may have registered, so a combined node also counts the
- * controllers in its config. */
+ * controllers in its config, but only for a while: some of them may be no brokers. The topic grows if they come later. */
 static int32_t count_nodes(const struct dispatch *dispatch)
 {
     struct slice voters = dispatch->config->values[CONFIG_CONTROLLER_QUORUM_VOTERS].text;
     int32_t brokers = (int32_t)map_count(&dispatch->image->brokers), listed = voters.n > 0;
     for (size_t i = 0; i < voters.n; i++) listed += voters.p[i] == ',';
-    int32_t nodes = max_i32(brokers, config_has_role(dispatch->config, "controller") ? listed : 0);
+    bool is_waiting = env_now_us(dispatch->env) < dispatch->brokers_awaited_until_us;
+    int32_t nodes = max_i32(brokers, is_waiting && config_has_role(dispatch->config, "controller") ? listed : 0);
     return max_i32(nodes - (int32_t)cordon_count_closed(dispatch->image), 1);
 }
 
@@ -102,6 +104,7 @@ void topic_creation_start(struct dispatch *dispatch, struct slice name)
         const struct topic_creation *other = CONTAINER_OF(node, struct topic_creation, node);
         if (slice_equal(name, slice_make(other->name, other->name_size))) return;
     }
+    if (dispatch->brokers_awaited_until_us == 0) dispatch->brokers_awaited_until_us = env_now_us(dispatch->env) + BROKERS_WAIT_US;
     struct topic_creation *creation = mem_alloc(sizeof *creation);
     creation->dispatch = dispatch;
     creation->name_size = name.n;

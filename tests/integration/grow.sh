@@ -38,3 +38,11 @@ done
 seq 1001 1500 | kcat -q -b "$(address_of 0)" -P -t numbers
 same "the group goes on from there" 500 "$(consume 500 | wc -l)"
 check "and commits to three replicas" await 10 is_committed 1500 1
+
+# Three voters, of which only two are brokers.
+cluster clean
+configure_roles 3 3 1
+for i in 0 1 2; do cluster restart "$i"; done
+must "two brokers are ready" await 30 "$probe" ready 2 "$(address_of 1)"
+must "with a topic" "$tools/admin" "$bootstrap" create numbers 1 2
+check "groups do not wait for a third broker for ever" await 60 "$tools/admin" "$bootstrap" commit readers numbers 1
