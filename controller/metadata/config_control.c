@@ -397,7 +397,8 @@ static struct refusal alter_whole(struct config_edit *edit, const struct alter_c
     for (uint32_t i = 0; !is_refused(refusal) && i < edit->now->count; i++) {
         if (note_is_name(edit->now->items[i].name)) continue;
         struct slice name = slice_str(edit->now->items[i].name);
-        if (!has_key_before(&resource->configs->name, resource->configs_count, sizeof *resource->configs, name))
+        if (resource->configs_count == 0 ||
+            !has_key_before(&resource->configs->name, resource->configs_count, sizeof *resource->configs, name))
             refusal = put_config(edit, name, SLICE_NULL);
     }
     return is_refused(refusal) ? refusal : check_config_changes(edit);

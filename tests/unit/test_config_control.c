@@ -285,6 +285,13 @@ START_TEST(old_alter_replaces_the_whole)
     ck_assert_str_eq(value_of("retention.bytes"), "5");
     ck_assert_ptr_null(value_of("retention.ms"));
     ck_assert_ptr_null(value_of("min.insync.replicas"));
+
+    resource.configs = NULL;
+    resource.configs_count = 0;
+    config_alter(&meta.control, &request, &response);
+    ck_assert_int_eq(response.responses[0].error_code, 0);
+    meta_commit(&meta);
+    ck_assert_ptr_null(value_of("retention.bytes"));
 }
 END_TEST
 
