@@ -32,7 +32,8 @@ PRINTF_LIKE(2, 3) static char *archive_path(const struct job *job, const char *f
 
 static bool archive_fail(struct job *job, const char *verb, const char *path)
 {
-    return job_fail(job, "cannot %s %s: %s", verb, path, strerror(errno));
+    job_fail(job, "cannot %s %s: %s", verb, path, strerror(errno));
+    return false;
 }
 
 /* ---- writing ------------------------------------------------------------------------------------------------------- */

@@ -82,7 +82,7 @@ static void look_up_brokers_again(struct job *job)
     const struct client_node *nodes = client_nodes(job->client, &count);
     struct writer list;
     writer_init(&list, 0);
-    for (size_t i = 0; i < 2 * count; i++) {
+    for (size_t i = 0; count > 0 && i < 2 * count; i++) {
         size_t at = (job->connects + i) % count;
         char address[sizeof nodes->host + sizeof "[]:65535,"];
         if (job->is_silent[at] != (i >= count)) continue;

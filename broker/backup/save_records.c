@@ -39,6 +39,7 @@ static enum attempt step_save_range(struct job *job, void *context)
     struct download *d = context;
     Skiff__BackupPartition *saved = d->topic->partitions[d->partition];
     enum attempt attempt = ask_log_offset(job, d, OFFSET_EARLIEST, &saved->start_offset);
+    saved->leader_epoch = d->route->leaders[d->partition].epoch;
     return attempt == ATTEMPT_DONE ? ask_log_offset(job, d, OFFSET_LATEST, &saved->end_offset) : attempt;
 }
 
@@ -105,8 +106,9 @@ static enum attempt save_batch(struct job *job, struct download *d, const struct
                            (long long)d->next_offset);
     int64_t next = record_batch_next_offset(batch);
     if (next <= d->next_offset) return job_misfit(job, API_FETCH);
-    /* The end was between two batches when it was noted. */
-    if (next > d->out.saved->end_offset) return give_up_on_lost_records(job, d);
+    /* The end was between two batches when it was noted, and only an unclean leader writes below it later. */
+    if (next > d->out.saved->end_offset || batch->partition_leader_epoch > d->out.saved->leader_epoch)
+        return give_up_on_lost_records(job, d);
     if (!(batch->base_offset < d->next_offset ? save_trimmed(job, d, batch) : archive_file_add(job, &d->out, batch))) return ATTEMPT_FAILED;
     d->next_offset = next;
     d->last_epoch = batch->partition_leader_epoch;

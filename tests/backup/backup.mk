@@ -1,6 +1,7 @@
 # skiff backup and skiff restore, with real processes.
 BACKUP_TESTS := tests/backup/round_trip.sh tests/backup/disturbed.sh
-CHECK_RUN += $(BACKUP_TESTS)
+CHECK_RUN += tests/backup/round_trip.sh
+NIGHTLY += check-backup
 check-backup: all $(addprefix $(B)/,probe admin group-watch failover-client) ## back up and restore, also damaged backups and while leaders die
 	tests/run.sh $(BACKUP_TESTS)
 .PHONY: check-backup

@@ -21,6 +21,7 @@ go_on() {
 }
 bulk_leader() { await 30 is_partition_led 0 bulk 0 && leader_of 0 bulk 0; }
 bulk_sum() { read_all bulk -f '%o %T %s\n' | cksum; }
+first_replica_but() { "$probe" topic "$(address_of 0)" "$2" | sed 's/.*replicas=\([^ ]*\).*/\1/' | tr , '\n' | grep -vxm1 "$1"; } # NODE TOPIC
 stored_on() { cat "$work/cluster/$1"/data/bulk-0/*.log | cksum; }
 stores_more() { [[ $(stored_on "$1") != "$2" ]]; }
 is_gone() { ! topics | grep -x "$1"; }
@@ -58,7 +59,7 @@ for topic in bulk live; do must "$topic is deleted" remove "$topic"; done
 must "a restore is under way" begin restore "$work/saved"
 victim=$(bulk_leader)
 # A follower stands still, so the next batch is not acknowledged. The other follower, which will lead, has it and gets it again.
-heir=$("$probe" topic "$(address_of 0)" bulk | sed 's/.*replicas=\([^ ]*\).*/\1/' | tr , '\n' | grep -vxm1 "$victim")
+heir=$(first_replica_but "$victim" bulk)
 stored=$(stored_on "$heir")
 cluster pause $((3 - victim - heir))
 kill -CONT "$running"
@@ -106,3 +107,18 @@ echo stranger | send bulk
 go_on
 matches "another producer writes: it fails" "^status 1: .*stop other producers.*incomplete" "$said"
 same "and leaves that producer's record" 1 "$(read_all bulk | grep -c stranger)"
+
+# The backup has noted the end of `shaky`, and has copied none of it yet. Then another record takes the place of its only one.
+remove bulk && restore "$work/bulk" >/dev/null
+must "a topic allows unclean elections" admin create shaky 1 2 min.insync.replicas=1 unclean.leader.election.enable=true
+await 30 is_partition_led 0 shaky 0
+victim=$(leader_of 0 shaky 0)
+heir=$(first_replica_but "$victim" shaky)
+cluster stop "$heir"
+echo first | send shaky
+must "a backup is under way" begin backup "$work/unclean" --topic bulk --topic shaky
+cluster kill "$victim"
+cluster restart "$heir"
+echo second | send shaky
+go_on
+matches "an unclean election replaces a record: it fails" "^status 1: .*shaky-0: the partition has lost records" "$said"
