@@ -13,10 +13,12 @@ start_old_cluster 3 3 0
 start_clients
 must "today's program makes a backup of the old cluster" save_kept
 swap_to new 0 1
+check_refused_for 2
 matches "a restore that needs today's brokers is refused" "broker 2 cannot restore.*Nothing was restored" "$(answer_of restore "$work/backup")"
 swap_to new 2
 check "now it works" tool restore "$work/backup"
 swap_to old 0 1 2
 same "the old nodes serve the restored topic" "3:4 4:5" "$(kept)"
 swap_to new 2 1 0
+check_raised
 finish_clients
