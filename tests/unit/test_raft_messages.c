@@ -142,7 +142,13 @@ START_TEST(r_conf_messages_borrow_from_where_the_log_is_after_the_step)
     while (status_of(&w).last_index < 64) step(&w, (struct raft_event){.type = RAFT_PROPOSE, .entry = bytes});
     buf_unref(bytes);
     struct raft_message follow = {.type = RAFT_FOLLOW, .from = newcomer, .term = status_of(&w).term};
+    receive(&w, follow);
+    receive(&w, (struct raft_message){.type = RAFT_PROBE_ANSWER, .from = newcomer, .probe = {.is_born = true, .leader = RAFT_NO_MEMBER}});
     follow.follow.index = committed;
+    follow.follow.is_rejected = true; /* so that the leader sends the entries after it again */
+    follow.follow.hint_index = committed, follow.follow.hint_term = follow.term;
+    receive(&w, follow);
+    follow.follow.is_rejected = false;
     receive(&w, follow);
     ck_assert_uint_eq(status_of(&w).membership.outgoing.count, 3);
     uint32_t appends = 0;
