@@ -173,7 +173,8 @@ void raft_follower_on_heartbeat(struct raft *raft, const struct raft_message *me
         give_up_vote(raft, message->heartbeat.confirmed_index);
         return;
     }
-    raft_commit_to(raft, min_i64(message->heartbeat.commit, shared_index(raft, message)));
+    /* The snapshot will replace the state, so the commit index must not pass it. A later heartbeat commits the rest. */
+    if (!raft->incoming.is_installing) raft_commit_to(raft, min_i64(message->heartbeat.commit, shared_index(raft, message)));
     struct raft_message answer = raft_answer_make(raft, RAFT_HEARTBEAT_ANSWER, message);
     answer.heartbeat_answer.sent_us = message->heartbeat.sent_us;
     raft_send_now(raft, &answer); /* without waiting for the disk */

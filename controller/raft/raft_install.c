@@ -1,7 +1,7 @@
 /* Snapshots that this node takes itself, and those that a leader sends. Their bytes only pass through: the store keeps them.
  *
  * A snapshot from a leader arrives in chunks, in order. After the last one the store makes it durable, and only then the log starts over
- * behind it. In between nothing else may touch the log: APPEND, votes and campaigns are refused. */
+ * behind it. In between nothing else may touch the log: APPEND, votes and campaigns are refused, and nothing is committed. */
 #include "controller/raft/raft_state.h"
 
 static void answer_offset(struct raft *raft, struct raft_member leader, uint64_t request, int64_t index, int64_t offset)

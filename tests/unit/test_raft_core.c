@@ -730,6 +730,30 @@ START_TEST(a_chunk_that_comes_again_is_answered_when_the_snapshot_is_there)
 }
 END_TEST
 
+/* The follower has the snapshot's entries already, and the leader learns so only after it has sent the snapshot. */
+START_TEST(a_heartbeat_commits_nothing_while_a_snapshot_is_installed)
+{
+    struct fixture f;
+    setup(&f, 3, 4);
+    static const uint8_t bytes[10];
+    struct raft_membership membership = *raft_membership_now(f.raft);
+    struct raft_message chunk = {.type = RAFT_SNAPSHOT, .from = member(1, 11), .term = 2};
+    chunk.snapshot.index = 3, chunk.snapshot.term = 1, chunk.snapshot.size = 10;
+    chunk.snapshot.membership = &membership;
+    chunk.snapshot.bytes = slice_make(bytes, 10);
+    receive(&f, chunk);
+    struct raft_message heartbeat = {.type = RAFT_HEARTBEAT, .from = member(1, 11), .term = 2};
+    heartbeat.heartbeat.commit = 4, heartbeat.heartbeat.confirmed_index = 4, heartbeat.heartbeat.confirmed_term = 1;
+    receive(&f, heartbeat);
+    ck_assert(is_there(now(&f, RAFT_HEARTBEAT_ANSWER)));
+    step(&f, (struct raft_event){.type = RAFT_SNAPSHOT_INSTALLED, .snapshot_installed = {.index = 3}});
+    ck_assert_int_eq(raft_commit_index(f.raft), 3);
+    receive(&f, heartbeat);
+    ck_assert_int_eq(raft_commit_index(f.raft), 4);
+    raft_destroy(f.raft);
+}
+END_TEST
+
 START_TEST(a_full_disk_takes_no_proposal_and_no_office)
 {
     struct fixture f;
@@ -786,6 +810,7 @@ int main(void)
         TEST(who_has_lost_what_it_confirmed_gives_up_its_vote),
         TEST(a_follower_that_forgot_is_not_asked_again_at_once),
         TEST(a_chunk_that_comes_again_is_answered_when_the_snapshot_is_there),
+        TEST(a_heartbeat_commits_nothing_while_a_snapshot_is_installed),
         TEST(a_full_disk_takes_no_proposal_and_no_office),
     };
     return check_main("raft_core", tests, COUNT_OF(tests), NULL, NULL);
