@@ -8,6 +8,7 @@
 #include "tests/sim/raft_cluster.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,10 +41,19 @@ static void choose(const struct arguments *arguments, uint64_t seed, struct raft
     };
 }
 
+/* An assertion ends the whole run, so the line that names its seed is prepared before. */
+static char abort_line[64];
+static void name_aborted_seed(int signal_number)
+{
+    (void)signal_number;
+    if (write(STDOUT_FILENO, abort_line, strlen(abort_line)) < 0) _exit(1);
+}
+
 static bool run(const struct arguments *arguments, uint64_t seed, struct raft_cluster_result *total)
 {
     struct raft_cluster_options options;
     struct raft_cluster_result result, again;
+    snprintf(abort_line, sizeof abort_line, "not ok - raft seed %" PRIu64 ": an assertion\n", seed);
     choose(arguments, seed, &options);
     raft_cluster_run(&options, &result);
     if (result.is_ok && seed % 50 == 0) { /* the same seed is the same run, bit for bit */
@@ -126,6 +136,7 @@ int main(int argc, char **argv)
     }
     if (arguments.mutant) return hunt(&arguments);
     setvbuf(stdout, NULL, _IOLBF, 0);
+    signal(SIGABRT, name_aborted_seed);
     uint64_t failed = 0;
     for (uint64_t seed = arguments.from; seed <= arguments.to && failed < 5; seed++) failed += !run(&arguments, seed, &total);
     bool is_vacuous = arguments.to - arguments.from >= 100 && (!total.crashes || !total.wipes || !total.partitions ||
