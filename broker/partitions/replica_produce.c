@@ -75,11 +75,11 @@ void replica_produce_expire_gaps(const struct replica_manager *m)
 static struct producer_attempt attempt_of(const struct produce_partition *part)
 {
     const struct replica *replica = replica_find(part->request->manager, part->topic_id, part->partition);
-    bool is_leader = replica && replica->partition.role == PARTITION_LEADER;
-    return (struct producer_attempt){.epoch = part->producer_epoch,
-                                     .sequence = part->sequence,
-                                     .led_epoch = is_leader ? replica->partition.leader_epoch : -1,
-                                     .log_start = replica ? replica->partition.log_start : 0};
+    struct producer_attempt attempt = {.epoch = part->producer_epoch, .sequence = part->sequence, .led_epoch = -1};
+    if (!replica) return attempt;
+    if (replica->partition.role == PARTITION_LEADER) attempt.led_epoch = replica->partition.leader_epoch;
+    attempt.log_start = replica->partition.log_start;
+    return attempt;
 }
 
 /* Refuses a batch that was not appended, and that the client will send again. */
