@@ -95,7 +95,7 @@ struct controller_node {
     int64_t set_aside_index; /* of the last records that took leaderships from live brokers */
     struct watch *watch;
     struct news *news;
-    struct mover *mover; /* NULL outside the office */
+    struct mover *mover;                 /* NULL outside the office */
     struct voter_request *voter_request; /* the one under way, or NULL */
     struct env_timer voter_timer;
     struct locks locks;
