@@ -18,19 +18,21 @@ MUTANTS := hw_ignores_own_flush truncate_to_watermark isr_shrink_without_cas fen
            truncation_reads_on_loop:kill,isolate,pause read_error_is_swallowed:eio-read patience_counts_pauses:pause,stall \
            emptied_log_forgets_epoch:unclean,kill producers_age_by_wall_clock:calendar,kill \
            refused_beginning_is_forgotten:full,isolate,kill,recreate
-check-mutants: check-mutants-raft ## planted bugs in whole clusters: each must be found
-	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS build/mutants/sim
+# One make builds them all: with -j, several would write the same archives at once.
+MUTANT_PROGRAMS := sim tests/sim/programs/raft_sim tests/sim/programs/group_sim tests/node/test_raft_voters tests/unit/test_partition
+mutant-programs:
+	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS $(MUTANT_PROGRAMS:%=build/mutants/%)
+check-mutants: mutant-programs check-mutants-raft ## planted bugs in whole clusters: each must be found
 	for m in $(MUTANTS); do case $$m in *:*) faults="--faults $${m#*:}";; *) faults=;; esac; \
 	    build/mutants/sim --runs 3000 --mutant $${m%%:*} $$faults || exit 1; done
 NIGHTLY += check-mutants
-.PHONY: sim check-sim check-mutants
+.PHONY: sim check-sim check-mutants mutant-programs
 $(B)/tests/sim/programs/group_sim: $(B)/tests/sim/programs/group_sim.o $(B)/libsim.a $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a) $(LIBS)
 CHECK_C += $(B)/tests/sim/programs/group_sim
 GROUP_MUTANTS := coordinator_without_lease removal_without_leader_epoch snapshot_undoes_commit
-check-mutants-groups: ## planted bugs that only groups or quick moves of replicas bring to light: they must be found
-	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS build/mutants/tests/sim/programs/group_sim
+check-mutants-groups: mutant-programs ## planted bugs that only groups or quick moves of replicas bring to light: they must be found
 	for m in $(GROUP_MUTANTS); do build/mutants/tests/sim/programs/group_sim --seeds 1-1000 --mutant $$m || exit 1; done
 check-mutants: check-mutants-groups
 check-sim-groups: $(B)/tests/sim/programs/group_sim ## consumer groups under faults, 40 seeds

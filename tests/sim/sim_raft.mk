@@ -10,8 +10,7 @@ RAFT_MUTANTS := vote_before_flush leader_counts_unflushed commit_of_old_term wip
 # Guards against mistakes of operators, and generations: a story of tests/node/test_raft_voters.c must notice each.
 VOTER_MUTANTS := voter_added_behind voter_added_unreached change_without_majority join_rests_at_two \
                  founded_without_all_seeds addresses_not_logged generation_ignored start_without_hearing_all
-check-mutants-raft: ## planted bugs in Raft: each must be found
-	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS build/mutants/tests/sim/programs/raft_sim build/mutants/tests/node/test_raft_voters
+check-mutants-raft: mutant-programs ## planted bugs in Raft: each must be found
 	build/mutants/tests/node/test_raft_voters
 	for m in $(VOTER_MUTANTS); do \
 	  if MUTANT=$$m build/mutants/tests/node/test_raft_voters >/dev/null 2>&1; then echo "not ok - mutant $$m lives"; exit 1; fi; \
