@@ -19,9 +19,14 @@ MUTANTS := hw_ignores_own_flush truncate_to_watermark isr_shrink_without_cas fen
            emptied_log_forgets_epoch:unclean,kill producers_age_by_wall_clock:calendar,kill \
            refused_beginning_is_forgotten:full,isolate,kill,recreate
 # One make builds them all: with -j, several would write the same archives at once.
-MUTANT_PROGRAMS := sim tests/sim/programs/raft_sim tests/sim/programs/group_sim tests/node/test_raft_voters tests/unit/test_partition
+MUTANT_PROGRAMS := sim tests/sim/programs/raft_sim tests/sim/programs/group_sim tests/node/test_raft_voters \
+                   tests/node/test_raft_store tests/unit/test_partition
 mutant-programs:
 	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS $(MUTANT_PROGRAMS:%=build/mutants/%)
+# $(call HUNT_IN_TEST,PROGRAM,MUTANTS): the test program passes as it is, and fails with each mutant.
+HUNT_IN_TEST = build/mutants/$1 && for m in $2; do \
+  if MUTANT=$$m build/mutants/$1 >/dev/null 2>&1; then echo "not ok - mutant $$m lives"; exit 1; fi; \
+  echo "ok - mutant $$m dies"; done
 check-mutants: mutant-programs check-mutants-raft ## planted bugs in whole clusters: each must be found
 	for m in $(MUTANTS); do case $$m in *:*) faults="--faults $${m#*:}";; *) faults=;; esac; \
 	    build/mutants/sim --runs 3000 --mutant $${m%%:*} $$faults || exit 1; done
