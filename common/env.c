@@ -133,9 +133,10 @@ enum err env_pread_wait(struct env *env, struct env_file *file, void *into, size
 {
     return env->ops->pread_wait(env, file, into, size, position, got);
 }
-enum err env_drop_cache(struct env *env, struct env_file *file)
+enum err env_drop_cache(struct env *env, struct env_file *file) { return env_drop_cache_from(env, file, 0); }
+enum err env_drop_cache_from(struct env *env, struct env_file *file, int64_t position)
 {
-    return MUTANT("page_cache_believed") ? env_commit_wait(env, &file, 1, NULL, 0) : env->ops->drop_cache(env, file);
+    return MUTANT("page_cache_believed") ? env_commit_wait(env, &file, 1, NULL, 0) : env->ops->drop_cache(env, file, position);
 }
 enum err env_rename(struct env *env, const char *from, const char *to) { return env->ops->rename(env, from, to); }
 enum err env_unlink(struct env *env, const char *path) { return env->ops->unlink(env, path); }
@@ -176,6 +177,16 @@ void env_pread(struct env *env, struct env_op *op, struct env_file *file, void *
 {
     ASSERT(op->done != NULL);
     env->ops->pread(env, op, file, into, size, position, got);
+}
+void env_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position)
+{
+    ASSERT(op->done != NULL && size % ENV_BLOCK == 0 && (size_t)position % ENV_BLOCK == 0);
+    env->ops->write_durable(env, op, file, buf, size, position);
+}
+void env_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position)
+{
+    ASSERT(op->done != NULL);
+    env->ops->rewrite(env, op, file, buf, position);
 }
 void env_commit(struct env *env, struct env_op *op, struct env_file *const *files, size_t file_count, const char *const *directories,
                 size_t directory_count)

@@ -75,7 +75,13 @@ enum env_open_flags {
     ENV_OPEN_WRITE = 2,
     ENV_OPEN_CREATE = 4,   /* when missing; durable only after a commit that names its directory */
     ENV_OPEN_TRUNCATE = 8, /* empty it */
+    ENV_OPEN_DIRECT = 16,  /* for env_write_durable(). Passes by the page cache where the file system can: see ENV_BLOCK */
 };
+/* With ENV_OPEN_DIRECT the address, size and position of each read and write must be multiples of this. */
+#define ENV_BLOCK ((size_t)4096)
+/* The first such address in a buffer, which therefore needs ENV_BLOCK bytes more than it shall hold. */
+static inline uint8_t *env_first_block(struct buf *buf) { return buf->data + (0 - (uintptr_t)buf->data) % ENV_BLOCK; }
+
 /* One reference. */
 NODISCARD enum err env_open(struct env *env, const char *path, unsigned flags, struct env_file **out);
 struct env_file *env_file_ref(struct env_file *file); /* any thread */
@@ -104,6 +110,8 @@ NODISCARD enum err env_pread_wait(struct env *env, struct env_file *file, void *
  * ERR_OK promises nothing on a file system that does not use Linux's page cache (ZFS) or has no disk (tmpfs), nor for pages that another
  * process maps or reads at this moment. */
 NODISCARD enum err env_drop_cache(struct env *env, struct env_file *file);
+/* The same for the bytes from `position` on. */
+NODISCARD enum err env_drop_cache_from(struct env *env, struct env_file *file, int64_t position);
 
 NODISCARD enum err env_rename(struct env *env, const char *from, const char *to);
 NODISCARD enum err env_unlink(struct env *env, const char *path);
@@ -135,6 +143,14 @@ void env_commit(struct env *env, struct env_op *op, struct env_file *const *file
 /* The same, but waits for the disk: for start-up and shutdown only. */
 NODISCARD enum err env_commit_wait(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
                                    size_t directory_count);
+
+/* Writes `size` bytes from env_first_block(buf) to a file that was opened with ENV_OPEN_DIRECT. done(ERR_OK) means that they survive a
+ * power cut. Does not wait behind commits. The env takes its own references; the bytes must not change until done(). */
+void env_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position);
+/* After a failed commit: writes the bytes of `buf` once more, commits them, and reads them back from the medium. Reading back is needed
+ * because a file system may accept the second write and still count the blocks as never written. done(ERR_OK): the medium has them. The env
+ * takes its own references. */
+void env_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position);
 
 /* ---- byte streams -------------------------------------------------------------------------------------------------- */
 
@@ -238,7 +254,7 @@ struct env_ops {
     enum err (*allocate)(struct env *env, struct env_file *file, int64_t position, int64_t size);
     enum err (*pread_now)(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
     enum err (*pread_wait)(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
-    enum err (*drop_cache)(struct env *env, struct env_file *file);
+    enum err (*drop_cache)(struct env *env, struct env_file *file, int64_t position);
     enum err (*rename)(struct env *env, const char *from, const char *to);
     enum err (*unlink)(struct env *env, const char *path);
     enum err (*mkdir)(struct env *env, const char *path);
@@ -251,6 +267,8 @@ struct env_ops {
                    size_t directory_count);
     enum err (*commit_wait)(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
                             size_t directory_count);
+    void (*write_durable)(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position);
+    void (*rewrite)(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position);
     enum err (*listen)(struct env *env, const char *host, uint16_t port, env_accept_fn accepted, void *user, struct env_listener **out);
     uint16_t (*listener_port)(const struct env_listener *listener);
     void (*listener_close)(struct env *env, struct env_listener *listener);

@@ -65,8 +65,11 @@ enum err io_file_open(struct env *env, const char *path, unsigned flags, struct 
     int mode = flags & ENV_OPEN_WRITE ? (flags & ENV_OPEN_READ ? O_RDWR : O_WRONLY) : O_RDONLY;
     if (flags & ENV_OPEN_CREATE) mode |= O_CREAT;
     if (flags & ENV_OPEN_TRUNCATE) mode |= O_TRUNC;
+    if (flags & ENV_OPEN_DIRECT) mode |= O_DSYNC;
     int fd = (int)TEMP_FAILURE_RETRY(open(path, mode | O_CLOEXEC, FILE_MODE));
     if (fd < 0) return io_err(errno);
+    /* Some file systems refuse this. O_DSYNC alone is as safe, and a little slower. */
+    if (flags & ENV_OPEN_DIRECT) (void)fcntl(fd, F_SETFL, O_DIRECT);
     struct io_file *file = mem_alloc(sizeof *file);
     file->file.ops = io_ops();
     atomic_init(&file->file.references, 1);
@@ -302,13 +305,35 @@ void io_file_release_locks(struct io *io)
 
 enum err io_sync_file(int fd) { return TEMP_FAILURE_RETRY(fdatasync(fd)) == 0 ? ERR_OK : ERR_IO; }
 
-enum err io_file_drop_cache(struct env *env, struct env_file *file)
+/* Linux caches files in folios, and keeps one that begins before the range to drop. The largest is a huge page. */
+static int64_t folio_bytes_max(void)
+{
+    int64_t page = sysconf(_SC_PAGESIZE);
+    return page * (page / (int64_t)sizeof(uint64_t));
+}
+
+enum err io_file_drop_cache(struct env *env, struct env_file *file, int64_t position)
 {
     (void)env;
     enum err err = io_sync_file(io_fd(file)); /* first, because dirty pages cannot be dropped */
     /* This fails only for descriptors that are not files. */
-    if (err == ERR_OK) (void)posix_fadvise(io_fd(file), 0, 0, POSIX_FADV_DONTNEED);
+    if (err == ERR_OK) (void)posix_fadvise(io_fd(file), position - position % folio_bytes_max(), 0, POSIX_FADV_DONTNEED);
     return err;
+}
+
+bool io_medium_has(int fd, struct slice bytes, int64_t position)
+{
+    char path[32];
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    int direct = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    if (direct < 0) return false;
+    size_t before = (size_t)position % ENV_BLOCK, size = (before + bytes.n + ENV_BLOCK - 1) / ENV_BLOCK * ENV_BLOCK;
+    struct buf *buf = buf_create(size + ENV_BLOCK);
+    ssize_t got = TEMP_FAILURE_RETRY(pread(direct, env_first_block(buf), size, position - (int64_t)before));
+    bool has = got >= (ssize_t)(before + bytes.n) && memcmp(env_first_block(buf) + before, bytes.p, bytes.n) == 0;
+    buf_unref(buf);
+    close(direct);
+    return has;
 }
 
 /* Connections may use up all descriptors for a moment. An error here would take a healthy log directory offline, so this waits until one is

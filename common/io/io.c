@@ -201,6 +201,8 @@ static const struct env_ops ops = {
     .pread = io_later_pread,
     .commit = io_later_commit,
     .commit_wait = io_commit_wait,
+    .write_durable = io_later_write_durable,
+    .rewrite = io_later_rewrite,
     .listen = io_listen,
     .listener_port = io_listener_port,
     .listener_close = io_listener_close,
@@ -265,6 +267,7 @@ struct io *io_create(const struct logger *logger)
     struct list *lists[] = {&io->messages, &io->finished_jobs, &io->streams, &io->listeners, &io->unsent, &io->dead, &io->locks};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) list_init(lists[i]);
     lane_init(&io->commit_lane, io, "commit", COMMIT_THREADS);
+    lane_init(&io->durable_lane, io, "journal", COMMIT_THREADS);
     lane_init(&io->read_lane, io, "read", READ_THREADS);
     lane_init(&io->work_lane, io, "work", WORK_THREADS);
     lane_init(&io->resolve_lane, io, "resolve", 1);
@@ -310,7 +313,7 @@ static void close_handle(uv_handle_t *handle, void *context)
 
 void io_destroy(struct io *io)
 {
-    struct lane *lanes[] = {&io->commit_lane, &io->read_lane, &io->work_lane, &io->resolve_lane};
+    struct lane *lanes[] = {&io->commit_lane, &io->durable_lane, &io->read_lane, &io->work_lane, &io->resolve_lane};
     for (size_t i = 0; i < sizeof lanes / sizeof *lanes; i++) lane_deinit(lanes[i]);
     for (struct list_node *node; (node = list_pop_front(&io->finished_jobs));) {
         struct lane_job *job = CONTAINER_OF(node, struct lane_job, node);

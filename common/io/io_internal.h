@@ -57,7 +57,7 @@ struct io {
     uv_mutex_t mailbox; /* guards the two lists */
     struct list messages, finished_jobs;
 
-    struct lane commit_lane, read_lane, work_lane, resolve_lane;
+    struct lane commit_lane, durable_lane, read_lane, work_lane, resolve_lane;
 
     struct list streams, listeners, unsent;
     struct list dead; /* streams to free when the turn is over */
@@ -97,7 +97,7 @@ enum err io_file_truncate(struct env *env, struct env_file *file, int64_t size);
 enum err io_file_allocate(struct env *env, struct env_file *file, int64_t position, int64_t size);
 enum err io_file_pread_now(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 enum err io_file_pread_wait(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
-enum err io_file_drop_cache(struct env *env, struct env_file *file);
+enum err io_file_drop_cache(struct env *env, struct env_file *file, int64_t position);
 enum err io_file_rename(struct env *env, const char *from, const char *to);
 enum err io_file_unlink(struct env *env, const char *path);
 enum err io_file_mkdir(struct env *env, const char *path);
@@ -109,12 +109,16 @@ void io_file_release_locks(struct io *io);
 /* Waits for the disk. */
 enum err io_sync_file(int fd);
 enum err io_sync_directory(const char *path);
+/* Whether the medium, not the page cache, has these bytes. False also where the file system cannot be asked. */
+bool io_medium_has(int fd, struct slice bytes, int64_t position);
 
 void io_later_pread(struct env *env, struct env_op *op, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 void io_later_commit(struct env *env, struct env_op *op, struct env_file *const *files, size_t file_count, const char *const *directories,
                      size_t directory_count);
 enum err io_commit_wait(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
                         size_t directory_count);
+void io_later_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position);
+void io_later_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position);
 void io_later_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 
 /* ---- stream.c, connect.c, listen.c --------------------------------------------------------------------------------- */

@@ -111,6 +111,70 @@ void io_later_commit(struct env *env, struct env_op *op, struct env_file *const 
     for (size_t i = 0; i < directory_count; i++) add_commit_job(commit, NULL, directories[i]);
 }
 
+/* ---- writes that are durable when they end ------------------------------------------------------------------------- */
+
+struct write_job {
+    struct lane_job job;
+    struct io *io;
+    struct env_op *op;
+    struct env_file *file; /* counted */
+    struct buf *buf;       /* counted; contains `bytes` */
+    struct slice bytes;
+    int64_t position;
+    enum err err;
+};
+
+static void run_write(struct lane_job *job)
+{
+    struct write_job *write = CONTAINER_OF(job, struct write_job, job);
+    write->err = io_file_pwritev(NULL, write->file, &write->bytes, 1, write->position);
+}
+
+static void run_rewrite(struct lane_job *job)
+{
+    struct write_job *write = CONTAINER_OF(job, struct write_job, job);
+    run_write(job);
+    if (write->err == ERR_OK) write->err = io_sync_file(io_fd(write->file));
+    if (write->err == ERR_OK && !io_medium_has(io_fd(write->file), write->bytes, write->position)) write->err = ERR_IO;
+}
+
+static void finish_write(struct lane_job *job, bool tells)
+{
+    struct write_job *write = CONTAINER_OF(job, struct write_job, job);
+    env_file_unref(write->file);
+    buf_unref(write->buf);
+    if (tells)
+        write->op->done(write->op, write->err, write->io->env.now_us);
+    else
+        env_op_drop(write->op);
+    mem_free(write);
+}
+
+static struct write_job *create_write_job(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position)
+{
+    struct write_job *write = mem_alloc(sizeof *write);
+    *write = (struct write_job){.job.finish = finish_write, .io = io_of(env), .op = op, .position = position};
+    write->file = env_file_ref(file);
+    write->buf = buf_ref(buf);
+    return write;
+}
+
+void io_later_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position)
+{
+    struct write_job *write = create_write_job(env, op, file, buf, position);
+    write->job.run = run_write;
+    write->bytes = slice_make(env_first_block(buf), size);
+    lane_submit(&write->io->durable_lane, &write->job);
+}
+
+void io_later_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position)
+{
+    struct write_job *write = create_write_job(env, op, file, buf, position);
+    write->job.run = run_rewrite;
+    write->bytes = buf_slice(buf);
+    lane_submit(&write->io->commit_lane, &write->job);
+}
+
 /* ---- work ---------------------------------------------------------------------------------------------------------- */
 
 struct work_job {

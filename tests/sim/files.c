@@ -191,7 +191,7 @@ enum err sim_file_allocate(struct env *env, struct env_file *handle, int64_t pos
     if (sim_node_is_dead(node_of(env))) return ERR_IO;
     size_t fits = bytes_that_fit(&file->node->disk, file->inode, (size_t)position, (size_t)size);
     if (fits < (size_t)size) return ERR_NO_SPACE;
-    if (file->node->disk.keeps_reservations) file_reserve(file->inode, (size_t)(position + size));
+    if (file->node->disk.keeps_reservations || (file->flags & ENV_OPEN_DIRECT)) file_reserve(file->inode, (size_t)(position + size));
     return ERR_OK;
 }
 
@@ -367,10 +367,9 @@ struct commit_operation {
     struct inode *inodes[]; /* counted */
 };
 
-static enum err commit_collect(struct sim_node *node, struct env_file *const *files, size_t file_count, const char *const *directories,
-                               size_t directory_count, struct commit_operation **out)
+static struct commit_operation *commit_collect(struct sim_node *node, struct env_file *const *files, size_t file_count,
+                                               const char *const *directories, size_t directory_count)
 {
-    enum err err = ERR_OK;
     struct commit_operation *commit = sim_alloc(sizeof *commit + (file_count + directory_count) * sizeof *commit->inodes);
     commit->up_to = node->disk.next_sequence;
     commit->fails = takes_fault(&node->disk.commits_to_fail);
@@ -379,8 +378,7 @@ static enum err commit_collect(struct sim_node *node, struct env_file *const *fi
         struct inode *directory = disk_find(&node->disk, directories[i]);
         if (directory && directory->is_directory) commit->inodes[commit->count++] = inode_ref(directory);
     }
-    *out = commit;
-    return err;
+    return commit;
 }
 
 static void perform_commit(struct sim_operation *operation)
@@ -411,16 +409,36 @@ static int64_t commit_delay(const struct sim_env *env)
     return stall_us > delay_us ? stall_us : delay_us;
 }
 
-void sim_file_commit(struct env *env, struct env_op *op, struct env_file *const *files, size_t file_count, const char *const *directories,
-                     size_t directory_count)
+/* `err` is what done() gets if the commit itself succeeds. */
+static void begin_commit(struct env *env, struct env_op *op, struct env_file *const *files, size_t file_count,
+                         const char *const *directories, size_t directory_count, enum err err)
 {
     struct sim_node *node = node_of(env);
     if (!begin_change(node, 'f', file_count << 8 ^ directory_count)) return;
     if (end_change(node, ERR_OK) != ERR_OK) return;
-    struct commit_operation *commit = NULL;
-    enum err err = commit_collect(node, files, file_count, directories, directory_count, &commit);
+    struct commit_operation *commit = commit_collect(node, files, file_count, directories, directory_count);
     commit->operation = (struct sim_operation){.perform = perform_commit, .release = release_commit, .err = err};
     sim_operation_begin(sim_env_of(env), &commit->operation, op, commit_delay(sim_env_of(env)));
+}
+
+void sim_file_commit(struct env *env, struct env_op *op, struct env_file *const *files, size_t file_count, const char *const *directories,
+                     size_t directory_count)
+{
+    begin_commit(env, op, files, file_count, directories, directory_count, ERR_OK);
+}
+
+/* Until done() a power cut keeps any of its sectors, as with a write that was not committed. */
+void sim_file_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position)
+{
+    struct slice bytes = slice_make(env_first_block(buf), size);
+    ASSERT(file_of(file)->flags & ENV_OPEN_DIRECT);
+    begin_commit(env, op, &file, 1, NULL, 0, sim_file_pwritev(env, file, &bytes, 1, position));
+}
+
+void sim_file_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position)
+{
+    struct slice bytes = buf_slice(buf);
+    begin_commit(env, op, &file, 1, NULL, 0, sim_file_pwritev(env, file, &bytes, 1, position));
 }
 
 enum err sim_file_commit_wait(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
@@ -429,20 +447,18 @@ enum err sim_file_commit_wait(struct env *env, struct env_file *const *files, si
     struct sim_node *node = node_of(env);
     if (!begin_change(node, 'f', file_count << 8 ^ directory_count)) return ERR_IO;
     if (end_change(node, ERR_OK) != ERR_OK) return ERR_IO;
-    struct commit_operation *commit = NULL;
-    commit_collect(node, files, file_count, directories, directory_count, &commit);
-    enum err err = commit->operation.err;
+    struct commit_operation *commit = commit_collect(node, files, file_count, directories, directory_count);
     perform_commit(&commit->operation);
-    if (commit->operation.err != ERR_OK) err = commit->operation.err;
+    enum err err = commit->operation.err;
     release_commit(&commit->operation);
     sim_env_block(sim_env_of(env), commit_delay(sim_env_of(env)), "commit_wait", file_count > 0 ? file_of(files[0])->name : directories[0]);
     return err;
 }
 
-enum err sim_file_drop_cache(struct env *env, struct env_file *file)
+enum err sim_file_drop_cache(struct env *env, struct env_file *file, int64_t position)
 {
     enum err err = sim_file_commit_wait(env, &file, 1, NULL, 0);
-    if (err == ERR_OK) file_evict(file_of(file)->inode, 0, SIZE_MAX);
+    if (err == ERR_OK) file_evict(file_of(file)->inode, (size_t)position, SIZE_MAX);
     return err;
 }
 
