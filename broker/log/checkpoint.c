@@ -86,9 +86,12 @@ void log_dir_meta_write(const struct log_dir_meta *meta, struct writer *w)
     (void)snprintf(number, sizeof number, "%d", meta->node_id);
     write_property(w, "node.id", number);
     write_property(w, "directory.id", id);
+    bool has_journal = !uuid_is_zero(meta->journal_id);
+    uuid_text(meta->journal_id, id);
+    if (has_journal) write_property(w, "skiff.journal.id", id);
     if (meta->broker_epoch < 0) return;
     (void)snprintf(number, sizeof number, "%lld", (long long)meta->broker_epoch);
-    write_property(w, "skiff.broker.epoch", number);
+    write_property(w, has_journal ? "skiff.journal.broker.epoch" : "skiff.broker.epoch", number);
 }
 
 static bool parse_property(struct log_dir_meta *meta, struct slice key, struct slice value, bool *has_node_id)
@@ -104,7 +107,9 @@ static bool parse_property(struct log_dir_meta *meta, struct slice key, struct s
         return str_parse_i64(value, &number) && checked_narrow_i32(number, &meta->node_id);
     } else if (slice_equal_str(key, "directory.id")) {
         return uuid_parse(value, &meta->directory_id);
-    } else if (slice_equal_str(key, "skiff.broker.epoch")) {
+    } else if (slice_equal_str(key, "skiff.journal.id")) {
+        return uuid_parse(value, &meta->journal_id);
+    } else if (slice_equal_str(key, "skiff.broker.epoch") || slice_equal_str(key, "skiff.journal.broker.epoch")) {
         return str_parse_i64(value, &meta->broker_epoch);
     }
     return true; /* ignores keys of later versions and of other tools */

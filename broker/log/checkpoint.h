@@ -40,6 +40,9 @@ struct log_dir_meta {
     int32_t node_id;
     struct uuid directory_id;
     int64_t broker_epoch; /* skiff.broker.epoch: shows the controller how new this directory is; -1 if the line is missing */
+    /* skiff.journal.id; zero: the segment files lack nothing. With an id, the epoch is written as skiff.journal.broker.epoch. A release
+     * that ignores the journal does not find it there, and so claims no place in the ISR (J-BACK). */
+    struct uuid journal_id;
 };
 void log_dir_meta_write(const struct log_dir_meta *meta, struct writer *w);
 NODISCARD bool log_dir_meta_parse(struct log_dir_meta *meta, struct slice text);

@@ -17,6 +17,7 @@ void file_set_deinit(struct file_set *set)
 void file_set_add_file(struct file_set *set, struct env_file *file)
 {
     ASSERT(file != NULL);
+    if (set->file_count > 0 && set->files[set->file_count - 1] == file) return;
     if (set->file_count == set->file_capacity) {
         set->file_capacity = set->file_capacity ? 2 * set->file_capacity : 8;
         set->files = mem_realloc(set->files, set->file_capacity, sizeof(struct env_file *));

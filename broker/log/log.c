@@ -21,7 +21,7 @@ const struct plog_config plog_config_default = {
 
 void plog_shared_init(struct plog_shared *shared, struct env *env, uint32_t files_max, size_t tail_bytes_max)
 {
-    shared->env = env;
+    *shared = (struct plog_shared){.env = env};
     clock_trust_init(&shared->clock, env_wall_ms(env), env_now_us(env));
     file_cache_init(&shared->files, files_max, INDEX_CACHE_BYTES);
     tail_cache_init(&shared->tails, tail_bytes_max);
@@ -109,6 +109,7 @@ void plog_unref(struct plog *log)
     for (uint32_t i = 0; i < log->segment_count; i++) segment_destroy(log->segments[i]);
     mem_free(log->segments);
     mem_free(log->snapshots);
+    plog_free_journal(log);
     tail_deinit(&log->tail);
     epoch_cache_deinit(&log->epochs);
     producer_state_deinit(&log->producers);
@@ -144,7 +145,7 @@ void plog_abandon(struct plog *log)
 
 enum err plog_close_clean(struct plog *log)
 {
-    if (plog_is_busy(log) || log->is_flushing || log->epochs_write) return ERR_AGAIN;
+    if (plog_is_busy(log) || log->is_flushing || log->epochs_write || plog_is_journaled(log)) return ERR_AGAIN;
     struct segment *active = plog_active(log);
     struct env *env = log->shared->env;
     if (log->is_failed) return ERR_IO;

@@ -4,7 +4,7 @@
  *
  * Offsets: log_start <= flushed_end <= end, and recovery_point <= flushed_end. `end` is the offset of the next record.
  *   - Appended batches get offsets without gaps (L-ORDER), and their epochs never decrease (L-EPOCH).
- *   - Records below the flushed end survive a power cut: it never passes a segment or a directory entry that is not synced. A flush
+ *   - Records below the flushed end survive a power cut: they are in synced files or in the journal. A flush
  *     does not count if the log was truncated after it began (`generation`).
  *   - Bytes that a reader got as a file range never change: a segment is appended to or replaced by a new file, but not overwritten.
  *
@@ -17,6 +17,7 @@
 
 #include "broker/log/file_cache.h"
 #include "broker/log/file_set.h"
+#include "broker/log/journal.h"
 #include "broker/log/tail_cache.h"
 #include "common/clock_trust.h"
 #include "common/env.h"
@@ -30,10 +31,13 @@ struct producer;
 /* What all logs of a node share. It must outlive them. */
 struct plog_shared {
     struct env *env;
-    struct clock_trust clock; /* for the age of records */
-    struct file_cache files;  /* open segments; the one that was not used for the longest time is closed first */
-    struct tail_cache tails;  /* the newest bytes of all logs, for replication and tailing consumers */
-    bool is_space_short;      /* set by the owner when a disk is nearly full: then no space is reserved ahead of the appends */
+    struct clock_trust clock;  /* for the age of records */
+    struct file_cache files;   /* open segments; the one that was not used for the longest time is closed first */
+    struct tail_cache tails;   /* the newest bytes of all logs, for replication and tailing consumers */
+    bool is_space_short;       /* set by the owner when a disk is nearly full: then no space is reserved ahead of the appends */
+    size_t journal_append_max; /* set by the owner: a flush of more bytes than this does not go through the journal; 0: none does */
+    size_t fresh_bytes;        /* log_journal.c */
+    int64_t last_generation;
 };
 /* At most files_max open descriptors, and tail_bytes_max bytes of recent appends in memory. */
 void plog_shared_init(struct plog_shared *shared, struct env *env, uint32_t files_max, size_t tail_bytes_max);
@@ -64,28 +68,30 @@ struct plog_claims {
     int64_t high_watermark; /* from plog_durable_watermark(), so everything below it was flushed */
     bool is_clean;          /* .kafka_cleanshutdown existed: no batches are read */
     bool cut_damage;        /* cut at the first damage, whatever follows: only if an operator wants it, or the leader fills the log again */
+    const struct journal_contents *journal; /* what the journal of the log directory holds; NULL: nothing */
 };
 enum plog_found {
     PLOG_WHOLE,   /* all batches in the files are good */
     PLOG_CUT,     /* an unfinished write at the end was cut off; nothing that had been flushed */
-    PLOG_DAMAGED, /* flushed bytes are wrong or missing; without `cut_damage` nothing was changed */
+    PLOG_DAMAGED, /* flushed bytes are wrong or missing; without `cut_damage` nothing was cut */
 };
 struct plog_recovery {
     enum plog_found found;
     int64_t end; /* where the good batches end */
     int64_t scanned_bytes;
+    int64_t redone_bytes; /* that the files lacked and the journal had */
     int64_t cut_bytes;
     char reason[160]; /* why the log was cut or is damaged, for the operator */
 };
 /* Opens the log in `log_dir`/`name` and recovers it, waiting for the disk: start-up only. ERR_CORRUPT comes with PLOG_DAMAGED: *log is then
- * NULL, and the directory is unchanged. The caller reports the damage and may set the directory aside. */
+ * NULL, and nothing is removed. The caller reports the damage and may set the directory aside. */
 NODISCARD enum err plog_open(struct plog_shared *shared, const char *log_dir, const char *name, const struct plog_config *config,
                              const struct plog_claims *claims, struct plog **log, struct plog_recovery *recovery);
 /* Splits "TOPIC-PARTITION". False for any other name, also for those that end in -delete, -stray or -future. */
 bool plog_parse_name(struct slice name, struct slice *topic, int32_t *partition);
 
 /* Writes indexes and the producer snapshot, and commits everything, waiting for the disk. To be called before the mark of a clean shutdown
- * is written. ERR_AGAIN: a flush, a truncation or a file of the log is under way. */
+ * is written. ERR_AGAIN: a flush, a truncation or a file of the log is under way, or it needs a write-back. */
 NODISCARD enum err plog_close_clean(struct plog *log);
 /* Operations under way still end, and call done(). The memory is freed after the last of them. */
 void plog_destroy(struct plog *log);
@@ -229,11 +235,39 @@ struct plog_flush {
     int64_t end;
 };
 /* Adds to `set` the files and directories that must be committed to make everything up to flush->end durable. False when there is nothing
- * to do, or a flush of this log is under way. The caller commits the set, which may hold many logs, and reports to plog_flush_done(). */
+ * to do, or a flush of this log is under way. The caller commits the set, which may hold many logs, and reports to plog_flush_done(). For a
+ * journaled log the set must contain a write-back, too. */
 bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush *flush);
 /* Returns whether the flushed end has moved. An error makes the log failed. Must be called for every flush that was begun, also after
  * plog_truncate_to(), plog_delete() and plog_destroy(). */
 bool plog_flush_done(struct plog *log, const struct plog_flush *flush, enum err err);
+
+/* ---- the journal --------------------------------------------------------------------------------------------------- */
+
+/* The bytes of batches that a flush through the journal would put there. 0: there is nothing to do, or it takes plog_flush_begin(). */
+size_t plog_journal_bytes(const struct plog *log);
+/* In place of plog_flush_begin(): adds an entry. The caller writes the frame, and reports to plog_flush_done(). */
+void plog_journal_begin(struct plog *log, struct journal *journal, struct plog_flush *flush);
+/* Whether some records are durable only in the journal. The caller then owes the log a write-back: a commit of their segment file. A
+ * truncation, a clean close and the memory of a deleted log wait for it. */
+bool plog_is_journaled(const struct plog *log);
+/* No other commit of the log's files may run beside this one: the kernel would tell only one of them of a failed write. Flushes through the
+ * journal may go on. */
+void plog_write_back_begin(struct plog *log, struct file_set *set);
+/* The commit has succeeded. Returns false if the log is still journaled, by entries that came meanwhile. */
+bool plog_write_back_done(struct plog *log);
+
+/* What to pass to env_rewrite() after a failed write-back. If that succeeds, so has the write-back. */
+struct plog_repair {
+    struct env_file *file; /* borrowed */
+    int64_t at;
+    struct buf *bytes; /* the caller's reference */
+    int64_t journaled; /* so many of the first bytes come from plog_repair_fill() */
+};
+/* To be called at once when the write-back has failed. False: the file may have lost bytes of which there is no copy. */
+NODISCARD bool plog_repair_begin(const struct plog *log, struct plog_repair *repair);
+/* False: the journal lacks some of the bytes. */
+NODISCARD bool plog_repair_fill(const struct plog *log, struct plog_repair *repair, const struct journal_contents *contents);
 
 /* ---- truncate, delete ---------------------------------------------------------------------------------------------- */
 

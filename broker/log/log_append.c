@@ -73,6 +73,8 @@ static enum err cut_back(struct plog *log, struct group *group)
     while (group->undo_count > 0) producer_state_undo(&log->producers, &group->undos[--group->undo_count]);
     enum err err = active->file ? env_truncate(log->shared->env, active->file, active->size) : ERR_OK;
     active->allocated = 0;
+    /* The next flush must commit the file: an entry in the journal would not make this cut durable. */
+    if (active->file) file_set_add_file(&log->unsynced, active->file);
     if (err) plog_fail(log, err);
     return err ? ERR_IO : ERR_NO_SPACE;
 }
@@ -98,6 +100,7 @@ static enum err group_write(struct plog *log, struct group *group)
     if (!err) err = env_pwritev(log->shared->env, file, group->slices, group->count, active->size);
     if (err == ERR_NO_SPACE) return cut_back(log, group);
     if (err) return plog_check(log, err);
+    plog_keep_fresh(log, group->slices, group->count, (size_t)group->bytes);
     for (uint32_t i = 0; i < group->count; i++) {
         count_in(log, active, &group->heads[i], group->bufs[i]);
         if (group->batches[i]) group->batches[i]->verdict = PLOG_APPENDED;

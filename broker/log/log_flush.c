@@ -59,9 +59,19 @@ enum err plog_add_unsynced(struct plog *log, struct file_set *set)
     return add_metadata(log, set);
 }
 
+bool plog_may_flush(const struct plog *log) { return !log->is_failed && !log->is_deleted && !log->is_flushing && !plog_is_busy(log); }
+
+void plog_enter_flush(struct plog *log, struct plog_flush *flush)
+{
+    *flush = (struct plog_flush){.generation = log->generation, .end = plog_end(log)};
+    log->is_flushing = true;
+    plog_drop_fresh(log);
+    plog_ref(log);
+}
+
 bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush *flush)
 {
-    if (log->is_failed || log->is_deleted || log->is_flushing || plog_is_busy(log)) return false;
+    if (!plog_may_flush(log)) return false;
     if (log->flushed_end == plog_end(log) && file_set_is_empty(&log->unsynced)) return false;
     swap_sets(&log->unsynced, &log->flushing);
     ASSERT(file_set_is_empty(&log->unsynced));
@@ -72,9 +82,7 @@ bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush 
         return false;
     }
     add_all(set, &log->flushing);
-    *flush = (struct plog_flush){.generation = log->generation, .end = plog_end(log)};
-    log->is_flushing = true;
-    plog_ref(log);
+    plog_enter_flush(log, flush);
     return true;
 }
 

@@ -31,6 +31,7 @@ struct removal {
 /* See log_truncate.c. */
 enum truncation_step {
     TRUNCATION_NONE,
+    TRUNCATION_WRITE_BACK,
     TRUNCATION_LIMIT,
     TRUNCATION_REMOVE,
     TRUNCATION_COPY,
@@ -85,6 +86,8 @@ struct plog {
     bool has_limit;                    /* RECOVERY_LIMIT_FILE exists */
     int64_t epochs_missing;            /* leader-epoch-checkpoint may lack epochs from this offset on; INT64_MAX: it is complete */
     struct epochs_write *epochs_write; /* under way, or NULL */
+    struct log_journal *journal;       /* log_journal.c; NULL before the first small append */
+    int64_t journal_generation;        /* 0: the log's directory has none yet */
 
     /* -- failure -- */
     bool is_failed;
@@ -182,7 +185,22 @@ NODISCARD enum err plog_unlink_indexes(struct plog *log, int64_t base_offset);
 
 /* ---- log_flush.c --------------------------------------------------------------------------------------------------- */
 
+/* Whether a flush may begin now. */
+bool plog_may_flush(const struct plog *log);
+/* Notes that a flush of all records has begun. */
+void plog_enter_flush(struct plog *log, struct plog_flush *flush);
 /* The value of plog_recovery_point(), but the log does not remember it. */
 int64_t plog_recoverable_end(const struct plog *log);
+
+/* ---- log_journal.c ------------------------------------------------------------------------------------------------- */
+
+/* To be called for batches that were written at the log end, before that moves. `bytes` is their sum. */
+void plog_keep_fresh(struct plog *log, const struct slice *batches, size_t count, size_t bytes);
+void plog_drop_fresh(struct plog *log);
+/* For each file that recovery finds in the log's directory. */
+void plog_note_generation(struct plog *log, const char *file_name);
+/* Makes all entries of the log outdated, once its directory is committed. */
+NODISCARD enum err plog_raise_generation(struct plog *log);
+void plog_free_journal(struct plog *log);
 
 #endif

@@ -1,6 +1,8 @@
-/* Opening a log after a stop or a crash, in four steps:
+/* Opening a log after a stop or a crash, in five steps:
  *
  *   LOOK    Lists the files and reads the small ones.
+ *
+ *   REDO    Writes into the segment files what the journal has and they lack.
  *
  *   SCAN    Reads and checks every batch from the recovery point on, and indexes it in memory. After a clean stop there is nothing to read.
  *
@@ -8,7 +10,7 @@
  *
  *   APPLY   Cuts the torn tail, and makes what is derived from the batches: indexes, epochs, producers.
  *
- * Nothing on the disk changes before APPLY, so that a damaged log stays as it was for the operator.
+ * Nothing is removed before APPLY, so that a damaged log is kept for the operator.
  *
  * Below the recovery point, indexes and epochs are trusted: they were durable before the recovery point passed them. */
 #include "broker/log/recovery_internal.h"
@@ -58,6 +60,7 @@ static void on_file(void *context, const char *name, bool is_directory)
     int64_t offset = 0;
     if (is_directory) return;
     if (strcmp(name, RECOVERY_LIMIT_FILE) == 0) log->has_limit = true;
+    plog_note_generation(log, name);
     for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++)
         if (ends_with(name, leftovers[i])) {
             add_junk(recovery, name);
@@ -173,6 +176,12 @@ static enum err judge_recovery(struct recovery *recovery, const struct damage *d
     int64_t log_start = recovery->claims->log_start;
     report->end = damage->is_found ? damage->offset : log->segment_count ? plog_active(log)->next_offset : log_start;
     enum err err = damage->is_found ? judge_damage(recovery, damage) : ERR_OK;
+    if (recovery->is_older_than_journal && report->found != PLOG_DAMAGED) {
+        report->found = PLOG_DAMAGED;
+        (void)snprintf(report->reason, sizeof report->reason,
+                       "it ends at offset %lld, and the journal has later records that do not follow there: it may be an older copy",
+                       (long long)report->end);
+    }
     if (err || report->found == PLOG_DAMAGED || report->end >= recovery->durable_end) return err;
     report->found = PLOG_DAMAGED;
     (void)snprintf(report->reason, sizeof report->reason, "it ends at offset %lld, and everything below %lld had been flushed",
@@ -325,6 +334,7 @@ static enum err run_recovery(struct recovery *recovery)
     enum err err = env_list(log->shared->env, log->directory, on_file, recovery);
     if (!err) err = look_at_small_files(recovery);
     if (!err) err = look_at_segments(log);
+    if (!err) err = recovery_redo(recovery);
     if (!err) err = recovery_scan(recovery, &damage);
     if (!err) err = judge_recovery(recovery, &damage);
     if (err) return err;

@@ -2,17 +2,19 @@
  *
  * A truncation changes the memory at once, and then the disk in steps. Each step that changes the disk ends with a commit:
  *
- *   LIMIT    Writes RECOVERY_LIMIT_FILE, if a checkpoint file may have a recovery point above the cut.
+ *   WRITE_BACK   Waits until no record is durable in the journal alone, because the next step makes the log's entries outdated.
  *
- *   REMOVE   Deletes the segments above the cut, the last one first.
+ *   LIMIT        Raises the log's generation. Writes RECOVERY_LIMIT_FILE, if a checkpoint file may have a recovery point above the cut.
  *
- *   COPY     Only if readers may have ranges above the cut: copies the part below it to a new file.
+ *   REMOVE       Deletes the segments above the cut, the last one first.
  *
- *   RENAME   Renames the copy over the old file.
+ *   COPY         Only if readers may have ranges above the cut: copies the part below it to a new file.
  *
- *   LAST     Cuts the file of the last segment.
+ *   RENAME       Renames the copy over the old file.
  *
- *   REPLAY   Makes the state of the producers again. Changes nothing on the disk.
+ *   LAST         Cuts the file of the last segment.
+ *
+ *   REPLAY       Makes the state of the producers again. Changes nothing on the disk.
  *
  * A crash between two steps leaves the old log or a shorter one without gaps. So does an error, after which no further step comes. If the
  * disk is full, the step is tried again later: the space that the truncation gives back may be what others need. The loop waits for the
@@ -113,6 +115,8 @@ void plog_run_removals(struct plog *log)
 {
     if (log->is_removing || log->epochs_write || list_is_empty(&log->removals)) return;
     const struct removal *removal = CONTAINER_OF(list_first(&log->removals), struct removal, node);
+    /* Retention may be at work when a truncation begins. The truncation's own segments must still wait for their step. */
+    if (!removal->is_renamed && log->truncation != TRUNCATION_REMOVE) return;
     const char *directory = log->directory;
     enum err err = each_suffix(log, removal->base_offset, removal->is_renamed ? rename_deleted : unlink_file);
     if (err) plog_fail(log, err);
@@ -227,7 +231,8 @@ static void write_limit_step(struct plog *log)
 {
     struct env_file *limit = NULL;
     bool needs_limit = !log->is_failed && log->has_directory && log->truncation_kept < log->recovery_claimed;
-    enum err err = needs_limit ? write_limit(log, log->truncation_kept, &limit) : ERR_OK;
+    enum err err = log->is_failed ? ERR_OK : plog_raise_generation(log);
+    if (!err && needs_limit) err = write_limit(log, log->truncation_kept, &limit);
     log->truncation = TRUNCATION_LIMIT;
     if (err && err != ERR_NO_SPACE) plog_fail(log, err);
     if (err == ERR_NO_SPACE)
@@ -271,6 +276,7 @@ void plog_continue_truncation(struct plog *log, enum err err, int64_t now_us)
         return;
     }
     switch (log->truncation) {
+    case TRUNCATION_WRITE_BACK: write_limit_step(log); return;
     case TRUNCATION_LIMIT:
         log->truncation = TRUNCATION_REMOVE;
         if (list_is_empty(&log->removals))
@@ -309,7 +315,9 @@ static void begin_truncation(struct plog *log, int64_t kept, enum err err, struc
     plog_ref(log);
     log->truncation_kept = kept;
     if (err) plog_fail(log, err);
-    write_limit_step(log);
+    plog_drop_fresh(log);
+    log->truncation = TRUNCATION_WRITE_BACK;
+    if (!plog_is_journaled(log) || MUTANT("truncation_before_write_back")) write_limit_step(log);
     plog_invariants(log);
 }
 

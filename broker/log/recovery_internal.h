@@ -13,6 +13,7 @@ struct recovery {
     int64_t recovery_point;
     int64_t durable_end; /* everything below it was durable once: damage there cannot come from a power cut */
     bool are_epochs_known;
+    bool is_older_than_journal;
     uint32_t first_scanned; /* index of the first segment whose batches were all read */
     char **junk;            /* names of files to remove */
     size_t junk_count;
@@ -27,6 +28,8 @@ struct damage {
     int64_t file_size; /* of the segment */
 };
 
+/* log_redo.c. Raises durable_end and the sizes of the segments. */
+NODISCARD enum err recovery_redo(struct recovery *recovery);
 /* Fills the segments in memory. Of a segment that can be trusted only the name and the indexes are read, of the others every batch. Stops
  * at the first damage. */
 NODISCARD enum err recovery_scan(struct recovery *recovery, struct damage *damage);

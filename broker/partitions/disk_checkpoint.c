@@ -176,6 +176,7 @@ void disks_on_checkpoint_timer(struct env_timer *timer, int64_t now_us)
     (void)now_us;
     struct disks *disks = CONTAINER_OF(timer, struct disks, checkpoint);
     for (size_t i = 0; i < disks->dir_count; i++) notice_failed_logs(disks->dirs[i]);
+    for (size_t i = 0; i < disks->dir_count; i++) log_dir_want_sweep(disks->dirs[i]);
     for (size_t i = 0; i < disks->dir_count; i++)
         for (size_t which = 0; disks->dirs[i]->is_online && which < LOG_DIR_CHECKPOINTS; which++) write_checkpoint(disks->dirs[i], which);
     look_at_claims(disks);

@@ -1,32 +1,39 @@
 /* Commit rounds, truncations and deletions of logs. See disks.h.
  *
  * A round that takes longer than log.flush.stall.ms counts as failed; time in which this process stood still does not count. After a failed
- * round the directory goes offline. The kernel may have dropped the unwritten pages, and the next sync would succeed without them. */
+ * round the directory goes offline, unless disk_repair.c can help. The kernel may have dropped the unwritten pages, and the next sync would
+ * succeed without them. */
 #include "broker/partitions/disks_internal.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 
-static struct disk_log *log_to_sync(struct list_node *node) { return CONTAINER_OF(node, struct disk_log, to_sync); }
-
 static bool has_listener(const struct disk_log *log) { return log->owner && log->dir->is_online; }
 
-/* Frees a deleted log when none of its operations is under way. */
-static void free_when_over(struct disk_log *log)
+void disk_log_free_when_over(struct disk_log *log)
 {
     bool is_deleted = !log->is_deleting && log->deletion.done;
-    if (is_deleted && !log->is_flushing && !log->is_truncating) disk_log_free(log);
+    if (is_deleted && !log->is_flushing && !log->is_truncating && !list_is_linked(&log->to_write_back)) disk_log_free(log);
 }
 
 /* ---- commit rounds ---- */
 
 void disk_log_flush(struct disk_log *log)
 {
-    if (!log->dir->is_online || list_is_linked(&log->to_sync)) return;
-    list_push_back(&log->dir->to_flush, &log->to_sync);
-    disks_schedule(log->dir->disks);
+    struct log_dir *dir = log->dir;
+    if (!dir->is_online || list_is_linked(&log->to_sync)) return;
+    bool is_small = dir->journal.is_in_use && plog_journal_bytes(log->log) > 0;
+    list_push_back(is_small ? &dir->journal.to_write : &dir->to_flush, &log->to_sync);
+    disks_schedule(dir->disks);
 }
 
-static void end_flush(struct disk_log *log, enum err err, int64_t now_us)
+void disk_log_enter_flush(struct disk_log *log, struct list *under_way)
+{
+    log->is_flushing = true;
+    log->flush_truncations = log->truncations;
+    list_push_back(under_way, &log->to_sync);
+}
+
+void disk_log_end_flush(struct disk_log *log, enum err err, int64_t now_us)
 {
     const struct disk_events *events = log->dir->disks->options.events;
     bool has_moved = plog_flush_done(log->log, &log->flush, err) || MUTANT("stale_flush_counts");
@@ -34,18 +41,24 @@ static void end_flush(struct disk_log *log, enum err err, int64_t now_us)
     log->is_flushing = false;
     if (err == ERR_OK && has_moved && has_listener(log)) events->on_durable(log->owner, log->flush.end, log->flush_truncations, now_us);
     if (err == ERR_OK && has_listener(log)) events->on_flush_end(log->owner);
-    free_when_over(log);
+    disk_log_free_when_over(log);
+}
+
+void log_dir_end_round(struct log_dir *dir, enum err err, int64_t now_us)
+{
+    dir->is_committing = false;
+    histogram_add(&dir->disks->flushes, now_us - dir->committing_since_us, now_us);
+    patience_end(&dir->stall);
+    if (err == ERR_OK) log_dir_end_write_backs(dir);
+    while (!list_is_empty(&dir->flushing)) disk_log_end_flush(disk_log_to_sync(list_first(&dir->flushing)), err, now_us);
+    if (err != ERR_OK) log_dir_fail(dir, "a flush", err);
+    disks_schedule(dir->disks);
 }
 
 static void on_commit(struct env_op *op, enum err err, int64_t now_us)
 {
     struct log_dir *dir = CONTAINER_OF(op, struct log_dir, commit);
-    dir->is_committing = false;
-    histogram_add(&dir->disks->flushes, now_us - dir->committing_since_us, now_us);
-    patience_end(&dir->stall);
-    while (!list_is_empty(&dir->flushing)) end_flush(log_to_sync(list_first(&dir->flushing)), err, now_us);
-    if (err != ERR_OK) log_dir_fail(dir, "a flush", err);
-    disks_schedule(dir->disks);
+    if (err == ERR_OK || !log_dir_begin_repair(dir)) log_dir_end_round(dir, err, now_us);
 }
 
 static void on_stall(struct patience *patience, int64_t now_us)
@@ -59,18 +72,19 @@ static void join_round(struct disk_log *log, struct file_set *set)
 {
     list_remove(&log->to_sync);
     if (!plog_flush_begin(log->log, set, &log->flush)) return;
-    log->is_flushing = true;
-    log->flush_truncations = log->truncations;
-    list_push_back(&log->dir->flushing, &log->to_sync);
+    disk_log_begin_write_back(log, set);
+    disk_log_enter_flush(log, &log->dir->flushing);
 }
 
 void log_dir_start_commit(struct log_dir *dir)
 {
-    if (dir->is_committing || !dir->is_online || list_is_empty(&dir->to_flush)) return;
+    if (dir->is_committing || !dir->is_online) return;
+    if (list_is_empty(&dir->to_flush) && list_is_empty(&dir->journal.due)) return;
     struct file_set set;
     file_set_init(&set);
-    while (!list_is_empty(&dir->to_flush)) join_round(log_to_sync(list_first(&dir->to_flush)), &set);
-    if (!list_is_empty(&dir->flushing)) {
+    while (!list_is_empty(&dir->to_flush)) join_round(disk_log_to_sync(list_first(&dir->to_flush)), &set);
+    log_dir_begin_due_write_backs(dir, &set);
+    if (!list_is_empty(&dir->flushing) || !list_is_empty(&dir->journal.writing_back)) {
         dir->is_committing = true;
         dir->committing_since_us = env_now_us(dir->env);
         dir->commit = (struct env_op){.done = on_commit};
@@ -92,7 +106,7 @@ static void on_log_truncated(struct plog_op *op, enum err err, int64_t now_us)
         log_dir_fail(dir, "truncating a log", err);
     else if (has_listener(log))
         dir->disks->options.events->on_durable(log->owner, plog_flushed_end(log->log), log->truncations, now_us);
-    free_when_over(log);
+    disk_log_free_when_over(log);
 }
 
 static struct plog_op *begin_disk_truncation(struct disk_log *log)
@@ -102,6 +116,7 @@ static struct plog_op *begin_disk_truncation(struct disk_log *log)
     log->truncations++;
     log->truncation.done = on_log_truncated;
     log->dir->operations++;
+    disk_log_hurry_write_back(log);
     return &log->truncation;
 }
 
@@ -118,7 +133,7 @@ static void on_log_deleted(struct plog_op *op, enum err err, int64_t now_us)
     struct log_dir *dir = log->dir;
     log->is_deleting = false;
     dir->operations--;
-    free_when_over(log);
+    disk_log_free_when_over(log);
     if (err != ERR_OK) log_dir_fail(dir, "deleting a log", err);
 }
 
@@ -133,6 +148,7 @@ void disk_log_delete(struct disk_log *log)
     dir->operations++;
     log->is_deleting = true;
     log->deletion.done = on_log_deleted;
+    disk_log_hurry_write_back(log); /* its open file keeps space on the disk */
     plog_delete(log->log, &log->deletion);
     log_dir_drop_claims(dir);
 }

@@ -50,6 +50,7 @@ static void on_meta_written(struct file_replace *replace, enum err err, int64_t 
         return;
     }
     dir->is_meta_due = false;
+    dir->journal.is_in_use = err == ERR_OK && dir->journal.ring;
     if (err != ERR_OK) log_dir_fail(dir, "writing " CHECKPOINT_META, err);
     end_epoch_write(disks, err, now_us);
 }
@@ -79,6 +80,7 @@ void disks_write_epoch(struct disks *disks, int64_t broker_epoch, const char *cl
         struct log_dir *dir = disks->dirs[i];
         if (!dir->is_online) continue;
         dir->meta.broker_epoch = broker_epoch;
+        dir->meta.journal_id = dir->journal.id;
         (void)snprintf(dir->meta.cluster_id, sizeof dir->meta.cluster_id, "%s", cluster_id);
         disks->epoch_write.pending++;
         write_meta_in(dir);

@@ -8,6 +8,7 @@
 
 #define PARTITION_METADATA_BYTES_MAX 4096
 #define CHECKPOINT_BYTES_MAX         (64 << 20) /* 100,000 partitions take about 3 MB */
+#define PROGRESS_EVERY_NS            1000000000
 
 struct name_list {
     char **names;
@@ -92,6 +93,9 @@ static int64_t offset_map_get(const struct offset_map *map, const char *name)
 
 struct claims {
     struct offset_map recovery_points, log_starts, high_watermarks;
+    struct journal_copy journal_file;
+    struct journal_contents journal;
+    int64_t redone_bytes; /* that logs have taken from the journal so far */
 };
 
 static void load_claims(struct claims *claims, const struct log_dir *dir)
@@ -106,6 +110,8 @@ static void free_claims(struct claims *claims)
     offset_map_deinit(&claims->recovery_points);
     offset_map_deinit(&claims->log_starts);
     offset_map_deinit(&claims->high_watermarks);
+    journal_contents_deinit(&claims->journal);
+    journal_copy_deinit(&claims->journal_file);
 }
 
 /* Remembers a damaged replica for the registration, so that the controller removes it from the ISR before it elects a leader. */
@@ -163,7 +169,7 @@ static enum err set_twin_aside(struct disks *disks, const struct disk_log *kept,
     return plog_set_aside(disks->env, dir->path, name);
 }
 
-static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, const struct claims *claims, const char *name, int32_t partition)
+static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struct claims *claims, const char *name, int32_t partition)
 {
     const struct disk_log *twin = map_get(&disks->unclaimed, slice_str(name));
     if (twin) return set_twin_aside(disks, twin, dir, name, partition);
@@ -172,10 +178,14 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, const
         .log_start = offset_map_get(&claims->log_starts, name),
         .high_watermark = offset_map_get(&claims->high_watermarks, name),
         .is_clean = dir->was_clean,
+        .journal = &claims->journal,
     };
     struct plog_recovery recovery = {0};
     struct plog *log = NULL;
     enum err err = plog_open(&disks->logs, dir->path, name, disks->options.log_defaults, &claim, &log, &recovery);
+    if (err == ERR_NO_SPACE && log_dir_free_kept_space(dir))
+        err = plog_open(&disks->logs, dir->path, name, disks->options.log_defaults, &claim, &log, &recovery);
+    claims->redone_bytes += recovery.redone_bytes;
     if (err == ERR_CORRUPT) {
         note_damaged(disks, dir, name, partition);
         err = open_damaged(disks, dir, name, &claim, &log, &recovery);
@@ -190,7 +200,7 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, const
 
 /* ---- one directory ---- */
 
-static enum err recover_entry(struct disks *disks, struct log_dir *dir, const struct claims *claims, const char *name)
+static enum err recover_entry(struct disks *disks, struct log_dir *dir, struct claims *claims, const char *name)
 {
     struct slice topic;
     int32_t partition = 0;
@@ -214,21 +224,52 @@ static void forget_gone_logs(struct log_dir *dir, const struct claims *claims)
     if (is_stale && !log_dir_write_checkpoints_wait(dir)) dir->dropped++;
 }
 
-static enum err recover_dir(struct disks *disks, struct log_dir *dir, char *reason, size_t reason_size)
+static void explain_open_error(const struct log_dir *dir, const struct claims *claims, const char *name, enum err err, char *reason,
+                               size_t reason_size)
+{
+    if (err == ERR_NO_SPACE && claims->journal.count > 0)
+        (void)snprintf(reason, reason_size,
+                       "%s/%s lacks records that the journal has, and there is no space to write them. Nothing is lost: "
+                       "free %lld KiB in that file system, and start again",
+                       dir->path, name, (long long)(claims->journal_file.size >> 10));
+    else
+        (void)snprintf(reason, reason_size, "%s/%s cannot be opened: %s", dir->path, name, err_text(err));
+}
+
+static enum err recover_logs(struct log_dir *dir, const struct name_list *list, struct claims *claims, char *reason, size_t reason_size)
+{
+    const struct logger *logger = env_logger(dir->env);
+    int64_t began_ns = env_clock_ns(dir->env), told_ns = began_ns;
+    for (size_t i = 0; i < list->count; i++) {
+        enum err err = recover_entry(dir->disks, dir, claims, list->names[i]);
+        if (err != ERR_OK) {
+            explain_open_error(dir, claims, list->names[i], err, reason, reason_size);
+            return err;
+        }
+        if (env_clock_ns(dir->env) - told_ns < PROGRESS_EVERY_NS) continue;
+        told_ns = env_clock_ns(dir->env);
+        log_line(logger, LOG_INFO, "log", "%s: %zu of %zu logs are recovered", dir->path, i + 1, list->count);
+    }
+    if (claims->journal.count > 0)
+        log_line(logger, LOG_INFO, "log", "%s: recovered in %lld ms; the journal had %lld bytes of records, of which the logs lacked %lld",
+                 dir->path, (long long)((env_clock_ns(dir->env) - began_ns) / 1000000), (long long)claims->journal.batch_bytes,
+                 (long long)claims->redone_bytes);
+    return ERR_OK;
+}
+
+static enum err recover_dir(struct log_dir *dir, char *reason, size_t reason_size)
 {
     struct name_list list = {0};
-    struct claims claims;
-    enum err err = env_list(disks->env, dir->path, collect_directory, &list);
+    struct claims claims = {0};
+    enum err err = env_list(dir->env, dir->path, collect_directory, &list);
+    if (err != ERR_OK) (void)snprintf(reason, reason_size, "%s cannot be listed: %s", dir->path, err_text(err));
     load_claims(&claims, dir);
-    for (size_t i = 0; err == ERR_OK && i < list.count; i++) {
-        err = recover_entry(disks, dir, &claims, list.names[i]);
-        if (err != ERR_OK) (void)snprintf(reason, reason_size, "%s/%s cannot be opened: %s", dir->path, list.names[i], err_text(err));
-    }
-    if (err != ERR_OK && !reason[0]) (void)snprintf(reason, reason_size, "%s cannot be listed: %s", dir->path, err_text(err));
+    if (err == ERR_OK) err = log_dir_read_journal(dir, &claims.journal_file, &claims.journal, reason, reason_size);
+    if (err == ERR_OK) err = recover_logs(dir, &list, &claims, reason, reason_size);
     if (err == ERR_OK) forget_gone_logs(dir, &claims);
     free_claims(&claims);
     free_names(&list);
-    return err;
+    return err == ERR_OK ? log_dir_begin_journal(dir, reason, reason_size) : err;
 }
 
 static enum err open_dirs(struct disks *disks, char *reason, size_t reason_size)
@@ -261,7 +302,7 @@ enum err disks_recover(struct disks *disks, char *reason, size_t reason_size)
     sort_dirs(disks, sorted);
     for (size_t i = 0; err == ERR_OK && i < disks->dir_count; i++) {
         ASSERT(sorted[i] != NULL);
-        err = recover_dir(disks, sorted[i], reason, reason_size);
+        err = recover_dir(sorted[i], reason, reason_size);
     }
     return err;
 }

@@ -49,7 +49,9 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err)
     log_line(env_logger(dir->env), LOG_ERROR, "log", "%s", reason);
     env_mark(dir->env, "a log directory went offline");
     patience_end(&dir->stall);
+    patience_end(&dir->journal.stall);
     while (list_pop_front(&dir->to_flush) != NULL) continue;
+    while (list_pop_front(&dir->journal.to_write) != NULL) continue;
     options->events->on_failed(options->user, dir, reason);
 }
 
@@ -200,6 +202,7 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
     disks->options = *options;
     map_init(&disks->unclaimed, env_random64(env));
     plog_shared_init(&disks->logs, env, options->open_files_max, options->tail_bytes_max);
+    disks->logs.journal_append_max = options->journal_bytes == 0 ? 0 : (size_t)options->journal_append_max;
     env_timer_init(&disks->checkpoint, disks_on_checkpoint_timer);
     env_timer_init(&disks->space, disks_on_space_timer);
     env_timer_set(env, &disks->checkpoint, saturating_add_i64(env_now_us(env), options->checkpoint_interval_ms * 1000));
@@ -208,7 +211,11 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
 
 void disks_run_turn_end(struct disks *disks)
 {
-    for (size_t i = 0; i < disks->dir_count; i++) log_dir_start_commit(disks->dirs[i]);
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        log_dir_sweep(disks->dirs[i]);
+        log_dir_start_frame(disks->dirs[i]);
+        log_dir_start_commit(disks->dirs[i]);
+    }
     for (size_t i = 0; i < disks->dir_count; i++) log_dir_write_wanted_starts(disks->dirs[i]);
 }
 
@@ -222,13 +229,14 @@ void disks_stop(struct disks *disks)
 /* Whether an operation on the directory is under way. */
 static bool is_busy(const struct log_dir *dir)
 {
-    bool is_busy = dir->is_committing || dir->is_writing_meta || dir->operations > 0;
+    bool is_busy = dir->is_committing || dir->journal.is_writing || dir->is_writing_meta || dir->operations > 0;
     for (size_t i = 0; i < LOG_DIR_CHECKPOINTS; i++) is_busy |= dir->checkpoints[i].is_under_way;
     return is_busy;
 }
 
 static enum err close_dir(struct log_dir *dir)
 {
+    if (dir->is_online && !dir->is_committing) log_dir_write_back_wait(dir);
     if (!dir->is_online) return ERR_IO;
     enum err err = is_busy(dir) ? ERR_AGAIN : ERR_OK;
     struct list *lists[] = {&dir->attached, &dir->unclaimed};
@@ -252,7 +260,7 @@ bool disks_mark_clean(struct disks *disks)
 {
     for (size_t i = 0; i < disks->dir_count; i++) {
         struct log_dir *dir = disks->dirs[i];
-        if (!log_dir_write_checkpoints_wait(dir) ||
+        if (log_dir_retire_journal(dir) != ERR_OK || !log_dir_write_checkpoints_wait(dir) ||
             file_replace_wait(dir->env, dir->path, CHECKPOINT_CLEAN_SHUTDOWN, SLICE_LITERAL("{\"version\":0}")) != ERR_OK)
             return false;
     }
@@ -263,6 +271,7 @@ static void abandon_dir(struct log_dir *dir)
 {
     struct list *lists[] = {&dir->attached, &dir->unclaimed, &dir->deleted};
     patience_end(&dir->stall);
+    patience_end(&dir->journal.stall);
     for (size_t i = 0; i < 3; i++)
         LIST_FOR_EACH (lists[i], node) {
             struct disk_log *log = disk_log_in_dir(node);
@@ -272,6 +281,7 @@ static void abandon_dir(struct log_dir *dir)
     for (size_t i = 0; i < LOG_DIR_CHECKPOINTS; i++)
         if (dir->checkpoints[i].is_under_way) file_replace_abandon(&dir->checkpoints[i].replace);
     if (dir->is_writing_meta) file_replace_abandon(&dir->meta_replace);
+    disk_repair_free(dir->journal.waiting_repair);
     log_dir_destroy(dir);
 }
 
@@ -285,6 +295,15 @@ void disks_destroy(struct disks *disks)
     mem_free(disks);
 }
 
+static void measure_journal(const struct log_dir *dir, struct metrics *metrics)
+{
+    const struct log_dir_journal *journal = &dir->journal;
+    metrics_put_one(metrics, METRIC_JOURNAL_USED_BYTES, dir->path, (double)journal_used_bytes(journal->ring));
+    metrics_put_one(metrics, METRIC_JOURNAL_WRITTEN_BYTES, dir->path, (double)journal->written_bytes);
+    metrics_put_one(metrics, METRIC_JOURNAL_OVERFLOWS, dir->path, (double)journal->overflows);
+    metrics_put_one(metrics, METRIC_JOURNAL_REPAIRS, dir->path, (double)journal->repairs);
+}
+
 void disks_measure(const struct disks *disks, struct metrics *metrics)
 {
     size_t offline = 0, full = 0;
@@ -292,6 +311,7 @@ void disks_measure(const struct disks *disks, struct metrics *metrics)
         const struct log_dir *dir = disks->dirs[i];
         offline += !dir->is_online;
         full += dir->is_online && dir->space.is_full;
+        if (dir->journal.ring) measure_journal(dir, metrics);
         if (!dir->is_online || dir->space.total_bytes == 0) continue;
         metrics_put_one(metrics, METRIC_DIR_FREE_BYTES, dir->path, (double)dir->space.free_bytes);
         metrics_put_one(metrics, METRIC_DIR_SIZE_BYTES, dir->path, (double)dir->space.total_bytes);

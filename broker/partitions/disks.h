@@ -9,6 +9,11 @@
  *   round       One commit of a log directory. Only one is under way at a time. All logs that want a flush meanwhile share the next
  *               round, so that a hundred partitions cost one commit.
  *
+ *   frame       One write to the journal of a log directory, with the small appends of all its logs. Only one is under way at a time,
+ *               beside a round. Large appends and new files are flushed in rounds.
+ *
+ *   journaled   Some records of the log are durable only in the journal, until a write-back: a round that commits their segment file.
+ *
  *   full        The directory takes no records. This begins a little before its file system is full: the rest is for checkpoints,
  *               deletions, the metadata log and other programs.
  *
@@ -58,6 +63,8 @@ struct disks_options {
     int64_t flush_stall_ms;                 /* log.flush.stall.ms */
     int64_t checkpoint_interval_ms;         /* replica.high.watermark.checkpoint.interval.ms */
     int64_t reserved_bytes;                 /* log.dir.reserved.bytes; -1: by the size of the file system */
+    int64_t journal_bytes;                  /* log.journal.bytes; -1: by the size of the file system; 0: no journal */
+    int64_t journal_append_max;             /* log.journal.append.max.bytes */
     uint32_t open_files_max;
     size_t tail_bytes_max;
     struct env_turn_end *turn_end; /* the caller's; its run() calls disks_run_turn_end() */
@@ -127,7 +134,7 @@ struct log_dir *disk_log_dir(const struct disk_log *log);
 /* As the checkpoint had it at the start; 0 for a new log. */
 int64_t disk_log_high_watermark(const struct disk_log *log);
 
-/* Flushes the log with the next round. */
+/* Flushes the log with the next frame or round. */
 void disk_log_flush(struct disk_log *log);
 /* Cuts the log at `offset`. on_durable() comes when the cut is durable. */
 void disk_log_truncate(struct disk_log *log, int64_t offset);

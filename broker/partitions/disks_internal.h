@@ -1,5 +1,4 @@
-/* Shared by disks.c (life, logs, failure), log_dir.c (opening a directory), disk_recover.c (the start), disk_commit.c (flushes,
- * truncations, deletions), disk_checkpoint.c, disk_epoch.c and disk_space.c. No other file includes it. */
+/* Shared by disks.c (life, logs, failure), log_dir.c (opening a directory) and the disk_*.c files. No other file includes it. */
 #ifndef SKIFF_BROKER_PARTITIONS_DISKS_INTERNAL_H
 #define SKIFF_BROKER_PARTITIONS_DISKS_INTERNAL_H
 
@@ -13,11 +12,12 @@
 struct disk_log {
     struct plog *log;
     struct log_dir *dir;
-    void *owner;              /* the replica that gets the events; NULL: none */
-    int64_t high_watermark;   /* the last known one; only used while there is no owner to ask */
-    struct list_node in_dir;  /* in dir->attached, unclaimed or deleted */
-    struct list_node to_sync; /* in dir->to_flush or flushing */
-    bool is_flushing;
+    void *owner;                    /* the replica that gets the events; NULL: none */
+    int64_t high_watermark;         /* the last known one; only used while there is no owner to ask */
+    struct list_node in_dir;        /* in dir->attached, unclaimed or deleted */
+    struct list_node to_sync;       /* in dir->to_flush or flushing, or in dir->journal.to_write or writing */
+    struct list_node to_write_back; /* while the log is journaled: in dir->journal.journaled, due or writing_back */
+    bool is_flushing, is_writing_back;
     struct plog_flush flush;    /* under way */
     uint32_t flush_truncations; /* the value of `truncations` when the flush began */
     uint32_t truncations;
@@ -48,6 +48,30 @@ struct log_dir_space {
     char refusal[512];                       /* the reason, for producers */
 };
 
+/* disk_journal.c */
+struct log_dir_journal {
+    struct journal *ring; /* NULL: the directory has no journal */
+    struct uuid id;       /* zero if it has none */
+    bool is_in_use;       /* the id is durable in meta.properties */
+
+    struct list to_write; /* logs that wait for the next frame */
+    struct list writing;  /* logs in the frame that is under way */
+    bool is_writing;
+    int64_t writing_since_us;
+    struct env_op write;
+    struct patience stall;
+
+    struct list journaled;    /* logs whose write-back can wait for the next sweep */
+    struct list due;          /* logs that the next rounds write back */
+    struct list writing_back; /* in the round that is under way */
+    int64_t sweep_end;        /* what the sweep that is under way will release; 0: none is */
+    bool has_unswept;         /* there are entries that no sweep covers */
+    bool is_sweep_wanted;
+    struct disk_repair *waiting_repair; /* it begins when the frame under way is written */
+
+    uint64_t written_bytes, overflows, repairs; /* for metrics */
+};
+
 struct log_dir {
     struct env *env;
     struct disks *disks;
@@ -70,6 +94,7 @@ struct log_dir {
     int64_t committing_since_us;
     struct env_op commit;
     struct patience stall;
+    struct log_dir_journal journal;
 
     struct log_dir_checkpoint checkpoints[LOG_DIR_CHECKPOINTS];
     uint64_t dropped;     /* counts deleted logs. A checkpoint on the disk names them until it is written again. */
@@ -88,6 +113,7 @@ struct disks {
     struct map unclaimed; /* by TOPIC-PARTITION */
     struct fetch_target *damaged;
     size_t damaged_count;
+    uint32_t journaled_count; /* logs, in all directories */
     bool is_stopped;
     bool awaits_checkpoint; /* disks_may_attach() said no, because a checkpoint on a disk may still have the name */
     struct env_timer checkpoint, space;
@@ -103,6 +129,8 @@ struct disks {
 
 static inline void disks_schedule(struct disks *disks) { env_at_turn_end(disks->env, disks->options.turn_end); }
 static inline struct disk_log *disk_log_in_dir(struct list_node *node) { return CONTAINER_OF(node, struct disk_log, in_dir); }
+static inline struct disk_log *disk_log_to_sync(struct list_node *node) { return CONTAINER_OF(node, struct disk_log, to_sync); }
+static inline struct disk_log *disk_log_to_write_back(struct list_node *node) { return CONTAINER_OF(node, struct disk_log, to_write_back); }
 
 /* ---- disks.c ---- */
 
@@ -117,10 +145,52 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err);
  * and what to do. Removes the mark of a clean shutdown, and remembers it in was_clean. */
 NODISCARD enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **out, char *reason, size_t reason_size);
 void log_dir_destroy(struct log_dir *dir);
+struct uuid log_dir_draw_id(const struct log_dir *dir);
+NODISCARD enum err log_dir_write_meta_wait(struct log_dir *dir);
 
 /* ---- disk_commit.c ---- */
 
 void log_dir_start_commit(struct log_dir *dir);
+void log_dir_end_round(struct log_dir *dir, enum err err, int64_t now_us);
+/* To be called when the log has begun a flush. `under_way` is the list of its round or frame. */
+void disk_log_enter_flush(struct disk_log *log, struct list *under_way);
+void disk_log_end_flush(struct disk_log *log, enum err err, int64_t now_us);
+/* Frees a deleted log when none of its operations is under way. */
+void disk_log_free_when_over(struct disk_log *log);
+
+/* ---- disk_journal.c ---- */
+
+void log_dir_start_frame(struct log_dir *dir);
+/* Begins or ends a sweep, if it is time. */
+void log_dir_sweep(struct log_dir *dir);
+void log_dir_want_sweep(struct log_dir *dir);
+/* These two do nothing for a log that is not journaled. */
+void disk_log_begin_write_back(struct disk_log *log, struct file_set *set);
+void disk_log_hurry_write_back(struct disk_log *log);
+void log_dir_begin_due_write_backs(struct log_dir *dir, struct file_set *set);
+/* The round has succeeded. */
+void log_dir_end_write_backs(struct log_dir *dir);
+/* Writes back all logs, waiting for the disk. No round may be under way. */
+void log_dir_write_back_wait(struct log_dir *dir);
+
+/* ---- disk_journal_start.c ---- */
+
+/* Of the journal that meta.properties names. */
+struct journal_identity log_dir_journal_identity(const struct log_dir *dir);
+/* Before the logs are recovered. The caller has zeroed both structs, and deinits them in any case. */
+NODISCARD enum err log_dir_read_journal(struct log_dir *dir, struct journal_copy *copy, struct journal_contents *contents, char *reason,
+                                        size_t reason_size);
+/* After the logs are recovered. */
+NODISCARD enum err log_dir_begin_journal(struct log_dir *dir, char *reason, size_t reason_size);
+/* Notes in meta.properties that the segment files lack nothing, waiting for the disk. */
+NODISCARD enum err log_dir_retire_journal(struct log_dir *dir);
+
+/* ---- disk_repair.c ---- */
+
+/* The round has failed. Returns false if that cannot be repaired. Otherwise the repair ends the round. */
+bool log_dir_begin_repair(struct log_dir *dir);
+void log_dir_continue_repair(struct log_dir *dir);
+void disk_repair_free(struct disk_repair *repair);
 
 /* ---- disk_checkpoint.c ---- */
 

@@ -14,12 +14,14 @@ static bool join_path(const char *directory, const char *name, char path[static 
     return n > 0 && n < PATH_BYTES_MAX;
 }
 
-static void draw_directory_id(struct env *env, struct uuid *id)
+struct uuid log_dir_draw_id(const struct log_dir *dir)
 {
-    while (!uuid_from_random(env_random64(env), env_random64(env), id)) continue;
+    struct uuid id;
+    while (!uuid_from_random(env_random64(dir->env), env_random64(dir->env), &id)) continue;
+    return id;
 }
 
-static enum err write_meta(struct log_dir *dir)
+enum err log_dir_write_meta_wait(struct log_dir *dir)
 {
     struct writer w;
     writer_init(&w, 256);
@@ -33,7 +35,7 @@ static enum err write_meta(struct log_dir *dir)
 static enum err begin_identity(struct log_dir *dir, int32_t node_id)
 {
     dir->meta = (struct log_dir_meta){.node_id = node_id, .broker_epoch = -1};
-    draw_directory_id(dir->env, &dir->meta.directory_id);
+    dir->meta.directory_id = log_dir_draw_id(dir);
     return ERR_OK;
 }
 
@@ -82,8 +84,8 @@ static enum err read_identity(struct log_dir *dir, int32_t node_id, char *reason
     if (err == ERR_NOT_FOUND) return begin_identity(dir, node_id);
     if (err != ERR_OK) return err;
     if (!uuid_is_zero(dir->meta.directory_id)) return ERR_OK;
-    draw_directory_id(dir->env, &dir->meta.directory_id);
-    return write_meta(dir);
+    dir->meta.directory_id = log_dir_draw_id(dir);
+    return log_dir_write_meta_wait(dir);
 }
 
 /* Removes the mark of a clean shutdown, because it is valid for one start only: after a crash it must not be there. */
@@ -125,11 +127,10 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
     dir->disks = disks;
     dir->path = mem_strdup(path);
     dir->is_online = true;
-    list_init(&dir->to_flush);
-    list_init(&dir->flushing);
-    list_init(&dir->attached);
-    list_init(&dir->unclaimed);
-    list_init(&dir->deleted);
+    struct list *lists[] = {&dir->attached,    &dir->unclaimed,           &dir->deleted,         &dir->to_flush,
+                            &dir->flushing,    &dir->journal.to_write,    &dir->journal.writing, &dir->journal.journaled,
+                            &dir->journal.due, &dir->journal.writing_back};
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) list_init(lists[i]);
     enum err err = open_steps(dir, disks->options.node_id, reason, reason_size);
     if (err == ERR_OK) {
         *out = dir;
@@ -143,6 +144,7 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
 void log_dir_destroy(struct log_dir *dir)
 {
     ASSERT(list_is_empty(&dir->attached) && list_is_empty(&dir->unclaimed) && list_is_empty(&dir->deleted));
+    journal_destroy(dir->journal.ring);
     mem_free(dir->path);
     mem_free(dir);
 }

@@ -7,6 +7,7 @@
  *   log-start-offset-checkpoint
  *   .kafka_cleanshutdown               everything was flushed; removed at the start
  *   reserved-space                     ours: space for a start on a full file system (disk_space.c)
+ *   skiff.journal                      ours: the newest small appends of all logs (broker/log/journal.h)
  *   .lock                              locked by the process that uses the directory
  *
  * One owner thread: the env's. */

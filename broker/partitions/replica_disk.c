@@ -143,6 +143,8 @@ struct disks *replica_create_disks(struct replica_manager *m)
         .flush_stall_ms = options->flush_stall_ms,
         .checkpoint_interval_ms = options->checkpoint_interval_ms,
         .reserved_bytes = options->reserved_bytes,
+        .journal_bytes = options->counts_unflushed ? 0 : options->journal_bytes,
+        .journal_append_max = options->journal_append_max,
         .open_files_max = options->open_files_max,
         .tail_bytes_max = options->tail_bytes_max,
         .turn_end = &m->turn_end,

@@ -54,6 +54,8 @@ struct replica_manager_options {
     int64_t retention_check_ms;              /* log.retention.check.interval.ms */
     int64_t producer_check_ms;               /* producer.id.expiration.check.interval.ms */
     int64_t reserved_bytes;                  /* log.dir.reserved.bytes; -1: by the size of the file system */
+    int64_t journal_bytes;                   /* log.journal.bytes; -1: by the size of the file system; 0: no journal */
+    int64_t journal_append_max;              /* log.journal.append.max.bytes */
     int64_t throttled_rates[THROTTLE_SIDES]; /* leader., follower.replication.throttled.rate */
     struct slice cordoned_dirs;              /* cordoned.log.dirs of the file; borrowed */
     bool is_rack_aware;                      /* replica.selector.class=RackAwareReplicaSelector */

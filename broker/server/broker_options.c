@@ -115,6 +115,8 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.checkpoint_interval_ms = config_number(config, CONFIG_REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS);
     options.retention_check_ms = config_number(config, CONFIG_LOG_RETENTION_CHECK_INTERVAL_MS);
     options.producer_check_ms = config_number(config, CONFIG_PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS);
+    options.journal_bytes = config_number(config, CONFIG_LOG_JOURNAL_BYTES);
+    options.journal_append_max = config_number(config, CONFIG_LOG_JOURNAL_APPEND_MAX_BYTES);
     options.reserved_bytes = config_number(config, CONFIG_LOG_DIR_RESERVED_BYTES);
     options.fetch_sessions_max = (uint32_t)config_number(config, CONFIG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
     const char *selector = config_text(config, CONFIG_REPLICA_SELECTOR_CLASS);

@@ -187,6 +187,14 @@ static void name_topics_by_id(struct workload *workload)
     if (workload->fetch_version < 13) workload->fetch_version = 13;
 }
 
+/* Small, so that it wraps and fills, and that some appends go past it. */
+static void draw_journal(struct cluster *cluster)
+{
+    struct prng prng = sim_prng(cluster->sim, "journal");
+    cluster->journal_bytes = prng_chance(&prng, 1, 8) ? 0 : INT64_C(32768) << prng_below(&prng, 4);
+    cluster->journal_append_max = prng_chance(&prng, 1, 2) ? prng_range(&prng, 100, 1000) : 65536;
+}
+
 static void cluster_begin(struct cluster *cluster, const struct cluster_options *options)
 {
     cluster->sim = sim_create(options->seed);
@@ -199,6 +207,7 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
     cluster->rebalance_interval_ms = 2000;
     cluster->directory_count = prng_chance(&prng, 1, 3) ? (uint32_t)prng_range(&prng, 2, CLUSTER_DIRECTORIES_MAX) : 1;
     cluster->is_flushed_later = prng_chance(&prng, 1, 8);
+    draw_journal(cluster);
     draw_workload(cluster, options, &prng);
     if (options->has_groups) {
         cluster->rebalance_interval_ms = prng_range(&prng, 100, 2000);

@@ -86,6 +86,8 @@ static void load_config(struct process *process)
     ASSERT(err == ERR_OK);
     /* Smaller than a person may set: rolling segments must be frequent here. */
     process->config.values[CONFIG_LOG_SEGMENT_BYTES].number = node->cluster->segment_bytes;
+    process->config.values[CONFIG_LOG_JOURNAL_BYTES].number = node->cluster->journal_bytes;
+    process->config.values[CONFIG_LOG_JOURNAL_APPEND_MAX_BYTES].number = node->cluster->journal_append_max;
     err = listeners_parse(&process->listeners, &process->config, sim_node_host(node->node), reason);
     ASSERT(err == ERR_OK);
 }
