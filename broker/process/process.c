@@ -495,9 +495,11 @@ static void release_process(struct process *process)
     if (process->controller) {
         io_stop(process->controller_io);
         io_join_thread(process->controller_io);
+        io_drop_operations(process->controller_io);
         controller_node_destroy(process->controller);
     }
     service_manager_destroy(process->service);
+    if (process->main_io) io_drop_operations(process->main_io);
     broker_node_destroy(process->broker);
     if (process->main_io) io_destroy(process->main_io);
     if (process->controller_io) io_destroy(process->controller_io);

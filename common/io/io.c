@@ -311,14 +311,25 @@ static void close_handle(uv_handle_t *handle, void *context)
     if (!uv_is_closing(handle)) uv_close(handle, NULL);
 }
 
-void io_destroy(struct io *io)
+static void each_lane(struct io *io, void (*fn)(struct lane *lane))
 {
     struct lane *lanes[] = {&io->commit_lane, &io->durable_lane, &io->read_lane, &io->work_lane, &io->resolve_lane};
-    for (size_t i = 0; i < sizeof lanes / sizeof *lanes; i++) lane_deinit(lanes[i]);
+    for (size_t i = 0; i < sizeof lanes / sizeof *lanes; i++) fn(lanes[i]);
+}
+
+void io_drop_operations(struct io *io)
+{
+    each_lane(io, lane_drain);
     for (struct list_node *node; (node = list_pop_front(&io->finished_jobs));) {
         struct lane_job *job = CONTAINER_OF(node, struct lane_job, node);
         job->finish(job, false);
     }
+}
+
+void io_destroy(struct io *io)
+{
+    io_drop_operations(io);
+    each_lane(io, lane_deinit);
     env_drop_messages(&io->messages);
     io_listeners_close_all(io);
     LIST_FOR_EACH (&io->streams, node) io_stream_release(CONTAINER_OF(node, struct io_stream, io_link));

@@ -18,7 +18,9 @@ struct env *io_env(struct io *io);
 /* Serves until io_stop(); may be called again. */
 void io_run(struct io *io);
 void io_stop(struct io *io); /* any thread */
-/* Ends the lanes (jobs that wait are dropped, those that run are waited for), closes what is open. No callback comes any more. */
+/* Ends all operations without their done(): those that run are waited for. Call it before the structs that contain them are freed. */
+void io_drop_operations(struct io *io);
+/* Does the same, and closes what is open. No callback comes any more. */
 void io_destroy(struct io *io);
 
 /* Runs the io on a thread of its own, until io_stop(). */

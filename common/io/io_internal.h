@@ -35,6 +35,8 @@ struct lane_job {
 };
 void lane_init(struct lane *lane, struct io *io, const char *name, unsigned thread_max);
 /* Drops the jobs that have not begun, and waits for those that run. */
+void lane_drain(struct lane *lane);
+/* After lane_drain(). */
 void lane_deinit(struct lane *lane);
 void lane_submit(struct lane *lane, struct lane_job *job);
 

@@ -59,7 +59,7 @@ void lane_submit(struct lane *lane, struct lane_job *job)
     ASSERT(!failed);
 }
 
-void lane_deinit(struct lane *lane)
+void lane_drain(struct lane *lane)
 {
     uv_mutex_lock(&lane->mutex);
     lane->is_stopping = true;
@@ -70,6 +70,12 @@ void lane_deinit(struct lane *lane)
         struct lane_job *job = CONTAINER_OF(node, struct lane_job, node);
         job->finish(job, false);
     }
+    lane->thread_count = lane->waiting = 0;
+    lane->is_stopping = false;
+}
+
+void lane_deinit(struct lane *lane)
+{
     uv_cond_destroy(&lane->wake);
     uv_mutex_destroy(&lane->mutex);
 }

@@ -643,6 +643,49 @@ static void check_drop_cache(const char *base, bool tells_what_is_resident)
     place_deinit(&place);
 }
 
+struct awaited_op {
+    struct env_op op;
+    struct loop *loop;
+    enum err err;
+    bool is_dropped;
+};
+static void on_awaited_done(struct env_op *op, enum err err, int64_t now_us)
+{
+    struct awaited_op *awaited = CONTAINER_OF(op, struct awaited_op, op);
+    (void)now_us;
+    awaited->err = err;
+    io_stop(awaited->loop->io);
+}
+static void on_awaited_dropped(struct env_op *op) { CONTAINER_OF(op, struct awaited_op, op)->is_dropped = true; }
+
+/* Also in memory, where older kernels refuse O_DIRECT. */
+START_TEST(file_durable_write_arrives_or_is_dropped)
+{
+    struct place place;
+    struct loop loop;
+    struct awaited_op awaited = {.op = {.done = on_awaited_done, .dropped = on_awaited_dropped}, .loop = &loop, .err = ERR_AGAIN};
+    struct env_file *file = NULL;
+    struct buf *written = buf_create(3 * ENV_BLOCK), *found = buf_create(3 * ENV_BLOCK);
+    place_init_in(&place, _i && access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
+    loop_init(&loop);
+    for (size_t i = 0; i < 2 * ENV_BLOCK; i++) env_first_block(written)[i] = pattern(i);
+    ck_assert_int_eq(env_open(loop.env, place.file, ENV_OPEN_READ | ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_DIRECT, &file), ERR_OK);
+    env_write_durable(loop.env, &awaited.op, file, written, ENV_BLOCK, 0);
+    io_drop_operations(loop.io);
+    ck_assert(awaited.is_dropped && awaited.err == ERR_AGAIN);
+    env_write_durable(loop.env, &awaited.op, file, written, 2 * ENV_BLOCK, ENV_BLOCK);
+    loop_run(&loop);
+    ck_assert_int_eq(awaited.err, ERR_OK);
+    ck_assert_int_eq(env_pread_wait(loop.env, file, env_first_block(found), 2 * ENV_BLOCK, ENV_BLOCK, &found->size), ERR_OK);
+    ck_assert(found->size == 2 * ENV_BLOCK && memcmp(env_first_block(found), env_first_block(written), found->size) == 0);
+    buf_unref(written);
+    buf_unref(found);
+    env_file_unref(file);
+    io_destroy(loop.io);
+    place_deinit(&place);
+}
+END_TEST
+
 START_TEST(file_drop_cache_lets_the_medium_speak)
 {
     struct statfs status;
@@ -753,6 +796,7 @@ int main(void)
         TEST(file_operations_that_the_loop_does_not_live_to_see_are_dropped),
         TEST(file_calls_that_answer_at_once),
         TEST(file_reads_come_to_an_end_on_tmpfs),
+        TEST_LOOP(file_durable_write_arrives_or_is_dropped, 0, 2),
         TEST(file_drop_cache_lets_the_medium_speak),
         TEST(timers_fire_no_earlier_and_turn_ends_run),
         TEST(messages_cross_between_two_loops),
