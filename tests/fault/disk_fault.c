@@ -2,7 +2,8 @@
  *
  * The file named by $SKIFF_FAULT holds one line, or nothing: "CALL ERRNO-NUMBER PART-OF-PATH", e.g. "pwritev 28 /orders-0/".
  * While it says so, that call on a file whose path contains the part fails with that error, or with -1 does not return.  Read
- * anew at each call, so a test switches the fault on and off from outside. Below -1, -N delays the call by N milliseconds.
+ * anew at each call, so a test switches the fault on and off from outside. Below -1, -N delays the call by N milliseconds. With a fourth
+ * word "once" the first such call removes the file.
  *
  * The file named by $SKIFF_CLOCK holds the seconds by which the wall clock is ahead. */
 #include <dlfcn.h>
@@ -32,7 +33,8 @@ static int read_plan(const char *call, int fd)
     ssize_t n = readlink(link, path, sizeof path - 1);
     if (n < 0) return 0;
     path[n] = '\0';
-    return strstr(path, part) ? error : 0;
+    if (!strstr(path, part)) return 0;
+    return !strstr(line, " once") || unlink(control) == 0 ? error : 0;
 }
 
 static int planned_error(const char *call, int fd)
@@ -78,6 +80,7 @@ __attribute__((visibility("default"))) ssize_t pwritev(int fd, const struct iove
         ssize_t (*call)(int, const struct iovec *, int, off_t);
     } real = {.symbol = dlsym(RTLD_NEXT, "pwritev")};
     int error = planned_error("pwritev", fd);
+    if (error == 0 && (fcntl(fd, F_GETFL) & O_DSYNC)) error = planned_error("fdatasync", fd); /* such a write includes a flush */
     if (error == 0) return real.call(fd, parts, count, position);
     errno = error;
     return -1;

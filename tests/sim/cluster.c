@@ -252,6 +252,8 @@ void cluster_run(const struct cluster_options *options, struct cluster_result *r
     ASSERT(options->shape.first_broker + 2 <= options->shape.node_count); /* min.insync.replicas is 2 */
     cluster_begin(cluster, options);
     *result = (struct cluster_result){.outcome = run_phases(cluster, options)};
+    if (sim_mark_count(cluster->sim, "recovery found a damaged journal") > 0)
+        verdict_fail(&cluster->verdict, "J-REUSE", "a node calls its journal damaged, though nothing rots here");
     if (has_failed(cluster)) result->outcome = OUTCOME_FAIL;
     if (result->outcome == OUTCOME_NO_PROGRESS) {
         cluster->verdict.id = "N-STUCK";

@@ -17,21 +17,28 @@ MUTANTS := hw_ignores_own_flush truncate_to_watermark isr_shrink_without_cas fen
            old_copy_keeps_vote:restore,kill old_copy_keeps_claim:restore,kill full_disk_is_final:full \
            truncation_reads_on_loop:kill,isolate,pause read_error_is_swallowed:eio-read patience_counts_pauses:pause,stall \
            emptied_log_forgets_epoch:unclean,kill producers_age_by_wall_clock:calendar,kill \
-           refused_beginning_is_forgotten:full,isolate,kill,recreate
+           refused_beginning_is_forgotten:full,isolate,kill,recreate \
+           journal_released_before_write_back:power,stall journal_entry_counts_before_write:power,power-all \
+           journal_replays_across_truncation:depose,power,isolate
+# The power cuts of tests/node/test_journal_crash.c must find each of these.
+JOURNAL_MUTANTS := journal_released_before_write_back journal_reuses_before_release_is_durable journal_entry_counts_before_write \
+                   journal_entry_after_gap journal_replays_across_truncation truncation_before_write_back
 # One make builds them all: with -j, several would write the same archives at once.
 MUTANT_PROGRAMS := sim tests/sim/programs/raft_sim tests/sim/programs/group_sim tests/node/test_raft_voters \
-                   tests/node/test_raft_store tests/unit/test_partition
+                   tests/node/test_raft_store tests/node/test_journal_crash tests/unit/test_partition
 mutant-programs:
 	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS $(MUTANT_PROGRAMS:%=build/mutants/%)
 # $(call HUNT_IN_TEST,PROGRAM,MUTANTS): the test program passes as it is, and fails with each mutant.
 HUNT_IN_TEST = build/mutants/$1 && for m in $2; do \
   if MUTANT=$$m build/mutants/$1 >/dev/null 2>&1; then echo "not ok - mutant $$m lives"; exit 1; fi; \
   echo "ok - mutant $$m dies"; done
-check-mutants: mutant-programs check-mutants-raft ## planted bugs in whole clusters: each must be found
+check-mutants-journal: mutant-programs ## planted bugs in the journal: each must be found
+	$(call HUNT_IN_TEST,tests/node/test_journal_crash,$(JOURNAL_MUTANTS))
+check-mutants: mutant-programs check-mutants-raft check-mutants-journal ## planted bugs in whole clusters: each must be found
 	for m in $(MUTANTS); do case $$m in *:*) faults="--faults $${m#*:}";; *) faults=;; esac; \
 	    build/mutants/sim --runs 3000 --mutant $${m%%:*} $$faults || exit 1; done
 NIGHTLY += check-mutants
-.PHONY: sim check-sim check-mutants mutant-programs
+.PHONY: sim check-sim check-mutants check-mutants-journal mutant-programs
 $(B)/tests/sim/programs/group_sim: $(B)/tests/sim/programs/group_sim.o $(B)/libsim.a $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a) $(LIBS)
