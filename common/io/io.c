@@ -11,6 +11,8 @@
 /* Rounds of turn ends before the sockets have their turn again, even if there is more to do. */
 #define TURN_ROUNDS_MAX 4
 
+#define SENDS_BEFORE_WRITE_MAX 4
+
 /* libuv's timers run on CLOCK_MONOTONIC, which stands still while the machine is suspended. No timer of libuv runs for longer than this, so
  * after a suspension a deadline is noticed at most so much later. */
 #define LOOK_AT_CLOCK_US 1000000
@@ -38,14 +40,34 @@ void io_enter(struct io *io)
 
 static void on_idle(uv_idle_t *idle) { (void)idle; }
 
-static bool has_turn_work(const struct io *io) { return !list_is_empty(&io->env.turn_ends) || !list_is_empty(&io->unsent); }
+static bool has_turn_work(const struct io *io)
+{
+    return !list_is_empty(&io->env.turn_ends) || !list_is_empty(&io->unsent) || !list_is_empty(&io->durable_writes);
+}
+
+static void submit_durable_writes(struct io *io)
+{
+    for (struct list_node *node; (node = list_pop_front(&io->durable_writes));)
+        lane_submit(&io->durable_lane, CONTAINER_OF(node, struct lane_job, node));
+}
+
+/* A leader sends to its followers before it writes, because their writes end last. But many sends take longer than a write, which then
+ * runs beside them. */
+static void send_and_write(struct io *io)
+{
+    struct list_node *unsent = list_first(&io->unsent);
+    for (int i = 0; unsent && i < SENDS_BEFORE_WRITE_MAX; i++) unsent = list_next(&io->unsent, unsent);
+    if (unsent) submit_durable_writes(io);
+    io_flush(io);
+    submit_durable_writes(io);
+}
 
 static void end_turn(struct io *io)
 {
     for (int round = 0; round < TURN_ROUNDS_MAX && has_turn_work(io); round++) {
         io_enter(io);
         env_run_turn_ends(&io->env);
-        io_flush(io);
+        send_and_write(io);
     }
     io_free_dead_streams(io);
     /* If there is work left, the next poll must not wait. */
@@ -264,7 +286,8 @@ struct io *io_create(const struct logger *logger)
     init_loop(io);
     env_init(&io->env, &ops, logger, clock_us());
     io->deadline_us = io->armed_us = INT64_MAX;
-    struct list *lists[] = {&io->messages, &io->finished_jobs, &io->streams, &io->listeners, &io->unsent, &io->dead, &io->locks};
+    struct list *lists[] = {&io->messages, &io->finished_jobs, &io->streams, &io->listeners,
+                            &io->unsent,   &io->dead,          &io->locks,   &io->durable_writes};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) list_init(lists[i]);
     lane_init(&io->commit_lane, io, "commit", COMMIT_THREADS);
     lane_init(&io->durable_lane, io, "journal", COMMIT_THREADS);
@@ -320,6 +343,7 @@ static void each_lane(struct io *io, void (*fn)(struct lane *lane))
 void io_drop_operations(struct io *io)
 {
     each_lane(io, lane_drain);
+    take_all(&io->durable_writes, &io->finished_jobs);
     for (struct list_node *node; (node = list_pop_front(&io->finished_jobs));) {
         struct lane_job *job = CONTAINER_OF(node, struct lane_job, node);
         job->finish(job, false);

@@ -60,6 +60,7 @@ struct io {
     struct list messages, finished_jobs;
 
     struct lane commit_lane, durable_lane, read_lane, work_lane, resolve_lane;
+    struct list durable_writes; /* jobs that go to their lane when the turn ends */
 
     struct list streams, listeners, unsent;
     struct list dead; /* streams to free when the turn is over */

@@ -164,7 +164,7 @@ void io_later_write_durable(struct env *env, struct env_op *op, struct env_file 
     struct write_job *write = create_write_job(env, op, file, buf, position);
     write->job.run = run_write;
     write->bytes = slice_make(env_first_block(buf), size);
-    lane_submit(&write->io->durable_lane, &write->job);
+    list_push_back(&write->io->durable_writes, &write->job.node);
 }
 
 void io_later_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position)
