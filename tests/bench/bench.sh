@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # Skiff beside Apache Kafka on this machine, in one run:
 #
-#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--only SYSTEM,...] [--quick] [--groups | --kills]
+#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--only SYSTEM,...] [--quick] [--bytes | --small | --groups | --kills]
 #
 # Four systems in turn, round by round: skiff-os and kafka (no flush before an acknowledgement: Kafka's default), skiff-fsync
 # (Skiff's default) and kafka-fsync (flush.messages=1). The load generator sends both the same bytes. Single results are in
 # build/bench/results, the table shows the median and (lowest-highest), in Markdown. Without Java or Maven, Kafka's columns are
 # absent. `floor` is what this machine takes to move the same bytes and do nothing else (tests/bench/floor.c). --quick: one round
-# with 200 MB, a few minutes with Kafka, no spread. --groups: only consumer groups, many partitions and many
-# connections; --kills: only what a client sees of a killed node.
+# with 200 MB, a few minutes with Kafka, no spread. The other options measure one part only. --bytes: large
+# batches; --small: small requests; --groups: consumer groups, many partitions and many connections; --kills: what a client sees of
+# a killed node. SKIFF_SERVER names another program for Skiff's columns.
 #
 # Before the first round the free memory is filled with pages of a file: a virtual machine pays its host for memory that it touches
 # for the first time, a server that has run for a while does not. --cold leaves that out.
@@ -18,7 +19,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/build/release
 work=$root/build/bench
 client_program=$tools/failover-client
-rounds=3 megabytes=1000 only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts="bytes groups kills"
+rounds=3 megabytes=1000 only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts="bytes small groups kills"
 . "$root/deploy/demo/steer.sh"
 . "$root/tests/compat/kafka-env.sh"
 
@@ -29,7 +30,7 @@ while (($#)); do
     --only) only=${2:?}; shift 2 ;;
     --quick) rounds=1 megabytes=200; shift ;;
     --cold) cold=1; shift ;;
-    --groups | --kills) parts=${1#--}; shift ;;
+    --bytes | --small | --groups | --kills) parts=${1#--}; shift ;;
     *) sed -n '4p' "${BASH_SOURCE[0]}" | sed 's/^# *//' >&2; exit 2 ;;
   esac
 done
@@ -49,8 +50,8 @@ leave() {
 choose_system() { # NAME
   system=$1 settings=(group.initial.rebalance.delay.ms=0)
   case $system in
-    skiff-*) server=$tools/skiff settings+=("log.flush.policy=${system#skiff-}") ;;
-    kafka*) server=$root/tests/compat/kafka-node.sh settings+=("offsets.topic.replication.factor=$2" leader.imbalance.check.interval.seconds=2) ;;
+    skiff-*) warm_s=1 server=${SKIFF_SERVER:-$tools/skiff} settings+=("log.flush.policy=${system#skiff-}") ;;
+    kafka*) warm_s=8 server=$root/tests/compat/kafka-node.sh settings+=("offsets.topic.replication.factor=$2" leader.imbalance.check.interval.seconds=2) ;;
   esac
   [[ $system != kafka-fsync ]] || settings+=(log.flush.interval.messages=1)
 }
@@ -202,6 +203,34 @@ measure_latency() {
   record latency-rf3-1000-per-s-p99-us "$p99"
 }
 
+measure_closed() { # METRIC TOPIC PRODUCERS RECORDS
+  local rate p50
+  load closed "$address" "${@:2}" 100 "$warm_s" >/dev/null
+  read -r rate p50 _ < <(load closed "$address" "${@:2}" 100 3)
+  record "$1-per-s" "$rate"
+  record "$1-p50-us" "$p50"
+}
+
+# A new journal is slower until each of its blocks has been written once.
+wear_in() { # REPLICAS
+  load create "$address" worn 1 "$1" >/dev/null
+  load closed "$address" worn 1 1 30000 2 >/dev/null
+}
+
+measure_small_requests() {
+  local partitions
+  start_nodes 1
+  load first-ack "$address" first 1 "$started" >/dev/null
+  wear_in 1
+  for partitions in 1 40 100; do load create "$address" "of-$partitions" "$partitions" 1 >/dev/null; done
+  measure_closed 100-producers-1-partition of-1 100 1
+  measure_closed 100-producers-100-partitions of-100 100 1
+  measure_closed 40-producers of-40 40 1
+  measure_closed 100-records-1-partition of-1 1 100
+  measure_closed 100-records-100-partitions of-100 1 100
+  cluster stop
+}
+
 partition_led_by() { ask describe | awk -v leader="$1" '!led && $0 ~ "Leader: " leader " " { sub(".*Partition: ", ""); print $1; led = 1 }'; }
 gap_of() { sed -n "s/.*partition $2 \([0-9]*\) ms.*/\1/p" <<<"$1"; }
 raft_leader() { cluster status | awk '$3 == "leader" { id = $2 } END { print id }'; }
@@ -261,12 +290,14 @@ measure_one_node() {
 run_system() { # NAME
   choose_system "$1" 1
   if measures bytes; then measure_one_node; fi
+  if measures small; then measure_small_requests; fi
   if measures groups; then measure_many; measure_coordinator; fi
   choose_system "$1" 3
   start_nodes 3
   measure_start 3
-  if measures bytes; then measure_produce replicate-rf3 3; measure_latency; fi
-  if measures groups; then measure_commits; measure_idle; fi
+  if measures small; then wear_in 3; measure_closed one-at-a-time-rf3 worn 1 1; measure_latency; measure_commits; fi
+  if measures bytes; then measure_produce replicate-rf3 3; fi
+  if measures groups; then measure_idle; fi
   if measures kills; then measure_failover; fi
   cluster stop
 }
@@ -284,6 +315,12 @@ produce-rf1-cpu-s-per-gb|server CPU s/GB, produce, one replica|0.35|produce
 replicate-rf3-cpu-s-per-gb|server CPU s/GB, three replicas, acks=all|1.1|replicate
 consume-cpu-s-per-gb|server CPU s/GB, consume|0.10|consume
 consume-v4-cpu-s-per-gb|the same with Fetch v4, whose clients may not be given zstd|0.10|consume
+40-producers-per-s|40 producers of 100 bytes, a partition each, one replica: requests/s||
+100-producers-1-partition-per-s|100 such producers on one partition||
+100-producers-100-partitions-per-s|on 100 partitions||
+100-records-1-partition-p50-us|one producer, 100 records a request, to one partition: p50, µs||
+100-records-100-partitions-p50-us|to 100 partitions||
+one-at-a-time-rf3-p50-us|acks=all, three replicas, one at a time: p50, µs||
 latency-rf3-1000-per-s-p50-us|acks=all, three replicas, 1,000 records/s, open loop: p50, µs|200|
 latency-rf3-1000-per-s-p99-us|the same: p99, µs|1000|
 commit-rf3-1000-per-s-p50-us|OffsetCommit, three replicas, 1,000 commits/s, open loop: p50, µs|150|
@@ -328,7 +365,11 @@ print_table() {
       for (i = 1; i <= metrics; i++) { m = metric[i]
         if (!((m SUBSEP "skiff-os") in n) && !((m SUBSEP "skiff-fsync") in n)) continue
         printf "| %s | %s | %s | %s | %s | %s | %s |\n", title[i], cell(m, "skiff-os"), cell(m, "kafka"), cell(m, "skiff-fsync"),
-          cell(m, "kafka-fsync"), target[i], least[i] ? cell("floor-" least[i], "floor") : "" } }' <(rows) -
+          cell(m, "kafka-fsync"), target[i], least[i] ? cell("floor-" least[i], "floor") : "" }
+      if (cell("floor-replicate-flushed", "floor"))
+        printf "\nThe floor with flushes. Three replicas, CPU s/GB: %s, past the page cache %s. One durable block: %s µs, three at once: %s µs.\n",
+          cell("floor-replicate-flushed", "floor"), cell("floor-replicate-direct", "floor"), cell("floor-durable-1", "floor"),
+          cell("floor-durable-3", "floor") }' <(rows) -
 }
 
 rm -rf "$work"
@@ -336,10 +377,10 @@ mkdir -p "$work"
 trap leave EXIT
 kafka_absent=$(kafka_missing)
 ulimit -Sn "$(ulimit -Hn)" # thousands of partitions and connections
-if measures bytes && ! ((cold)); then touch_memory; fi
+if { measures bytes || measures small; } && ! ((cold)); then touch_memory; fi
 for ((round = 1; round <= rounds; round++)); do
   echo "round $round of $rounds"
-  if measures bytes; then measure_floor; fi
+  if measures bytes || measures small; then measure_floor; fi
   for name in ${only//,/ }; do
     [[ $name != kafka* || -z $kafka_absent ]] || continue
     run_system "$name"

@@ -5,24 +5,34 @@
  *     receive     from a loopback connection into one buffer that stays in the cache
  *     write       from such a buffer to the end of a new file in DIRECTORY
  *     produce     both: receive, write
+ *     flushed     `produce`, with fdatasync after each piece of 256 KiB
+ *     direct      the same past the page cache, where the file system can
  *     send        from memory to a loopback connection
  *     consume     the same from a file (sendfile)
- *     replicate   three times `produce`, twice `send`: a leader and two followers
+ *     replicate   three times `produce`, twice `send`: a leader and two followers. replicate-flushed and replicate-direct alike
+ *
+ * and a line `NAME MICROSECONDS`, the median, for each of
+ *
+ *     durable-1   one block is overwritten and made durable
+ *     durable-3   the same in three files at once, with one system call: what three replicas that share this disk must wait for
  *
  * A virtual machine pays for memory that its host has yet to give it; `write` says how much of that is in a run. The same
  * socket options as common/io sets. CPU time is this process's; its peer is another one. */
 #include "common/assert.h"
-#include "common/mem.h"
 #include "common/str.h"
+#include "tests/bench/open_loop.h"
+#include "tests/bench/raw.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <linux/aio_abi.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -85,6 +95,21 @@ static void produce_step(const struct floor *f)
         write_all(f, got, done);
         done += got;
     }
+}
+
+static void flushed_step(const struct floor *f)
+{
+    for (int64_t done = 0; done < f->bytes; done += PIECE) {
+        require(recv(f->peer, f->piece, PIECE, MSG_WAITALL) == PIECE, "recv");
+        write_all(f, PIECE, done);
+        require(fdatasync(f->file) == 0, "fdatasync");
+    }
+}
+
+static void direct_step(const struct floor *f)
+{
+    (void)fcntl(f->file, F_SETFL, O_DIRECT);
+    flushed_step(f);
 }
 
 static void send_step(const struct floor *f)
@@ -150,6 +175,7 @@ struct step {
     const char *name;
     void (*run)(const struct floor *f);
     void (*peer)(const struct floor *f);
+    const char *replicated; /* the name of its sum for three replicas, or NULL */
     bool has_file, has_content;
 };
 
@@ -169,13 +195,62 @@ static double measure(struct floor *f, const struct step *step)
     return seconds / ((double)f->bytes / 1e9);
 }
 
+/* ---- durable writes ---- */
+
+enum { BLOCK = 4096, DURABLE_WRITES = 2000, DURABLE_FILES_MAX = 3 };
+
+static int64_t write_blocks_us(aio_context_t context, const int *files, long count, int64_t position)
+{
+    static _Alignas(BLOCK) uint8_t block[BLOCK] = {1};
+    struct iocb writes[DURABLE_FILES_MAX], *pointers[DURABLE_FILES_MAX];
+    struct io_event events[DURABLE_FILES_MAX];
+    for (long i = 0; i < count; i++) {
+        writes[i] = (struct iocb){.aio_lio_opcode = IOCB_CMD_PWRITE,
+                                  .aio_fildes = (uint32_t)files[i],
+                                  .aio_rw_flags = RWF_DSYNC,
+                                  .aio_buf = (uintptr_t)block,
+                                  .aio_nbytes = BLOCK,
+                                  .aio_offset = position};
+        pointers[i] = &writes[i];
+    }
+    int64_t began_us = raw_now_us();
+    require(syscall(SYS_io_submit, context, count, pointers) == count, "io_submit");
+    require(syscall(SYS_io_getevents, context, count, count, events, NULL) == count, "io_getevents");
+    for (long i = 0; i < count; i++) require(events[i].res == BLOCK, "a durable write");
+    return raw_now_us() - began_us;
+}
+
+static void measure_durable(struct floor *f, long count)
+{
+    static int64_t us[DURABLE_WRITES];
+    int files[DURABLE_FILES_MAX];
+    aio_context_t context = 0;
+    if (syscall(SYS_io_setup, count, &context) != 0) return; /* some containers forbid it */
+    f->bytes = (int64_t)BLOCK * DURABLE_WRITES;
+    for (long i = 0; i < count; i++) {
+        open_file(f);
+        write_step(f);
+        require(fdatasync(f->file) == 0, "fdatasync");
+        (void)posix_fadvise(f->file, 0, 0, POSIX_FADV_DONTNEED);
+        (void)fcntl(f->file, F_SETFL, O_DIRECT);
+        files[i] = f->file;
+    }
+    for (int64_t i = 0; i < DURABLE_WRITES; i++) us[i] = write_blocks_us(context, files, count, i * BLOCK);
+    sort_i64(us, DURABLE_WRITES);
+    (void)printf("durable-%ld %lld\n", count, (long long)us[DURABLE_WRITES / 2]);
+    for (long i = 0; i < count; i++) close(files[i]);
+    (void)syscall(SYS_io_destroy, context);
+}
+
 int main(int argc, char **argv)
 {
     static const struct step steps[] = {
         {.name = "receive", .run = receive_step, .peer = send_step},
-        {.name = "write", .run = write_step, .has_file = true},
-        {.name = "produce", .run = produce_step, .peer = send_step, .has_file = true},
         {.name = "send", .run = send_step, .peer = receive_step},
+        {.name = "write", .run = write_step, .has_file = true},
+        {.name = "produce", .run = produce_step, .peer = send_step, .has_file = true, .replicated = "replicate"},
+        {.name = "flushed", .run = flushed_step, .peer = send_step, .has_file = true, .replicated = "replicate-flushed"},
+        {.name = "direct", .run = direct_step, .peer = send_step, .has_file = true, .replicated = "replicate-direct"},
         {.name = "consume", .run = sendfile_step, .peer = receive_step, .has_file = true, .has_content = true},
     };
     int64_t megabytes = 0;
@@ -183,17 +258,19 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "usage: floor DIRECTORY MEGABYTES\n");
         return 2;
     }
-    struct floor f = {.directory = argv[1], .bytes = (megabytes * 1000000 / PIECE + 1) * PIECE, .piece = mem_calloc(1, PIECE)};
-    double produce_s = 0, send_s = 0;
+    static _Alignas(BLOCK) uint8_t piece[PIECE];
+    memset(piece, 1, sizeof piece);
+    struct floor f = {.directory = argv[1], .bytes = (megabytes * 1000000 / PIECE + 1) * PIECE, .piece = piece};
+    double send_s = 0;
     (void)alarm(PATIENCE_S * (unsigned)(sizeof steps / sizeof *steps));
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
         double seconds = measure(&f, &steps[i]);
-        if (steps[i].run == produce_step) produce_s = seconds;
         if (steps[i].run == send_step) send_s = seconds;
         (void)printf("%s %.3f\n", steps[i].name, seconds);
+        if (steps[i].replicated) (void)printf("%s %.3f\n", steps[i].replicated, 3 * seconds + 2 * send_s);
         (void)fflush(stdout);
     }
-    (void)printf("replicate %.3f\n", 3 * produce_s + 2 * send_s);
-    mem_free(f.piece);
+    measure_durable(&f, 1);
+    measure_durable(&f, DURABLE_FILES_MAX);
     return 0;
 }

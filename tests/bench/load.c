@@ -7,6 +7,9 @@
  *                                                    clients may not be given zstd
  *   load latency ADDRESS TOPIC RATE SECONDS          acks=all, one record each, open loop over 16 connections:
  *                                                    p50, p99, p99.9 and longest, in microseconds, from the intended time
+ *   load closed ADDRESS TOPIC PRODUCERS RECORDS BYTES SECONDS
+ *                                                    acks=all, each producer waits for its answer: requests/s, then as `latency`.
+ *                                                    Producers are spread over the partitions, and so are the records of a request
  *   load create ADDRESS TOPIC PARTITIONS REPLICAS    milliseconds until every partition's leader serves
  *   load commit ADDRESS TOPIC RATE SECONDS           OffsetCommit of one partition each, 16 groups, as `latency`
  *   load commit-many ADDRESS TOPIC GROUPS            each group commits every partition of the topic: how many offsets
@@ -278,6 +281,7 @@ static const struct command {
     {"produce", 4, 4, produce},
     {"consume", 2, 3, consume},
     {"latency", 4, 4, latency},
+    {"closed", 6, 6, load_closed},
     {"create", 4, 4, create},
     {"commit", 4, 4, load_commit},
     {"commit-many", 3, 3, load_commit_many},

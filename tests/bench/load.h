@@ -11,6 +11,9 @@ int64_t load_number(const char *text);
 /* Reports what has failed, and returns the command's exit status. */
 int load_fail(const char *what);
 
+/* ---- load_closed.c ---- */
+int load_closed(char **arguments, int count);
+
 /* ---- load_groups.c ---- */
 int load_commit(char **arguments, int count);
 int load_commit_many(char **arguments, int count);

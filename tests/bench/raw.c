@@ -172,6 +172,11 @@ static void write_batch(struct writer *w, int32_t records, size_t size)
 /* Produce v3. */
 struct buf *raw_produce_frame(const char *topic, int16_t acks, int32_t records, size_t size)
 {
+    return raw_spread_frame(topic, acks, 0, 1, records, size);
+}
+
+struct buf *raw_spread_frame(const char *topic, int16_t acks, int32_t first, int32_t partitions, int32_t records, size_t size)
+{
     struct writer w;
     writer_init(&w, (size_t)records * (size + 16) + 256);
     wire_put_string(&w, NULL); /* transactional id */
@@ -179,12 +184,14 @@ struct buf *raw_produce_frame(const char *topic, int16_t acks, int32_t records, 
     writer_i32(&w, RAW_TIMEOUT_MS);
     writer_i32(&w, 1);
     wire_put_string(&w, topic);
-    writer_i32(&w, 1);
-    writer_i32(&w, 0); /* partition */
-    size_t length_at = writer_size(&w);
-    writer_i32(&w, 0); /* of the records, patched */
-    write_batch(&w, records, size);
-    writer_patch_i32(&w, length_at, (int32_t)(writer_size(&w) - length_at - 4));
+    writer_i32(&w, partitions);
+    for (int32_t i = 0; i < partitions; i++) {
+        writer_i32(&w, first + i);
+        size_t length_at = writer_size(&w);
+        writer_i32(&w, 0); /* of the records, patched */
+        write_batch(&w, records, size);
+        writer_patch_i32(&w, length_at, (int32_t)(writer_size(&w) - length_at - 4));
+    }
     struct buf *frame = raw_frame(WIRE_PRODUCE, 3, writer_slice(&w));
     writer_deinit(&w);
     return frame;
@@ -196,9 +203,12 @@ int raw_produce_error(const struct buf *answer)
     (void)reader_i32(&r); /* correlation */
     (void)reader_i32(&r);
     (void)wire_get_string(&r);
-    (void)reader_i32(&r);
-    (void)reader_i32(&r);
-    int error = reader_i16(&r);
+    int error = 0;
+    for (int32_t n = reader_i32(&r); n > 0 && error == 0 && reader_ok(&r); n--) {
+        (void)reader_i32(&r);
+        error = reader_i16(&r);
+        (void)reader_bytes(&r, 16); /* offset and time */
+    }
     return reader_ok(&r) ? error : RAW_NO_ANSWER;
 }
 

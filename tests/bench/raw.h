@@ -31,7 +31,9 @@ const char *raw_leader_address(const struct raw_topic *topic, int32_t partition)
 int raw_create_topic(const char *address, const char *topic, int32_t partitions, int16_t replicas);
 /* A whole Produce frame, acks as given: one batch of `records` records of `size` bytes each, to partition 0. */
 struct buf *raw_produce_frame(const char *topic, int16_t acks, int32_t records, size_t size);
-/* The error in a Produce answer (a frame as wire_receive() gives it). */
+/* The same with such a batch for each of so many partitions from `first` on. */
+struct buf *raw_spread_frame(const char *topic, int16_t acks, int32_t first, int32_t partitions, int32_t records, size_t size);
+/* The first error in a Produce answer (a frame as wire_receive() gives it). */
 int raw_produce_error(const struct buf *answer);
 /* The body of a Fetch of one partition, v4 (before zstd, before sessions) or v11. */
 void raw_put_fetch(struct writer *body, int16_t version, const char *topic, int32_t partition, int64_t offset, int32_t bytes_max);
