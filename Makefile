@@ -265,7 +265,7 @@ check-threads: $(filter $(B)/tests/unit/%,$(UNIT))
 	tests/run.sh $^
 
 # Pieces by folder: tests/*/*.mk and deploy/*.mk add to CHECK_C (programs built with MODE), CHECK_RUN (scripts) and COMPAT_RUN,
-# and to NIGHTLY (targets of the long set).
+# and to NIGHTLY, NIGHTLY_CLIENTS and NIGHTLY_COMPUTING (targets of the long set, by lane: tests/nightly.sh).
 -include $(sort $(wildcard tests/*/*.mk deploy/*.mk))
 check-build: $(UNIT) $(CHECK_C)
 
@@ -283,10 +283,12 @@ check-run:
 	@$(MAKE) --no-print-directory MODE=release check-purity
 	@tests/run.sh $(UNIT) $(CHECK_C) $(CHECK_RUN) $(COMPAT_RUN)
 nightly: ## the long set: many seeds, planted bugs, fuzzing, thread sanitizer, lint
-	@$(MAKE) --no-print-directory check SIM_SEEDS=2000 AMNESIA_ROUNDS=50 TEST_TIMEOUT=1800
-	@$(MAKE) --no-print-directory $(NIGHTLY)
+	@deploy/deps.sh tests
+	@$(MAKE) --no-print-directory MODE=release all $(CHECK_NEEDS)
+	@$(MAKE) --no-print-directory MODE=asan check-build
+	@MAKE='$(MAKE)' tests/nightly.sh check '$(NIGHTLY)' '$(NIGHTLY_CLIENTS)' 'lint nightly-threads $(NIGHTLY_COMPUTING) fuzz'
+nightly-threads:
 	@$(MAKE) --no-print-directory MODE=tsan check-threads
-	@$(MAKE) --no-print-directory fuzz lint
 deps: ## install the Debian packages that build and tests need
 	@deploy/deps.sh tests
 
@@ -306,6 +308,6 @@ clean: ## remove build/
 	rm -rf build
 help: ## list the targets
 	@grep -hE '^[a-z][a-z-]*:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1\t\2/' | expand -t 18
-.PHONY: nightly all clean help unit demo demo-run check check-run check-build check-unit check-threads check-purity check-headers deps format-check lint
+.PHONY: nightly nightly-threads all clean help unit demo demo-run check check-run check-build check-unit check-threads check-purity check-headers deps format-check lint
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

@@ -14,5 +14,5 @@ compat: ## Kafka's own programs, the same requests, three clients (CLIENTS=NAME,
 	  tests/compat/clients/report.py && exit $$status
 compat-all: ## the same with all clients (needs Python, Go and Node, too)
 	@$(MAKE) --no-print-directory compat CLIENTS=
-NIGHTLY += compat-all
+NIGHTLY_CLIENTS += compat-all
 .PHONY: compat compat-all

@@ -40,7 +40,7 @@ check-amnesia: all $(INTEGRATION_NEEDS) ## the amnesia test at its full length: 
 	AMNESIA_ROUNDS=50 tests/run.sh -t 900 tests/integration/amnesia.sh
 check-nodes: all $(INTEGRATION_NEEDS) ## brokers are added, drained, replaced and removed under load
 	tests/run.sh -t 900 $(filter-out %/lib.sh,$(sort $(wildcard tests/integration/nodes/*.sh)))
-NIGHTLY += check-nodes
+NIGHTLY += check-amnesia check-nodes
 .PHONY: check-nodes
 nightly-limits: all $(INTEGRATION_NEEDS)
 	LIMITS_FRAME_BYTES=1000000 BUDGET_ROUNDS=10 tests/run.sh -t 1800 tests/integration/request_limits.sh tests/integration/request_budget.sh

@@ -167,7 +167,7 @@ page_skiffdiskfilling() {
 page_skiffdiskslow() {
   client_start "$bootstrap" slow --rate 100 --lines 100
   given ask await-acks
-  fault 1 "fdatasync -500 /slow-"
+  fault 1 "fdatasync -500 /skiff.journal"
   fires "$HTTP takes [0-9.]+m?s"
   step 1 skiff_flush_seconds_count
   step 2

@@ -37,8 +37,10 @@ check-mutants-journal: mutant-programs ## planted bugs in the journal: each must
 check-mutants: mutant-programs check-mutants-raft check-mutants-journal ## planted bugs in whole clusters: each must be found
 	for m in $(MUTANTS); do case $$m in *:*) faults="--faults $${m#*:}";; *) faults=;; esac; \
 	    build/mutants/sim --runs 3000 --mutant $${m%%:*} $$faults || exit 1; done
-NIGHTLY += check-mutants
-.PHONY: sim check-sim check-mutants check-mutants-journal mutant-programs
+nightly-sim:
+	@$(MAKE) --no-print-directory MODE=asan check-sim SIM_SEEDS=2000 TEST_TIMEOUT=10800
+NIGHTLY_COMPUTING += check-mutants nightly-sim
+.PHONY: nightly-sim sim check-sim check-mutants check-mutants-journal mutant-programs
 $(B)/tests/sim/programs/group_sim: $(B)/tests/sim/programs/group_sim.o $(B)/libsim.a $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a) $(LIBS)

@@ -17,7 +17,7 @@ check-mutants-raft: mutant-programs ## planted bugs in Raft: each must be found
 	$(call HUNT_IN_TEST,tests/node/test_raft_store,$(STORE_MUTANTS))
 	for m in $(RAFT_MUTANTS); do build/mutants/tests/sim/programs/raft_sim --seeds 1-4000 --mutant $$m || exit 1; done
 CHECK_C += $(B)/tests/sim/programs/raft_sim
-NIGHTLY += check-mutants-raft nightly-sim-raft
+NIGHTLY_COMPUTING += nightly-sim-raft
 nightly-sim-raft: $(B)/tests/sim/programs/raft_sim
 	$< --seeds 1000-6000
 .PHONY: check-sim-raft check-mutants-raft nightly-sim-raft
