@@ -10,6 +10,13 @@
 
 #define GROUP_BATCHES_MAX 32
 
+/* The release build zeroes all local variables. A group has 9 KB, of which a small append fills and reads one thirty-second. */
+#if defined(__GNUC__) && __GNUC__ >= 12
+#define NOT_ZEROED __attribute__((uninitialized))
+#else
+#define NOT_ZEROED
+#endif
+
 struct group {
     struct slice slices[GROUP_BATCHES_MAX];
     struct record_batch heads[GROUP_BATCHES_MAX];
@@ -208,7 +215,7 @@ enum err plog_append_leader(struct plog *log, struct plog_batch *batches, size_t
 {
     ASSERT(!plog_is_busy(log) && !log->is_deleted);
     ASSERT(leader_epoch >= epoch_cache_last(&log->epochs));
-    struct group group;
+    struct group group NOT_ZEROED;
     enum err err = log->is_failed ? ERR_IO : ERR_OK;
     for (size_t i = 0; i < count; i++) {
         batches[i].verdict = PLOG_FAILED;
@@ -283,7 +290,7 @@ enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size
 {
     ASSERT(!plog_is_busy(log) && !log->is_deleted);
     ASSERT(at + size <= buf->size);
-    struct group group;
+    struct group group NOT_ZEROED;
     int64_t end_before = plog_end(log), size_before = plog_size(log);
     struct slice left = slice_make(buf->data + at, size);
     enum err err = log->is_failed ? ERR_IO : ERR_OK;
