@@ -2,7 +2,8 @@
 #include "tests/node/fixture/nodes.h"
 #include "tests/unit/suite.h"
 
-#define VOLUME ((int64_t)16 << 20)
+#define SMALL_JOURNAL "log.journal.bytes=65536\n" /* the volume shrinks after the start */
+#define VOLUME        ((int64_t)16 << 20)
 
 static const struct image_partition *seen_by(const struct fixture *f, int32_t node)
 {
@@ -29,7 +30,7 @@ static void set_space(struct fixture *f, int32_t node, bool has_space)
 
 static struct fixture *begin(void)
 {
-    struct fixture *f = fixture_create_nodes("", 3);
+    struct fixture *f = fixture_create_nodes(SMALL_JOURNAL, 3);
     for (int32_t i = 0; i < 3; i++) set_space(f, i, true);
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
     sim_run_for(f->sim, SIM_SECOND);
