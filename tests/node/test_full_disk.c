@@ -142,7 +142,7 @@ static bool sees(void *context)
  * none; and of an idle partition it hears nothing more by itself. */
 START_TEST(a_replica_comes_back_though_its_leader_heard_things_in_the_wrong_order)
 {
-    struct fixture *f = fixture_create_nodes("replica.lag.time.max.ms=8000\n", 3);
+    struct fixture *f = fixture_create_nodes(SMALL_JOURNAL "replica.lag.time.max.ms=8000\n", 3);
     for (int32_t i = 0; i < 3; i++) set_space(f, i, true);
     int32_t controller = broker_node_image(f->broker)->controller_id, leader = (controller + 1) % 3, full = (controller + 2) % 3;
     create_on(f, (int32_t[]){leader, full, controller});

@@ -21,7 +21,7 @@ static bool append_to_all(struct rig *rig, int times, size_t bytes)
     return true;
 }
 
-/* Commits that begin meanwhile take long. So a sweep stays behind, and the journal fills. */
+/* Commits that begin meanwhile take long. So sweeps stay behind the frames. */
 static bool outrun_write_backs(struct rig *rig)
 {
     for (int n = 0; n < 16; n++) {
@@ -164,11 +164,77 @@ START_TEST(j_ack_every_subset_of_unflushed_sectors_is_lost)
 }
 END_TEST
 
+/* ---- a ring that is always full ---- */
+
+static void on_frame_done(struct env_op *op, enum err err, int64_t now_us)
+{
+    (void)now_us;
+    CHECK(err == ERR_OK);
+    CONTAINER_OF(op, struct bench_op, commit)->is_done = true;
+}
+
+/* Entries are numbered by their next_offset. */
+static void check_ring_has(const struct buf *file, struct journal_identity identity, int64_t first, int64_t last)
+{
+    struct journal_contents contents;
+    int64_t found = 0;
+    journal_contents_parse(&contents, buf_slice(file), identity);
+    for (size_t i = 0; i < contents.count; i++)
+        found += first <= contents.entries[i].next_offset && contents.entries[i].next_offset <= last;
+    CHECK(!contents.is_damaged);
+    CHECK_EQ(found, last - first + 1);
+    journal_contents_deinit(&contents);
+}
+
+/* Frames of random sizes. Space is released only when none is left, and only that of the oldest frames. Each write is looked at as if a
+ * power cut had torn it. */
+START_TEST(j_reuse_a_torn_frame_destroys_none_that_recovery_needs)
+{
+    enum { FRAMES = 300 };
+    static const uint8_t batches[12000];
+    const struct journal_identity identity = {{{1}}, {{2}}};
+    struct rig *rig = rig_create(1);
+    struct prng prng = sim_prng(rig->sim, "sizes");
+    struct journal *journal = NULL;
+    struct journal_entry entry = {.generation = 1};
+    int64_t ends[FRAMES + 1] = {ENV_BLOCK}, lasts[FRAMES + 1] = {0}, first = 1;
+    rig->options.journal_bytes = 0; /* the test has the file to itself */
+    CHECK(rig_start(rig) && journal_create(rig->host.env, BENCH_DIR, identity, 4 * JOURNAL_BYTES_MIN, &journal) == ERR_OK);
+    for (int frame = 1, oldest = 0; frame <= FRAMES; frame++) {
+        struct bench_op write = {.commit.done = on_frame_done};
+        entry.batches = slice_make(batches, (size_t)prng_range(&prng, 1, sizeof batches));
+        if (journal_room(journal, entry.batches.n) != JOURNAL_ROOM_NOW) {
+            oldest += (int)prng_range(&prng, 1, 3);
+            journal_release(journal, ends[oldest]);
+            first = lasts[oldest] + 1;
+        }
+        if (journal_room(journal, entry.batches.n) == JOURNAL_ROOM_NOW) {
+            entry.next_offset++;
+            journal_add(journal, &entry);
+        }
+        (void)journal_write(journal, &write.commit);
+        struct buf *file = rig_read_file(rig, RIG_JOURNAL);
+        check_ring_has(file, identity, first, entry.next_offset);
+        memset(file->data + ends[frame - 1] % journal_ring_bytes(journal), 0, SECTOR);
+        check_ring_has(file, identity, first, lasts[frame - 1]);
+        buf_unref(file);
+        CHECK(sim_wait(rig->sim, is_true, &write.is_done, SIM_SECOND));
+        journal_written(journal);
+        ends[frame] = journal_end(journal);
+        lasts[frame] = entry.next_offset;
+    }
+    CHECK(journal_end(journal) > 10 * journal_ring_bytes(journal));
+    journal_destroy(journal);
+    rig_destroy(rig);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(j_ack_the_power_fails_at_every_operation, 0, SIM_DISK_OUTCOME_COUNT),
         TEST(j_ack_every_subset_of_unflushed_sectors_is_lost),
+        TEST(j_reuse_a_torn_frame_destroys_none_that_recovery_needs),
     };
     return check_main("journal_crash", tests, COUNT_OF(tests), NULL, NULL);
 }
