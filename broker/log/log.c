@@ -246,6 +246,8 @@ enum err plog_ensure_directory(struct plog *log)
     if (log->has_directory) return ERR_OK;
     enum err err = env_mkdir(log->shared->env, log->directory);
     log->has_made_directory |= !err;
+    /* Before the topic id. Otherwise a crash could leave a log that looks like a copy from the time before its entries (log_redo.c). */
+    if (!err) err = plog_ensure_generation(log);
     if (!err) err = plog_write_metadata(log, &log->unsynced);
     if (err) return plog_check(log, err);
     file_set_add_directory(&log->unsynced, log->log_dir);

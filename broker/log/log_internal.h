@@ -199,6 +199,8 @@ void plog_keep_fresh(struct plog *log, const struct slice *batches, size_t count
 void plog_drop_fresh(struct plog *log);
 /* For each file that recovery finds in the log's directory. */
 void plog_note_generation(struct plog *log, const char *file_name);
+/* Gives the log's directory its first generation, if the node uses a journal. */
+NODISCARD enum err plog_ensure_generation(struct plog *log);
 /* Makes all entries of the log outdated, once its directory is committed. */
 NODISCARD enum err plog_raise_generation(struct plog *log);
 void plog_free_journal(struct plog *log);

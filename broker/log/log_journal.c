@@ -49,19 +49,21 @@ void plog_note_generation(struct plog *log, const char *file_name)
     log->shared->last_generation = max_i64(log->shared->last_generation, generation);
 }
 
-/* The directory is unsynced afterwards. So the next flush commits the files, and the name is durable before the first entry. After an error
- * the log only stays out of the journal. */
-static void begin_generation(struct plog *log)
+/* The directory is unsynced afterwards. So the next flush commits the files, and the name is durable before the first entry. */
+enum err plog_ensure_generation(struct plog *log)
 {
+    if (log->journal_generation > 0 || log->shared->journal_append_max == 0) return ERR_OK;
     char path[PATH_BYTES_MAX];
     struct env_file *file = NULL;
     int64_t generation = ++log->shared->last_generation;
     generation_path(log, generation, path);
-    if (env_open(log->shared->env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file) != ERR_OK) return;
+    enum err err = env_open(log->shared->env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
+    if (err) return err;
     file_set_add_file(&log->unsynced, file);
     file_set_add_directory(&log->unsynced, log->directory);
     env_file_unref(file);
     log->journal_generation = generation;
+    return ERR_OK;
 }
 
 enum err plog_raise_generation(struct plog *log)
@@ -94,7 +96,8 @@ void plog_keep_fresh(struct plog *log, const struct slice *batches, size_t count
         plog_drop_fresh(log);
         return;
     }
-    if (log->journal_generation == 0) begin_generation(log);
+    /* A directory that was made without a journal has no generation. If it cannot get one, the log stays out of the journal. */
+    if (log->journal_generation == 0 && plog_ensure_generation(log) != ERR_OK) return;
     if (!log->journal) log->journal = mem_alloc(sizeof *log->journal);
     if (fresh_bytes(log) == 0) {
         writer_init(&log->journal->fresh, bytes);
@@ -109,7 +112,7 @@ void plog_keep_fresh(struct plog *log, const struct slice *batches, size_t count
 /* An entry is enough only if everything before it is durable: the older batches, and the names of all files (J-GAP). */
 size_t plog_journal_bytes(const struct plog *log)
 {
-    if (fresh_bytes(log) == 0 || log->journal_generation == 0 || !plog_may_flush(log)) return 0;
+    if (fresh_bytes(log) == 0 || !plog_may_flush(log)) return 0;
     if (log->journal->fresh_offset != log->flushed_end && !MUTANT("journal_entry_after_gap")) return 0;
     return file_set_is_empty(&log->unsynced) ? fresh_bytes(log) : 0;
 }

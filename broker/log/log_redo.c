@@ -56,8 +56,7 @@ static enum err redo_entry(struct recovery *recovery, struct redo *redo, const s
 
 static bool is_entry_outdated(const struct plog *log, const struct journal_entry *entry)
 {
-    /* Without a generation this directory has never used the journal. */
-    if (log->journal_generation == 0 || entry->generation < log->journal_generation) return true;
+    if (entry->generation < log->journal_generation) return true;
     return entry->generation == log->journal_generation && log->segment_count > 0 && entry->segment_base < log->segments[0]->base_offset;
 }
 

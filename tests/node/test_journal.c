@@ -227,7 +227,7 @@ START_TEST(j_lost_an_older_log_is_completed_if_the_journal_reaches_back)
 }
 END_TEST
 
-/* _i = 0: a large append is missing between the two. 1: the copy is from before a truncation. */
+/* _i = 0: a large append is missing between the two. 1: the copy is from before a truncation. 2: from before the journal. */
 START_TEST(j_lost_an_older_log_that_the_journal_does_not_continue_is_damaged)
 {
     start_and_fill();
@@ -237,6 +237,7 @@ START_TEST(j_lost_an_older_log_that_the_journal_does_not_continue_is_damaged)
     append_durably(0, 100);
     if (_i == 1)
         CHECK(env_rename(rig->host.env, BENCH_DIR "/topic-0/journal-generation-4", BENCH_DIR "/topic-0/journal-generation-1") == ERR_OK);
+    if (_i == 2) CHECK(env_unlink(rig->host.env, BENCH_DIR "/topic-0/journal-generation-1") == ERR_OK);
     rig_cut_power(rig, SIM_DISK_KEEP_ALL);
     rig_write_file(rig, RIG_SEGMENT(0), older);
     CHECK(rig_start(rig) && rig->claims.damaged_count == 1 && rig->claims.damaged[0].partition == 0);
@@ -392,7 +393,7 @@ int main(void)
         TEST(j_lost_a_missing_journal_proves_nothing),
         TEST(j_lost_a_rotten_frame_before_a_good_one_is_no_torn_end),
         TEST(j_lost_an_older_log_is_completed_if_the_journal_reaches_back),
-        TEST_LOOP(j_lost_an_older_log_that_the_journal_does_not_continue_is_damaged, 0, 2),
+        TEST_LOOP(j_lost_an_older_log_that_the_journal_does_not_continue_is_damaged, 0, 3),
         TEST(j_back_a_released_node_finds_its_epoch_only_when_the_files_lack_nothing),
         TEST(j_back_the_journal_is_void_once_a_released_node_has_run),
         TEST_LOOP(a_frame_that_fails_or_stalls_takes_the_directory_offline, 0, 3),
