@@ -7,6 +7,13 @@ INSTALL_ENV = DESTDIR="$(DESTDIR)" PREFIX="$(PREFIX)" SYSCONFDIR="$(SYSCONFDIR)"
 PACKAGE_ENV = SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) RELEASE=$(RELEASE) COMMIT=$(COMMIT) TOOL_PREFIX=$(TOOL_PREFIX) SYSROOT=$(SYSROOT) \
               ARCH=$(patsubst x86_64,amd64,$(patsubst aarch64,arm64,$(CPU)))
 
+# Laid out as Kafka's download, to follow a tutorial without installing anything.
+ifeq ($(B),build/release)
+all: build/kafka/bin/skiff
+endif
+build/kafka/bin/skiff: $(B)/skiff deploy/package/tree.sh
+	$(Q)deploy/package/tree.sh $< build/kafka
+
 install: $(B)/skiff ## install the program, its config and its service files (PREFIX=/usr/local DESTDIR=)
 	$(Q)$(INSTALL_ENV) deploy/package/install.sh $<
 uninstall: ## remove what install has put there, except the config

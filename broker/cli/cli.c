@@ -27,8 +27,29 @@ static void print_commands(FILE *out)
     (void)fprintf(out, "\nskiff server alone starts one broker on localhost:9092.\n");
 }
 
+static int run_named_command(const char *name, int argc, char **argv)
+{
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        if (strcmp(name, commands[i].name) == 0) return commands[i].run(argc, argv);
+    (void)fprintf(stderr, "skiff: there is no command %s; skiff --help lists them\n", name);
+    return 1;
+}
+
+/* NULL if the program was not started under one of Kafka's names. */
+static const char *command_of_program(const char *path)
+{
+    const char *slash = strrchr(path, '/'), *program = slash ? slash + 1 : path;
+#define KAFKA_NAME(name, command)                                                                                                          \
+    if (strcmp(program, name) == 0 || strcmp(program, name ".sh") == 0) return command;
+#include "broker/cli/kafka_names.def"
+#undef KAFKA_NAME
+    return NULL;
+}
+
 int cli_main(int argc, char **argv)
 {
+    const char *linked = argc > 0 ? command_of_program(argv[0]) : NULL;
+    if (linked) return run_named_command(linked, argc, argv);
     if (argc < 2 || strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0) {
         print_commands(stdout);
         return 0;
@@ -37,8 +58,5 @@ int cli_main(int argc, char **argv)
         (void)printf("skiff %s\n", SKIFF_VERSION);
         return 0;
     }
-    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
-        if (strcmp(argv[1], commands[i].name) == 0) return commands[i].run(argc - 1, argv + 1);
-    (void)fprintf(stderr, "skiff: there is no command %s; skiff --help lists them\n", argv[1]);
-    return 1;
+    return run_named_command(argv[1], argc - 1, argv + 1);
 }

@@ -1,0 +1,13 @@
+# Read by the shell of each transcript. $SOURCE is the checkout.
+
+# Apache Kafka's own tool: java_tool kafka-topics --list ...
+java_tool() { "$SOURCE/tests/compat/kafka-tool.sh" "$@"; }
+
+# One node on localhost:9092; it serves when this returns. The arguments are for the server.
+start_node() {
+  bin/skiff server "$@" >>node.log 2>&1 &
+  "$SOURCE/build/release/probe" --timeout-ms 60000 ready 1 localhost:9092 >/dev/null
+}
+
+# deploy/local-cluster.sh. `cluster start --wait` gives nodes 0, 1 and 2 on localhost:9092 to 9094.
+cluster() { SKIFF_SERVER=/tmp/kafka/bin/skiff "$SOURCE/deploy/local-cluster.sh" "$@" --dir /tmp/cluster >>cluster.log; }

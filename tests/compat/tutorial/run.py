@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+"""Runs the transcripts of this folder and of the docs, and reports in TAP. See README.md."""
+import argparse
+import functools
+import os
+import select
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+import transcript as transcripts
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
+PAGES = []
+UNSHARE = ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--uts", "--pid", "--mount-proc", "--kill-child"]
+COMMAND_SECONDS = 180
+REPEAT_SECONDS = 60
+
+
+def restore_signals():
+    """A runner in the background ignores these, and a transcript must be able to press ^C."""
+    for number in signal.SIGINT, signal.SIGQUIT, signal.SIGHUP:
+        signal.signal(number, signal.SIG_DFL)
+
+
+class Shell:
+    def __init__(self, folder):
+        self.steps, self.count = folder / "steps", 0
+        self.steps.mkdir(parents=True)
+        with open(folder / "shell.log", "wb") as log:
+            self.process = subprocess.Popen([*UNSHARE, HERE / "sandbox.sh", ROOT, folder], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                            stderr=log, bufsize=0, preexec_fn=restore_signals)
+        self.process.stdin.write(b'. "$SOURCE/tests/compat/tutorial/prelude.sh"\n')
+
+    def run(self, command, is_merged):
+        """Status, stdout and stderr. The status is None if the command has not ended, or has ended the shell."""
+        self.count += 1  # files of its own, because a program that an earlier command started may still write to its files
+        (self.steps / f"{self.count}.sh").write_text(command + "\n", encoding="utf-8")
+        outputs = [self.steps / f"{self.count}.{name}" for name in ("out", "err")]
+        for path in outputs:
+            path.touch()
+        inside = f"/tmp/steps/{self.count}"
+        self.process.stdin.write(f". {inside}.sh </dev/null >>{inside}.out 2>>{inside}.{'out' if is_merged else 'err'}; echo $?\n".encode())
+        answer = self.process.stdout.readline() if select.select([self.process.stdout], [], [], COMMAND_SECONDS)[0] else b""
+        return int(answer) if answer else None, *(path.read_text(encoding="utf-8", errors="replace") for path in outputs)
+
+    def close(self):
+        """When the first process of a namespace ends, the kernel kills all others."""
+        self.process.stdin.close()
+        try:
+            self.process.wait(10)
+        except subprocess.TimeoutExpired:
+            self.process.kill()
+            self.process.wait()
+
+
+def show(label, lines):
+    for line in lines:
+        print(f"#   {label:9}{line}")
+
+
+def run_step(shell, transcript, step, is_verbose):
+    deadline = time.monotonic() + (REPEAT_SECONDS if step.is_repeated else 0)
+    while True:
+        status, stdout, stderr = shell.run(step.command, transcript.is_page)
+        is_good = step.accepts(status, stdout, stderr)
+        if is_good or status is None or time.monotonic() > deadline:
+            break
+        time.sleep(0.1)
+    if is_verbose or not is_good:
+        show(f"line {step.line}", step.command.splitlines())
+        show("stdout", stdout.splitlines()[-60:])
+        show("stderr", stderr.splitlines()[-60:])
+    if not is_good:
+        show("status", [f"{'no end' if status is None else status}, expected {step.status}"])
+        show("expected", step.stdout + ["! " + line for line in step.stderr])
+    return is_good
+
+
+def run_transcript(transcript, is_verbose):
+    folder = ROOT / "build/tutorial" / transcript.name
+    shutil.rmtree(folder, ignore_errors=True)
+    shell = Shell(folder)
+    try:
+        is_good = all(run_step(shell, transcript, step, is_verbose) for step in transcript.steps)
+    finally:
+        shell.close()
+    if is_good:
+        shutil.rmtree(folder)
+    else:
+        show("its /tmp", [folder])
+    return is_good
+
+
+@functools.cache
+def why_missing(need):
+    if need == "java":
+        return subprocess.check_output(["bash", "-c", '. "$0" && kafka_missing', HERE.parent / "kafka-env.sh"], text=True).strip()
+    if need == "namespaces":
+        tried = subprocess.run([*UNSHARE, "true"], capture_output=True, text=True)
+        return f"no namespaces here: {tried.stderr.strip()}" if tried.returncode else ""
+    return "" if shutil.which(need, path=os.environ["PATH"] + ":/usr/sbin:/sbin") else f"{need} is not installed"
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("names", nargs="*", help="only the transcripts whose names begin with one of these")
+    parser.add_argument("--without-java", action="store_true", help="leave out those that need Java")
+    parser.add_argument("-v", "--verbose", action="store_true", help="show every command and its output")
+    options = parser.parse_args()
+    sys.stdout.reconfigure(encoding="utf-8", line_buffering=True)
+    paths = [path for path in sorted(HERE.glob("*.transcript")) + PAGES if path.name.startswith(tuple(options.names or [""]))]
+    chosen = [one for one in map(transcripts.read, paths) if not (options.without_java and "java" in one.needs)]
+    passed = skipped = 0
+    for transcript in chosen:
+        reason = next(filter(None, map(why_missing, ["unshare", "ip", "namespaces", *transcript.needs])), None)
+        is_good = not reason and run_transcript(transcript, options.verbose)
+        print(f"{'ok' if is_good or reason else 'not ok'} - {transcript.name}: {transcript.title}{f' # SKIP {reason}' if reason else ''}")
+        passed += is_good
+        skipped += bool(reason)
+    print(f"# tutorials: passed {passed} of {len(chosen)}, {skipped} skipped")
+    return 0 if chosen and passed + skipped == len(chosen) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
