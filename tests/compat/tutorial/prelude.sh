@@ -6,7 +6,10 @@ java_tool() { "$SOURCE/tests/compat/kafka-tool.sh" "$@"; }
 # One node on localhost:9092; it serves when this returns. The arguments are for the server.
 start_node() {
   bin/skiff server "$@" >>node.log 2>&1 &
-  "$SOURCE/build/release/probe" --timeout-ms 60000 ready 1 localhost:9092 >/dev/null
+  until "$SOURCE/build/release/probe" ready 1 localhost:9092 >/dev/null; do
+    kill -0 $! || return 1
+    sleep 0.02
+  done
 }
 
 # deploy/local-cluster.sh. `cluster start --wait` gives nodes 0, 1 and 2 on localhost:9092 to 9094.
