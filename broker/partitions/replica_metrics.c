@@ -70,6 +70,8 @@ void replica_count_fetched(const struct replica_fetch *request)
         struct topic_traffic *topic = map_get(&counters->topics, MAP_KEY(&result->topic_id));
         counters->traffic.bytes_out += (uint64_t)result->bytes;
         if (topic) topic->traffic.bytes_out += (uint64_t)result->bytes;
+        for (size_t piece = 0; piece < result->piece_count; piece++)
+            if (result->pieces[piece].file) counters->sendfile_bytes_out += (uint64_t)result->pieces[piece].length;
     }
 }
 
@@ -164,6 +166,7 @@ static void put_counters(struct metrics *metrics, const struct replica_counters 
     metrics_put(metrics, METRIC_BYTES_IN, (double)counters->traffic.bytes_in);
     metrics_put(metrics, METRIC_BYTES_OUT, (double)counters->traffic.bytes_out);
     metrics_put(metrics, METRIC_REPLICATION_BYTES_IN, (double)counters->replication_bytes_in);
+    metrics_put(metrics, METRIC_SENDFILE_BYTES_OUT, (double)counters->sendfile_bytes_out);
     metrics_put(metrics, METRIC_REPLICATION_BYTES_OUT, (double)counters->replication_bytes_out);
     metrics_put(metrics, METRIC_PRODUCE_BATCHES, (double)counters->produce_batches);
     metrics_put(metrics, METRIC_PRODUCE_FAILED, (double)counters->produce_failed);

@@ -24,6 +24,7 @@ struct replica_counters {
     struct traffic traffic;
     struct map topics; /* id -> struct topic_traffic */
     uint64_t replication_bytes_in, replication_bytes_out;
+    uint64_t sendfile_bytes_out; /* to consumers */
     uint64_t produce_batches, produce_failed, fetch_partitions, fetch_failed;
     uint64_t isr_shrinks, isr_expands;
 };
