@@ -14,3 +14,10 @@ start_node() {
 
 # deploy/local-cluster.sh. `cluster start --wait` gives nodes 0, 1 and 2 on localhost:9092 to 9094.
 cluster() { SKIFF_SERVER=/tmp/kafka/bin/skiff "$SOURCE/deploy/local-cluster.sh" "$@" --dir /tmp/cluster >>cluster.log; }
+
+# The next two take a client of tests/compat/clients, for which the transcript says `needs client:NAME`.
+export KAFKA_OPTS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn'
+# java_with CLIENT CLASS-OR-SOURCE ARGUMENT...
+java_with() { java $KAFKA_OPTS -cp "$SOURCE/build/compat/$1/classes:$SOURCE/build/compat/$1/libs/*" "${@:2}"; }
+# Fills libs/ as a download of Kafka has it.
+download_kafka() { mkdir libs && ln -s "$SOURCE"/build/kafka-[0-9]*/libs/* libs && ln -sf "$SOURCE/build/compat/$1"/libs/* libs; }

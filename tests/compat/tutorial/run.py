@@ -20,6 +20,7 @@ PAGES = []
 UNSHARE = ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--uts", "--pid", "--mount-proc", "--kill-child"]
 COMMAND_SECONDS = 180
 REPEAT_SECONDS = 60
+SETUP_SKIPS = 77  # the exit status of a client's setup that lacks something
 
 
 def restore_signals():
@@ -101,6 +102,12 @@ def run_transcript(transcript, is_verbose):
 def why_missing(need):
     if need == "java":
         return subprocess.check_output(["bash", "-c", '. "$0" && kafka_missing', HERE.parent / "kafka-env.sh"], text=True).strip()
+    if need.startswith("client:"):
+        setup = subprocess.run([HERE.parent / "clients" / need.removeprefix("client:") / "setup"], stdout=subprocess.PIPE, text=True)
+        if setup.returncode == SETUP_SKIPS:
+            return setup.stdout.strip()
+        setup.check_returncode()
+        return ""
     if need == "namespaces":
         tried = subprocess.run([*UNSHARE, "true"], capture_output=True, text=True)
         return f"no namespaces here: {tried.stderr.strip()}" if tried.returncode else ""
