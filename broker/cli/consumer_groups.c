@@ -2,10 +2,10 @@
  * reasons for rebalances come from an extension of DescribeGroups, which a Kafka broker does not answer. */
 #include "broker/cli/cli.h"
 #include "broker/cli/group_commands.h"
-#include "broker/cli/group_questions.h"
-#include "broker/cli/group_text.h"
 #include "broker/cli/table.h"
 #include "broker/client/client.h"
+#include "broker/survey/group_questions.h"
+#include "broker/survey/group_text.h"
 #include "common/str.h"
 #include "proto/errors.h"
 

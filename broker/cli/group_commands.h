@@ -4,8 +4,8 @@
 #define SKIFF_BROKER_CLI_GROUP_COMMANDS_H
 
 #include "broker/cli/group_options.h"
-#include "broker/cli/group_rows.h"
 #include "broker/client/client.h"
+#include "broker/survey/group_rows.h"
 
 int group_command_list(struct client *client, const struct group_options *options);
 int group_command_describe(struct client *client, const struct group_options *options);

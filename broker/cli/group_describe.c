@@ -1,30 +1,12 @@
 /* `skiff consumer-groups --describe`: the offsets and the lag of a group, its members, its state. */
 #include "broker/cli/group_commands.h"
-#include "broker/cli/group_questions.h"
 #include "broker/cli/group_report.h"
+#include "broker/survey/group_questions.h"
 #include "common/assert.h"
-#include "proto/api.h"
-#include "proto/codec.h"
-#include "proto/records/record_batch.h"
 
 #include <stdio.h>
 
-#define FETCH_VERSION      12
-#define ASSIGNMENT_VERSION 3
-#define BATCH_BYTES_MAX    (64 << 20)
-
 /* ---- members ------------------------------------------------------------------------------------------------------- */
-
-/* The bytes are a version, then the message. NULL: not an assignment that we can read. */
-static const struct consumer_protocol_assignment *parse_assignment(struct client *client, struct slice bytes)
-{
-    struct reader r = reader_make(bytes);
-    int16_t version = reader_i16(&r);
-    struct consumer_protocol_assignment *assignment = arena_alloc(client_arena(client), sizeof *assignment);
-    if (!reader_ok(&r) || version < 0) return NULL;
-    if (version > ASSIGNMENT_VERSION) version = ASSIGNMENT_VERSION; /* newer ones only add to it */
-    return codec_decode(KMSG_CONSUMER_PROTOCOL_ASSIGNMENT, version, &r, client_arena(client), assignment) ? NULL : assignment;
-}
 
 static void take_members(struct client *client, struct group_report *report)
 {
@@ -34,7 +16,8 @@ static void take_members(struct client *client, struct group_report *report)
     for (size_t i = 0; i < report->member_count; i++) {
         struct group_report_member *to = &report->members[i];
         to->member = &group->members[i];
-        if (slice_equal_str(group->protocol_type, "consumer")) to->assignment = parse_assignment(client, to->member->member_assignment);
+        if (slice_equal_str(group->protocol_type, "consumer"))
+            to->assignment = group_parse_assignment(client, to->member->member_assignment);
     }
 }
 
@@ -52,40 +35,6 @@ static void add_owned(struct group_report *report)
     }
 }
 
-static int64_t timestamp_at(struct slice records, int64_t offset)
-{
-    struct record_batch batch;
-    struct record_iterator it;
-    struct record record;
-    int64_t timestamp = ROW_UNKNOWN;
-    if (record_batch_parse(records, &batch)) return ROW_UNKNOWN;
-    enum err err = record_iterator_init(&it, &batch, BATCH_BYTES_MAX);
-    while (!err && timestamp == ROW_UNKNOWN && record_iterator_next(&it, &record))
-        if (record.offset >= offset) timestamp = record.timestamp;
-    record_iterator_deinit(&it);
-    return timestamp;
-}
-
-/* The age of the first record that the group has not committed. */
-static int64_t ask_lag_ms(struct client *client, const struct group_row *row)
-{
-    struct fetch_request_topics topic = {.topic = row->topic, .partitions_count = 1};
-    struct fetch_request request;
-    codec_set_defaults(KMSG_FETCH_REQUEST, &request);
-    topic.partitions = CODEC_NEW(client_arena(client), fetch_request_partitions, 1);
-    topic.partitions->partition = row->partition;
-    topic.partitions->fetch_offset = row->committed;
-    topic.partitions->partition_max_bytes = 1; /* one batch */
-    request.max_bytes = 1;
-    request.topics = &topic;
-    request.topics_count = 1;
-    const struct fetch_response *response = client_ask(client, row->leader, API_FETCH, FETCH_VERSION, &request);
-    if (!response || response->responses_count != 1 || response->responses[0].partitions_count != 1) return ROW_UNKNOWN;
-    int64_t timestamp = timestamp_at(response->responses[0].partitions[0].records, row->committed);
-    int64_t now_ms = env_wall_ms(client_env(client));
-    return timestamp == ROW_UNKNOWN ? ROW_UNKNOWN : now_ms > timestamp ? now_ms - timestamp : 0;
-}
-
 /* Finds ends and lags. What cannot be found out stays unknown. */
 static void measure_group(struct client *client, struct group_rows *rows, bool is_verbose)
 {
@@ -98,7 +47,7 @@ static void measure_group(struct client *client, struct group_rows *rows, bool i
         if (row->committed >= row->end)
             row->lag_ms = 0;
         else if (is_verbose)
-            row->lag_ms = ask_lag_ms(client, row);
+            row->lag_ms = group_ask_lag_ms(client, row);
     }
 }
 

@@ -1,6 +1,6 @@
 #include "broker/cli/group_options.h"
 
-#include "broker/cli/group_text.h"
+#include "broker/survey/group_text.h"
 #include "common/str.h"
 
 #include <strings.h>

@@ -2,8 +2,8 @@
 #ifndef SKIFF_BROKER_CLI_GROUP_REPORT_H
 #define SKIFF_BROKER_CLI_GROUP_REPORT_H
 
-#include "broker/cli/group_rows.h"
 #include "broker/client/client.h"
+#include "broker/survey/group_rows.h"
 
 struct group_report_member {
     const struct describe_groups_response_members *member;

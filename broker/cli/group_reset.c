@@ -1,9 +1,9 @@
 /* `skiff consumer-groups --reset-offsets`: makes a plan for each group and shows it. With --execute it also commits the plan. It does not
  * change a group that has members, or one for which a part of the plan cannot be found out. */
 #include "broker/cli/group_commands.h"
-#include "broker/cli/group_questions.h"
-#include "broker/cli/group_text.h"
 #include "broker/cli/table.h"
+#include "broker/survey/group_questions.h"
+#include "broker/survey/group_text.h"
 #include "common/charset.h"
 #include "common/checked.h"
 #include "common/str.h"

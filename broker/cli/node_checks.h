@@ -2,8 +2,8 @@
 #ifndef SKIFF_BROKER_CLI_NODE_CHECKS_H
 #define SKIFF_BROKER_CLI_NODE_CHECKS_H
 
-#include "broker/cli/cluster_view.h"
 #include "broker/cli/node_job.h"
+#include "broker/survey/cluster_view.h"
 
 struct node_work {
     int64_t replicas, bytes; /* that have yet to be copied */

@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_CLI_NODE_LIST_H
 #define SKIFF_BROKER_CLI_NODE_LIST_H
 
-#include "broker/cli/cluster_view.h"
+#include "broker/survey/cluster_view.h"
 
 void node_list_print(const struct cluster_view *view);
 void node_list_print_json(const struct cluster_view *view);

@@ -3,12 +3,12 @@
  * While a coordinator moves or loads, or the leader of a partition changes, a question is repeated until the client's timeout. The
  * functions return Kafka errors. If no node answered, that is KAFKA_COORDINATOR_NOT_AVAILABLE or KAFKA_REQUEST_TIMED_OUT, and
  * client_reason() says more. */
-#ifndef SKIFF_BROKER_CLI_GROUP_QUESTIONS_H
-#define SKIFF_BROKER_CLI_GROUP_QUESTIONS_H
+#ifndef SKIFF_BROKER_SURVEY_GROUP_QUESTIONS_H
+#define SKIFF_BROKER_SURVEY_GROUP_QUESTIONS_H
 
-#include "broker/cli/group_rows.h"
-#include "broker/cli/group_text.h"
 #include "broker/client/client.h"
+#include "broker/survey/group_rows.h"
+#include "broker/survey/group_text.h"
 #include "gen/kmsg.h"
 
 struct group_listing {
@@ -38,5 +38,10 @@ int16_t group_find_leaders(struct client *client, struct group_rows *rows);
 #define OFFSETS_LATEST   (-1)
 #define OFFSETS_EARLIEST (-2)
 int16_t group_ask_offsets(struct client *client, struct group_rows *rows, int64_t timestamp);
+
+/* NULL: the bytes are not the assignment of a consumer. */
+const struct consumer_protocol_assignment *group_parse_assignment(struct client *client, struct slice bytes);
+/* The age of the first record that the group has not committed, or ROW_UNKNOWN. Fetches one batch. */
+int64_t group_ask_lag_ms(struct client *client, const struct group_row *row);
 
 #endif

@@ -1,4 +1,4 @@
-#include "broker/cli/cluster_view.h"
+#include "broker/survey/cluster_view.h"
 
 #include "common/checked.h"
 #include "common/config/drain_order.h"

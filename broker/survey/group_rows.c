@@ -1,4 +1,4 @@
-#include "broker/cli/group_rows.h"
+#include "broker/survey/group_rows.h"
 
 #include "common/assert.h"
 

@@ -1,5 +1,5 @@
 /* Questions to coordinators (group_questions.h). */
-#include "broker/cli/group_questions.h"
+#include "broker/survey/group_questions.h"
 #include "common/assert.h"
 #include "proto/api.h"
 #include "proto/codec.h"

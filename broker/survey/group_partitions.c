@@ -1,5 +1,5 @@
 /* Questions about partitions (group_questions.h). */
-#include "broker/cli/group_questions.h"
+#include "broker/survey/group_questions.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/errors.h"

@@ -1,4 +1,4 @@
-#include "broker/cli/group_text.h"
+#include "broker/survey/group_text.h"
 
 #include "common/checked.h"
 #include "common/str.h"

@@ -1,0 +1,53 @@
+/* What the members of a group read, and how far they are behind (group_questions.h). */
+#include "broker/survey/group_questions.h"
+#include "proto/api.h"
+#include "proto/codec.h"
+#include "proto/records/record_batch.h"
+
+#define FETCH_VERSION      12
+#define ASSIGNMENT_VERSION 3
+#define BATCH_BYTES_MAX    (64 << 20)
+
+/* The bytes are a version, then the message. */
+const struct consumer_protocol_assignment *group_parse_assignment(struct client *client, struct slice bytes)
+{
+    struct reader r = reader_make(bytes);
+    int16_t version = reader_i16(&r);
+    struct consumer_protocol_assignment *assignment = arena_alloc(client_arena(client), sizeof *assignment);
+    if (!reader_ok(&r) || version < 0) return NULL;
+    if (version > ASSIGNMENT_VERSION) version = ASSIGNMENT_VERSION; /* newer ones only add to it */
+    return codec_decode(KMSG_CONSUMER_PROTOCOL_ASSIGNMENT, version, &r, client_arena(client), assignment) ? NULL : assignment;
+}
+
+static int64_t timestamp_at(struct slice records, int64_t offset)
+{
+    struct record_batch batch;
+    struct record_iterator it;
+    struct record record;
+    int64_t timestamp = ROW_UNKNOWN;
+    if (record_batch_parse(records, &batch)) return ROW_UNKNOWN;
+    enum err err = record_iterator_init(&it, &batch, BATCH_BYTES_MAX);
+    while (!err && timestamp == ROW_UNKNOWN && record_iterator_next(&it, &record))
+        if (record.offset >= offset) timestamp = record.timestamp;
+    record_iterator_deinit(&it);
+    return timestamp;
+}
+
+int64_t group_ask_lag_ms(struct client *client, const struct group_row *row)
+{
+    struct fetch_request_topics topic = {.topic = row->topic, .partitions_count = 1};
+    struct fetch_request request;
+    codec_set_defaults(KMSG_FETCH_REQUEST, &request);
+    topic.partitions = CODEC_NEW(client_arena(client), fetch_request_partitions, 1);
+    topic.partitions->partition = row->partition;
+    topic.partitions->fetch_offset = row->committed;
+    topic.partitions->partition_max_bytes = 1; /* one batch */
+    request.max_bytes = 1;
+    request.topics = &topic;
+    request.topics_count = 1;
+    const struct fetch_response *response = client_ask(client, row->leader, API_FETCH, FETCH_VERSION, &request);
+    if (!response || response->responses_count != 1 || response->responses[0].partitions_count != 1) return ROW_UNKNOWN;
+    int64_t timestamp = timestamp_at(response->responses[0].partitions[0].records, row->committed);
+    int64_t now_ms = env_wall_ms(client_env(client));
+    return timestamp == ROW_UNKNOWN ? ROW_UNKNOWN : now_ms > timestamp ? now_ms - timestamp : 0;
+}
