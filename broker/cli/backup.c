@@ -1,7 +1,7 @@
 /* `skiff backup` and `skiff restore`: the command lines (docs/BACKUP.md). */
 #include "broker/backup/backup.h"
 #include "broker/cli/cli.h"
-#include "broker/cli/options.h"
+#include "broker/command/options.h"
 #include "common/mem.h"
 #include "common/str.h"
 

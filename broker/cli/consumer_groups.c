@@ -2,8 +2,8 @@
  * reasons for rebalances come from an extension of DescribeGroups, which a Kafka broker does not answer. */
 #include "broker/cli/cli.h"
 #include "broker/cli/group_commands.h"
-#include "broker/cli/table.h"
 #include "broker/client/client.h"
+#include "broker/command/table.h"
 #include "broker/survey/group_questions.h"
 #include "broker/survey/group_text.h"
 #include "common/str.h"

@@ -3,9 +3,9 @@
  * The command asks every node what it supports, to find the newest levels and to name the nodes that lack them. Whether a level may be
  * raised is decided by the active controller alone. */
 #include "broker/cli/cli.h"
-#include "broker/cli/json.h"
-#include "broker/cli/options.h"
-#include "broker/cli/table.h"
+#include "broker/command/json.h"
+#include "broker/command/options.h"
+#include "broker/command/table.h"
 #include "broker/survey/cluster_view.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"

@@ -1,6 +1,6 @@
 #include "broker/cli/group_report.h"
 
-#include "broker/cli/table.h"
+#include "broker/command/table.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* `skiff consumer-groups --reset-offsets`: makes a plan for each group and shows it. With --execute it also commits the plan. It does not
  * change a group that has members, or one for which a part of the plan cannot be found out. */
 #include "broker/cli/group_commands.h"
-#include "broker/cli/table.h"
+#include "broker/command/table.h"
 #include "broker/survey/group_questions.h"
 #include "broker/survey/group_text.h"
 #include "common/charset.h"

@@ -3,7 +3,7 @@
 #include "broker/cli/node_job.h"
 
 #include "broker/cli/node_progress.h"
-#include "broker/cli/table.h"
+#include "broker/command/table.h"
 #include "common/checked.h"
 #include "common/config/drain_order.h"
 #include "common/str.h"

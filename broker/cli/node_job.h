@@ -4,7 +4,7 @@
 #ifndef SKIFF_BROKER_CLI_NODE_JOB_H
 #define SKIFF_BROKER_CLI_NODE_JOB_H
 
-#include "broker/cli/options.h"
+#include "broker/command/options.h"
 
 #define NODE_QUESTION_TIMEOUT_MS 5000
 

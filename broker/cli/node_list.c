@@ -1,7 +1,7 @@
 #include "broker/cli/node_list.h"
 
-#include "broker/cli/json.h"
-#include "broker/cli/table.h"
+#include "broker/command/json.h"
+#include "broker/command/table.h"
 
 static const char *listed_state(const struct view_node *node)
 {

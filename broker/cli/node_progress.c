@@ -1,7 +1,7 @@
 #include "broker/cli/node_progress.h"
 
-#include "broker/cli/json.h"
-#include "broker/cli/table.h"
+#include "broker/command/json.h"
+#include "broker/command/table.h"
 #include "common/checked.h"
 #include "common/limits.h"
 

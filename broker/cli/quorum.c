@@ -1,9 +1,9 @@
 /* `skiff quorum`: shows the voters, adds and removes them, with Kafka's own requests (docs/QUORUM.md). */
 #include "broker/cli/cli.h"
-#include "broker/cli/json.h"
-#include "broker/cli/options.h"
-#include "broker/cli/table.h"
 #include "broker/client/client.h"
+#include "broker/command/json.h"
+#include "broker/command/options.h"
+#include "broker/command/table.h"
 #include "common/checked.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"

@@ -1,8 +1,8 @@
 /* `skiff recover`: shows what the disk of this stopped node has, asks, and makes a new quorum from it (docs/QUORUM.md). */
 #include "broker/cli/cli.h"
-#include "broker/cli/options.h"
 #include "broker/cli/recover_report.h"
 #include "broker/client/client.h"
+#include "broker/command/options.h"
 #include "broker/process/config_file.h"
 #include "broker/process/quorum_config.h"
 #include "common/io/io.h"

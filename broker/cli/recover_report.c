@@ -1,6 +1,6 @@
 #include "broker/cli/recover_report.h"
 
-#include "broker/cli/table.h"
+#include "broker/command/table.h"
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/str.h"

@@ -1,7 +1,7 @@
 /* `skiff topic apply`: makes a topic what the command line says, and prints a line for each change. For configuration management. */
 #include "broker/cli/cli.h"
-#include "broker/cli/options.h"
 #include "broker/client/client.h"
+#include "broker/command/options.h"
 #include "controller/metadata/config_control.h"
 #include "proto/api.h"
 #include "proto/codec.h"

@@ -13,12 +13,13 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define CLIENT_NAME      "skiff"
-#define TRY_PAUSE_US     100000
-#define FRAME_BYTES_MAX  (100 << 20)
-#define ARENA_BYTES_MAX  (1ull << 30)
-#define REASON_BYTES     512
-#define METADATA_VERSION 9
+#define CLIENT_NAME              "skiff"
+#define TRY_PAUSE_US             100000
+#define FRAME_BYTES_MAX          (100 << 20)
+#define ARENA_BYTES_MAX          (1ull << 30)
+#define REASON_BYTES             512
+#define DESCRIBE_CLUSTER_VERSION 1
+#define METADATA_VERSION         9
 
 struct client {
     struct logger logger;
@@ -28,6 +29,8 @@ struct client {
     size_t node_count;
     struct env_timer pause;
     int64_t timeout_us;
+    struct slice cluster_id;
+    enum err failure;
     char reason[REASON_BYTES];
 };
 /* A question under way: on the stack of client_ask(). */
@@ -39,6 +42,9 @@ struct question {
 };
 
 const char *client_reason(const struct client *client) { return client->reason; }
+struct slice client_cluster_id(const struct client *client) { return client->cluster_id; }
+enum err client_failure(const struct client *client) { return client->failure; }
+void client_set_timeout(struct client *client, int64_t timeout_ms) { client->timeout_us = timeout_ms * 1000; }
 struct arena *client_arena(struct client *client) { return &client->arena; }
 struct env *client_env(struct client *client) { return io_env(client->io); }
 
@@ -100,6 +106,7 @@ static void *ask(struct client *client, struct client_node *node, int16_t api_ke
     err = exchange(client, node, &question, writer_take(&w));
     void *response = err ? NULL : arena_alloc(&client->arena, codec_struct_size(api_response(api_key)));
     if (!err) err = codec_decode_exact(api_response(api_key), version, question.body, &client->arena, response);
+    client->failure = err;
     if (!err) return response;
     if (err == ERR_REFUSED || err == ERR_UNRESOLVED || err == ERR_TIMEOUT)
         client_complain(client, "nobody answers at %s:%u: %s: is the node running, and is that its address?", node->host, node->port,
@@ -153,6 +160,34 @@ static void add_node(struct client *client, int32_t id, struct slice host, int32
     (void)snprintf(node->host, sizeof node->host, "%.*s", SLICE_ARG(host));
 }
 
+static void forget_client_nodes(struct client *client)
+{
+    for (size_t i = 0; i < client->node_count; i++)
+        if (client->nodes[i].channel) channel_close(client->nodes[i].channel);
+    mem_free(client->nodes);
+    client->nodes = NULL;
+    client->node_count = 0;
+}
+
+static void renew_client_nodes(struct client *client, struct slice cluster_id, int32_t count)
+{
+    forget_client_nodes(client);
+    client->cluster_id = cluster_id;
+    client->nodes = mem_calloc((size_t)count, sizeof *client->nodes);
+}
+
+static bool find_client_controllers(struct client *client, struct client_node *seed)
+{
+    struct describe_cluster_request request = {.endpoint_type = CLIENT_CONTROLLERS};
+    const struct describe_cluster_response *answer = ask(client, seed, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, &request);
+    if (answer && answer->error_code) client_complain(client, "%s:%u says: %.*s", seed->host, seed->port, SLICE_ARG(answer->error_message));
+    if (!answer || answer->error_code) return false;
+    renew_client_nodes(client, answer->cluster_id, answer->brokers_count);
+    for (int32_t i = 0; i < answer->brokers_count; i++)
+        add_node(client, answer->brokers[i].broker_id, answer->brokers[i].host, answer->brokers[i].port);
+    return true;
+}
+
 static bool find_brokers(struct client *client, struct client_node *seed)
 {
     struct metadata_request request;
@@ -160,14 +195,14 @@ static bool find_brokers(struct client *client, struct client_node *seed)
     request.allow_auto_topic_creation = false;
     const struct metadata_response *answer = ask(client, seed, API_METADATA, METADATA_VERSION, &request);
     if (!answer) return false;
-    client->nodes = mem_calloc((size_t)answer->brokers_count, sizeof *client->nodes);
+    renew_client_nodes(client, answer->cluster_id, answer->brokers_count);
     for (int32_t i = 0; i < answer->brokers_count; i++)
         add_node(client, answer->brokers[i].node_id, answer->brokers[i].host, answer->brokers[i].port);
     return true;
 }
 
 /* Asks one address of the list for the nodes of the cluster. */
-static bool try_client_address(struct client *client, struct slice address)
+static bool try_client_address(struct client *client, struct slice address, enum client_endpoint endpoint)
 {
     struct client_node seed = {.id = -1, .client = client};
     struct slice host;
@@ -176,9 +211,17 @@ static bool try_client_address(struct client *client, struct slice address)
         return false;
     }
     (void)snprintf(seed.host, sizeof seed.host, "%.*s", SLICE_ARG(host));
-    bool is_known = find_brokers(client, &seed);
+    bool is_known = endpoint == CLIENT_BROKERS ? find_brokers(client, &seed) : find_client_controllers(client, &seed);
     if (seed.channel) channel_close(seed.channel);
     return is_known;
+}
+
+bool client_connect(struct client *client, const char *addresses, enum client_endpoint endpoint)
+{
+    client_complain(client, "no address is given");
+    for (struct slice rest = slice_str(addresses), address; str_split(&rest, ',', &address);)
+        if (address.n && try_client_address(client, str_trim(address), endpoint)) return true;
+    return false;
 }
 
 struct client *client_create_unconnected(int64_t timeout_ms)
@@ -195,14 +238,8 @@ struct client *client_create(const char *bootstrap, int64_t timeout_ms, const ch
 {
     static char why[REASON_BYTES];
     struct client *client = client_create_unconnected(timeout_ms);
-    bool is_known = false;
-    for (const char *at = bootstrap; *at && !is_known;) {
-        size_t size = strcspn(at, ",");
-        is_known = try_client_address(client, str_trim(slice_make(at, size)));
-        at += size + (at[size] == ',');
-    }
-    if (is_known) return client;
-    (void)snprintf(why, sizeof why, "%s", *client->reason ? client->reason : "no address is given");
+    if (client_connect(client, bootstrap, CLIENT_BROKERS)) return client;
+    (void)snprintf(why, sizeof why, "%s", client->reason);
     *reason = why;
     client_destroy(client);
     return NULL;
@@ -210,10 +247,8 @@ struct client *client_create(const char *bootstrap, int64_t timeout_ms, const ch
 
 void client_destroy(struct client *client)
 {
-    for (size_t i = 0; i < client->node_count; i++)
-        if (client->nodes[i].channel) channel_close(client->nodes[i].channel);
+    forget_client_nodes(client);
     io_destroy(client->io);
     arena_deinit(&client->arena);
-    mem_free(client->nodes);
     mem_free(client);
 }

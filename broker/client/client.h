@@ -26,6 +26,14 @@ struct client_node {
 struct client *client_create(const char *bootstrap, int64_t timeout_ms, const char **reason);
 /* Knows no broker: for client_ask_address(). */
 struct client *client_create_unconnected(int64_t timeout_ms);
+enum client_endpoint { CLIENT_BROKERS = 1, CLIENT_CONTROLLERS = 2 };
+/* Learns the brokers, or the controllers, from the first address of "HOST:PORT,..." that names them. Returns false if none does. */
+NODISCARD bool client_connect(struct client *client, const char *addresses, enum client_endpoint endpoint);
+/* Empty before the client is connected. */
+struct slice client_cluster_id(const struct client *client);
+/* Why the last question got no answer. */
+enum err client_failure(const struct client *client);
+void client_set_timeout(struct client *client, int64_t timeout_ms);
 void client_destroy(struct client *client);
 const char *client_reason(const struct client *client);
 struct arena *client_arena(struct client *client);

@@ -13,6 +13,7 @@
 #include "broker/admin/admin.h"
 #include "broker/admin/port_owner.h"
 #include "broker/admin/quorum_json.h"
+#include "broker/client/local_brokers.h"
 #include "broker/process/advertised_names.h"
 #include "broker/process/config_check.h"
 #include "broker/process/memory_limit.h"
@@ -298,6 +299,9 @@ static void on_process_active(void *user, int64_t now_us)
 {
     const struct process *process = user;
     (void)now_us;
+    size_t listener = process->listeners.inter_broker;
+    if (process->is_broker)
+        (void)local_brokers_announce(process->listeners.items[listener].host, broker_node_port(process->broker, listener));
     greet(process);
     advertised_names_check(&process->listeners);
 }

@@ -1,4 +1,4 @@
-#include "broker/cli/json.h"
+#include "broker/command/json.h"
 
 #include "common/assert.h"
 #include "common/charset.h"

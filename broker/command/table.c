@@ -1,4 +1,4 @@
-#include "broker/cli/table.h"
+#include "broker/command/table.h"
 
 #include "common/assert.h"
 

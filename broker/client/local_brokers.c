@@ -1,0 +1,55 @@
+#include "broker/client/local_brokers.h"
+
+#include <netdb.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define NAME_PREFIX        "skiff-broker/"
+#define LISTED_MAX         8
+#define ADDRESS_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]"
+
+int local_brokers_announce(const char *host, uint16_t port)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    if (!*host || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0) host = "localhost";
+    size_t room = sizeof address.sun_path - 1;
+    size_t size = (size_t)snprintf(address.sun_path + 1, room, strchr(host, ':') ? NAME_PREFIX "[%s]:%u" : NAME_PREFIX "%s:%u", host, port);
+    int fd = size < room ? socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
+    if (fd < 0 || bind(fd, (struct sockaddr *)&address, (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + size)) == 0) return fd;
+    (void)close(fd);
+    return -1;
+}
+
+const char *local_brokers_list(struct arena *arena)
+{
+    static const char MARK[] = " @" NAME_PREFIX;
+    const char *list = "";
+    char line[256];
+    FILE *file = fopen("/proc/net/unix", "re");
+    if (!file) return list;
+    for (int count = 0; count < LISTED_MAX && fgets(line, sizeof line, file);) {
+        const char *mark = strstr(line, MARK);
+        if (!mark) continue;
+        const char *address = mark + strlen(MARK);
+        list = (const char *)arena_printf(arena, "%s%s%.*s", list, count++ ? "," : "", (int)strspn(address, ADDRESS_CHARACTERS), address).p;
+    }
+    (void)fclose(file);
+    return list;
+}
+
+bool local_brokers_is_here(const char *host)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_DGRAM}, *found = NULL;
+    bool is_here = false;
+    if (getaddrinfo(*host ? host : "localhost", NULL, &hints, &found) != 0) return false;
+    for (const struct addrinfo *at = found; at && !is_here; at = at->ai_next) {
+        int fd = socket(at->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        if (fd < 0) continue;
+        is_here = bind(fd, at->ai_addr, at->ai_addrlen) == 0;
+        (void)close(fd);
+    }
+    freeaddrinfo(found);
+    return is_here;
+}

@@ -1,0 +1,181 @@
+#include "broker/command/bootstrap.h"
+
+#include "broker/client/local_brokers.h"
+#include "broker/command/progress.h"
+#include "common/checked.h"
+#include "common/str.h"
+#include "gen/kmsg.h"
+#include "proto/api.h"
+
+#include <strings.h>
+
+#define TIMEOUT_MS               30000
+#define FIRST_ROUND_MS           2000 /* for each address, so that a silent host does not hide those behind it */
+#define BROKER_PORT              9092
+#define ZOOKEEPER_PORT           2181
+#define DESCRIBE_CLUSTER_VERSION 1
+#define ADDRESSES_MAX            256
+
+#define TEXT(client, ...) ((const char *)arena_printf(client_arena(client), __VA_ARGS__).p)
+
+static const char *append_address(struct client *client, const char *list, struct slice host, int32_t port)
+{
+    if (host.n == 0) host = SLICE_LITERAL("localhost");
+    return TEXT(client, memchr(host.p, ':', host.n) ? "%s%s[%.*s]:%d" : "%s%s%.*s:%d", list, *list ? "," : "", SLICE_ARG(host), port);
+}
+
+/* Takes "PLAINTEXT://host:9092" and ":9092" as Kafka's clients do. Returns NULL after it has printed why. */
+static const char *normalize_addresses(const struct cli_command *command, struct client *client, const char *given)
+{
+    const char *list = "";
+    struct slice rest = slice_str(given), address, host;
+    for (int count = 0; count < ADDRESSES_MAX && str_split(&rest, ',', &address); count++) {
+        const char *text = TEXT(client, "%.*s", SLICE_ARG(str_trim(address))), *scheme_end = strstr(text, "://");
+        uint16_t port = 0;
+        if (!*text) continue;
+        if (!str_parse_host_port(slice_str(scheme_end ? scheme_end + strlen("://") : text), &host, &port)) {
+            cli_note(command, "%s is not HOST:PORT, such as " CLI_DEFAULT_BOOTSTRAP, text);
+            return NULL;
+        }
+        list = append_address(client, list, host, port);
+    }
+    return list;
+}
+
+static bool read_client_config(const struct cli_command *command, struct bootstrap *bootstrap, struct arena *arena)
+{
+    if (!text_file_read_properties(command, bootstrap->config_path, arena, &bootstrap->config)) return false;
+    const char *protocol = property_list_find(&bootstrap->config, arena, "security.protocol");
+    const char *timeout = property_list_find(&bootstrap->config, arena, "default.api.timeout.ms");
+    if (!timeout) timeout = property_list_find(&bootstrap->config, arena, "request.timeout.ms");
+    if (protocol && strcasecmp(protocol, "PLAINTEXT") != 0) {
+        cli_note(command, "%s asks for security.protocol=%s, and this tool speaks only PLAINTEXT; nothing was sent", bootstrap->config_path,
+                 protocol);
+        return false;
+    }
+    if (!timeout || bootstrap->timeout_ms) return true;
+    if (str_parse_i64(slice_str(timeout), &bootstrap->timeout_ms) && bootstrap->timeout_ms > 0 && bootstrap->timeout_ms <= INT32_MAX)
+        return true;
+    cli_note(command, "%s: a timeout is 1 to %d milliseconds, not '%s'", bootstrap->config_path, INT32_MAX, timeout);
+    return false;
+}
+
+/* ---- --zookeeper ---- */
+
+/* A node with zookeeper.connect in its config has its controller listener at that address. Returns "" if no brokers are named there. */
+static const char *brokers_named_at(struct client *client, struct slice host, uint16_t port)
+{
+    struct describe_cluster_request request = {.endpoint_type = CLIENT_BROKERS};
+    const struct describe_cluster_response *answer =
+        client_ask_address(client, host, port, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, &request);
+    const char *list = "";
+    for (int32_t i = 0; answer && i < min_i32(answer->brokers_count, ADDRESSES_MAX); i++)
+        list = append_address(client, list, answer->brokers[i].host, answer->brokers[i].port);
+    return list;
+}
+
+/* Without this check a guess could delete a topic of the wrong cluster. */
+static bool are_of_one_cluster(struct client *client, const char *addresses)
+{
+    struct slice first = SLICE_NULL;
+    for (struct slice rest = slice_str(addresses), address; str_split(&rest, ',', &address);) {
+        if (!client_connect(client, TEXT(client, "%.*s", SLICE_ARG(address)), CLIENT_BROKERS)) continue;
+        if (first.n && !slice_equal(first, client_cluster_id(client))) return false;
+        first = client_cluster_id(client);
+    }
+    return true;
+}
+
+/* Returns NULL if that would be a guess between several clusters. */
+static const char *brokers_behind_zookeeper(struct client *client, const char *connect)
+{
+    const char *usual = "", *local = "";
+    struct slice rest = slice_make(connect, strcspn(connect, "/")), address, host;
+    for (int count = 0; count < ADDRESSES_MAX && str_split(&rest, ',', &address); count++) {
+        uint16_t port = 0;
+        if (!str_parse_host_port(str_trim(address), &host, &port)) host = str_trim(address), port = ZOOKEEPER_PORT;
+        const char *named = brokers_named_at(client, host.n ? host : SLICE_LITERAL("localhost"), port);
+        if (*named) return named;
+        usual = append_address(client, usual, host, BROKER_PORT);
+        if (local_brokers_is_here(TEXT(client, "%.*s", SLICE_ARG(host)))) local = local_brokers_list(client_arena(client));
+    }
+    const char *guess = *local ? local : usual;
+    return are_of_one_cluster(client, guess) ? guess : NULL;
+}
+
+static const char *translate_zookeeper(const struct cli_command *command, struct client *client, const char *connect)
+{
+    struct progress *progress = progress_begin("asking %s for the brokers", connect);
+    const char *brokers = brokers_behind_zookeeper(client, connect);
+    progress_end(progress);
+    if (brokers)
+        cli_note(command, "--zookeeper is outdated, there is no ZooKeeper: taken as --bootstrap-server %s", brokers);
+    else
+        cli_note(command, "--zookeeper %s names no brokers, and several clusters run there: choose one with --bootstrap-server HOST:PORT",
+                 connect);
+    return brokers;
+}
+
+/* ---- connecting ---- */
+
+static const char *choose_addresses(const struct cli_command *command, const struct bootstrap *bootstrap, struct client *client)
+{
+    const char *given = bootstrap->controllers ? bootstrap->controllers : bootstrap->servers;
+    if (!given) given = bootstrap->broker_list;
+    if (bootstrap->broker_list) cli_note(command, "--broker-list is outdated: write --bootstrap-server %s", given);
+    if (bootstrap->zookeeper && !given) return translate_zookeeper(command, client, bootstrap->zookeeper);
+    if (bootstrap->zookeeper) cli_note(command, "--zookeeper is outdated, there is no ZooKeeper: leave it out");
+    if (!given) given = property_list_find(&bootstrap->config, client_arena(client), "bootstrap.servers");
+    return normalize_addresses(command, client, given ? given : CLI_DEFAULT_BOOTSTRAP);
+}
+
+static bool reach_cluster(const struct bootstrap *bootstrap, struct client *client)
+{
+    enum client_endpoint endpoint = bootstrap->controllers ? CLIENT_CONTROLLERS : CLIENT_BROKERS;
+    int64_t began_us = client_now_us(client);
+    size_t count = 0;
+    bool has_answered = strchr(bootstrap->addresses, ',') && client_connect(client, bootstrap->addresses, endpoint);
+    client_set_timeout(client, bootstrap->timeout_ms);
+    /* A node that has just started names no broker yet. */
+    while (has_answered || client_connect(client, bootstrap->addresses, endpoint)) {
+        (void)client_nodes(client, &count);
+        if (count) return true;
+        has_answered = false;
+        client_complain(client, "the node answers, but its cluster has none that serves: see its log");
+        if (!client_may_try_again(client, began_us)) break;
+    }
+    return false;
+}
+
+static void explain_unreached(const struct cli_command *command, const struct bootstrap *bootstrap, struct client *client)
+{
+    const char *local = local_brokers_list(client_arena(client));
+    const char *why = client_failure(client) == ERR_REFUSED ? "" : TEXT(client, " (%s)", client_reason(client));
+    if (bootstrap->controllers)
+        cli_note(command, "no controller at %s: %s", bootstrap->addresses, client_reason(client));
+    else if (*local)
+        cli_note(command, "no broker at %s%s; a Skiff node here listens on %s", bootstrap->addresses, why, local);
+    else
+        cli_note(command, "no broker at %s%s; no Skiff node listens on this host: `skiff server` starts one", bootstrap->addresses, why);
+}
+
+static bool connect_bootstrap_client(const struct cli_command *command, struct bootstrap *bootstrap, struct client *client)
+{
+    if (bootstrap->config_path && !read_client_config(command, bootstrap, client_arena(client))) return false;
+    if (!bootstrap->timeout_ms) bootstrap->timeout_ms = TIMEOUT_MS;
+    bootstrap->addresses = choose_addresses(command, bootstrap, client);
+    if (!bootstrap->addresses) return false;
+    struct progress *progress = progress_begin("waiting for %s", bootstrap->addresses);
+    bool is_reached = reach_cluster(bootstrap, client);
+    progress_end(progress);
+    if (!is_reached) explain_unreached(command, bootstrap, client);
+    return is_reached;
+}
+
+struct client *bootstrap_connect(const struct cli_command *command, struct bootstrap *bootstrap)
+{
+    struct client *client = client_create_unconnected(FIRST_ROUND_MS);
+    if (connect_bootstrap_client(command, bootstrap, client)) return client;
+    client_destroy(client);
+    return NULL;
+}

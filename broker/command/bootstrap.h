@@ -1,0 +1,32 @@
+/* The way from a tool's options to its cluster, in the spellings of every Kafka version. */
+#ifndef SKIFF_BROKER_COMMAND_BOOTSTRAP_H
+#define SKIFF_BROKER_COMMAND_BOOTSTRAP_H
+
+#include "broker/client/client.h"
+#include "broker/command/text_file.h"
+
+/* Zero at the start. */
+struct bootstrap {
+    const char *servers, *broker_list, *zookeeper, *controllers, *config_path; /* from the options */
+    int64_t timeout_ms;                                                        /* 0: from the file, or 30 s */
+    /* Set by bootstrap_connect(); they live as long as the client. */
+    const char *addresses;       /* "HOST:PORT,...", of which one has answered */
+    struct property_list config; /* what the file at `config_path` says */
+};
+
+/* clang-format off */
+#define BOOTSTRAP_OPTIONS(to) \
+    CLI_OPTION_BOOTSTRAP(&(to)->servers), \
+    {"--broker-list", "HOST:PORT,...", "the old name of --bootstrap-server", .text = &(to)->broker_list}, \
+    {"--zookeeper", "HOST:PORT,...", "for old scripts: the cluster with this zookeeper.connect", .text = &(to)->zookeeper}, \
+    {"--command-config", "FILE", "client settings, as KEY=VALUE lines", .text = &(to)->config_path}
+#define BOOTSTRAP_OPTION_CONTROLLER(to) \
+    {"--bootstrap-controller", "HOST:PORT,...", "ask the controllers, not the brokers", .text = &(to)->controllers, \
+     .not_with = "--bootstrap-server --broker-list --zookeeper"}
+/* clang-format on */
+
+/* Returns a client that knows at least one node, or NULL after it has printed why; the exit status is then CLI_FAILED. Where nothing
+ * listens it fails at once, and names the brokers of this host. An outdated option costs one line on stderr. */
+struct client *bootstrap_connect(const struct cli_command *command, struct bootstrap *bootstrap);
+
+#endif

@@ -1,0 +1,94 @@
+/* The command line of a command: `--name VALUE`, `--name=VALUE`, flags and plain words, in any order. A command lists its options once;
+ * help and shell completion are made from that list. So cli_parse() must come before anything else that the command does. */
+#ifndef SKIFF_BROKER_COMMAND_OPTIONS_H
+#define SKIFF_BROKER_COMMAND_OPTIONS_H
+
+#include "common/attr.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum cli_status { CLI_OK = 0, CLI_FAILED = 1, CLI_MISUSED = 2 };
+
+/* Kafka's tools use two parsers. In both of their dialects one dash is as good as two, an option may be cut short while it stays unique,
+ * --version is known, no arguments at all print the help, and misuse ends with status 1. */
+enum cli_dialect {
+    CLI_SKIFF,
+    CLI_KAFKA,         /* jopt-simple: under Kafka's name --help ends with status 1 */
+    CLI_KAFKA_ARGPARSE /* argparse4j: --help ends with status 0 */
+};
+
+/* With this as its argument, cli_parse() prints the verbs and options, a line each: NAME, tab, ARGUMENT. */
+#define CLI_LIST_OPTIONS      "--list-options"
+#define CLI_OPTIONS_MAX       64
+#define CLI_WORDS_MAX         64
+#define CLI_DEFAULT_BOOTSTRAP "localhost:9092"
+
+/* The values of an option that may be repeated. `at` has room for argc of them. */
+struct cli_texts {
+    const char **at;
+    size_t count;
+};
+
+/* At most one of the pointers from `flag` to `integer` is set. What it points to keeps its value if the option is not given. An option
+ * without any is read with cli_has() and cli_value(). */
+struct cli_option {
+    const char *name; /* with the dashes */
+    const char
+        *argument; /* name of the value in the help; NULL for a flag; "[NAME]" if optional. FILE, DIR, TOPIC, GROUP, a|b are completed */
+    const char *help;
+    bool *flag;
+    const char **text;
+    struct cli_texts *texts;
+    int64_t *number;  /* 1 to INT32_MAX */
+    int64_t *bytes;   /* 1 or more; K, M and G behind the number are powers of 1024 */
+    int64_t *integer; /* from `min` to `max`; any 64-bit number if both are 0 */
+    int64_t min, max;
+    const char *only_with; /* "--create --alter": one of these options or verbs must be given, too */
+    const char *not_with;  /* none of these may be given */
+};
+#define CLI_OPTION_BOOTSTRAP(to)                                                                                                           \
+    {                                                                                                                                      \
+        "--bootstrap-server", "HOST:PORT,...", "brokers to ask first (" CLI_DEFAULT_BOOTSTRAP ")", .text = (to)                            \
+    }
+#define CLI_OPTION_JSON(to)                                                                                                                \
+    {                                                                                                                                      \
+        "--json", NULL, "print JSON, one object a line", .flag = (to)                                                                      \
+    }
+
+struct cli_command {
+    const char *name;  /* "node" */
+    const char *usage; /* the help above the options */
+    const struct cli_option *options;
+    size_t option_count;
+    enum cli_dialect dialect;
+    const char *example; /* the help below the options: arguments without the command's name, one call a line */
+    const char *verbs;   /* "list drain": what the first word may be. Kafka's dialects insist on one */
+    bool takes_words;    /* Kafka's dialects refuse words other than the verb without this */
+    /* Set by cli_parse(). */
+    const char *kafka_name;              /* "kafka-topics.sh"; NULL if it was started as `skiff NAME` */
+    const char *values[CLI_OPTIONS_MAX]; /* by option */
+    const char *words[CLI_WORDS_MAX];    /* the arguments that are no options */
+    size_t word_count;
+};
+
+/* argv[0] is the command's name. Returns false if the command is to end with *status: the help or an error has been printed. */
+NODISCARD bool cli_parse(struct cli_command *command, int argc, char **argv, int *status);
+/* Whether that option ("--list") or verb was given. */
+bool cli_has(const struct cli_command *command, const char *name);
+/* How many of "--list --describe" were given. */
+size_t cli_count(const struct cli_command *command, const char *names);
+/* The option's last value; "" if it was given without one, NULL if it was not given. */
+const char *cli_value(const struct cli_command *command, const char *name);
+/* The file name in argv[0] if it is that of one of Kafka's tools, otherwise NULL. */
+const char *cli_kafka_name(const char *program);
+/* Returns false, and prints why, if the word is no node id. */
+NODISCARD bool cli_parse_node_id(const struct cli_command *command, const char *word, int32_t *id);
+/* These print "skiff NAME: ..." to stderr, and return the exit status. */
+int cli_misused(const struct cli_command *command, const char *format, ...) PRINTF_LIKE(2, 3);
+int cli_failed(const struct cli_command *command, const char *format, ...) PRINTF_LIKE(2, 3);
+/* The same for a remark after which the command goes on. */
+void cli_note(const struct cli_command *command, const char *format, ...) PRINTF_LIKE(2, 3);
+
+#endif
