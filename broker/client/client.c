@@ -97,7 +97,13 @@ static void *ask(struct client *client, struct client_node *node, int16_t api_ke
     struct writer w;
     writer_init(&w, 256);
     enum err err = codec_encode(api_request(api_key), version, request, &w);
-    ASSERT(err == ERR_OK);
+    ASSERT(err == ERR_OK || err == ERR_LIMIT);
+    if (err) {
+        writer_deinit(&w);
+        client->failure = err;
+        client_complain(client, "the %s request is too large: a name or value may have %d bytes at most", api_name(api_key), INT16_MAX);
+        return NULL;
+    }
     question.call = (struct channel_call){.api_key = api_key,
                                           .api_version = version,
                                           .is_flexible = api_request_header_version(api_key, version) == 2,
@@ -183,8 +189,13 @@ static bool find_client_controllers(struct client *client, struct client_node *s
     if (answer && answer->error_code) client_complain(client, "%s:%u says: %.*s", seed->host, seed->port, SLICE_ARG(answer->error_message));
     if (!answer || answer->error_code) return false;
     renew_client_nodes(client, answer->cluster_id, answer->brokers_count);
-    for (int32_t i = 0; i < answer->brokers_count; i++)
+    for (int32_t i = 0; i < answer->brokers_count; i++) {
         add_node(client, answer->brokers[i].broker_id, answer->brokers[i].host, answer->brokers[i].port);
+        if (answer->brokers[i].broker_id != answer->controller_id) continue;
+        struct client_node active = client->nodes[i];
+        client->nodes[i] = client->nodes[0];
+        client->nodes[0] = active;
+    }
     return true;
 }
 

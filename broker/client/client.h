@@ -38,7 +38,7 @@ void client_destroy(struct client *client);
 const char *client_reason(const struct client *client);
 struct arena *client_arena(struct client *client);
 struct env *client_env(struct client *client);
-/* The brokers of the cluster. */
+/* The brokers of the cluster, or its controllers with the active one first. */
 const struct client_node *client_nodes(const struct client *client, size_t *count);
 /* Returns the decoded answer, or NULL. `node` is the id of one of client_nodes(). */
 void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request);
