@@ -1,6 +1,7 @@
 #include "broker/admin/process_metrics.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -9,12 +10,10 @@
 static void put_usage(struct metrics *metrics)
 {
     struct rusage usage;
-    struct rlimit limit;
     if (getrusage(RUSAGE_SELF, &usage) == 0) {
         int64_t seconds = usage.ru_utime.tv_sec + usage.ru_stime.tv_sec, us = usage.ru_utime.tv_usec + usage.ru_stime.tv_usec;
         metrics_put(metrics, METRIC_CPU_SECONDS, (double)seconds + (double)us / 1e6);
     }
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) metrics_put(metrics, METRIC_MAX_FILES, (double)limit.rlim_cur);
 }
 
 static void put_memory(struct metrics *metrics)
@@ -30,14 +29,26 @@ static void put_memory(struct metrics *metrics)
     (void)fclose(file);
 }
 
+void process_count_descriptors(int64_t *used, int64_t *max)
+{
+    struct rlimit limit;
+    *max = getrlimit(RLIMIT_NOFILE, &limit) == 0 ? (int64_t)limit.rlim_cur : 0;
+    DIR *dir = opendir("/proc/self/fd");
+    if (!dir) {
+        *used = errno == EMFILE ? *max : 0;
+        return;
+    }
+    *used = -3; /* ".", ".." and the directory itself */
+    while (readdir(dir)) ++*used;
+    (void)closedir(dir);
+}
+
 static void put_open_files(struct metrics *metrics)
 {
-    DIR *dir = opendir("/proc/self/fd");
-    long count = -3; /* ".", ".." and the directory itself */
-    if (!dir) return;
-    while (readdir(dir)) count++;
-    (void)closedir(dir);
-    metrics_put(metrics, METRIC_OPEN_FILES, (double)count);
+    int64_t used = 0, max = 0;
+    process_count_descriptors(&used, &max);
+    if (max) metrics_put(metrics, METRIC_MAX_FILES, (double)max);
+    if (used) metrics_put(metrics, METRIC_OPEN_FILES, (double)used);
 }
 
 /* When the system started, in seconds since 1970; 0: unknown. */

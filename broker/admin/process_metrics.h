@@ -6,5 +6,7 @@
 
 /* Adds the metrics. Leaves out those that cannot be found out. */
 void process_measure(struct metrics *metrics);
+/* The open file descriptors and their limit; 0 for what cannot be found out. */
+void process_count_descriptors(int64_t *used, int64_t *max);
 
 #endif

@@ -3,7 +3,8 @@
 #include "common/version.h"
 #include "proto/private_api.h"
 
-#define SUPPORTED_WITH_LEVEL_0_FROM 4 /* older clients fail on features whose lowest level is 0 (KAFKA-17492) */
+#define SUPPORTED_WITH_LEVEL_0_FROM 4       /* older clients fail on features whose lowest level is 0 (KAFKA-17492) */
+#define DESCRIPTORS_VALID_US        1000000 /* counting takes long when there are many, and any client may ask */
 
 static bool is_word(struct slice text)
 {
@@ -54,6 +55,25 @@ static void add_versions_features(struct call *call, struct api_versions_respons
     }
 }
 
+static void add_doctor_facts(struct call *call, struct api_versions_response *response)
+{
+    struct env *env = call->dispatch->env;
+    struct descriptor_count *descriptors = &call->dispatch->descriptors;
+    if (descriptors->count && env_now_us(env) >= descriptors->valid_until_us) {
+        descriptors->count(&descriptors->used, &descriptors->max);
+        descriptors->valid_until_us = env_now_us(env) + DESCRIPTORS_VALID_US;
+    }
+    response->skiff_open_files = descriptors->used;
+    response->skiff_open_files_max = descriptors->max;
+    response->skiff_clock_ms = env_wall_ms(env);
+
+    struct replica_dir_info dirs[LOG_DIRS_MAX];
+    size_t count = replica_manager_dir_infos(call->dispatch->replicas, dirs);
+    response->skiff_full_log_dirs = arena_calloc(&call->arena, count, sizeof *response->skiff_full_log_dirs);
+    for (size_t i = 0; i < count; i++)
+        if (dirs[i].is_full) response->skiff_full_log_dirs[response->skiff_full_log_dirs_count++] = (int32_t)i;
+}
+
 enum request_progress handle_api_versions(struct call *call, const void *message)
 {
     const struct api_versions_request *request = message;
@@ -78,6 +98,8 @@ enum request_progress handle_api_versions(struct call *call, const void *message
     response.api_keys_count = (int32_t)handler_count;
     if (call->api_version >= 3) add_versions_features(call, &response);
     if (slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME)) response.skiff_version = slice_str(SKIFF_VERSION);
+    if (response.skiff_version.p && slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION))
+        add_doctor_facts(call, &response);
     call_respond(call, &response);
     return REQUEST_DONE;
 }

@@ -25,6 +25,12 @@ extern const size_t handler_count;
 /* NULL: this broker does not serve the API. */
 const struct handler *handler_find(int16_t api_key);
 
+/* The file descriptors of the process, as they were last counted. */
+struct descriptor_count {
+    void (*count)(int64_t *used, int64_t *max); /* NULL: there is no process to ask */
+    int64_t used, max, valid_until_us;
+};
+
 /* What all handlers share. The parts that it points to belong to broker_node, and outlive all calls. */
 struct dispatch {
     struct env *env;
@@ -41,6 +47,7 @@ struct dispatch {
     struct log_limit creation_log;
     struct leader_hold hold;
     struct quotas quotas;
+    struct descriptor_count descriptors;
     size_t waiting_fetch_bytes; /* memory of unanswered fetches; above WAITING_FETCH_BYTES_MAX new fetches do not wait for records */
     struct histogram *times;    /* one for each API, in the order of handlers[], then one for the fetches of followers */
     uint64_t *throttled;        /* in the same order: answers after which the client had to be silent for a while */

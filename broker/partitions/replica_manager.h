@@ -275,7 +275,7 @@ const struct producer *replica_manager_next_producer(const struct replica_manage
 struct replica_dir_info {
     const char *path;
     struct uuid id;
-    bool is_online, is_cordoned;
+    bool is_online, is_cordoned, is_full;
     int64_t total_bytes, usable_bytes; /* of its file system; -1: unknown */
 };
 /* Describes all directories of log.dirs. Returns their number. */

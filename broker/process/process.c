@@ -12,6 +12,7 @@
 #include "broker/process/process.h"
 #include "broker/admin/admin.h"
 #include "broker/admin/port_owner.h"
+#include "broker/admin/process_metrics.h"
 #include "broker/admin/quorum_json.h"
 #include "broker/client/local_brokers.h"
 #include "broker/process/advertised_names.h"
@@ -312,6 +313,7 @@ static int listen_for_clients(struct process *process)
     struct broker_node_options options = {.config = &process->config,
                                           .listeners = &process->listeners,
                                           .open_files_max = raise_file_limit(),
+                                          .count_descriptors = process_count_descriptors,
                                           .on_active = on_process_active,
                                           .on_failed = on_broker_failed,
                                           .user = process};

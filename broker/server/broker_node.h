@@ -20,6 +20,8 @@ struct broker_node_options {
     const struct config *config;       /* outlives the node */
     const struct listeners *listeners; /* copied */
     uint32_t open_files_max;           /* for segments */
+    /* Counts the file descriptors of the process, for `skiff doctor`. Optional. */
+    void (*count_descriptors)(int64_t *used, int64_t *max);
     /* The broker is active: clients are served from now on. Optional. */
     void (*on_active)(void *user, int64_t now_us);
     /* The node cannot go on, and the process must end: its disks failed, the controller refused it, or the metadata has a newer version. */
