@@ -3,6 +3,8 @@
 #include "common/assert.h"
 #include "common/charset.h"
 
+#include <math.h>
+
 static void print_json_string(FILE *out, struct slice text)
 {
     (void)fputc('"', out);
@@ -49,7 +51,7 @@ void json_end(struct json *json)
     ASSERT(json->depth > 0);
     (void)fputc(json->closers[--json->depth], json->out);
     json->needs_comma = json->depth > 0;
-    if (json->depth > 0) return;
+    if (json->depth > 0 || json->is_inline) return;
     (void)fputc('\n', json->out);
     (void)fflush(json->out);
 }
@@ -81,4 +83,30 @@ void json_put_flag(struct json *json, const char *key, bool flag)
 {
     begin_json_value(json, key);
     (void)fputs(flag ? "true" : "false", json->out);
+}
+
+void json_put_real(struct json *json, const char *key, double number)
+{
+    begin_json_value(json, key);
+    if (isfinite(number))
+        (void)fprintf(json->out, "%.17g", number);
+    else
+        (void)fputs("null", json->out);
+}
+
+void json_put_base64(struct json *json, const char *key, struct slice bytes)
+{
+    static const char DIGITS[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    if (slice_is_null(bytes)) {
+        json_put_text(json, key, bytes);
+        return;
+    }
+    begin_json_value(json, key);
+    (void)fputc('"', json->out);
+    for (size_t at = 0; at < bytes.n; at += 3) {
+        uint32_t bits = 0;
+        for (size_t i = 0; i < 3; i++) bits = bits << 8 | (at + i < bytes.n ? bytes.p[at + i] : 0u);
+        for (size_t i = 0; i < 4; i++) (void)fputc(at + i <= bytes.n ? DIGITS[bits >> (18 - 6 * i) & 63] : '=', json->out);
+    }
+    (void)fputc('"', json->out);
 }

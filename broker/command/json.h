@@ -7,13 +7,14 @@
 
 #include <stdio.h>
 
-#define JSON_DEPTH_MAX 8
+#define JSON_DEPTH_MAX 16
 
 struct json {
     FILE *out;
     char closers[JSON_DEPTH_MAX]; /* of the open objects and arrays */
     size_t depth;
     bool needs_comma;
+    bool is_inline; /* the caller ends the line and flushes */
 };
 
 void json_begin_object(struct json *json, const char *key);
@@ -26,5 +27,9 @@ void json_put_number(struct json *json, const char *key, int64_t number);
 /* A negative number means unknown and becomes null. */
 void json_put_known(struct json *json, const char *key, int64_t number);
 void json_put_flag(struct json *json, const char *key, bool flag);
+/* Infinity and NaN become null. */
+void json_put_real(struct json *json, const char *key, double number);
+/* A null slice becomes null. */
+void json_put_base64(struct json *json, const char *key, struct slice bytes);
 
 #endif
