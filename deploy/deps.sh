@@ -2,9 +2,9 @@
 # Installs what is missing to build Skiff (deps.sh build), to run the demo (deps.sh demo) or the tests (deps.sh tests).
 # Debian and Ubuntu, as root or through sudo.  Elsewhere, or without the right to install, it lists what is missing and fails.
 set -u
-build=(gcc make pkg-config protobuf-c-compiler libprotobuf-c-dev libuv1-dev libssl-dev libzstd-dev liblz4-dev zlib1g-dev libmicrohttpd-dev)
-demo=(librdkafka-dev procps)
-tests=(librdkafka-dev procps check kcat libsnappy1v5 dpkg-dev busybox)
+build=(gcc make pkg-config protobuf-c-compiler libprotobuf-c-dev libuv1-dev libssl-dev libzstd-dev liblz4-dev zlib1g-dev libmicrohttpd-dev librdkafka-dev)
+demo=(procps)
+tests=(procps check kcat libsnappy1v5 dpkg-dev busybox)
 case ${1:-build} in
   build) want=("${build[@]}") ;;
   demo) want=("${build[@]}" "${demo[@]}") ;;

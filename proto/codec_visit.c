@@ -1,0 +1,43 @@
+#include "proto/codec_visit.h"
+
+#include "proto/codec_fields.h"
+
+static void visit_struct(const struct codec_visitor *visitor, const char *name, uint16_t index, const uint8_t *base);
+
+static void visit_scalar(const struct codec_visitor *visitor, const char *name, const struct schema_op *op, const void *at)
+{
+    if (op->flags & SCHEMA_POINTER) at = *(const void *const *)at;
+    if (at && op->type == SCHEMA_STRUCT)
+        visit_struct(visitor, name, op->layout, at);
+    else
+        visitor->step(visitor->user, at ? CODEC_VALUE : CODEC_NULL, name, (enum schema_type)op->type, at);
+}
+
+static void visit_array(const struct codec_visitor *visitor, const char *name, const struct schema_op *op, const void *at)
+{
+    const struct schema_op element = op_element(op);
+    const uint8_t *elements = *(const uint8_t *const *)at;
+    int32_t count = *array_count_const(at);
+    visitor->step(visitor->user, count < 0 ? CODEC_NULL : CODEC_ARRAY, name, (enum schema_type)op->type, at);
+    if (count < 0) return;
+    for (int32_t i = 0; i < count; i++) visit_scalar(visitor, NULL, &element, elements + (size_t)i * op_element_size(op));
+    visitor->step(visitor->user, CODEC_END, NULL, (enum schema_type)op->type, at);
+}
+
+static void visit_struct(const struct codec_visitor *visitor, const char *name, uint16_t index, const uint8_t *base)
+{
+    const struct schema_layout *layout = &schema_layouts[index];
+    visitor->step(visitor->user, CODEC_STRUCT, name, SCHEMA_STRUCT, base);
+    for (uint32_t i = 0; i < (uint32_t)layout->present + layout->tagged; i++) {
+        const struct schema_op *op = &schema_ops[layout->op_first + i];
+        const struct schema_field *field = &schema_fields[op->field];
+        if (i >= layout->present && field_is_default(field, base + op->offset)) continue;
+        (op->flags & SCHEMA_ARRAY ? visit_array : visit_scalar)(visitor, schema_text + field->name, op, base + op->offset);
+    }
+    visitor->step(visitor->user, CODEC_END, NULL, SCHEMA_STRUCT, base);
+}
+
+void codec_visit(enum kmsg kmsg, int16_t version, const void *message, const char *name, const struct codec_visitor *visitor)
+{
+    visit_struct(visitor, name, message_layout(kmsg, version), message);
+}
