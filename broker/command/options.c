@@ -157,7 +157,7 @@ static const struct cli_option *match_option(const struct cli_command *command, 
     for (size_t i = 0; i < command->option_count; i++) {
         const struct cli_option *option = &command->options[i];
         struct slice full = bare_option_name(option->name);
-        if (slice_equal(name, full)) return option;
+        if (slice_equal(name, full) || (name.n == 1 && name.p[0] == (uint8_t)option->letter)) return option;
         if (command->dialect != CLI_SKIFF && name.n && name.n < full.n && memcmp(name.p, full.p, name.n) == 0)
             rival = longer, longer = option;
         unsigned distance = str_distance(name, full);

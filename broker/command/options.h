@@ -45,6 +45,7 @@ struct cli_option {
     int64_t *bytes;   /* 1 or more; K, M and G behind the number are powers of 1024 */
     int64_t *integer; /* from `min` to `max`; any 64-bit number if both are 0 */
     int64_t min, max;
+    char letter;           /* 'c': in Kafka's dialects -c stands for this option */
     const char *only_with; /* "--create --alter": one of these options or verbs must be given, too */
     const char *not_with;  /* none of these may be given */
 };
