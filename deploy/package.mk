@@ -11,7 +11,7 @@ PACKAGE_ENV = SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) RELEASE=$(RELEASE) COMMIT=$
 ifeq ($(B),build/release)
 all: build/kafka/bin/skiff
 endif
-build/kafka/bin/skiff: $(B)/skiff deploy/package/tree.sh
+build/kafka/bin/skiff: $(B)/skiff deploy/package/tree.sh $(shell find deploy/package/bin deploy/package/config -type f)
 	$(Q)deploy/package/tree.sh $< build/kafka
 
 install: $(B)/skiff ## install the program, its config and its service files (PREFIX=/usr/local DESTDIR=)

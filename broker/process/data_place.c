@@ -35,7 +35,7 @@ static void find_service_place(char *path, size_t size)
 }
 
 /* STATE_DIRECTORY is a list: systemd sets it for a service with StateDirectory=. */
-static void find_lasting_place(char *path, size_t size)
+void data_place_find_lasting(char *path, size_t size)
 {
     const char *state = place_path_of("STATE_DIRECTORY"), *data = place_path_of("XDG_DATA_HOME"), *home = place_path_of("HOME");
     path[0] = '\0';
@@ -49,8 +49,7 @@ static void find_lasting_place(char *path, size_t size)
         find_service_place(path, size);
 }
 
-/* Also makes the parents. Only the user can read the directory itself. */
-static bool make_directory(char *path)
+bool data_place_make_directory(char *path)
 {
     for (char *slash = path; (slash = strchr(slash + 1, '/'));) {
         *slash = '\0';
@@ -104,11 +103,11 @@ bool data_place_choose(struct data_place *place, int32_t node_id)
 {
     char base[PATH_BYTES_MAX - 32];
     *place = (struct data_place){.lock = -1};
-    find_lasting_place(base, sizeof base);
+    data_place_find_lasting(base, sizeof base);
     (void)snprintf(place->path, sizeof place->path, "%s/node-%d", base, node_id);
     if (!*base)
         (void)snprintf(place->remark, sizeof place->remark, "there is no HOME");
-    else if (!make_directory(place->path))
+    else if (!data_place_make_directory(place->path))
         (void)snprintf(place->remark, sizeof place->remark, "%s cannot be used: %s", place->path, strerror(errno));
     else if (!take_place(place))
         (void)snprintf(place->remark, sizeof place->remark, "another node uses %s", place->path);

@@ -6,6 +6,7 @@
 #include "common/limits.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct data_place {
@@ -22,5 +23,9 @@ bool data_place_choose(struct data_place *place, int32_t node_id);
 bool data_place_choose_throwaway(struct data_place *place);
 /* At the end: removes a throwaway directory, and a temporary one that a failed start has left empty. */
 void data_place_leave(const struct data_place *place);
+/* The lasting directory of the user, which may not exist yet; "" without a home. */
+void data_place_find_lasting(char *path, size_t size);
+/* Also makes the parents. Only the user can read the directory itself. */
+bool data_place_make_directory(char *path);
 
 #endif

@@ -1,9 +1,13 @@
 #include "broker/process/memory_limit.h"
 
+#include "broker/server/broker_options.h"
+#include "common/checked.h"
 #include "common/limits.h"
 #include "common/str.h"
 
+#include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define UNLIMITED (INT64_C(1) << 60) /* control groups of version 1 have a huge number instead of "max" */
@@ -65,4 +69,38 @@ int64_t memory_limit_find(const char *membership, const char *mount)
     while (fgets(line, sizeof line, file)) limit = least(limit, limit_of_line(mount, str_trim(slice_str(line))));
     (void)fclose(file);
     return limit;
+}
+
+/* The last -Xmx among the options of a JVM; 0: there is none, or it is no size. */
+static int64_t limit_of_heap(const char *options)
+{
+    static const char units[] = "KMGT";
+    struct slice size = SLICE_NULL;
+    int64_t bytes = 0;
+    for (const char *at = options; (at = strstr(at, "-Xmx"));) {
+        at += strlen("-Xmx");
+        size = slice_make(at, strcspn(at, " \t\r\n\"'"));
+    }
+    const char *unit = size.n ? strchr(units, toupper(size.p[size.n - 1])) : NULL;
+    if (unit) size.n--;
+    int64_t factor = unit ? INT64_C(1024) << (10 * (unit - units)) : 1;
+    return str_parse_i64(size, &bytes) && bytes > 0 && checked_mul_i64(bytes, factor, &bytes) ? bytes : 0;
+}
+
+void memory_limit_apply(struct config *config, const struct logger *logger)
+{
+    const char *options = getenv("KAFKA_HEAP_OPTS");
+    int64_t before = broker_server_limits(config).memory_bytes_max, heap = options ? limit_of_heap(options) : 0;
+    config->memory_limit_bytes = least(memory_limit_find("/proc/self/cgroup", "/sys/fs/cgroup"), heap);
+    long long after = broker_server_limits(config).memory_bytes_max;
+    if (after < before && config->memory_limit_bytes != heap)
+        log_line(logger, LOG_INFO, "config", "this process may have %lld MB of memory (control group): queued.max.request.bytes is %lld",
+                 (long long)config->memory_limit_bytes >> 20, after);
+    if (heap > 0)
+        log_line(logger, LOG_INFO, "config",
+                 "KAFKA_HEAP_OPTS: there is no JVM, and nothing is reserved. -Xmx sets a memory budget of %lld MB: "
+                 "queued.max.request.bytes is %lld",
+                 (long long)heap >> 20, after);
+    else if (options && *options)
+        log_line(logger, LOG_WARN, "config", "KAFKA_HEAP_OPTS has no effect: only a size such as -Xmx256M counts, as the memory budget");
 }

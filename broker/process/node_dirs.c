@@ -39,7 +39,7 @@ static void count_partition(void *context, const char *name, bool is_directory)
         ++*count;
 }
 
-static bool read_node_meta(struct env *env, const char *path, struct log_dir_meta *meta)
+bool node_dirs_read_meta(struct env *env, const char *path, struct log_dir_meta *meta)
 {
     struct buf *text = NULL;
     if (file_read_wait(env, path, CHECKPOINT_META, META_BYTES_MAX, &text) != ERR_OK) return false;
@@ -55,7 +55,7 @@ static bool take_given_id(struct node_dirs *dirs, struct env *env, const char *p
     struct log_dir_meta meta;
     struct uuid id;
     size_t partitions = 0;
-    if (!read_node_meta(env, path, &meta) || !meta.cluster_id[0] || meta.broker_epoch >= 0) return true;
+    if (!node_dirs_read_meta(env, path, &meta) || !meta.cluster_id[0] || meta.broker_epoch >= 0) return true;
     if (env_list(env, path, count_partition, &partitions) != ERR_OK) return true; /* opening it later will say what is wrong */
     if (partitions > 0)
         return refuse_start("%s has %zu partitions of an Apache Kafka broker, whose metadata only Kafka reads: choose other log.dirs, "
@@ -78,7 +78,7 @@ static void take_formatted_id(struct node_dirs *dirs, struct env *env, const str
     struct log_dir_meta meta;
     struct writer w;
     (void)snprintf(path, sizeof path, "%.*s", (int)(strlen(dirs->controller) - strlen("/controller")), dirs->controller);
-    if (read_node_meta(env, path, &meta)) {
+    if (node_dirs_read_meta(env, path, &meta)) {
         dirs->formatted_id = meta.directory_id;
         return;
     }

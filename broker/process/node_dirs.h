@@ -2,6 +2,7 @@
 #ifndef SKIFF_BROKER_PROCESS_NODE_DIRS_H
 #define SKIFF_BROKER_PROCESS_NODE_DIRS_H
 
+#include "broker/log/checkpoint.h"
 #include "common/config/config.h"
 #include "common/env.h"
 #include "common/limits.h"
@@ -20,5 +21,7 @@ struct node_dirs {
 NODISCARD bool node_dirs_prepare(struct node_dirs *dirs, struct env *env, const struct config *config);
 /* The same checks, but nothing is made or locked. */
 NODISCARD bool node_dirs_check(struct node_dirs *dirs, struct env *env, const struct config *config);
+/* False: the directory has no meta.properties that can be read. */
+NODISCARD bool node_dirs_read_meta(struct env *env, const char *path, struct log_dir_meta *meta);
 
 #endif

@@ -3,6 +3,7 @@
 #include "common/limits.h"
 
 #include <ifaddrs.h>
+#include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -79,4 +80,43 @@ bool leads_only_to_listener(struct slice host, const char *bound_host)
     if (bound) freeaddrinfo(bound);
     freeaddrinfo(found);
     return is_listening && is_only_here;
+}
+
+/* The kernel lists the default route with the lowest metric first. */
+static void find_default_interface(char name[static IF_NAMESIZE])
+{
+    char line[256], mask[9];
+    bool is_found = false;
+    FILE *routes = fopen("/proc/net/route", "re");
+    /* interface, destination, gateway, flags, references, uses, metric, mask */
+    while (routes && !is_found && fgets(line, sizeof line, routes))
+        is_found = sscanf(line, "%15s %*s %*s %*s %*s %*s %*s %8s", name, mask) == 2 && strcmp(mask, "00000000") == 0;
+    if (routes) (void)fclose(routes);
+    if (!is_found) name[0] = '\0';
+}
+
+/* The highest rank is advertised; 0: never. */
+static int rank_interface_address(const struct ifaddrs *interface, const char *ip, const char *default_interface)
+{
+    bool is_of_link = strchr(ip, '%') || strncmp(ip, "169.254.", 8) == 0;
+    if (!*ip || is_of_link || (interface->ifa_flags & IFF_LOOPBACK) || !(interface->ifa_flags & IFF_RUNNING)) return 0;
+    return (strchr(ip, ':') ? 1 : 3) + (strcmp(interface->ifa_name, default_interface) == 0);
+}
+
+void find_network_address(char address[static HOST_MAX + 1])
+{
+    char ip[NI_MAXHOST], default_interface[IF_NAMESIZE];
+    struct ifaddrs *interfaces = NULL;
+    int best = 0;
+    (void)snprintf(address, HOST_MAX + 1, "127.0.0.1");
+    if (getifaddrs(&interfaces) != 0) return;
+    find_default_interface(default_interface);
+    for (const struct ifaddrs *at = interfaces; at; at = at->ifa_next) {
+        ip_as_text(at->ifa_addr, ip);
+        int rank = rank_interface_address(at, ip, default_interface);
+        if (rank <= best) continue;
+        best = rank;
+        (void)snprintf(address, HOST_MAX + 1, "%.*s", HOST_MAX, ip);
+    }
+    freeifaddrs(interfaces);
 }

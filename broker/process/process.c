@@ -11,14 +11,17 @@
  * Raft, and the process ends. A second signal ends it at once. */
 #include "broker/process/process.h"
 #include "broker/admin/admin.h"
-#include "broker/admin/port_owner.h"
 #include "broker/admin/process_metrics.h"
 #include "broker/admin/quorum_json.h"
 #include "broker/client/local_brokers.h"
 #include "broker/process/advertised_names.h"
+#include "broker/process/busy_port.h"
 #include "broker/process/config_check.h"
+#include "broker/process/leaderships.h"
 #include "broker/process/memory_limit.h"
 #include "broker/process/node_dirs.h"
+#include "broker/process/node_status.h"
+#include "broker/process/own_address.h"
 #include "broker/process/parent_watch.h"
 #include "broker/process/quorum_config.h"
 #include "broker/process/refuse.h"
@@ -39,6 +42,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -66,6 +70,9 @@ struct process {
     struct broker_node *broker;
     struct admin *admin; /* NULL: no HTTP */
     struct node_dirs dirs;
+    struct node_status told; /* to other processes, through told_fd */
+    int told_fd;
+    struct leaderships *led; /* NULL until the broker stops */
     uint16_t controller_port;
     bool is_controller, is_broker; /* process.roles */
     bool has_controller_thread;
@@ -113,49 +120,38 @@ static void on_warning(void *user, const char *line)
     log_line(&process->logger, LOG_WARN, "config", "%s", line);
 }
 
+static void tell_phase(struct process *process, enum node_phase phase)
+{
+    process->told.phase = phase;
+    node_status_write(process->told_fd, &process->told);
+}
+
+static void open_status(struct process *process)
+{
+    struct node_status *told = &process->told;
+    told->pid = getpid();
+    told->node_id = config_node_id(&process->config);
+    told->is_broker = process->is_broker;
+    told->is_controller = process->is_controller;
+    if (process->options.file && !realpath(process->options.file, told->config)) told->config[0] = '\0';
+    process->told_fd = node_status_create();
+    tell_phase(process, NODE_RECOVERING);
+}
+
 /* ---- config -------------------------------------------------------------------------------------------------------- */
 
 static int resolve_listeners(struct process *process)
 {
     char host[HOST_MAX + 1] = "localhost", reason[CONFIG_LINE_MAX];
     if (gethostname(host, sizeof host - 1) != 0) (void)snprintf(host, sizeof host, "localhost");
+    if (strcmp(config_text(&process->config, CONFIG_ADVERTISE), "auto") == 0) find_network_address(host);
     if (listeners_parse(&process->listeners, &process->config, host, reason)) return fail_process(reason);
     process->is_controller = config_has_role(&process->config, "controller");
     process->is_broker = config_has_role(&process->config, "broker");
     return 0;
 }
 
-static void find_memory_limit(struct process *process)
-{
-    struct config *config = &process->config;
-    int64_t before = broker_server_limits(config).memory_bytes_max;
-    config->memory_limit_bytes = memory_limit_find("/proc/self/cgroup", "/sys/fs/cgroup");
-    int64_t after = broker_server_limits(config).memory_bytes_max;
-    if (after < before)
-        log_line(&process->logger, LOG_INFO, "config",
-                 "this process may have %lld MB of memory (control group): queued.max.request.bytes is %lld",
-                 (long long)config->memory_limit_bytes >> 20, (long long)after);
-}
-
 /* ---- start --------------------------------------------------------------------------------------------------------- */
-
-/* Adds who has the port: "... (skiff, pid 4711, has it)" */
-static void name_port_owner(const struct process *process, char reason[static CONFIG_LINE_MAX])
-{
-    struct port_owner owner;
-    if (*process->options.place.path) { /* there is no config in which to change anything */
-        const struct listener_config *listener = &process->listeners.items[0];
-        (void)snprintf(reason, CONFIG_LINE_MAX,
-                       "port %u is in use: stop the other program, or start beside it: skiff server --override port=%u", listener->port,
-                       listener->port < 65000 ? listener->port + 100u : 9092u);
-    }
-    for (size_t i = 0; i < process->listeners.count; i++) {
-        size_t size = strlen(reason);
-        if (!port_owner_find(process->listeners.items[i].port, &owner)) continue;
-        (void)snprintf(reason + size, CONFIG_LINE_MAX - size, " (%s, pid %d, has it)", owner.name, owner.pid);
-        return;
-    }
-}
 
 /* Gets as many descriptors as the system allows: half for connections, half for segments. */
 static uint32_t raise_file_limit(void)
@@ -253,7 +249,7 @@ static int explain_controller(struct process *process, const struct listener_con
     if (!listener || (err != ERR_IN_USE && err != ERR_UNRESOLVED && err != ERR_UNREACHABLE_HOST))
         return !refuse_start("the controller cannot start with the metadata in %s: %s", process->dirs.controller, err_text(err));
     broker_explain_listen(listener, err, reason);
-    if (err == ERR_IN_USE) name_port_owner(process, reason);
+    if (err == ERR_IN_USE) busy_port_explain(&process->listeners, !*process->options.place.path, reason);
     return fail_process(reason);
 }
 
@@ -298,13 +294,14 @@ static void greet(const struct process *process)
 
 static void on_process_active(void *user, int64_t now_us)
 {
-    const struct process *process = user;
+    struct process *process = user;
     (void)now_us;
     size_t listener = process->listeners.inter_broker;
     if (process->is_broker)
         (void)local_brokers_announce(process->listeners.items[listener].host, broker_node_port(process->broker, listener));
     greet(process);
     advertised_names_check(&process->listeners);
+    tell_phase(process, NODE_SERVING);
 }
 
 static int listen_for_clients(struct process *process)
@@ -318,7 +315,7 @@ static int listen_for_clients(struct process *process)
                                           .on_failed = on_broker_failed,
                                           .user = process};
     enum err err = broker_node_create(io_env(process->main_io), &options, &process->broker, reason);
-    if (err == ERR_IN_USE) name_port_owner(process, reason);
+    if (err == ERR_IN_USE) busy_port_explain(&process->listeners, !*process->options.place.path, reason);
     return err ? fail_process(reason) : 0;
 }
 
@@ -413,6 +410,8 @@ static void on_broker_stopped(void *user, bool is_clean)
 {
     struct process *process = user;
     if (!is_clean) log_line(&process->logger, LOG_WARN, "server", "not everything could be flushed: the next start looks through the logs");
+    process->told.led_count = process->led->count;
+    process->told.moved_count = leaderships_count_moved(process->led, broker_node_image(process->broker));
     process->status = is_clean ? 0 : 1;
     resign(process);
 }
@@ -422,10 +421,13 @@ static void stop_process(struct process *process, const char *remark)
     process->is_stopping = true;
     log_line(&process->logger, LOG_INFO, "server", "stopping: %s", remark);
     service_manager_enter(process->service, SERVICE_STOPPING);
-    if (process->broker)
-        broker_node_stop(process->broker, CONTROLLED_SHUTDOWN_MS, on_broker_stopped, process);
-    else
+    tell_phase(process, NODE_STOPPING);
+    if (!process->broker) {
         resign(process);
+        return;
+    }
+    process->led = leaderships_note(broker_node_image(process->broker), config_node_id(&process->config));
+    broker_node_stop(process->broker, CONTROLLED_SHUTDOWN_MS, on_broker_stopped, process);
 }
 
 static void on_process_signal(void *user, int signal_number)
@@ -491,7 +493,9 @@ static int run_process(struct process *process)
     service_manager_watch(process->service, "main", io_env(process->main_io), process->is_broker ? broker_serves : NULL, process->broker);
     service_manager_enter(process->service, SERVICE_RUNNING);
     admin_runs(process, MAIN_LOOP);
+    tell_phase(process, process->is_broker ? NODE_WAITING : NODE_SERVING);
     io_run(process->main_io);
+    tell_phase(process, process->status ? NODE_FAILED : NODE_STOPPED);
     return process->status;
 }
 
@@ -512,6 +516,8 @@ static void release_process(struct process *process)
     release_lines(process, LOG_ERROR);
     data_place_leave(&process->options.place);
     config_deinit(&process->config);
+    if (process->told_fd >= 0) (void)close(process->told_fd);
+    mem_free(process->led);
     mem_free(process);
 }
 
@@ -519,7 +525,8 @@ static int start_process(struct process *process)
 {
     process->service = service_manager_create();
     if (resolve_listeners(process)) return 1;
-    find_memory_limit(process);
+    open_status(process);
+    memory_limit_apply(&process->config, &process->logger);
     process->main_io = io_create(&process->logger);
     process->controller_io = io_create(&process->logger);
     return run_process(process);
@@ -534,11 +541,15 @@ static int only_check_config(struct process *process)
     return 0;
 }
 
-int process_run_server(int argc, char **argv)
+int process_run_server(int argc, char **argv) { return process_run_in_tree("", argc, argv); }
+
+int process_run_in_tree(const char *tree, int argc, char **argv)
 {
     mem_keep_freed();
     struct process *process = mem_alloc(sizeof *process);
     process->logger = (struct logger){.level = LOG_INFO, .sink = hold_line, .context = process};
+    process->told_fd = -1;
+    (void)snprintf(process->told.tree, sizeof process->told.tree, "%s", tree);
     list_init(&process->held);
     config_init(&process->config, on_warning, process);
     enum server_order order = server_options_read(&process->config, &process->options, argc, argv);

@@ -24,7 +24,7 @@ static const struct {
     const char *prefix;
     const char *explanation; /* what their absence means for the user; NULL: they tune something that does not exist here */
 } families[] = {
-    {"zookeeper.", "Skiff has no ZooKeeper: the controllers keep the metadata themselves"},
+    {"zookeeper.", NULL}, /* finish_zookeeper() has one line for all of them */
     {"sasl.", "authentication is not available yet"},
     {"ssl.", "TLS is not available yet"},
     {"listener.name.", "settings of single listeners are not available yet"},
@@ -117,10 +117,8 @@ static bool note_family(struct config *config, const char *where, struct slice k
 {
     for (size_t i = 0; i < sizeof families / sizeof *families; i++) {
         if (!has_prefix(key, families[i].prefix)) continue;
-        bool is_zookeeper = i == 0;
-        if (families[i].explanation && !(is_zookeeper && config->has_zookeeper))
-            warn_config(config, "%s: %.*s has no effect: %s", where, SLICE_ARG(key), families[i].explanation);
-        if (is_zookeeper) config->has_zookeeper = true; /* so that only the first of them is named */
+        if (families[i].explanation) warn_config(config, "%s: %.*s has no effect: %s", where, SLICE_ARG(key), families[i].explanation);
+        config->has_zookeeper |= has_prefix(key, "zookeeper.");
         return true;
     }
     return false;
@@ -212,7 +210,10 @@ static enum err finish_node_id(struct config *config)
     /* Tools ask a broker for the old name, too. */
     if (old < 0 && config_is_set(config, CONFIG_NODE_ID)) set_derived(config, CONFIG_BROKER_ID, config->values[CONFIG_NODE_ID].text);
     if (old < 0) return ERR_OK;
-    if (!config_is_set(config, CONFIG_NODE_ID)) set_derived(config, CONFIG_NODE_ID, config->values[CONFIG_BROKER_ID].text);
+    if (!config_is_set(config, CONFIG_NODE_ID)) {
+        set_derived(config, CONFIG_NODE_ID, config->values[CONFIG_BROKER_ID].text);
+        warn_config(config, "broker.id is an old name: write node.id=%lld", (long long)old);
+    }
     if (config_number(config, CONFIG_NODE_ID) == old) return ERR_OK;
     return fail_config(config, "broker.id=%lld and node.id=%s contradict each other: keep node.id only", (long long)old,
                        config_text(config, CONFIG_NODE_ID));
@@ -221,10 +222,13 @@ static enum err finish_node_id(struct config *config)
 static void finish_old_listeners(struct config *config)
 {
     const char *host = config_text(config, CONFIG_HOST_NAME), *port = config_text(config, CONFIG_PORT);
+    const char *listeners = config_text(config, CONFIG_LISTENERS);
     if ((host || port) && !config_is_set(config, CONFIG_LISTENERS)) {
         struct slice text = arena_printf(&config->arena, "PLAINTEXT://%s:%s", host ? host : "", port ? port : "9092");
         set_derived(config, CONFIG_LISTENERS, text);
         warn_config(config, "host.name and port are old names: write listeners=%.*s", SLICE_ARG(text));
+    } else if (!strstr(listeners, host ? host : "") || !strstr(listeners, port ? port : "")) {
+        warn_config(config, "host.name and port are old names, and have no effect beside listeners=%s: change that", listeners);
     }
     host = config_text(config, CONFIG_ADVERTISED_HOST_NAME);
     const char *advertised_port = config_text(config, CONFIG_ADVERTISED_PORT);
@@ -233,6 +237,32 @@ static void finish_old_listeners(struct config *config)
         struct slice text = arena_printf(&config->arena, "PLAINTEXT://%s:%s", host ? host : "", chosen);
         set_derived(config, CONFIG_ADVERTISED_LISTENERS, text);
         warn_config(config, "advertised.host.name and advertised.port are old names: write advertised.listeners=%.*s", SLICE_ARG(text));
+    }
+}
+
+/* Kafka's sample file has one replica for the offsets, and tutorials copy it to three nodes. Groups would then stop with one of them. */
+static void raise_legacy_replicas(struct config *config)
+{
+    if (config_number(config, CONFIG_OFFSETS_TOPIC_REPLICATION_FACTOR) < 3)
+        set_derived(config, CONFIG_OFFSETS_TOPIC_REPLICATION_FACTOR, slice_str("3"));
+}
+
+static void finish_zookeeper(struct config *config)
+{
+    const struct config_value *values = config->values;
+    bool has_address = values[CONFIG_ZOOKEEPER_CONNECT].text.n > 0;
+    bool has_roles = config_is_set(config, CONFIG_PROCESS_ROLES) && values[CONFIG_PROCESS_ROLES].text.n > 0;
+    bool has_quorum = values[CONFIG_CONTROLLER_QUORUM_VOTERS].text.n > 0 || values[CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].text.n > 0;
+    config->is_legacy = has_address && !has_roles && !has_quorum;
+    if (config->is_legacy) {
+        raise_legacy_replicas(config);
+        warn_config(
+            config,
+            "zookeeper.connect: Skiff has no ZooKeeper. Nodes that share this setting meet at its address and are one cluster, "
+            "with the metadata and the offsets of groups on up to three of them; today's setting is controller.quorum.bootstrap.servers");
+    } else if (has_address || config->has_zookeeper) {
+        warn_config(config, "zookeeper.* has no effect%s: Skiff has no ZooKeeper, the controllers keep the metadata themselves",
+                    has_address ? " beside process.roles or controller.quorum.*" : "");
     }
 }
 
@@ -255,6 +285,7 @@ enum err config_finish(struct config *config)
     enum err err = finish_node_id(config);
     if (err) return err;
     finish_old_listeners(config);
+    finish_zookeeper(config);
     if (config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0)
         return fail_config(
             config,

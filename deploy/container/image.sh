@@ -44,18 +44,21 @@ make_base() {
 make_top() {
   local name library
   add_with_libraries "$top" "$stage/skiff" /usr/bin/skiff
-  for name in libmicrohttpd.so.12 libsnappy.so.1; do # loaded on first use
+  for name in libmicrohttpd.so.12 libsnappy.so.1 libjansson.so.4 librdkafka.so.1; do # loaded on first use
     library=$(/sbin/ldconfig -p | awk -v name="$name" '$1 == name && !found++ { print $NF }')
     [[ $library ]] || fail "$name is missing: 'make deps' installs it"
     add_with_libraries "$top" "$library" "$library"
   done
   add_licences "$top"
   install -D -m 644 LICENSE "$top/usr/share/doc/skiff/LICENSE"
-  install deploy/container/root/usr/bin/* "$top/usr/bin"
+  # Apache's image has the tools in /opt/kafka/bin, Confluent's on the PATH.
+  deploy/package/tree.sh /dev/null "$writable/opt/kafka"
+  ln -sf /usr/bin/skiff "$writable/opt/kafka/bin/skiff"
+  find "$writable/opt/kafka/bin" -lname skiff -exec cp -P -t "$top/usr/bin" {} +
   mkdir -p "$top"/{etc,home,mnt,opt,var/lib}
   pack -C "$top" -cf "$image/skiff.tar" .
   # Test libraries also edit the scripts in /etc/confluent. Group 0 is for platforms that choose a user id themselves.
-  mkdir -p "$writable"/{home/appuser,mnt/shared/config,opt/kafka/config,var/lib/kafka/data}
+  mkdir -p "$writable"/{home/appuser,mnt/shared/config,var/lib/kafka/data}
   cp -r deploy/container/root/etc "$writable"
   pack -C "$writable" --owner=1000 --mode=ug=rwX,o=rX -rf "$image/skiff.tar" ./{etc/kafka,etc/confluent,home/appuser,mnt/shared,opt/kafka,var/lib/kafka}
 }

@@ -2,7 +2,7 @@
 # The one list of installed files, for `make install`, the archive and the Debian package. Runs at the top of the source tree.
 #
 #   DESTDIR=... PREFIX=... SYSCONFDIR=... install.sh PROGRAM     installs; a config that is there stays as it is
-#   DESTDIR=... PREFIX=... SYSCONFDIR=... install.sh --remove    removes everything but the config
+#   DESTDIR=... PREFIX=... SYSCONFDIR=... install.sh --remove    removes everything but the config and changed samples
 set -euo pipefail
 program=$1 PREFIX=${PREFIX%/}
 
@@ -20,12 +20,50 @@ put_with_paths() { # MODE SOURCE PATH; the source has the paths of the Debian pa
   [[ $program == --remove ]] || sed -i -E "s,/usr/(bin|share/doc)/skiff,$PREFIX/\1/skiff,; s,/etc/skiff/,$SYSCONFDIR/skiff/," "$DESTDIR$3"
 }
 
+put_link() { # TARGET PATH; what another program has put there stays
+  if [[ $program == --remove ]]; then
+    [[ $(readlink "$DESTDIR$2") != "$1" ]] || rm "$DESTDIR$2"
+  elif [[ ! -e $DESTDIR$2 && ! -L $DESTDIR$2 ]]; then
+    mkdir -p "$DESTDIR${2%/*}"
+    ln -s "$1" "$DESTDIR$2"
+  fi
+}
+
+put_sample() { # SOURCE PATH
+  if [[ ! -e $DESTDIR$2 ]] || cmp -s "$1" "$DESTDIR$2"; then put 644 "$@"; fi
+}
+
+# A PREFIX of Skiff's own is laid out as Kafka's download. In a shared one that tree is lib/skiff, so that it hides no tool of Kafka.
+put_tree() {
+  local tree=$PREFIX samples=$PREFIX/config file
+  if [[ $PREFIX =~ ^(/usr|/usr/local|)$ ]]; then
+    tree=$PREFIX/lib/skiff samples=$SYSCONFDIR/skiff/samples
+    put_link ../../../bin/skiff "$tree/bin/skiff"
+    put_link "$samples" "$tree/config"
+  fi
+  model=$(mktemp -d)
+  trap 'rm -rf "$model"' EXIT
+  deploy/package/tree.sh /dev/null "$model"
+  rm "$model/bin/skiff"
+  for file in "$model"/bin/*; do
+    if [[ -L $file ]]; then put_link "$(readlink "$file")" "$tree/bin/${file##*/}"; else put 755 "$file" "$tree/bin/${file##*/}"; fi
+  done
+  find "$model/config" -type f -printf '%P\n' | while read -r file; do put_sample "$model/config/$file" "$samples/$file"; done
+  [[ $program != --remove ]] || rmdir "$DESTDIR$samples"{/kraft,} "$DESTDIR$PREFIX/lib/skiff"{/bin,} 2>/dev/null || true
+}
+
 put 755 "$program" "$PREFIX/bin/skiff"
 put_with_paths 644 deploy/package/skiff.1 "$PREFIX/share/man/man1/skiff.1"
 put_with_paths 644 deploy/systemd/skiff.service "$PREFIX/lib/systemd/system/skiff.service"
 put 644 deploy/systemd/sysusers.conf "$PREFIX/lib/sysusers.d/skiff.conf"
 put_with_paths 755 deploy/sysv/skiff "$SYSCONFDIR/init.d/skiff"
 put 644 deploy/sysv/logrotate.conf "$SYSCONFDIR/logrotate.d/skiff"
+put_tree
+# `service kafka start`, unless the machine has such a service. What is staged for another machine cannot know that.
+if [[ $program == --remove || (-z $DESTDIR && ! -e $SYSCONFDIR/init.d/kafka && -z $(systemctl cat kafka 2>/dev/null)) ]]; then
+  put_link skiff "$SYSCONFDIR/init.d/kafka"
+  put_link skiff.service "$PREFIX/lib/systemd/system/kafka.service"
+fi
 for page in LICENSE docs/*.md; do put 644 "$page" "$PREFIX/share/doc/skiff/${page##*/}"; done
 
 config=$SYSCONFDIR/skiff/server.properties

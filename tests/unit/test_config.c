@@ -52,7 +52,8 @@ START_TEST(a_pasted_file_is_read)
     ck_assert(slice_equal_str(config_log_dirs(&f->config), "/tmp/kafka-logs"));
     ck_assert_int_eq(config_retention_ms(&f->config), 604800000);
     ck_assert_int_eq(config_number(&f->config, CONFIG_FETCH_MAX_BYTES), 57671680);
-    ck_assert_ptr_nonnull(strstr(f->warnings, "server.properties:14: zookeeper.connect has no effect"));
+    ck_assert_ptr_nonnull(strstr(f->warnings, "zookeeper.connect: Skiff has no ZooKeeper"));
+    ck_assert(f->config.is_legacy);
     ck_assert_ptr_null(strstr(f->warnings, "zookeeper.connection"));
     ck_assert_ptr_nonnull(strstr(f->warnings, "without effect here: num.network.threads, num.io.threads"));
     ck_assert_ptr_null(strstr(f->warnings, "there is no setting"));

@@ -21,3 +21,27 @@ export KAFKA_OPTS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dorg.slf4j.simpleLo
 java_with() { java $KAFKA_OPTS -cp "$SOURCE/build/compat/$1/classes:$SOURCE/build/compat/$1/libs/*" "${@:2}"; }
 # Fills libs/ as a download of Kafka has it.
 download_kafka() { mkdir libs && ln -s "$SOURCE"/build/kafka-[0-9]*/libs/* libs && ln -sf "$SOURCE/build/compat/$1"/libs/* libs; }
+
+# Nodes as old tutorials make them: 0 has config/server.properties, N an edited copy and port 9092 + N.
+legacy_name() { if (($1)); then echo "server-$1"; else echo server; fi; }
+legacy_copy() { # N...
+  local n
+  for n; do
+    sed -E "s/^broker.id=.*/broker.id=$n/; s,^#?listeners=.*,listeners=PLAINTEXT://:$((9092 + n)),; s/^log.dirs=.*/&-$n/" \
+      config/server.properties >"config/server-$n.properties"
+  done
+}
+# Starts them at the same time; they serve when this returns.
+legacy_start() { # N...
+  local n starts=()
+  for n; do bin/kafka-server-start.sh -daemon "config/$(legacy_name "$n").properties" & starts+=($!); done
+  for n in "${starts[@]}"; do wait "$n" || return; done
+  for n; do until (: <>"/dev/tcp/127.0.0.1/$((9092 + n))") 2>/dev/null; do sleep 0.05; done; done
+}
+legacy_kill() { # N...
+  local n pid
+  for n; do
+    pid=$(<"logs/$(legacy_name "$n").pid") && kill -9 "$pid" || return
+    while [[ -e /proc/$pid ]]; do sleep 0.01; done
+  done
+}

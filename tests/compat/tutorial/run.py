@@ -108,6 +108,8 @@ def why_missing(need):
             return setup.stdout.strip()
         setup.check_returncode()
         return ""
+    if need == "root":
+        return "it needs root" if os.geteuid() else ""
     if need == "namespaces":
         tried = subprocess.run([*UNSHARE, "true"], capture_output=True, text=True)
         return f"no namespaces here: {tried.stderr.strip()}" if tried.returncode else ""

@@ -10,6 +10,7 @@ if [[ $SOURCE == /tmp/* ]]; then
 fi
 mount --rbind "$2" /tmp
 mkdir "$HOME"
-cp -a "$SOURCE/build/kafka" /tmp/kafka
+mkdir /tmp/kafka
+cp -a "$SOURCE/build/kafka/bin" "$SOURCE/deploy/package/config" /tmp/kafka # build/kafka/config may have been edited
 cd /tmp/kafka
 exec bash --noprofile --norc

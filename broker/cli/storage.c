@@ -1,0 +1,149 @@
+/* `skiff storage`, Kafka's kafka-storage.sh. A node needs no formatting: `format` only gives a new cluster the id that was asked for, and
+ * never changes a directory that has data. */
+#include "broker/cli/cli.h"
+#include "broker/command/options.h"
+#include "broker/process/config_file.h"
+#include "broker/process/node_dirs.h"
+#include "common/io/io.h"
+#include "common/mem.h"
+#include "common/str.h"
+
+#include <stdio.h>
+
+static const char USAGE[] = "usage: skiff storage random-uuid | format -t ID -c FILE | info -c FILE\n\n"
+                            "A node needs no formatting. format only chooses the id of a new cluster; info shows whose data is there.\n";
+
+struct storage_run {
+    const struct cli_command *command;
+    const char *file, *given_id;
+    char cluster_id[UUID_TEXT_SIZE];
+    struct env *env;
+    struct config *config;
+};
+
+static struct uuid draw_storage_id(struct env *env)
+{
+    struct uuid id;
+    while (!uuid_from_random(env_random64(env), env_random64(env), &id)) continue;
+    return id;
+}
+
+static int visit_storage(const struct storage_run *run, int (*visit)(const struct storage_run *run, const char *path))
+{
+    struct slice lists[] = {config_log_dirs(run->config), run->config->values[CONFIG_METADATA_LOG_DIR].text}, dir;
+    char path[PATH_BYTES_MAX];
+    int status = CLI_OK;
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        while (status == CLI_OK && str_split(&lists[i], ',', &dir)) {
+            (void)snprintf(path, sizeof path, "%.*s", SLICE_ARG(str_trim(dir)));
+            if (*path) status = visit(run, path);
+        }
+    return status;
+}
+
+static int describe_storage(const struct storage_run *run, const char *path)
+{
+    struct log_dir_meta meta;
+    if (node_dirs_read_meta(run->env, path, &meta))
+        (void)printf("%s: node.id=%d, cluster.id=%s\n", path, meta.node_id, meta.cluster_id);
+    else
+        (void)printf("%s: no readable %s; the first start of the node writes it\n", path, CHECKPOINT_META);
+    return CLI_OK;
+}
+
+static int check_storage_id(const struct storage_run *run, const char *path)
+{
+    struct log_dir_meta meta;
+    if (!node_dirs_read_meta(run->env, path, &meta) || !*meta.cluster_id || strcmp(meta.cluster_id, run->cluster_id) == 0) return CLI_OK;
+    return cli_failed(run->command, "%s has the data of cluster %s, not of %s: give that id or leave the id out, or choose other log.dirs",
+                      path, meta.cluster_id, run->cluster_id);
+}
+
+static void note_stored_entry(void *is_used, const char *name, bool is_directory)
+{
+    *(bool *)is_used |= is_directory ? strcmp(name, "lost+found") != 0 : strcmp(name, CHECKPOINT_META) == 0;
+}
+
+static int format_storage(const struct storage_run *run, const char *path)
+{
+    struct log_dir_meta meta = {.node_id = config_node_id(run->config), .directory_id = draw_storage_id(run->env), .broker_epoch = -1};
+    struct writer text;
+    bool is_used = false;
+    memcpy(meta.cluster_id, run->cluster_id, sizeof run->cluster_id);
+    writer_init(&text, 256);
+    log_dir_meta_write(&meta, &text);
+    enum err err = env_mkdir(run->env, path);
+    if (!err) err = env_list(run->env, path, note_stored_entry, &is_used);
+    if (!err && !is_used) err = file_replace_wait(run->env, path, CHECKPOINT_META, writer_slice(&text));
+    writer_deinit(&text);
+    if (err) return cli_failed(run->command, "cannot write to %s: %s: change its owner, or choose other log.dirs", path, err_text(err));
+    (void)printf("Formatting %s: not needed, ok. %s%s.\n", path, is_used ? "It stays as it is" : "The cluster gets the id ",
+                 is_used ? "" : run->cluster_id);
+    return CLI_OK;
+}
+
+/* 22 digits of base64 are 132 bits, and an id has 128. Ids in many tutorials have some of the last four set, which a node cannot store. */
+static bool take_storage_id(struct storage_run *run)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    const size_t size = UUID_TEXT_SIZE - 1;
+    if (strlen(run->given_id) != size || strspn(run->given_id, digits) != size) return false;
+    memcpy(run->cluster_id, run->given_id, UUID_TEXT_SIZE);
+    run->cluster_id[size - 1] = digits[strcspn(digits, &run->given_id[size - 1]) & 0x30];
+    if (strcmp(run->cluster_id, run->given_id) != 0)
+        (void)fprintf(stderr, "Clients see the cluster id %s as %s, the usual spelling of the same 16 bytes.\n", run->given_id,
+                      run->cluster_id);
+    return true;
+}
+
+static int run_storage_verb(struct storage_run *run, const char *verb)
+{
+    bool is_format = strcmp(verb, "format") == 0;
+    if (strcmp(verb, "random-uuid") == 0) {
+        uuid_text(draw_storage_id(run->env), run->cluster_id);
+        return puts(run->cluster_id) < 0 ? CLI_FAILED : CLI_OK;
+    }
+    if (!run->file) return cli_misused(run->command, "%s needs the config of the node: -c FILE", verb);
+    if (!config_file_read(run->config, run->file) || !config_file_check_dirs(run->config)) return CLI_FAILED;
+    if (config_finish(run->config)) return cli_failed(run->command, "%s", run->config->error);
+    if (!is_format) return visit_storage(run, describe_storage);
+    if (!run->given_id) return puts("Formatting: not needed, ok.") < 0 ? CLI_FAILED : CLI_OK;
+    if (!take_storage_id(run))
+        return cli_failed(run->command, "the cluster id '%s' is not 22 letters, digits, - and _: random-uuid prints one", run->given_id);
+    return visit_storage(run, check_storage_id) ? CLI_FAILED : visit_storage(run, format_storage);
+}
+
+int command_storage(int argc, char **argv)
+{
+    struct storage_run run = {0};
+    int status = CLI_OK;
+    const struct cli_option options[] = {
+        {"--config", "FILE", "the server.properties of the node", .text = &run.file, .letter = 'c'},
+        {"--cluster-id", "ID", "the id that a new cluster gets", .text = &run.given_id, .letter = 't'},
+        {"--ignore-formatted", NULL, "no effect: a directory of the same cluster is always accepted", .letter = 'g'},
+        {"--standalone", NULL, "no effect: the config says which nodes found the cluster", .letter = 's'},
+        {"--no-initial-controllers", NULL, "the same", .letter = 'N'},
+        {"--initial-controllers", "LIST", "the same", .letter = 'I'},
+        {"--release-version", "VERSION", "no effect: a new cluster has the newest features", .letter = 'r'},
+        {"--feature", "NAME=LEVEL", "the same", .letter = 'f'},
+    };
+    struct cli_command command = {.name = "storage",
+                                  .usage = USAGE,
+                                  .options = options,
+                                  .option_count = sizeof options / sizeof *options,
+                                  .dialect = CLI_KAFKA_ARGPARSE,
+                                  .verbs = "random-uuid format info",
+                                  .example = "format -t \"$(kafka-storage.sh random-uuid)\" -c config/server.properties"};
+    if (!cli_parse(&command, argc, argv, &status)) return status;
+    struct logger logger = io_stderr_logger(LOG_WARN);
+    struct io *io = io_create(&logger);
+    run.command = &command;
+    run.env = io_env(io);
+    run.config = mem_alloc(sizeof *run.config);
+    config_init(run.config, NULL, NULL);
+    status = run_storage_verb(&run, command.words[0]);
+    config_deinit(run.config);
+    mem_free(run.config);
+    io_destroy(io);
+    return status;
+}
