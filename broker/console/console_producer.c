@@ -111,6 +111,8 @@ static int run_console_producer(struct console *console)
     if (codec || cli_has(command, "--compress")) pairs_set(&console->settings, "compression.type", codec && *codec ? codec : "gzip");
     pairs_default(&console->settings, "client.id", "console-producer");
     pairs_default(&console->settings, "retries", "3");
+    /* librdkafka does not split a batch that is too large for the topic, and its own batches have up to 1 MB. */
+    pairs_default(&console->settings, "batch.size", "16384");
     if (!line_format_init(&producer.format, console) || !sender_open(sender)) return CLI_FAILED;
     if (!isatty(STDIN_FILENO) && !console->is_json) sender->progress = progress_begin("sending lines to %s", sender->topic);
     bool is_read = send_all_input(&producer);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #define LOOK_TIMEOUT_MS    2000
+#define RESOLVE_TIMEOUT_MS 500
 #define LOOK_PERIOD_US     5000000
 #define WAITING_PERIOD_US  300000 /* between looks while there is nothing to read */
 #define OWN_GROUP_AFTER_US 1000000
@@ -105,16 +106,33 @@ static struct received_topic *find_or_add_received(struct receiver *receiver, co
     return receiver->topics = topic;
 }
 
+/* librdkafka finds the beginning and the end itself, but half a second late unless the partition has reached its broker's thread. The
+ * two constants also are the timestamps with which ListOffsets asks for them. They stay where no leader answers. */
+static void resolve_first_offsets(struct receiver *receiver, rd_kafka_topic_partition_list_t *list, int64_t offset)
+{
+    if (offset >= 0 || list->cnt == 0) return;
+    (void)receiver->console->rd.offsets_for_times(receiver->scout, list, RESOLVE_TIMEOUT_MS);
+    for (int i = 0; i < list->cnt; i++)
+        if (list->elems[i].err || list->elems[i].offset < 0) list->elems[i].offset = offset;
+}
+
 /* All records of a partition that has appeared since the start are new, so it is read from its beginning. */
 static bool follow_topic(struct receiver *receiver, const rd_kafka_metadata_topic_t *told)
 {
+    const struct rdkafka *rd = &receiver->console->rd;
     struct received_topic *topic = find_or_add_received(receiver, told->topic);
     int64_t offset = receiver->has_looked && receiver->offset < 0 ? RD_KAFKA_OFFSET_BEGINNING : receiver->offset;
-    for (; topic && topic->partition_count < told->partition_cnt; topic->partition_count++) {
-        if (!is_read_by_scout(receiver, topic->partition_count)) continue;
-        if (receiver->console->rd.consume_start_queue(topic->handle, topic->partition_count, offset, receiver->queue) != 0) return false;
-    }
-    return topic != NULL;
+    if (!topic) return false;
+    rd_kafka_topic_partition_list_t *added = rd->topic_partition_list_new(1);
+    for (; topic->partition_count < told->partition_cnt; topic->partition_count++)
+        if (is_read_by_scout(receiver, topic->partition_count))
+            rd->topic_partition_list_add(added, told->topic, topic->partition_count)->offset = offset;
+    if (receiver->topic) resolve_first_offsets(receiver, added, offset);
+    bool is_started = true;
+    for (int i = 0; i < added->cnt; i++)
+        is_started &= rd->consume_start_queue(topic->handle, added->elems[i].partition, added->elems[i].offset, receiver->queue) == 0;
+    rd->topic_partition_list_destroy(added);
+    return is_started;
 }
 
 static void look_for_topics(struct receiver *receiver)
@@ -189,6 +207,8 @@ bool receiver_open(struct receiver *receiver)
     if (receiver->pattern && !compile_topic_pattern(receiver)) return false;
     console->owner = receiver;
     pairs_default(&console->settings, "isolation.level", "read_uncommitted");
+    /* Partitions start one by one, and the later ones wait behind the fetch for the first, which may be empty. */
+    if (!pairs_get(&console->settings, "fetch.wait.max.ms", NULL)) pairs_default(&console->settings, "fetch.max.wait.ms", "100");
     pairs_set(&console->settings, "enable.auto.offset.store", "false");
     pairs_set(&console->settings, "group.id", ""); /* the scout has none */
     if (console_connect(console)) receiver->scout = console_open(console, RD_KAFKA_CONSUMER, console->rd.conf_new());

@@ -5,6 +5,8 @@
 
 #define FAILURES_TOLD_MAX    10
 #define LAST_FLUSH_US        3000000
+#define CREATION_WAIT_MS     2000
+#define CREATION_PAUSE_MS    20
 #define JAVA_BATCH_BYTES     16384
 #define RECORD_OVERHEAD      8
 #define IDEMPOTENT_IN_FLIGHT 5
@@ -83,8 +85,21 @@ static void set_java_producer_defaults(struct pairs *settings)
     if (!pairs_get(settings, "message.max.bytes", NULL)) pairs_default(settings, "max.request.size", "1048576");
     if (!pairs_get(settings, "message.timeout.ms", NULL)) pairs_default(settings, "delivery.timeout.ms", "120000");
     if (!pairs_get(settings, "queue.buffering.max.kbytes", NULL)) pairs_default(settings, "buffer.memory", "33554432");
-    /* librdkafka does not split a batch that is too large for the topic, and its own batches have up to 1 MB. */
-    pairs_default(settings, "batch.size", "16384");
+}
+
+/* The first question makes the broker create a missing topic. librdkafka would ask again only after a second. */
+static void await_topic_creation(struct sender *sender)
+{
+    const struct rdkafka *rd = &sender->console->rd;
+    for (int waited_ms = 0; waited_ms < CREATION_WAIT_MS; waited_ms += CREATION_PAUSE_MS) {
+        const rd_kafka_metadata_t *metadata = NULL;
+        if (console_signal() || rd->metadata(sender->handle, 0, sender->topic_handle, &metadata, CREATION_WAIT_MS)) return;
+        bool is_missing = metadata->topic_cnt == 1 && metadata->topics[0].err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+        rd->metadata_destroy(metadata);
+        if (!is_missing) return;
+        sender_poll(sender, CREATION_PAUSE_MS);
+    }
+    cli_note(sender->console->command, "topic %s is not there; waiting for it (skiff topics --create)", sender->topic);
 }
 
 bool sender_open(struct sender *sender)
@@ -108,7 +123,10 @@ bool sender_open(struct sender *sender)
     sender->handle = console_open(console, RD_KAFKA_PRODUCER, conf);
     if (!sender->handle) return false;
     sender->topic_handle = rd->topic_new(sender->handle, sender->topic, NULL);
-    if (sender->topic_handle) return true;
+    if (sender->topic_handle) {
+        await_topic_creation(sender);
+        return true;
+    }
     cli_note(console->command, "cannot send to topic %s: %s", sender->topic, rd->err2str(rd->last_error()));
     rd->destroy(sender->handle);
     return false;
