@@ -92,7 +92,7 @@ endif
 # ---- layers: name, folder, what it may include -----------------------------------------------------------------------
 # From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
 LAYERS := common io config proto records net raft metadata cnode log replica coordinator security \
-          settings control partitions groups handlers server admin client command survey tools dump console backup process cli
+          settings control partitions groups handlers server admin client command survey tools dump console doctor backup process cli
 DIR_common      := common
 DIR_io          := common/io
 DIR_config      := common/config
@@ -119,6 +119,7 @@ DIR_survey      := broker/survey
 DIR_tools       := broker/tools
 DIR_dump        := broker/dump
 DIR_console     := broker/console
+DIR_doctor      := broker/doctor
 DIR_backup      := broker/backup
 DIR_process     := broker/process
 DIR_cli         := broker/cli
@@ -148,13 +149,14 @@ SEES_survey      := common common/config proto proto/records controller/metadata
 SEES_tools       := common common/config proto broker/client broker/command broker/survey
 SEES_dump        := common proto proto/records broker/command
 SEES_console     := $(SEES_command) proto/records broker/command broker/dump
+SEES_doctor      := $(SEES_survey) broker/command broker/survey
 SEES_backup      := common proto proto/records broker/client
 SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/admin broker/client
 SEES_cli         := common common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/backup broker/process
 # Headers that only their own folder sees.
 PRIVATE := *_internal.h batch_check.h disks.h replica_fetcher.h replica_metrics.h
 # Layers that may touch the system; the others are linked into the simulator, too.
-IMPURE := io admin client command survey tools dump console backup process cli
+IMPURE := io admin client command survey tools dump console doctor backup process cli
 PURE := $(filter-out $(IMPURE),$(LAYERS))
 
 SRC = $(sort $(wildcard $(DIR_$(1))/*.c))

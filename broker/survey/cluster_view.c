@@ -289,6 +289,14 @@ bool view_load_min_isr(struct cluster_view *view)
     return true;
 }
 
+struct slice view_version_of(const struct api_versions_response *response)
+{
+    if (!slice_is_null(response->skiff_version)) return response->skiff_version;
+    for (int32_t i = 0; i < response->supported_features_count; i++)
+        if (slice_equal_str(response->supported_features[i].name, "skiff.version")) return SLICE_LITERAL(VIEW_FIRST_RELEASE);
+    return SLICE_NULL;
+}
+
 static struct slice ask_node_version(struct client *client, const struct view_node *node)
 {
     struct api_versions_request request;
@@ -297,11 +305,7 @@ static struct slice ask_node_version(struct client *client, const struct view_no
     request.client_software_version = SLICE_LITERAL("1");
     const struct api_versions_response *response =
         client_ask_address(client, node->host, (uint16_t)node->port, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
-    if (!response) return SLICE_NULL;
-    if (!slice_is_null(response->skiff_version)) return response->skiff_version;
-    for (int32_t i = 0; i < response->supported_features_count; i++)
-        if (slice_equal_str(response->supported_features[i].name, "skiff.version")) return SLICE_LITERAL(VIEW_FIRST_RELEASE);
-    return SLICE_NULL;
+    return response ? view_version_of(response) : SLICE_NULL;
 }
 
 void view_load_versions(struct cluster_view *view)

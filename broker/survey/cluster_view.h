@@ -51,6 +51,9 @@ struct cluster_view {
 NODISCARD bool view_load(struct cluster_view *view, struct client *client);
 /* Asks each running node for its version and its roles. */
 void view_load_versions(struct cluster_view *view);
+/* Null if the node is not Skiff's. */
+struct api_versions_response;
+struct slice view_version_of(const struct api_versions_response *response);
 /* Asks for min.insync.replicas of all topics. Returns false like view_load(). */
 NODISCARD bool view_load_min_isr(struct cluster_view *view);
 /* NULL: there is no such node. */

@@ -1,0 +1,116 @@
+/* What a broker tells about its program and its machine. Kafka and older nodes leave some of it out. */
+#include "broker/command/table.h"
+#include "broker/doctor/exam_internal.h"
+#include "broker/survey/cluster_view.h"
+#include "proto/codec.h"
+#include "proto/private_api.h"
+
+#define API_VERSIONS_VERSION      3
+#define DESCRIBE_LOG_DIRS_VERSION 4
+#define SKEW_MS_MAX               2000
+#define FILES_SHARE_MAX           0.8
+#define FILES_LIMIT_MIN           4096
+#define FREE_SHARE_MIN            0.1
+
+static void examine_version(struct exam *exam, int32_t node, struct slice version)
+{
+    if (slice_is_null(version)) return;
+    if (slice_is_null(exam->version)) {
+        exam->version = version;
+        exam->version_node = node;
+    }
+    const char *text = EXAM_TEXT(exam, "node %d runs Skiff %.*s", node, SLICE_ARG(version));
+    if (slice_equal(version, exam->version))
+        exam_add(exam, FINDING_OK, "version", node, text, NULL);
+    else
+        exam_add(exam, FINDING_WARNING, "version", node,
+                 EXAM_TEXT(exam, "%s, but node %d runs %.*s", text, exam->version_node, SLICE_ARG(exam->version)),
+                 "finish the upgrade: install one version on all nodes, a node at a time");
+}
+
+/* The node has read its clock between the question and the answer, so a slow network cannot look like skew. */
+static void examine_clock(struct exam *exam, int32_t node, int64_t told_ms, int64_t asked_ms)
+{
+    int64_t ahead_ms = told_ms - env_wall_ms(client_env(exam->client)), behind_ms = asked_ms - told_ms;
+    if (ahead_ms <= SKEW_MS_MAX && behind_ms <= SKEW_MS_MAX)
+        exam_add(exam, FINDING_OK, "clock", node, EXAM_TEXT(exam, "the clock of node %d agrees with this host's", node), NULL);
+    else
+        exam_add(exam, FINDING_WARNING, "clock", node,
+                 EXAM_TEXT(exam, "the clock of node %d is %.0f s %s this host's", node,
+                           (double)(ahead_ms > 0 ? ahead_ms : behind_ms) / 1000, ahead_ms > 0 ? "ahead of" : "behind"),
+                 "run NTP on both (timedatectl set-ntp true): retention goes by timestamps, and records from an hour ahead are refused");
+}
+
+static void examine_open_files(struct exam *exam, int32_t node, int64_t used, int64_t max)
+{
+    const char *cure = NULL;
+    if ((double)used > FILES_SHARE_MAX * (double)max)
+        cure =
+            "at the limit it takes no connections: look for a client that leaks them (ss -tn), or raise it (prlimit --pid PID --nofile=N)";
+    else if (max < FILES_LIMIT_MIN)
+        cure = "each connection needs one: raise the limit to 100000 (LimitNOFILE in the unit, or ulimit -n), and restart the node";
+    exam_add(exam, cure ? FINDING_WARNING : FINDING_OK, "open-files", node,
+             EXAM_TEXT(exam, "node %d has %lld of %lld files open", node, (long long)used, (long long)max), cure);
+}
+
+static void examine_log_dir(struct exam *exam, int32_t node, const struct describe_log_dirs_response_results *dir, bool is_full)
+{
+    static const char MAKE_ROOM[] =
+        "enlarge the file system, delete topics, or lower retention.ms or retention.bytes; never delete files there";
+    struct slice usable = table_bytes(client_arena(exam->client), dir->usable_bytes),
+                 total = table_bytes(client_arena(exam->client), dir->total_bytes);
+    const char *text =
+        EXAM_TEXT(exam, "node %d has %.*s of %.*s free in %.*s", node, SLICE_ARG(usable), SLICE_ARG(total), SLICE_ARG(dir->log_dir));
+    if (dir->error_code)
+        exam_add(exam, FINDING_DEGRADED, "disk-failed", node, EXAM_TEXT(exam, "node %d cannot use %.*s", node, SLICE_ARG(dir->log_dir)),
+                 "its log has the error: mend or replace the disk, and restart the node");
+    else if (is_full)
+        exam_add(exam, FINDING_ERROR, "disk-full", node, EXAM_TEXT(exam, "%s, and takes no records there (log.dir.reserved.bytes)", text),
+                 MAKE_ROOM);
+    else if (dir->total_bytes > 0 && (double)dir->usable_bytes < FREE_SHARE_MIN * (double)dir->total_bytes)
+        exam_add(exam, FINDING_WARNING, "disk-space", node, text, MAKE_ROOM);
+    else if (dir->total_bytes > 0)
+        exam_add(exam, FINDING_OK, "disk-space", node, text, NULL);
+}
+
+static void add_silent_node(struct exam *exam, int32_t node)
+{
+    exam_add(exam, FINDING_WARNING, "not-checked", node, EXAM_TEXT(exam, "node %d: %s", node, client_reason(exam->client)),
+             "see its log, or allow more time with --timeout-ms");
+}
+
+static void examine_disks(struct exam *exam, int32_t node, const struct api_versions_response *facts)
+{
+    struct describe_log_dirs_request request = {0};
+    const struct describe_log_dirs_response *answer =
+        client_ask(exam->client, node, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &request);
+    if (!answer) add_silent_node(exam, node);
+    for (int32_t dir = 0; answer && dir < answer->results_count; dir++) {
+        bool is_full = false;
+        for (int32_t i = 0; i < facts->skiff_full_log_dirs_count; i++) is_full |= facts->skiff_full_log_dirs[i] == dir;
+        examine_log_dir(exam, node, &answer->results[dir], is_full);
+    }
+}
+
+void exam_machine(struct exam *exam, const struct client_node *node)
+{
+    struct api_versions_request request;
+    CODEC_INIT(api_versions_request, &request);
+    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
+    request.client_software_version = SLICE_LITERAL(PRIVATE_DOCTOR_VERSION);
+    int64_t asked_ms = env_wall_ms(client_env(exam->client));
+    const struct api_versions_response *facts = client_ask(exam->client, node->id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
+    if (!facts) {
+        add_silent_node(exam, node->id);
+        return;
+    }
+    examine_version(exam, node->id, view_version_of(facts));
+    if (facts->skiff_clock_ms > 0)
+        examine_clock(exam, node->id, facts->skiff_clock_ms, asked_ms);
+    else
+        exam_add(exam, FINDING_WARNING, "not-checked", node->id,
+                 EXAM_TEXT(exam, "node %d does not tell its clock and its open files", node->id),
+                 "upgrade it, or look at `date` and /proc/PID/limits on its host");
+    if (facts->skiff_open_files > 0) examine_open_files(exam, node->id, facts->skiff_open_files, facts->skiff_open_files_max);
+    examine_disks(exam, node->id, facts);
+}
