@@ -3,6 +3,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/kafka_tree.h"
 #include "broker/command/options.h"
+#include "broker/process/advertised_names.h"
 #include "broker/process/data_place.h"
 #include "broker/process/node_status.h"
 #include "broker/process/process.h"
@@ -64,16 +65,37 @@ static int become_daemon(struct launch *launch)
     return become_node(launch);
 }
 
-/* Nobody watches the log of a daemon, so what it says of the config, or why it does not serve, is repeated on stderr. */
-static void repeat_log_of_start(const struct launch *launch, bool only_of_config)
+static bool is_line_of_doctor(const char *line) { return strstr(line, " [" ADVERTISED_LOG_COMPONENT "] ") != NULL; }
+static bool is_line_of_trouble(const char *line) { return !strstr(line, "] INFO ["); }
+static bool is_line_of_advice(const char *line)
+{
+    return is_line_of_trouble(line) && (strstr(line, " [config] ") || is_line_of_doctor(line));
+}
+
+/* Returns whether the log has such lines since this start, and copies them to `out` unless that is NULL. */
+static bool search_log_of_start(const struct launch *launch, bool (*is_wanted)(const char *line), FILE *out)
 {
     char line[2 * LOG_LINE_MAX];
+    bool is_found = false;
     FILE *log = fopen(launch->log_path, "re");
-    if (!log) return;
+    if (!log) return false;
     (void)fseeko(log, launch->log_start, SEEK_SET);
-    while (fgets(line, sizeof line, log))
-        if (only_of_config ? strstr(line, "] WARN [config] ") != NULL : !strstr(line, "] INFO [")) (void)fputs(line, stderr);
+    while (fgets(line, sizeof line, log)) {
+        if (!is_wanted(line)) continue;
+        is_found = true;
+        if (out) (void)fputs(line, out);
+    }
     (void)fclose(log);
+    return is_found;
+}
+
+/* Nobody watches the log of a daemon, so what it says of the config, or why it does not serve, is repeated on stderr. A broker tries its
+ * advertised address only when it serves. */
+static void repeat_log_of_start(const struct launch *launch, bool is_serving)
+{
+    int left_ms = is_serving && launch->status.is_broker ? SLOW_MS : 0;
+    for (; left_ms > 0 && !search_log_of_start(launch, is_line_of_doctor, NULL); left_ms -= LOOK_MS) (void)usleep(LOOK_MS * 1000);
+    (void)search_log_of_start(launch, is_serving ? is_line_of_advice : is_line_of_trouble, stderr);
 }
 
 /* False: the node has ended. Recovery has no time limit. The wait for other nodes has one, because the caller may start them next. */

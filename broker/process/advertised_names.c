@@ -1,62 +1,94 @@
 #include "broker/process/advertised_names.h"
 
+#include "broker/process/dial.h"
+#include "broker/process/own_address.h"
 #include "common/io/io.h"
 #include "common/mem.h"
 
-#include <netdb.h>
+#include <arpa/inet.h>
+#include <errno.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #define TRIES   5
 #define PAUSE_S 2u
 
-static bool is_known(const char *host, int flags)
-{
-    struct addrinfo hints = {.ai_flags = flags}, *found = NULL;
-    if (getaddrinfo(host, NULL, &hints, &found) != 0) return false;
-    freeaddrinfo(found);
-    return true;
-}
-
-/* Addresses need no look-up, and clients know localhost even where no file has it. */
-static bool needs_check(const struct listener_config *listener)
-{
-    return !listener->is_controller && strcmp(listener->advertised_host, "localhost") != 0 &&
-           !is_known(listener->advertised_host, AI_NUMERICHOST);
-}
-
-static void check_name(const struct listener_config *listener)
+static void tell_advertised(const struct listener_config *listener, enum log_level level, const char *finding)
 {
     struct logger logger = io_stderr_logger(LOG_INFO);
-    for (int i = 0; i < TRIES; i++) {
-        if (is_known(listener->advertised_host, 0)) return;
-        (void)sleep(PAUSE_S);
+    char host[HOST_MAX + 1], cure[CONFIG_LINE_MAX] = "";
+    if (level == LOG_WARN) {
+        memcpy(host, listener->host, sizeof host);
+        if (is_any_address(host)) find_network_address(host);
+        bool is_v6 = strchr(host, ':') != NULL;
+        (void)snprintf(cure, sizeof cure, ". If clients fail, write advertised.listeners=%s://%s%s%s:%u%s", listener->name,
+                       is_v6 ? "[" : "", host, is_v6 ? "]" : "", listener->port,
+                       is_any_address(listener->host) ? ", or advertise=auto in its place" : "");
     }
-    log_line(
-        &logger, LOG_WARN, "config",
-        "clients are told to connect to %s, a name that this machine does not know: set advertised.listeners to %s://HOST:PORT with a name "
-        "or address that they can reach",
-        listener->advertised_host, listener->name);
+    log_line(&logger, level, ADVERTISED_LOG_COMPONENT, "clients are told to connect to %s:%u%s%s", listener->advertised_host,
+             listener->advertised_port, finding, cure);
 }
 
-static void *check_names(void *argument)
+static enum log_level examine_advertised(const struct listener_config *listener, char finding[static CONFIG_LINE_MAX])
 {
-    struct listeners *listeners = argument;
-    for (size_t i = 0; i < listeners->count; i++)
-        if (needs_check(&listeners->items[i])) check_name(&listeners->items[i]);
-    mem_free(listeners);
+    const char *host = listener->advertised_host, *verdict = "connects from here", *detail = "";
+    char ip[HOST_MAX + 1];
+    enum log_level level = LOG_WARN;
+    if (!find_ip_of_host(host, ip)) {
+        (void)snprintf(finding, CONFIG_LINE_MAX, ", a name that this machine does not know");
+        return level;
+    }
+    bool is_name = strcmp(ip, host) != 0;
+    if (!dial_connects(host, listener->advertised_port)) {
+        verdict = "does not connect from here (that may be right behind NAT or a mapped port): ";
+        detail = strerror(errno);
+    } else if (is_loopback_host(ip) && !is_loopback_host(host) && is_any_address(listener->host)) {
+        detail = ", but other machines may not know that name";
+    } else {
+        level = LOG_INFO;
+        if (is_name) detail = is_loopback_host(ip) ? ", but from no other machine" : "; their machines must know that name, too";
+    }
+    (void)snprintf(finding, CONFIG_LINE_MAX, ", which %s%s%s%s%s", is_name ? "resolves to " : "", is_name ? ip : "", is_name ? " and " : "",
+                   verdict, detail);
+    return level;
+}
+
+static void *watch_advertised(void *listener)
+{
+    char finding[CONFIG_LINE_MAX];
+    enum log_level level = LOG_WARN;
+    for (int i = 0; i < TRIES && level == LOG_WARN; i++) {
+        if (i > 0) (void)sleep(PAUSE_S);
+        level = examine_advertised(listener, finding);
+        if (i == 0 || level == LOG_INFO) tell_advertised(listener, level, finding);
+    }
+    mem_free(listener);
     return NULL;
 }
 
-void advertised_names_check(const struct listeners *listeners)
+/* The usual case needs no look-up, no connection and no thread. */
+static bool is_advertised_as_bound(const struct listener_config *listener)
 {
+    const char *host = listener->advertised_host;
+    struct in_addr address;
+    if (listener->advertised_port != listener->port) return false;
+    if (strcmp(host, listener->host) == 0) return is_loopback_host(host) || inet_pton(AF_INET, host, &address) == 1;
+    return is_any_address(listener->host) && is_loopback_host(host);
+}
+
+void advertised_names_check(const struct listener_config *listener)
+{
+    static const char only_here[] =
+        ", which works only on this machine; for others, write advertise=auto and name no host in the listeners";
     pthread_t thread;
-    bool is_needed = false;
-    for (size_t i = 0; i < listeners->count; i++) is_needed |= needs_check(&listeners->items[i]);
-    if (!is_needed) return;
-    struct listeners *copy = mem_alloc(sizeof *copy);
-    *copy = *listeners;
-    if (pthread_create(&thread, NULL, check_names, copy) == 0)
+    if (is_advertised_as_bound(listener)) {
+        tell_advertised(listener, LOG_INFO, is_loopback_host(listener->advertised_host) ? only_here : ", where this node listens");
+        return;
+    }
+    struct listener_config *copy = mem_alloc(sizeof *copy);
+    *copy = *listener;
+    if (pthread_create(&thread, NULL, watch_advertised, copy) == 0)
         (void)pthread_detach(thread);
     else
         mem_free(copy); /* the node works without the check, too */

@@ -1,7 +1,7 @@
 #include "broker/process/config_check.h"
 
 #include "broker/admin/http_library.h"
-#include "broker/process/node_dirs.h"
+#include "broker/process/legacy_cluster.h"
 #include "broker/process/own_address.h"
 #include "broker/process/quorum_config.h"
 #include "broker/process/refuse.h"
@@ -63,7 +63,8 @@ bool config_check(const struct config *config, const struct logger *logger)
     struct node_dirs dirs;
     bool is_good = check_all_listeners(config, listeners) && check_http_listener(config, listeners) &&
                    check_connection_limits(config, io_env(io)) && node_dirs_check(&dirs, io_env(io), config) &&
-                   quorum_config_check(config, listeners, dirs.controller, logger);
+                   quorum_config_check(config, listeners, dirs.controller, logger) &&
+                   legacy_cluster_check(&(struct legacy_start){io_env(io), NULL, config, &dirs, listeners});
     mem_free(listeners);
     io_destroy(io);
     return is_good;

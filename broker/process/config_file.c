@@ -12,6 +12,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define SLIP_MAX       2          /* letters that are wrong, missing or too many */
@@ -192,6 +193,21 @@ static bool read_config_file(struct config *config, const char *path, bool is_st
 
 bool config_file_read(struct config *config, const char *path) { return read_config_file(config, path, false); }
 bool config_file_read_strictly(struct config *config, const char *path) { return read_config_file(config, path, true); }
+
+bool config_file_peek(struct config *config, const char *path)
+{
+    struct writer bytes, text;
+    struct stat status;
+    if (stat(path, &status) != 0 || !S_ISREG(status.st_mode) || access(path, R_OK) != 0) return false;
+    writer_init(&bytes, 4096);
+    writer_init(&text, 4096);
+    bool is_good = read_bytes(path, &bytes);
+    (void)charset_decode(writer_slice(&bytes), &text);
+    is_good = is_good && config_load(config, path, writer_slice(&text)) == ERR_OK;
+    writer_deinit(&bytes);
+    writer_deinit(&text);
+    return is_good;
+}
 
 /* ---- overrides ----------------------------------------------------------------------------------------------------- */
 

@@ -9,6 +9,8 @@
 NODISCARD bool config_file_read(struct config *config, const char *path);
 /* Also refuses a name that is probably misspelt, of which a start only warns. */
 NODISCARD bool config_file_read_strictly(struct config *config, const char *path);
+/* For a file that may be anything: says nothing of what is wrong with it. */
+NODISCARD bool config_file_peek(struct config *config, const char *path);
 /* "key=value". It also replaces what the file says of the same thing under another name: log.dir replaces the file's log.dirs. */
 NODISCARD bool config_file_override(struct config *config, const char *assignment);
 /* Removes repeated directories from log.dirs. */

@@ -54,11 +54,28 @@ static bool is_same_ip(const char *ip, const struct sockaddr *address)
 static bool is_ip_of_interface(const char *ip, const struct addrinfo *address)
 {
     struct ifaddrs *interfaces = NULL;
-    bool is_own = strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
+    bool is_own = is_loopback_host(ip);
     if (getifaddrs(&interfaces) != 0) return is_own || can_bind(address);
     for (const struct ifaddrs *at = interfaces; at; at = at->ifa_next) is_own |= is_same_ip(ip, at->ifa_addr);
     freeifaddrs(interfaces);
     return is_own;
+}
+
+bool is_loopback_host(const char *host)
+{
+    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
+}
+
+bool find_ip_of_host(const char *host, char ip[static HOST_MAX + 1])
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
+    char text[NI_MAXHOST] = "";
+    if (getaddrinfo(strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, NULL, &hints, &found) != 0) return false;
+    for (const struct addrinfo *at = found; at; at = at->ai_next)
+        if (!*text || (strchr(text, ':') && at->ai_family == AF_INET)) ip_as_text(at->ai_addr, text);
+    freeaddrinfo(found);
+    (void)snprintf(ip, HOST_MAX + 1, "%.*s", HOST_MAX, text);
+    return true;
 }
 
 bool is_any_address(const char *host) { return !*host || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0; }

@@ -18,6 +18,7 @@
 #include "broker/process/busy_port.h"
 #include "broker/process/config_check.h"
 #include "broker/process/leaderships.h"
+#include "broker/process/legacy_cluster.h"
 #include "broker/process/memory_limit.h"
 #include "broker/process/node_dirs.h"
 #include "broker/process/node_status.h"
@@ -70,7 +71,8 @@ struct process {
     struct broker_node *broker;
     struct admin *admin; /* NULL: no HTTP */
     struct node_dirs dirs;
-    struct node_status told; /* to other processes, through told_fd */
+    struct legacy_cluster *legacy; /* NULL: it meets nobody at zookeeper.connect */
+    struct node_status told;       /* to other processes, through told_fd */
     int told_fd;
     struct leaderships *led; /* NULL until the broker stops */
     uint16_t controller_port;
@@ -235,6 +237,7 @@ static struct controller_node_config *controller_config(struct process *process,
         .user = process,
     };
     quorum_config_fill(&c->raft, config, &process->listeners, &process->dirs);
+    if (process->legacy) legacy_cluster_fill(process->legacy, &c->raft);
     if (process->is_broker) c->raft.expected_cluster_id = broker_cluster_id(io_env(process->main_io), config);
     return c;
 }
@@ -261,6 +264,9 @@ static bool broker_serves(void *broker, char reason[static SERVICE_REASON_MAX]) 
 
 static int start_controller(struct process *process)
 {
+    struct legacy_start start = {io_env(process->controller_io), process->options.file, &process->config, &process->dirs,
+                                 &process->listeners};
+    if (!legacy_cluster_prepare(&start, &process->legacy)) return 1;
     const struct listener_config *listener = controller_listener(process);
     struct controller_node_config *config = controller_config(process, listener);
     enum err err = controller_node_create(io_env(process->controller_io), config, &process->controller);
@@ -292,6 +298,17 @@ static void greet(const struct process *process)
     if (fflush(stdout) != 0 && errno == EPIPE && process->options.exits_with_parent) (void)raise(PARENT_GONE_SIGNAL);
 }
 
+static void check_what_clients_are_told(const struct process *process)
+{
+    for (size_t i = 0; i < process->listeners.count; i++) {
+        struct listener_config listener = process->listeners.items[i];
+        if (listener.is_controller) continue;
+        listener.port = broker_node_port(process->broker, i);
+        if (listener.advertised_port == 0) listener.advertised_port = listener.port;
+        advertised_names_check(&listener);
+    }
+}
+
 static void on_process_active(void *user, int64_t now_us)
 {
     struct process *process = user;
@@ -300,7 +317,7 @@ static void on_process_active(void *user, int64_t now_us)
     if (process->is_broker)
         (void)local_brokers_announce(process->listeners.items[listener].host, broker_node_port(process->broker, listener));
     greet(process);
-    advertised_names_check(&process->listeners);
+    check_what_clients_are_told(process);
     tell_phase(process, NODE_SERVING);
 }
 
@@ -518,6 +535,7 @@ static void release_process(struct process *process)
     config_deinit(&process->config);
     if (process->told_fd >= 0) (void)close(process->told_fd);
     mem_free(process->led);
+    mem_free(process->legacy);
     mem_free(process);
 }
 

@@ -50,7 +50,7 @@ static bool can_use_seeds(const struct config *config, const struct listeners *l
 }
 
 /* Whether the node has founded a cluster: only then is there a log or a snapshot. A failed start leaves only the votes and the lock. */
-static bool has_metadata(const char *directory)
+bool quorum_has_metadata(const char *directory)
 {
     DIR *dir = opendir(directory);
     bool has = false;
@@ -67,7 +67,7 @@ bool quorum_config_check(const struct config *config, const struct listeners *li
 {
     char reason[CONFIG_LINE_MAX];
     if (slice_is_null(find_other_seed(config, listeners)) || can_use_seeds(config, listeners, reason)) return true;
-    if (!has_metadata(controller_directory)) return refuse_start("%s", reason);
+    if (!quorum_has_metadata(controller_directory)) return refuse_start("%s", reason);
     log_line(logger, LOG_WARN, "config", "%s. Until then that setting has no effect", reason);
     return true;
 }

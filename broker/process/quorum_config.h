@@ -4,9 +4,9 @@
  *
  *  - Otherwise controller.quorum.bootstrap.servers names addresses to ask.
  *
- *  - If that names only this node, or nothing, the node is its own and only controller.
+ *  - If that names only this node, or nothing, the node is its own and only controller (but see legacy_cluster.h).
  *
- * Both functions look up the names of hosts. */
+ * Checking and filling look up the names of hosts. */
 #ifndef SKIFF_BROKER_PROCESS_QUORUM_CONFIG_H
 #define SKIFF_BROKER_PROCESS_QUORUM_CONFIG_H
 
@@ -18,6 +18,8 @@
  * founded a cluster with such settings already goes on alone, with a warning, because its records are there. */
 NODISCARD bool quorum_config_check(const struct config *config, const struct listeners *listeners, const char *controller_directory,
                                    const struct logger *logger);
+/* Whether the node is in a cluster already. */
+bool quorum_has_metadata(const char *directory);
 /* All but the expected cluster id. `raft` points into `config` and `dirs`. */
 void quorum_config_fill(struct raft_node_config *raft, const struct config *config, const struct listeners *listeners,
                         const struct node_dirs *dirs);

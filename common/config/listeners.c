@@ -63,8 +63,8 @@ static bool has_any(struct slice text, const char *characters)
     return false;
 }
 
-/* Says what is wrong with a host name; NULL if a client can look it up. Without this check the mistake would only show at the clients. */
-static const char *explain_host(struct slice host)
+/* Without this check the mistake would only show at the clients. */
+const char *listeners_explain_host(struct slice host)
 {
     size_t good = 0, colons = 0;
     for (size_t i = 0; i < host.n; i++) colons += host.p[i] == ':';
@@ -81,7 +81,7 @@ static const char *explain_host(struct slice host)
 
 static enum err check_host(const char *setting, struct slice text, struct slice host, char *reason)
 {
-    const char *why = explain_host(host);
+    const char *why = listeners_explain_host(host);
     return why ? fail_listener(reason, "%s: %.*s: the host is %.*s: %s", setting, SLICE_ARG(text), SLICE_ARG(host), why) : ERR_OK;
 }
 

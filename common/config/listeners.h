@@ -42,6 +42,8 @@ NODISCARD enum err listeners_parse(struct listeners *listeners, const struct con
                                    char reason[static CONFIG_LINE_MAX]);
 /* Whether controller.quorum.bootstrap.servers is a list of addresses. */
 NODISCARD enum err listeners_check_seeds(const struct config *config, char reason[static CONFIG_LINE_MAX]);
+/* Says what is wrong with a host name; NULL if a client can look it up. */
+const char *listeners_explain_host(struct slice host);
 const struct listener_config *listeners_find(const struct listeners *listeners, struct slice name);
 /* Kafka writes the names of listeners in capitals, whatever the config does: INTERNAL and internal are one. Here they stay as they were
  * written, so that nodes which compare them byte by byte go on finding them. */

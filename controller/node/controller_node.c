@@ -28,7 +28,9 @@ static void publish_leader(struct controller_node *node)
 {
     if (!node->config.broker_env) return;
     const struct raft_node_voter *leader = raft_node_address(node->raft, node->leader.id);
-    publish(node, metadata_update_create_leader(node->leader.id, node->leader.term, leader ? leader->host : "", leader ? leader->port : 0));
+    const char *host = leader ? leader->host : "";
+    if (node->config.raft.meeting && node->leader.id == node->config.raft.node_id) host = node->config.raft.meeting->inner_host;
+    publish(node, metadata_update_create_leader(node->leader.id, node->leader.term, host, leader ? leader->port : 0));
 }
 
 /* ---- Raft's callbacks ------------------------------------------------------------------------------------------------ */
@@ -166,6 +168,16 @@ static bool is_node_removed(void *user, int32_t node_id)
     return note_of_broker(&node->image, node_id, NOTE_REMOVED) != NULL;
 }
 
+static bool listen_at_place(void *user, const struct raft_node_voter *place)
+{
+    struct controller_node *node = user;
+    uint16_t port = 0;
+    if (server_listen(&node->server, node->config.listener_name, place->host, place->port, true, &port) != ERR_OK) return false;
+    log_line(env_logger(node->env), LOG_INFO, "controller", "node %d answers at port %u of zookeeper.connect", node->config.raft.node_id,
+             port);
+    return true;
+}
+
 static void on_raft_failed(void *user, enum err err, const char *reason, int64_t now_us)
 {
     (void)err, (void)now_us;
@@ -228,6 +240,7 @@ static enum err open_raft(struct controller_node *node)
         .leader = on_leader,
         .cluster = on_cluster,
         .is_removed = is_node_removed,
+        .listen = listen_at_place,
         .failed = on_raft_failed,
     };
     return raft_node_create(node->env, &node->config.raft, &callbacks, &node->raft);

@@ -173,6 +173,20 @@ static struct controller_list list_controllers(const struct controller_node *nod
     return list;
 }
 
+/* Tools with --zookeeper know no other address. Kafka's controllers refuse this question, and so do ours without zookeeper.connect. */
+static void answer_with_brokers(struct tool_call *call, struct describe_cluster_response *response)
+{
+    const struct image *image = &call->node->image;
+    const struct image_broker *broker = NULL;
+    response->endpoint_type = ENDPOINT_BROKERS;
+    response->brokers = arena_calloc(&call->arena, map_count(&image->brokers), sizeof *response->brokers);
+    for (uint32_t at = 0; (broker = image_next_broker(image, &at));)
+        if (!broker->fenced && broker->listener_count > 0)
+            response->brokers[response->brokers_count++] = (struct describe_cluster_response_brokers){
+                .broker_id = broker->id, .host = slice_str(broker->listeners[0].host), .port = broker->listeners[0].port};
+    answer_tool(call, response);
+}
+
 static void serve_describe_cluster(struct tool_call *call, const void *message)
 {
     const struct describe_cluster_request *request = message;
@@ -183,6 +197,10 @@ static void serve_describe_cluster(struct tool_call *call, const void *message)
         .controller_id = call->node->leader.id,
         .cluster_authorized_operations = OPERATIONS_UNKNOWN,
     };
+    if (request->endpoint_type == ENDPOINT_BROKERS && call->node->config.raft.meeting) {
+        answer_with_brokers(call, &response);
+        return;
+    }
     if (request->endpoint_type != ENDPOINT_CONTROLLERS) {
         bool is_known = request->endpoint_type == ENDPOINT_BROKERS;
         response.error_code = is_known ? KAFKA_MISMATCHED_ENDPOINT_TYPE : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;

@@ -28,6 +28,7 @@ void raft_addresses_destroy(struct raft_addresses *addresses);
 const struct raft_node_voter *raft_listed_address(const struct raft_node_config *config, int32_t id);
 static inline const char *raft_controllers_setting(const struct raft_node_config *config)
 {
+    if (config->meeting) return "zookeeper.connect";
     return config->seeds ? "controller.quorum.bootstrap.servers" : "controller.quorum.voters";
 }
 uint32_t raft_count_seeds(const char *seeds);

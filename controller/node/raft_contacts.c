@@ -266,6 +266,7 @@ static void describe_contact(const struct contact *contact, char text[static DES
 {
     const char *what = is_contact_fresh(contact) ? contact->text : "not asked yet";
     char who[32] = "bootstrap server";
+    if (contact->contacts->config->meeting) (void)snprintf(who, sizeof who, "zookeeper.connect");
     if (contact->address.id >= 0) (void)snprintf(who, sizeof who, "controller %d at", contact->address.id);
     (void)snprintf(text, DESCRIPTION_MAX, "%s %s:%u: %s", who, contact->address.host, contact->address.port, *what ? what : "it answers");
 }
@@ -285,7 +286,7 @@ static void complain(struct raft_contacts *contacts, int64_t now_us)
         contacts->has_complained = true;
         used = 0;
     }
-    if (contacts->config->seeds && contacts->is_unborn)
+    if (contacts->config->seeds && !contacts->config->meeting && contacts->is_unborn)
         log_line(env_logger(contacts->env), LOG_WARN, "raft",
                  "a new cluster begins when all of controller.quorum.bootstrap.servers run, each with that same list and a node.id of its "
                  "own; to begin with one controller, name only that one");

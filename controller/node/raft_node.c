@@ -318,14 +318,17 @@ static void on_store_failed(void *user, enum err err, const char *what, int64_t 
 static bool has_controller_listener(const struct raft_node *node) { return raft_node_address(node, node->config.node_id) != NULL; }
 
 /* Keeps the answer for log lines and /ready. Raft itself ignores answers from other clusters. A voter that gets one goes on, because the
- * other controllers may be in the right cluster. A node that is only a broker, and has not found its own cluster, would wait for ever. */
+ * other controllers may be in the right cluster. A node that is only a broker, and has not found its own cluster, would wait for ever. So
+ * would one whose zookeeper.connect has another cluster. */
 static void note_peer_answer(struct raft_node *node, int32_t peer_id, const struct raft_message *answer)
 {
     struct uuid own = raft_cluster_id(node->raft);
     bool is_unborn = uuid_is_zero(own);
     if (is_unborn) own = node->config.expected_cluster_id;
     bool is_stranger = raft_contacts_answered(node->contacts, peer_id, answer, own, is_unborn);
-    if (is_stranger && !has_controller_listener(node) && !node->has_found_leader)
+    bool is_strict =
+        node->config.meeting ? raft_is_seed_id(peer_id) && !node->config.meeting->tolerates_strangers : !has_controller_listener(node);
+    if (is_stranger && is_strict && !node->has_found_leader)
         fail_raft(node, ERR_INVALID, "the controllers that its config names belong to another cluster");
 }
 
@@ -340,6 +343,9 @@ static void take_raft_message(struct raft_node *node, const struct raft_message 
     bool is_outdated = are_born && !is_foreign && theirs.number <= ours.number && (theirs.number != ours.number || theirs.tag != ours.tag);
     if (is_outdated) raft_contacts_other_generation(node->contacts, peer_id, theirs.number, ours.number);
     if (!is_foreign && !is_outdated) raft_addresses_hear(node->addresses, message, card, peer_id, event.now_us);
+    const char *obstacle = node->config.meeting ? raft_meeting_hear(node, message, card) : NULL;
+    if (obstacle) fail_raft(node, ERR_INVALID, obstacle);
+    event.now_us = env_now_us(node->env); /* the meeting may have taken a step */
     event.message = message;
     raft_node_process(node, &event);
     /* Only voters exchange heartbeats. If this node is removed later, it does not ask for a vote again before its next start. */
@@ -387,6 +393,7 @@ static void on_send_failed(void *user, int32_t node_id, enum err err, int64_t no
     struct raft_node *node = user;
     (void)now_us;
     raft_contacts_failed(node->contacts, node_id, err);
+    if (node->config.meeting) raft_meeting_on_failure(node, node_id, err);
     struct raft_event event = raft_node_event(node, RAFT_SEND_FAILED);
     event.node_id = node_id;
     raft_node_process(node, &event);
@@ -505,6 +512,7 @@ static struct raft_node *allocate(struct env *env, const struct raft_node_config
     node->told_leader.id = RAFT_NOBODY;
     node->snapshot_delay_us = SNAPSHOT_RETRY_LEAST_US;
     env_timer_init(&node->timer, on_raft_timer);
+    env_timer_init(&node->meeting.timer, raft_meeting_on_timer);
     node->turn_end.run = on_raft_turn_end;
     return node;
 }
@@ -561,6 +569,7 @@ void raft_node_start(struct raft_node *node)
     ASSERT(!node->is_started);
     node->is_started = true;
     raft_contacts_leader(node->contacts, RAFT_NOBODY);
+    if (node->config.meeting) env_timer_set(node->env, &node->meeting.timer, env_now_us(node->env));
     struct raft_event event = raft_node_event(node, RAFT_TICK);
     raft_node_process(node, &event);
 }
@@ -568,6 +577,7 @@ void raft_node_start(struct raft_node *node)
 void raft_node_destroy(struct raft_node *node)
 {
     env_timer_clear(node->env, &node->timer);
+    env_timer_clear(node->env, &node->meeting.timer);
     env_cancel_turn_end(node->env, &node->turn_end);
     raft_peers_destroy(node->peers);
     raft_contacts_destroy(node->contacts);

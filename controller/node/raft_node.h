@@ -24,6 +24,20 @@ struct raft_card {
     bool wants_vote;
     struct uuid formatted_id;
     struct raft_node_voter address, leader; /* port 0: none */
+    bool is_founding;
+    uint32_t meeting_path;
+};
+
+/* For a node whose seeds are the addresses of zookeeper.connect: raft_meeting.c. */
+#define RAFT_MEETING_VOTERS 3 /* further nodes get a vote only from an operator */
+struct raft_meeting {
+    uint32_t place_count;
+    struct raft_node_voter places[VOTERS_MAX]; /* where to listen for each seed; port 0: it is on another machine */
+    uint32_t path;                             /* the checksum of the /path: nodes with another one mean another cluster */
+    const char *inner_host;                    /* where this process reaches its own controller, even if the advertised host is wrong */
+    int64_t listen_ms;                         /* for an existing cluster, before it founds one */
+    bool may_found;
+    bool tolerates_strangers; /* it starts although another cluster answers at a seed */
 };
 
 struct raft_node_config {
@@ -31,15 +45,17 @@ struct raft_node_config {
     const char *directory; /* of the metadata log; created when missing; copied */
     uint32_t voter_count;  /* controller.quorum.voters */
     struct raft_node_voter voters[VOTERS_MAX];
-    const char *seeds;                 /* controller.quorum.bootstrap.servers, in place of the voters; must stay; NULL: none */
-    struct raft_node_voter advertised; /* where other controllers reach this one; port 0: see `voters`, or nowhere */
-    bool only_joins;                   /* founds no cluster, even if it finds itself behind the seeds */
-    bool wants_vote;                   /* controller.quorum.auto.join.enable */
-    uint32_t level;                    /* the highest skiff.version of this build */
-    struct uuid formatted_id;          /* the directory.id in meta.properties, or zero */
-    struct uuid expected_cluster_id;   /* of the records on this node, or zero; an empty directory then joins no other cluster */
-    struct uuid proposed_cluster_id;   /* from `storage format`, or zero: a random one */
-    int64_t heartbeat_ms;              /* 0 in one of these three: its default */
+    const char *seeds;                  /* controller.quorum.bootstrap.servers, in place of the voters; must stay; NULL: none */
+    struct raft_node_voter advertised;  /* where other controllers reach this one; port 0: see `voters`, or nowhere */
+    const struct raft_meeting *meeting; /* must stay; NULL: the seeds are ordinary ones */
+    bool is_founding;                   /* set by raft_meeting.c, for the card */
+    bool only_joins;                    /* founds no cluster, even if it finds itself behind the seeds */
+    bool wants_vote;                    /* controller.quorum.auto.join.enable */
+    uint32_t level;                     /* the highest skiff.version of this build */
+    struct uuid formatted_id;           /* the directory.id in meta.properties, or zero */
+    struct uuid expected_cluster_id;    /* of the records on this node, or zero; an empty directory then joins no other cluster */
+    struct uuid proposed_cluster_id;    /* from `storage format`, or zero: a random one */
+    int64_t heartbeat_ms;               /* 0 in one of these three: its default */
     int64_t election_timeout_ms;
     int64_t fetch_timeout_ms;
     int64_t snapshot_log_bytes; /* the next snapshot is taken after so many committed bytes at the earliest */
@@ -86,6 +102,8 @@ struct raft_node_callbacks {
     void (*cluster)(void *user, struct uuid cluster_id, struct uuid directory_id, int64_t now_us);
     /* Optional. Whether an operator has removed this node from the cluster. Then only an operator gives it a vote. */
     bool (*is_removed)(void *user, int32_t node_id);
+    /* Only with a meeting: takes requests at this address, too. False: it is not free. */
+    bool (*listen)(void *user, const struct raft_node_voter *place);
     /* The disk has failed, or has lost what it confirmed. No callback follows; destroy the node. */
     void (*failed)(void *user, enum err err, const char *reason, int64_t now_us);
 };

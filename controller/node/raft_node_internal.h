@@ -1,6 +1,7 @@
 /* Shared by the files of a Raft node. No other file includes it.
  *
  *   raft_node.c    the loop around raft_step(), messages from the network, what the owner is told
+ *   raft_meeting.c how nodes that share only a zookeeper.connect become one cluster
  *   raft_voters.c  changes of the voters: those that the owner asks for, and those that the leader makes by itself */
 #ifndef SKIFF_CONTROLLER_NODE_RAFT_NODE_INTERNAL_H
 #define SKIFF_CONTROLLER_NODE_RAFT_NODE_INTERNAL_H
@@ -47,11 +48,26 @@ struct raft_node {
         int64_t advice_us;                /* when the next log line names them */
         uint32_t checked_count;           /* of the voters, when the config was last compared with them */
     } voters;
+
+    struct { /* raft_meeting.c */
+        struct env_timer timer;
+        bool has_place[VOTERS_MAX];
+        bool has_heard_cluster;
+        int64_t quiet_ticks; /* at the first address, without a sign of another founder */
+        int64_t knock_us;    /* no knock before this time */
+        enum err failure;    /* of the last knock */
+    } meeting;
 };
 
 /* raft_node.c */
 struct raft_event raft_node_event(struct raft_node *node, enum raft_event_type type);
 void raft_node_process(struct raft_node *node, const struct raft_event *event);
+
+/* raft_meeting.c; only for a node with config.meeting */
+void raft_meeting_on_timer(struct env_timer *timer, int64_t now_us);
+void raft_meeting_on_failure(struct raft_node *node, int32_t node_id, enum err err);
+/* Before Raft gets the message. Returns why the node must end, or NULL. */
+const char *raft_meeting_hear(struct raft_node *node, const struct raft_message *message, const struct raft_card *card);
 
 /* raft_voters.c */
 /* To be called after each tick. */

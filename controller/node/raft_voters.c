@@ -42,13 +42,19 @@ const struct raft_card *raft_node_card(const struct raft_node *node, struct raft
     return raft_addresses_card(node->addresses, member);
 }
 
+/* With zookeeper.connect every node is a controller, and nobody has asked for all of them to vote. */
+static bool has_enough_voters(const struct raft_node *node)
+{
+    return node->config.meeting && raft_membership_now(node->raft)->current.count >= RAFT_MEETING_VOTERS;
+}
+
 /* The controllers that follow this leader and whose node ids have no vote, as many as there is room for among the voters. */
 static struct raft_voters find_aspirants(const struct raft_node *node, bool must_want_vote)
 {
     const struct raft_voters *voters = &raft_membership_now(node->raft)->current;
     struct raft_voters found = {0};
     size_t count = raft_peers_status(node->raft, NULL, 0);
-    if (count <= voters->count) return found;
+    if (count <= voters->count || has_enough_voters(node)) return found;
     struct raft_peer_status *peers = mem_calloc(count, sizeof *peers);
     (void)raft_peers_status(node->raft, peers, count);
     for (size_t i = 0; i < count && voters->count + found.count < VOTERS_MAX; i++) {
@@ -114,7 +120,7 @@ void raft_voters_check_config(struct raft_node *node)
                  "the quorum has %u voters, but the config of this node names only itself. With an empty disk it would found another "
                  "cluster: name all controllers in controller.quorum.bootstrap.servers, or in controller.quorum.voters if that is set",
                  count);
-    if (count == 1 && raft_count_seeds(config->seeds) > 1)
+    if (count == 1 && !config->meeting && raft_count_seeds(config->seeds) > 1)
         log_line(env_logger(node->env), LOG_WARN, "raft",
                  "this node is the only voter, although controller.quorum.bootstrap.servers names others. If they run and `skiff quorum "
                  "status` does not list them, they are clusters of their own");
@@ -131,7 +137,7 @@ void raft_voters_tend(struct raft_node *node)
         return;
     }
     struct raft_voters idle = {0};
-    if (raft_node_address(node, id) && !raft_voters_find(&raft_membership_now(node->raft)->current, id))
+    if (!has_enough_voters(node) && raft_node_address(node, id) && !raft_voters_find(&raft_membership_now(node->raft)->current, id))
         raft_voters_put(&idle, (struct raft_member){.id = id});
     advise_operator(node, &idle, node->config.wants_vote ? "see the log of the active controller" : NULL, now_us);
 }

@@ -286,6 +286,8 @@ struct buf *raft_wire_encode_card(const struct raft_card *card)
     out.level = card->level;
     out.host = pb_lend(card->address.host);
     out.port = card->address.port;
+    out.is_founding = card->is_founding;
+    out.meeting_path = card->meeting_path;
     out.wants_vote = card->wants_vote;
     out.formatted_id = uuid_bytes(&card->formatted_id);
     out.leader_host = pb_lend(card->leader.host);
@@ -383,6 +385,8 @@ static void decode_follow(const Skiff__RaftFollow *in, struct raft_message *mess
 static void decode_card(const Skiff__RaftCard *in, int32_t id, struct raft_card *card)
 {
     card->level = in->level;
+    card->is_founding = in->is_founding;
+    card->meeting_path = in->meeting_path;
     card->wants_vote = in->wants_vote;
     (void)get_uuid(in->formatted_id, &card->formatted_id);
     (void)raft_address_set(&card->address, id, slice_str(in->host), in->port);

@@ -498,6 +498,7 @@ static void dispatch_raft(struct raft *raft, const struct raft_event *event)
     case RAFT_SEND_FAILED: send_failed(raft, event->node_id); break;
     case RAFT_DISK_FULL: raft_election_on_disk_full(raft, event->is_full); break;
     case RAFT_CHANGE: raft->actions->change = raft_change_begin(raft, event->change.voters, event->change.addresses); break;
+    case RAFT_ASK: raft_send_probe(raft, event->node_id); break;
     case RAFT_LISTED: raft_birth_set_listed(raft, event->listed); break;
     }
 }

@@ -232,6 +232,7 @@ enum raft_event_type {
     RAFT_DISK_FULL,          /* is_full true: writes wait for space; false: they become durable again */
     RAFT_CHANGE,             /* the leader shall make these the voters; actions->change says what came of it */
     RAFT_LISTED,             /* the node ids behind all seeds are known: an unborn node takes them for config.listed */
+    RAFT_ASK,                /* a probe shall go to `node_id`, which may be a seed */
 };
 
 struct raft_event {
