@@ -16,8 +16,11 @@ struct bootstrap {
 
 /* clang-format off */
 #define BOOTSTRAP_OPTIONS(to) \
+    BOOTSTRAP_OPTIONS_BUT_BROKER_LIST(to), \
+    {"--broker-list", "HOST:PORT,...", "the old name of --bootstrap-server", .text = &(to)->broker_list}
+/* For tools in which --broker-list names ids. */
+#define BOOTSTRAP_OPTIONS_BUT_BROKER_LIST(to) \
     CLI_OPTION_BOOTSTRAP(&(to)->servers), \
-    {"--broker-list", "HOST:PORT,...", "the old name of --bootstrap-server", .text = &(to)->broker_list}, \
     {"--zookeeper", "HOST:PORT,...", "for old scripts: the cluster with this zookeeper.connect", .text = &(to)->zookeeper}, \
     {"--command-config", "FILE", "client settings, as KEY=VALUE lines", .text = &(to)->config_path}
 #define BOOTSTRAP_OPTION_CONTROLLER(to) \

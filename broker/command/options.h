@@ -25,7 +25,7 @@ enum cli_dialect {
 #define CLI_WORDS_MAX         64
 #define CLI_DEFAULT_BOOTSTRAP "localhost:9092"
 
-/* The values of an option that may be repeated. `at` has room for argc of them. */
+/* The values of an option that may be repeated. `at` has room for argc of them. A flag adds NULL. */
 struct cli_texts {
     const char **at;
     size_t count;
@@ -66,6 +66,7 @@ struct cli_command {
     enum cli_dialect dialect;
     const char *example; /* the help below the options: arguments without the command's name, one call a line */
     const char *verbs;   /* "list drain": what the first word may be. Kafka's dialects insist on one */
+    const char *letters; /* "i--id d--directory": -i stands for --id */
     bool takes_words;    /* Kafka's dialects refuse words other than the verb without this */
     /* Set by cli_parse(). */
     const char *kafka_name;              /* "kafka-topics.sh"; NULL if it was started as `skiff NAME` */

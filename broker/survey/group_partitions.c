@@ -4,8 +4,9 @@
 #include "proto/codec.h"
 #include "proto/errors.h"
 
-#define METADATA_VERSION     9
-#define LIST_OFFSETS_VERSION 6
+#define METADATA_VERSION            9
+#define LIST_OFFSETS_VERSION        6
+#define LIST_OFFSETS_VERSION_NEWEST 11 /* knows the special times below OFFSETS_EARLIEST */
 
 /* Takes the answer of the first node that gives one. */
 static const struct metadata_response *ask_topics(struct client *client, struct metadata_request_topics *topics, size_t count)
@@ -98,7 +99,8 @@ static void ask_leader(struct client *client, struct group_rows *rows, int32_t l
         add_questions(&request, arena, &rows->at[i], end - i, leader, timestamp);
     }
     if (request.topics_count == 0) return;
-    const struct list_offsets_response *response = client_ask(client, leader, API_LIST_OFFSETS, LIST_OFFSETS_VERSION, &request);
+    int16_t version = timestamp < OFFSETS_EARLIEST ? LIST_OFFSETS_VERSION_NEWEST : LIST_OFFSETS_VERSION;
+    const struct list_offsets_response *response = client_ask(client, leader, API_LIST_OFFSETS, version, &request);
     if (response) take_answers(rows, response);
 }
 

@@ -219,12 +219,13 @@ int tool_run(struct tool *tool, int argc, char **argv, bool (*act)(struct tool *
     int status = CLI_OK;
     arena_init(&arena, ARENA_BYTES_MAX);
     tool->arena = &arena;
+    tool->failure_status = CLI_FAILED;
     tool->json.out = stdout;
     for (size_t i = 0; i < tool->command.option_count; i++) {
         struct cli_texts *texts = tool->command.options[i].texts;
         if (texts) texts->at = arena_calloc(&arena, (size_t)argc, sizeof *texts->at);
     }
-    if (cli_parse(&tool->command, argc, argv, &status) && !act(tool)) status = CLI_FAILED;
+    if (cli_parse(&tool->command, argc, argv, &status) && !act(tool)) status = tool->failure_status;
     if (status == CLI_OK && tool->has_changed) await_change_everywhere(tool);
     if (fflush(stdout) != 0 || ferror(stdout)) status = cli_failed(&tool->command, "cannot write the output: %s", strerror(errno));
     if (tool->client) client_destroy(tool->client);

@@ -1,6 +1,6 @@
 /* One run of an admin tool: its options, its way to the cluster, its output.
  *
- * Throughout this room, a function that returns false or NULL has already said why. The tool then ends with status 1. */
+ * Throughout this room, a function that returns false or NULL has already said why. The tool then fails. */
 #ifndef SKIFF_BROKER_TOOLS_TOOL_H
 #define SKIFF_BROKER_TOOLS_TOOL_H
 
@@ -20,9 +20,12 @@ struct tool {
     struct arena *arena;
     struct client *client; /* NULL until the first question, so that bad input is refused without a cluster */
     size_t asked_node;     /* index of the node that answered last */
-    bool has_changed;      /* the cluster's metadata */
+    int failure_status;
+    bool has_changed; /* the cluster's metadata */
 };
-#define TOOL_OPTIONS(tool)       BOOTSTRAP_OPTIONS(&(tool).bootstrap), CLI_OPTION_JSON(&(tool).is_json)
+#define TOOL_OPTIONS(tool) BOOTSTRAP_OPTIONS(&(tool).bootstrap), CLI_OPTION_JSON(&(tool).is_json)
+#define TOOL_OLD_CONFIG_OPTION(name)                                                                                                       \
+    "Option " name " has been deprecated and will be removed in a future version. Use --command-config instead.\n"
 #define TOOL_OPTION_TABLE(table) .options = (table), .option_count = sizeof(table) / sizeof *(table)
 
 /* Parses the arguments, calls `act` and returns the exit status. */
@@ -57,7 +60,7 @@ void tool_put_ids(struct tool *tool, const char *key, struct ids ids);
 void tool_report_failure(const struct tool *tool, const char *format, ...) PRINTF_LIKE(2, 3);
 /* These say what is wrong, and are false. */
 #define TOOL_FAIL(tool, ...)    (tool_report_failure((tool), __VA_ARGS__), false)
-#define TOOL_MISUSED(tool, ...) ((void)cli_misused(&(tool)->command, __VA_ARGS__), false)
+#define TOOL_MISUSED(tool, ...) ((tool)->failure_status = cli_misused(&(tool)->command, __VA_ARGS__), false)
 /* The broker's message, or the usual one for the error. */
 const char *tool_error_text(const struct tool *tool, int16_t error, struct slice message);
 /* Whether `error` is none. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #define METADATA_VERSION 12
+#define LOG_DIRS_VERSION 4
 #define WORD_CHARACTERS  "A-Za-z0-9_"
 
 static int compare_metadata_topics(const void *a, const void *b)
@@ -59,6 +60,13 @@ void topic_lookup_suggest(struct tool *tool, const struct metadata_response *met
     for (int32_t t = 0; t < metadata->topics_count; t++) NAMES_ADD(&all, "%.*s", SLICE_ARG(metadata->topics[t].name));
     const char *nearest = names_nearest(&all, name);
     if (nearest && strcmp(nearest, name) != 0) cli_note(&tool->command, "did you mean %s?", nearest);
+}
+
+const struct describe_log_dirs_response *topic_lookup_log_dirs(struct tool *tool, int32_t broker)
+{
+    struct describe_log_dirs_request request = {.topics_count = -1};
+    const struct describe_log_dirs_response *answer = tool_ask_node(tool, broker, API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION, &request);
+    return answer && tool_check(tool, answer->error_code, SLICE_NULL) ? answer : NULL;
 }
 
 const struct list_partition_reassignments_response *topic_lookup_moves(struct tool *tool)

@@ -15,6 +15,8 @@ const struct metadata_response_partitions *topic_lookup_partition(const struct m
 /* Prints "did you mean", if a topic has a similar name. */
 void topic_lookup_suggest(struct tool *tool, const struct metadata_response *metadata, const char *name);
 
+/* The directories of one broker, with the replicas in them. */
+const struct describe_log_dirs_response *topic_lookup_log_dirs(struct tool *tool, int32_t broker);
 /* The reassignments in progress. */
 const struct list_partition_reassignments_response *topic_lookup_moves(struct tool *tool);
 /* NULL: the partition is not being moved. */

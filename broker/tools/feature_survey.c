@@ -1,10 +1,8 @@
-/* `skiff features`: shows the feature levels of a cluster, and raises them after an upgrade (KIP-584, docs/UPGRADE.md).
- *
- * The command asks every node what it supports, to find the newest levels and to name the nodes that lack them. Whether a level may be
+/* The command asks every node what it supports, to find the newest levels and to name the nodes that lack them. Whether a level may be
  * raised is decided by the active controller alone. */
-#include "broker/cli/cli.h"
+#include "broker/tools/feature_survey.h"
 #include "broker/command/json.h"
-#include "broker/command/options.h"
+#include "broker/command/progress.h"
 #include "broker/command/table.h"
 #include "broker/survey/cluster_view.h"
 #include "gen/kmsg.h"
@@ -44,7 +42,7 @@ static const struct api_versions_response *ask_features(struct client *client, c
     return answer && !answer->error_code ? answer : NULL;
 }
 
-static int16_t level_in_force(const struct api_versions_response *answer, struct slice name)
+int16_t feature_survey_level(const struct api_versions_response *answer, struct slice name)
 {
     for (int32_t i = 0; i < answer->finalized_features_count; i++)
         if (slice_equal(answer->finalized_features[i].name, name)) return answer->finalized_features[i].max_version_level;
@@ -80,7 +78,7 @@ static bool survey_features(struct feature_survey *survey, struct client *client
     for (size_t n = 0; n < survey->view.node_count; n++)
         for (int32_t i = 0; survey->answers[n] && i < survey->answers[n]->supported_features_count; i++)
             note_supported_feature(survey, &survey->answers[n]->supported_features[i]);
-    for (size_t i = 0; i < survey->row_count; i++) survey->rows[i].level = level_in_force(freshest, survey->rows[i].name);
+    for (size_t i = 0; i < survey->row_count; i++) survey->rows[i].level = feature_survey_level(freshest, survey->rows[i].name);
     return true;
 }
 
@@ -179,7 +177,7 @@ static bool send_feature_update(const struct feature_survey *survey, const struc
 static bool has_new_levels(const struct feature_survey *survey, const struct api_versions_response *answer)
 {
     for (size_t i = 0; i < survey->row_count; i++)
-        if (is_to_raise(&survey->rows[i]) && level_in_force(answer, survey->rows[i].name) < survey->rows[i].newest) return false;
+        if (is_to_raise(&survey->rows[i]) && feature_survey_level(answer, survey->rows[i].name) < survey->rows[i].newest) return false;
     return true;
 }
 
@@ -224,37 +222,19 @@ static int upgrade_features(const struct cli_command *command, const struct feat
     return CLI_OK;
 }
 
-int command_features(int argc, char **argv)
+bool feature_survey_run(struct tool *tool)
 {
-    const char *bootstrap = CLI_DEFAULT_BOOTSTRAP, *reason = NULL;
-    bool is_json = false, is_dry_run = false;
-    const struct cli_option options[] = {
-        CLI_OPTION_BOOTSTRAP(&bootstrap),
-        CLI_OPTION_JSON(&is_json),
-        {"--dry-run", NULL, "upgrade: only ask whether the controller would agree", .flag = &is_dry_run},
-    };
-    struct cli_command command = {
-        .name = "features",
-        .usage = "usage: skiff features describe    the levels in force, the newest ones, and the nodes that lack them\n"
-                 "       skiff features upgrade     raise the levels; afterwards no node can go back to an older version\n",
-        .options = options,
-        .option_count = sizeof options / sizeof *options};
     struct feature_survey survey;
-    int status = CLI_OK;
-    if (!cli_parse(&command, argc, argv, &status)) return status;
-    const char *verb = command.word_count == 1 ? command.words[0] : "";
-    bool is_upgrade = strcmp(verb, "upgrade") == 0;
-    if (!is_upgrade && strcmp(verb, "describe") != 0) return cli_misused(&command, "say what to do: describe or upgrade");
-    struct client *client = client_create(bootstrap, TIMEOUT_MS, &reason);
-    if (!client) return cli_failed(&command, "%s", reason);
-    if (!survey_features(&survey, client))
-        status = cli_failed(&command, "%s", client_reason(client));
-    else if (is_upgrade)
-        status = upgrade_features(&command, &survey, is_dry_run, is_json);
-    else if (is_json)
+    tool->bootstrap.timeout_ms = TIMEOUT_MS;
+    if (!tool_connect(tool)) return false;
+    struct progress *progress = progress_begin("asking each node for its features");
+    bool is_surveyed = survey_features(&survey, tool->client);
+    progress_end(progress);
+    if (!is_surveyed) return TOOL_FAIL(tool, "%s", client_reason(tool->client));
+    if (tool_has(tool, "upgrade")) return upgrade_features(&tool->command, &survey, tool_has(tool, "--dry-run"), tool->is_json) == CLI_OK;
+    if (tool->is_json)
         print_features_json(&survey, false);
     else
         print_features(&survey);
-    client_destroy(client);
-    return status;
+    return true;
 }
