@@ -182,6 +182,12 @@ static void renew_client_nodes(struct client *client, struct slice cluster_id, i
     client->nodes = mem_calloc((size_t)count, sizeof *client->nodes);
 }
 
+void client_set_nodes(struct client *client, const struct client_node *nodes, size_t count)
+{
+    renew_client_nodes(client, client->cluster_id, (int32_t)count);
+    for (size_t i = 0; i < count; i++) add_node(client, nodes[i].id, slice_str(nodes[i].host), nodes[i].port);
+}
+
 static bool find_client_controllers(struct client *client, struct client_node *seed)
 {
     struct describe_cluster_request request = {.endpoint_type = CLIENT_CONTROLLERS};

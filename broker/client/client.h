@@ -40,6 +40,8 @@ struct arena *client_arena(struct client *client);
 struct env *client_env(struct client *client);
 /* The brokers of the cluster, or its controllers with the active one first. */
 const struct client_node *client_nodes(const struct client *client, size_t *count);
+/* Replaces them with the ids and addresses of `nodes`, which is an array of the caller. */
+void client_set_nodes(struct client *client, const struct client_node *nodes, size_t count);
 /* Returns the decoded answer, or NULL. `node` is the id of one of client_nodes(). */
 void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request);
 /* The same for any address, on a connection of its own. */
