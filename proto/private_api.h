@@ -28,7 +28,7 @@ enum private_api {
 #define PRIVATE_API_VERSION 0
 /* A client that has this software name in ApiVersions is told the version of the node. */
 #define PRIVATE_SOFTWARE_NAME "skiff-cli"
-/* With this software version it is also told what `skiff doctor` checks. */
+/* With this software version it is also told what `skiff doctor` checks and the dashboard shows. */
 #define PRIVATE_DOCTOR_VERSION "doctor"
 
 static inline bool private_api_is_raft(int32_t key) { return key >= PRIVATE_API_PROBE && key <= PRIVATE_API_RAFT_LAST; }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static void put_usage(struct metrics *metrics)
@@ -33,6 +34,10 @@ void process_count_descriptors(int64_t *used, int64_t *max)
 {
     struct rlimit limit;
     *max = getrlimit(RLIMIT_NOFILE, &limit) == 0 ? (int64_t)limit.rlim_cur : 0;
+    /* Since Linux 6.2 the size of this directory is the count, which spares the walk. */
+    struct stat status;
+    *used = stat("/proc/self/fd", &status) == 0 ? status.st_size : 0;
+    if (*used > 0) return;
     DIR *dir = opendir("/proc/self/fd");
     if (!dir) {
         *used = errno == EMFILE ? *max : 0;

@@ -67,6 +67,12 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     response->skiff_open_files_max = descriptors->max;
     response->skiff_clock_ms = env_wall_ms(env);
 
+    struct replica_activity activity = replica_manager_activity(call->dispatch->replicas);
+    response->skiff_records_in = activity.records_in;
+    response->skiff_bytes_in = activity.bytes_in;
+    response->skiff_bytes_out = activity.bytes_out;
+    response->skiff_flush_us = activity.median_flush_us;
+
     struct replica_dir_info dirs[LOG_DIRS_MAX];
     size_t count = replica_manager_dir_infos(call->dispatch->replicas, dirs);
     response->skiff_full_log_dirs = arena_calloc(&call->arena, count, sizeof *response->skiff_full_log_dirs);

@@ -304,6 +304,8 @@ static void measure_journal(const struct log_dir *dir, struct metrics *metrics)
     metrics_put_one(metrics, METRIC_JOURNAL_REPAIRS, dir->path, (double)journal->repairs);
 }
 
+const struct histogram *disks_flushes(const struct disks *disks) { return &disks->flushes; }
+
 void disks_measure(const struct disks *disks, struct metrics *metrics)
 {
     size_t offline = 0, full = 0;

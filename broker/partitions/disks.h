@@ -105,6 +105,7 @@ bool disks_is_any_online(const struct disks *disks);
 /* Directory number `i` of log.dirs; NULL: there are not so many. */
 const struct log_dir *disks_dir(const struct disks *disks, size_t i);
 void disks_measure(const struct disks *disks, struct metrics *metrics);
+const struct histogram *disks_flushes(const struct disks *disks);
 
 const char *log_dir_path(const struct log_dir *dir);
 struct uuid log_dir_id(const struct log_dir *dir);

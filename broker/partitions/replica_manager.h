@@ -320,6 +320,11 @@ void replica_manager_each(const struct replica_manager *manager,
 struct metrics;
 /* Adds the metrics of traffic, replicas, logs and flushes. Takes O(partitions). */
 void replica_manager_measure(const struct replica_manager *manager, struct metrics *metrics);
+/* A few of those numbers, without a walk over the replicas. */
+struct replica_activity {
+    int64_t records_in, bytes_in, bytes_out, median_flush_us;
+};
+struct replica_activity replica_manager_activity(const struct replica_manager *manager);
 /* idle: replicas that do not yet have the role that metadata gives them. offline: replicas in failed log directories. */
 struct replica_readiness {
     size_t idle_count, offline_count;

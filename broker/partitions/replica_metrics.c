@@ -184,6 +184,15 @@ void replica_manager_measure(const struct replica_manager *m, struct metrics *me
     put_topics(metrics, m);
 }
 
+struct replica_activity replica_manager_activity(const struct replica_manager *m)
+{
+    const struct traffic *traffic = &m->counters.traffic;
+    return (struct replica_activity){.records_in = (int64_t)traffic->messages_in,
+                                     .bytes_in = (int64_t)traffic->bytes_in,
+                                     .bytes_out = (int64_t)traffic->bytes_out,
+                                     .median_flush_us = (int64_t)histogram_quantile_us(disks_flushes(m->disks), 0.5, env_now_us(m->env))};
+}
+
 struct replica_readiness replica_manager_readiness(const struct replica_manager *m)
 {
     struct replica_readiness readiness = {0};
