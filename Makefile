@@ -92,7 +92,7 @@ endif
 # ---- layers: name, folder, what it may include -----------------------------------------------------------------------
 # From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
 LAYERS := common io config proto records net raft metadata cnode log replica coordinator security \
-          settings control partitions groups handlers server admin client command survey tools dump console doctor backup process cli
+          settings control partitions groups handlers server client command survey dashboard admin tools dump console doctor backup process cli
 DIR_common      := common
 DIR_io          := common/io
 DIR_config      := common/config
@@ -112,10 +112,11 @@ DIR_partitions  := broker/partitions
 DIR_groups      := broker/groups
 DIR_handlers    := broker/handlers
 DIR_server      := broker/server
-DIR_admin       := broker/admin
 DIR_client      := broker/client
 DIR_command     := broker/command
 DIR_survey      := broker/survey
+DIR_dashboard   := broker/dashboard
+DIR_admin       := broker/admin
 DIR_tools       := broker/tools
 DIR_dump        := broker/dump
 DIR_console     := broker/console
@@ -142,21 +143,22 @@ SEES_partitions  := $(SEES_control) proto/records broker/log broker/settings bro
 SEES_groups      := $(SEES_partitions) broker/coordinator broker/partitions
 SEES_handlers    := $(SEES_groups) broker/groups broker/security
 SEES_server      := $(SEES_handlers) broker/handlers
-SEES_admin       := common common/config proto/net controller/raft controller/node
 SEES_client      := common common/io proto proto/net
 SEES_command     := common common/config proto broker/client
-SEES_survey      := common common/config proto proto/records controller/metadata broker/client
+SEES_survey      := common common/config proto proto/records controller/metadata broker/client broker/command
+SEES_dashboard   := common common/config proto proto/records controller/metadata broker/client broker/command broker/survey
+SEES_admin       := common common/config proto proto/net controller/raft controller/metadata controller/node broker/dashboard
 SEES_tools       := common common/config proto controller/metadata broker/client broker/command broker/survey
 SEES_dump        := common proto proto/records broker/command
 SEES_console     := $(SEES_command) proto/records broker/command broker/dump
-SEES_doctor      := $(SEES_survey) broker/command broker/survey
+SEES_doctor      := $(SEES_survey) broker/survey
 SEES_backup      := common proto proto/records broker/client
-SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/admin broker/client
-SEES_cli         := common common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/backup broker/process
+SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/dashboard broker/admin broker/client
+SEES_cli         := common common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/backup broker/process
 # Headers that only their own folder sees.
 PRIVATE := *_internal.h batch_check.h disks.h replica_fetcher.h replica_metrics.h
 # Layers that may touch the system; the others are linked into the simulator, too.
-IMPURE := io admin client command survey tools dump console doctor backup process cli
+IMPURE := io dashboard admin client command survey tools dump console doctor backup process cli
 PURE := $(filter-out $(IMPURE),$(LAYERS))
 
 SRC = $(sort $(wildcard $(DIR_$(1))/*.c))
@@ -236,6 +238,8 @@ $(B)/lib$(1).a: $(call OBJ,$(1)) $(if $(filter proto,$(1)),$(GEN_O))
 	$$(Q)$$(AR) rcs $$@ $$^
 endef
 $(foreach l,$(LAYERS),$(eval $(call LAYER_RULES,$(l))))
+# The assembler embeds these, so the compiler's list of dependencies lacks them.
+$(B)/broker/admin/web_files.o: $(wildcard broker/admin/web/*)
 ARCHIVES := $(foreach l,$(LAYERS),$(B)/lib$(l).a)
 PURE_ARCHIVES := $(foreach l,$(PURE),$(B)/lib$(l).a)
 GROUP = -Wl,--start-group $(1) -Wl,--end-group

@@ -3,12 +3,12 @@
 #include "broker/admin/http_library.h"
 #include "broker/admin/http_listen.h"
 #include "broker/admin/process_metrics.h"
+#include "broker/admin/site.h"
 #include "common/assert.h"
 #include "common/mem.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
-#include <time.h>
 
 #define CONNECTIONS_MAX        64 /* Prometheus keeps one open, people a few */
 #define CONNECTIONS_PER_IP_MAX 32
@@ -16,13 +16,7 @@
 #define CONNECTION_TIMEOUT_S   15u
 #define STACK_BYTES            ((size_t)262144)
 
-#define OK          200u
-#define NOT_FOUND   404u
-#define NOT_ALLOWED 405u
-#define UNAVAILABLE 503u
-
 #define TEXT    "text/plain; charset=utf-8"
-#define JSON    "application/json"
 #define METRICS "text/plain; version=0.0.4; charset=utf-8"
 
 struct answer {
@@ -55,17 +49,10 @@ struct admin {
     struct MHD_Daemon *daemon;
     uint16_t port;
     struct gate *gate;
+    struct site *site;
     atomic_bool runs[ADMIN_LOOPS_MAX];
     struct answer answers[PAGE_COUNT]; /* libmicrohttpd's thread */
 };
-
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    int failed = clock_gettime(CLOCK_MONOTONIC, &now);
-    ASSERT(!failed);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 static void say_http(struct answer *answer, unsigned status, const char *type, const char *text)
 {
@@ -126,12 +113,12 @@ static void make_metrics(struct admin *admin, struct answer *answer)
         fill_process_page(admin, &round, &own);
         for (size_t i = 0; i < round.count; i++) pages[count++] = &question_report(round.questions[i])->metrics;
         pages[count++] = &own;
-        answer->status = OK;
+        answer->status = HTTP_OK;
         answer->type = METRICS;
         metrics_write(pages, count, &answer->body);
     } else {
         /* If a part were missing, the node's counters would seem to be gone. */
-        say_http(answer, UNAVAILABLE, TEXT, "a loop of this process does not answer\n");
+        say_http(answer, HTTP_UNAVAILABLE, TEXT, "a loop of this process does not answer\n");
     }
     metrics_deinit(&own);
     round_end(&round);
@@ -143,9 +130,9 @@ static void make_health(struct admin *admin, struct answer *answer)
     struct round round;
     round_begin(admin, &round, false);
     if (!round.is_complete)
-        say_http(answer, UNAVAILABLE, JSON, "{\"status\":\"stuck\",\"reason\":\"a loop of this process does not answer\"}\n");
+        say_http(answer, HTTP_UNAVAILABLE, HTTP_JSON, "{\"status\":\"stuck\",\"reason\":\"a loop of this process does not answer\"}\n");
     else
-        say_http(answer, OK, JSON, round.is_starting ? "{\"status\":\"starting\"}\n" : "{\"status\":\"ok\"}\n");
+        say_http(answer, HTTP_OK, HTTP_JSON, round.is_starting ? "{\"status\":\"starting\"}\n" : "{\"status\":\"ok\"}\n");
     round_end(&round);
 }
 
@@ -155,7 +142,7 @@ static void say_ready(struct answer *answer, const struct round *round, const ch
     char text[REPORT_REASON_MAX + 64] = "{\"status\":\"ready\"";
     /* All reasons are texts of this program, so nothing in them needs an escape. */
     if (reason) (void)snprintf(text, sizeof text, "{\"status\":\"not ready\",\"reason\":\"%s\"", reason);
-    say_http(answer, reason ? UNAVAILABLE : OK, JSON, text);
+    say_http(answer, reason ? HTTP_UNAVAILABLE : HTTP_OK, HTTP_JSON, text);
     for (size_t i = 0; i < round->count; i++) {
         const struct report *report = question_report(round->questions[i]);
         if (!report || writer_size(&report->quorum) == 0) continue;
@@ -165,18 +152,34 @@ static void say_ready(struct answer *answer, const struct round *round, const ch
     writer_bytes(&answer->body, SLICE_LITERAL("}\n"));
 }
 
+/* NULL: the node is ready. */
+static const char *why_not_ready(const struct round *round)
+{
+    if (!round->is_complete) return "a loop of this process does not answer";
+    if (round->is_starting) return "the logs are being recovered";
+    for (size_t i = 0; i < round->count; i++)
+        if (!question_report(round->questions[i])->is_ready) return question_report(round->questions[i])->reason;
+    return NULL;
+}
+
 static void make_ready(struct admin *admin, struct answer *answer)
 {
     struct round round;
-    const char *reason = NULL;
     round_begin(admin, &round, false);
-    if (!round.is_complete)
-        reason = "a loop of this process does not answer";
-    else if (round.is_starting)
-        reason = "the logs are being recovered";
-    for (size_t i = 0; !reason && i < round.count; i++)
-        if (!question_report(round.questions[i])->is_ready) reason = question_report(round.questions[i])->reason;
-    say_ready(answer, &round, reason);
+    say_ready(answer, &round, why_not_ready(&round));
+    round_end(&round);
+}
+
+static void describe_for_site(void *admin, struct page_order *order)
+{
+    struct round round;
+    round_begin(admin, &round, false);
+    const char *reason = why_not_ready(&round);
+    (void)snprintf(order->not_ready, sizeof order->not_ready, "%s", reason ? reason : "");
+    for (size_t i = 0; i < round.count; i++) {
+        const struct report *report = question_report(round.questions[i]);
+        if (report && writer_size(&report->quorum) > 0) order->outlook = report->outlook;
+    }
     round_end(&round);
 }
 
@@ -193,58 +196,49 @@ static enum MHD_Result send_answer(const struct admin *admin, struct MHD_Connect
     if (!response) return MHD_NO;
     (void)http->add_header(response, "Content-Type", answer->type);
     (void)http->add_header(response, "Cache-Control", "no-store");
-    if (answer->status == NOT_ALLOWED) (void)http->add_header(response, "Allow", "GET, HEAD");
     enum MHD_Result result = http->queue_response(connection, answer->status, response);
     http->destroy_response(response);
-    return result;
-}
-
-static enum MHD_Result send_text(const struct admin *admin, struct MHD_Connection *connection, unsigned status, const char *text)
-{
-    struct answer answer = {0};
-    writer_init(&answer.body, 128);
-    say_http(&answer, status, TEXT, text);
-    enum MHD_Result result = send_answer(admin, connection, &answer);
-    writer_deinit(&answer.body);
     return result;
 }
 
 static enum MHD_Result send_page(struct admin *admin, struct MHD_Connection *connection, size_t page)
 {
     struct answer *answer = &admin->answers[page];
-    if (!answer->is_made || now_ms() - answer->made_ms >= ADMIN_FRESH_MS) {
+    if (!answer->is_made || admin_now_ms() - answer->made_ms >= ADMIN_FRESH_MS) {
         writer_deinit(&answer->body);
         writer_init(&answer->body, 256);
         pages[page].make(admin, answer);
-        answer->made_ms = now_ms();
+        answer->made_ms = admin_now_ms();
         answer->is_made = true;
     }
     return send_answer(admin, connection, answer);
 }
 
-/* Called when the head of a request has come. A body is not waited for. */
+/* Called when the head of a request has come. Only the site asks for more calls, by setting *request. */
 static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connection, const char *path, const char *method,
                                        const char *version, const char *upload, size_t *upload_size, void **request)
 {
     struct admin *admin = user;
-    (void)version, (void)upload, (void)request;
+    struct slice body = slice_make(upload, *upload_size);
+    (void)version;
     *upload_size = 0;
-    if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
-        return send_text(admin, connection, NOT_ALLOWED, "only GET and HEAD are served here\n");
-    for (size_t i = 0; i < PAGE_COUNT; i++)
+    if (*request) return site_continue(*request, body);
+    bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
+    for (size_t i = 0; is_get && i < PAGE_COUNT; i++)
         if (strcmp(path, pages[i].path) == 0) return send_page(admin, connection, i);
-    return send_text(admin, connection, NOT_FOUND, "there is /metrics, /health and /ready\n");
+    return site_begin(admin->site, connection, method, path, request);
 }
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
-static enum err start_daemon(struct admin *admin, int socket, char *reason)
+static enum err start_http_daemon(struct admin *admin, int socket, char *reason)
 {
-    unsigned flags = MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC;
-    admin->daemon = admin->library.start_daemon(
-        flags, 0, NULL, NULL, on_http_request, admin, MHD_OPTION_LISTEN_SOCKET, socket, MHD_OPTION_CONNECTION_LIMIT,
-        (unsigned)CONNECTIONS_MAX, MHD_OPTION_PER_IP_CONNECTION_LIMIT, (unsigned)CONNECTIONS_PER_IP_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-        CONNECTION_BYTES, MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S, MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, MHD_OPTION_END);
+    unsigned flags = MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME;
+    admin->daemon = admin->library.start_daemon(flags, 0, NULL, NULL, on_http_request, admin, MHD_OPTION_LISTEN_SOCKET, socket,
+                                                MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX, MHD_OPTION_PER_IP_CONNECTION_LIMIT,
+                                                (unsigned)CONNECTIONS_PER_IP_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
+                                                MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S, MHD_OPTION_THREAD_STACK_SIZE,
+                                                STACK_BYTES, MHD_OPTION_NOTIFY_COMPLETED, site_on_completed, NULL, MHD_OPTION_END);
     if (admin->daemon) return ERR_OK; /* the library owns the socket, also when this fails */
     (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: libmicrohttpd does not start; set it to nothing to go without");
     return ERR_IO;
@@ -259,13 +253,21 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
     admin->options = *options;
     (void)snprintf(admin->version, sizeof admin->version, "%s", options->version);
     admin->gate = gate_create();
+    admin->site = site_create(&(struct site_options){.http = &admin->library,
+                                                     .config = options->config,
+                                                     .listeners = options->listeners,
+                                                     .broker_port = options->broker_port,
+                                                     .describe = describe_for_site,
+                                                     .user = admin});
     enum err err = ERR_NOT_FOUND;
-    if (!http_library_load(&admin->library))
+    if (!admin->site)
+        (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: too many open files: raise the limit");
+    else if (!http_library_load(&admin->library))
         (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener needs %s: install libmicrohttpd12, or set it to nothing",
                        HTTP_LIBRARY_FILE);
     else
         err = http_listen(options->listener, &socket, &admin->port, reason);
-    if (!err) err = start_daemon(admin, socket, reason);
+    if (!err) err = start_http_daemon(admin, socket, reason);
     if (err) {
         admin_close(admin);
         return err;
@@ -286,7 +288,9 @@ void admin_close(struct admin *admin)
 {
     if (!admin) return;
     gate_close(admin->gate);
+    if (admin->site) site_stop(admin->site);
     if (admin->daemon) admin->library.stop_daemon(admin->daemon); /* closes the socket, ends the thread */
+    if (admin->site) site_destroy(admin->site);
     for (size_t i = 0; i < PAGE_COUNT; i++) writer_deinit(&admin->answers[i].body);
     gate_unref(admin->gate);
     mem_free(admin);

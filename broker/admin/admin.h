@@ -1,8 +1,8 @@
-/* HTTP for people and their monitoring: /metrics (Prometheus text), /health, /ready.
+/* HTTP for people and their monitoring: /metrics (Prometheus text), /health, /ready. All other paths are those of site.h.
  *
  *   GET --> libmicrohttpd's thread --question--> broker's loop, controller's loop --> one page of text
  *
- * It only reads. /health is 200 while the loops answer, which a stuck process does not. /ready is 200 if clients can be served, otherwise
+ * /health is 200 while the loops answer, which a stuck process does not. /ready is 200 if clients can be served, otherwise
  * 503 with the reason, as JSON that also names the controllers that do not answer.
  *
  * Requests are served one after the other, and all requests within ADMIN_FRESH_MS get the same answer. So even a client that asks all the
@@ -15,7 +15,7 @@
 #define SKIFF_BROKER_ADMIN_ADMIN_H
 
 #include "broker/admin/question.h"
-#include "common/config/config.h"
+#include "common/config/listeners.h"
 
 #define ADMIN_LOOPS_MAX   2
 #define ADMIN_PATIENCE_MS 3000 /* a healthy loop always answers sooner */
@@ -30,6 +30,9 @@ struct admin_loop {
 struct admin_options {
     const char *listener; /* HOST:PORT */
     const char *version;
+    const struct config *config;
+    const struct listeners *listeners;
+    uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
     int32_t node_id;
     uint32_t series_max;
     struct admin_loop loops[ADMIN_LOOPS_MAX];

@@ -12,12 +12,16 @@ bool http_library_load(struct http_library *library)
 {
     void *file = dlopen(HTTP_LIBRARY_FILE, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
     if (!file) return false;
-    bool is_whole = find_http(file, "MHD_start_daemon", &library->start_daemon) &&
-                    find_http(file, "MHD_stop_daemon", &library->stop_daemon) &&
-                    find_http(file, "MHD_create_response_from_buffer", &library->create_response) &&
-                    find_http(file, "MHD_add_response_header", &library->add_header) &&
-                    find_http(file, "MHD_queue_response", &library->queue_response) &&
-                    find_http(file, "MHD_destroy_response", &library->destroy_response);
+    bool is_whole =
+        find_http(file, "MHD_start_daemon", &library->start_daemon) && find_http(file, "MHD_stop_daemon", &library->stop_daemon) &&
+        find_http(file, "MHD_create_response_from_buffer", &library->create_response) &&
+        find_http(file, "MHD_add_response_header", &library->add_header) &&
+        find_http(file, "MHD_queue_response", &library->queue_response) &&
+        find_http(file, "MHD_destroy_response", &library->destroy_response) &&
+        find_http(file, "MHD_create_response_from_fd", &library->create_file_response) &&
+        find_http(file, "MHD_lookup_connection_value", &library->find_value) &&
+        find_http(file, "MHD_get_connection_values_n", &library->each_value) &&
+        find_http(file, "MHD_suspend_connection", &library->suspend) && find_http(file, "MHD_resume_connection", &library->resume);
     dlclose(file);
     return is_whole;
 }

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #define HTTP_LIBRARY_FILE "libmicrohttpd.so.12"
+#define HTTP_JSON         "application/json"
 
 /* The functions of microhttpd.h without their prefix. */
 struct http_library {
@@ -17,6 +18,11 @@ struct http_library {
     enum MHD_Result (*add_header)(struct MHD_Response *response, const char *name, const char *value);
     enum MHD_Result (*queue_response)(struct MHD_Connection *connection, unsigned status, struct MHD_Response *response);
     void (*destroy_response)(struct MHD_Response *response);
+    struct MHD_Response *(*create_file_response)(size_t size, int fd);
+    const char *(*find_value)(struct MHD_Connection *connection, enum MHD_ValueKind kind, const char *name);
+    int (*each_value)(struct MHD_Connection *connection, enum MHD_ValueKind kind, MHD_KeyValueIteratorN visit, void *user);
+    void (*suspend)(struct MHD_Connection *connection);
+    void (*resume)(struct MHD_Connection *connection);
 };
 
 /* False: the library is not installed, or lacks a function. */

@@ -25,6 +25,14 @@ struct question {
     bool is_given_up; /* the thread that asked has gone: the loop frees the question */
 };
 
+int64_t admin_now_ms(void)
+{
+    struct timespec now;
+    int failed = clock_gettime(CLOCK_MONOTONIC, &now);
+    ASSERT(!failed);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
 /* ---- the gate ------------------------------------------------------------------------------------------------------ */
 
 static void must(int failed) { ASSERT(!failed); }

@@ -7,6 +7,7 @@
 #ifndef SKIFF_BROKER_ADMIN_QUESTION_H
 #define SKIFF_BROKER_ADMIN_QUESTION_H
 
+#include "broker/dashboard/page_order.h"
 #include "common/env.h"
 #include "common/metrics.h"
 #include "common/writer.h"
@@ -19,9 +20,13 @@ struct report {
     bool is_ready;
     char reason[REPORT_REASON_MAX]; /* why it is not ready */
     struct writer quorum;           /* out, unless metrics are wanted: members of a JSON object about the controllers; may be empty */
+    struct page_outlook outlook;    /* out, together with `quorum` */
 };
 /* Runs on the loop. */
 typedef void report_fn(void *user, struct report *report);
+
+/* The monotonic clock, for threads without a loop. */
+int64_t admin_now_ms(void);
 
 struct gate;
 struct gate *gate_create(void);

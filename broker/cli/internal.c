@@ -1,5 +1,6 @@
-/* Tables for the docs, as Markdown, from the lists in the code. */
+/* Tables for the docs, as Markdown, from the lists in the code; and the worker that a node starts for an HTTP request. */
 #include "broker/cli/cli.h"
+#include "broker/dashboard/page_order.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/settings/dynamic_config.h"
 #include "common/config/config.h"
@@ -60,6 +61,7 @@ static void print_metrics_table(void)
 int command_internal(int argc, char **argv)
 {
     const char *what = argc > 1 ? argv[1] : "";
+    if (strcmp(what, PAGE_WORKER_COMMAND) == 0) return page_worker_main();
     if (strcmp(what, "api-table") == 0)
         print_api_table();
     else if (strcmp(what, "config-table") == 0)

@@ -2,15 +2,7 @@
 
 #include "broker/command/json.h"
 #include "broker/command/table.h"
-
-static const char *listed_state(const struct view_node *node)
-{
-    if (!node->is_broker && !node->is_voter) return "unregistered";
-    if (!node->is_up) return "down";
-    if (node->is_broker && node->bytes == VIEW_UNKNOWN) return "unreachable";
-    if (node->is_drained) return node->replicas ? "draining" : "drained";
-    return node->is_cordoned ? "cordoned" : "up";
-}
+#include "broker/survey/node_json.h"
 
 static const char *listed_roles(const struct view_node *node)
 {
@@ -24,7 +16,7 @@ static void put_node_row(struct table *table, const struct cluster_view *view, c
 {
     table_put_number(table, node->id);
     table_put(table, slice_str(listed_roles(node)));
-    table_put(table, slice_str(listed_state(node)));
+    table_put(table, slice_str(view_node_state(node)));
     table_put(table, slice_str(node->id == view->active_controller ? "leader" : node->is_voter ? "voter" : "-"));
     table_put(table, node->host.n ? arena_printf(table->arena, "%.*s:%d", SLICE_ARG(node->host), node->port) : SLICE_LITERAL("-"));
     table_put(table, text_or_dash(node->rack));
@@ -47,26 +39,6 @@ void node_list_print(const struct cluster_view *view)
         (void)printf("No active controller answers: this is what broker %d knew last, and the voters are not known.\n", view->source);
 }
 
-static void put_node_object(struct json *json, const struct view_node *node)
-{
-    json_begin_object(json, NULL);
-    json_put_number(json, "id", node->id);
-    json_begin_array(json, "roles");
-    if (node->is_broker) json_put_text(json, NULL, SLICE_LITERAL("broker"));
-    if (node->is_controller) json_put_text(json, NULL, SLICE_LITERAL("controller"));
-    json_end(json);
-    json_put_text(json, "state", slice_str(listed_state(node)));
-    json_put_text(json, "host", node->host);
-    json_put_known(json, "port", node->port);
-    json_put_text(json, "rack", node->rack);
-    json_put_text(json, "version", node->version);
-    json_put_flag(json, "voter", node->is_voter);
-    json_put_number(json, "replicas", node->replicas);
-    json_put_number(json, "leaders", node->leaders);
-    json_put_known(json, "bytes", node->bytes);
-    json_end(json);
-}
-
 void node_list_print_json(const struct cluster_view *view)
 {
     struct json json = {.out = stdout};
@@ -76,7 +48,11 @@ void node_list_print_json(const struct cluster_view *view)
     json_put_number(&json, "under_replicated_partitions", view->under_replicated);
     json_put_number(&json, "offline_partitions", view->offline);
     json_begin_array(&json, "nodes");
-    for (size_t i = 0; i < view->node_count; i++) put_node_object(&json, &view->nodes[i]);
+    for (size_t i = 0; i < view->node_count; i++) {
+        json_begin_object(&json, NULL);
+        view_put_node(&json, &view->nodes[i]);
+        json_end(&json);
+    }
     json_end(&json);
     json_end(&json);
 }

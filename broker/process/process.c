@@ -11,6 +11,7 @@
  * Raft, and the process ends. A second signal ends it at once. */
 #include "broker/process/process.h"
 #include "broker/admin/admin.h"
+#include "broker/admin/outlook.h"
 #include "broker/admin/process_metrics.h"
 #include "broker/admin/quorum_json.h"
 #include "broker/client/local_brokers.h"
@@ -363,6 +364,7 @@ static void report_controller(void *user, struct report *report)
         controller_node_measure(process->controller, &report->metrics);
     else
         quorum_describe(controller_node_raft(process->controller), &report->quorum);
+    if (!report->wants_metrics) outlook_describe(process->controller, &report->outlook);
     report->is_ready = controller_node_is_ready(process->controller, report->reason) || process->is_broker;
 }
 
@@ -373,15 +375,18 @@ static int open_admin(struct process *process)
     if (!listener || !*listener) return 0;
     struct admin_options options = {.listener = listener,
                                     .version = SKIFF_VERSION,
+                                    .config = &process->config,
+                                    .listeners = &process->listeners,
                                     .node_id = config_node_id(&process->config),
                                     .series_max = (uint32_t)config_number(&process->config, CONFIG_ADMIN_METRICS_SERIES_MAX),
                                     .loops = {[MAIN_LOOP] = {io_env(process->main_io), report_main, process},
                                               [CONTROLLER_LOOP] = {io_env(process->controller_io), report_controller, process}},
                                     .loop_count = LOOP_COUNT};
+    if (process->is_broker) options.broker_port = broker_node_port(process->broker, process->listeners.inter_broker);
     if (admin_open(&options, &process->admin, reason)) return fail_process(reason);
     const char *port = strrchr(listener, ':');
-    log_line(&process->logger, LOG_INFO, "admin", "HTTP on %.*s:%u: /metrics, /health, /ready", (int)(port - listener), listener,
-             admin_port(process->admin));
+    log_line(&process->logger, LOG_INFO, "admin", "HTTP on %.*s:%u: the dashboard, /metrics, /health, /ready", (int)(port - listener),
+             listener, admin_port(process->admin));
     return 0;
 }
 

@@ -93,7 +93,7 @@ static void add_view_voters(struct cluster_view *view, const struct describe_quo
     }
 }
 
-static void load_view_quorum(struct cluster_view *view)
+void view_load_quorum(struct cluster_view *view)
 {
     struct describe_quorum_request_partitions partition = {.partition_index = 0};
     struct describe_quorum_request_topics topic = {
@@ -145,6 +145,7 @@ static bool load_view_partitions(struct cluster_view *view)
                 (struct view_partition){.topic = response->topics[t].name,
                                         .index = told->partition_index,
                                         .leader = told->leader_id,
+                                        .is_internal = response->topics[t].is_internal,
                                         .replicas = {told->replica_nodes, (uint32_t)told->replica_nodes_count},
                                         .isr = {told->isr_nodes, (uint32_t)told->isr_nodes_count},
                                         .sizes = arena_calloc(arena, (size_t)told->replica_nodes_count, sizeof(int64_t))};
@@ -185,16 +186,23 @@ static bool load_view_assignments(struct cluster_view *view)
     return true;
 }
 
+bool view_is_under_replicated(const struct view_partition *partition)
+{
+    for (uint32_t i = 0; i < partition->replicas.count; i++) {
+        int32_t id = partition->replicas.ids[i];
+        if (!node_ids_contain(partition->isr, id) && !node_ids_contain(partition->adding, id)) return true;
+    }
+    return false;
+}
+
 static void count_view_partition(struct cluster_view *view, const struct view_partition *partition)
 {
-    bool lacks_replica = false;
     for (uint32_t i = 0; i < partition->replicas.count; i++) {
         struct view_node *node = find_or_add_view_node(view, partition->replicas.ids[i]);
         node->replicas++;
         node->leaders += node->id == partition->leader;
-        lacks_replica |= !node_ids_contain(partition->isr, node->id) && !node_ids_contain(partition->adding, node->id);
     }
-    view->under_replicated += lacks_replica;
+    view->under_replicated += view_is_under_replicated(partition);
     view->offline += partition->leader == NO_LEADER;
 }
 
@@ -223,6 +231,7 @@ static void load_view_sizes(struct cluster_view *view, struct view_node *node)
     const struct describe_log_dirs_response *response =
         client_ask(view->client, node->id, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &request);
     if (!response || response->error_code) return;
+    node->log_dirs = response;
     node->bytes = 0;
     node->free_bytes = plan_free_bytes(response);
     node->is_cordoned = true;
@@ -322,7 +331,7 @@ void view_load_versions(struct cluster_view *view)
 
 /* ---- the whole ------------------------------------------------------------------------------------------------------- */
 
-bool view_load(struct cluster_view *view, struct client *client)
+bool view_load_without_quorum(struct cluster_view *view, struct client *client)
 {
     size_t count = 0;
     const struct client_node *brokers = client_nodes(client, &count);
@@ -336,6 +345,12 @@ bool view_load(struct cluster_view *view, struct client *client)
     for (size_t i = 0; i < view->partition_count; i++) count_view_partition(view, &view->partitions[i]);
     for (size_t i = 0; i < view->node_count; i++)
         if (view->nodes[i].is_up) load_view_sizes(view, &view->nodes[i]);
-    load_view_quorum(view);
+    return true;
+}
+
+bool view_load(struct cluster_view *view, struct client *client)
+{
+    if (!view_load_without_quorum(view, client)) return false;
+    view_load_quorum(view);
     return true;
 }

@@ -5,6 +5,7 @@
 
 #include "broker/client/client.h"
 #include "controller/metadata/image.h"
+#include "gen/kmsg.h"
 
 #define VIEW_UNKNOWN (-1)
 /* The only release that does not tell its version. */
@@ -23,12 +24,14 @@ struct view_node {
     int32_t port;
     struct uuid voter_directory;
     int64_t replicas, leaders;
-    int64_t bytes, free_bytes; /* VIEW_UNKNOWN: it has not answered */
+    int64_t bytes, free_bytes;                         /* VIEW_UNKNOWN: it has not answered */
+    const struct describe_log_dirs_response *log_dirs; /* its answer, or NULL */
 };
 
 struct view_partition {
     struct slice topic;
     int32_t index, leader;
+    bool is_internal;
     int32_t min_isr; /* 0 before view_load_min_isr() */
     struct node_ids replicas, isr, adding, removing;
     int64_t *sizes; /* of the log of each replica; 0 if its broker has not answered */
@@ -49,6 +52,9 @@ struct cluster_view {
 
 /* Returns false if no broker describes the cluster: client_reason() says why. */
 NODISCARD bool view_load(struct cluster_view *view, struct client *client);
+/* The two halves of view_load(). Without an active controller the second one waits for the client's timeout. */
+NODISCARD bool view_load_without_quorum(struct cluster_view *view, struct client *client);
+void view_load_quorum(struct cluster_view *view);
 /* Asks each running node for its version and its roles. */
 void view_load_versions(struct cluster_view *view);
 /* Null if the node is not Skiff's. */
@@ -58,6 +64,7 @@ struct slice view_version_of(const struct api_versions_response *response);
 NODISCARD bool view_load_min_isr(struct cluster_view *view);
 /* NULL: there is no such node. */
 struct view_node *view_node(const struct cluster_view *view, int32_t id);
+bool view_is_under_replicated(const struct view_partition *partition);
 /* The size of the partition's log on that broker; 0 if it has none. */
 int64_t view_replica_bytes(const struct view_partition *partition, int32_t broker_id);
 

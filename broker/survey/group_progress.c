@@ -33,21 +33,29 @@ static int64_t timestamp_at(struct slice records, int64_t offset)
     return timestamp;
 }
 
-int64_t group_ask_lag_ms(struct client *client, const struct group_row *row)
+int16_t group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes, struct slice *batches)
 {
     struct fetch_request_topics topic = {.topic = row->topic, .partitions_count = 1};
     struct fetch_request request;
     codec_set_defaults(KMSG_FETCH_REQUEST, &request);
     topic.partitions = CODEC_NEW(client_arena(client), fetch_request_partitions, 1);
     topic.partitions->partition = row->partition;
-    topic.partitions->fetch_offset = row->committed;
-    topic.partitions->partition_max_bytes = 1; /* one batch */
-    request.max_bytes = 1;
+    topic.partitions->fetch_offset = offset;
+    topic.partitions->partition_max_bytes = bytes;
+    request.max_bytes = bytes;
     request.topics = &topic;
     request.topics_count = 1;
     const struct fetch_response *response = client_ask(client, row->leader, API_FETCH, FETCH_VERSION, &request);
-    if (!response || response->responses_count != 1 || response->responses[0].partitions_count != 1) return ROW_UNKNOWN;
-    int64_t timestamp = timestamp_at(response->responses[0].partitions[0].records, row->committed);
+    if (!response || response->responses_count != 1 || response->responses[0].partitions_count != 1) return KAFKA_REQUEST_TIMED_OUT;
+    *batches = response->responses[0].partitions[0].records;
+    return response->responses[0].partitions[0].error_code;
+}
+
+int64_t group_ask_lag_ms(struct client *client, const struct group_row *row)
+{
+    struct slice batch = SLICE_NULL;
+    if (group_fetch_batches(client, row, row->committed, 1, &batch)) return ROW_UNKNOWN;
+    int64_t timestamp = timestamp_at(batch, row->committed);
     int64_t now_ms = env_wall_ms(client_env(client));
-    return timestamp == ROW_UNKNOWN ? ROW_UNKNOWN : now_ms > timestamp ? now_ms - timestamp : 0;
+    return timestamp < 0 ? ROW_UNKNOWN : now_ms > timestamp ? now_ms - timestamp : 0;
 }

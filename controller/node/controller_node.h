@@ -54,7 +54,7 @@ void controller_node_measure(const struct controller_node *node, struct metrics 
 /* True if the quorum has a leader that this node knows. Otherwise `reason` says in words why not. */
 #define CONTROLLER_REASON_MAX 160
 bool controller_node_is_ready(const struct controller_node *node, char reason[static CONTROLLER_REASON_MAX]);
-/* For tests and the simulator's checkers. */
+/* For HTTP, tests and the simulator's checkers. */
 const struct image *controller_node_image(const struct controller_node *node);
 struct raft_node *controller_node_raft(struct controller_node *node);
 
