@@ -23,6 +23,7 @@ static const char USAGE[] =
 struct stopped_node {
     struct stopped_node *next; /* by node id */
     int pid, fd;
+    bool is_halted;
     struct node_status status;
 };
 
@@ -113,6 +114,27 @@ static int await_end_of_node(const struct cli_command *command, struct kafka_tre
     return CLI_OK;
 }
 
+/* Whether all brokers of this node's cluster are to stop, and have their controllers with them. */
+static bool is_of_ending_cluster(const struct stop_order *order, const struct node_status *status)
+{
+    uint32_t count = 0;
+    for (const struct stopped_node *node = order->nodes; node; node = node->next)
+        count +=
+            node->status.phase == NODE_SERVING && node->status.is_controller && strcmp(node->status.cluster_id, status->cluster_id) == 0;
+    return status->phase == NODE_SERVING && status->broker_count > 1 && count >= status->broker_count;
+}
+
+static void halt_ending_clusters(struct stop_order *order)
+{
+    int left_ms = NODE_HALT_MS / 2;
+    for (struct stopped_node *node = order->nodes; node; node = node->next)
+        node->is_halted = is_of_ending_cluster(order, &node->status) && kill(node->pid, NODE_HALT_SIGNAL) == 0;
+    for (struct stopped_node *node = order->nodes; node; node = node->next)
+        while (node->is_halted && node_status_read(node->fd, node->pid, &node->status) && node->status.phase == NODE_SERVING &&
+               left_ms-- > 0)
+            (void)usleep(1000);
+}
+
 /* Brokers need a quorum to stop in order. So they all stop at once, and before the nodes that are only controllers. */
 static int stop_nodes_of_kind(const struct cli_command *command, struct stop_order *order, bool is_broker)
 {
@@ -135,6 +157,7 @@ static int stop_as_ordered(const struct cli_command *command, struct stop_order 
         return cli_failed(command, "no such node of this user runs %s %s", *order->config ? "with" : "that server-start has started from",
                           *order->config ? order->config : order->tree.folder);
     }
+    halt_ending_clusters(order);
     int status = stop_nodes_of_kind(command, order, true);
     return status | stop_nodes_of_kind(command, order, false);
 }

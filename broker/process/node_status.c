@@ -35,6 +35,7 @@ bool node_status_read(int fd, int pid, struct node_status *status)
 {
     if (fd < 0 || pread(fd, status, sizeof *status, 0) != sizeof *status) return false;
     status->config[sizeof status->config - 1] = status->tree[sizeof status->tree - 1] = '\0';
+    status->cluster_id[sizeof status->cluster_id - 1] = '\0';
     return status->pid == pid;
 }
 

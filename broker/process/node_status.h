@@ -6,17 +6,26 @@
 #define SKIFF_BROKER_PROCESS_NODE_STATUS_H
 
 #include "common/limits.h"
+#include "common/uuid.h"
 
+#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-enum node_phase { NODE_RECOVERING, NODE_WAITING, NODE_SERVING, NODE_STOPPING, NODE_STOPPED, NODE_FAILED };
+/* For the stop of a whole cluster, before SIGTERM: the controller decides nothing any more, and the phase becomes NODE_HALTED. Otherwise
+ * the node that stops last would be the only one in sync, and the next start could not do without it. */
+#define NODE_HALT_SIGNAL SIGUSR1
+#define NODE_HALT_MS     5000 /* then it stops without SIGTERM */
+
+enum node_phase { NODE_RECOVERING, NODE_WAITING, NODE_SERVING, NODE_HALTED, NODE_STOPPING, NODE_STOPPED, NODE_FAILED };
 
 /* Other versions of Skiff read this: add members only at the end. */
 struct node_status {
     int32_t pid, node_id;
     enum node_phase phase;
     uint32_t led_count, moved_count; /* partitions that it led when it began to stop, and those of them that others lead now */
+    uint32_t broker_count;           /* of its cluster, without fenced ones */
+    char cluster_id[UUID_TEXT_SIZE];
     bool is_broker, is_controller;
     char config[PATH_BYTES_MAX]; /* without links; "": none */
     char tree[PATH_BYTES_MAX];   /* the folder above bin/ if `skiff server-start` has started the node, otherwise "" */

@@ -80,6 +80,8 @@ struct process {
     bool is_controller, is_broker; /* process.roles */
     bool has_controller_thread;
     bool is_stopping;
+    bool is_halted; /* by NODE_HALT_SIGNAL */
+    struct env_timer halt_end;
     int status;
     struct env_message resign;  /* main thread -> controller thread */
     struct env_timer resigning; /* controller thread */
@@ -126,6 +128,18 @@ static void on_warning(void *user, const char *line)
 static void tell_phase(struct process *process, enum node_phase phase)
 {
     process->told.phase = phase;
+    node_status_write(process->told_fd, &process->told);
+}
+
+static void tell_broker_count(struct process *process)
+{
+    const struct image *image = broker_node_image(process->broker);
+    const struct image_broker *broker = NULL;
+    uint32_t count = 0;
+    for (uint32_t at = 0; (broker = image_next_broker(image, &at));) count += !broker->fenced;
+    if (count == process->told.broker_count) return;
+    process->told.broker_count = count;
+    (void)snprintf(process->told.cluster_id, sizeof process->told.cluster_id, "%s", image->cluster_id);
     node_status_write(process->told_fd, &process->told);
 }
 
@@ -176,6 +190,7 @@ static void on_update(struct env_message *message, int64_t now_us)
     if (update->type == METADATA_UPDATE_LEADER && update->port == 0) update->port = process->controller_port;
     update->receiver = process->broker;
     broker_node_on_update(message, now_us);
+    tell_broker_count(process);
 }
 
 static void end_process(struct process *process, int status)
@@ -420,7 +435,7 @@ static void on_resign(struct env_message *message, int64_t now_us)
 
 static void resign(struct process *process)
 {
-    if (!process->is_controller) {
+    if (!process->is_controller || process->is_halted) {
         io_stop(process->main_io);
         return;
     }
@@ -449,7 +464,7 @@ static void stop_process(struct process *process, const char *remark)
         return;
     }
     process->led = leaderships_note(broker_node_image(process->broker), config_node_id(&process->config));
-    broker_node_stop(process->broker, CONTROLLED_SHUTDOWN_MS, on_broker_stopped, process);
+    broker_node_stop(process->broker, process->is_halted ? 0 : CONTROLLED_SHUTDOWN_MS, on_broker_stopped, process);
 }
 
 static void on_process_signal(void *user, int signal_number)
@@ -469,12 +484,33 @@ static void on_parent_gone(void *user, int signal_number)
     if (!process->is_stopping) stop_process(process, "the parent process has ended (--exit-with-parent)");
 }
 
+static void on_halt_end(struct env_timer *timer, int64_t now_us)
+{
+    struct process *process = CONTAINER_OF(timer, struct process, halt_end);
+    (void)now_us;
+    if (!process->is_stopping) stop_process(process, "no SIGTERM has followed the SIGUSR1 that halted the controller");
+}
+
+static void on_halt_signal(void *user, int signal_number)
+{
+    struct process *process = user;
+    struct env *env = io_env(process->main_io);
+    (void)signal_number;
+    if (process->is_stopping || process->is_halted) return;
+    process->is_halted = true;
+    io_stop(process->controller_io);
+    env_timer_init(&process->halt_end, on_halt_end);
+    env_timer_set(env, &process->halt_end, env_now_us(env) + (int64_t)NODE_HALT_MS * 1000);
+    tell_phase(process, NODE_HALTED);
+}
+
 /* SIGHUP comes when the terminal of a node is closed. nohup makes a process ignore it, and then it stays ignored. */
 static void watch_signals(struct process *process)
 {
     struct sigaction hangup;
     io_on_signal(process->main_io, SIGTERM, on_process_signal, process);
     io_on_signal(process->main_io, SIGINT, on_process_signal, process);
+    io_on_signal(process->main_io, NODE_HALT_SIGNAL, on_halt_signal, process);
     if (process->options.exits_with_parent) io_on_signal(process->main_io, PARENT_GONE_SIGNAL, on_parent_gone, process);
     if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
         io_on_signal(process->main_io, SIGHUP, on_process_signal, process);
@@ -517,6 +553,7 @@ static int run_process(struct process *process)
     admin_runs(process, MAIN_LOOP);
     tell_phase(process, process->is_broker ? NODE_WAITING : NODE_SERVING);
     io_run(process->main_io);
+    if (process->is_halted) env_timer_clear(io_env(process->main_io), &process->halt_end);
     tell_phase(process, process->status ? NODE_FAILED : NODE_STOPPED);
     return process->status;
 }

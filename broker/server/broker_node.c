@@ -409,7 +409,7 @@ void broker_node_stop(struct broker_node *node, int64_t timeout_ms, void (*stopp
     node->stopped_user = user;
     if (node->state == BROKER_STOPPED) return;
     node->state = BROKER_LEAVING;
-    if (was_running && config_flag(node->config, CONFIG_CONTROLLED_SHUTDOWN_ENABLE))
+    if (was_running && timeout_ms > 0 && config_flag(node->config, CONFIG_CONTROLLED_SHUTDOWN_ENABLE))
         controller_channel_shut_down(node->controller, timeout_ms, on_moved, node);
     else
         on_moved(node, true);

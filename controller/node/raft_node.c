@@ -348,6 +348,8 @@ static void take_raft_message(struct raft_node *node, const struct raft_message 
     event.now_us = env_now_us(node->env); /* the meeting may have taken a step */
     event.message = message;
     raft_node_process(node, &event);
+    /* Scripts kill the founder as soon as the third node serves, so the votes cannot wait for the next tick. */
+    if (node->config.meeting && message->type == RAFT_FOLLOW) raft_voters_tend(node);
     /* Only voters exchange heartbeats. If this node is removed later, it does not ask for a vote again before its next start. */
     bool is_heartbeat = message->type == RAFT_HEARTBEAT || message->type == RAFT_HEARTBEAT_ANSWER;
     if (is_heartbeat && raft_is_voter(node->raft) && raft_membership_is_settled(node->raft)) node->config.wants_vote = false;

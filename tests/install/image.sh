@@ -38,6 +38,8 @@ check "it takes records" produce 127.0.0.1:9092
 check "SIGTERM reaches the node" stop_node
 start "it starts again, with HTTP" KAFKA_ADMIN_HTTP_LISTENER=127.0.0.1:9644 /etc/kafka/docker/run
 check "with its records" has_records 127.0.0.1:9092
+is_read_inside() (enter /opt/kafka/bin/kafka-console-consumer.sh --bootstrap-server localhost:9092 --include '.*' --from-beginning --max-messages 1)
+check "which the console consumer of the image reads" is_read_inside
 is_ready() (enter wget -q -O - http://127.0.0.1:9644/ready)
 check "a health check can ask /ready" await 60 is_ready
 stop_node

@@ -13,6 +13,10 @@ same "so has the SysV script" 2 "$(grep -cE '^(program|config)=/opt/skiff/' "$pr
 config=$prefix/etc/skiff/server.properties
 check "the config is good" "$prefix/bin/skiff" server --check-config "$config" --override "log.dirs=$work/data"
 
+check "PREFIX is laid out as Kafka's download" "$prefix/bin/kafka-storage.sh" info -c "$prefix/config/kraft/server.properties"
+sample=$prefix/config/server.properties
+echo num.partitions=5 >>"$sample"
+
 start_node env -i "$prefix/bin/skiff"
 check "the installed program takes records" produce "$address"
 echo num.partitions=3 >>"$config"
@@ -21,7 +25,11 @@ check "which still has its records" has_records "$address"
 check "a changed config stays" grep -x num.partitions=3 "$config"
 stop_node
 check "make uninstall" staged uninstall
-same "leaves only the config" "$config" "$(find "$destination" -type f)"
+check "a changed sample has stayed" grep -x num.partitions=5 "$sample"
+same "and besides it only the config" "$config" "$(find "$destination" ! -type d ! -path "$sample")"
+must "make install with a shared PREFIX" staged install PREFIX=/usr
+same "adds one name to the PATH" skiff "$(ls "$destination/usr/bin")"
+check "and has Kafka's names in lib/skiff" "$destination/usr/lib/skiff/bin/kafka-storage" random-uuid
 matches "a relative PREFIX is refused" 'give absolute paths' "$(staged install PREFIX=here 2>&1)"
 
 # shellcheck disable=SC2016 # a variable of make

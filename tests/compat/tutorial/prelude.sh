@@ -45,3 +45,18 @@ legacy_kill() { # N...
     while [[ -e /proc/$pid ]]; do sleep 0.01; done
   done
 }
+# The ids of the voters, as the broker at this address knows them: "0 1 2".
+voters() { bin/skiff quorum status --bootstrap-server "${1:-localhost:9092}" | awk '$2 == "leader" || $2 == "voter" { print $1 }' | xargs; }
+# How many partitions of a topic have three replicas in sync.
+in_sync() { bin/kafka-topics.sh --describe --zookeeper localhost:2181 --topic "$1" 2>/dev/null | grep -cE 'Isr: [0-9],[0-9],[0-9]'; }
+
+# Further machines with the addresses 192.168.7.N, in a network with this one. `on N COMMAND...` runs there.
+add_machines() { # N...
+  local n
+  mount -t tmpfs none /run && ip link add lan up type bridge && ip address add 192.168.7.1/24 dev lan || return
+  for n; do
+    ip netns add "m$n" && ip link add "m$n" up master lan type veth peer eth0 netns "m$n" || return
+    printf '%s\n' "address add 192.168.7.$n/24 dev eth0" 'link set eth0 up' 'link set lo up' | on "$n" ip -batch - || return
+  done
+}
+on() { nsenter "--net=/run/netns/m$1" "${@:2}"; }

@@ -108,6 +108,9 @@ def why_missing(need):
             return setup.stdout.strip()
         setup.check_returncode()
         return ""
+    if need == "released":
+        script = 'root=$0 && . "$root/tests/released/lib.sh" && build_released e05a83b || echo "$why_not"'
+        return subprocess.check_output(["bash", "-c", script, ROOT], text=True).strip()
     if need == "root":
         return "it needs root" if os.geteuid() else ""
     if need == "namespaces":

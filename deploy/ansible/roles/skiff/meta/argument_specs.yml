@@ -25,7 +25,7 @@ argument_specs:
         options: &listener
           name: {description: The name of the listener., type: str, required: true}
           bind: {description: "ADDRESS:PORT, or :PORT for all addresses.", type: str, required: true}
-          advertise: {description: "HOST:PORT to connect to. By default skiff_host and the port of bind.", type: str}
+          advertise: {description: "HOST:PORT to connect to, or auto for the address in the own network. By default skiff_host and the port of bind.", type: str}
       skiff_controller_listener:
         description: The listener of a controller.
         type: dict

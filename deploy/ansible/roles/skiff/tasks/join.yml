@@ -25,7 +25,8 @@
           The cluster already has a node {{ skiff_node_id }}. Choose another id, or take its place with replace-node.yml.
           {% elif skiff_joining == 'replace' and not skiff_member %}
           The cluster has no node {{ skiff_node_id }} to replace. Give the host the id of the lost node, or run add-node.yml.
-          {% elif skiff_member.get('voter') and skiff_member.host and skiff_self.address.rsplit(':', 1)[0].strip('[]') != skiff_member.host %}
+          {% elif skiff_member.get('voter') and skiff_member.host and not skiff_self.listeners[0].is_auto
+               and skiff_self.address.rsplit(':', 1)[0].strip('[]') != skiff_member.host %}
           The other nodes know controller {{ skiff_node_id }} as {{ skiff_member.host }}. Give the new host that name or address.
           Or give it a new id and run add-node.yml, then drain.yml for the lost host.
           {% endif %}

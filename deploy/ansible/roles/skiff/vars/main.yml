@@ -24,6 +24,8 @@ skiff_libraries:
   libz.so.1: zlib1g
   libsnappy.so.1: libsnappy1v5
   libprotobuf-c.so.1: libprotobuf-c1
+  libjansson.so.4: libjansson4
+  librdkafka.so.1: librdkafka1
   libmicrohttpd.so.12: libmicrohttpd12
 
 # Settings that the role writes from its own variables.
