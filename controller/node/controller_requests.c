@@ -143,6 +143,10 @@ static bool hold_registration(struct controller_node *node, struct request *requ
     const struct image_broker *before = image_broker_get(&node->image, message->broker_id);
     int64_t now_us = env_now_us(node->env);
     bool is_same = before && slice_equal(pb_slice(message->incarnation_id), slice_make(before->incarnation.bytes, 16));
+    if (before && !before->fenced && request->connection && sessions_must_leave_later(node, before->id, now_us)) {
+        hold_request(node, request, now_us - request->received_us + EVIDENCE_WAIT_US);
+        return true;
+    }
     if (!before || is_same || !heartbeats_is_undecided(&node->heartbeats, before, now_us)) return false;
     int64_t waited_us = now_us - request->received_us;
     if (waited_us >= EVIDENCE_WAIT_US || is_predecessor_gone(node, before, message, waited_us)) return false;

@@ -10,6 +10,7 @@
 #define UPDATE_AGAIN_US  5000    /* what is due is under way: a fence waits for its locks */
 #define TICK_US          1000000 /* often enough to see that this process stood still ... */
 #define STALL_US         500000  /* ... for so long that brokers could not be heard */
+#define RUNNING_US       1000000 /* a voter that has answered Raft since then runs */
 #define BALANCE_DELAY_US 2000000 /* a node that is back joins its ISRs one after the other: move its leaderships together */
 #define BALANCE_BATCH    1000    /* leaderships moved at a time */
 
@@ -65,11 +66,35 @@ static bool is_under_way(const struct controller_node *node, const struct operat
     return false;
 }
 
+static bool is_running_voter(const struct controller_node *node, int32_t id, int64_t now_us)
+{
+    size_t count = raft_node_peers_status(node->raft, NULL, 0);
+    struct raft_peer_status *peers = mem_calloc(count, sizeof *peers);
+    bool is_running = id == node->config.raft.node_id;
+    (void)raft_node_peers_status(node->raft, peers, count);
+    for (size_t i = 0; i < count; i++)
+        is_running |= peers[i].member.id == id && peers[i].is_voter && peers[i].last_contact_us > now_us - RUNNING_US;
+    mem_free(peers);
+    return is_running;
+}
+
+/* After a restart of the whole cluster the old processes leave the ISRs one by one. With min.insync.replicas=1, as in the configs that have
+ * a zookeeper.connect, only the last one may lead again. So that must not be a node that has stayed down. Any order is safe. The wait ends
+ * with the other broker's session at the latest. */
+bool sessions_must_leave_later(const struct controller_node *node, int32_t broker_id, int64_t now_us)
+{
+    const struct image_broker *other = NULL;
+    if (!node->config.raft.meeting || !is_running_voter(node, broker_id, now_us)) return false;
+    for (uint32_t at = 0; (other = image_next_broker(&node->image, &at));)
+        if (!other->fenced && !heartbeats_is_connected(&node->heartbeats, other) && !is_running_voter(node, other->id, now_us)) return true;
+    return false;
+}
+
 static void fence_lost(struct controller_node *node, int64_t now_us)
 {
     uint32_t at = 0;
     for (int32_t id; (id = heartbeats_next_lost(&node->heartbeats, &node->image, &at, now_us)) != NO_BROKER;) {
-        if (is_under_way(node, &FENCE, id)) continue;
+        if (is_under_way(node, &FENCE, id) || sessions_must_leave_later(node, id, now_us)) continue;
         struct operation *operation = operation_create(node, &FENCE, NULL, SIZE_MAX);
         operation->broker_id = id;
         operation_submit(operation);
