@@ -47,6 +47,7 @@ put_tree() {
   rm "$model/bin/skiff"
   for file in "$model"/bin/*; do
     if [[ -L $file ]]; then put_link "$(readlink "$file")" "$tree/bin/${file##*/}"; else put 755 "$file" "$tree/bin/${file##*/}"; fi
+    [[ $file != *.sh || ! -L $file ]] || put_link skiff "$PREFIX/share/bash-completion/completions/${file##*/}"
   done
   find "$model/config" -type f -printf '%P\n' | while read -r file; do put_sample "$model/config/$file" "$samples/$file"; done
   [[ $program != --remove ]] || rmdir "$DESTDIR$samples"{/kraft,} "$DESTDIR$PREFIX/lib/skiff"{/bin,} 2>/dev/null || true
@@ -58,6 +59,9 @@ put_with_paths 644 deploy/systemd/skiff.service "$PREFIX/lib/systemd/system/skif
 put 644 deploy/systemd/sysusers.conf "$PREFIX/lib/sysusers.d/skiff.conf"
 put_with_paths 755 deploy/sysv/skiff "$SYSCONFDIR/init.d/skiff"
 put 644 deploy/sysv/logrotate.conf "$SYSCONFDIR/logrotate.d/skiff"
+put_with_paths 644 deploy/package/completion/skiff "$PREFIX/share/bash-completion/completions/skiff"
+[[ $PREFIX == /usr ]] && zsh_folder=vendor-completions || zsh_folder=site-functions
+put_with_paths 644 deploy/package/completion/_skiff "$PREFIX/share/zsh/$zsh_folder/_skiff"
 put_tree
 # `service kafka start`, unless the machine has such a service. What is staged for another machine cannot know that.
 if [[ $program == --remove || (-z $DESTDIR && ! -e $SYSCONFDIR/init.d/kafka && -z $(systemctl cat kafka 2>/dev/null)) ]]; then
