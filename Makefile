@@ -79,7 +79,7 @@ LIBS := -luv -lssl -lcrypto -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 
 # ---- what must be installed --------------------------------------------------------------------------------------------
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
-NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h librdkafka/rdkafka.h
+NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h
 ifneq ($(filter-out clean help version deps check demo nightly,$(or $(MAKECMDGOALS),all)),)
 ifeq ($(wildcard build/tools-found),)
 MISSING := $(strip $(foreach t,$(firstword $(CC)) protoc-c,$(if $(shell command -v $(t)),,$(t))) \
@@ -154,7 +154,7 @@ SEES_console     := $(SEES_command) proto/records broker/command broker/dump
 SEES_doctor      := $(SEES_survey) broker/survey
 SEES_backup      := common proto proto/records broker/client
 SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/dashboard broker/admin broker/client
-SEES_cli         := common common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/backup broker/process
+SEES_cli         := common common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process
 # Headers that only their own folder sees.
 PRIVATE := *_internal.h batch_check.h disks.h replica_fetcher.h replica_metrics.h
 # Layers that may touch the system; the others are linked into the simulator, too.

@@ -35,8 +35,7 @@ static int run_named_command(const char *name, int argc, char **argv)
     return 1;
 }
 
-/* NULL if the program was not started under one of Kafka's names. */
-static const char *command_of_program(const char *path)
+const char *cli_command_of_program(const char *path)
 {
     const char *slash = strrchr(path, '/'), *program = slash ? slash + 1 : path;
 #define KAFKA_NAME(name, command)                                                                                                          \
@@ -48,7 +47,7 @@ static const char *command_of_program(const char *path)
 
 int cli_main(int argc, char **argv)
 {
-    const char *linked = argc > 0 ? command_of_program(argv[0]) : NULL;
+    const char *linked = argc > 0 ? cli_command_of_program(argv[0]) : NULL;
     if (linked) return run_named_command(linked, argc, argv);
     if (argc < 2 || strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0) {
         print_commands(stdout);

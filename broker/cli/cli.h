@@ -8,5 +8,7 @@
 #undef COMMAND
 
 int cli_main(int argc, char **argv);
+/* The command behind one of Kafka's names; NULL for any other program. */
+const char *cli_command_of_program(const char *path);
 
 #endif

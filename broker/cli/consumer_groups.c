@@ -3,9 +3,11 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/group_commands.h"
 #include "broker/client/client.h"
+#include "broker/command/progress.h"
 #include "broker/command/table.h"
 #include "broker/survey/group_questions.h"
 #include "broker/survey/group_text.h"
+#include "broker/tools/topic_lookup.h"
 #include "common/str.h"
 #include "proto/errors.h"
 
@@ -49,7 +51,9 @@ static bool is_consumers(const struct group_listing *listing)
 static bool list_consumers(struct client *client, struct group_listing **listings, size_t *count)
 {
     size_t all = 0;
+    struct progress *progress = progress_begin("asking each broker for its groups");
     bool is_whole = group_list(client, listings, &all);
+    progress_end(progress);
     *count = 0;
     for (size_t i = 0; i < all; i++)
         if (is_consumers(&(*listings)[i])) (*listings)[(*count)++] = (*listings)[i];
@@ -99,32 +103,75 @@ int group_command_list(struct client *client, const struct group_options *option
     int status = !list_consumers(client, &listings, &count);
     if (has_type) titles[columns++] = "TYPE";
     if (has_state) titles[columns++] = "STATE";
+    bool is_bare = columns == 1 && options->style != GROUP_STYLE_JSON;
     table_begin(&table, arena, titles, columns);
     for (size_t i = 0; i < count; i++) {
         if (!is_groups_among(listings[i].state, options->value[GROUP_OPTION_STATE])) continue;
         if (!is_groups_among(listings[i].type, options->value[GROUP_OPTION_TYPE])) continue;
-        if (columns == 1) (void)printf("%.*s\n", SLICE_ARG(table_printable(arena, listings[i].group)));
+        if (is_bare) (void)printf("%.*s\n", SLICE_ARG(table_printable(arena, listings[i].group)));
         table_put(&table, listings[i].group);
         if (has_type) table_put(&table, capitalized(arena, listings[i].type));
         if (has_state) table_put(&table, listings[i].state);
     }
-    if (columns > 1) table_print(&table);
+    if (!is_bare) group_table_print(&table, GROUP_TABLE_LIST, options->style);
     return status;
 }
 
 /* ---- --delete, --delete-offsets ------------------------------------------------------------------------------------ */
+
+static int16_t delete_group_with_progress(struct client *client, struct slice group)
+{
+    struct progress *progress = progress_begin("waiting for the coordinator");
+    int16_t error = group_delete(client, group);
+    progress_end(progress);
+    return error;
+}
+
+/* Kafka's tool ends with 0 when a coordinator refuses. */
+static int delete_groups_as_kafka(struct client *client, const struct slice *groups, size_t count)
+{
+    struct names deleted = {.arena = client_arena(client)}, refused = deleted;
+    int status = 0;
+    for (size_t i = 0; i < count; i++) {
+        int16_t error = delete_group_with_progress(client, groups[i]);
+        struct slice name = table_printable(deleted.arena, groups[i]);
+        if (error)
+            NAMES_ADD(&refused, "* Group '%.*s' could not be deleted due to: %s\n", SLICE_ARG(name), kafka_error_message(error));
+        else
+            NAMES_ADD(&deleted, "'%.*s'", SLICE_ARG(name));
+        status |= kafka_error_is_retriable(error);
+    }
+    if (refused.count)
+        (void)printf("\nError: Deletion of some consumer groups failed:\n%s", names_join(&refused, ""));
+    else
+        (void)printf("Deletion of requested consumer groups (%s) was successful.\n", names_join(&deleted, ", "));
+    if (refused.count && deleted.count) (void)printf("\nThese consumer groups were deleted successfully: %s\n", names_join(&deleted, ", "));
+    return status;
+}
+
+static void put_group_result(const char *key, struct slice name, const char *result)
+{
+    struct json json = {.out = stdout};
+    json_begin_object(&json, NULL);
+    json_put_text(&json, key, name);
+    json_put_text(&json, "result", slice_str(result));
+    json_end(&json);
+}
 
 int group_command_delete(struct client *client, const struct group_options *options)
 {
     struct slice *groups = NULL;
     size_t count = 0;
     int status = !group_command_groups(client, options, &groups, &count);
+    if (options->style == GROUP_STYLE_KAFKA) return status | delete_groups_as_kafka(client, groups, count);
     for (size_t i = 0; i < count; i++) {
-        int16_t error = group_delete(client, groups[i]);
+        int16_t error = delete_group_with_progress(client, groups[i]);
         if (error == KAFKA_NON_EMPTY_GROUP)
             status = group_command_complain("group %.*s has members: it can be deleted only while it has none", SLICE_ARG(groups[i]));
         else if (error)
             status = group_command_complain_of(client, groups[i], error);
+        else if (options->style == GROUP_STYLE_JSON)
+            put_group_result("group", groups[i], "deleted");
         else
             (void)printf("Group '%.*s' is deleted.\n", SLICE_ARG(table_printable(client_arena(client), groups[i])));
     }
@@ -167,20 +214,37 @@ int group_command_delete_offsets(struct client *client, const struct group_optio
         status |= error != KAFKA_NONE;
     }
     group_rows_sort(&rows);
+    struct progress *progress = progress_begin("waiting for the coordinator");
     int16_t error = group_delete_offsets(client, options->groups[0], &rows);
+    progress_end(progress);
     if (error == KAFKA_NON_EMPTY_GROUP)
         return group_command_complain("group %.*s has members, and not as consumers of topics: its offsets can be deleted only while it "
                                       "has none",
                                       SLICE_ARG(options->groups[0]));
     if (error) return group_command_complain_of(client, options->groups[0], error);
     status |= put_rows(&table, &rows);
-    table_print(&table);
-    return status;
+    bool is_kafkas = options->style == GROUP_STYLE_KAFKA;
+    if (is_kafkas && status) (void)printf("\nError: Encountered some partition-level error, see the follow-up details.\n");
+    if (is_kafkas && !status) (void)printf("Request succeeded for deleting offsets from group %.*s.\n", SLICE_ARG(options->groups[0]));
+    group_table_print(&table, GROUP_TABLE_RESULTS, options->style);
+    return is_kafkas ? 0 : status;
 }
 
 /* ---- the command --------------------------------------------------------------------------------------------------- */
 
-static int run_groups(const struct group_options *options)
+static int validate_topic_pattern(struct arena *arena, const struct group_options *options)
+{
+    regex_t pattern;
+    const char *text = options->value[GROUP_OPTION_VALIDATE_REGEX], *problem = pattern_compile(arena, text, &pattern);
+    if (!problem) regfree(&pattern);
+    if (options->style == GROUP_STYLE_JSON)
+        put_group_result("regex", slice_str(text), problem ? problem : "valid");
+    else
+        (void)printf("The regular expression `%s` is %s%s.\n", text, problem ? "invalid: " : "valid", problem ? problem : "");
+    return problem && options->style != GROUP_STYLE_KAFKA;
+}
+
+static int run_groups(struct group_options *options)
 {
     static int (*const actions[])(struct client * client, const struct group_options *options) = {
         [GROUP_OPTION_LIST] = group_command_list,
@@ -189,9 +253,8 @@ static int run_groups(const struct group_options *options)
         [GROUP_OPTION_DELETE] = group_command_delete,
         [GROUP_OPTION_DELETE_OFFSETS] = group_command_delete_offsets,
     };
-    const char *reason = NULL;
-    struct client *client = client_create(options->bootstrap, options->timeout_ms, &reason);
-    if (!client) return group_command_complain("%s", reason);
+    struct client *client = bootstrap_connect(&options->command, &options->bootstrap);
+    if (!client) return CLI_FAILED;
     int status = actions[options->action](client, options);
     client_destroy(client);
     return status;
@@ -201,16 +264,10 @@ int command_consumer_groups(int argc, char **argv)
 {
     struct arena arena;
     struct group_options options;
-    int status = 2;
+    int status = CLI_OK;
     arena_init(&arena, OPTIONS_BYTES_MAX);
-    bool wants_help = argc == 2 && strcmp(argv[1], "--help") == 0;
-    const char *problem = wants_help ? NULL : group_options_parse(argc, argv, &arena, &options);
-    if (wants_help)
-        status = printf("%.*s", SLICE_ARG(group_options_help(&arena))) < 0;
-    else if (problem)
-        (void)group_command_complain("%s\nskiff consumer-groups --help lists the options.", problem);
-    else
-        status = run_groups(&options);
+    if (group_options_parse(argc, argv, &arena, &options, &status))
+        status = options.action == GROUP_OPTION_VALIDATE_REGEX ? validate_topic_pattern(&arena, &options) : run_groups(&options);
     arena_deinit(&arena);
     return status;
 }

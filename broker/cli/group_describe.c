@@ -1,8 +1,10 @@
 /* `skiff consumer-groups --describe`: the offsets and the lag of a group, its members, its state. */
 #include "broker/cli/group_commands.h"
 #include "broker/cli/group_report.h"
+#include "broker/command/progress.h"
 #include "broker/survey/group_questions.h"
 #include "common/assert.h"
+#include "proto/errors.h"
 
 #include <stdio.h>
 
@@ -68,7 +70,9 @@ static int describe_offsets(struct client *client, struct group_report *report, 
     if (error) return group_command_complain_of(client, report->group->group_id, error);
     add_owned(report);
     group_rows_sort(&report->rows);
+    struct progress *progress = progress_begin("measuring the lag of %zu partitions", report->rows.count);
     measure_group(client, &report->rows, is_verbose);
+    progress_end(progress);
     group_report_print_offsets(report, is_verbose);
     return 0;
 }
@@ -76,10 +80,16 @@ static int describe_offsets(struct client *client, struct group_report *report, 
 static int describe_group(struct client *client, const struct group_options *options, struct slice group)
 {
     struct arena *arena = client_arena(client);
-    struct group_report report = {.arena = arena, .rows = {.arena = arena}};
+    struct group_report report = {.arena = arena, .style = options->style, .rows = {.arena = arena}};
     bool is_verbose = options->has[GROUP_OPTION_VERBOSE];
     int32_t coordinator = -1;
+    struct progress *progress = progress_begin("waiting for the coordinator");
     int16_t error = group_describe(client, group, &report.group, &coordinator);
+    progress_end(progress);
+    if (error == KAFKA_GROUP_ID_NOT_FOUND && options->style == GROUP_STYLE_KAFKA) {
+        (void)printf("\nError: Consumer group '%.*s' does not exist.\n", SLICE_ARG(table_printable(arena, group)));
+        return 0;
+    }
     if (error) return group_command_complain_of(client, group, error);
     report.coordinator = find_group_node(client, coordinator);
     take_members(client, &report);
@@ -98,7 +108,7 @@ int group_command_describe(struct client *client, const struct group_options *op
     size_t count = 0;
     int status = !group_command_groups(client, options, &groups, &count);
     for (size_t i = 0; i < count; i++) {
-        if (i > 0) (void)printf("\n");
+        if (i > 0 && options->style == GROUP_STYLE_SKIFF) (void)printf("\n");
         status |= describe_group(client, options, groups[i]);
     }
     return status;

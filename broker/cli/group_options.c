@@ -8,76 +8,14 @@
 #define TIMEOUT_MS     10000
 #define TIMEOUT_MS_MAX 3600000
 
-enum takes { NOTHING, VALUE, MAYBE, MANY };
-enum goes_with {
-    WITH_LIST = 1 << GROUP_OPTION_LIST,
-    WITH_DESCRIBE = 1 << GROUP_OPTION_DESCRIBE,
-    WITH_RESET = 1 << GROUP_OPTION_RESET_OFFSETS,
-    WITH_DELETE = 1 << GROUP_OPTION_DELETE,
-    WITH_DELETE_OFFSETS = 1 << GROUP_OPTION_DELETE_OFFSETS,
-    WITH_ALL = WITH_LIST | WITH_DESCRIBE | WITH_RESET | WITH_DELETE | WITH_DELETE_OFFSETS
-};
-struct row {
-    const char *name;
-    enum takes takes;
-    unsigned goes_with;
-    const char *help;
-};
-static const struct row rows[] = {
-#define GROUP_OPTION(name, id, takes, goes_with, help) {(name), (takes), (goes_with), (help)},
-#include "broker/cli/group_options.def"
-#undef GROUP_OPTION
-};
-_Static_assert(sizeof rows / sizeof *rows == GROUP_OPTION_COUNT, "a row for each option");
-
 #define EXPLAIN(arena, ...) ((const char *)arena_printf((arena), __VA_ARGS__).p)
 
-/* ---- one argument -------------------------------------------------------------------------------------------------- */
-
 struct parsing {
-    char **argv;
-    int argc, at;
+    const struct cli_option *rows; /* by enum group_option */
+    struct cli_texts groups, topics;
     struct arena *arena;
     struct group_options *options;
 };
-
-static enum group_option find_option(struct slice name)
-{
-    enum group_option id = 0;
-    while (id < GROUP_OPTION_COUNT && !slice_equal_str(name, rows[id].name)) id++;
-    return id;
-}
-
-static const char *keep_option(struct parsing *p, enum group_option id, const char *value)
-{
-    struct group_options *options = p->options;
-    if (options->has[id] && rows[id].takes != MANY) return EXPLAIN(p->arena, "--%s is given twice", rows[id].name);
-    options->has[id] = true;
-    options->value[id] = value;
-    if (id == GROUP_OPTION_GROUP) options->groups[options->group_count++] = slice_str(value);
-    if (id != GROUP_OPTION_TOPIC) return NULL;
-    if (group_text_parse_scope(slice_str(value), p->arena, &options->topics[options->topic_count++])) return NULL;
-    return EXPLAIN(p->arena, "%s is not TOPIC or TOPIC:PARTITION,...", value);
-}
-
-/* Takes "--name VALUE" or "--name=VALUE". */
-static const char *take_argument(struct parsing *p)
-{
-    const char *text = p->argv[p->at++], *value = NULL;
-    struct slice rest = slice_str(text), name;
-    if (strncmp(text, "--", 2) != 0) return EXPLAIN(p->arena, "%s is not an option", text);
-    (void)str_split(&rest, '=', &name);
-    enum group_option id = find_option(slice_make(name.p + 2, name.n - 2));
-    if (id == GROUP_OPTION_COUNT) return EXPLAIN(p->arena, "there is no option %.*s", SLICE_ARG(name));
-    bool has_value = !slice_is_null(rest), wants_value = rows[id].takes == VALUE || rows[id].takes == MANY;
-    if (has_value && rows[id].takes == NOTHING) return EXPLAIN(p->arena, "--%s takes no value", rows[id].name);
-    if (has_value)
-        value = (const char *)rest.p;
-    else if (p->at < p->argc && (wants_value || (rows[id].takes == MAYBE && p->argv[p->at][0] != '-')))
-        value = p->argv[p->at++];
-    if (wants_value && !value) return EXPLAIN(p->arena, "--%s needs a value", rows[id].name);
-    return keep_option(p, id, value);
-}
 
 /* ---- what goes together -------------------------------------------------------------------------------------------- */
 
@@ -93,23 +31,20 @@ static int count_given(const struct group_options *options, enum group_option fr
 static const char *check_action(struct parsing *p)
 {
     struct group_options *options = p->options;
-    if (count_given(options, GROUP_OPTION_LIST, GROUP_OPTION_DELETE_OFFSETS, &options->action) != 1)
+    if (count_given(options, GROUP_OPTION_LIST, GROUP_OPTION_VALIDATE_REGEX, &options->action) != 1)
         return "one of --list, --describe, --reset-offsets, --delete and --delete-offsets must be given";
-    for (enum group_option id = GROUP_OPTION_DELETE_OFFSETS + 1; id < GROUP_OPTION_COUNT; id++)
-        if (options->has[id] && !(rows[id].goes_with & 1u << options->action))
-            return EXPLAIN(p->arena, "--%s does not go with --%s", rows[id].name, rows[options->action].name);
     return NULL;
 }
 
 static const char *check_option_groups(struct parsing *p)
 {
     const struct group_options *options = p->options;
-    const char *action = rows[options->action].name;
-    if (options->action == GROUP_OPTION_LIST) return NULL;
+    const char *action = p->rows[options->action].name;
+    if (options->action == GROUP_OPTION_LIST || options->action == GROUP_OPTION_VALIDATE_REGEX) return NULL;
     if (options->has[GROUP_OPTION_GROUP] && options->has[GROUP_OPTION_ALL_GROUPS]) return "--group and --all-groups exclude each other";
     if (options->action == GROUP_OPTION_DELETE_OFFSETS && options->group_count != 1) return "--delete-offsets needs one --group";
     if (options->group_count == 0 && !options->has[GROUP_OPTION_ALL_GROUPS])
-        return EXPLAIN(p->arena, "--%s needs --group or --all-groups", action);
+        return EXPLAIN(p->arena, "%s needs --group or --all-groups", action);
     return NULL;
 }
 
@@ -170,7 +105,7 @@ static const char *check_reset(struct parsing *p)
     else if (options->reset == GROUP_OPTION_BY_DURATION)
         is_fine = group_text_parse_duration(value, &options->number);
     if (!is_fine)
-        return EXPLAIN(p->arena, "--%s cannot be \"%s\"; it takes %s", rows[options->reset].name, text, rows[options->reset].help);
+        return EXPLAIN(p->arena, "%s cannot be \"%s\"; it takes %s", p->rows[options->reset].name, text, p->rows[options->reset].help);
     return check_topics(options);
 }
 
@@ -186,45 +121,57 @@ static const char *check_option(struct parsing *p)
     return options->action == GROUP_OPTION_DELETE_OFFSETS ? check_topics(options) : NULL;
 }
 
-const char *group_options_parse(int argc, char **argv, struct arena *arena, struct group_options *options)
+/* ---- reading ---- */
+
+static const char *take_group_options(struct parsing *p, const struct cli_command *command)
 {
-    struct parsing p = {.argv = argv, .argc = argc, .at = 1, .arena = arena, .options = options};
-    *options = (struct group_options){.timeout_ms = TIMEOUT_MS};
-    options->groups = arena_calloc(arena, (size_t)argc, sizeof *options->groups);
-    options->topics = arena_calloc(arena, (size_t)argc, sizeof *options->topics);
-    while (p.at < argc) {
-        const char *problem = take_argument(&p);
-        if (problem) return problem;
+    struct group_options *options = p->options;
+    for (enum group_option id = 0; id < GROUP_OPTION_COUNT; id++) {
+        const char *value = command->values[id];
+        bool is_optional = id == GROUP_OPTION_STATE || id == GROUP_OPTION_TYPE;
+        options->has[id] = value != NULL;
+        options->value[id] = value && !*value && is_optional ? NULL : value;
     }
-    options->bootstrap = options->has[GROUP_OPTION_BOOTSTRAP] ? options->value[GROUP_OPTION_BOOTSTRAP] : "localhost:9092";
-    const char *timeout = options->value[GROUP_OPTION_TIMEOUT];
-    if (timeout &&
-        (!str_parse_i64(slice_str(timeout), &options->timeout_ms) || options->timeout_ms < 1 || options->timeout_ms > TIMEOUT_MS_MAX))
-        return "--timeout takes milliseconds, an hour at most";
-    return check_option(&p);
+    options->groups = arena_calloc(p->arena, p->groups.count, sizeof *options->groups);
+    options->topics = arena_calloc(p->arena, p->topics.count, sizeof *options->topics);
+    for (size_t i = 0; i < p->groups.count; i++) options->groups[options->group_count++] = slice_str(p->groups.at[i]);
+    for (size_t i = 0; i < p->topics.count; i++)
+        if (!group_text_parse_scope(slice_str(p->topics.at[i]), p->arena, &options->topics[options->topic_count++]))
+            return EXPLAIN(p->arena, "%s is not TOPIC or TOPIC:PARTITION,...", p->topics.at[i]);
+    return options->bootstrap.timeout_ms > TIMEOUT_MS_MAX ? "--timeout takes milliseconds, an hour at most" : check_option(p);
 }
 
-/* ---- help ---------------------------------------------------------------------------------------------------------- */
-
-static struct slice append(struct arena *arena, struct slice text, const struct row *row)
+bool group_options_parse(int argc, char **argv, struct arena *arena, struct group_options *options, int *status)
 {
-    static const char *const value[] = {[NOTHING] = "", [VALUE] = " ...", [MAYBE] = " [...]", [MANY] = " ..."};
-    struct slice option = arena_printf(arena, "--%s%s", row->name, value[row->takes]);
-    return arena_printf(arena, "%.*s  %-24s %s\n", SLICE_ARG(text), (const char *)option.p, row->help);
-}
-
-struct slice group_options_help(struct arena *arena)
-{
-    struct slice text = SLICE_LITERAL("usage: skiff consumer-groups ACTION [OPTION]...\n\nactions:\n");
-    for (enum group_option id = 0; id <= GROUP_OPTION_DELETE_OFFSETS; id++) text = append(arena, text, &rows[id]);
-    for (enum group_option action = 0; action <= GROUP_OPTION_DELETE_OFFSETS; action++) {
-        text = arena_printf(arena, "%.*s\nwith --%s:\n", SLICE_ARG(text), rows[action].name);
-        for (enum group_option id = GROUP_OPTION_DELETE_OFFSETS + 1; id < GROUP_OPTION_COUNT; id++)
-            if (rows[id].goes_with != WITH_ALL && rows[id].goes_with & 1u << action) text = append(arena, text, &rows[id]);
-    }
-    text = arena_printf(arena, "%.*s\nalways:\n", SLICE_ARG(text));
-    for (enum group_option id = 0; id < GROUP_OPTION_COUNT; id++)
-        if (rows[id].goes_with == WITH_ALL) text = append(arena, text, &rows[id]);
-    return arena_printf(arena, "%.*s\nStatus: 0, 1 when something was refused or failed, 2 when the options make no sense.\n",
-                        SLICE_ARG(text));
+    bool is_json = false;
+    *options = (struct group_options){.bootstrap = {.timeout_ms = TIMEOUT_MS}};
+    struct cli_option rows[] = {
+#define GROUP_OPTION(name, id, argument, goes_with, help) {"--" name, (argument), (help), .only_with = (goes_with)},
+#include "broker/cli/group_options.def"
+#undef GROUP_OPTION
+        BOOTSTRAP_OPTIONS(&options->bootstrap),
+        CLI_OPTION_JSON(&is_json),
+    };
+    struct cli_command command = {
+        .name = "consumer-groups",
+        .usage = "usage: skiff consumer-groups --list|--describe|--reset-offsets|--delete|--delete-offsets [OPTION]...\n",
+        .example = "--bootstrap-server localhost:9092 --describe --group billing\n"
+                   "--bootstrap-server localhost:9092 --reset-offsets --group billing --topic orders --to-earliest --execute",
+        .dialect = CLI_KAFKA,
+        .options = rows,
+        .option_count = sizeof rows / sizeof *rows};
+    struct parsing p = {.rows = rows, .arena = arena, .options = options};
+    p.groups.at = arena_calloc(arena, (size_t)argc, sizeof *p.groups.at);
+    p.topics.at = arena_calloc(arena, (size_t)argc, sizeof *p.topics.at);
+    rows[GROUP_OPTION_GROUP].texts = &p.groups;
+    rows[GROUP_OPTION_TOPIC].texts = &p.topics;
+    rows[GROUP_OPTION_TIMEOUT].number = &options->bootstrap.timeout_ms;
+    rows[GROUP_OPTION_EXPORT].not_with = "--json";
+    bool is_parsed = cli_parse(&command, argc, argv, status);
+    const char *problem = is_parsed ? take_group_options(&p, &command) : NULL;
+    if (problem) *status = cli_misused(&command, "%s", problem);
+    if (*status != CLI_OK && !command.kafka_name) *status = CLI_MISUSED;
+    options->command.name = command.name;
+    options->style = is_json ? GROUP_STYLE_JSON : command.kafka_name ? GROUP_STYLE_KAFKA : GROUP_STYLE_SKIFF;
+    return is_parsed && !problem;
 }

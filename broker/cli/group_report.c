@@ -36,20 +36,39 @@ static void print_offsets(const struct group_report *report, bool is_verbose)
                                         "LAG",   "CONSUMER-ID", "HOST",      "CLIENT-ID"};
     static const char *const verbose[] = {"GROUP", "TOPIC",       "PARTITION",   "CURRENT-OFFSET", "LOG-END-OFFSET",
                                           "LAG",   "LAG-SECONDS", "CONSUMER-ID", "HOST",           "CLIENT-ID"};
+    /* The lag in time comes last, so that scripts find Kafka's columns in their places. */
+    bool is_json = report->style == GROUP_STYLE_JSON, is_wide = is_verbose && report->style != GROUP_STYLE_SKIFF;
+    const char *const wide[] = {"GROUP",
+                                "TOPIC",
+                                "PARTITION",
+                                "LEADER-EPOCH",
+                                "CURRENT-OFFSET",
+                                "LOG-END-OFFSET",
+                                "LAG",
+                                "CONSUMER-ID",
+                                "HOST",
+                                "CLIENT-ID",
+                                is_json ? "LAG-MS" : "LAG-SECONDS"};
     struct table table;
-    table_begin(&table, report->arena, is_verbose ? verbose : plain, is_verbose ? 10 : 9);
+    if (is_wide)
+        table_begin(&table, report->arena, wide, sizeof wide / sizeof *wide);
+    else
+        table_begin(&table, report->arena, is_verbose ? verbose : plain, is_verbose ? 10 : 9);
     for (size_t i = 0; i < report->rows.count; i++) {
         const struct group_row *row = &report->rows.at[i];
         table_put(&table, report->group->group_id);
         table_put(&table, row->topic);
         table_put_number(&table, row->partition);
+        if (is_wide) table_put_number(&table, row->committed_epoch);
         table_put_number(&table, row->committed);
         table_put_number(&table, row->end);
         table_put_number(&table, lag_of(row));
-        if (is_verbose) table_put(&table, seconds_of(report->arena, row->lag_ms));
+        if (is_verbose && !is_wide) table_put(&table, seconds_of(report->arena, row->lag_ms));
         put_owner(&table, row->owner);
+        if (is_wide && is_json) table_put_number(&table, row->lag_ms);
+        if (is_wide && !is_json) table_put(&table, seconds_of(report->arena, row->lag_ms));
     }
-    table_print(&table);
+    group_table_print(&table, GROUP_TABLE_OFFSETS, report->style);
 }
 
 /* ---- members ------------------------------------------------------------------------------------------------------- */
@@ -115,7 +134,7 @@ static void print_members(const struct group_report *report, bool is_verbose)
         table_put(&table, UNKNOWN);
         table_put(&table, UNKNOWN);
     }
-    table_print(&table);
+    group_table_print(&table, GROUP_TABLE_MEMBERS, report->style);
 }
 
 /* ---- the group ----------------------------------------------------------------------------------------------------- */
@@ -164,9 +183,10 @@ static void print_summary(const struct group_report *report)
 void group_report_print_offsets(const struct group_report *report, bool is_verbose)
 {
     remark(report->group);
-    if (is_verbose) print_summary(report);
+    bool has_extras = is_verbose && report->style == GROUP_STYLE_SKIFF;
+    if (has_extras) print_summary(report);
     print_offsets(report, is_verbose);
-    if (!is_verbose) return;
+    if (!has_extras) return;
     if (report->member_count) {
         (void)printf("\n");
         print_members(report, true);
@@ -183,16 +203,23 @@ void group_report_print_members(const struct group_report *report, bool is_verbo
 void group_report_print_state(const struct group_report *report, bool is_verbose)
 {
     static const char *const titles[] = {"GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE", "#MEMBERS"};
+    static const char *const with_epochs[] = {
+        "GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH", "#MEMBERS"};
+    bool is_kafkas = report->style == GROUP_STYLE_KAFKA, has_epochs = is_kafkas && is_verbose;
     const struct describe_groups_response_groups *group = report->group;
     const struct client_node *node = report->coordinator;
     struct table table;
     remark(group);
-    table_begin(&table, report->arena, titles, 5);
+    table_begin(&table, report->arena, has_epochs ? with_epochs : titles, has_epochs ? 7 : 5);
     table_put(&table, group->group_id);
-    table_put(&table, arena_printf(report->arena, "%s:%u (%d)", node->host, node->port, node->id));
+    table_put(&table, arena_printf(report->arena, is_kafkas ? "%s:%u  (%d)" : "%s:%u (%d)", node->host, node->port, node->id));
     table_put(&table, or_dash(group->protocol_data));
     table_put(&table, group->group_state);
+    if (has_epochs) {
+        table_put(&table, UNKNOWN);
+        table_put(&table, UNKNOWN);
+    }
     table_put(&table, arena_printf(report->arena, "%d", group->members_count));
-    table_print(&table);
-    if (is_verbose) print_reasons(report);
+    group_table_print(&table, GROUP_TABLE_STATE, report->style);
+    if (is_verbose && report->style == GROUP_STYLE_SKIFF) print_reasons(report);
 }

@@ -2,6 +2,7 @@
 #ifndef SKIFF_BROKER_CLI_GROUP_REPORT_H
 #define SKIFF_BROKER_CLI_GROUP_REPORT_H
 
+#include "broker/cli/group_table.h"
 #include "broker/client/client.h"
 #include "broker/survey/group_rows.h"
 
@@ -11,6 +12,7 @@ struct group_report_member {
 };
 struct group_report {
     struct arena *arena;
+    enum group_style style; /* only Skiff's has more than one table */
     const struct describe_groups_response_groups *group;
     const struct client_node *coordinator;
     struct group_rows rows; /* sorted */

@@ -1,6 +1,7 @@
 /* `skiff consumer-groups --reset-offsets`: makes a plan for each group and shows it. With --execute it also commits the plan. It does not
  * change a group that has members, or one for which a part of the plan cannot be found out. */
 #include "broker/cli/group_commands.h"
+#include "broker/command/progress.h"
 #include "broker/command/table.h"
 #include "broker/survey/group_questions.h"
 #include "broker/survey/group_text.h"
@@ -23,6 +24,7 @@ struct reset {
     bool has_group; /* the lines name a group */
     struct slice group;
     struct group_rows rows;
+    bool is_excused; /* the group has members, which is no failure for Kafka's tool */
 };
 
 /* ---- a plan from a file -------------------------------------------------------------------------------------------- */
@@ -145,7 +147,9 @@ static bool take_partitions(struct reset *reset)
 
 static bool ask_offsets(struct reset *reset, int64_t timestamp)
 {
+    struct progress *progress = progress_begin("asking the leaders of %zu partitions", reset->rows.count);
     int16_t error = group_ask_offsets(reset->client, &reset->rows, timestamp);
+    progress_end(progress);
     return !error || !group_command_complain_of(reset->client, reset->group, error);
 }
 
@@ -241,10 +245,16 @@ static bool is_inactive(struct reset *reset)
 {
     const struct describe_groups_response_groups *group = NULL;
     int32_t coordinator = -1;
+    struct progress *progress = progress_begin("waiting for the coordinator");
     int16_t error = group_describe(reset->client, reset->group, &group, &coordinator);
+    progress_end(progress);
     if (error == KAFKA_GROUP_ID_NOT_FOUND) return true;
     if (error) return !group_command_complain_of(reset->client, reset->group, error);
     if (slice_equal_str(group->group_state, "Empty")) return true;
+    reset->is_excused = reset->options->style == GROUP_STYLE_KAFKA;
+    if (reset->is_excused)
+        (void)printf("\nError: Assignments can only be reset if the group '%.*s' is inactive, but the current state is %.*s.\n",
+                     SLICE_ARG(table_printable(reset->rows.arena, reset->group)), SLICE_ARG(group->group_state));
     return !group_command_complain("group %.*s is %.*s (members: %d): its offsets can be reset only while it has none",
                                    SLICE_ARG(reset->group), SLICE_ARG(group->group_state), group->members_count);
 }
@@ -252,7 +262,9 @@ static bool is_inactive(struct reset *reset)
 static bool commit_reset(struct reset *reset)
 {
     if (reset->rows.count == 0) return true;
+    struct progress *progress = progress_begin("waiting for the coordinator");
     int16_t error = group_commit(reset->client, reset->group, &reset->rows);
+    progress_end(progress);
     if (!error) return true;
     if (error == KAFKA_UNKNOWN_MEMBER_ID)
         return !group_command_complain("group %.*s has members again: its offsets can be reset only while it has none",
@@ -297,13 +309,17 @@ int group_command_reset(struct client *client, const struct group_options *optio
     table_begin(&table, arena, titles, 4);
     for (size_t i = 0; i < count; i++) {
         reset.group = groups[i];
+        reset.is_excused = false;
         reset.rows = (struct group_rows){.arena = arena};
         bool is_done = is_inactive(&reset) && take_partitions(&reset) && aim(&reset);
         if (is_done && options->has[GROUP_OPTION_EXECUTE]) is_done = commit_reset(&reset);
         if (is_done) show(&reset, &table);
-        status |= !is_done;
+        status |= !is_done && !reset.is_excused;
     }
-    if (!options->has[GROUP_OPTION_EXPORT]) table_print(&table);
+    if (!options->has[GROUP_OPTION_EXPORT])
+        group_table_print(&table, GROUP_TABLE_RESULTS, options->style);
+    else if (options->style == GROUP_STYLE_KAFKA)
+        (void)printf("\n");
     if (!options->has[GROUP_OPTION_EXECUTE]) (void)fprintf(stderr, "Nothing was changed: that takes --execute.\n");
     return status;
 }

@@ -54,7 +54,11 @@ int command_node(int argc, char **argv)
         {"--dry-run", NULL, "only check, and say how much there is to copy", .flag = &job.is_dry_run},
         {"--allow-fewer-racks", NULL, "drain the last broker of a rack", .flag = &job.allows_fewer_racks},
     };
-    struct cli_command command = {.name = "node", .usage = USAGE, .options = options, .option_count = sizeof options / sizeof *options};
+    struct cli_command command = {.name = "node",
+                                  .usage = USAGE,
+                                  .verbs = "list drain undrain remove replace",
+                                  .options = options,
+                                  .option_count = sizeof options / sizeof *options};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     const char *verb = command.word_count ? command.words[0] : "";

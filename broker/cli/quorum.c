@@ -202,7 +202,11 @@ int command_quorum(int argc, char **argv)
     const char *bootstrap = CLI_DEFAULT_BOOTSTRAP, *reason = NULL;
     bool is_json = false;
     const struct cli_option options[] = {CLI_OPTION_BOOTSTRAP(&bootstrap), CLI_OPTION_JSON(&is_json)};
-    struct cli_command command = {.name = "quorum", .usage = USAGE, .options = options, .option_count = sizeof options / sizeof *options};
+    struct cli_command command = {.name = "quorum",
+                                  .usage = USAGE,
+                                  .verbs = "status add remove",
+                                  .options = options,
+                                  .option_count = sizeof options / sizeof *options};
     int32_t ids[CLI_WORDS_MAX] = {0};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;

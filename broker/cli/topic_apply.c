@@ -180,7 +180,8 @@ int command_topic(int argc, char **argv)
         {"--partitions", "N", "the number of partitions; it can only grow", .number = &topic.partitions},
         {"--replication-factor", "N", "replicas of a new topic; an existing one must have at least N", .number = &topic.replication_factor},
         {"--dry-run", NULL, "check and print the changes, but do not make them", .flag = &topic.is_dry_run}};
-    struct cli_command command = {.name = "topic", .usage = USAGE, .options = options, .option_count = sizeof options / sizeof *options};
+    struct cli_command command = {
+        .name = "topic", .usage = USAGE, .verbs = "apply", .options = options, .option_count = sizeof options / sizeof *options};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     status = read_wanted_topic(&topic, &command);

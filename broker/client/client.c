@@ -26,7 +26,7 @@ struct client {
     struct io *io;
     struct arena arena;
     struct client_node *nodes;
-    size_t node_count;
+    size_t node_count, seed_index;
     struct env_timer pause;
     int64_t timeout_us;
     struct slice cluster_id;
@@ -43,6 +43,7 @@ struct question {
 
 const char *client_reason(const struct client *client) { return client->reason; }
 struct slice client_cluster_id(const struct client *client) { return client->cluster_id; }
+size_t client_seed_index(const struct client *client) { return client->seed_index; }
 enum err client_failure(const struct client *client) { return client->failure; }
 void client_set_timeout(struct client *client, int64_t timeout_ms) { client->timeout_us = timeout_ms * 1000; }
 struct arena *client_arena(struct client *client) { return &client->arena; }
@@ -172,7 +173,7 @@ static void forget_client_nodes(struct client *client)
         if (client->nodes[i].channel) channel_close(client->nodes[i].channel);
     mem_free(client->nodes);
     client->nodes = NULL;
-    client->node_count = 0;
+    client->node_count = client->seed_index = 0;
 }
 
 static void renew_client_nodes(struct client *client, struct slice cluster_id, int32_t count)
@@ -215,6 +216,11 @@ static bool find_brokers(struct client *client, struct client_node *seed)
     renew_client_nodes(client, answer->cluster_id, answer->brokers_count);
     for (int32_t i = 0; i < answer->brokers_count; i++)
         add_node(client, answer->brokers[i].node_id, answer->brokers[i].host, answer->brokers[i].port);
+    for (size_t i = 0; i < client->node_count; i++) {
+        if (client->nodes[i].port != seed->port) continue;
+        client->seed_index = i;
+        if (strcmp(client->nodes[i].host, seed->host) == 0) break;
+    }
     return true;
 }
 

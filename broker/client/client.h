@@ -42,6 +42,8 @@ struct env *client_env(struct client *client);
 const struct client_node *client_nodes(const struct client *client, size_t *count);
 /* Replaces them with the ids and addresses of `nodes`, which is an array of the caller. */
 void client_set_nodes(struct client *client, const struct client_node *nodes, size_t count);
+/* Which of them to ask first: the broker that has answered client_connect(), as far as its address tells. */
+size_t client_seed_index(const struct client *client);
 /* Returns the decoded answer, or NULL. `node` is the id of one of client_nodes(). */
 void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request);
 /* The same for any address, on a connection of its own. */

@@ -22,10 +22,10 @@ struct bootstrap {
 #define BOOTSTRAP_OPTIONS_BUT_BROKER_LIST(to) \
     CLI_OPTION_BOOTSTRAP(&(to)->servers), \
     {"--zookeeper", "HOST:PORT,...", "for old scripts: the cluster with this zookeeper.connect", .text = &(to)->zookeeper}, \
-    {"--command-config", "FILE", "client settings, as KEY=VALUE lines", .text = &(to)->config_path}
+    {"--command-config", "FILE", "client settings, as KEY=VALUE lines", .text = &(to)->config_path, .letter = 'c'}
 #define BOOTSTRAP_OPTION_CONTROLLER(to) \
     {"--bootstrap-controller", "HOST:PORT,...", "ask the controllers, not the brokers", .text = &(to)->controllers, \
-     .not_with = "--bootstrap-server --broker-list --zookeeper"}
+     .not_with = "--bootstrap-server --broker-list --zookeeper", .letter = 'C'}
 /* clang-format on */
 
 /* Returns a client that knows at least one node, or NULL after it has printed why; the exit status is then CLI_FAILED. Where nothing

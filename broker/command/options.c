@@ -64,11 +64,10 @@ static void print_command_help(FILE *out, const struct cli_command *command)
     (void)fprintf(out, "%s\n", command->usage);
     for (size_t i = 0; i < command->option_count; i++) {
         const struct cli_option *option = &command->options[i];
-        int width = fprintf(out, "  %s %s", option->name, option->argument ? option->argument : "");
+        int width = option->letter && command->dialect == CLI_KAFKA_ARGPARSE ? fprintf(out, "  -%c, ", option->letter) : fprintf(out, "  ");
+        width += fprintf(out, "%s %s", option->name, option->argument ? option->argument : "");
         (void)fprintf(out, "%*s%s\n", max_i32(HELP_COLUMN - width, 2), "", option->help);
     }
-    for (struct slice rest = slice_str(command->letters), pair; str_split(&rest, ' ', &pair);)
-        (void)fprintf(out, "  -%-*c%.*s\n", HELP_COLUMN - (int)strlen("  -"), pair.p[0], (int)pair.n - 1, (const char *)pair.p + 1);
     if (command->example) (void)fputs("\nexample:\n", out);
     for (struct slice rest = slice_str(command->example), line; str_split(&rest, '\n', &line) && line.n;) {
         (void)fputs("  ", out);
@@ -156,8 +155,6 @@ static const struct cli_option *match_option(const struct cli_command *command, 
     struct slice name = bare_option_name(argument), typed = slice_make(argument, strcspn(argument, "="));
     const struct cli_option *longer = NULL, *rival = NULL, *nearest = NULL;
     unsigned least = SLIP_MAX + 1;
-    for (struct slice rest = slice_str(command->letters), pair; name.n == 1 && str_split(&rest, ' ', &pair);)
-        if (pair.p[0] == name.p[0]) name = slice_make(pair.p + strlen("x--"), pair.n - strlen("x--"));
     for (size_t i = 0; i < command->option_count; i++) {
         const struct cli_option *option = &command->options[i];
         struct slice full = bare_option_name(option->name);

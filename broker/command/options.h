@@ -51,7 +51,7 @@ struct cli_option {
 };
 #define CLI_OPTION_BOOTSTRAP(to)                                                                                                           \
     {                                                                                                                                      \
-        "--bootstrap-server", "HOST:PORT,...", "brokers to ask first (" CLI_DEFAULT_BOOTSTRAP ")", .text = (to)                            \
+        "--bootstrap-server", "HOST:PORT,...", "brokers to ask first (" CLI_DEFAULT_BOOTSTRAP ")", .text = (to), .letter = 'b'             \
     }
 #define CLI_OPTION_JSON(to)                                                                                                                \
     {                                                                                                                                      \
@@ -66,7 +66,6 @@ struct cli_command {
     enum cli_dialect dialect;
     const char *example; /* the help below the options: arguments without the command's name, one call a line */
     const char *verbs;   /* "list drain": what the first word may be. Kafka's dialects insist on one */
-    const char *letters; /* "i--id d--directory": -i stands for --id */
     bool takes_words;    /* Kafka's dialects refuse words other than the verb without this */
     /* Set by cli_parse(). */
     const char *kafka_name;              /* "kafka-topics.sh"; NULL if it was started as `skiff NAME` */

@@ -29,7 +29,7 @@ void table_put(struct table *table, struct slice text)
         table->cells = cells;
         table->capacity = capacity;
     }
-    table->cells[table->count++] = table_printable(table->arena, text);
+    table->cells[table->count++] = arena_copy(table->arena, text);
 }
 
 void table_put_number(struct table *table, int64_t number)
@@ -55,7 +55,8 @@ void table_print(const struct table *table)
     for (size_t i = 0; i < table->count; i++) {
         size_t column = i % table->columns;
         bool is_last = column == table->columns - 1;
-        (void)printf("%.*s%*s", SLICE_ARG(table->cells[i]), is_last ? 0 : (int)(widths[column] - table->cells[i].n + 2), "");
+        struct slice cell = table_printable(table->arena, table->cells[i]);
+        (void)printf("%.*s%*s", SLICE_ARG(cell), is_last ? 0 : (int)(widths[column] - table->cells[i].n + 2), "");
         if (is_last) (void)printf("\n");
     }
 }

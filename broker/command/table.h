@@ -4,7 +4,7 @@
 
 #include "common/arena.h"
 
-#define TABLE_COLUMNS_MAX 10
+#define TABLE_COLUMNS_MAX 11
 
 struct table {
     struct arena *arena;

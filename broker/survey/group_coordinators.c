@@ -136,9 +136,12 @@ static int16_t take_offsets(void *context, const void *response)
     if (fetched->groups[0].error_code) return fetched->groups[0].error_code;
     for (int32_t t = 0; t < fetched->groups[0].topics_count; t++) {
         const struct offset_fetch_response_groups_topics *of = &fetched->groups[0].topics[t];
-        for (int32_t p = 0; p < of->partitions_count; p++)
-            if (of->partitions[p].committed_offset >= 0)
-                group_rows_add(context, of->name, of->partitions[p].partition_index)->committed = of->partitions[p].committed_offset;
+        for (int32_t p = 0; p < of->partitions_count; p++) {
+            if (of->partitions[p].committed_offset < 0) continue;
+            struct group_row *row = group_rows_add(context, of->name, of->partitions[p].partition_index);
+            row->committed = of->partitions[p].committed_offset;
+            row->committed_epoch = of->partitions[p].committed_leader_epoch;
+        }
     }
     return KAFKA_NONE;
 }

@@ -21,6 +21,7 @@ struct group_row *group_rows_add(struct group_rows *rows, struct slice topic, in
                               .partition = partition,
                               .leader = LEADER_ABSENT,
                               .committed = ROW_UNKNOWN,
+                              .committed_epoch = ROW_UNKNOWN,
                               .found = ROW_UNKNOWN,
                               .start = ROW_UNKNOWN,
                               .end = ROW_UNKNOWN,
@@ -48,6 +49,7 @@ static void merge(struct group_row *into, const struct group_row *later)
 {
     into->target = later->target;
     if (into->committed == ROW_UNKNOWN) into->committed = later->committed;
+    if (into->committed_epoch == ROW_UNKNOWN) into->committed_epoch = later->committed_epoch;
     if (!into->owner) into->owner = later->owner;
 }
 

@@ -18,6 +18,7 @@ struct group_row {
     int32_t partition;
     int32_t leader;                                       /* LEADER_... */
     int64_t committed;                                    /* the group's offset; ROW_UNKNOWN */
+    int32_t committed_epoch;                              /* the leader epoch that was committed with it; ROW_UNKNOWN */
     int64_t found;                                        /* the last answer of group_ask_offsets(); ROW_UNKNOWN */
     int64_t start, end;                                   /* of the log; ROW_UNKNOWN */
     int64_t target;                                       /* the offset to commit */

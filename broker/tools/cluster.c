@@ -100,7 +100,7 @@ int command_cluster(int argc, char **argv)
     int64_t id = 0;
     struct tool tool = {.user = &id};
     const struct cli_option options[] = {
-        {"--id", "ID", "the broker to unregister", .integer = &id, .max = INT32_MAX, .only_with = "unregister"},
+        {"--id", "ID", "the broker to unregister", .integer = &id, .max = INT32_MAX, .only_with = "unregister", .letter = 'i'},
         {"--include-fenced-brokers", NULL, "also list brokers that are down", .only_with = "list-endpoints",
          .not_with = "--bootstrap-controller"},
         TOOL_OPTIONS(tool),
@@ -112,7 +112,6 @@ int command_cluster(int argc, char **argv)
                                                  "       skiff cluster list-endpoints      list the brokers, or the controllers\n"
                                                  "       skiff cluster unregister --id ID  forget a broker that is gone for good\n",
                                         .verbs = "cluster-id list-endpoints unregister",
-                                        .letters = "b--bootstrap-server C--bootstrap-controller c--command-config i--id",
                                         .example = "cluster-id --bootstrap-server localhost:9092",
                                         .dialect = CLI_KAFKA_ARGPARSE,
                                         TOOL_OPTION_TABLE(options)};

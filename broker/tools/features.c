@@ -130,7 +130,11 @@ static bool print_feature_facts(struct tool *tool, const struct update_features_
     for (int32_t i = 0; i < levels->feature_updates_count; i++) {
         const struct update_features_request_feature_updates *of = &levels->feature_updates[i];
         if (tool_has(tool, "version-mapping")) {
-            tool_print(tool, "%s\n", feature_assignment_text(tool->arena, of->feature, of->max_version_level));
+            const char *typed = i == 0 ? tool_value(tool, "--release-version") : NULL;
+            if (typed)
+                tool_print(tool, METADATA_FEATURE "=%d (%s)\n", of->max_version_level, typed);
+            else
+                tool_print(tool, "%s\n", feature_assignment_text(tool->arena, of->feature, of->max_version_level));
             put_feature_level(tool, of, NULL, NULL);
         } else if (!print_feature_needs(tool, of)) {
             return false;

@@ -258,8 +258,8 @@ int command_metadata_quorum(int argc, char **argv)
         {"--status", NULL, "the leader, the voters and the largest lag", .only_with = "describe"},
         {"--replication", NULL, "how far each node has come", .only_with = "describe"},
         {"--human-readable", NULL, "times as ages", .only_with = "--replication"},
-        {"--controller-id", "ID", "the voter to remove", .integer = &id, .max = INT32_MAX, .only_with = "remove-controller"},
-        {"--controller-directory-id", "ID", "the id of its directory", .only_with = "remove-controller"},
+        {"--controller-id", "ID", "the voter to remove", .integer = &id, .max = INT32_MAX, .only_with = "remove-controller", .letter = 'i'},
+        {"--controller-directory-id", "ID", "the id of its directory", .only_with = "remove-controller", .letter = 'd'},
         {"--dry-run", NULL, "only say what would be done", .not_with = "describe"},
         TOOL_OPTIONS(tool),
         BOOTSTRAP_OPTION_CONTROLLER(&tool.bootstrap),
@@ -269,7 +269,6 @@ int command_metadata_quorum(int argc, char **argv)
                                                  "       skiff metadata-quorum --command-config ITS-CONFIG add-controller\n"
                                                  "       skiff metadata-quorum remove-controller -i ID -d DIRECTORY-ID\n",
                                         .verbs = "describe add-controller remove-controller",
-                                        .letters = "i--controller-id d--controller-directory-id",
                                         .example = "--bootstrap-server localhost:9092 describe --status",
                                         .dialect = CLI_KAFKA_ARGPARSE,
                                         TOOL_OPTION_TABLE(options)};

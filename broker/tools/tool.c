@@ -77,7 +77,9 @@ bool tool_check_single(const struct tool *tool, int32_t count)
 
 bool tool_connect(struct tool *tool)
 {
-    if (!tool->client) tool->client = bootstrap_connect(&tool->command, &tool->bootstrap);
+    if (tool->client) return true;
+    tool->client = bootstrap_connect(&tool->command, &tool->bootstrap);
+    if (tool->client) tool->asked_node = client_seed_index(tool->client);
     return tool->client != NULL;
 }
 

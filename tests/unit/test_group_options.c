@@ -15,7 +15,10 @@ static const char *parse(const char *line, struct group_options *options)
     char *words = (char *)(uintptr_t)arena_printf(&arena, "consumer-groups %s", line).p;
     int argc = 0;
     for (char *word = strtok_r(words, " ", &rest); word && argc < WORDS_MAX; word = strtok_r(NULL, " ", &rest)) argv[argc++] = word;
-    return group_options_parse(argc, argv, &arena, options);
+    int status = 0;
+    bool is_accepted = group_options_parse(argc, argv, &arena, options, &status);
+    ck_assert_int_eq(status, is_accepted ? CLI_OK : CLI_MISUSED);
+    return is_accepted ? NULL : "refused";
 }
 
 START_TEST(each_way_to_reset)
@@ -71,7 +74,7 @@ START_TEST(other_actions)
     ck_assert(!parse("--list --state empty --type", &options));
     ck_assert_str_eq(options.value[GROUP_OPTION_STATE], "empty");
     ck_assert(!options.value[GROUP_OPTION_TYPE] && options.has[GROUP_OPTION_TYPE]);
-    ck_assert_str_eq(options.bootstrap, "localhost:9092");
+    ck_assert_int_eq(options.style, GROUP_STYLE_SKIFF);
 }
 END_TEST
 
@@ -118,25 +121,12 @@ START_TEST(what_makes_no_sense_is_refused)
 }
 END_TEST
 
-START_TEST(help_names_every_option)
-{
-    struct slice help = group_options_help(&arena);
-    static const char *const names[] = {
-#define GROUP_OPTION(name, id, takes, goes_with, help) "--" name,
-#include "broker/cli/group_options.def"
-#undef GROUP_OPTION
-    };
-    for (size_t i = 0; i < GROUP_OPTION_COUNT; i++) ck_assert_msg(strstr((const char *)help.p, names[i]) != NULL, "%s", names[i]);
-}
-END_TEST
-
 int main(void)
 {
     const struct test tests[] = {
         TEST(each_way_to_reset),
         TEST(other_actions),
         TEST(what_makes_no_sense_is_refused),
-        TEST(help_names_every_option),
     };
     return check_main("group_options", tests, COUNT_OF(tests), setup, teardown);
 }
