@@ -64,7 +64,7 @@ static void print_command_help(FILE *out, const struct cli_command *command)
     (void)fprintf(out, "%s\n", command->usage);
     for (size_t i = 0; i < command->option_count; i++) {
         const struct cli_option *option = &command->options[i];
-        int width = option->letter && command->dialect == CLI_KAFKA_ARGPARSE ? fprintf(out, "  -%c, ", option->letter) : fprintf(out, "  ");
+        int width = option->letter && command->dialect != CLI_SKIFF ? fprintf(out, "  -%c, ", option->letter) : fprintf(out, "  ");
         width += fprintf(out, "%s %s", option->name, option->argument ? option->argument : "");
         (void)fprintf(out, "%*s%s\n", max_i32(HELP_COLUMN - width, 2), "", option->help);
     }

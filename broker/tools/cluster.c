@@ -113,7 +113,7 @@ int command_cluster(int argc, char **argv)
                                                  "       skiff cluster unregister --id ID  forget a broker that is gone for good\n",
                                         .verbs = "cluster-id list-endpoints unregister",
                                         .example = "cluster-id --bootstrap-server localhost:9092",
-                                        .dialect = CLI_KAFKA_ARGPARSE,
+                                        .dialect = CLI_KAFKA, /* its --help ends with 1 in Kafka */
                                         TOOL_OPTION_TABLE(options)};
     return tool_run(&tool, argc, argv, run_cluster_tool);
 }

@@ -132,7 +132,7 @@ static bool verify_move_plan(struct reassign_run *run)
     return run->moves->topics_count > 0 || reassign_clear_throttle(run);
 }
 
-static void list_move(struct tool *tool, struct slice topic, const struct list_partition_reassignments_response_partitions *move)
+static void print_listed_move(struct tool *tool, struct slice topic, const struct list_partition_reassignments_response_partitions *move)
 {
     struct ids adding = IDS_OF(move->adding_replicas), removing = IDS_OF(move->removing_replicas);
     tool_print(tool, "%.*s-%d: replicas: %s.", SLICE_ARG(topic), move->partition_index, ids_text(tool->arena, IDS_OF(move->replicas)));
@@ -152,7 +152,7 @@ static bool list_moves(struct tool *tool, const struct list_partition_reassignme
     tool_print(tool, moves->topics_count ? "Current partition reassignments:\n" : "No partition reassignments found.\n");
     for (int32_t t = 0; t < moves->topics_count; t++)
         for (int32_t p = 0; p < moves->topics[t].partitions_count; p++)
-            list_move(tool, moves->topics[t].name, &moves->topics[t].partitions[p]);
+            print_listed_move(tool, moves->topics[t].name, &moves->topics[t].partitions[p]);
     return true;
 }
 
