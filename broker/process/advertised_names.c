@@ -30,7 +30,7 @@ static void tell_advertised(const struct listener_config *listener, enum log_lev
              listener->advertised_port, finding, cure);
 }
 
-static enum log_level examine_advertised(const struct listener_config *listener, char finding[static CONFIG_LINE_MAX])
+static enum log_level try_advertised_address(const struct listener_config *listener, char finding[static CONFIG_LINE_MAX])
 {
     const char *host = listener->advertised_host, *verdict = "connects from here", *detail = "";
     char ip[HOST_MAX + 1];
@@ -60,7 +60,7 @@ static void *watch_advertised(void *listener)
     enum log_level level = LOG_WARN;
     for (int i = 0; i < TRIES && level == LOG_WARN; i++) {
         if (i > 0) (void)sleep(PAUSE_S);
-        level = examine_advertised(listener, finding);
+        level = try_advertised_address(listener, finding);
         if (i == 0 || level == LOG_INFO) tell_advertised(listener, level, finding);
     }
     mem_free(listener);

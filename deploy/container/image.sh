@@ -2,6 +2,7 @@
 # `make image`: an archive for `docker load` and `podman load`, made of this machine's files. It has two layers:
 #   base    bash, busybox and the C library, because test libraries start Kafka's images through shell scripts
 #   skiff   the program, its other libraries, and the folder root/ beside this script
+# CONSOLE=1 adds librdkafka, for the tools that send and read records. With OpenSSL, it makes the second layer half as large again.
 . deploy/package/stage.sh
 [[ -z $SYSROOT ]] || fail "the image is made of this machine's libraries: make it on an $ARCH machine, without CROSS"
 command -v busybox >/dev/null || fail "busybox is missing: install the package of that name"
@@ -44,7 +45,7 @@ make_base() {
 make_top() {
   local name library
   add_with_libraries "$top" "$stage/skiff" /usr/bin/skiff
-  for name in libmicrohttpd.so.12 libsnappy.so.1 libjansson.so.4 librdkafka.so.1; do # loaded on first use
+  for name in libmicrohttpd.so.12 libsnappy.so.1 libjansson.so.4 ${CONSOLE:+librdkafka.so.1}; do # loaded on first use
     library=$(/sbin/ldconfig -p | awk -v name="$name" '$1 == name && !found++ { print $NF }')
     [[ $library ]] || fail "$name is missing: 'make deps' installs it"
     add_with_libraries "$top" "$library" "$library"

@@ -11,6 +11,8 @@ must "make image, without a network" quiet_make -C "$root" --old-file build/rele
 tar -C "$work" -xf "$(built "skiff-*-image-$arch.tar")"
 bytes=$(stat -c %s "$work/skiff.tar")
 check "at most 15 MB above its base: $bytes bytes" test "$bytes" -le 15000000
+must "make image CONSOLE=1" quiet_make -C "$root" --old-file build/release/skiff image CONSOLE=1
+tar -xOf "$(built "skiff-*-image-$arch.tar")" skiff.tar >"$work/console.tar"
 
 fresh_container() {
   rm -rf "$work/root" && mkdir "$work/root"
@@ -39,7 +41,8 @@ check "SIGTERM reaches the node" stop_node
 start "it starts again, with HTTP" KAFKA_ADMIN_HTTP_LISTENER=127.0.0.1:9644 /etc/kafka/docker/run
 check "with its records" has_records 127.0.0.1:9092
 is_read_inside() (enter /opt/kafka/bin/kafka-console-consumer.sh --bootstrap-server localhost:9092 --include '.*' --from-beginning --max-messages 1)
-check "which the console consumer of the image reads" is_read_inside
+tar -C "$work/root" --skip-old-files -xf "$work/console.tar"
+check "which the console consumer reads, with CONSOLE=1" is_read_inside
 is_ready() (enter wget -q -O - http://127.0.0.1:9644/ready)
 check "a health check can ask /ready" await 60 is_ready
 stop_node
