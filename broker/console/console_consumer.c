@@ -98,6 +98,7 @@ static int run_console_consumer(struct console *console)
     struct receiver *receiver = &printer->receiver;
     if (!receiver->topic == !receiver->pattern) return cli_misused(console->command, "give either --topic or --include");
     if (choose_consumer_group(console, receiver) != CLI_OK || choose_first_offset(console, &receiver->offset) != CLI_OK) return CLI_FAILED;
+    receiver->is_negated = cli_has(console->command, "--blacklist");
     pairs_default(&console->settings, "client.id", "console-consumer");
     pairs_default(&console->settings, "check.crcs", "true");
     if (!formatter_init(&printer->formatter, console) || !receiver_open(receiver)) return CLI_FAILED;
@@ -134,6 +135,8 @@ int command_console_consumer(int argc, char **argv)
         {"--property", "KEY=VALUE", HELP_OLD_NAME "--formatter-property", .texts = &console->format_properties},
         {"--consumer-property", "KEY=VALUE", HELP_OLD_NAME "--command-property", .texts = &console->client_properties},
         {"--whitelist", "REGEX", HELP_OLD_NAME "--include", .text = &printer.receiver.pattern, .not_with = "--include"},
+        {"--blacklist", "REGEX", "for old scripts: all topics but these", .text = &printer.receiver.pattern,
+         .not_with = "--include --whitelist"},
         {"--consumer-timeout-ms", "MS", HELP_OLD_NAME "--timeout-ms", .integer = &printer.timeout_ms},
         {"--new-consumer", NULL, .help = HELP_NO_EFFECT},
         {"--delete-consumer-offsets", NULL, .help = HELP_NO_EFFECT},

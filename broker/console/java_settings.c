@@ -26,10 +26,10 @@ static const struct unused_setting {
     const char *why; /* NULL: not worth a line */
 } UNUSED_SETTINGS[] = {
     {"*serializer", NULL},       /* Kafka's tools replace these, too */
-    {"partitioner.class", NULL}, /* sender.c reads these two, and receiver.c the next two */
+    {"partitioner.class", NULL}, /* sender.c reads these two, and receiver.c the next */
     {"partitioner.ignore.keys", NULL},
     {"exclude.internal.topics", NULL},
-    {"allow.auto.create.topics", NULL},
+    {"allow.auto.create.topics", "a consumer waits for its topic, and creates none"},
     {"metadata.broker.list", NULL}, /* console_connect() has found the brokers */
     {"max.poll.records", NULL},
     {"zookeeper.*", "there is no ZooKeeper"},

@@ -62,7 +62,7 @@ static bool is_topic_wanted(struct receiver *receiver, const rd_kafka_metadata_t
     if (receiver->topic) return strcmp(told->topic, receiver->topic) == 0;
     bool is_internal = strcmp(told->topic, "__consumer_offsets") == 0 || strcmp(told->topic, "__transaction_state") == 0;
     if (is_internal && pairs_flag(&receiver->console->settings, "exclude.internal.topics", true)) return false;
-    return regexec(&receiver->expression, told->topic, 0, NULL, 0) == 0;
+    return regexec(&receiver->expression, told->topic, 0, NULL, 0) == (receiver->is_negated ? REG_NOMATCH : 0);
 }
 
 static void tell_missing_topic(const struct receiver *receiver, const rd_kafka_metadata_t *metadata)
@@ -71,7 +71,8 @@ static void tell_missing_topic(const struct receiver *receiver, const rd_kafka_m
     const rd_kafka_metadata_topic_t *nearest = NULL;
     unsigned least = NAME_SLIP_MAX + 1;
     if (!receiver->topic) {
-        cli_note(command, "no topic matches %s; waiting for one", receiver->pattern);
+        cli_note(command, receiver->is_negated ? "there is no topic besides %s; waiting for one" : "no topic matches %s; waiting for one",
+                 receiver->pattern);
         return;
     }
     for (int i = 0; i < metadata->topic_cnt; i++) {

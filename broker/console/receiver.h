@@ -19,6 +19,7 @@ struct received_topic;
 struct receiver {
     struct console *console;
     const char *topic, *pattern; /* one of them */
+    bool is_negated;             /* the pattern names the topics to leave out */
     int64_t partition;
     int64_t offset;    /* where the scout begins; may be RD_KAFKA_OFFSET_BEGINNING or RD_KAFKA_OFFSET_END */
     const char *group; /* NULL: the scout reads */

@@ -162,7 +162,8 @@ void sender_send(struct sender *sender, struct slice key, struct slice value, rd
         sender_poll(sender, CONSOLE_POLL_MS);
     }
     if (err && headers) rd->headers_destroy(headers);
-    if (err) on_record_outcome(sender->handle, &(rd_kafka_message_t){.err = err, ._private = ticket}, sender->console);
+    rd_kafka_message_t refused = {.err = err, ._private = ticket};
+    if (err) on_record_outcome(sender->handle, &refused, sender->console);
     sender_poll(sender, 0);
 }
 

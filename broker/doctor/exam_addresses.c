@@ -41,11 +41,11 @@ static int32_t ask_own_node_id(struct exam *exam, const char *host, uint16_t por
 static struct visit *visit_address(struct exam *exam, const char *host, uint16_t port, int32_t guess)
 {
     struct visit *visit = arena_alloc(client_arena(exam->client), sizeof *visit);
+    visit->host = host;
+    visit->address = EXAM_TEXT(exam, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
     struct metadata_request request = {0};
     const struct metadata_response *answer =
         client_ask_address(exam->client, slice_str(host), port, API_METADATA, METADATA_VERSION, &request);
-    visit->host = host;
-    visit->address = EXAM_TEXT(exam, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
     visit->err = answer ? ERR_OK : client_failure(exam->client);
     visit->cluster_id = answer ? answer->cluster_id : SLICE_NULL;
     visit->node = answer ? ask_own_node_id(exam, host, port, guess) : EXAM_NO_NODE;

@@ -23,6 +23,7 @@ static bool dump_file_of_kind(struct dump *dump, const struct dumped_kind *kind)
                  dump->path, kind->suffix);
         return false;
     }
+    if (kind->dump == dump_segment && !dump->is_json) dump_remark(dump, "Log starting offset: %lld", (long long)dump->base_offset);
     if (!dump_file_open(dump, &file, dump->path)) return false;
     dump->progress = isatty(STDOUT_FILENO) && !dump->only_verifies ? NULL : progress_begin("reading %s", dump->name);
     bool is_read = kind->dump(dump, &file);

@@ -169,7 +169,6 @@ bool dump_segment(struct dump *dump, struct dump_file *file)
     struct record_batch batch;
     int64_t position = 0, last_offset = -1;
     enum err err;
-    if (!dump->is_json) dump_remark(dump, "Log starting offset: %lld", (long long)dump->base_offset);
     file->size = min_i64(file->size, dump->bytes_max);
     while ((err = dump_file_batch(dump, file, position, &batch)) == ERR_OK && !ferror(stdout)) {
         dump_batch_header(dump, &batch, position);
