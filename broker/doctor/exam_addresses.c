@@ -122,7 +122,7 @@ static struct address_fault find_address_fault(struct exam *exam, const struct c
 }
 
 /* `known` is a bootstrap address that has led to this node, or NULL. */
-static void examine_advertised(struct exam *exam, const struct client_node *node, const struct visit *known)
+static void follow_advertised(struct exam *exam, const struct client_node *node, const struct visit *known)
 {
     const struct visit *visit = visit_address(exam, node->host, node->port, node->id);
     struct address_fault fault = find_address_fault(exam, node, visit);
@@ -161,6 +161,6 @@ void exam_addresses(struct exam *exam, const char *bootstrap)
     for (size_t i = 0; i < count; i++) {
         const struct visit *known = visits;
         while (known && known->node != nodes[i].id) known = known->next;
-        examine_advertised(exam, &nodes[i], known);
+        follow_advertised(exam, &nodes[i], known);
     }
 }
