@@ -3,7 +3,6 @@ import re
 from dataclasses import dataclass, field
 
 ANYTHING = "…"
-REPEATED_IN_PAGES = re.compile(r"--describe|\b(doctor|health)\b")
 
 
 @dataclass
@@ -74,7 +73,7 @@ def read(path):
         if line.startswith("# "):
             transcript.title = transcript.title or line[2:]
         elif line.startswith(("$ ", "? ")):
-            is_repeated = line[0] == "?" or (is_page and bool(REPEATED_IN_PAGES.search(line)))
+            is_repeated = line[0] == "?" or (is_page and "describe" in line)
             transcript.steps.append(Step(number, line[2:], is_repeated))
         elif line and transcript.steps:
             add_to_step(transcript.steps[-1], line)
@@ -82,6 +81,8 @@ def read(path):
             transcript.needs += line.split()[1:]
         elif line:
             raise ValueError(f"{path}:{number}: output before the first command")
+    if is_page and any("curl" in step.command for step in transcript.steps):
+        transcript.needs.append("curl")
     if not transcript.steps:
         raise ValueError(f"{path} has no command")
     return transcript
