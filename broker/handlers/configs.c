@@ -54,8 +54,10 @@ static void topic_chain(struct chain *chain, struct call *call, const struct ima
     chain_add_stored(chain, call, of_broker, image_configs_get(defaults, of_broker->name), SOURCE_BROKER_DEFAULT);
     const char *name = NULL;
     struct slice of_file = topic_config_of_file(call->dispatch->config, key, &call->arena, &name);
-    if (!slice_is_null(of_file)) chain_add(chain, name, of_file, SOURCE_STATIC);
-    chain_add(chain, of_broker->name, slice_str(setting->default_text), SOURCE_DEFAULT);
+    /* Kafka calls a value the default if the file has it in another unit, as with log.retention.hours. Its tools then do not list it. */
+    bool is_converted = !slice_is_null(of_file) && strcmp(name, of_broker->name) != 0;
+    if (!slice_is_null(of_file) && !is_converted) chain_add(chain, name, of_file, SOURCE_STATIC);
+    chain_add(chain, of_broker->name, is_converted ? of_file : slice_str(setting->default_text), SOURCE_DEFAULT);
 }
 
 static void broker_chain(struct chain *chain, struct call *call, const struct setting *setting)

@@ -581,7 +581,7 @@ static const struct describe_configs_response *describe(struct fixture *f, int16
 
 START_TEST(every_setting_is_described_with_its_origin)
 {
-    struct fixture *f = fixture_create("log.retention.hours=2\n");
+    struct fixture *f = fixture_create("log.retention.ms=7200000\n");
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
     for (int16_t version = 1; version <= 4; version++) {
         const struct describe_configs_response *response = describe(f, version, 2, "events");
@@ -590,7 +590,7 @@ START_TEST(every_setting_is_described_with_its_origin)
         ck_assert(slice_equal_str(retention->value, "7200000"));
         ck_assert_int_eq(retention->config_source, 4);
         ck_assert_int_eq(retention->synonyms_count, 2);
-        ck_assert(slice_equal_str(retention->synonyms[0].name, "log.retention.hours"));
+        ck_assert(slice_equal_str(retention->synonyms[0].name, "log.retention.ms"));
         ck_assert_int_eq(find_config(response, "cleanup.policy")->config_source, 5);
         if (version >= 3) ck_assert_int_eq(find_config(response, "cleanup.policy")->config_type, SETTING_LIST);
         response = describe(f, version, 4, "0");

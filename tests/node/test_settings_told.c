@@ -37,7 +37,7 @@ START_TEST(what_a_value_means_is_told_not_what_was_typed)
     expect(f, BROKER, "0", "log.retention.hours", "7", SOURCE_FILE);
     expect(f, BROKER, "0", "log.cleanup.policy", "delete", SOURCE_FILE);
     expect(f, BROKER, "0", "log.cleaner.min.cleanable.ratio", "0.5", SOURCE_FILE);
-    expect(f, TOPIC, "t", "retention.ms", "25200000", SOURCE_FILE);
+    expect(f, TOPIC, "t", "retention.ms", "25200000", SOURCE_DEFAULT); /* as Kafka, because the file has another unit */
     ck_assert_int_eq(fixture_alter_config(f, 1, TOPIC, "t", "retention.ms", 0, " 0099 "), 0);
     expect(f, TOPIC, "t", "retention.ms", "99", SOURCE_TOPIC);
     static const char *const ratios[][2] = {{"1", "1.0"}, {"0", "0.0"}, {"5e-1", "0.5"}, {"0.0001", "1.0E-4"}};
