@@ -4,7 +4,7 @@
 set -u
 build=(gcc make pkg-config protobuf-c-compiler libprotobuf-c-dev libuv1-dev libssl-dev libzstd-dev liblz4-dev zlib1g-dev libmicrohttpd-dev libjansson-dev librdkafka-dev)
 demo=(procps)
-tests=(procps check kcat libsnappy1v5 dpkg-dev busybox zsh)
+tests=(procps check kcat libsnappy1v5 dpkg-dev busybox curl iproute2 python3 zsh)
 case ${1:-build} in
   build) want=("${build[@]}") ;;
   demo) want=("${build[@]}" "${demo[@]}") ;;

@@ -3,27 +3,13 @@
 # for ever, no error, and the node lives. BUDGET_ROUNDS=N: N times as much.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/integration/crowd.sh"
+. "$root/tests/integration/cgroup.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "64 MB are too few for a JVM"
 limit=$((64 << 20)) rounds=${BUDGET_ROUNDS:-1}
 
-# A group of our own below the one that we are in, with version 1 or 2 of the kernel's interface. Sets `group` and `limit_file`.
-make_group() {
-  local path
-  if path=$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup) && [[ -n $path && -d /sys/fs/cgroup/memory$path ]]; then
-    group=/sys/fs/cgroup/memory$path/skiff-test-$$ limit_file=memory.limit_in_bytes
-  elif path=$(sed -n 's/^0:://p' /proc/self/cgroup) && grep -qw memory "/sys/fs/cgroup$path/cgroup.subtree_control" 2>/dev/null; then
-    group=/sys/fs/cgroup$path/skiff-test-$$ limit_file=memory.max
-  else
-    return 1
-  fi
-  mkdir "$group" 2>/dev/null && echo "$limit" >"$group/$limit_file"
-}
-# Kills by the kernel for lack of memory; both versions of the interface have the line.
-oom_kills() { cat "$group"/memory.oom_control "$group"/memory.events 2>/dev/null | awk '$1 == "oom_kill" { print $2 }'; }
 peak_kb() { awk '$1 == "VmHWM:" { print $2 }' "/proc/$1/status"; }
-remove_group() { rmdir "$group" 2>/dev/null; }
 
-make_group || skip_all "no memory cgroup can be made here (needs root, and the memory controller)"
+make_group "$limit" || skip_all "no memory cgroup can be made here (needs root, and the memory controller)"
 cat >"$work/server" <<END
 #!/usr/bin/env bash
 echo \$\$ >$group/cgroup.procs

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Runs the transcripts of this folder and of the docs, and reports in TAP. See README.md."""
 import argparse
+import contextlib
 import functools
+import io
 import os
 import select
 import shutil
@@ -9,6 +11,7 @@ import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 sys.dont_write_bytecode = True
@@ -98,6 +101,11 @@ def run_transcript(transcript, is_verbose):
     return is_good
 
 
+def run_captured(transcript, is_verbose):
+    with contextlib.redirect_stdout(io.StringIO()) as printed:
+        return run_transcript(transcript, is_verbose), printed.getvalue()
+
+
 @functools.cache
 def why_missing(need):
     if need == "java":
@@ -113,6 +121,9 @@ def why_missing(need):
         return subprocess.check_output(["bash", "-c", script, ROOT], text=True).strip()
     if need == "root":
         return "it needs root" if os.geteuid() else ""
+    if need == "cgroup":
+        tried = subprocess.run(["bash", "-c", '. "$0" && make_group 1048576 && remove_group', ROOT / "tests/integration/cgroup.sh"])
+        return "no memory cgroup can be made here" if tried.returncode else ""
     if need == "namespaces":
         tried = subprocess.run([*UNSHARE, "true"], capture_output=True, text=True)
         return f"no namespaces here: {tried.stderr.strip()}" if tried.returncode else ""
@@ -123,18 +134,21 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", help="only the transcripts whose names begin with one of these")
     parser.add_argument("--without-java", action="store_true", help="leave out those that need Java")
+    parser.add_argument("--jobs", type=int, default=2, help="how many run side by side")
     parser.add_argument("-v", "--verbose", action="store_true", help="show every command and its output")
     options = parser.parse_args()
     sys.stdout.reconfigure(encoding="utf-8", line_buffering=True)
     paths = [path for path in sorted(HERE.glob("*.transcript")) + PAGES if path.name.startswith(tuple(options.names or [""]))]
     chosen = [one for one in map(transcripts.read, paths) if not (options.without_java and "java" in one.needs)]
     passed = skipped = 0
-    for transcript in chosen:
-        reason = next(filter(None, map(why_missing, ["unshare", "ip", "namespaces", *transcript.needs])), None)
-        is_good = not reason and run_transcript(transcript, options.verbose)
-        print(f"{'ok' if is_good or reason else 'not ok'} - {transcript.name}: {transcript.title}{f' # SKIP {reason}' if reason else ''}")
-        passed += is_good
-        skipped += bool(reason)
+    reasons = [next(filter(None, map(why_missing, ["unshare", "ip", "namespaces", *one.needs])), None) for one in chosen]
+    with ProcessPoolExecutor(options.jobs) as pool:
+        runs = [None if reason else pool.submit(run_captured, one, options.verbose) for one, reason in zip(chosen, reasons)]
+        for transcript, reason, run in zip(chosen, reasons, runs):
+            is_good, printed = run.result() if run else (False, "")
+            print(f"{printed}{'ok' if is_good or reason else 'not ok'} - {transcript.name}: {transcript.title}{f' # SKIP {reason}' if reason else ''}")
+            passed += is_good
+            skipped += bool(reason)
     print(f"# tutorials: passed {passed} of {len(chosen)}, {skipped} skipped")
     return 0 if chosen and passed + skipped == len(chosen) else 1
 
