@@ -116,8 +116,10 @@ static int run_console_producer(struct console *console)
     if (!line_format_init(&producer.format, console) || !sender_open(sender)) return CLI_FAILED;
     if (!isatty(STDIN_FILENO) && !console->is_json) sender->progress = progress_begin("sending lines to %s", sender->topic);
     bool is_read = send_all_input(&producer);
+    bool is_cut_short = console_signal() && !isatty(STDIN_FILENO);
     if (producer.prompts) (void)putchar('\n');
     bool is_written = sender_finish(sender);
+    if (is_cut_short) cli_note(command, "stopped by a signal after line %lld: the rest of the input is not sent", (long long)sender->sent);
     sender_close(sender);
     writer_deinit(&producer.line);
     return is_read && is_written ? CLI_OK : CLI_FAILED;

@@ -2,21 +2,29 @@
 
 #include "broker/dump/value_type.h"
 #include "common/mem.h"
+#include "common/str.h"
+#include "gen/kmsg.h"
+#include "proto/api.h"
 
-#define FAILURES_TOLD_MAX    10
-#define LAST_FLUSH_US        3000000
-#define CREATION_WAIT_MS     2000
-#define CREATION_PAUSE_MS    20
-#define JAVA_BATCH_BYTES     16384
-#define RECORD_OVERHEAD      8
-#define IDEMPOTENT_IN_FLIGHT 5
+#define FAILURES_TOLD_MAX        10
+#define LAST_FLUSH_US            3000000
+#define CREATION_WAIT_MS         2000
+#define CREATION_PAUSE_MS        20
+#define JAVA_BATCH_BYTES         16384
+#define RDKAFKA_BATCH_BYTES      1000000
+#define LIMIT_WAIT_MS            2000
+#define DESCRIBE_CONFIGS_VERSION 4
+#define TOPIC_RESOURCE           2
+#define RECORD_OVERHEAD          8
+#define IDEMPOTENT_IN_FLIGHT     5
 
 static const struct send_failure {
     rd_kafka_resp_err_t err;
     bool is_hopeless;
     const char *cure;
 } SEND_FAILURES[] = {
-    {RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, false, "raise max.request.size (--command-property) and the topic's max.message.bytes"},
+    {RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, false,
+     "raise max.request.size (--command-property) and the topic's max.message.bytes; for small records, lower batch.size (--batch-size)"},
     {RD_KAFKA_RESP_ERR_INVALID_RECORD, false, "a compacted topic needs keys, and timestamps must be near the broker's clock"},
     {RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS, false, "start the missing brokers, or lower the topic's min.insync.replicas"},
     {RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, true, "create it with skiff topics --create"},
@@ -54,11 +62,15 @@ static void on_record_outcome(rd_kafka_t *handle, const rd_kafka_message_t *mess
 /* The Java client moves on after batch.size bytes (KIP-794), so a few typed lines keep their order. librdkafka would move on by time. */
 static int32_t choose_record_partition(const rd_kafka_topic_t *topic, const void *key, size_t size, int32_t count, void *user, void *ticket)
 {
-    const struct sender *sender = user;
+    struct sender *sender = user;
     const struct rdkafka *rd = &sender->console->rd;
     if (key && !sender->ignores_keys) return rd->msg_partitioner_murmur2(topic, key, size, count, NULL, NULL);
-    int32_t partition = (int32_t)(((const struct ticket *)ticket)->run % (uint32_t)count);
+    /* At the start partitions become available one by one, which must not split a run. */
+    uint64_t run = ((const struct ticket *)ticket)->run, last = sender->last_choice;
+    if (last && last >> 32 == run) return (int32_t)(((uint32_t)last - 1) % (uint32_t)count);
+    int32_t partition = (int32_t)(run % (uint32_t)count);
     for (int32_t tried = 0; tried < count && !rd->topic_partition_available(topic, partition); tried++) partition = (partition + 1) % count;
+    sender->last_choice = run << 32 | (uint32_t)(partition + 1);
     return partition;
 }
 
@@ -87,6 +99,31 @@ static void set_java_producer_defaults(struct pairs *settings)
     if (!pairs_get(settings, "queue.buffering.max.kbytes", NULL)) pairs_default(settings, "buffer.memory", "33554432");
 }
 
+/* The Java client splits a batch that is too large for the topic; librdkafka fails all its records. Without an answer nothing changes. */
+static void fit_batches_to_topic(const struct sender *sender)
+{
+    struct pairs *settings = &sender->console->settings;
+    struct slice key = SLICE_LITERAL("max.message.bytes");
+    struct describe_configs_request_resources resource = {.resource_type = TOPIC_RESOURCE,
+                                                          .resource_name = slice_str(sender->topic),
+                                                          .configuration_keys = &key,
+                                                          .configuration_keys_count = 1};
+    struct describe_configs_request request = {.resources = &resource, .resources_count = 1};
+    const struct describe_configs_response *answer = NULL;
+    struct client *client = client_create_unconnected(LIMIT_WAIT_MS);
+    int64_t limit = 0;
+    size_t count = 0;
+    bool is_connected = client_connect(client, sender->console->bootstrap.addresses, CLIENT_BROKERS);
+    const struct client_node *nodes = client_nodes(client, &count);
+    if (is_connected && count)
+        answer = client_ask(client, nodes[client_seed_index(client)].id, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request);
+    bool is_known = answer && answer->results_count == 1 && answer->results->configs_count == 1 &&
+                    str_parse_i64(answer->results->configs->value, &limit);
+    if (is_known && limit > 0 && limit < pairs_number(settings, "batch.size", RDKAFKA_BATCH_BYTES))
+        pairs_set(settings, "batch.size", CONSOLE_TEXT(sender->console, "%lld", (long long)limit));
+    client_destroy(client);
+}
+
 /* The first question makes the broker create a missing topic. librdkafka would ask again only after a second. */
 static void await_topic_creation(struct sender *sender)
 {
@@ -113,6 +150,7 @@ bool sender_open(struct sender *sender)
     }
     set_java_producer_defaults(&console->settings);
     if (!choose_partitioner(sender) || !console_connect(console)) return false;
+    fit_batches_to_topic(sender);
     rd_kafka_conf_t *conf = rd->conf_new();
     rd_kafka_topic_conf_t *topic_conf = rd->topic_conf_new();
     if (!pairs_get(&console->settings, "partitioner", NULL)) rd->topic_conf_set_partitioner_cb(topic_conf, choose_record_partition);

@@ -25,6 +25,7 @@ struct sender {
     bool is_hopeless; /* further records would fail, too */
     bool ignores_keys;
     uint32_t run;
+    _Atomic uint64_t last_choice; /* of the partitioner, on any thread: the run << 32 | its partition + 1 */
     int64_t run_bytes, run_bytes_max;
 };
 
