@@ -96,6 +96,18 @@ static bool take_storage_id(struct storage_run *run)
     return true;
 }
 
+static void warn_unless_standalone(const struct storage_run *run)
+{
+    struct slice servers = run->config->values[CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].text, server;
+    int count = 0;
+    while (str_split(&servers, ',', &server)) count += str_trim(server).n > 0;
+    if (count < 2) return;
+    cli_note(run->command,
+             "--standalone has no effect: to found a cluster, the node will wait for all %d controllers of "
+             "controller.quorum.bootstrap.servers. Start them all, or name only this node there",
+             count);
+}
+
 static int run_storage_verb(struct storage_run *run, const char *verb)
 {
     bool is_format = strcmp(verb, "format") == 0;
@@ -107,6 +119,7 @@ static int run_storage_verb(struct storage_run *run, const char *verb)
     if (!config_file_read(run->config, run->file) || !config_file_check_dirs(run->config)) return CLI_FAILED;
     if (config_finish(run->config)) return cli_failed(run->command, "%s", run->config->error);
     if (!is_format) return visit_storage(run, describe_storage);
+    if (cli_has(run->command, "--standalone")) warn_unless_standalone(run);
     if (!run->given_id) return puts("Formatting: not needed, ok.") < 0 ? CLI_FAILED : CLI_OK;
     if (!take_storage_id(run))
         return cli_failed(run->command, "the cluster id '%s' is not 22 letters, digits, - and _: random-uuid prints one", run->given_id);

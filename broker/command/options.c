@@ -174,6 +174,16 @@ static const struct cli_option *match_option(const struct cli_command *command, 
     return NULL;
 }
 
+/* The shell cuts "a:9092, b:9093" in two. The kernel lays arguments end to end, so putting the blank back joins them. */
+static void rejoin_address_list(int argc, char **argv, int *at)
+{
+    for (; *at + 1 < argc && *argv[*at] && *argv[*at + 1] != '-' && strchr(argv[*at + 1], ':'); ++*at) {
+        char *end = argv[*at] + strlen(argv[*at]);
+        if (end[-1] != ',' || end + 1 != argv[*at + 1]) return;
+        *end = ' ';
+    }
+}
+
 /* Reads the option at argv[*at], and leaves *at on the last argument that belongs to it. */
 static int read_command_option(struct cli_command *command, int argc, char **argv, int *at)
 {
@@ -192,6 +202,7 @@ static int read_command_option(struct cli_command *command, int argc, char **arg
     if (!value && next && strncmp(next, "--", 2) != 0 && !(is_optional && looks_like_option(command, next))) value = argv[++*at];
     if (!value && !is_optional) return cli_misused(command, "%s needs a value: %s", option->name, option->argument);
     if (*kept && !option->texts && command->dialect == CLI_KAFKA) return cli_misused(command, "%s is given twice", option->name);
+    if (strcmp(option->argument, "HOST:PORT,...") == 0) rejoin_address_list(argc, argv, at);
     *kept = value ? value : "";
     return value ? store_option_value(command, option, value) : CLI_OK;
 }

@@ -120,6 +120,7 @@ int command_get_offsets(int argc, char **argv)
          .not_with = "--topic --partitions"},
         {"--time", "WHEN", .help = "milliseconds since 1970, or " TIME_NAMES},
         {"--exclude-internal-topics", .help = "leave out topics such as __consumer_offsets"},
+        {"--offsets", "N", .help = "for old scripts; there is always one offset for each partition"},
         TOOL_OPTIONS(tool),
     };
     tool.command =

@@ -240,6 +240,7 @@ int command_topics(int argc, char **argv)
         {"--replica-assignment", "ID:ID,...", "the brokers of each partition, the preferred leader first", .only_with = "--create --alter"},
         {"--config", "KEY=VALUE", "a setting of the topic; may be given again", .texts = &to.configs, .only_with = "--create --alter"},
         {"--delete-config", "KEY", "for old scripts: back to the default", .texts = &to.deleted_configs, .only_with = "--alter"},
+        {"--deleteConfig", "KEY", "the same, as Kafka 0.8 spells it", .texts = &to.deleted_configs, .only_with = "--alter"},
         {"--if-exists", NULL, "a missing topic is no error", .only_with = "--topic --topic-id", .not_with = "--create --list"},
         {"--if-not-exists", NULL, "an existing topic is no error", .only_with = "--create"},
         {"--exclude-internal", NULL, "leave out topics such as __consumer_offsets", .only_with = "--list --describe"},

@@ -12,6 +12,6 @@ for script in "$here"/bin/*.sh; do
   install -m 755 "$script" "$2/bin"
   ln -sf "$name" "$2/bin/${name%.sh}"
 done
-find "$here/config" -type f -printf '%P\n' | while read -r name; do
+find -L "$here/config" -type f -printf '%P\n' | while read -r name; do
   [[ -e $2/config/$name ]] || install -D -m 644 "$here/config/$name" "$2/config/$name"
 done

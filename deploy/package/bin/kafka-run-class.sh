@@ -34,6 +34,12 @@ done
 class=$1
 shift
 
+name_successor() { # TOOL ITS-USUAL-ARGUMENTS FIRST-GIVEN-ARGUMENT
+  echo "${class##*.} is no longer a part of Kafka. Its successor: $1 --bootstrap-server localhost:9092 $2" >&2
+  case $3 in -h | --help | --version) exec "$bin/$1" "$3" ;; esac
+  exit 1
+}
+
 # Older tutorials start these tools by their class. Skiff has them itself.
 case $class in
   kafka.Kafka) exec "$bin/kafka-server-start.sh" $($is_daemon && echo -daemon) "$@" ;;
@@ -42,6 +48,14 @@ case $class in
   *kafka.tools.ProducerPerformance) exec "$bin/kafka-producer-perf-test.sh" "$@" ;;
   kafka.admin.TopicCommand) exec "$bin/kafka-topics.sh" "$@" ;;
   kafka.admin.ConsumerGroupCommand) exec "$bin/kafka-consumer-groups.sh" "$@" ;;
+  kafka.admin.DeleteTopicCommand) exec "$bin/kafka-topics.sh" --delete "$@" ;;
+  kafka.admin.PreferredReplicaLeaderElectionCommand)
+    echo "This tool is outdated: write kafka-leader-election.sh --election-type preferred" >&2
+    case " $*" in ' ' | *' --path'*) ;; *) set -- "$@" --all-topic-partitions ;; esac
+    exec "$bin/kafka-leader-election.sh" --election-type preferred "$@"
+    ;;
+  kafka.tools.ConsumerOffsetChecker) name_successor kafka-consumer-groups.sh '--describe --group GROUP' "${1:-}" ;;
+  kafka.tools.SimpleConsumerShell) name_successor kafka-console-consumer.sh '--topic TOPIC --partition 0 --offset earliest' "${1:-}" ;;
 esac
 
 if ! ls "$libs"/kafka-clients*.jar >/dev/null 2>&1 && [ "${CLASSPATH:-}" = "" ]; then
