@@ -43,9 +43,10 @@ make_base() {
 }
 
 make_top() {
-  local name library
+  local name library console=()
+  [[ ${CONSOLE:-} != 1 ]] || console=(librdkafka.so.1)
   add_with_libraries "$top" "$stage/skiff" /usr/bin/skiff
-  for name in libmicrohttpd.so.12 libsnappy.so.1 libjansson.so.4 ${CONSOLE:+librdkafka.so.1}; do # loaded on first use
+  for name in libmicrohttpd.so.12 libsnappy.so.1 libjansson.so.4 "${console[@]}"; do # loaded on first use
     library=$(/sbin/ldconfig -p | awk -v name="$name" '$1 == name && !found++ { print $NF }')
     [[ $library ]] || fail "$name is missing: 'make deps' installs it"
     add_with_libraries "$top" "$library" "$library"

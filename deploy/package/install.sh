@@ -29,8 +29,8 @@ put_link() { # TARGET PATH; what another program has put there stays
   fi
 }
 
-put_sample() { # SOURCE PATH
-  if [[ ! -e $DESTDIR$2 ]] || cmp -s "$1" "$DESTDIR$2"; then put 644 "$@"; fi
+put_unless_changed() { # MODE SOURCE PATH
+  if [[ ! -e $DESTDIR$3 ]] || cmp -s "$2" "$DESTDIR$3"; then put "$@"; fi
 }
 
 # A PREFIX of Skiff's own is laid out as Kafka's download. In a shared one that tree is lib/skiff, so that it hides no tool of Kafka.
@@ -49,7 +49,7 @@ put_tree() {
     if [[ -L $file ]]; then put_link "$(readlink "$file")" "$tree/bin/${file##*/}"; else put 755 "$file" "$tree/bin/${file##*/}"; fi
     [[ $file != *.sh || ! -L $file ]] || put_link skiff "$PREFIX/share/bash-completion/completions/${file##*/}"
   done
-  find "$model/config" -type f -printf '%P\n' | while read -r file; do put_sample "$model/config/$file" "$samples/$file"; done
+  find "$model/config" -type f -printf '%P\n' | while read -r file; do put_unless_changed 644 "$model/config/$file" "$samples/$file"; done
   [[ $program != --remove ]] || rmdir "$DESTDIR$samples"{/kraft,} "$DESTDIR$PREFIX/lib/skiff"{/bin,} 2>/dev/null || true
 }
 
@@ -65,8 +65,8 @@ put_with_paths 644 deploy/package/completion/_skiff "$PREFIX/share/zsh/$zsh_fold
 put_tree
 # `service kafka start`, unless the machine has such a service. What is staged for another machine cannot know that.
 if [[ $program == --remove || (-z $DESTDIR && ! -e $SYSCONFDIR/init.d/kafka && -z $(systemctl cat kafka 2>/dev/null)) ]]; then
-  put_link skiff "$SYSCONFDIR/init.d/kafka"
-  put_link skiff.service "$PREFIX/lib/systemd/system/kafka.service"
+  put_unless_changed 755 deploy/sysv/kafka "$SYSCONFDIR/init.d/kafka"
+  put_unless_changed 644 deploy/systemd/kafka.service "$PREFIX/lib/systemd/system/kafka.service"
 fi
 for page in LICENSE docs/*.md; do put 644 "$page" "$PREFIX/share/doc/skiff/${page##*/}"; done
 

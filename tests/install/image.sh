@@ -7,12 +7,14 @@ fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 busybox ip link set lo up
 
-must "make image, without a network" quiet_make -C "$root" --old-file build/release/skiff image
+# The usual image comes last, because it stays in build/dist.
+must "make image CONSOLE=1" quiet_make -C "$root" --old-file build/release/skiff image CONSOLE=1
+tar -xOf "$(built "skiff-*-image-$arch.tar")" skiff.tar >"$work/console.tar"
+must "make image, without a network" quiet_make -C "$root" --old-file build/release/skiff image CONSOLE=0
 tar -C "$work" -xf "$(built "skiff-*-image-$arch.tar")"
 bytes=$(stat -c %s "$work/skiff.tar")
 check "at most 15 MB above its base: $bytes bytes" test "$bytes" -le 15000000
-must "make image CONSOLE=1" quiet_make -C "$root" --old-file build/release/skiff image CONSOLE=1
-tar -xOf "$(built "skiff-*-image-$arch.tar")" skiff.tar >"$work/console.tar"
+same "CONSOLE=0 adds no librdkafka" 0 "$(tar -tf "$work/skiff.tar" | grep -c librdkafka)"
 
 fresh_container() {
   rm -rf "$work/root" && mkdir "$work/root"
@@ -60,6 +62,13 @@ stop_node
 start "Apache's script starts it on the same volume" "${kraft[@]}" /etc/kafka/docker/run
 check "with the same records" has_records 127.0.0.1:9093
 stop_node
+
+for host in localhost kafka1; do # as Testcontainers, and as a compose file
+  fresh_container
+  echo '127.0.1.1 kafka1' >>"$work/root/etc/hosts"
+  start "it starts with zookeeper.connect=$host:2181" "KAFKA_ZOOKEEPER_CONNECT=$host:2181" KAFKA_BROKER_ID=1 /etc/confluent/docker/run
+  stop_node
+done
 
 printf 'broker.id = 3\nlog.dir=/tmp/data' >"$work/root/mnt/shared/config/server.properties"
 same "a mounted file, then variables; none of the JVM or of Kubernetes" \

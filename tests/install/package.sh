@@ -39,7 +39,14 @@ host "echo admin.http.listener=localhost:9644 >>$config"
 must "apt upgrades it" host "$apt install /srv/newer.deb"
 check "which restarts the node" await 60 serves_without "$pid"
 check "with the changed config: HTTP works in the sandbox" await 60 host busybox wget -O - http://127.0.0.1:9644/metrics
+check "and so does /topics" await 60 host busybox wget -O - http://127.0.0.1:9644/topics
 records_are_there "after the upgrade"
+check "the name kafka stops it" await 60 host 'systemctl stop kafka && ! pgrep -u skiff'
+host systemctl start kafka
+check "starts it" await 60 serves_without 0
+pid=$(unit MainPID)
+host systemctl restart kafka
+check "and restarts it" await 60 serves_without "$pid"
 pid=$(unit MainPID)
 host "echo num.partitions=many >>$config"
 check "an upgrade names a wrong setting" shows num.partitions=many host dpkg -i /srv/newer.deb
@@ -62,7 +69,9 @@ check "the second time by the watchdog" shows 'skiff.service: Watchdog timeout' 
 must "the host crashes and boots" "$hosts" boot 1
 records_are_there "after the boot"
 
+host 'echo mine >/etc/init.d/kafka'
 check "apt purges it" host "$apt purge skiff"
+same "of the service kafka, only what was overwritten stays" mine "$(host 'cat /etc/init.d/kafka /lib/systemd/system/kafka.service 2>/dev/null')"
 same "no file and no process is left" "" "$(host 'find /etc /usr/bin /usr/lib/systemd /usr/share/doc -name "*skiff*"; pgrep -u skiff')"
 
 # ---- the archive -----------------------------------------------------------------------------------------------------
