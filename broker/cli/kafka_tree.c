@@ -1,6 +1,7 @@
 #include "broker/cli/kafka_tree.h"
 
 #include "broker/process/data_place.h"
+#include "common/str.h"
 
 #include <libgen.h>
 #include <stdio.h>
@@ -45,9 +46,21 @@ bool kafka_tree_init(struct kafka_tree *tree)
 
 void kafka_tree_deinit(struct kafka_tree *tree) { arena_deinit(&tree->arena); }
 
-const char *kafka_tree_pid_file(struct kafka_tree *tree, const char *config)
+const char *kafka_tree_pid_file(struct kafka_tree *tree, const char *config, int32_t node_id)
 {
     const char *slash = strrchr(config, '/'), *name = slash ? slash + 1 : config, *suffix = strrchr(name, '.');
     size_t size = strlen(name) - (suffix && strcmp(suffix, ".properties") == 0 ? strlen(suffix) : 0);
+    if (node_id >= 0) return (const char *)arena_printf(&tree->arena, "%s/%.*s.node-%d.pid", tree->logs, (int)size, name, node_id).p;
     return (const char *)arena_printf(&tree->arena, "%s/%.*s.pid", tree->logs, (int)size, name).p;
+}
+
+int kafka_tree_read_pid(const char *path)
+{
+    char line[32];
+    int64_t pid = 0;
+    FILE *file = fopen(path, "re");
+    if (!file) return 0;
+    bool is_read = fgets(line, sizeof line, file) && str_parse_i64(str_trim(slice_str(line)), &pid);
+    (void)fclose(file);
+    return is_read && pid > 0 && pid <= INT32_MAX ? (int)pid : 0;
 }

@@ -15,7 +15,9 @@ struct kafka_tree {
 NODISCARD bool kafka_tree_init(struct kafka_tree *tree);
 void kafka_tree_deinit(struct kafka_tree *tree);
 char *kafka_tree_join(struct kafka_tree *tree, const char *directory, const char *name);
-/* logs/server-1.pid for config/server-1.properties */
-const char *kafka_tree_pid_file(struct kafka_tree *tree, const char *config);
+/* logs/server-1.pid for config/server-1.properties; logs/server-1.node-7.pid with a node id other than -1. */
+const char *kafka_tree_pid_file(struct kafka_tree *tree, const char *config, int32_t node_id);
+/* The number in a pid file, or 0. */
+int kafka_tree_read_pid(const char *path);
 
 #endif

@@ -112,10 +112,23 @@ static bool await_daemon(struct launch *launch, pid_t pid)
     return false;
 }
 
+/* With --override several nodes can have one config. */
+static const char *choose_pid_file(struct launch *launch)
+{
+    struct node_status *other = arena_alloc(&launch->tree.arena, sizeof *other);
+    const char *plain = kafka_tree_pid_file(&launch->tree, launch->status.config, -1);
+    bool is_shared = node_status_of(kafka_tree_read_pid(plain), other) && other->pid != launch->status.pid;
+    for (size_t i = 0; i < launch->overrides.count; i++) {
+        struct slice name = slice_make(launch->overrides.at[i], strcspn(launch->overrides.at[i], "= "));
+        is_shared |= slice_equal_str(name, "node.id") || slice_equal_str(name, "broker.id");
+    }
+    return is_shared ? kafka_tree_pid_file(&launch->tree, launch->status.config, launch->status.node_id) : plain;
+}
+
 /* Written only for a node that has started: a second start with the same config must not replace the file of the first. */
 static void write_pid_file(struct launch *launch)
 {
-    const char *path = kafka_tree_pid_file(&launch->tree, launch->status.config);
+    const char *path = choose_pid_file(launch);
     FILE *file = fopen(path, "we");
     if (file) (void)fprintf(file, "%d\n", launch->status.pid);
     if (!file || fclose(file) != 0) cli_note(launch->command, "the node runs, but has no pid file %s: %s", path, strerror(errno));

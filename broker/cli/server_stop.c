@@ -88,12 +88,7 @@ static bool has_process_ended(int pid)
 
 static void remove_pid_file(const char *path, int pid)
 {
-    char line[32];
-    int64_t written = 0;
-    FILE *file = fopen(path, "re");
-    if (!file) return;
-    if (fgets(line, sizeof line, file) && str_parse_i64(str_trim(slice_str(line)), &written) && written == pid) (void)unlink(path);
-    (void)fclose(file);
+    if (kafka_tree_read_pid(path) == pid) (void)unlink(path);
 }
 
 static int await_end_of_node(const struct cli_command *command, struct kafka_tree *tree, struct stopped_node *node)
@@ -105,7 +100,8 @@ static int await_end_of_node(const struct cli_command *command, struct kafka_tre
             return cli_failed(command, "node %d still runs after %d s: see its log; kill -9 %d ends it", id, PATIENCE_MS / 1000, node->pid);
         (void)usleep(LOOK_MS * 1000);
     }
-    remove_pid_file(kafka_tree_pid_file(tree, node->status.config), node->pid);
+    remove_pid_file(kafka_tree_pid_file(tree, node->status.config, -1), node->pid);
+    remove_pid_file(kafka_tree_pid_file(tree, node->status.config, id), node->pid);
     (void)node_status_read(node->fd, node->pid, &node->status);
     if (node->status.phase == NODE_STOPPING || node->status.phase == NODE_FAILED)
         return cli_failed(command, "node %d has ended, but not in order: see its log. Its next start checks the data", id);
@@ -154,6 +150,11 @@ static int stop_as_ordered(const struct cli_command *command, struct stop_order 
     find_nodes_to_stop(order);
     if (!order->nodes) {
         (void)puts("No kafka server to stop");
+        if (order->role)
+            cli_note(command,
+                     "--process-role %s means nodes with exactly these roles, and one without process.roles is broker,controller: leave "
+                     "the option out to stop all",
+                     order->role);
         return cli_failed(command, "no such node of this user runs %s %s", *order->config ? "with" : "that server-start has started from",
                           *order->config ? order->config : order->tree.folder);
     }

@@ -7,37 +7,43 @@
 #include <unistd.h>
 
 #define NAME_PREFIX        "skiff-broker/"
+#define WAITING_PREFIX     "skiff-waiting/"
 #define LISTED_MAX         8
 #define ADDRESS_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]"
 
-int local_brokers_announce(const char *host, uint16_t port)
+static int bind_announcement(const char *prefix, const char *host, uint16_t port)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     if (!*host || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0) host = "localhost";
     size_t room = sizeof address.sun_path - 1;
-    size_t size = (size_t)snprintf(address.sun_path + 1, room, strchr(host, ':') ? NAME_PREFIX "[%s]:%u" : NAME_PREFIX "%s:%u", host, port);
+    size_t size = (size_t)snprintf(address.sun_path + 1, room, strchr(host, ':') ? "%s[%s]:%u" : "%s%s:%u", prefix, host, port);
     int fd = size < room ? socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
     if (fd < 0 || bind(fd, (struct sockaddr *)&address, (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + size)) == 0) return fd;
     (void)close(fd);
     return -1;
 }
 
-const char *local_brokers_list(struct arena *arena)
+int local_brokers_announce(const char *host, uint16_t port) { return bind_announcement(NAME_PREFIX, host, port); }
+int local_brokers_announce_waiting(const char *host, uint16_t port) { return bind_announcement(WAITING_PREFIX, host, port); }
+
+static const char *list_announcements(struct arena *arena, const char *prefix)
 {
-    static const char MARK[] = " @" NAME_PREFIX;
     const char *list = "";
     char line[256];
     FILE *file = fopen("/proc/net/unix", "re");
     if (!file) return list;
     for (int count = 0; count < LISTED_MAX && fgets(line, sizeof line, file);) {
-        const char *mark = strstr(line, MARK);
+        const char *mark = strstr(line, prefix);
         if (!mark) continue;
-        const char *address = mark + strlen(MARK);
+        const char *address = mark + strlen(prefix);
         list = (const char *)arena_printf(arena, "%s%s%.*s", list, count++ ? "," : "", (int)strspn(address, ADDRESS_CHARACTERS), address).p;
     }
     (void)fclose(file);
     return list;
 }
+
+const char *local_brokers_list(struct arena *arena) { return list_announcements(arena, " @" NAME_PREFIX); }
+const char *local_brokers_list_waiting(struct arena *arena) { return list_announcements(arena, " @" WAITING_PREFIX); }
 
 bool local_brokers_is_here(const char *host)
 {

@@ -11,6 +11,9 @@
 int local_brokers_announce(const char *host, uint16_t port);
 /* "HOST:PORT,...", a few at most; "" if there are none. */
 const char *local_brokers_list(struct arena *arena);
+/* The same two for brokers that do not serve yet. Closing the descriptor ends the announcement. */
+int local_brokers_announce_waiting(const char *host, uint16_t port);
+const char *local_brokers_list_waiting(struct arena *arena);
 /* Whether the name or address is one of this host. */
 bool local_brokers_is_here(const char *host);
 

@@ -150,9 +150,13 @@ static bool reach_cluster(const struct bootstrap *bootstrap, struct client *clie
 static void explain_unreached(const struct cli_command *command, const struct bootstrap *bootstrap, struct client *client)
 {
     const char *local = local_brokers_list(client_arena(client));
+    const char *waiting = local_brokers_list_waiting(client_arena(client));
     const char *why = client_failure(client) == ERR_REFUSED ? "" : TEXT(client, " (%s)", client_reason(client));
     if (bootstrap->controllers)
         cli_note(command, "no controller at %s: %s", bootstrap->addresses, client_reason(client));
+    else if (*waiting)
+        cli_note(command, "no broker at %s%s; the Skiff node for %s runs, but waits for its cluster: its log says why%s%s",
+                 bootstrap->addresses, why, waiting, *local ? ". Another one listens on " : "", local);
     else if (*local)
         cli_note(command, "no broker at %s%s; a Skiff node here listens on %s", bootstrap->addresses, why, local);
     else

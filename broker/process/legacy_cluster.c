@@ -15,6 +15,7 @@
 #define CONTROLLER_PORT_OFFSET 3000 /* not 1 or 10000: tutorials give 9093 and 19092 to further brokers and listeners */
 #define LISTEN_HERE_MS         400  /* for knocks, before a cluster is founded */
 #define LISTEN_IN_NETWORK_MS   2000
+#define USUAL_BROKER_PORT      9092
 #define VERSION_MARK           "heeds-zookeeper-connect"
 
 struct legacy_cluster {
@@ -121,18 +122,31 @@ static const struct listener_config *open_controller_to_others(const struct lega
     return own;
 }
 
-/* A node on all interfaces takes its places on all, as ZooKeeper does: people write localhost on one machine and its name on others. */
-static void add_meeting_place(struct legacy_cluster *cluster, const struct voter_config *address, const struct listener_config *own)
+/* Behind NAT no interface has the advertised address. Several machines or containers may share it, and only one may found the cluster.
+ * Only one can have a given port there, so the address belongs to the node with the usual one. */
+static bool is_own_host_behind_nat(const struct listeners *listeners, const char *host)
+{
+    for (size_t i = 0; i < listeners->count; i++)
+        if (listeners->items[i].advertised_port == USUAL_BROKER_PORT && strcmp(listeners->items[i].advertised_host, host) == 0) return true;
+    return false;
+}
+
+/* Places are on all interfaces, as ZooKeeper's are: people write localhost in one config and the machine's name in another, and both must
+ * mean one port. Only a node that keeps to loopback opens no more than the address says. */
+static void add_meeting_place(struct legacy_cluster *cluster, const struct voter_config *address, const struct listeners *listeners,
+                              const struct listener_config *own)
 {
     struct raft_node_voter *place = &cluster->meeting.places[cluster->meeting.place_count++];
     size_t size = strlen(cluster->seeds);
-    char ip[HOST_MAX + 1];
+    char ip[HOST_MAX + 1], own_ip[HOST_MAX + 1];
     (void)snprintf(cluster->seeds + size, sizeof cluster->seeds - size, strchr(address->host, ':') ? "[%s]:%u," : "%s:%u,", address->host,
                    address->port);
     if (!is_loopback_host(address->host)) cluster->meeting.listen_ms = LISTEN_IN_NETWORK_MS;
-    if (!find_ip_of_host(address->host, ip) || !(is_loopback_host(ip) || leads_only_to_listener(slice_str(address->host), ""))) return;
+    bool is_here = find_ip_of_host(address->host, ip) && (is_loopback_host(ip) || leads_only_to_listener(slice_str(address->host), ""));
+    if (!is_here && !is_own_host_behind_nat(listeners, address->host)) return;
     place->port = address->port;
-    if (!is_any_address(own->host)) memcpy(place->host, ip, sizeof ip);
+    if (!is_any_address(own->host) && find_ip_of_host(own->host, own_ip) && is_loopback_host(own_ip))
+        memcpy(place->host, is_here ? ip : own_ip, sizeof ip);
 }
 
 /* ---- founding -------------------------------------------------------------------------------------------------------- */
@@ -146,7 +160,8 @@ static bool may_found_cluster(const struct legacy_start *start, const struct leg
     if (cluster->meeting.places[0].port == 0) {
         (void)snprintf(reason, sizeof reason, "only the node at %s:%u founds it, the first address of zookeeper.connect", first->host,
                        first->port);
-        advice = "start that node. If that machine was only for ZooKeeper, put a broker's machine first in all configs";
+        advice = "start that node. If that machine was only for ZooKeeper, put a broker's machine first in all configs; "
+                 "for one node, write localhost:2181 or remove the line";
     } else if (!uuid_equal(cluster_id, start->dirs->given_cluster_id) && !uuid_is_zero(cluster_id)) {
         (void)snprintf(reason, sizeof reason, "its log.dirs have data of a cluster, but no metadata");
     } else if (!start->file || !legacy_survey_sibling(start->env, start->file, start->config, reason)) {
@@ -167,16 +182,16 @@ bool legacy_cluster_prepare(const struct legacy_start *start, struct legacy_clus
     self.cluster_id = broker_cluster_id(start->env, start->config);
     struct legacy_cluster *cluster = mem_alloc(sizeof *cluster);
     bool can_meet = read_meeting_addresses(start, &cluster->connect, reason) && !legacy_survey_conflict(&cluster->connect, &self, reason);
-    const struct listener_config *own = open_controller_to_others(start);
     if (!can_meet) {
         mem_free(cluster);
         return may_start_apart(start, reason);
     }
+    const struct listener_config *own = open_controller_to_others(start);
     cluster->meeting.listen_ms = LISTEN_HERE_MS;
     cluster->meeting.path = crc32c(cluster->connect.path);
     cluster->meeting.inner_host = start->listeners->voters[0].host;
     cluster->meeting.tolerates_strangers = is_of_older_version(start->dirs);
-    for (uint32_t i = 0; i < cluster->connect.count; i++) add_meeting_place(cluster, &cluster->connect.addresses[i], own);
+    for (uint32_t i = 0; i < cluster->connect.count; i++) add_meeting_place(cluster, &cluster->connect.addresses[i], start->listeners, own);
     cluster->meeting.may_found = self.is_new && !self.has_seen_cluster && may_found_cluster(start, cluster, self.cluster_id);
     log_line(env_logger(start->env), LOG_INFO, "config", "other nodes reach the controller of node %d at %s:%u", self.node_id,
              own->advertised_host, own->advertised_port);

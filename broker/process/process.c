@@ -73,6 +73,7 @@ struct process {
     struct admin *admin; /* NULL: no HTTP */
     struct node_dirs dirs;
     struct legacy_cluster *legacy; /* NULL: it meets nobody at zookeeper.connect */
+    int waiting_fd;                /* tells tools that this broker does not serve yet; otherwise -1 */
     struct node_status told;       /* to other processes, through told_fd */
     int told_fd;
     struct leaderships *led; /* NULL until the broker stops */
@@ -127,6 +128,9 @@ static void on_warning(void *user, const char *line)
 
 static void tell_phase(struct process *process, enum node_phase phase)
 {
+    const struct listener_config *listener = &process->listeners.items[process->is_broker ? process->listeners.inter_broker : 0];
+    if (process->told.phase == NODE_WAITING && process->waiting_fd >= 0) (void)close(process->waiting_fd);
+    process->waiting_fd = phase == NODE_WAITING && process->is_broker ? local_brokers_announce_waiting(listener->host, listener->port) : -1;
     process->told.phase = phase;
     node_status_write(process->told_fd, &process->told);
 }
