@@ -132,8 +132,9 @@ static enum err reserve_journal_file(struct journal *journal, const char *direct
 {
     int64_t size = 0;
     enum err err = open_journal_file(journal->env, directory, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &journal->file, &size);
-    if (!err && size > bytes) err = env_truncate(journal->env, journal->file, bytes);
-    return err ? err : env_allocate(journal->env, journal->file, 0, bytes);
+    if (!err) err = env_allocate(journal->env, journal->file, 0, bytes);
+    /* No frame may make the file longer: before Linux 6.7 ext4 could end a durable direct write before the new size was durable. */
+    return err || size == bytes ? err : env_truncate(journal->env, journal->file, bytes);
 }
 
 /* From now on the file always has a frame of this journal. Recovery knows by that when it was lost or replaced. */

@@ -155,7 +155,7 @@ void journal_contents_parse(struct journal_contents *contents, struct slice file
 {
     struct journal_frame newest = find_newest_frame(file, identity), frame = {0};
     size_t capacity = 0;
-    *contents = (struct journal_contents){.is_damaged = newest.position < 0};
+    *contents = (struct journal_contents){.is_damaged = newest.position < 0 || (int64_t)file.n < newest.ring_bytes};
     for (int64_t position = newest.released; position <= newest.position;) {
         size_t at = (size_t)(position % newest.ring_bytes);
         bool is_good = parse_journal_frame(file, at, identity, &frame) && frame.position == position &&

@@ -249,13 +249,15 @@ size_t plog_journal_bytes(const struct plog *log);
 /* In place of plog_flush_begin(): adds an entry. The caller writes the frame, and reports to plog_flush_done(). */
 void plog_journal_begin(struct plog *log, struct journal *journal, struct plog_flush *flush);
 /* Whether some records are durable only in the journal. The caller then owes the log a write-back: a commit of their segment file. A
- * truncation, a clean close and the memory of a deleted log wait for it. */
+ * truncation, a clean close and a deletion wait for it. */
 bool plog_is_journaled(const struct plog *log);
 /* No other commit of the log's files may run beside this one: the kernel would tell only one of them of a failed write. Flushes through the
  * journal may go on. */
 void plog_write_back_begin(struct plog *log, struct file_set *set);
 /* The commit has succeeded. Returns false if the log is still journaled, by entries that came meanwhile. */
 bool plog_write_back_done(struct plog *log);
+/* In place of a write-back, when the log directory is offline. The log is failed afterwards. */
+void plog_give_up_write_back(struct plog *log);
 
 /* What to pass to env_rewrite() after a failed write-back. If that succeeds, so has the write-back. */
 struct plog_repair {

@@ -205,6 +205,9 @@ static void on_deletion_step(struct env_op *op, enum err err, int64_t now_us)
         end_log_deletion(log, err, now_us);
         return;
     }
+    /* A journaled log has a file open, and NFS cannot remove a directory with such a file. */
+    deletion->awaits_write_back = plog_is_journaled(log);
+    if (deletion->awaits_write_back) return;
     if (log->segment_count > 0) {
         struct segment *segment = log->segments[--log->segment_count];
         deletion->err = plog_unlink_segment(log, segment->base_offset);
@@ -213,6 +216,11 @@ static void on_deletion_step(struct env_op *op, enum err err, int64_t now_us)
         return;
     }
     end_log_deletion(log, remove_tree(log->shared->env, log->directory), now_us);
+}
+
+void plog_resume_deletion(struct plog *log)
+{
+    if (log->deletion && log->deletion->awaits_write_back) env_commit(log->shared->env, &log->deletion->op, NULL, 0, NULL, 0);
 }
 
 static enum err rename_away(struct plog *log)

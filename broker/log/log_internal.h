@@ -51,6 +51,7 @@ struct deletion {
     struct plog *log;
     struct plog_op *done;
     enum err err;
+    bool awaits_write_back;
     struct env_op op;
 };
 
@@ -182,6 +183,11 @@ void plog_resume_removals(struct plog *log, int64_t now_us);
 NODISCARD enum err plog_unlink_segment(struct plog *log, int64_t base_offset);
 /* Deletes the index files of a segment that was cut, because they have entries for batches above the cut. */
 NODISCARD enum err plog_unlink_indexes(struct plog *log, int64_t base_offset);
+
+/* ---- log_delete.c -------------------------------------------------------------------------------------------------- */
+
+/* To be called when the log is no longer journaled. */
+void plog_resume_deletion(struct plog *log);
 
 /* ---- log_flush.c --------------------------------------------------------------------------------------------------- */
 

@@ -160,16 +160,29 @@ void plog_write_back_begin(struct plog *log, struct file_set *set)
     log->journal->synced_to = log->journal->to;
 }
 
+static void end_journaled(struct plog *log)
+{
+    env_file_unref(log->journal->file);
+    log->journal->file = NULL;
+    if (log->truncation == TRUNCATION_WRITE_BACK) plog_continue_truncation(log, ERR_OK, env_now_us(log->shared->env));
+    plog_resume_deletion(log);
+    plog_unref(log);
+}
+
 bool plog_write_back_done(struct plog *log)
 {
     struct log_journal *own = log->journal;
     own->from = own->synced_to;
     if (own->from < own->to) return false;
-    env_file_unref(own->file);
-    own->file = NULL;
-    if (log->truncation == TRUNCATION_WRITE_BACK) plog_continue_truncation(log, ERR_OK, env_now_us(log->shared->env));
-    plog_unref(log);
+    end_journaled(log);
     return true;
+}
+
+/* A failed log raises no generation, so its entries stay valid for the next start. */
+void plog_give_up_write_back(struct plog *log)
+{
+    log->is_failed = true;
+    end_journaled(log);
 }
 
 /* ---- repair after a failed write-back ---- */

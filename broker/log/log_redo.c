@@ -7,7 +7,7 @@
  *   its generation is higher, its segment is    The log is an older copy, because everything before an entry was durable when the entry was
  *   missing, or that file ends before it        written. The log counts as damaged.
  *
- *   otherwise                                   Its batches are written to their place, unless the medium has them.
+ *   otherwise                                   Its batches are written to their place.
  *
  * Doing this twice changes nothing, so a crash meanwhile does no harm. */
 #include "broker/log/recovery_internal.h"
@@ -19,12 +19,11 @@
 struct redo {
     struct segment *segment; /* NULL: none */
     struct env_file *file;
-    bool has_written;
 };
 
 static enum err leave_redo_segment(struct redo *redo, struct env *env)
 {
-    enum err err = redo->has_written ? env_commit_wait(env, &redo->file, 1, NULL, 0) : ERR_OK;
+    enum err err = redo->segment ? env_commit_wait(env, &redo->file, 1, NULL, 0) : ERR_OK;
     *redo = (struct redo){0};
     return err;
 }
@@ -39,6 +38,8 @@ static enum err enter_redo_segment(struct redo *redo, struct segment *segment, i
     return err ? err : env_drop_cache_from(segment->shared->env, redo->file, position);
 }
 
+/* Writes the batches even if the file seems to have them. Linux does not drop a page that is in use, so that may be one which a failed
+ * flush has lost. */
 static enum err redo_entry(struct recovery *recovery, struct redo *redo, const struct journal_entry *entry)
 {
     struct env *env = recovery->log->shared->env;
@@ -46,12 +47,12 @@ static enum err redo_entry(struct recovery *recovery, struct redo *redo, const s
     enum err err = env_pread_wait(env, redo->file, found->data, entry->batches.n, entry->at, &found->size);
     bool is_there = slice_equal(buf_slice(found), entry->batches);
     buf_unref(found);
+    if (!err) err = env_pwritev(env, redo->file, &entry->batches, 1, entry->at);
     if (err || is_there) return err;
     env_mark(env, "log: the journal had records that a file lacked");
-    redo->has_written = true;
     redo->segment->size = max_i64(redo->segment->size, entry->at + (int64_t)entry->batches.n);
     recovery->report->redone_bytes += (int64_t)entry->batches.n;
-    return env_pwritev(env, redo->file, &entry->batches, 1, entry->at);
+    return ERR_OK;
 }
 
 static bool is_entry_outdated(const struct plog *log, const struct journal_entry *entry)

@@ -45,7 +45,7 @@ static void on_frame_stall(struct patience *patience, int64_t now_us)
 static enum journal_room room_for_log(const struct disk_log *log, size_t bytes)
 {
     const struct disks *disks = log->dir->disks;
-    if (!list_is_linked(&log->to_write_back) && disks->journaled_count >= disks->options.open_files_max / 2) return JOURNAL_ROOM_NONE;
+    if (!list_is_linked(&log->to_write_back) && disks->journaled_count >= disks->journaled_max) return JOURNAL_ROOM_NONE;
     return journal_room(log->dir->journal.ring, bytes);
 }
 
@@ -149,6 +149,24 @@ void log_dir_write_back_wait(struct log_dir *dir)
         log_dir_end_write_backs(dir);
     else
         log_dir_fail(dir, "a flush", err);
+}
+
+static void give_up_write_backs(struct log_dir *dir, struct list *logs)
+{
+    LIST_FOR_EACH (logs, node) {
+        struct disk_log *log = disk_log_to_write_back(node);
+        plog_give_up_write_back(log->log);
+        list_remove(node);
+        dir->disks->journaled_count--;
+        disk_log_free_when_over(log);
+    }
+}
+
+void log_dir_give_up_journal(struct log_dir *dir)
+{
+    give_up_write_backs(dir, &dir->journal.journaled);
+    give_up_write_backs(dir, &dir->journal.due);
+    if (!dir->is_committing) give_up_write_backs(dir, &dir->journal.writing_back);
 }
 
 /* ---- sweeps ---- */

@@ -188,6 +188,7 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
     claims->redone_bytes += recovery.redone_bytes;
     if (err == ERR_CORRUPT) {
         note_damaged(disks, dir, name, partition);
+        dir->has_untold_damage = true;
         err = open_damaged(disks, dir, name, &claim, &log, &recovery);
     }
     if (err != ERR_OK || !log) return err;

@@ -52,6 +52,7 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err)
     patience_end(&dir->journal.stall);
     while (list_pop_front(&dir->to_flush) != NULL) continue;
     while (list_pop_front(&dir->journal.to_write) != NULL) continue;
+    disks_schedule(dir->disks);
     options->events->on_failed(options->user, dir, reason);
 }
 
@@ -201,7 +202,8 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
     disks->env = env;
     disks->options = *options;
     map_init(&disks->unclaimed, env_random64(env));
-    plog_shared_init(&disks->logs, env, options->open_files_max, options->tail_bytes_max);
+    disks->journaled_max = options->journal_bytes == 0 ? 0 : options->open_files_max / 2;
+    plog_shared_init(&disks->logs, env, options->open_files_max - disks->journaled_max, options->tail_bytes_max);
     disks->logs.journal_append_max = options->journal_bytes == 0 ? 0 : (size_t)options->journal_append_max;
     env_timer_init(&disks->checkpoint, disks_on_checkpoint_timer);
     env_timer_init(&disks->space, disks_on_space_timer);
@@ -212,6 +214,7 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
 void disks_run_turn_end(struct disks *disks)
 {
     for (size_t i = 0; i < disks->dir_count; i++) {
+        if (!disks->dirs[i]->is_online) log_dir_give_up_journal(disks->dirs[i]);
         log_dir_sweep(disks->dirs[i]);
         log_dir_start_frame(disks->dirs[i]);
         log_dir_start_commit(disks->dirs[i]);

@@ -79,6 +79,7 @@ struct log_dir {
     struct log_dir_meta meta;
     bool is_online;
     bool is_cordoned;
+    bool has_untold_damage;      /* recovery found a damaged log, and this broker has not registered since */
     bool was_clean;              /* the last process that used the directory wrote the mark of a clean shutdown */
     const char *produce_refusal; /* see log_dir_produce_refusal() */
     struct list attached;        /* in the order in which they were attached */
@@ -113,7 +114,7 @@ struct disks {
     struct map unclaimed; /* by TOPIC-PARTITION */
     struct fetch_target *damaged;
     size_t damaged_count;
-    uint32_t journaled_count; /* logs, in all directories */
+    uint32_t journaled_count, journaled_max; /* logs, in all directories */
     bool is_stopped;
     bool awaits_checkpoint; /* disks_may_attach() said no, because a checkpoint on a disk may still have the name */
     struct env_timer checkpoint, space;
@@ -170,6 +171,8 @@ void disk_log_hurry_write_back(struct disk_log *log);
 void log_dir_begin_due_write_backs(struct log_dir *dir, struct file_set *set);
 /* The round has succeeded. */
 void log_dir_end_write_backs(struct log_dir *dir);
+/* The directory is offline: its logs wait for no write-back any more. Their records stay in the journal. */
+void log_dir_give_up_journal(struct log_dir *dir);
 /* Writes back all logs, waiting for the disk. No round may be under way. */
 void log_dir_write_back_wait(struct log_dir *dir);
 

@@ -24,8 +24,11 @@ struct uuid log_dir_draw_id(const struct log_dir *dir)
 enum err log_dir_write_meta_wait(struct log_dir *dir)
 {
     struct writer w;
+    struct log_dir_meta meta = dir->meta;
+    /* Only this process knows of the damage, once the journal is gone. If it ends before it registers, the next one must claim nothing. */
+    if (dir->has_untold_damage) meta.broker_epoch = -1;
     writer_init(&w, 256);
-    log_dir_meta_write(&dir->meta, &w);
+    log_dir_meta_write(&meta, &w);
     enum err err = file_replace_wait(dir->env, dir->path, CHECKPOINT_META, writer_slice(&w));
     writer_deinit(&w);
     return err;

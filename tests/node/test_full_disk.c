@@ -2,8 +2,7 @@
 #include "tests/node/fixture/nodes.h"
 #include "tests/unit/suite.h"
 
-#define SMALL_JOURNAL "log.journal.bytes=65536\n" /* the volume shrinks after the start */
-#define VOLUME        ((int64_t)16 << 20)
+#define VOLUME ((int64_t)16 << 20)
 
 static const struct image_partition *seen_by(const struct fixture *f, int32_t node)
 {
@@ -30,7 +29,7 @@ static void set_space(struct fixture *f, int32_t node, bool has_space)
 
 static struct fixture *begin(void)
 {
-    struct fixture *f = fixture_create_nodes(SMALL_JOURNAL, 3);
+    struct fixture *f = fixture_create_nodes("", 3);
     for (int32_t i = 0; i < 3; i++) set_space(f, i, true);
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
     sim_run_for(f->sim, SIM_SECOND);
@@ -142,7 +141,7 @@ static bool sees(void *context)
  * none; and of an idle partition it hears nothing more by itself. */
 START_TEST(a_replica_comes_back_though_its_leader_heard_things_in_the_wrong_order)
 {
-    struct fixture *f = fixture_create_nodes(SMALL_JOURNAL "replica.lag.time.max.ms=8000\n", 3);
+    struct fixture *f = fixture_create_nodes("replica.lag.time.max.ms=8000\n", 3);
     for (int32_t i = 0; i < 3; i++) set_space(f, i, true);
     int32_t controller = broker_node_image(f->broker)->controller_id, leader = (controller + 1) % 3, full = (controller + 2) % 3;
     create_on(f, (int32_t[]){leader, full, controller});

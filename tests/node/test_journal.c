@@ -248,6 +248,31 @@ START_TEST(j_lost_an_older_log_that_the_journal_does_not_continue_is_damaged)
 }
 END_TEST
 
+START_TEST(j_lost_damage_is_not_forgotten_by_a_start_that_never_registers)
+{
+    start_and_fill();
+    rig_cut_power(rig, SIM_DISK_KEEP_ALL);
+    sim_disk_write(rig->host.node, RIG_SEGMENT(0), "", 0);
+    sim_node_start(rig->host.node);
+    rig->disks = disks_create(rig->host.env, &rig->options);
+    CHECK(disks_recover(rig->disks, rig->reason, sizeof rig->reason) == ERR_OK && disks_claims(rig->disks).damaged_count == 1);
+    rig_cut_power(rig, SIM_DISK_KEEP_ALL);
+    check_start_claims_nothing();
+}
+END_TEST
+
+START_TEST(j_lost_a_journal_that_was_cut_short_proves_nothing)
+{
+    start_and_fill();
+    rig_cut_power(rig, SIM_DISK_DROP_ALL);
+    struct buf *journal = rig_read_file(rig, RIG_JOURNAL);
+    CHECK_EQ((long long)journal->size, rig->options.journal_bytes);
+    journal->size = 2 * ENV_BLOCK;
+    put_back(RIG_JOURNAL, journal);
+    check_start_claims_nothing();
+}
+END_TEST
+
 /* ---- the way back ---- */
 
 static bool has_released_epoch(void)
@@ -335,6 +360,16 @@ START_TEST(j_repair_if_that_is_not_possible_the_next_start_repairs)
 }
 END_TEST
 
+START_TEST(j_repair_an_offline_directory_lets_go_of_its_logs_and_keeps_their_entries)
+{
+    start_and_fill();
+    sim_disk_fail_commits(rig->host.node, 1);
+    CHECK(!rig_truncate(rig, 0, 2) && !rig_pass(rig, SIM_SECOND));
+    CHECK(!disk_log_is_truncating(rig->logs[0].disk) && !plog_is_journaled(log_of(0)) && !plog_is_journaled(log_of(1)));
+    check_power_cut_loses_nothing();
+}
+END_TEST
+
 START_TEST(a_journal_that_cannot_be_read_stops_the_start)
 {
     start_and_fill();
@@ -394,11 +429,14 @@ int main(void)
         TEST(j_lost_a_rotten_frame_before_a_good_one_is_no_torn_end),
         TEST(j_lost_an_older_log_is_completed_if_the_journal_reaches_back),
         TEST_LOOP(j_lost_an_older_log_that_the_journal_does_not_continue_is_damaged, 0, 3),
+        TEST(j_lost_damage_is_not_forgotten_by_a_start_that_never_registers),
+        TEST(j_lost_a_journal_that_was_cut_short_proves_nothing),
         TEST(j_back_a_released_node_finds_its_epoch_only_when_the_files_lack_nothing),
         TEST(j_back_the_journal_is_void_once_a_released_node_has_run),
         TEST_LOOP(a_frame_that_fails_or_stalls_takes_the_directory_offline, 0, 3),
         TEST_LOOP(j_repair_a_failed_write_back_is_repaired_from_the_journal, 0, 8),
         TEST_LOOP(j_repair_if_that_is_not_possible_the_next_start_repairs, 0, 3),
+        TEST(j_repair_an_offline_directory_lets_go_of_its_logs_and_keeps_their_entries),
         TEST(a_journal_that_cannot_be_read_stops_the_start),
         TEST(the_journal_has_its_space_from_the_start),
         TEST(without_space_for_a_journal_the_files_are_flushed),

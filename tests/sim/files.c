@@ -191,7 +191,7 @@ enum err sim_file_allocate(struct env *env, struct env_file *handle, int64_t pos
     if (sim_node_is_dead(node_of(env))) return ERR_IO;
     size_t fits = bytes_that_fit(&file->node->disk, file->inode, (size_t)position, (size_t)size);
     if (fits < (size_t)size) return ERR_NO_SPACE;
-    if (file->node->disk.keeps_reservations || (file->flags & ENV_OPEN_DIRECT)) file_reserve(file->inode, (size_t)(position + size));
+    if (file->node->disk.keeps_reservations) file_reserve(file->inode, (size_t)(position + size));
     return ERR_OK;
 }
 
