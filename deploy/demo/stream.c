@@ -21,7 +21,7 @@ static void note_ack(struct stream *s, uint32_t number, int32_t partition, int64
 {
     struct stream_gap *gap = &s->gaps[partition];
     int64_t now_us = stream_now_us();
-    verdict_acked(&s->verdict, number, partition, offset);
+    verdict_acked(&s->verdict, number, partition, offset == RD_KAFKA_OFFSET_INVALID ? VERDICT_UNTOLD_OFFSET : offset);
     if (number >= s->awaited) gap->acked_awaited = true;
     if (now_us - gap->last_ack_us > gap->longest_us) gap->longest_us = now_us - gap->last_ack_us;
     gap->last_ack_us = now_us;
@@ -381,6 +381,9 @@ static bool print_verdict(struct stream *s, enum reader_id reader, FILE *out)
                   "lost %llu, duplicated %llu, out of order %llu, at another offset %llu, strange %llu, keys with another SHA-256 %llu\n",
                   (unsigned long long)r.lost, (unsigned long long)r.duplicates, (unsigned long long)r.reordered,
                   (unsigned long long)r.misplaced, (unsigned long long)r.strangers, (unsigned long long)r.digests_bad);
+    if (r.misplaced > 0)
+        (void)fprintf(out, "the first was acknowledged at offset %lld and read at %lld\n", (long long)r.misplaced_acked,
+                      (long long)r.misplaced_read);
     return ok;
 }
 

@@ -127,6 +127,13 @@ static bool same_digest(EVP_MD_CTX *input, EVP_MD_CTX *output)
     return memcmp(a, b, DIGEST_SIZE) == 0;
 }
 
+static void note_misplaced(struct verdict_result *result, int64_t acked, int64_t read)
+{
+    if (result->misplaced++ > 0) return;
+    result->misplaced_acked = acked;
+    result->misplaced_read = read;
+}
+
 static void judge_record(const struct verdict_record *record, enum reader_id reader, struct verdict_result *result)
 {
     const struct verdict_place *acked = &record->acked, *read = &record->read[reader];
@@ -134,8 +141,8 @@ static void judge_record(const struct verdict_record *record, enum reader_id rea
         result->unacked++;
     else if (read->partition < 0)
         result->lost++;
-    else if (acked->partition != read->partition || acked->offset != read->offset)
-        result->misplaced++;
+    else if (acked->partition != read->partition || (acked->offset != read->offset && acked->offset != VERDICT_UNTOLD_OFFSET))
+        note_misplaced(result, acked->offset, read->offset);
 }
 
 bool verdict_judge(struct verdict *v, enum reader_id reader, struct verdict_result *result)

@@ -28,15 +28,20 @@ struct verdict {
 };
 
 /* All counts of faults are 0 in a clean run. */
+/* Of a record that was acknowledged without its offset. librdkafka does that when the request has timed out, and the success of the
+ * producer's next batch proves that the record is there. */
+#define VERDICT_UNTOLD_OFFSET INT64_MIN
+
 struct verdict_result {
     uint64_t keys, sent, acked, read;
-    uint64_t unacked;     /* sent, but the cluster never confirmed it */
-    uint64_t lost;        /* acknowledged, but not read */
-    uint64_t misplaced;   /* read at another place than acknowledged */
-    uint64_t duplicates;  /* read at a second offset */
-    uint64_t reordered;   /* read before an earlier record of its key, or at an offset already passed */
-    uint64_t strangers;   /* never sent, or with other bytes */
-    uint64_t digests_bad; /* keys whose SHA-256 differs between input and output */
+    uint64_t unacked;                        /* sent, but the cluster never confirmed it */
+    uint64_t lost;                           /* acknowledged, but not read */
+    uint64_t misplaced;                      /* read at another place than acknowledged */
+    int64_t misplaced_acked, misplaced_read; /* the two offsets of the first such record */
+    uint64_t duplicates;                     /* read at a second offset */
+    uint64_t reordered;                      /* read before an earlier record of its key, or at an offset already passed */
+    uint64_t strangers;                      /* never sent, or with other bytes */
+    uint64_t digests_bad;                    /* keys whose SHA-256 differs between input and output */
 };
 
 void verdict_init(struct verdict *v);

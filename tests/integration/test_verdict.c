@@ -151,6 +151,20 @@ START_TEST(move_is_misplaced)
 }
 END_TEST
 
+START_TEST(an_ack_without_offset_must_still_be_read)
+{
+    struct verdict v;
+    struct verdict_result r;
+    struct sample sample = {.key = "key", .offset = 7};
+    verdict_init(&v);
+    verdict_acked(&v, verdict_sent(&v, slice_str(sample.key), slice_str(sample.value)), 0, VERDICT_UNTOLD_OFFSET);
+    read_sample(&v, &sample, 0);
+    ck_assert(verdict_judge(&v, READER_FINAL, &r));
+    ck_assert(!verdict_judge(&v, READER_LIVE, &r) && r.lost == 1);
+    verdict_deinit(&v);
+}
+END_TEST
+
 START_TEST(unacked_is_no_success)
 {
     struct verdict_result r;
@@ -163,8 +177,15 @@ END_TEST
 int main(void)
 {
     const struct test tests[] = {
-        TEST(clean_history_passes), TEST(nothing_sent_is_no_success), TEST(drop_is_a_loss),    TEST(duplicate_is_found_near_and_far),
-        TEST(swap_is_out_of_order), TEST(change_is_a_stranger),       TEST(move_is_misplaced), TEST(unacked_is_no_success),
+        TEST(clean_history_passes),
+        TEST(nothing_sent_is_no_success),
+        TEST(drop_is_a_loss),
+        TEST(duplicate_is_found_near_and_far),
+        TEST(swap_is_out_of_order),
+        TEST(change_is_a_stranger),
+        TEST(move_is_misplaced),
+        TEST(unacked_is_no_success),
+        TEST(an_ack_without_offset_must_still_be_read),
     };
     return check_main("verdict", tests, COUNT_OF(tests), NULL, NULL);
 }
