@@ -9,13 +9,15 @@ bootstrap=$HOSTS_NET.2:9094,$HOSTS_NET.3:9094
 install_apart() {
   copy_example_inventory
   unset_variable skiff_host # nodes use the hosts' names, clients a listener of their own
-  set_variable skiff_listeners "[{name: NODES, bind: ':9092'}, {name: CLIENTS, bind: '{{ address }}', advertise: '{{ address }}'}]"
+  set_variable skiff_listeners "[{name: NODES, bind: ':9092'}, {name: CLIENTS, bind: '{{ address }}', advertise: '{{ advertised }}'}]"
+  set_variable advertised "\"{{ 'auto' if inventory_hostname == 'host3' else address }}\""
   set_variable address "'$HOSTS_NET.{{ inventory_hostname[-1] }}:9094'"
   set_variable skiff_rack "'rack-{{ skiff_node_id }}'"
   put_host 1 "skiff_node_id: 1, skiff_roles: [controller]"
   play "a controller and two nodes with both roles are installed" site.yml
   same "roles, rack and the clients' listener" "(['controller'], 'rack-2', 9094) [1, 2, 3]" \
     "$(listed 'node[1]["roles"], node[2]["rack"], node[2]["port"]') $(voters)"
+  same "advertise: auto names the host's address" "('$HOSTS_NET.3', 9094)" "$(listed 'node[3]["host"], node[3]["port"]')"
 }
 
 start_clients_on_two() { start_clients --replicas 2 --min-insync 1; }
