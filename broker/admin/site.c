@@ -167,11 +167,11 @@ static void *run_visit(void *user)
 {
     struct visit *visit = user;
     struct site *site = visit->site;
-    bool is_write = site_routes[visit->order.route].access == PAGE_ACCESS_WRITE;
     enum worker_end end = WORKER_NOT_STARTED;
     site->options.describe(site->options.user, &visit->order);
     if (pwrite(visit->order_file, &visit->order, sizeof visit->order, 0) == (ssize_t)sizeof visit->order)
         end = workers_run(&site->workers, visit->order_file, visit->answer_file, &visit->status);
+    bool is_write = site_routes[visit->order.route].access == PAGE_ACCESS_WRITE;
     if (end == WORKER_CUT_SHORT)
         fail_visit(visit, HTTP_TIMED_OUT, is_write ? PAGE_MAY_BE_WRITTEN : CUT_SHORT);
     else if (end != WORKER_ANSWERED)
