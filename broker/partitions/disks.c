@@ -138,7 +138,9 @@ static struct disk_log *find_unclaimed(struct disks *disks, const char *topic, i
 bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id)
 {
     if (!disks_is_any_online(disks)) return false;
-    if (find_unclaimed(disks, topic, partition, topic_id) || !disks_have_stale_claims(disks)) return true;
+    bool is_found = find_unclaimed(disks, topic, partition, topic_id) != NULL;
+    if (!disks_is_any_online(disks)) return false; /* setting a stray log aside has failed in the last directory */
+    if (is_found || !disks_have_stale_claims(disks)) return true;
     if (!disks->awaits_checkpoint) env_timer_set(disks->env, &disks->checkpoint, env_now_us(disks->env));
     disks->awaits_checkpoint = true;
     return false;

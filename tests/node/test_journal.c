@@ -370,6 +370,18 @@ START_TEST(j_repair_an_offline_directory_lets_go_of_its_logs_and_keeps_their_ent
 }
 END_TEST
 
+START_TEST(no_log_is_attached_when_setting_a_stray_aside_fails_in_the_last_directory)
+{
+    start_and_fill();
+    rig_cut_power(rig, SIM_DISK_KEEP_ALL);
+    sim_node_start(rig->host.node);
+    rig->disks = disks_create(rig->host.env, &rig->options);
+    CHECK(disks_recover(rig->disks, rig->reason, sizeof rig->reason) == ERR_OK);
+    sim_disk_fail_commits(rig->host.node, 1);
+    CHECK(!disks_may_attach(rig->disks, "topic", 0, (struct uuid){{9}}) && strstr(rig->reason, "setting a stray log aside"));
+}
+END_TEST
+
 START_TEST(a_journal_that_cannot_be_read_stops_the_start)
 {
     start_and_fill();
@@ -437,6 +449,7 @@ int main(void)
         TEST_LOOP(j_repair_a_failed_write_back_is_repaired_from_the_journal, 0, 8),
         TEST_LOOP(j_repair_if_that_is_not_possible_the_next_start_repairs, 0, 3),
         TEST(j_repair_an_offline_directory_lets_go_of_its_logs_and_keeps_their_entries),
+        TEST(no_log_is_attached_when_setting_a_stray_aside_fails_in_the_last_directory),
         TEST(a_journal_that_cannot_be_read_stops_the_start),
         TEST(the_journal_has_its_space_from_the_start),
         TEST(without_space_for_a_journal_the_files_are_flushed),
