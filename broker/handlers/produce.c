@@ -1,7 +1,7 @@
 /* Produce.
  *
  *   handle_produce ---- names to ids, what can be refused at once ----> replica_manager_produce
- *        | the frame is given back: the log holds what it needs               |
+ *        | the frame is given back with the append                            |
  *        v                                                                     v  appended (acks 0, 1), or high watermark passed it (all)
  *      PARKED ................................................................ on_produced -> the answer
  *
@@ -101,6 +101,13 @@ static void answer_produce(struct produce_call *p)
     } else {
         call_finish(p->call);
     }
+}
+
+/* Until now the frame counts against queued.max.request.bytes. Otherwise a slow turn, or a queue of compressed batches, would hold a frame
+ * of every producer. */
+static void on_batches_dequeued(struct replica_produce *produce)
+{
+    call_release_frame(CONTAINER_OF(produce, struct produce_call, produce)->call);
 }
 
 static void on_produced(struct replica_produce *produce, int64_t now_us)
@@ -214,6 +221,7 @@ enum request_progress handle_produce(struct call *call, const void *message)
                                           .timeout_ms = request->timeout_ms,
                                           .partitions = arena_calloc(&call->arena, partition_count, sizeof *p->produce.partitions),
                                           .arena = &call->arena,
+                                          .on_dequeued = on_batches_dequeued,
                                           .done = on_produced};
     p->response.throttle_time_ms = call_charge(call, QUOTA_PRODUCE, call->request->client_id, (int64_t)call->request->frame->size);
     p->response.responses_count = request->topic_data_count;
@@ -225,6 +233,5 @@ enum request_progress handle_produce(struct call *call, const void *message)
         return REQUEST_DONE;
     }
     replica_manager_produce(call->dispatch->replicas, &p->produce);
-    call_release_frame(call);
     return REQUEST_PARKED;
 }

@@ -130,13 +130,16 @@ struct replica_produce {
     struct produce_partition *partitions;
     size_t partition_count;
     struct arena *arena; /* for `faults` and `error_message`; NULL: the caller does not need them */
+    /* Optional. No batch waits for its check or its append any more. Comes before done(), perhaps from inside the call, and not while the
+     * manager closes. */
+    void (*on_dequeued)(struct replica_produce *request);
     void (*done)(struct replica_produce *request, int64_t now_us);
     void *user;
     /* For the manager. */
     struct replica_manager *manager;
     struct env_timer timer;
     struct list_node node;
-    size_t pending;
+    size_t pending, queued;
 };
 void replica_manager_produce(struct replica_manager *manager, struct replica_produce *request);
 

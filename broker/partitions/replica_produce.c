@@ -165,6 +165,12 @@ static void enqueue(const struct replica *replica, struct produce_partition *par
     part->buf = buf_ref(part->request->buf);
     list_push_back(&produce_part(replica)->produced, &part->node);
     part->replica = replica;
+    part->request->queued++;
+}
+
+static void count_dequeued(struct replica_produce *request)
+{
+    if (--request->queued == 0 && request->on_dequeued && !request->manager->is_closing) request->on_dequeued(request);
 }
 
 static void dequeue(struct produce_partition *part)
@@ -174,6 +180,7 @@ static void dequeue(struct produce_partition *part)
     part->buf = NULL;
     if (part->check) part->check->part = NULL;
     part->check = NULL;
+    count_dequeued(part->request);
 }
 
 /* Takes the batch that the check made, if it made a new one. */
@@ -296,6 +303,7 @@ static void begin_produce(struct replica_manager *m, struct replica_produce *req
     list_node_init(&request->node);
     list_push_back(&m->produces->waiting, &request->node);
     request->pending = request->partition_count + 1; /* + 1 for this call, so that the request cannot end before it */
+    request->queued = 1;
     for (size_t i = 0; i < request->partition_count; i++) {
         struct produce_partition *part = &request->partitions[i];
         part->request = request;
@@ -320,6 +328,7 @@ void replica_manager_produce(struct replica_manager *m, struct replica_produce *
     ASSERT(!m->is_closing);
     begin_produce(m, request);
     for (size_t i = 0; i < request->partition_count; i++) take_produce(m, &request->partitions[i]);
+    count_dequeued(request);
     struct produce_partition none = {.request = request};
     if (request->acks == -1 && request->pending > 1)
         env_timer_set(m->env, &request->timer, saturating_add_i64(env_now_us(m->env), max_i64(request->timeout_ms, 0) * 1000 + 1));

@@ -36,6 +36,12 @@ produce() { # NAME BYTES ANSWERS
 produce "200 producers, batches of 1 KB" 1000 $((10 * rounds))
 produce "200 producers, batches of 15 KB" 15000 $((5 * rounds))
 produce "200 producers, batches of 900 KB" 900000 "$rounds"
+# On a busy machine one turn of the loop finds a whole request on every connection.
+stutter() { while [[ ! -e $work/enough ]] && kill -STOP "$pid"; do sleep 0.3; kill -CONT "$pid"; sleep 0.05; done; }
+stutter &
+background+=($!)
+produce "the same for a node that seldom runs" 900000 2
+touch "$work/enough" && wait "${background[-1]}"
 same "the kernel killed nobody for lack of memory" 0 "$(oom_kills)"
 check "a client can still connect" "$probe" ready 1 "$address"
 must "the node ends" cluster stop 0
