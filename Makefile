@@ -310,7 +310,7 @@ deps: ## install the Debian packages that build and tests need
 
 # ---- checks ----------------------------------------------------------------------------------------------------------
 check-purity: $(PURE_ARCHIVES) ## no I/O, clock, randomness or thread symbol below the purity line
-	tests/tidy/purity.sh $(PURE_ARCHIVES)
+	tests/tidy/purity.sh '$(foreach l,$(IMPURE),$(DIR_$(l)))' $(PURE_ARCHIVES)
 check-headers: $(GEN_H) build/inc/.done ## every header compiles alone
 	tests/tidy/headers.sh "$(CC)" "$(BASE) $(WARN)"
 lint: check-headers check-purity ## static analysis: gcc -fanalyzer, clang-tidy, cppcheck; our own rules
