@@ -15,7 +15,8 @@
 #define INPUTS_PER_NODE  50
 #define FRAMES_MAX       200 /* of an input */
 #define STREAM_BYTES_MAX (1 << 20)
-#define REPEATS_MAX      70 /* more than may be unanswered */
+#define PIECES_MAX       4000 /* of an input. Each costs a turn of the node: a megabyte in single bytes would look like a hang. */
+#define REPEATS_MAX      70   /* more than may be unanswered */
 
 struct fuzz_peer {
     struct fixture *f;
@@ -31,6 +32,7 @@ struct fuzz_run {
     struct writer frame; /* the last one, for repeating */
     size_t piece;        /* bytes in one write; 0: all */
     int frames;
+    size_t pieces;
 };
 
 static struct fixture *fixture;
@@ -149,6 +151,7 @@ static void send_bytes(struct fuzz_run *run, struct slice bytes)
     struct fuzz_peer *peer = &run->peer;
     if (writer_size(&peer->sent) + bytes.n > STREAM_BYTES_MAX) return;
     while (bytes.n > 0 && peer->stream) {
+        if (run->piece && ++run->pieces > PIECES_MAX) run->piece = 0;
         size_t n = run->piece && run->piece < bytes.n ? run->piece : bytes.n;
         struct env_piece piece = env_piece_buf(buf_copy(slice_make(bytes.p, n)));
         writer_bytes(&peer->sent, slice_make(bytes.p, n));
