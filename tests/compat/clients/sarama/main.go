@@ -35,7 +35,7 @@ func config() *sarama.Config {
 	c.Producer.RequiredAcks = sarama.WaitForAll
 	c.Producer.Return.Successes = true
 	c.Producer.Return.Errors = true
-	c.Producer.Retry.Max = 100 // a node may be away for seconds; three tries with 100 ms between them do not bridge that
+	c.Producer.Retry.Max = 600 // 100 ms apart; Kafka needs 9 to 12 s to replace a killed leader
 	c.Consumer.Return.Errors = true
 	c.Consumer.Offsets.Initial = sarama.OffsetOldest
 	c.Consumer.Offsets.AutoCommit.Enable = false
