@@ -254,6 +254,11 @@ void env_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *a
     ASSERT(op->done != NULL);
     env->ops->work(env, op, fn, arg);
 }
+void env_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg)
+{
+    ASSERT(op->done != NULL);
+    env->ops->chore(env, op, fn, arg);
+}
 void env_post(struct env *target, struct env_message *message)
 {
     ASSERT(message->deliver != NULL);

@@ -99,7 +99,7 @@ NODISCARD enum err env_allocate(struct env *env, struct env_file *file, int64_t 
 /* Reads up to `size` bytes without waiting for a disk; *got < size only at the end of the file. ERR_AGAIN: the bytes are not in memory. On
  * a file system that cannot tell what is in memory, this waits for the disk. */
 NODISCARD enum err env_pread_now(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
-/* The same, waiting for the disk: start-up, recovery and tools only. */
+/* The same, waiting for the disk: start-up, recovery, chores and tools only. */
 NODISCARD enum err env_pread_wait(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 
 /* Makes the next reads of the file come from the disk. Recovery calls it before it reads, for this reason: after a failed flush Linux marks
@@ -220,6 +220,9 @@ const char *env_stream_peer(const struct env_stream *stream);
 /* Runs fn(arg) on another thread (the simulator: later, on this one), then op->done(OK). fn shares nothing with the loop but
  * `arg`, immutable buffers and file references. */
 void env_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+/* The same for work that no request waits for, on threads of its own. fn may wait for the disk: it may pass `env` to env_pread_wait(),
+ * env_pwritev() and env_truncate(). It should return within some milliseconds, because a stop waits for it. */
+void env_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 
 /* A message between loops of one process, embedded in the sender's struct; ownership moves with it. */
 struct env_message {
@@ -281,6 +284,7 @@ struct env_ops {
     void (*stream_close)(struct env *env, struct env_stream *stream, bool after_drain);
     const char *(*peer)(const struct env_stream *stream);
     void (*work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+    void (*chore)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*post)(struct env *target, struct env_message *message);
     void (*mark)(struct env *env, const char *name);
     /* The earliest timer has changed: wake up at `at_us`. INT64_MAX: there is no timer. */

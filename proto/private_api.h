@@ -24,6 +24,8 @@ enum private_api {
     PRIVATE_API_FORWARD = 20104,
     /* From every node to the active controller. */
     PRIVATE_API_WATCH = 20105,
+    /* Between brokers (proto/replica_rpc.proto). */
+    PRIVATE_API_REPLICA = 20200,
 };
 #define PRIVATE_API_VERSION 0
 /* A client that has this software name in ApiVersions is told the version of the node. */

@@ -4,6 +4,7 @@
 #include "common/reader.h"
 #include "proto/api.h"
 #include "proto/frame.h"
+#include "proto/private_api.h"
 #include "proto/refusal.h"
 
 #include <stdarg.h>
@@ -277,11 +278,18 @@ static struct call *call_create(struct dispatch *dispatch, struct request *reque
     return call;
 }
 
+static enum request_progress dispatch_peer_request(struct dispatch *dispatch, struct request *request)
+{
+    if (!is_allowed(request, ACL_CLUSTER_ACTION)) return refuse_request(dispatch, request, "not authorized");
+    return replica_manager_answer_peer(dispatch->replicas, request) ? REQUEST_DONE : REQUEST_BLOCKED;
+}
+
 enum request_progress dispatch_request(void *user, struct request *request)
 {
     struct dispatch *dispatch = user;
     const struct handler *handler = handler_find(request->api_key);
     struct frame_request frame;
+    if (request->api_key == PRIVATE_API_REPLICA) return dispatch_peer_request(dispatch, request);
     if (!handler) return refuse_unserved(dispatch, request, "an API that is not served");
     /* ApiVersions must be answered at any version (KIP-511). Its handler checks the version. */
     bool is_api_versions = handler->handle == handle_api_versions;

@@ -8,6 +8,7 @@
  *   replica_admin.c       deletions of records                             struct deletion_queue
  *   replica_retention.c   deletion by age and size                         struct retention
  *   replica_fetcher.c     the connections to leaders elsewhere             struct replica_fetchers
+ *   replica_peers.c       questions to other replicas                      struct replica_peers
  *   disks.h               log directories, and the logs in them            struct disks
  *   replica_disk.c        between replicas and disks                       nothing
  *   replica_metrics.c     counters */
@@ -76,6 +77,7 @@ struct replica_manager {
     struct deletion_queue *deletions; /* replica_admin.c */
     struct retention *retention;      /* replica_retention.c */
     struct replica_fetchers *fetchers;
+    struct replica_peers *peers;
 };
 
 /* ---- replica_manager.c ---- */

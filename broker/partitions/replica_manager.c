@@ -1,6 +1,7 @@
 /* The replicas of a node: how they come, live and go. See replica_manager.h. */
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
+#include "broker/partitions/replica_peers.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "controller/metadata/move_control.h"
@@ -391,6 +392,7 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     set_tick(m);
     m->disks = replica_create_disks(m);
     m->fetchers = replica_fetchers_create(env);
+    m->peers = replica_peers_create(env);
     replica_counters_init(&m->counters, env_random64(env));
     m->produces = produce_queue_create(env);
     m->fetches = fetch_queue_create(m);
@@ -467,6 +469,7 @@ void replica_manager_destroy(struct replica_manager *m)
     retention_destroy(m->retention);
     env_cancel_turn_end(m->env, &m->turn_end);
     disks_destroy(m->disks);
+    replica_peers_destroy(m->peers);
     replica_counters_deinit(&m->counters);
     map_deinit(&m->set->by_target);
     mem_free(m->set);

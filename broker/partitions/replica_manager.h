@@ -288,6 +288,12 @@ size_t replica_manager_dir_infos(const struct replica_manager *manager, struct r
  * after a crash, records that are still in the files may be back. */
 enum kafka_error replica_manager_advance_start(struct replica_manager *manager, struct uuid topic_id, int32_t partition, int64_t offset);
 
+/* ---- for other brokers --------------------------------------------------------------------------------------------- */
+
+struct request;
+/* Answers a request with PRIVATE_API_REPLICA, which the caller has authorized. False: the answer comes later. */
+bool replica_manager_answer_peer(struct replica_manager *manager, struct request *request);
+
 /* ---- for the controller channel ------------------------------------------------------------------------------------ */
 
 /* What a restarting broker may claim about its disks. The pointers are valid until the replicas change. */

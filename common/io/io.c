@@ -18,6 +18,7 @@
 #define LOOK_AT_CLOCK_US 1000000
 
 #define COMMIT_THREADS 4
+#define CHORE_THREADS  4
 #define READ_THREADS   2
 #define WORK_THREADS   4 /* compressed batches that are opened at the same time: gzip gives 400 MB/s on one thread */
 
@@ -237,6 +238,7 @@ static const struct env_ops ops = {
     .stream_close = io_stream_close,
     .peer = io_stream_peer,
     .work = io_later_work,
+    .chore = io_later_chore,
     .post = post,
     .mark = mark,
     .deadline_changed = io_deadline_changed,
@@ -293,6 +295,7 @@ struct io *io_create(const struct logger *logger)
     lane_init(&io->durable_lane, io, "journal", COMMIT_THREADS);
     lane_init(&io->read_lane, io, "read", READ_THREADS);
     lane_init(&io->work_lane, io, "work", WORK_THREADS);
+    lane_init(&io->chore_lane, io, "chore", CHORE_THREADS);
     lane_init(&io->resolve_lane, io, "resolve", 1);
     io->spare_fd = -1;
     return io;
@@ -336,7 +339,7 @@ static void close_handle(uv_handle_t *handle, void *context)
 
 static void each_lane(struct io *io, void (*fn)(struct lane *lane))
 {
-    struct lane *lanes[] = {&io->commit_lane, &io->durable_lane, &io->read_lane, &io->work_lane, &io->resolve_lane};
+    struct lane *lanes[] = {&io->commit_lane, &io->durable_lane, &io->read_lane, &io->work_lane, &io->chore_lane, &io->resolve_lane};
     for (size_t i = 0; i < sizeof lanes / sizeof *lanes; i++) fn(lanes[i]);
 }
 

@@ -59,7 +59,7 @@ struct io {
     uv_mutex_t mailbox; /* guards the two lists */
     struct list messages, finished_jobs;
 
-    struct lane commit_lane, durable_lane, read_lane, work_lane, resolve_lane;
+    struct lane commit_lane, durable_lane, read_lane, work_lane, chore_lane, resolve_lane;
     struct list durable_writes; /* jobs that go to their lane when the turn ends */
 
     struct list streams, listeners, unsent;
@@ -122,6 +122,7 @@ enum err io_commit_wait(struct env *env, struct env_file *const *files, size_t f
                         size_t directory_count);
 void io_later_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position);
 void io_later_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position);
+void io_later_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 void io_later_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 
 /* ---- stream.c, connect.c, listen.c --------------------------------------------------------------------------------- */

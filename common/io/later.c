@@ -203,9 +203,19 @@ static void finish_work(struct lane_job *job, bool tells)
         env_op_drop(op);
 }
 
-void io_later_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg)
+static void submit_work(struct lane *lane, struct env_op *op, void (*fn)(void *arg), void *arg)
 {
     struct work_job *work = mem_alloc(sizeof *work);
-    *work = (struct work_job){.job = {.run = run_work, .finish = finish_work}, .io = io_of(env), .op = op, .fn = fn, .arg = arg};
-    lane_submit(&work->io->work_lane, &work->job);
+    *work = (struct work_job){.job = {.run = run_work, .finish = finish_work}, .io = lane->io, .op = op, .fn = fn, .arg = arg};
+    lane_submit(lane, &work->job);
+}
+
+void io_later_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg)
+{
+    submit_work(&io_of(env)->work_lane, op, fn, arg);
+}
+
+void io_later_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg)
+{
+    submit_work(&io_of(env)->chore_lane, op, fn, arg);
 }

@@ -9,7 +9,8 @@
 /* Levels of skiff.version. 2 brought quotas, reassignments and the removal of brokers. */
 #define SKIFF_LEVEL_WITHOUT_CARDS 2 /* the highest one of controllers that do not say theirs (RaftCard in proto/raft.proto) */
 #define SKIFF_LEVEL_VOTER_CHANGES 3 /* voters are added and removed, their addresses are in the log, quorums have generations */
-#define SKIFF_LEVEL_MAX           3
+#define SKIFF_LEVEL_STORAGE       4 /* logs are compacted, and replicas ask each other (proto/replica_rpc.proto) */
+#define SKIFF_LEVEL_MAX           4
 
 struct feature {
     const char *name;

@@ -76,12 +76,12 @@ answer_of() { tool "$@" 2>&1; echo "status $?"; }
 
 check_refused_for() { # NODE
   matches "the levels are not raised while node $1 is old" "Upgrade these nodes first: $1.status 1" "$(answer_of features upgrade)"
-  same "describe names that node" "2 3 $1" "$(levels)"
+  same "describe names that node" "2 4 $1" "$(levels)"
 }
 check_raised() {
-  matches "a dry run agrees" "skiff.version can be raised from 2 to 3..status 0" "$(answer_of features upgrade --dry-run)"
-  same "no level has risen so far" "2 3 -" "$(levels)"
-  matches "one command raises the levels" "skiff.version is raised from 2 to 3..status 0" "$(answer_of features upgrade)"
-  matches "a second one changes nothing" '"skiff.version","level":3,.*"changed":false}.status 0' "$(answer_of features upgrade --json)"
+  matches "a dry run agrees" "skiff.version can be raised from 2 to 4..status 0" "$(answer_of features upgrade --dry-run)"
+  same "no level has risen so far" "2 4 -" "$(levels)"
+  matches "one command raises the levels" "skiff.version is raised from 2 to 4..status 0" "$(answer_of features upgrade)"
+  matches "a second one changes nothing" '"skiff.version","level":4,.*"changed":false}.status 0' "$(answer_of features upgrade --json)"
   must "producer and group go on" clients_go_on
 }

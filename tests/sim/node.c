@@ -286,6 +286,7 @@ static const struct env_ops ops = {
     .stream_close = sim_net_stream_close,
     .peer = sim_net_peer,
     .work = node_work,
+    .chore = node_work,
     .post = node_post,
     .mark = node_mark,
     .deadline_changed = node_deadline_changed,
