@@ -37,6 +37,9 @@ static const struct problem_kind FENCED = {
 static const struct problem_kind UNDER_REPLICATED = {
     "SkiffUnderReplicated", "warning",
     "Start the missing broker if it is down, and let it catch up. Do not restart another node meanwhile."};
+static const struct problem_kind DISK_FULL_SOON = {
+    "SkiffDiskFullSoon", "warning",
+    "Find what grows. Enlarge the file system, or set `disk.priority=low` on a topic whose producers may be refused first."};
 static const struct problem_kind DISK_FILLING = {
     "SkiffDiskFilling", "warning",
     "Enlarge the file system, add a node, or lower `retention.ms` of a large topic, which deletes its older records."};
@@ -128,6 +131,10 @@ static void put_shortages(struct json *json, const struct view_node *node, const
     for (int32_t i = 0; i < node->log_dirs->results_count; i++) {
         const struct describe_log_dirs_response_results *dir = &node->log_dirs->results[i];
         if (dir->error_code || dir->total_bytes < 100) continue;
+        long long seconds = i < vitals->skiff_log_dirs_full_in_count ? vitals->skiff_log_dirs_full_in[i] : -1;
+        if (seconds >= 0)
+            put_problem(json, &DISK_FULL_SOON, "%.*s on node %d will be full in about %lld min.", SLICE_ARG(dir->log_dir), node->id,
+                        (seconds + 59) / 60);
         long long percent = dir->usable_bytes / (dir->total_bytes / 100);
         if (percent < FILLING_BELOW_PERCENT)
             put_problem(json, &DISK_FILLING, "%.*s on node %d has %lld%% of its space left.", SLICE_ARG(dir->log_dir), node->id, percent);

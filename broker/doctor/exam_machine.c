@@ -53,7 +53,8 @@ static void examine_open_files(struct exam *exam, int32_t node, int64_t used, in
              EXAM_TEXT(exam, "node %d has %lld of %lld files open", node, (long long)used, (long long)max), cure);
 }
 
-static void examine_log_dir(struct exam *exam, int32_t node, const struct describe_log_dirs_response_results *dir, bool is_full)
+static void examine_log_dir(struct exam *exam, int32_t node, const struct describe_log_dirs_response_results *dir, bool is_full,
+                            int64_t full_in_seconds)
 {
     static const char MAKE_ROOM[] =
         "enlarge the file system, delete topics, or lower retention.ms or retention.bytes; never delete files there";
@@ -67,6 +68,9 @@ static void examine_log_dir(struct exam *exam, int32_t node, const struct descri
     else if (is_full)
         exam_add(exam, FINDING_ERROR, "disk-full", node, EXAM_TEXT(exam, "%s, and takes no records there (log.dir.reserved.bytes)", text),
                  MAKE_ROOM);
+    else if (full_in_seconds >= 0)
+        exam_add(exam, FINDING_WARNING, "disk-filling", node,
+                 EXAM_TEXT(exam, "%s, which will be full in about %lld min", text, (long long)(full_in_seconds + 59) / 60), MAKE_ROOM);
     else if (dir->total_bytes > 0 && (double)dir->usable_bytes < FREE_SHARE_MIN * (double)dir->total_bytes)
         exam_add(exam, FINDING_WARNING, "disk-space", node, text, MAKE_ROOM);
     else if (dir->total_bytes > 0)
@@ -88,7 +92,8 @@ static void examine_disks(struct exam *exam, int32_t node, const struct api_vers
     for (int32_t dir = 0; answer && dir < answer->results_count; dir++) {
         bool is_full = false;
         for (int32_t i = 0; i < facts->skiff_full_log_dirs_count; i++) is_full |= facts->skiff_full_log_dirs[i] == dir;
-        examine_log_dir(exam, node, &answer->results[dir], is_full);
+        examine_log_dir(exam, node, &answer->results[dir], is_full,
+                        dir < facts->skiff_log_dirs_full_in_count ? facts->skiff_log_dirs_full_in[dir] : -1);
     }
 }
 

@@ -78,6 +78,9 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     response->skiff_full_log_dirs = arena_calloc(&call->arena, count, sizeof *response->skiff_full_log_dirs);
     for (size_t i = 0; i < count; i++)
         if (dirs[i].is_full) response->skiff_full_log_dirs[response->skiff_full_log_dirs_count++] = (int32_t)i;
+    response->skiff_log_dirs_full_in = arena_calloc(&call->arena, count, sizeof *response->skiff_log_dirs_full_in);
+    response->skiff_log_dirs_full_in_count = (int32_t)count;
+    for (size_t i = 0; i < count; i++) response->skiff_log_dirs_full_in[i] = dirs[i].full_in_seconds;
 }
 
 enum request_progress handle_api_versions(struct call *call, const void *message)

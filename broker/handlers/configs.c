@@ -139,7 +139,8 @@ static void describe_config_topic(struct call *call, const struct describe_confi
         if (!is_config_wanted(resource, &topic_config_table[i])) continue;
         topic_chain(&chain, call, topic, (enum topic_config)i);
         if (chain.count == 0 && topic_config_table[i].use == SETTING_INTERNAL) continue;
-        describe_one_config(call, request, &topic_config_table[i], &chain, false, out);
+        /* MirrorMaker copies no read-only setting. Kafka would refuse a topic with this one, and a copy must not become expendable. */
+        describe_one_config(call, request, &topic_config_table[i], &chain, i == TOPIC_CONFIG_DISK_PRIORITY, out);
     }
 }
 

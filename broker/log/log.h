@@ -296,6 +296,8 @@ bool plog_advance_start(struct plog *log, int64_t offset);
  * It is not believed after a jump (L-CLOCK, common/clock_trust.h). Returns the number of segments. Their files are deleted in the
  * background, with Kafka's suffix .deleted. */
 uint32_t plog_delete_old_segments(struct plog *log, int64_t retention_ms, int64_t retention_bytes, int64_t now_ms, int64_t high_watermark);
+/* The size of the first segment, if it is closed and ends at or below `high_watermark`; otherwise 0. */
+int64_t plog_oldest_bytes(const struct plog *log, int64_t high_watermark);
 
 /* Renames the directory to TOPIC-PARTITION.UNIQUE-delete at once, so that a new log can take the name. Removes the directory in the
  * background when the rename is durable, then calls done() and destroys the log. If a truncation is under way, it takes no further step. */

@@ -112,6 +112,11 @@ uint32_t plog_delete_old_segments(struct plog *log, int64_t retention_ms, int64_
     return count;
 }
 
+int64_t plog_oldest_bytes(const struct plog *log, int64_t high_watermark)
+{
+    return log->segment_count > 1 && log->segments[0]->next_offset <= high_watermark ? log->segments[0]->size : 0;
+}
+
 bool plog_advance_start(struct plog *log, int64_t offset)
 {
     ASSERT(!log->is_deleted);

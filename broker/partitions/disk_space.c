@@ -8,10 +8,14 @@
  * Records can still be read, and deletions and retention make room. While a directory is full, retention runs more often, and also before
  * this broker is registered.
  *
+ * Two steps come before that, for topics that ask for them (replica_priority.c). When less than log.dir.priority.bytes is free above the
+ * reserved bytes, expendable topics are trimmed. At half of that the directory is scarce.
+ *
  * A broker must write meta.properties before it can register, and it must register before anybody can delete topics on it. So each
  * directory has a file that only keeps some space. It is deleted if another program has filled the file system. */
 #include "broker/partitions/disks_internal.h"
 #include "common/checked.h"
+#include "common/metrics.h"
 
 #include <stdio.h>
 
@@ -26,10 +30,21 @@
 #define KEPT_NAME       "reserved-space"
 #define KEPT_BYTES      (1 << 20)
 
+#define PRIORITY_SHARE       10       /* the default of log.dir.priority.bytes is 1/10 of the total */
+#define FREED_WITHIN_US      30000000 /* so long the space of a deleted file may take to show as free */
+#define WARNINGS_PER_HORIZON 6
+
 static int64_t reserved_bytes(const struct log_dir *dir)
 {
     int64_t asked = dir->disks->options.reserved_bytes;
     return asked >= 0 ? asked : min_i64(RESERVED_MAX, dir->space.total_bytes / RESERVED_SHARE);
+}
+
+/* The reserved bytes, and so many eighths of log.dir.priority.bytes. */
+static int64_t priority_limit(const struct log_dir *dir, int64_t eighths)
+{
+    int64_t asked = dir->disks->options.priority_bytes;
+    return saturating_add_i64(reserved_bytes(dir), (asked >= 0 ? asked : dir->space.total_bytes / PRIORITY_SHARE) / 8 * eighths);
 }
 
 /* ---- who is told ---- */
@@ -97,6 +112,35 @@ static int64_t limit_of(const struct log_dir *dir)
     return dir->space.is_full ? reserved + reserved / 4 : reserved;
 }
 
+/* The same for a scarce directory. */
+static int64_t scarce_limit_of(const struct log_dir *dir) { return priority_limit(dir, dir->space.is_scarce ? 5 : 4); }
+
+bool log_dir_is_scarce(const struct log_dir *dir) { return dir->space.is_scarce; }
+
+static void refuse_low_priority(struct log_dir *dir)
+{
+    struct log_dir_space *space = &dir->space;
+    (void)snprintf(space->refusal, sizeof space->refusal,
+                   "Node %d has not taken these records: its log directory %s has %.1f of %.1f MiB free, and a topic of this disk.priority "
+                   "needs %.1f MiB (log.dir.priority.bytes). Make room there, or set disk.priority=normal on the topic.",
+                   dir->disks->options.node_id, dir->path, (double)space->free_bytes / MEBIBYTE, (double)space->total_bytes / MEBIBYTE,
+                   (double)scarce_limit_of(dir) / MEBIBYTE);
+    dir->produce_refusal = space->refusal;
+}
+
+static void note_scarcity(struct log_dir *dir)
+{
+    struct log_dir_space *space = &dir->space;
+    int64_t left = space->free_bytes - scarce_limit_of(dir);
+    bool was_scarce = space->is_scarce;
+    space->is_scarce = left < 0;
+    if (space->is_scarce)
+        refuse_low_priority(dir);
+    else
+        space->look_after_bytes = min_i64(space->look_after_bytes, max_i64(left / 2, LOOK_STEP_MIN));
+    if (space->is_scarce != was_scarce) dir->disks->options.events->on_scarcity(dir->disks->options.user, dir);
+}
+
 static void refuse_producers(struct log_dir *dir)
 {
     struct log_dir_space *space = &dir->space;
@@ -119,44 +163,109 @@ static void note_shortage(struct log_dir *dir)
     for (size_t i = 0; i < disks->dir_count; i++) disks->logs.is_space_short |= disks->dirs[i]->space.is_short;
 }
 
-static void look_at_space(struct log_dir *dir, int64_t now_us)
+/* Returns whether the file system has told its size. Nothing may be trimmed by old or missing figures. */
+static bool look_at_space(struct log_dir *dir, int64_t now_us)
 {
     struct log_dir_space *space = &dir->space;
     space->written_bytes = 0;
-    if (!dir->is_online || env_space(dir->env, dir->path, &space->free_bytes, &space->total_bytes) != ERR_OK) return;
+    if (!dir->is_online || env_space(dir->env, dir->path, &space->free_bytes, &space->total_bytes) != ERR_OK) return false;
     note_shortage(dir);
     int64_t left = space->free_bytes - limit_of(dir);
     space->look_after_bytes = max_i64(left / 2, LOOK_STEP_MIN);
     bool is_full = left < 0 || now_us < space->refused_until_us;
     if (is_full != space->is_full) change_fullness(dir, is_full);
     dir->produce_refusal = NULL;
+    note_scarcity(dir);
     if (is_full)
         refuse_producers(dir);
     else if (!space->keeps_some)
         keep_some(dir);
+    return space->total_bytes > 0;
 }
 
 void disk_log_count_written(struct disk_log *log, int64_t bytes)
 {
     struct log_dir *dir = log->dir;
     dir->space.written_bytes += bytes;
-    if (dir->space.written_bytes >= dir->space.look_after_bytes) look_at_space(dir, env_now_us(dir->env));
+    dir->space.expected_free_bytes -= bytes;
+    dir->space.trim_at_us = 0;
+    if (dir->space.written_bytes >= dir->space.look_after_bytes) (void)look_at_space(dir, env_now_us(dir->env));
 }
 
 void log_dir_on_no_space(struct log_dir *dir)
 {
     dir->space.refused_until_us = saturating_add_i64(env_now_us(dir->env), REFUSED_FOR_US);
-    look_at_space(dir, env_now_us(dir->env));
+    (void)look_at_space(dir, env_now_us(dir->env));
     /* If the free bytes explain the refusal, they also show when there is space again. The time limit is then not needed. */
     if (dir->space.free_bytes < limit_of(dir)) dir->space.refused_until_us = 0;
 }
+
+/* ---- trimming ---- */
+
+/* Deleted segments show as free space late: their files are removed in the background, readers keep them open, and some file systems take
+ * their time. Without the expected free bytes, each look meanwhile would trim more records for the same lack. */
+static void trim_if_wanted(struct log_dir *dir, int64_t now_us)
+{
+    struct log_dir_space *space = &dir->space;
+    const struct disks_options *options = &dir->disks->options;
+    int64_t limit = max_i64(priority_limit(dir, 8), limit_of(dir));
+    if (space->free_bytes >= min_i64(limit, space->expected_free_bytes)) space->expected_until_us = 0;
+    bool is_expecting = now_us < space->expected_until_us;
+    if (!is_expecting) space->expected_free_bytes = space->free_bytes;
+    if (space->expected_free_bytes >= limit || now_us < space->trim_at_us) return;
+    int64_t freed = options->events->trim(options->user, dir, limit - space->expected_free_bytes);
+    space->expected_free_bytes += freed;
+    if (freed == 0)
+        space->trim_at_us = saturating_add_i64(now_us, RETAIN_EVERY_US);
+    else if (!is_expecting)
+        space->expected_until_us = saturating_add_i64(now_us, FREED_WITHIN_US);
+}
+
+/* ---- the warning ---- */
+
+int32_t log_dir_full_in_seconds(const struct log_dir *dir)
+{
+    int64_t seconds = fill_forecast_seconds(&dir->space.forecast);
+    return dir->is_online && !dir->space.is_full && seconds * 1000 < dir->disks->options.full_warning_ms ? (int32_t)seconds : -1;
+}
+
+/* A warning ends only at twice the horizon. Otherwise a rate near the limit would begin and end it at each step. */
+static void warn_of_filling(struct log_dir *dir, int64_t now_us)
+{
+    struct log_dir_space *space = &dir->space;
+    int64_t horizon_ms = dir->disks->options.full_warning_ms, room = max_i64(space->free_bytes - reserved_bytes(dir), 0);
+    if (!fill_forecast_note(&space->forecast, horizon_ms, now_us, room) || space->is_full) return;
+    int64_t seconds = fill_forecast_seconds(&space->forecast);
+    if (seconds * 1000 < horizon_ms && now_us >= space->warn_again_us) {
+        space->warn_again_us = saturating_add_i64(now_us, horizon_ms * 1000 / WARNINGS_PER_HORIZON);
+        log_line(env_logger(dir->env), LOG_WARN, "log",
+                 "log directory %s will be full in about %lld min if it goes on filling like this: %.1f of %.1f MiB are free. "
+                 "Let topics keep less (retention.ms, retention.bytes), move replicas away, or enlarge the file system",
+                 dir->path, (long long)(seconds + 59) / 60, (double)space->free_bytes / MEBIBYTE, (double)space->total_bytes / MEBIBYTE);
+    } else if (seconds * 1000 >= 2 * horizon_ms && space->warn_again_us != 0) {
+        space->warn_again_us = 0;
+        log_line(env_logger(dir->env), LOG_INFO, "log", "log directory %s is no longer about to fill up", dir->path);
+    }
+}
+
+void log_dir_measure_space(const struct log_dir *dir, struct metrics *metrics)
+{
+    const struct log_dir_space *space = &dir->space;
+    metrics_put_one(metrics, METRIC_DIR_FULL_IN_SECONDS, dir->path, space->is_full ? 0 : (double)fill_forecast_seconds(&space->forecast));
+    metrics_put_one(metrics, METRIC_DIR_SCARCE, dir->path, space->is_scarce || space->is_full);
+}
+
+/* ---- each second ---- */
 
 void disks_on_space_timer(struct env_timer *timer, int64_t now_us)
 {
     struct disks *disks = CONTAINER_OF(timer, struct disks, space);
     for (size_t i = 0; i < disks->dir_count; i++) {
         struct log_dir *dir = disks->dirs[i];
-        look_at_space(dir, now_us);
+        if (look_at_space(dir, now_us)) {
+            warn_of_filling(dir, now_us);
+            trim_if_wanted(dir, now_us);
+        }
         if (!dir->space.is_full || now_us < dir->space.retain_at_us) continue;
         disks->options.events->on_space_wanted(disks->options.user, dir);
         dir->space.retain_at_us = saturating_add_i64(now_us, RETAIN_EVERY_US);

@@ -322,6 +322,7 @@ void disks_measure(const struct disks *disks, struct metrics *metrics)
         if (!dir->is_online || dir->space.total_bytes == 0) continue;
         metrics_put_one(metrics, METRIC_DIR_FREE_BYTES, dir->path, (double)dir->space.free_bytes);
         metrics_put_one(metrics, METRIC_DIR_SIZE_BYTES, dir->path, (double)dir->space.total_bytes);
+        log_dir_measure_space(dir, metrics);
     }
     metrics_put(metrics, METRIC_FULL_DIRS, (double)full);
     metrics_put(metrics, METRIC_OFFLINE_DIRS, (double)offline);

@@ -17,8 +17,10 @@
  *   full        The directory takes no records. This begins a little before its file system is full: the rest is for checkpoints,
  *               deletions, the metadata log and other programs.
  *
- * This module knows nothing of replicas, metadata or the network. It reports through struct disk_events. on_failed() and on_space() may
- * come from inside a call to this module, the other events come later. One owner thread: the env's. */
+ *   scarce      The directory takes no records of topics with a low disk.priority. This begins before it is full.
+ *
+ * This module knows nothing of replicas, metadata or the network. It reports through struct disk_events. on_failed(), on_space() and
+ * on_scarcity() may come from inside a call to this module, the other events come later. One owner thread: the env's. */
 #ifndef SKIFF_BROKER_PARTITIONS_DISKS_H
 #define SKIFF_BROKER_PARTITIONS_DISKS_H
 
@@ -51,6 +53,10 @@ struct disk_events {
     void (*on_space)(void *user, const struct log_dir *dir);
     /* The directory is full: delete now what retention allows. Comes again and again while it is full. */
     void (*on_space_wanted)(void *user, struct log_dir *dir);
+    /* log_dir_is_scarce() has changed. */
+    void (*on_scarcity)(void *user, const struct log_dir *dir);
+    /* Asks to delete so many bytes, if the directory has expendable topics. Returns the bytes that will be free soon. */
+    int64_t (*trim)(void *user, struct log_dir *dir, int64_t wanted_bytes);
 
     /* disks_may_attach() has said no because of a name, and would say yes now. */
     void (*on_names_free)(void *user);
@@ -63,6 +69,8 @@ struct disks_options {
     int64_t flush_stall_ms;                 /* log.flush.stall.ms */
     int64_t checkpoint_interval_ms;         /* replica.high.watermark.checkpoint.interval.ms */
     int64_t reserved_bytes;                 /* log.dir.reserved.bytes; -1: by the size of the file system */
+    int64_t priority_bytes;                 /* log.dir.priority.bytes; -1: by the size of the file system */
+    int64_t full_warning_ms;                /* log.dir.full.warning.ms */
     int64_t journal_bytes;                  /* log.journal.bytes; -1: by the size of the file system; 0: no journal */
     int64_t journal_append_max;             /* log.journal.append.max.bytes */
     uint32_t open_files_max;
@@ -111,7 +119,10 @@ const char *log_dir_path(const struct log_dir *dir);
 struct uuid log_dir_id(const struct log_dir *dir);
 bool log_dir_is_online(const struct log_dir *dir);
 bool log_dir_is_full(const struct log_dir *dir);
-/* NULL: records are taken. Otherwise Produce is refused before the append, with NOT_ENOUGH_REPLICAS and this text as the reason. */
+bool log_dir_is_scarce(const struct log_dir *dir);
+/* -1: the directory is offline or full, or will not be full within log.dir.full.warning.ms. */
+int32_t log_dir_full_in_seconds(const struct log_dir *dir);
+/* Of a full or scarce directory: the reason that producers get, with NOT_ENOUGH_REPLICAS. */
 const char *log_dir_produce_refusal(const struct log_dir *dir);
 void log_dir_each_unclaimed(struct log_dir *dir, void (*each)(void *context, struct plog *log, int64_t high_watermark), void *context);
 

@@ -4,6 +4,7 @@
 
 #include "broker/log/checkpoint.h"
 #include "broker/partitions/disks.h"
+#include "broker/partitions/fill_forecast.h"
 #include "broker/replica/fetch_session.h"
 #include "common/histogram.h"
 #include "common/map.h"
@@ -46,6 +47,14 @@ struct log_dir_space {
     bool is_short;                           /* too little is left to reserve space for each log ahead of its appends */
     bool is_full;                            /* the partitions here take no records */
     char refusal[512];                       /* the reason, for producers */
+
+    bool is_scarce;
+    int64_t trim_at_us;          /* after a trim that found nothing: when to try again, unless something is written before */
+    int64_t expected_free_bytes; /* after a trim: what will be free when the file system has given the space back */
+    int64_t expected_until_us;
+
+    struct fill_forecast forecast;
+    int64_t warn_again_us; /* 0: no warning stands */
 };
 
 /* disk_journal.c */
@@ -217,5 +226,6 @@ void log_dir_on_no_space(struct log_dir *dir);
 /* Frees the space that was kept for a start on a full file system. False: none was kept, or it is already freed. */
 bool log_dir_free_kept_space(struct log_dir *dir);
 void disks_on_space_timer(struct env_timer *timer, int64_t now_us);
+void log_dir_measure_space(const struct log_dir *dir, struct metrics *metrics);
 
 #endif

@@ -151,6 +151,7 @@ size_t replica_manager_dir_infos(const struct replica_manager *m, struct replica
         *info = (struct replica_dir_info){.path = log_dir_path(dir), .id = log_dir_id(dir), .is_online = log_dir_is_online(dir)};
         info->is_cordoned = log_dir_is_cordoned(dir);
         info->is_full = log_dir_is_full(dir);
+        info->full_in_seconds = log_dir_full_in_seconds(dir);
         if (!info->is_online || env_space(m->env, info->path, &info->usable_bytes, &info->total_bytes) != ERR_OK)
             info->usable_bytes = info->total_bytes = -1;
     }

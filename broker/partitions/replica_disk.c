@@ -82,7 +82,7 @@ void replica_on_read_error(struct replica_manager *m, struct fetch_target target
 
 /* ---- space ---- */
 
-static bool is_in_full_dir(const struct replica *replica) { return log_dir_is_online(replica->dir) && log_dir_is_full(replica->dir); }
+static bool is_in_full_dir(const struct replica *replica) { return log_dir_is_online(replica->dir) && replica_lacks_space(replica); }
 
 void replica_tell_full(struct replica_manager *m)
 {
@@ -112,8 +112,9 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
     (void)snprintf(
         reason, REPLICA_REASON_MAX,
         "Node %d has not taken these records: %d of %zu replicas are in sync, min.insync.replicas asks for %d, and the log "
-        "directories of these brokers are full: %s. Delete topics or records, let topics keep less, or enlarge the file systems.",
-        replica->manager->options.node_id, (int)isr_count(p->isr), p->replica_count, p->min_insync, full);
+        "directories of these brokers are full%s: %s. Delete topics or records, let topics keep less, or enlarge the file systems.",
+        replica->manager->options.node_id, (int)isr_count(p->isr), p->replica_count, p->min_insync,
+        replica->settings.disk_priority == DISK_PRIORITY_NORMAL ? "" : " for a topic of this disk.priority", full);
     return used > 0;
 }
 
@@ -129,6 +130,8 @@ static const struct disk_events disk_events = {
     .on_failed = on_dir_failed,
     .on_space = on_space,
     .on_space_wanted = replica_retain_dir,
+    .on_scarcity = replica_on_scarcity,
+    .trim = replica_trim_dir,
     .on_names_free = on_names_free,
 };
 
@@ -143,6 +146,8 @@ struct disks *replica_create_disks(struct replica_manager *m)
         .flush_stall_ms = options->flush_stall_ms,
         .checkpoint_interval_ms = options->checkpoint_interval_ms,
         .reserved_bytes = options->reserved_bytes,
+        .priority_bytes = options->priority_bytes,
+        .full_warning_ms = options->full_warning_ms,
         .journal_bytes = options->counts_unflushed ? 0 : options->journal_bytes,
         .journal_append_max = options->journal_append_max,
         .open_files_max = options->open_files_max,

@@ -222,7 +222,7 @@ static void name_replica(const struct replica *replica, uint64_t serial, struct 
         .fetch_offset = p->log_end,
         .last_fetched_epoch = plog_last_epoch(replica->log),
         .log_start_offset = replica->durable_start,
-        .partition_max_bytes = log_dir_is_full(replica->dir) ? FETCH_WITHOUT_SPACE : bytes_max,
+        .partition_max_bytes = replica_lacks_space(replica) ? FETCH_WITHOUT_SPACE : bytes_max,
         .high_watermark = INT64_MAX,
     };
     fetcher_part(replica)->asked_leader_epoch = p->leader_epoch;
@@ -455,7 +455,7 @@ static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, 
         on_error(replica, part);
     else if (part->diverging_epoch.end_offset >= 0)
         on_divergence(replica, &part->diverging_epoch, part->log_start_offset);
-    else if (log_dir_is_full(replica->dir))
+    else if (replica_lacks_space(replica))
         wait_for_space_to_fetch(replica, part, now_us);
     else if (part->records.n > 0)
         on_fetcher_records(replica, frame, part, now_us);

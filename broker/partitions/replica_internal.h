@@ -7,6 +7,7 @@
  *   replica_offsets.c     look-ups that wait for the disk                  struct offset_queue
  *   replica_admin.c       deletions of records                             struct deletion_queue
  *   replica_retention.c   deletion by age and size                         struct retention
+ *   replica_priority.c    disk.priority: who is refused or trimmed first   nothing
  *   replica_fetcher.c     the connections to leaders elsewhere             struct replica_fetchers
  *   replica_peers.c       questions to other replicas                      struct replica_peers
  *   disks.h               log directories, and the logs in them            struct disks
@@ -131,10 +132,22 @@ void replica_retain_cancel(const struct replica *replica);
 void replica_retain_queued(struct replica_manager *manager);
 /* Deletes old segments in one directory at once, also those of unclaimed logs (disks.h). */
 void replica_retain_dir(void *manager, struct log_dir *dir);
+/* Deletes old segments as retention.bytes=`bytes` would. */
+void replica_retain_bytes(const struct replica *replica, int64_t bytes);
 struct retention *retention_create(struct replica_manager *manager);
 /* Ends the timers. */
 void retention_stop(struct retention *retention);
 void retention_destroy(struct retention *retention);
+
+/* ---- replica_priority.c ---- */
+
+/* Whether the replica takes no records: its directory is full, or scarce while its topic has a low priority. */
+bool replica_lacks_space(const struct replica *replica);
+/* To be called when replica_lacks_space() may have changed. */
+void replica_on_space_change(const struct replica *replica);
+/* These two are for struct disk_events. */
+void replica_on_scarcity(void *manager, const struct log_dir *dir);
+int64_t replica_trim_dir(void *manager, struct log_dir *dir, int64_t wanted_bytes);
 
 /* ---- replica_disk.c ---- */
 

@@ -49,6 +49,8 @@ const struct replica_manager_options replica_manager_options_default = {
     .retention_check_ms = 300000,
     .producer_check_ms = 600000,
     .reserved_bytes = -1,
+    .priority_bytes = -1,
+    .full_warning_ms = 21600000,
     .journal_bytes = -1,
     .journal_append_max = 65536,
     .fetch_sessions_max = FETCH_SESSIONS_MAX,
@@ -230,10 +232,12 @@ static void take_throttles(struct replica *replica, const struct image_topic *to
 void replica_reconfigure(const struct replica *replica, const struct image_topic *topic)
 {
     struct replica_manager *m = replica->manager;
+    bool lacked_space = replica_lacks_space(replica);
     topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, &writable(replica)->settings);
     plog_configure(replica->log, &writable(replica)->settings.log);
     take_throttles(writable(replica), topic);
     replica_fetcher_on_throttle(replica);
+    if (lacked_space != replica_lacks_space(replica)) replica_on_space_change(replica);
     configure(replica);
 }
 
@@ -265,7 +269,7 @@ const struct replica *replica_create(struct replica_manager *m, const struct ima
     map_put(&m->set->by_target, MAP_KEY(&replica->target), replica);
     replica->traffic = topic_traffic_ref(&m->counters, topic->id);
     list_push_back(&m->set->all, &manager_part(replica)->in_manager);
-    m->set->is_full_stale |= log_dir_is_full(replica->dir);
+    m->set->is_full_stale |= replica_lacks_space(replica);
     configure(replica);
     return replica;
 }
@@ -295,7 +299,7 @@ static void free_replica(struct replica *replica)
 void replica_delete(const struct replica *replica)
 {
     retire(replica, PARTITION_REMOVED);
-    replica->manager->set->is_full_stale |= log_dir_is_full(replica->dir);
+    replica->manager->set->is_full_stale |= replica_lacks_space(replica);
     disk_log_delete(replica->disk);
     free_replica(writable(replica));
 }

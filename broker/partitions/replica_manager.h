@@ -54,6 +54,8 @@ struct replica_manager_options {
     int64_t retention_check_ms;              /* log.retention.check.interval.ms */
     int64_t producer_check_ms;               /* producer.id.expiration.check.interval.ms */
     int64_t reserved_bytes;                  /* log.dir.reserved.bytes; -1: by the size of the file system */
+    int64_t priority_bytes;                  /* log.dir.priority.bytes; -1: by the size of the file system */
+    int64_t full_warning_ms;                 /* log.dir.full.warning.ms */
     int64_t journal_bytes;                   /* log.journal.bytes; -1: by the size of the file system; 0: no journal */
     int64_t journal_append_max;              /* log.journal.append.max.bytes */
     int64_t throttled_rates[THROTTLE_SIDES]; /* leader., follower.replication.throttled.rate */
@@ -280,6 +282,7 @@ struct replica_dir_info {
     struct uuid id;
     bool is_online, is_cordoned, is_full;
     int64_t total_bytes, usable_bytes; /* of its file system; -1: unknown */
+    int32_t full_in_seconds;           /* -1: not within log.dir.full.warning.ms */
 };
 /* Describes all directories of log.dirs. Returns their number. */
 size_t replica_manager_dir_infos(const struct replica_manager *manager, struct replica_dir_info infos[static LOG_DIRS_MAX]);

@@ -174,6 +174,7 @@ static void put_counters(struct metrics *metrics, const struct replica_counters 
     metrics_put(metrics, METRIC_FETCH_FAILED, (double)counters->fetch_failed);
     metrics_put(metrics, METRIC_ISR_SHRINKS, (double)counters->isr_shrinks);
     metrics_put(metrics, METRIC_ISR_EXPANDS, (double)counters->isr_expands);
+    metrics_put(metrics, METRIC_TRIMMED_BYTES, (double)counters->trimmed_bytes);
 }
 
 void replica_manager_measure(const struct replica_manager *m, struct metrics *metrics)

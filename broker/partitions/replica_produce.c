@@ -248,9 +248,8 @@ static enum kafka_error check_place(const struct replica *replica, struct produc
     enum kafka_error error = partition_check_produce(&replica->partition, part->request->acks);
     char reason[REPLICA_REASON_MAX];
     if (error != KAFKA_NONE && error != KAFKA_NOT_ENOUGH_REPLICAS) return error;
-    const char *refusal = log_dir_produce_refusal(replica->dir);
-    if (refusal) {
-        explain_produce(part, refusal);
+    if (replica_lacks_space(replica)) {
+        explain_produce(part, log_dir_produce_refusal(replica->dir));
         return KAFKA_NOT_ENOUGH_REPLICAS;
     }
     if (error == KAFKA_NOT_ENOUGH_REPLICAS && replica_explain_full_followers(replica, reason)) explain_produce(part, reason);

@@ -49,6 +49,12 @@ static void retain(const struct replica *replica)
     tell_start(replica);
 }
 
+void replica_retain_bytes(const struct replica *replica, int64_t bytes)
+{
+    (void)plog_delete_old_segments(replica->log, -1, bytes, env_wall_ms(replica->manager->env), replica_deletable_end(replica));
+    tell_start(replica);
+}
+
 /* Whether the image contains the registration of this process. Its topic settings are then recent enough to delete records by them. */
 static bool is_image_current(const struct replica_manager *m)
 {

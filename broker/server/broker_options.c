@@ -118,6 +118,8 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.journal_bytes = config_number(config, CONFIG_LOG_JOURNAL_BYTES);
     options.journal_append_max = config_number(config, CONFIG_LOG_JOURNAL_APPEND_MAX_BYTES);
     options.reserved_bytes = config_number(config, CONFIG_LOG_DIR_RESERVED_BYTES);
+    options.priority_bytes = config_number(config, CONFIG_LOG_DIR_PRIORITY_BYTES);
+    options.full_warning_ms = config_number(config, CONFIG_LOG_DIR_FULL_WARNING_MS);
     options.fetch_sessions_max = (uint32_t)config_number(config, CONFIG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
     const char *selector = config_text(config, CONFIG_REPLICA_SELECTOR_CLASS);
     options.is_rack_aware = selector && strcmp(selector, "org.apache.kafka.common.replica.RackAwareReplicaSelector") == 0;

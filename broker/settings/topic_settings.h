@@ -6,6 +6,8 @@
 #include "controller/metadata/image.h"
 #include "proto/records/compression.h"
 
+enum disk_priority { DISK_PRIORITY_NORMAL, DISK_PRIORITY_LOW, DISK_PRIORITY_EXPENDABLE };
+
 struct topic_settings {
     struct plog_config log;
     int64_t retention_ms;    /* -1: no limit */
@@ -16,6 +18,7 @@ struct topic_settings {
     bool is_deleted_by_age; /* cleanup.policy has delete */
     bool is_recompressed;   /* compression.type is not "producer" */
     enum compression compression;
+    enum disk_priority disk_priority;
     int64_t gzip_level, lz4_level, zstd_level;
 };
 

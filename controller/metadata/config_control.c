@@ -5,6 +5,7 @@
 #include "common/config/config_rules.h"
 #include "common/limits.h"
 #include "common/str.h"
+#include "controller/metadata/feature_control.h"
 #include "controller/metadata/notes.h"
 #include "controller/metadata/replication_control.h"
 #include "controller/metadata/topic_control.h"
@@ -148,6 +149,10 @@ static struct refusal check_topic_value(struct control *control, struct slice na
 {
     const struct setting *setting = setting_find(topic_config_table, TOPIC_CONFIG_COUNT, name);
     if (!setting) return REFUSE(control, INVALID_CONFIG, "Unknown topic config name: %.*s", SLICE_ARG(name));
+    if (setting == &topic_config_table[TOPIC_CONFIG_DISK_PRIORITY]) {
+        struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_STORAGE, "Topics with a disk.priority");
+        if (is_refused(refusal)) return refusal;
+    }
     return check_value(control, setting, value);
 }
 

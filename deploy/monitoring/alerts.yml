@@ -73,6 +73,14 @@ groups:
           summary: "Partitions of {{ $labels.job }} with a replica that is not in sync: {{ $value }}."
           runbook: docs/RUNBOOK.md#skiffunderreplicated
 
+      - alert: SkiffDiskFullSoon
+        expr: skiff_log_dir_full_in_seconds > 0 < 21600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.dir }} on {{ $labels.instance }} will be full in about {{ $value | humanizeDuration }}."
+          runbook: docs/RUNBOOK.md#skiffdiskfullsoon
+
       - alert: SkiffDiskFilling
         expr: skiff_log_dir_free_bytes / skiff_log_dir_size_bytes < 0.2
         for: 15m

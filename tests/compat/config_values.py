@@ -162,7 +162,7 @@ class Setting:
 
 def read_settings():
     """Those that Kafka has."""
-    own = ("offsets.topic.snapshot.min.bytes", "balancer.enable")
+    own = ("offsets.topic.snapshot.min.bytes", "balancer.enable", "disk.priority")
     for name in ("config.def", "topic_config.def"):
         with open(os.path.join(ROOT, "common", "config", name), encoding="utf-8") as file:
             rows = file.read().partition("/* -- Skiff's own -- */")[0].splitlines()

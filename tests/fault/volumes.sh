@@ -22,4 +22,13 @@ give_volume() { # NODE SIZE: before it starts
 }
 # To the last byte, as somebody else would who writes there.
 fill_volume() { cat /dev/zero >"$TEST_VOLUMES/$1/somebody-elses" 2>/dev/null; }
+# Takes a hundredth of the volume each second, until the command succeeds or the volume is full.
+fill_slowly_until() { # NODE COMMAND...
+  local volume=$TEST_VOLUMES/$1 kilobytes
+  kilobytes=$(df -k --output=size "$volume" | tail -n 1)
+  until "${@:2}"; do
+    head -c "$((kilobytes / 200))K" /dev/zero >>"$volume/somebody-elses" || return
+    sleep 0.5
+  done
+}
 relieve_volume() { rm "$TEST_VOLUMES/$1/somebody-elses"; }

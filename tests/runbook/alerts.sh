@@ -153,6 +153,18 @@ page_skiffunderreplicated() {
   step 3
 }
 
+warn_before() { set_setting 1 log.dir.full.warning.ms "$1" && given cluster restart 1 --wait; } # MILLISECONDS
+page_skiffdiskfullsoon() {
+  create_topic chatty --partitions 1
+  warn_before 72000
+  given fill_slowly_until 1 shows 'will be full' node_log 1
+  check "$page fires" fill_slowly_until 1 shows "^$page: $DATA on $HTTP will be full" firing
+  step 1 "$DATA will be full"
+  step 2 disk.priority
+  relieve_volume 1
+  warn_before 21600000
+}
+
 page_skiffdiskfilling() {
   create_topic growing segment.bytes=1048576 --partitions 1
   given produce_megabytes growing 40

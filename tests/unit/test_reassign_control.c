@@ -1,4 +1,5 @@
 /* Reassignments (KIP-455), elections, removal of brokers, feature levels and quotas, decided on an image. */
+#include "controller/metadata/config_control.h"
 #include "tests/unit/metadata_fixture.h"
 
 #include "controller/metadata/feature_control.h"
@@ -441,6 +442,9 @@ START_TEST(an_older_level_writes_nothing_that_it_lacks)
     struct unregister_broker_response unregistered = {0};
     cluster_unregister_broker(&meta.control, 4, &unregistered);
     ck_assert_int_eq(unregistered.error_code, KAFKA_UNSUPPORTED_VERSION);
+    struct create_topics_request_configs priority = {.name = SLICE_LITERAL("disk.priority"), .value = SLICE_LITERAL("low")};
+    ck_assert_int_eq(config_check_new_topic(&meta.control, &priority, 1, topic_defaults_find(&meta.control)).error,
+                     KAFKA_UNSUPPORTED_VERSION);
     ck_assert_uint_eq(meta_commit(&meta), 0);
     expect(image_replicas(p), IDS(0, 1));
     ck_assert_int_eq(update_feature("skiff.version", 2, 1), KAFKA_NONE);
