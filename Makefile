@@ -91,7 +91,7 @@ endif
 
 # ---- layers: name, folder, what it may include -----------------------------------------------------------------------
 # From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
-LAYERS := common io config proto records net raft metadata cnode log replica coordinator security \
+LAYERS := common io config proto records net raft metadata cnode compaction log replica coordinator security \
           settings control partitions groups handlers server client command survey dashboard admin tools dump console doctor backup process cli
 DIR_common      := common
 DIR_io          := common/io
@@ -102,6 +102,7 @@ DIR_net         := proto/net
 DIR_raft        := controller/raft
 DIR_metadata    := controller/metadata
 DIR_cnode       := controller/node
+DIR_compaction  := broker/compaction
 DIR_log         := broker/log
 DIR_replica     := broker/replica
 DIR_coordinator := broker/coordinator
@@ -133,7 +134,8 @@ SEES_net         := common common/config
 SEES_raft        := common
 SEES_metadata    := common common/config proto
 SEES_cnode       := common common/config proto proto/net controller/raft controller/metadata
-SEES_log         := common proto proto/records
+SEES_compaction  := common proto proto/records
+SEES_log         := common proto proto/records broker/compaction
 SEES_replica     := common proto
 SEES_coordinator := common proto
 SEES_security    := common
@@ -156,7 +158,7 @@ SEES_backup      := common proto proto/records broker/client
 SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/dashboard broker/admin broker/client
 SEES_cli         := common common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process
 # Headers that only their own folder sees.
-PRIVATE := *_internal.h batch_check.h disks.h fill_forecast.h replica_fetcher.h replica_metrics.h replica_peers.h
+PRIVATE := *_internal.h batch_check.h disks.h fill_forecast.h replica_cleaner.h replica_fetcher.h replica_metrics.h replica_peers.h
 # Layers that may touch the system; the others are linked into the simulator, too.
 IMPURE := io dashboard admin client command survey tools dump console doctor backup process cli
 PURE := $(filter-out $(IMPURE),$(LAYERS))

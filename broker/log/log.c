@@ -115,6 +115,7 @@ void plog_unref(struct plog *log)
     producer_state_deinit(&log->producers);
     file_set_deinit(&log->unsynced);
     file_set_deinit(&log->flushing);
+    mem_free(log->marks);
     mem_free(log->deletion);
     mem_free(log->topic);
     mem_free(log->directory);
@@ -125,12 +126,14 @@ void plog_unref(struct plog *log)
 
 void plog_destroy(struct plog *log)
 {
+    plog_stop_cleaning(log);
     tail_truncate(&log->tail, INT64_MIN);
     plog_unref(log);
 }
 
 void plog_abandon(struct plog *log)
 {
+    ASSERT(!log->cleaning);
     if (log->epochs_write) file_replace_abandon(&log->epochs_write->replace);
     mem_free(log->epochs_write);
     log->epochs_write = NULL;
@@ -145,7 +148,7 @@ void plog_abandon(struct plog *log)
 
 enum err plog_close_clean(struct plog *log)
 {
-    if (plog_is_busy(log) || log->is_flushing || log->epochs_write || plog_is_journaled(log)) return ERR_AGAIN;
+    if (plog_is_busy(log) || log->is_flushing || log->epochs_write || log->cleaning || plog_is_journaled(log)) return ERR_AGAIN;
     struct segment *active = plog_active(log);
     struct env *env = log->shared->env;
     if (log->is_failed) return ERR_IO;
@@ -193,7 +196,12 @@ enum err plog_check(struct plog *log, enum err err)
 
 /* ---- accessors ----------------------------------------------------------------------------------------------------- */
 
-void plog_configure(struct plog *log, const struct plog_config *config) { log->config = *config; }
+void plog_configure(struct plog *log, const struct plog_config *config)
+{
+    if (!config->is_compacted) plog_stop_cleaning(log);
+    log->config = *config;
+}
+
 const char *plog_name(const struct plog *log) { return log->name; }
 struct uuid plog_topic_id(const struct plog *log) { return log->topic_id; }
 int64_t plog_start(const struct plog *log) { return log->start; }

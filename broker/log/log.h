@@ -52,7 +52,7 @@ struct plog_config {
     int64_t index_interval_bytes;      /* index.interval.bytes */
     int64_t producer_id_expiration_ms; /* producer.id.expiration.ms (a broker setting) */
     bool is_log_append_time;           /* message.timestamp.type=LogAppendTime */
-    bool is_compacted;                 /* cleanup.policy contains compact: a follower then accepts gaps between batches */
+    bool is_compacted;                 /* cleanup.policy contains compact */
 };
 /* Kafka's defaults. */
 extern const struct plog_config plog_config_default;
@@ -153,6 +153,7 @@ NODISCARD enum err plog_append_leader(struct plog *log, struct plog_batch *batch
 struct plog_follower_append {
     int64_t first_offset; /* of the appended batches */
     int64_t bytes;        /* 0: nothing was appended */
+    int64_t gap_end;      /* with ERR_CORRUPT: the batch looks compacted, and needs plog_allow_gaps() up to here; otherwise 0 */
 };
 NODISCARD enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch,
                                         struct plog_follower_append *out);

@@ -235,14 +235,21 @@ enum err plog_append_leader(struct plog *log, struct plog_batch *batches, size_t
 
 /* ---- the follower -------------------------------------------------------------------------------------------------- */
 
-/* Whether the batch continues the log (L-ORDER, L-EPOCH). Gaps between batches are allowed only for compacted topics, whose leader may have
- * them. */
+/* The least plog_gaps_end() of a leader that has this batch, if compaction has removed records before it or in it. Otherwise 0. */
+static int64_t needed_gaps_end(const struct group *group, const struct record_batch *head)
+{
+    if (record_batch_is_thinned(head) && head->base_offset == group->next_offset) return head->base_offset + 1;
+    return head->base_offset > group->next_offset ? head->base_offset : 0;
+}
+
+/* Whether the batch continues the log (L-ORDER, L-EPOCH). It may follow a gap that compaction has left in the leader's log. */
 static bool continues(const struct plog *log, const struct group *group, const struct record_batch *head, int32_t max_epoch)
 {
     int32_t last_epoch = group->count ? group->heads[group->count - 1].partition_leader_epoch : epoch_cache_last(&log->epochs);
     if (head->last_offset_delta < 0 || head->base_offset > INT64_MAX - head->last_offset_delta - 1) return false;
     if (head->partition_leader_epoch < max_i32(last_epoch, 0) || head->partition_leader_epoch > max_epoch) return false;
-    return log->config.is_compacted ? head->base_offset >= group->next_offset : head->base_offset == group->next_offset;
+    if (head->base_offset < group->next_offset || needed_gaps_end(group, head) > plog_allowed_gaps_end(log)) return false;
+    return record_batch_last_offset(head) - group->next_offset <= SEGMENT_POSITION_MAX;
 }
 
 /* Replaces the only segment of an empty log by one that begins at `base_offset`. */
@@ -303,7 +310,10 @@ enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size
     while (!err) {
         struct record_batch head;
         err = record_batch_parse(left, &head);
-        if (!err) err = follow_one(log, &group, &head, max_epoch);
+        if (err) break;
+        err = follow_one(log, &group, &head, max_epoch);
+        bool is_compacted = err == ERR_CORRUPT && needed_gaps_end(&group, &head) > plog_allowed_gaps_end(log);
+        if (is_compacted && record_batch_is_crc_valid(&head)) out->gap_end = needed_gaps_end(&group, &head);
         if (!err) left = slice_make(left.p + record_batch_size(&head), left.n - record_batch_size(&head));
     }
     /* ERR_AGAIN: the rest of the answer is no whole batch. After a bad batch the good ones before it are still written. */

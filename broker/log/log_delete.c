@@ -13,7 +13,7 @@
 /* The age of the segment's newest record (L-CLOCK). It depends on the record's timestamp, as in Kafka, or on the time of the file if no
  * record has one. But the wall clock may be wrong now, or may have been wrong when the records came. So a record that this process appended
  * is old only if it is also old by the monotonic clock. For other records see common/clock_trust.h. */
-static int64_t age_ms(const struct plog *log, const struct segment *segment)
+int64_t plog_segment_age_ms(const struct plog *log, const struct segment *segment)
 {
     const struct clock_trust *clock = &log->shared->clock;
     int64_t stamp_ms = segment->max_timestamp_ms >= 0 ? segment->max_timestamp_ms : segment->file_ms;
@@ -26,7 +26,7 @@ static int64_t age_ms(const struct plog *log, const struct segment *segment)
 static bool is_expendable(const struct plog *log, const struct segment *segment, int64_t retention_ms, int64_t excess_bytes)
 {
     if (segment->next_offset <= log->start || excess_bytes >= segment->size) return true;
-    return retention_ms >= 0 && age_ms(log, segment) > retention_ms;
+    return retention_ms >= 0 && plog_segment_age_ms(log, segment) > retention_ms;
 }
 
 static void drop_snapshots_below(struct plog *log, int64_t offset)
@@ -107,6 +107,7 @@ uint32_t plog_delete_old_segments(struct plog *log, int64_t retention_ms, int64_
                      is_expendable(log, plog_active(log), retention_ms, excess) && plog_roll(log) == ERR_OK;
     count += takes_all;
     if (count > 0 && create_active(log) != ERR_OK) count = 0;
+    if (count > 0) plog_stop_cleaning_below(log, log->segments[count]->base_offset);
     if (count > 0 && !log->is_failed) drop_front(log, count);
     plog_invariants(log);
     return count;
@@ -247,6 +248,7 @@ void plog_delete(struct plog *log, struct plog_op *op)
 {
     ASSERT(op->done != NULL && !log->is_deleted);
     const char *log_dir = log->log_dir;
+    plog_stop_cleaning(log);
     log->is_deleted = true;
     log->has_directory |= log->has_made_directory;
     if (log->epochs_write) log->epochs_write->replace.is_cancelled = true;

@@ -13,12 +13,13 @@
 
 #include "broker/log/checkpoint.h"
 #include "broker/log/epoch_cache.h"
-#include "broker/log/log.h"
+#include "broker/log/log_clean.h"
 #include "broker/log/producer_state.h"
 #include "broker/log/segment.h"
 
 /* Contains an offset. Recovery does not trust a recovery point above it (see plog_recovery_point()). Kafka has no such file. */
 #define RECOVERY_LIMIT_FILE "recovery-limit"
+#define SWAP_SUFFIX         ".log.swap"
 #define LEADER_EPOCH_FILE   "leader-epoch-checkpoint"
 
 /* A segment whose files are to be removed. */
@@ -89,6 +90,11 @@ struct plog {
     struct epochs_write *epochs_write; /* under way, or NULL */
     struct log_journal *journal;       /* log_journal.c; NULL before the first small append */
     int64_t journal_generation;        /* 0: the log's directory has none yet */
+
+    /* -- compaction -- */
+    struct log_marks *marks;       /* log_marks.c; NULL: never compacted */
+    struct cleaning_job *cleaning; /* log_clean.c; under way, or NULL */
+    uint32_t clean_holds;
 
     /* -- failure -- */
     bool is_failed;
@@ -179,6 +185,8 @@ void plog_queue_removal(struct plog *log, struct segment *segment, bool is_renam
 void plog_run_removals(struct plog *log);
 /* To be called when a write of leader-epoch-checkpoint has ended: removals wait for it. */
 void plog_resume_removals(struct plog *log, int64_t now_us);
+/* A missing file is no error. */
+NODISCARD enum err plog_unlink_file(struct plog *log, int64_t base_offset, const char *suffix);
 /* Deletes the files of a segment at once. The caller makes that durable. */
 NODISCARD enum err plog_unlink_segment(struct plog *log, int64_t base_offset);
 /* Deletes the index files of a segment that was cut, because they have entries for batches above the cut. */
@@ -186,8 +194,27 @@ NODISCARD enum err plog_unlink_indexes(struct plog *log, int64_t base_offset);
 
 /* ---- log_delete.c -------------------------------------------------------------------------------------------------- */
 
+/* The age of the segment's newest record, at the last look at the clock. */
+int64_t plog_segment_age_ms(const struct plog *log, const struct segment *segment);
 /* To be called when the log is no longer journaled. */
 void plog_resume_deletion(struct plog *log);
+
+/* ---- compaction (clean_internal.h) --------------------------------------------------------------------------------- */
+
+/* For each file that recovery finds in the log's directory. */
+void plog_note_marks(struct plog *log, const char *file_name);
+/* For recovery, before it opens a segment: finishes the swap of BASE.log.swap. */
+NODISCARD enum err plog_recover_swap(struct plog *log, int64_t base_offset);
+/* For the end of recovery, which has accepted gaps up to `found_gaps_end`, and may have cut the log. */
+NODISCARD enum err plog_recover_marks(struct plog *log, int64_t found_gaps_end);
+/* For a truncation, after the journal's entries were made outdated. The caller commits the directory. */
+NODISCARD enum err plog_cut_marks(struct plog *log, int64_t end);
+/* The batches below this offset are durable in their files, and may have other places there than the journal says. */
+int64_t plog_rewritten_end(const struct plog *log);
+/* A follower may append a batch after a gap if its base offset is at most this. */
+int64_t plog_allowed_gaps_end(const struct plog *log);
+/* To be called before the segments below `offset` are removed. */
+void plog_stop_cleaning_below(struct plog *log, int64_t offset);
 
 /* ---- log_flush.c --------------------------------------------------------------------------------------------------- */
 

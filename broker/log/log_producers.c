@@ -8,25 +8,6 @@
 
 #include <stdio.h>
 
-/* Reads the marker of a transaction's end: key (version int16, type int16), value (version int16, coordinator epoch int32). */
-static bool read_marker(const struct record_batch *batch, int32_t *coordinator_epoch)
-{
-    struct record_iterator it;
-    struct record record;
-    enum err err = record_iterator_init(&it, batch, PRODUCER_MARKER_BYTES_MAX);
-    bool is_marker = !err && record_iterator_next(&it, &record);
-    if (is_marker) {
-        struct reader key = reader_make(record.key), value = reader_make(record.value);
-        (void)reader_i16(&key);
-        int16_t type = reader_i16(&key);
-        (void)reader_i16(&value);
-        *coordinator_epoch = reader_i32(&value);
-        is_marker = reader_ok(&key) && reader_ok(&value) && (type == 0 || type == 1); /* abort, commit */
-    }
-    record_iterator_deinit(&it);
-    return is_marker;
-}
-
 int64_t plog_producer_time_us(const struct plog *log)
 {
     struct env *env = log->shared->env;
@@ -44,8 +25,11 @@ bool plog_producer_event(const struct record_batch *batch, struct producer_event
                                      .timestamp_ms = batch->max_timestamp,
                                      .is_transactional = record_batch_is_transactional(batch),
                                      .is_marker = record_batch_is_control(batch)};
-    if (event->is_marker) return read_marker(batch, &event->coordinator_epoch);
-    return batch->base_sequence >= 0;
+    if (!event->is_marker) return batch->base_sequence >= 0;
+    struct txn_marker marker;
+    if (!record_batch_read_marker(batch, &marker)) return false;
+    event->coordinator_epoch = marker.coordinator_epoch;
+    return true;
 }
 
 /* ---- snapshots ----------------------------------------------------------------------------------------------------- */

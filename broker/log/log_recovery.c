@@ -61,12 +61,17 @@ static void on_file(void *context, const char *name, bool is_directory)
     if (is_directory) return;
     if (strcmp(name, RECOVERY_LIMIT_FILE) == 0) log->has_limit = true;
     plog_note_generation(log, name);
+    plog_note_marks(log, name);
     for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++)
         if (ends_with(name, leftovers[i])) {
             add_junk(recovery, name);
             return;
         }
     if (!parse_file_name(name, &offset, &suffix)) return;
+    if (strcmp(suffix, SWAP_SUFFIX) == 0) {
+        recovery->has_swap = true;
+        recovery->swap_base = offset;
+    }
     if (strcmp(suffix, ".log") == 0)
         (void)plog_push_segment(log, offset);
     else if (strcmp(suffix, ".snapshot") == 0)
@@ -322,7 +327,7 @@ static enum err apply_damage(struct recovery *recovery, const struct damage *dam
     if (!err) err = apply_segments(recovery);
     if (!err) err = apply_derived(recovery);
     if (!err && damage->is_found && !MUTANT("recovery_without_commit_of_cut")) err = commit_cut(recovery->log);
-    return err;
+    return err ? err : plog_recover_marks(recovery->log, recovery->gaps_end);
 }
 
 /* ---- open ---------------------------------------------------------------------------------------------------------- */
@@ -333,6 +338,7 @@ static enum err run_recovery(struct recovery *recovery)
     struct damage damage = {0};
     enum err err = env_list(log->shared->env, log->directory, on_file, recovery);
     if (!err) err = look_at_small_files(recovery);
+    if (!err && recovery->has_swap) err = plog_recover_swap(log, recovery->swap_base);
     if (!err) err = look_at_segments(log);
     if (!err) err = recovery_redo(recovery);
     if (!err) err = recovery_scan(recovery, &damage);

@@ -4,6 +4,8 @@
  *
  *   its segment is before the log's first       Skipped: retention has removed it.
  *
+ *   compaction has rewritten its records        Skipped: they were durable in their file before that.
+ *
  *   its generation is higher, its segment is    The log is an older copy, because everything before an entry was durable when the entry was
  *   missing, or that file ends before it        written. The log counts as damaged.
  *
@@ -14,6 +16,7 @@
 
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 /* The segment file that the entries go to at present. */
 struct redo {
@@ -58,7 +61,9 @@ static enum err redo_entry(struct recovery *recovery, struct redo *redo, const s
 static bool is_entry_outdated(const struct plog *log, const struct journal_entry *entry)
 {
     if (entry->generation < log->journal_generation) return true;
-    return entry->generation == log->journal_generation && log->segment_count > 0 && entry->segment_base < log->segments[0]->base_offset;
+    if (entry->generation > log->journal_generation) return false;
+    if (entry->next_offset <= plog_rewritten_end(log) && !MUTANT("journal_replays_into_cleaned")) return true;
+    return log->segment_count > 0 && entry->segment_base < log->segments[0]->base_offset;
 }
 
 /* NULL: the entry does not continue this log. */

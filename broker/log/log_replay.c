@@ -107,7 +107,7 @@ static enum err find_batches(struct producer_replay *replay)
 static bool replay_log_batch(struct producer_replay *replay, struct record_batch *head, struct slice bytes, size_t size)
 {
     struct producer_event event;
-    if (record_batch_is_control(head) && size <= PRODUCER_MARKER_BYTES_MAX) {
+    if (record_batch_is_control(head) && size <= TXN_MARKER_BYTES_MAX) {
         if (bytes.n < size) return false;
         if (record_batch_parse(slice_make(bytes.p, size), head)) return true;
     }

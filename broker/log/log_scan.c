@@ -63,11 +63,28 @@ static enum err find_batch_behind(struct segment_cursor *cursor, int64_t from, i
 
 /* ---- scan: segments ------------------------------------------------------------------------------------------------ */
 
-static bool has_order(const struct recovery *recovery, const struct record_batch *head, int64_t expected, bool follows_epochs)
+/* Whether the batch after a gap ends before the next batch or segment begins. In a log without gaps, one whose offset has rotted does not.
+ * This lets a compacted log open although somebody has removed its marks. */
+static bool is_gap_confirmed(const struct plog *log, struct segment_cursor *cursor, const struct record_batch *head, size_t size,
+                             int64_t file_size)
 {
-    const struct plog *log = recovery->log;
-    if (follows_epochs && head->partition_leader_epoch < epoch_cache_last(&log->epochs)) return false;
-    return log->config.is_compacted || head->base_offset == expected;
+    struct record_batch next;
+    int64_t position = cursor->segment->size + (int64_t)size;
+    uint32_t after = plog_segment_at(log, cursor->segment->base_offset) + 1;
+    if (position == file_size) return after < log->segment_count && log->segments[after]->base_offset == record_batch_next_offset(head);
+    return segment_cursor_head_within(cursor, position, file_size, &next, &size) == ERR_OK &&
+           next.base_offset >= record_batch_next_offset(head);
+}
+
+static bool has_order(struct recovery *recovery, struct segment_cursor *cursor, const struct record_batch *head, size_t size,
+                      int64_t file_size)
+{
+    if (record_batch_is_thinned(head) && head->base_offset == cursor->segment->next_offset)
+        recovery->gaps_end = record_batch_next_offset(head);
+    if (head->base_offset == cursor->segment->next_offset || head->base_offset <= plog_gaps_end(recovery->log)) return true;
+    if (!is_gap_confirmed(recovery->log, cursor, head, size, file_size)) return false;
+    recovery->gaps_end = record_batch_next_offset(head);
+    return true;
 }
 
 /* From here on reads from the medium, not from the page cache. After a failed flush the page cache may contain bytes that the medium does
@@ -105,7 +122,8 @@ static enum err scan_segment(struct recovery *recovery, struct segment *segment,
             err = turn_to_medium(&cursor);
             continue;
         }
-        if (err || !is_good || !has_order(recovery, &head, segment->next_offset, follows_epochs)) break;
+        if (err || !is_good || !has_order(recovery, &cursor, &head, size, file_size)) break;
+        if (follows_epochs && head.partition_leader_epoch < epoch_cache_last(&log->epochs)) break;
         segment_add(segment, &head, size, log->config.index_interval_bytes);
         if (follows_epochs) (void)epoch_cache_assign(&log->epochs, head.partition_leader_epoch, head.base_offset);
     }
@@ -205,8 +223,7 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
             is_below = false;
             recovery->first_scanned = i;
         }
-        bool is_gap = log->config.is_compacted ? segment->base_offset < expected : segment->base_offset != expected;
-        if (!trusts && is_gap)
+        if (!trusts && segment->base_offset != expected)
             *damage = (struct damage){.is_found = true, .is_gap = true, .offset = expected, .file_size = segment->size};
         else if (!trusts || needs_scan) {
             reset_segment(segment);

@@ -36,8 +36,7 @@ static const char *const segment_suffixes[] = {".log", ".index", ".timeindex", "
 
 /* ---- removal of segments ------------------------------------------------------------------------------------------- */
 
-/* A missing file is no error. */
-static enum err unlink_file(struct plog *log, int64_t base_offset, const char *suffix)
+enum err plog_unlink_file(struct plog *log, int64_t base_offset, const char *suffix)
 {
     char *path = segment_path(log->directory, base_offset, suffix);
     enum err err = env_unlink(log->shared->env, path);
@@ -60,7 +59,7 @@ static enum err unlink_deleted(struct plog *log, int64_t base_offset, const char
 {
     char whole_suffix[32];
     (void)snprintf(whole_suffix, sizeof whole_suffix, "%s%s", suffix, DELETED_SUFFIX);
-    return unlink_file(log, base_offset, whole_suffix);
+    return plog_unlink_file(log, base_offset, whole_suffix);
 }
 
 static enum err each_suffix(struct plog *log, int64_t base_offset, enum err (*action)(struct plog *, int64_t, const char *))
@@ -70,12 +69,12 @@ static enum err each_suffix(struct plog *log, int64_t base_offset, enum err (*ac
     return err;
 }
 
-enum err plog_unlink_segment(struct plog *log, int64_t base_offset) { return each_suffix(log, base_offset, unlink_file); }
+enum err plog_unlink_segment(struct plog *log, int64_t base_offset) { return each_suffix(log, base_offset, plog_unlink_file); }
 
 enum err plog_unlink_indexes(struct plog *log, int64_t base_offset)
 {
-    enum err err = unlink_file(log, base_offset, ".index");
-    return err ? err : unlink_file(log, base_offset, ".timeindex");
+    enum err err = plog_unlink_file(log, base_offset, ".index");
+    return err ? err : plog_unlink_file(log, base_offset, ".timeindex");
 }
 
 void plog_queue_removal(struct plog *log, struct segment *segment, bool is_renamed)
@@ -118,7 +117,7 @@ void plog_run_removals(struct plog *log)
     /* Retention may be at work when a truncation begins. The truncation's own segments must still wait for their step. */
     if (!removal->is_renamed && log->truncation != TRUNCATION_REMOVE) return;
     const char *directory = log->directory;
-    enum err err = each_suffix(log, removal->base_offset, removal->is_renamed ? rename_deleted : unlink_file);
+    enum err err = each_suffix(log, removal->base_offset, removal->is_renamed ? rename_deleted : plog_unlink_file);
     if (err) plog_fail(log, err);
     log->is_removing = true;
     log->removal_op.done = on_cut_removed;
@@ -249,6 +248,7 @@ static void cut_file(struct plog *log, int64_t now_us)
     struct env_file *file = NULL;
     bool is_created = false;
     enum err err = plog_unlink_indexes(log, segment->base_offset);
+    if (!err) err = plog_cut_marks(log, log->truncation_kept);
     if (!err && segment->published > segment->size) {
         log->truncation = TRUNCATION_COPY;
         plog_copy_segment(log, now_us);
@@ -309,6 +309,7 @@ void plog_continue_truncation(struct plog *log, enum err err, int64_t now_us)
  * inside the call. */
 static void begin_truncation(struct plog *log, int64_t kept, enum err err, struct plog_op *op)
 {
+    plog_stop_cleaning(log);
     log->truncation_done = op;
     log->truncation_op.done = on_truncation_committed;
     log->generation++;
@@ -338,7 +339,7 @@ static enum err drop_snapshots_above(struct plog *log, int64_t offset)
 {
     enum err err = ERR_OK;
     while (log->snapshot_count > 0 && log->snapshots[log->snapshot_count - 1] > offset && !err)
-        err = unlink_file(log, log->snapshots[--log->snapshot_count], ".snapshot");
+        err = plog_unlink_file(log, log->snapshots[--log->snapshot_count], ".snapshot");
     return err;
 }
 
@@ -348,6 +349,20 @@ static enum err load_index_wait(struct segment *segment)
     if (segment->is_index_loaded) return ERR_OK;
     enum err err = segment_read_index_wait(segment, &is_good);
     segment->is_index_loaded = true; /* without index files the index is empty, and every search reads from the start of the segment */
+    return err;
+}
+
+/* The offset after the batch that ends at `position`. In a compacted log the next batch may begin later. */
+static enum err find_end_before(struct segment_cursor *cursor, int64_t position, int64_t *end)
+{
+    struct record_batch head;
+    size_t size = 0;
+    enum err err = ERR_OK;
+    int64_t at = position > 0 ? segment_index_floor_position(&cursor->segment->index, SEGMENT_POSITION_MAX, (uint32_t)position - 1) : 0;
+    for (*end = cursor->segment->base_offset; !err && at < position; at += (int64_t)size) {
+        err = segment_cursor_head(cursor, at, &head, &size);
+        if (!err) *end = record_batch_next_offset(&head);
+    }
     return err;
 }
 
@@ -361,13 +376,13 @@ static enum err find_cut(struct segment *segment, int64_t offset, int64_t *posit
     if (err) return err;
     segment_cursor_init(&cursor, segment, SEGMENT_CHUNK_LOOKUP, true);
     err = segment_cursor_seek(&cursor, offset, position, &head, &size);
+    if (!err) err = find_end_before(&cursor, *position, end);
     segment_cursor_deinit(&cursor);
     if (err == ERR_NOT_FOUND) {
         *position = segment->size;
         *end = segment->next_offset;
         return ERR_OK;
     }
-    if (!err) *end = *position == 0 ? segment->base_offset : min_i64(offset, head.base_offset);
     return err;
 }
 

@@ -13,8 +13,7 @@
 #include "common/map.h"
 #include "common/writer.h"
 
-#define PRODUCER_NO_SEQUENCE      (-1)
-#define PRODUCER_MARKER_BYTES_MAX 4096 /* the marker of a transaction's end is one record of a few bytes */
+#define PRODUCER_NO_SEQUENCE (-1)
 
 struct producer_batch {
     int32_t last_sequence;

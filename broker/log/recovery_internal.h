@@ -14,6 +14,9 @@ struct recovery {
     int64_t durable_end; /* everything below it was durable once: damage there cannot come from a power cut */
     bool are_epochs_known;
     bool is_older_than_journal;
+    bool has_swap;
+    int64_t swap_base;      /* of the file BASE.log.swap */
+    int64_t gaps_end;       /* the scan has accepted a gap up to here that the marks of the log do not allow */
     uint32_t first_scanned; /* index of the first segment whose batches were all read */
     char **junk;            /* names of files to remove */
     size_t junk_count;

@@ -166,7 +166,7 @@ static void add_index_entries(struct segment *segment, int64_t last_offset)
 
 static void note_timestamp(struct segment *segment, const struct record_batch *head)
 {
-    if (head->max_timestamp <= segment->max_timestamp_ms) return;
+    if (head->count == 0 || head->max_timestamp <= segment->max_timestamp_ms) return;
     segment->max_timestamp_ms = head->max_timestamp;
     segment->max_timestamp_last = record_batch_last_offset(head);
 }

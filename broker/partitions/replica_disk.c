@@ -1,4 +1,5 @@
 /* Connects the replicas with their disks (disks.h): handles the events of the disks, and passes on requests of the replicas. */
+#include "broker/partitions/replica_cleaner.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "common/mem.h"
@@ -48,6 +49,7 @@ static void fail_replica(const struct replica *replica)
 {
     replica_refuse_queued(replica, KAFKA_KAFKA_STORAGE_ERROR);
     replica_fetcher_forget(replica);
+    replica_cleaner_forget(replica);
     struct partition_event event = {.type = PARTITION_FAILED, .now_us = env_now_us(replica->manager->env)};
     replica_feed(replica, &event);
 }

@@ -1,6 +1,7 @@
 /* See replica_fetcher.h. */
 #include "broker/partitions/replica_fetcher.h"
 
+#include "broker/partitions/replica_cleaner.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "proto/codec.h"
@@ -12,6 +13,7 @@
 #define FETCHES_OUT_MAX       2     /* the long poll, and a second request that names new partitions and ends the poll */
 #define HOLD_US               2000  /* waits so long for a flush to end before it sends a request that names no partition */
 #define BACKOFF_FIRST_US      10000 /* short, because after a failover the new leader learns of its role about as fast as its followers */
+#define FAILURES_TO_WARN      6     /* about a second of errors */
 #define CONNECT_TIMEOUT_US    3000000
 #define WITHOUT_SPACE_US      1000000   /* between two fetches of a replica in a full log directory */
 #define FETCH_FRAME_BYTES_MAX (1 << 30) /* we trust the leader, and a first batch may be larger than the requested limit */
@@ -372,7 +374,7 @@ static void on_error(const struct replica *replica, const struct fetch_response_
         on_out_of_range(replica, part->log_start_offset);
         return;
     }
-    if (fetcher_part(replica)->failures == 6) /* after about a second of errors */
+    if (fetcher_part(replica)->failures == FAILURES_TO_WARN)
         log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: leader %d, epoch %d answers %s", plog_name(replica->log),
                  replica->partition.leader_id, replica->partition.leader_epoch, kafka_error_name(part->error_code));
     delay(replica);
@@ -405,7 +407,12 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
     enum err err = plog_append_follower(replica->log, frame, (size_t)(part->records.p - frame->data), part->records.n,
                                         fetcher_part(replica)->asked_leader_epoch, &appended);
     if (plog_end(replica->log) > replica->partition.log_end) replica_feed_log(replica, PARTITION_APPENDED, plog_end(replica->log));
-    if (err == ERR_OK && appended.bytes > 0) {
+    bool is_gap = err == ERR_CORRUPT && appended.gap_end > 0;
+    if (is_gap && !replica_ask_about_gaps(replica)) {
+        start_over(replica, part->log_start_offset);
+        return;
+    }
+    if ((err == ERR_OK || is_gap) && appended.bytes > 0) {
         fetcher_part(replica)->failures = 0;
         disk_log_count_written(replica->disk, appended.bytes);
         replica->manager->counters.replication_bytes_in += (uint64_t)appended.bytes;
@@ -417,9 +424,10 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
         make_ready_or_busy(replica);
         return;
     }
-    log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: records of leader %d at %lld do not fit: %s",
-             plog_name(replica->log), replica->partition.leader_id, (long long)replica->partition.log_end,
-             err_text(err == ERR_OK ? ERR_LIMIT : err));
+    if (!is_gap || fetcher_part(replica)->failures >= FAILURES_TO_WARN)
+        log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: records of leader %d at %lld do not fit: %s",
+                 plog_name(replica->log), replica->partition.leader_id, (long long)replica->partition.log_end,
+                 err_text(err == ERR_OK ? ERR_LIMIT : err));
     delay(replica);
     if (err == ERR_IO || err == ERR_NO_SPACE) disk_log_on_error(replica->disk, "an append", err);
 }

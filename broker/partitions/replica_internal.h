@@ -8,6 +8,7 @@
  *   replica_admin.c       deletions of records                             struct deletion_queue
  *   replica_retention.c   deletion by age and size                         struct retention
  *   replica_priority.c    disk.priority: who is refused or trimmed first   nothing
+ *   replica_cleaner.c     compaction                                       struct cleaner
  *   replica_fetcher.c     the connections to leaders elsewhere             struct replica_fetchers
  *   replica_peers.c       questions to other replicas                      struct replica_peers
  *   disks.h               log directories, and the logs in them            struct disks
@@ -47,6 +48,7 @@ struct replica {
      * here and not behind pointers, so that they cost neither allocations nor cache misses. */
     struct {
         uint64_t manager[3], produce[4], fetch[2], fetcher[12], admin[2], retention[2];
+        uint64_t cleaner[3], agreement[1];
     } parts;
 };
 
@@ -77,6 +79,7 @@ struct replica_manager {
     struct offset_queue *offsets;     /* replica_offsets.c */
     struct deletion_queue *deletions; /* replica_admin.c */
     struct retention *retention;      /* replica_retention.c */
+    struct cleaner *cleaner;          /* replica_cleaner.c */
     struct replica_fetchers *fetchers;
     struct replica_peers *peers;
 };

@@ -1,4 +1,5 @@
 /* The replicas of a node: how they come, live and go. See replica_manager.h. */
+#include "broker/partitions/replica_cleaner.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "broker/partitions/replica_peers.h"
@@ -279,6 +280,7 @@ static void retire(const struct replica *replica, enum partition_event_type why)
 {
     replica_refuse_queued(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     replica_fetcher_forget(replica);
+    replica_cleaner_forget(replica);
     struct partition_event event = {.type = why, .now_us = env_now_us(replica->manager->env)};
     replica_feed(replica, &event);
     cancel_proposal(replica);
@@ -402,6 +404,7 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->fetches = fetch_queue_create(m);
     m->offsets = offset_queue_create();
     m->deletions = deletion_queue_create();
+    m->cleaner = cleaner_create(m);
     m->retention = retention_create(m);
     enum err err = disks_recover(m->disks, reason, REPLICA_REASON_MAX);
     if (err != ERR_OK) {
@@ -462,6 +465,7 @@ void replica_manager_destroy(struct replica_manager *m)
 {
     m->is_closing = true;
     stop_timers(m);
+    cleaner_destroy(m->cleaner);
     replica_fetchers_destroy(m);
     replica_fetch_finish_all(m);
     LIST_FOR_EACH (&m->set->all, node) replica_refuse_queued(replica_in_set(node), KAFKA_NOT_LEADER_OR_FOLLOWER);

@@ -19,6 +19,7 @@
 #include "broker/partitions/replica_throttle.h"
 #include "broker/replica/fetch_session.h"
 #include "broker/replica/partition.h"
+#include "broker/settings/cleaner_settings.h"
 #include "broker/settings/topic_settings.h"
 #include "controller/metadata/delta.h"
 
@@ -41,6 +42,7 @@ struct replica_manager_options {
     size_t log_dir_count;
     const char *listener_name; /* inter.broker.listener.name: the listener of other brokers to connect to; NULL: their first one */
     struct topic_settings topic_defaults;
+    struct cleaner_settings cleaner;
     bool counts_unflushed;                   /* log.flush.policy=os */
     bool trusts_producers;                   /* produce.records.check=headers */
     int64_t flush_stall_ms;                  /* log.flush.stall.ms */

@@ -1,4 +1,5 @@
 /* Applies metadata to the replicas of this node: which there are, who leads them, and their settings. See replica_manager.h. */
+#include "broker/partitions/replica_cleaner.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "controller/metadata/cordon.h"
@@ -125,6 +126,7 @@ static void apply_broker_configs(struct replica_manager *m)
 {
     take_rates(m);
     take_cordons(m);
+    cleaner_configure(m->cleaner);
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
         const struct image_topic *topic = image_topic_by_id(m->image, replica->target.topic_id);
         if (topic && replica->partition.role != PARTITION_OFFLINE) replica_reconfigure(replica, topic);
@@ -167,6 +169,7 @@ void replica_manager_apply_all(struct replica_manager *m)
     if (!is_started(m) || m->is_closing) return;
     take_rates(m);
     take_cordons(m);
+    cleaner_configure(m->cleaner);
     delete_unknown_replicas(m);
     const struct image_topic *topic = NULL;
     for (uint32_t at = 0; (topic = image_next_topic(m->image, &at)) != NULL;) {

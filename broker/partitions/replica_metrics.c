@@ -1,5 +1,6 @@
 #include "broker/partitions/replica_metrics.h"
 
+#include "broker/partitions/replica_cleaner.h"
 #include "broker/partitions/replica_internal.h"
 #include "common/assert.h"
 #include "common/mem.h"
@@ -180,6 +181,7 @@ static void put_counters(struct metrics *metrics, const struct replica_counters 
 void replica_manager_measure(const struct replica_manager *m, struct metrics *metrics)
 {
     disks_measure(m->disks, metrics);
+    cleaner_measure(m->cleaner, metrics);
     put_counters(metrics, &m->counters);
     put_totals(metrics, m);
     put_topics(metrics, m);

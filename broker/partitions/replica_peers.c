@@ -1,6 +1,7 @@
 /* See replica_peers.h. */
 #include "broker/partitions/replica_peers.h"
 
+#include "broker/partitions/replica_cleaner.h"
 #include "common/mem.h"
 #include "controller/metadata/feature_control.h"
 #include "proto/net/connection.h"
@@ -122,6 +123,10 @@ static bool route_peer_question(struct replica_manager *m, struct request *reque
     if (!question || !pb_uuid(question->topic_id, &topic_id)) return refuse_peer(request, KAFKA_INVALID_REQUEST);
     const struct replica *replica = replica_find(m, topic_id, question->partition);
     if (!replica || m->is_closing || replica->partition.role == PARTITION_OFFLINE) return refuse_peer(request, KAFKA_REPLICA_NOT_AVAILABLE);
+    if (question->body_case == SKIFF__REPLICA_REQUEST__BODY_CLEANER) {
+        replica_answer_cleaner(replica, request, question->cleaner);
+        return true;
+    }
     return refuse_peer(request, KAFKA_UNSUPPORTED_VERSION);
 }
 

@@ -6,6 +6,7 @@
 #include "common/str.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define TAIL_BYTES_MAX (16u << 20) /* recent records kept in memory for followers and tailing consumers; at most the request memory */
 /* The request memory if queued.max.request.bytes is not set. It has room for so many requests of the largest size, but takes at most
@@ -82,6 +83,10 @@ static struct topic_settings topic_defaults(const struct config *config)
     settings.log.producer_id_expiration_ms = config_number(config, CONFIG_PRODUCER_ID_EXPIRATION_MS);
     settings.log.is_log_append_time = strcmp(config_text(config, CONFIG_LOG_MESSAGE_TIMESTAMP_TYPE), "LogAppendTime") == 0;
     settings.log.is_compacted = broker_list_has(policy, "compact");
+    settings.cleaning.min_lag_ms = config_number(config, CONFIG_LOG_CLEANER_MIN_COMPACTION_LAG_MS);
+    settings.cleaning.max_lag_ms = config_number(config, CONFIG_LOG_CLEANER_MAX_COMPACTION_LAG_MS);
+    settings.cleaning.delete_retention_ms = config_number(config, CONFIG_LOG_CLEANER_DELETE_RETENTION_MS);
+    settings.cleaning.dirty_ratio = strtod(config_text(config, CONFIG_LOG_CLEANER_MIN_CLEANABLE_RATIO), NULL);
     settings.timestamp_before_max_ms = config_number(config, CONFIG_LOG_MESSAGE_TIMESTAMP_BEFORE_MAX_MS);
     settings.timestamp_after_max_ms = config_number(config, CONFIG_LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS);
     settings.retention_ms = config_retention_ms(config);
@@ -103,6 +108,7 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.node_id = config_node_id(config);
     options.listener_name = listeners->items[listeners->inter_broker].name;
     options.topic_defaults = topic_defaults(config);
+    options.cleaner = cleaner_settings_of_file(config);
     options.counts_unflushed = strcmp(config_text(config, CONFIG_LOG_FLUSH_POLICY), "os") == 0;
     options.trusts_producers = strcmp(config_text(config, CONFIG_PRODUCE_RECORDS_CHECK), "headers") == 0;
     options.flush_stall_ms = config_number(config, CONFIG_LOG_FLUSH_STALL_MS);

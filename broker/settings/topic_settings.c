@@ -4,6 +4,8 @@
 #include "common/config/topic_config.h"
 #include "common/str.h"
 
+#include <stdlib.h>
+
 const struct topic_settings topic_settings_default = {
     .log =
         {
@@ -13,6 +15,7 @@ const struct topic_settings topic_settings_default = {
             .index_interval_bytes = 4096,
             .producer_id_expiration_ms = 86400000,
         },
+    .cleaning = {.max_lag_ms = INT64_MAX, .delete_retention_ms = 86400000, .dirty_ratio = 0.5},
     .retention_ms = 604800000,
     .retention_bytes = -1,
     .min_insync = 1,
@@ -94,6 +97,9 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
         {TOPIC_CONFIG_INDEX_INTERVAL_BYTES, CONFIG_LOG_INDEX_INTERVAL_BYTES, &out->log.index_interval_bytes},
         {TOPIC_CONFIG_MESSAGE_TIMESTAMP_BEFORE_MAX_MS, CONFIG_LOG_MESSAGE_TIMESTAMP_BEFORE_MAX_MS, &out->timestamp_before_max_ms},
         {TOPIC_CONFIG_MESSAGE_TIMESTAMP_AFTER_MAX_MS, CONFIG_LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS, &out->timestamp_after_max_ms},
+        {TOPIC_CONFIG_MIN_COMPACTION_LAG_MS, CONFIG_LOG_CLEANER_MIN_COMPACTION_LAG_MS, &out->cleaning.min_lag_ms},
+        {TOPIC_CONFIG_MAX_COMPACTION_LAG_MS, CONFIG_LOG_CLEANER_MAX_COMPACTION_LAG_MS, &out->cleaning.max_lag_ms},
+        {TOPIC_CONFIG_DELETE_RETENTION_MS, CONFIG_LOG_CLEANER_DELETE_RETENTION_MS, &out->cleaning.delete_retention_ms},
         {TOPIC_CONFIG_RETENTION_MS, CONFIG_LOG_RETENTION_MS, &out->retention_ms},
         {TOPIC_CONFIG_RETENTION_BYTES, CONFIG_LOG_RETENTION_BYTES, &out->retention_bytes},
         {TOPIC_CONFIG_MAX_MESSAGE_BYTES, CONFIG_MESSAGE_MAX_BYTES, &out->max_message_bytes},
@@ -107,6 +113,9 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
     out->min_insync = number_of(image_topic_config(image, topic, "min.insync.replicas", "min.insync.replicas"), out->min_insync);
     out->log.producer_id_expiration_ms =
         number_of(dynamic_config_value(image, broker_id, CONFIG_PRODUCER_ID_EXPIRATION_MS), out->log.producer_id_expiration_ms);
+    const char *ratio =
+        topic_text_of(image, broker_id, topic, TOPIC_CONFIG_MIN_CLEANABLE_DIRTY_RATIO, CONFIG_LOG_CLEANER_MIN_CLEANABLE_RATIO);
+    if (ratio) out->cleaning.dirty_ratio = strtod(ratio, NULL);
     const char *time = topic_text_of(image, broker_id, topic, TOPIC_CONFIG_MESSAGE_TIMESTAMP_TYPE, CONFIG_LOG_MESSAGE_TIMESTAMP_TYPE);
     if (time) out->log.is_log_append_time = slice_equal_str(slice_str(time), "LogAppendTime");
     const char *compression = topic_text_of(image, broker_id, topic, TOPIC_CONFIG_COMPRESSION_TYPE, CONFIG_COMPRESSION_TYPE);

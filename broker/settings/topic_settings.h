@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_SETTINGS_TOPIC_SETTINGS_H
 #define SKIFF_BROKER_SETTINGS_TOPIC_SETTINGS_H
 
-#include "broker/log/log.h"
+#include "broker/log/log_clean.h"
 #include "controller/metadata/image.h"
 #include "proto/records/compression.h"
 
@@ -10,6 +10,7 @@ enum disk_priority { DISK_PRIORITY_NORMAL, DISK_PRIORITY_LOW, DISK_PRIORITY_EXPE
 
 struct topic_settings {
     struct plog_config log;
+    struct plog_clean_policy cleaning;
     int64_t retention_ms;    /* -1: no limit */
     int64_t retention_bytes; /* -1: no limit */
     int64_t min_insync;      /* min.insync.replicas */

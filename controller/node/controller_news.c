@@ -4,6 +4,7 @@
 #include "common/config/config.h"
 #include "common/log_limit.h"
 #include "common/mem.h"
+#include "controller/metadata/feature_control.h"
 #include "controller/node/controller_internal.h"
 
 #include <stdio.h>
@@ -138,9 +139,10 @@ static void warn_of_compaction(struct news *news, const struct image_topic *topi
     bool is_internal =
         strncmp(topic->name, "__", 2) == 0; /* the offsets topic is kept small in another way (broker/coordinator/README.md) */
     if (!policy || strcmp(policy, "compact") != 0 || is_internal) return;
+    if (image_feature_level(&news->node->image, "skiff.version") >= SKIFF_LEVEL_STORAGE) return;
     log_line_limited(env_logger(news->node->env), &news->compacted, now_us, "topics with cleanup.policy=compact", "controller",
-                     "topic %s has cleanup.policy=compact, which does nothing yet: it keeps all its records. With compact,delete "
-                     "retention.ms and retention.bytes bound it",
+                     "topic %s has cleanup.policy=compact, but keeps all its records until skiff.version is raised: upgrade all nodes, "
+                     "then run skiff features upgrade",
                      topic->name);
 }
 

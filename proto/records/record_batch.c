@@ -169,6 +169,20 @@ void record_batch_renumber(struct slice records, int32_t count, struct writer *o
     ASSERT(reader_done(&r));
 }
 
+void record_batch_shift_times(struct slice records, int64_t old_base, int64_t new_base, struct writer *out)
+{
+    for (struct reader r = reader_make(records); r.left > 0;) {
+        struct reader body = reader_make(reader_bytes(&r, (size_t)reader_varint32(&r)));
+        int8_t attributes = reader_i8(&body);
+        uint64_t delta = (uint64_t)reader_varint64(&body) + (uint64_t)old_base - (uint64_t)new_base;
+        ASSERT(reader_ok(&body));
+        writer_varint32(out, (int32_t)(1 + uvarint_size(delta << 1 ^ (0 - (delta >> 63))) + body.left));
+        writer_i8(out, attributes);
+        writer_varint64(out, (int64_t)delta);
+        writer_bytes(out, slice_make(body.p, body.left));
+    }
+}
+
 /* ---- records ----------------------------------------------------------------------------------------------------- */
 
 enum err record_iterator_init(struct record_iterator *it, const struct record_batch *batch, size_t decompressed_max)
@@ -256,4 +270,24 @@ bool record_next_header(struct record *record, struct record_header *header)
     record->headers = slice_make(r.p, r.left);
     record->header_count--;
     return reader_ok(&r);
+}
+
+/* The key is a version (int16) and a type (int16), the value a version (int16) and the coordinator's epoch (int32). */
+bool record_batch_read_marker(const struct record_batch *batch, struct txn_marker *marker)
+{
+    enum { TYPE_ABORT, TYPE_COMMIT };
+    struct record_iterator it;
+    struct record record;
+    if (!record_batch_is_control(batch)) return false;
+    bool is_marker = record_iterator_init(&it, batch, TXN_MARKER_BYTES_MAX) == ERR_OK && record_iterator_next(&it, &record);
+    if (is_marker) {
+        struct reader key = reader_make(record.key), value = reader_make(record.value);
+        (void)reader_i16(&key);
+        int16_t type = reader_i16(&key);
+        (void)reader_i16(&value);
+        *marker = (struct txn_marker){.is_abort = type == TYPE_ABORT, .coordinator_epoch = reader_i32(&value)};
+        is_marker = reader_ok(&key) && reader_ok(&value) && (type == TYPE_ABORT || type == TYPE_COMMIT);
+    }
+    record_iterator_deinit(&it);
+    return is_marker;
 }

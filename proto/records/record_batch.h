@@ -77,6 +77,11 @@ static inline bool record_batch_is_transactional(const struct record_batch *b) {
 static inline bool record_batch_is_control(const struct record_batch *b) { return b->attributes & RECORD_BATCH_CONTROL; }
 static inline bool record_batch_is_log_append_time(const struct record_batch *b) { return b->attributes & RECORD_BATCH_LOG_APPEND_TIME; }
 static inline bool record_batch_has_producer(const struct record_batch *b) { return b->producer_id != NO_PRODUCER_ID; }
+/* Whether compaction has removed records from it. An empty batch without a time is from record_batch_make_gap(). */
+static inline bool record_batch_is_thinned(const struct record_batch *b)
+{
+    return b->count <= b->last_offset_delta && (b->count > 0 || b->max_timestamp != NO_TIMESTAMP);
+}
 /* Sequences wrap from INT32_MAX to 0. */
 int32_t record_batch_last_sequence(const struct record_batch *batch);
 
@@ -124,6 +129,15 @@ bool record_iterator_is_whole(const struct record_iterator *it);
 /* Returns false at the end. Damaged headers cannot occur: record_iterator_next() has checked them. */
 bool record_next_header(struct record *record, struct record_header *header);
 
+/* The end of a transaction. */
+#define TXN_MARKER_BYTES_MAX 4096 /* it is one record of a few bytes */
+struct txn_marker {
+    bool is_abort;
+    int32_t coordinator_epoch;
+};
+/* False: the batch is no such marker. */
+bool record_batch_read_marker(const struct record_batch *batch, struct txn_marker *marker);
+
 /* -- validation ---------------------------------------------------------------------------------------------------- */
 
 struct record_batch_rules {
@@ -167,6 +181,10 @@ struct record_batch_verdict record_batch_parse_produced(struct slice records, st
 
 /* Appends the `count` records of a valid batch to `out`, with the offsets 0, 1, 2 ... instead of the producer's. */
 void record_batch_renumber(struct slice records, int32_t count, struct writer *out);
+/* Appends valid records to `out`, with their timestamps relative to `new_base` instead of `old_base`. */
+void record_batch_shift_times(struct slice records, int64_t old_base, int64_t new_base, struct writer *out);
+/* Appends a batch with the fields of `head` to `out`, and compresses `records` as its attributes say. Fails as the next function. */
+NODISCARD enum err record_batch_write(const struct record_batch *head, struct slice records, struct writer *out);
 /* Makes a copy of the batch that is compressed with another codec: *out (a reference). `records` are the decompressed records. Offsets,
  * timestamps and producer stay the same. ERR_NOT_FOUND: the codec's library is not installed; ERR_LIMIT: too large for a batch. */
 NODISCARD enum err record_batch_convert(const struct record_batch *batch, struct slice records, enum compression type, int32_t level,

@@ -63,24 +63,52 @@ static int16_t attributes_of(const struct record_batch_spec *spec)
     return (int16_t)bits;
 }
 
+/* The CRC is set later. */
+static void write_batch_header(const struct record_batch *head, size_t size, struct writer *w)
+{
+    writer_i64(w, head->base_offset);
+    writer_i32(w, (int32_t)(size - RECORD_BATCH_PREFIX));
+    writer_i32(w, head->partition_leader_epoch);
+    writer_i8(w, RECORD_BATCH_MAGIC);
+    writer_u32(w, 0);
+    writer_i16(w, head->attributes);
+    writer_i32(w, head->last_offset_delta);
+    writer_i64(w, head->base_timestamp);
+    writer_i64(w, head->max_timestamp);
+    writer_i64(w, head->producer_id);
+    writer_i16(w, head->producer_epoch);
+    writer_i32(w, head->base_sequence);
+    writer_i32(w, head->count);
+}
+
+enum err record_batch_write(const struct record_batch *head, struct slice records, struct writer *out)
+{
+    size_t at = writer_size(out);
+    write_batch_header(head, RECORD_BATCH_HEADER, out);
+    enum err err = compression_compress(record_batch_compression(head), records, out);
+    size_t size = writer_size(out) - at;
+    if (err || size > INT32_MAX) return err ? err : ERR_LIMIT;
+    writer_patch_i32(out, at + sizeof head->base_offset, (int32_t)(size - RECORD_BATCH_PREFIX));
+    record_batch_set_crc(out->buf->data + at, size);
+    return ERR_OK;
+}
+
 /* Writes the header and copies it to the space that was kept for it. */
 static void fill_header(const struct record_batch_builder *b, int32_t span, uint8_t *batch, size_t size)
 {
+    const struct record_batch head = {.base_offset = b->spec.base_offset,
+                                      .partition_leader_epoch = b->spec.partition_leader_epoch,
+                                      .attributes = attributes_of(&b->spec),
+                                      .last_offset_delta = span - 1,
+                                      .base_timestamp = b->base_timestamp,
+                                      .max_timestamp = b->max_timestamp,
+                                      .producer_id = b->spec.producer_id,
+                                      .producer_epoch = b->spec.producer_epoch,
+                                      .base_sequence = b->spec.base_sequence,
+                                      .count = b->count};
     struct writer h;
     writer_init(&h, RECORD_BATCH_HEADER);
-    writer_i64(&h, b->spec.base_offset);
-    writer_i32(&h, (int32_t)(size - RECORD_BATCH_PREFIX));
-    writer_i32(&h, b->spec.partition_leader_epoch);
-    writer_i8(&h, RECORD_BATCH_MAGIC);
-    writer_u32(&h, 0); /* the CRC, set below */
-    writer_i16(&h, attributes_of(&b->spec));
-    writer_i32(&h, span - 1);
-    writer_i64(&h, b->base_timestamp);
-    writer_i64(&h, b->max_timestamp);
-    writer_i64(&h, b->spec.producer_id);
-    writer_i16(&h, b->spec.producer_epoch);
-    writer_i32(&h, b->spec.base_sequence);
-    writer_i32(&h, b->count);
+    write_batch_header(&head, size, &h);
     ASSERT(writer_size(&h) == RECORD_BATCH_HEADER);
     memcpy(batch, writer_slice(&h).p, RECORD_BATCH_HEADER);
     writer_deinit(&h);

@@ -1,2 +1,2 @@
-# The log's harness runs on the simulator's disk.
-$(B)/tests/fuzz/fuzz_log_recovery: $(SIM_OBJ)
+# The log's harnesses run on the simulator's disk.
+$(B)/tests/fuzz/fuzz_log_recovery $(B)/tests/fuzz/fuzz_compaction: $(SIM_OBJ)

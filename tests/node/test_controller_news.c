@@ -53,7 +53,7 @@ START_TEST(a_change_is_told_with_its_client_once_it_is_committed)
     change.validate_only = false;
     controllers_forward(&cluster, 0, API_INCREMENTAL_ALTER_CONFIGS, 1, &change, &changed);
     ck_assert_told("changed 2 settings: topic orders: cleanup.policy=compact, topic orders: retention.ms removed");
-    ck_assert_told("WARN topic orders has cleanup.policy=compact, which does nothing yet");
+    ck_assert_msg(count_lines("keeps all its records") == 0, "a new cluster compacts");
     controllers_end(&cluster);
 }
 END_TEST

@@ -1,0 +1,75 @@
+/* Compaction of one log. A cleaning reads and writes on another thread, and the log takes appends and reads meanwhile.
+ *
+ * A compacted log has gaps only before batches: each segment ends with a batch, perhaps an empty one, where the next segment begins. So
+ * recovery still notices a segment that has lost its end. Owner: the log's thread. */
+#ifndef SKIFF_BROKER_LOG_LOG_CLEAN_H
+#define SKIFF_BROKER_LOG_LOG_CLEAN_H
+
+#include "broker/log/log.h"
+
+/* ---- how far a log is compacted ------------------------------------------------------------------------------------ */
+
+/* A batch may follow a gap only if its base offset is at most this. Other gaps are damage, since no CRC covers the base offset. */
+int64_t plog_gaps_end(const struct plog *log);
+/* Below this offset each key has one record at most, and no record belongs to an aborted transaction. */
+int64_t plog_cleaned_end(const struct plog *log);
+/* Tombstones and markers may have been removed below this offset. */
+int64_t plog_purged_end(const struct plog *log);
+/* For a follower, with the two offsets of its leader. plog_append_follower() takes compacted batches a little later, when they are durable.
+ */
+NODISCARD enum err plog_allow_gaps(struct plog *log, int64_t gaps_end, int64_t purged_end);
+/* The records from `offset` on count as not compacted, durably with the next flush. */
+NODISCARD enum err plog_forget_cleaned(struct plog *log, int64_t offset);
+
+/* ---- whether to clean it ------------------------------------------------------------------------------------------- */
+
+struct plog_clean_policy {
+    int64_t min_lag_ms, max_lag_ms; /* min., max.compaction.lag.ms */
+    int64_t delete_retention_ms;    /* delete.retention.ms */
+    double dirty_ratio;             /* min.cleanable.dirty.ratio */
+};
+
+struct plog_dirt {
+    int64_t stable_end;   /* the segments below it are closed, committed, and durable in their own files (C-HEAD) */
+    int64_t dirty_end;    /* a cleaning would get so far; plog_cleaned_end() if nothing is dirty */
+    double ratio;         /* of the dirty bytes to all bytes below dirty_end */
+    int64_t overdue_ms;   /* how much older than max_lag_ms the first dirty record is; 0: it is not */
+    bool is_past_horizon; /* some tombstones or markers may go, if the other replicas agree */
+    bool needs_flush;     /* a flush would raise stable_end */
+};
+/* Also closes the active segment if its first record is older than max_lag_ms. Finds no dirt while the log cannot be cleaned. */
+struct plog_dirt plog_look_for_dirt(struct plog *log, const struct plog_clean_policy *policy, int64_t high_watermark);
+
+/* ---- a cleaning ---------------------------------------------------------------------------------------------------- */
+
+/* Belongs to the caller, and must live until done(). */
+struct plog_cleaning {
+    /* In. */
+    struct plog_dirt dirt; /* of this turn */
+    int64_t delete_retention_ms;
+    int64_t agreed_end; /* all other replicas are cleaned up to here */
+    size_t memory_bytes, io_bytes;
+    double load_factor;
+    /* Optional. So many bytes were read and written: returns how long to pause. */
+    int64_t (*throttle_us)(struct plog_cleaning *cleaning, int64_t bytes, int64_t now_us);
+    /* Never comes from inside a call; the log may be gone by then. Segments that were replaced stay so after an error.
+     *   ERR_AGAIN      It was stopped.
+     *   ERR_NO_SPACE   A new segment would have taken more than half of the free space.
+     *   ERR_IO         The log has failed.
+     *   others         The batch at or after `bad_offset` cannot be read. */
+    void (*done)(struct plog_cleaning *cleaning, enum err err, int64_t now_us);
+    /* Out. */
+    int64_t read_bytes, bytes_before, bytes_after, keyless, bad_offset;
+    /* For the log. */
+    struct cleaning_job *job;
+};
+void plog_clean(struct plog *log, struct plog_cleaning *cleaning);
+bool plog_is_cleaning(const struct plog *log);
+/* A cleaning that is under way changes none of the log's files any more, and ends soon. */
+void plog_stop_cleaning(struct plog *log);
+/* Counted. Stops a cleaning, and lets none begin while the log is held. */
+void plog_hold_cleaning(struct plog *log, bool is_held);
+/* For the end of the process, before plog_abandon(). done() does not come. */
+void plog_abandon_cleaning(struct plog_cleaning *cleaning);
+
+#endif
