@@ -31,8 +31,10 @@ static void create_topic(struct client *client, const struct workload_topic *top
 {
     char minimum[8];
     (void)snprintf(minimum, sizeof minimum, "%d", topic->min_insync);
-    struct create_topics_request_configs configs[] = {{SLICE_LITERAL("min.insync.replicas"), slice_str(minimum)},
-                                                      {SLICE_LITERAL("unclean.leader.election.enable"), SLICE_LITERAL("true")}};
+    struct create_topics_request_configs configs[] = {
+        {SLICE_LITERAL("min.insync.replicas"), slice_str(minimum)},
+        {SLICE_LITERAL("cleanup.policy"), slice_str(topic->is_compacted ? "compact,delete" : "delete")},
+        {SLICE_LITERAL("unclean.leader.election.enable"), SLICE_LITERAL("true")}};
     struct create_topics_request_topics wanted;
     struct create_topics_request request;
     codec_set_defaults(KMSG_CREATE_TOPICS_REQUEST, &request);
@@ -40,7 +42,7 @@ static void create_topic(struct client *client, const struct workload_topic *top
                                                    .num_partitions = topic->partition_count,
                                                    .replication_factor = topic->replication_factor,
                                                    .configs = configs,
-                                                   .configs_count = topic->is_unclean ? 2 : 1};
+                                                   .configs_count = topic->is_unclean ? 3 : 2};
     request.topics = &wanted;
     request.topics_count = 1;
     request.timeout_ms = 3000;

@@ -19,6 +19,8 @@ static const struct setting {
     {"segment.ms", {"100", "2000", NULL}},
     {"segment.jitter.ms", {"50", NULL}},
     {"retention.ms", {"3600000", "-1", NULL}},
+    {"max.compaction.lag.ms", {"300", NULL}},
+    {"min.compaction.lag.ms", {"200", NULL}},
     {"index.interval.bytes", {"1", "500", NULL}},
 };
 #define SETTING_COUNT (sizeof settings / sizeof *settings)

@@ -268,7 +268,10 @@ bool workload_final_read(struct workload *workload, int64_t timeout_us)
     for (uint32_t p = 0; p < workload->partition_count; p++) {
         const struct workload_topic *topic = workload_topic_of(workload, p);
         const struct consumer *read = &client->consumers[p];
-        if (!topic->is_deleted) history_check_final(&workload->history, p, read->values, read->start, read->count, topic->is_unclean);
+        /* After an unclean election the history no longer knows what was in the gaps. */
+        if (topic->is_deleted || (topic->is_compacted && topic->is_unclean)) continue;
+        if (topic->is_compacted) history_fill_gaps(&workload->history, p, read->values, read->start, read->count, "the final read");
+        if (!workload->verdict->id) history_check_final(&workload->history, p, read->values, read->start, read->count, topic->is_unclean);
     }
     return true;
 }

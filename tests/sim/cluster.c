@@ -195,6 +195,15 @@ static void draw_journal(struct cluster *cluster)
     cluster->journal_append_max = prng_chance(&prng, 1, 2) ? prng_range(&prng, 100, 1000) : 65536;
 }
 
+static void draw_compaction(struct cluster *cluster)
+{
+    struct prng prng = sim_prng(cluster->sim, "compaction");
+    cluster->cleaner_bytes = INT64_C(1024) << prng_below(&prng, 4);
+    if (prng_chance(&prng, 2, 3)) return;
+    cluster->workload.topics[0].is_compacted = true;
+    cluster->segment_bytes = prng_range(&prng, 1200, 8000);
+}
+
 static void cluster_begin(struct cluster *cluster, const struct cluster_options *options)
 {
     cluster->sim = sim_create(options->seed);
@@ -220,6 +229,7 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
         cluster->workload.topics[0].partition_count = GROUP_PARTITIONS;
         cluster->workload.topics[0].is_unclean = false;
     }
+    draw_compaction(cluster);
     cluster->workload.leads = leads;
     cluster->workload.context = cluster;
     cluster->workload.history.on_acked = on_acked;

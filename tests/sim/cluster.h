@@ -117,7 +117,7 @@ struct cluster {
     /* Settings of the nodes, drawn from the seed. */
     uint32_t directory_count; /* of each node, for logs; one can fail alone */
     bool is_flushed_later;    /* log.flush.policy=os: no promise holds when power or a disk fails, and none does */
-    int64_t journal_bytes, journal_append_max;
+    int64_t journal_bytes, journal_append_max, cleaner_bytes;
     int64_t session_timeout_ms, lag_max_ms, segment_bytes, snapshot_log_bytes, rebalance_interval_ms;
 };
 

@@ -4,7 +4,7 @@
 #include "broker/server/broker_node.h"
 #include "common/assert.h"
 #include "proto/records/record_batch.h"
-#include "tests/sim/disk.h"
+#include "tests/sim/sim_internal.h"
 
 #include <stdio.h>
 
@@ -66,13 +66,15 @@ struct reading {
     struct cluster *cluster;
     uint32_t node, partition;
     int64_t next; /* offset */
+    bool is_compacted;
+    uint64_t *values; /* optional: gets what is found, by offset */
 };
 
 static void check_record(const struct reading *reading, const struct record *record)
 {
     const struct history_partition *known = &reading->cluster->workload.history.partitions[reading->partition];
-    uint64_t value = 0;
-    if (record->value.n >= sizeof value) memcpy(&value, record->value.p, sizeof value);
+    uint64_t value = record_identity(record);
+    if (reading->values && record->offset < known->count) reading->values[record->offset] = value;
     if (record->offset >= known->count || known->values[record->offset] == 0 || known->values[record->offset] == value) return;
     verdict_fail(
         &reading->cluster->verdict, "Q-LOST",
@@ -85,7 +87,9 @@ static void check_batch(struct reading *reading, const struct record_batch *batc
 {
     struct record_iterator it;
     struct record record;
-    if (batch->base_offset > reading->next && reading->next >= 0)
+    if (reading->is_compacted)
+        history_check_gap(&reading->cluster->workload.history, reading->partition, reading->next, batch->base_offset);
+    else if (batch->base_offset > reading->next && reading->next >= 0)
         verdict_fail(&reading->cluster->verdict, "Q-LOST", "partition %u: the log of node %u goes from offset %lld to %lld",
                      reading->partition, reading->node, (long long)reading->next, (long long)batch->base_offset);
     reading->next = record_batch_last_offset(batch) + 1;
@@ -93,6 +97,16 @@ static void check_batch(struct reading *reading, const struct record_batch *batc
     ASSERT(err == ERR_OK);
     while (record_iterator_next(&it, &record)) check_record(reading, &record);
     record_iterator_deinit(&it);
+}
+
+static void check_batches(struct reading *reading, struct slice left)
+{
+    struct record_batch batch;
+    while (left.n > 0 && record_batch_parse(left, &batch) == ERR_OK) {
+        check_batch(reading, &batch);
+        left.p += record_batch_size(&batch);
+        left.n -= record_batch_size(&batch);
+    }
 }
 
 /* Below its first record nothing is missing that was acknowledged and not deleted. Who reads may have seen more: after an unclean election
@@ -117,19 +131,16 @@ static void check_member(struct cluster *cluster, uint32_t partition, uint32_t n
     const struct workload_topic *topic = workload_topic_of(&cluster->workload, partition);
     struct broker_node *broker = cluster->nodes[node].broker;
     int32_t index = (int32_t)(partition - topic->first);
-    struct reading reading = {.cluster = cluster, .node = node, .partition = partition, .next = -1};
+    struct reading reading = {.cluster = cluster, .node = node, .partition = partition, .next = -1, .is_compacted = topic->is_compacted};
     struct replica_info info;
     struct record_batch batch;
     struct log_bytes log;
     if (!broker || !replica_manager_info(broker_node_replicas(broker), topic->id, index, &info) || info.role == PARTITION_OFFLINE) return;
     bool is_known = read_log(&cluster->nodes[node], topic, index, cluster->workload.history.partitions[partition].trim_asked, &log);
     struct slice left = slice_make(log.bytes.p, is_known ? log.bytes.size : 0);
-    if (record_batch_parse(left, &batch) == ERR_OK) check_beginning(&reading, batch.base_offset);
-    while (left.n > 0 && record_batch_parse(left, &batch) == ERR_OK) {
-        check_batch(&reading, &batch);
-        left.p += record_batch_size(&batch);
-        left.n -= record_batch_size(&batch);
-    }
+    if (topic->is_compacted && topic->is_unclean) reading.next = info.log_start;
+    if (!topic->is_compacted && record_batch_parse(left, &batch) == ERR_OK) check_beginning(&reading, batch.base_offset);
+    check_batches(&reading, left);
     bytes_free(&log.bytes);
 }
 
@@ -161,9 +172,30 @@ static int64_t start_of_all(struct cluster *cluster, const struct workload_topic
     return start;
 }
 
+/* Replicas of a compacted partition differ in their bytes, but not in their map. */
+static void check_compacted(struct cluster *cluster, const struct workload_topic *topic, int32_t index, uint32_t node)
+{
+    struct history *history = &cluster->workload.history;
+    struct reading reading = {.cluster = cluster, .node = node, .partition = topic->first + (uint32_t)index, .is_compacted = true};
+    const struct history_partition *known = &history->partitions[reading.partition];
+    struct log_bytes log;
+    bool is_one = read_log(&cluster->nodes[node], topic, index, known->trim_asked, &log);
+    ASSERT(is_one);
+    reading.values = sim_alloc((size_t)(known->count + 1) * sizeof *reading.values);
+    check_batches(&reading, slice_make(log.bytes.p, log.bytes.size));
+    history_fill_gaps(history, reading.partition, reading.values, known->trim_asked, known->count, cluster->workload.hosts[node]);
+    sim_free(reading.values);
+    bytes_free(&log.bytes);
+}
+
 static void compare_logs(struct cluster *cluster, const struct workload_topic *topic, int32_t index, const struct image_partition *state)
 {
     struct node_ids replicas = image_replicas(state);
+    if (topic->is_compacted) {
+        for (uint32_t i = 0; i < replicas.count && !topic->is_unclean; i++)
+            check_compacted(cluster, topic, index, (uint32_t)replicas.ids[i]);
+        return;
+    }
     struct log_bytes first, other;
     int64_t start = start_of_all(cluster, topic, index, replicas);
     bool is_one = read_log(&cluster->nodes[replicas.ids[0]], topic, index, start, &first);

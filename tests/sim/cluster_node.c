@@ -53,6 +53,11 @@ static void print_config(const struct cluster_node *node, char *text, size_t siz
                         "controller.socket.timeout.ms=3000\n"
                         "replica.high.watermark.checkpoint.interval.ms=500\n"
                         "log.index.interval.bytes=64\n"
+                        "log.cleaner.backoff.ms=200\n"
+                        "log.cleaner.threads=2\n"
+                        "log.cleaner.io.buffer.size=8192\n"
+                        "log.cleaner.min.cleanable.ratio=0.2\n"
+                        "log.cleaner.delete.retention.ms=1000\n"
                         /* What is too old goes at once; nothing is, whatever the clocks say. */
                         "log.retention.check.interval.ms=300\n"
                         "producer.id.expiration.check.interval.ms=300\n"
@@ -88,6 +93,7 @@ static void load_config(struct process *process)
     process->config.values[CONFIG_LOG_SEGMENT_BYTES].number = node->cluster->segment_bytes;
     process->config.values[CONFIG_LOG_JOURNAL_BYTES].number = node->cluster->journal_bytes;
     process->config.values[CONFIG_LOG_JOURNAL_APPEND_MAX_BYTES].number = node->cluster->journal_append_max;
+    process->config.values[CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE].number = node->cluster->cleaner_bytes;
     err = listeners_parse(&process->listeners, &process->config, sim_node_host(node->node), reason);
     ASSERT(err == ERR_OK);
 }

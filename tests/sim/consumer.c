@@ -68,10 +68,20 @@ static void keep(struct consumer *consumer, uint64_t value)
     consumer->values[consumer->count++] = value;
 }
 
+static void skip_compacted(struct consumer *consumer, int64_t offset)
+{
+    struct workload *workload = consumer->client->workload;
+    if (!workload_topic_of(workload, consumer->partition)->is_compacted) return;
+    history_check_gap(&workload->history, consumer->partition, consumer->offset, offset);
+    for (; consumer->offset < offset; consumer->offset++)
+        if (consumer->is_final) keep(consumer, 0);
+}
+
 static void on_record(struct consumer *consumer, const struct record *record, int64_t high_watermark)
 {
     struct workload *workload = consumer->client->workload;
-    uint64_t value = 0;
+    uint64_t value = record_identity(record);
+    skip_compacted(consumer, record->offset);
     if (record->offset < consumer->offset) return; /* the batch began before what we asked for */
     if (record->offset != consumer->offset) {
         verdict_fail(workload->verdict, "L-ORDER", "partition %u: offset %lld is followed by %lld", consumer->partition,
@@ -83,7 +93,6 @@ static void on_record(struct consumer *consumer, const struct record *record, in
                      consumer->partition, (long long)record->offset, (long long)high_watermark);
         return;
     }
-    if (record->value.n >= sizeof value) memcpy(&value, record->value.p, sizeof value);
     bool is_ours = value >> 63 && record_client(value) < workload->client_count && record_partition(value) == consumer->partition;
     if (!is_ours) {
         verdict_fail(workload->verdict, "L-BYTES", "partition %u offset %lld holds no record of ours", consumer->partition,
@@ -109,6 +118,7 @@ static void on_batch(struct consumer *consumer, const struct record_batch *batch
     ASSERT(err == ERR_OK);
     while (record_iterator_next(&it, &record)) on_record(consumer, &record, high_watermark);
     record_iterator_deinit(&it);
+    skip_compacted(consumer, record_batch_next_offset(batch));
 }
 
 static void on_records(struct consumer *consumer, struct slice records, int64_t high_watermark)

@@ -96,6 +96,45 @@ int64_t history_settled(const struct history *history, uint32_t partition, uint3
     return last;
 }
 
+uint64_t record_identity(const struct record *record)
+{
+    struct record rest = *record;
+    struct record_header header;
+    struct slice bytes = record_next_header(&rest, &header) ? header.value : record->value;
+    uint64_t value = 0;
+    if (bytes.n >= sizeof value) memcpy(&value, bytes.p, sizeof value);
+    return value;
+}
+
+void history_check_gap(struct history *history, uint32_t partition, int64_t from, int64_t to)
+{
+    const struct history_partition *p = &history->partitions[partition];
+    for (int64_t offset = from; offset < to && offset < p->count; offset++)
+        if (offset >= p->trim_asked && record_is_unique(p->values[offset]))
+            verdict_fail(history->verdict, "C-LATEST", "partition %u: offset %lld is gone, the only one of its key", partition,
+                         (long long)offset);
+}
+
+void history_fill_gaps(struct history *history, uint32_t partition, uint64_t *values, int64_t start, int64_t count, const char *reader)
+{
+    const struct history_partition *p = &history->partitions[partition];
+    enum { UNSEEN, SEEN, PURGED } shared[256] = {UNSEEN}; /* by the newest record of the key */
+    for (int64_t offset = count; offset-- > start;) {
+        bool is_there = values[offset] != 0;
+        uint64_t value = values[offset] = is_there || offset >= p->count ? values[offset] : p->values[offset];
+        const char *fault = is_there ? NULL : "is gone";
+        if (value != 0 && !record_is_unique(value)) {
+            uint64_t key = record_key(value);
+            ASSERT(key < sizeof shared / sizeof *shared);
+            if (shared[key] != UNSEEN || record_is_tombstone(value)) fault = NULL;
+            if (is_there && shared[key] == PURGED && !record_is_tombstone(value)) fault = "is there, and the tombstone of its key is gone";
+            if (shared[key] == UNSEEN || is_there) shared[key] = is_there ? SEEN : PURGED;
+        }
+        if (fault)
+            verdict_fail(history->verdict, "C-LATEST", "partition %u, %s: offset %lld %s", partition, reader, (long long)offset, fault);
+    }
+}
+
 /* Each producer's records: each once, in order, without a gap. Of the deleted ones some were told to nobody: so many may be missing. */
 static void check_sequences(struct history *history, uint32_t partition, const uint64_t *values, int64_t start, int64_t count)
 {

@@ -17,6 +17,7 @@ static struct buf *build_records(struct producer *producer, const struct batch *
     struct record_batch_spec spec;
     struct record_batch_builder builder;
     uint8_t bytes[8 + PADDING_MAX];
+    bool is_compacted = workload_topic_of(client->workload, producer->partition)->is_compacted;
     record_batch_spec_init(&spec);
     if (!workload_topic_of(client->workload, producer->partition)->is_unclean) {
         spec.producer_id = client->producer_id;
@@ -29,7 +30,11 @@ static struct buf *build_records(struct producer *producer, const struct batch *
         size_t padding = (size_t)prng_below(&client->prng, PADDING_MAX + 1);
         memset(bytes, 'x', sizeof bytes);
         memcpy(bytes, &value, sizeof value);
-        record_batch_builder_add(&builder, env_wall_ms(client->env), SLICE_NULL, slice_make(bytes, sizeof value + padding), NULL, 0);
+        uint64_t key = record_key(value);
+        const struct record_header header = {SLICE_LITERAL("id"), slice_make(bytes, sizeof value + padding)};
+        bool is_tombstone = is_compacted && record_is_tombstone(value);
+        record_batch_builder_add(&builder, env_wall_ms(client->env), is_compacted ? slice_make(&key, sizeof key) : SLICE_NULL,
+                                 is_tombstone ? SLICE_NULL : header.value, &header, is_tombstone);
     }
     return record_batch_builder_finish(&builder);
 }

@@ -19,13 +19,17 @@ MUTANTS := hw_ignores_own_flush truncate_to_watermark isr_shrink_without_cas fen
            emptied_log_forgets_epoch:unclean,kill producers_age_by_wall_clock:calendar,kill \
            refused_beginning_is_forgotten:full,isolate,kill,recreate \
            journal_released_before_write_back:power,stall journal_entry_counts_before_write:power,power-all \
-           journal_replays_across_truncation:depose,power,isolate
+           journal_replays_across_truncation:depose,power,isolate \
+           journal_replays_into_cleaned:kill,power cleaner_ignores_replicas:kill,isolate old_copy_misses_tombstones:restore,kill
+# tests/node/test_log_clean.c must find each of these.
+CLEANER_MUTANTS := cleaner_forgets_producers cleaner_forgets_epochs cleaner_believes_aborted cleaner_drops_markers_early \
+                   cleaner_ignores_horizon cleaner_passes_watermark swap_before_commit recovery_drops_swap
 # The power cuts of tests/node/test_journal_crash.c must find each of these.
 JOURNAL_MUTANTS := journal_released_before_write_back journal_reuses_before_release_is_durable journal_entry_counts_before_write \
                    journal_entry_after_gap journal_replays_across_truncation truncation_before_write_back
 # One make builds them all: with -j, several would write the same archives at once.
 MUTANT_PROGRAMS := sim tests/sim/programs/raft_sim tests/sim/programs/group_sim tests/node/test_raft_voters \
-                   tests/node/test_raft_store tests/node/test_journal_crash tests/unit/test_partition
+                   tests/node/test_raft_store tests/node/test_journal_crash tests/node/test_log_clean tests/unit/test_partition
 mutant-programs:
 	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS $(MUTANT_PROGRAMS:%=build/mutants/%)
 # $(call HUNT_IN_TEST,PROGRAM,MUTANTS): the test program passes as it is, and fails with each mutant.
@@ -34,7 +38,9 @@ HUNT_IN_TEST = build/mutants/$1 && for m in $2; do \
   echo "ok - mutant $$m dies"; done
 check-mutants-journal: mutant-programs ## planted bugs in the journal: each must be found
 	$(call HUNT_IN_TEST,tests/node/test_journal_crash,$(JOURNAL_MUTANTS))
-check-mutants: mutant-programs check-mutants-raft check-mutants-journal ## planted bugs in whole clusters: each must be found
+check-mutants-cleaner: mutant-programs ## planted bugs in compaction: each must be found
+	$(call HUNT_IN_TEST,tests/node/test_log_clean,$(CLEANER_MUTANTS))
+check-mutants: mutant-programs check-mutants-cleaner check-mutants-raft check-mutants-journal ## planted bugs in whole clusters: each must be found
 	for m in $(MUTANTS); do case $$m in *:*) faults="--faults $${m#*:}";; *) faults=;; esac; \
 	    build/mutants/sim --runs 3000 --mutant $${m%%:*} $$faults || exit 1; done
 nightly-sim:

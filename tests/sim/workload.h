@@ -12,6 +12,7 @@
  *   Q-RANGE  no offset that was once readable is ever out of range, unless its deletion was asked for
  *            After an unclean election all this begins anew, for what is acknowledged and read from then on
  *   Q-TRIM   what was deleted stays so, and nothing above it goes: in the end a partition starts where it was asked to
+ *   C-LATEST a compacted partition gives the same map as its full history, from its leader and in the files of each replica
  *
  * Memory: a client's belongs to its node; the history is the test program's. */
 #ifndef SKIFF_TESTS_SIM_WORKLOAD_H
@@ -20,6 +21,7 @@
 #include "common/uuid.h"
 #include "proto/errors.h"
 #include "proto/net/channel.h"
+#include "proto/records/record_batch.h"
 #include "tests/sim/sim.h"
 
 #define WORKLOAD_NODES_MAX      9
@@ -49,6 +51,15 @@ static inline uint64_t record_value(uint32_t client, uint32_t partition, uint32_
 static inline uint32_t record_client(uint64_t value) { return (uint32_t)(value >> 48 & 0x7fff); }
 static inline uint32_t record_partition(uint64_t value) { return (uint32_t)(value >> 32 & 0xffff); }
 static inline uint32_t record_number(uint64_t value) { return (uint32_t)value; }
+/* The value that a record stands for; 0: none. A tombstone has it in a header. */
+uint64_t record_identity(const struct record *record);
+/* In compacted topics. Some records have a key of their own. The others share keys, each of which is used only for a while. */
+static inline bool record_is_unique(uint64_t value) { return record_number(value) % 16 == 7; }
+static inline uint64_t record_key(uint64_t value)
+{
+    return record_is_unique(value) ? value : record_number(value) / 64 * 4 + record_number(value) % 4;
+}
+static inline bool record_is_tombstone(uint64_t value) { return !record_is_unique(value) && record_number(value) % 3 == 0; }
 
 struct history_producer {
     int64_t *offsets; /* of each record's acknowledgement; -1: none yet */
@@ -86,6 +97,10 @@ static inline bool history_counts(const struct history *history, uint32_t partit
 void history_readable(struct history *history, uint32_t partition, int64_t end);
 /* Where the last record is that was acknowledged with all before it; 0: there is none. */
 int64_t history_settled(const struct history *history, uint32_t partition, uint32_t client);
+/* Someone found no records in [from, to) of a compacted partition. */
+void history_check_gap(struct history *history, uint32_t partition, int64_t from, int64_t to);
+/* When all is acknowledged: `values` has 0 where `reader` found no record. Checks that each of these could go, and puts it back. */
+void history_fill_gaps(struct history *history, uint32_t partition, uint64_t *values, int64_t start, int64_t count, const char *reader);
 /* The whole partition as it is in the end, by offset; it begins at `start`. */
 void history_check_final(struct history *history, uint32_t partition, const uint64_t *values, int64_t start, int64_t count,
                          bool is_unclean);
@@ -102,7 +117,8 @@ struct workload_topic {
     int32_t partition_count;
     int16_t replication_factor, min_insync;
     bool is_unclean; /* any replica may lead; its producers are not idempotent: after a loss their sequences would mean nothing */
-    uint32_t first;  /* number of its partition 0 among all */
+    bool is_compacted;
+    uint32_t first; /* number of its partition 0 among all */
 };
 struct group_history;
 struct workload {
