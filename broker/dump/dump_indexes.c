@@ -1,5 +1,7 @@
-/* Dumps the files that are derived from a segment: its two indexes, which are compared with it, and the snapshot of the producers. */
+/* Dumps the files that are derived from a segment: its two indexes, which are compared with it, the snapshot of the producers, the aborted
+ * transactions and the leader epochs. */
 #include "broker/dump/dump_internal.h"
+#include "broker/log/epoch_cache.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
 
@@ -39,6 +41,12 @@ static bool next_dumped_entry(const struct dump *dump, const struct dumped_index
     return i == 0 || entry->offset != dump->base_offset;
 }
 
+/* Kafka fills a new index with zeros, and its tool prints the first of them as an entry. That one describes no batch. */
+static bool is_dumped_padding(const struct dump *dump, const struct dumped_index *index, struct dumped_entry entry)
+{
+    return index->count > 1 && entry.offset == dump->base_offset && entry.position == 0 && entry.timestamp == 0;
+}
+
 static bool check_index_sanity(struct dump *dump, const struct dumped_index *index)
 {
     const char *fault = index->bytes.n % index->entry_bytes ? "it ends in the middle of an entry" : NULL;
@@ -53,20 +61,26 @@ static bool check_index_sanity(struct dump *dump, const struct dumped_index *ind
     return !fault;
 }
 
+static bool verify_offset_entry(const struct dump *dump, struct dump_file *segment, struct dumped_entry entry)
+{
+    struct record_batch batch;
+    enum err err = dump_file_batch(dump, segment, entry.position, &batch);
+    if (err == ERR_AGAIN)
+        cli_note(dump->command, "%s points to position %lld, where the segment of %lld bytes has no whole batch", dump->path,
+                 (long long)entry.position, (long long)segment->size);
+    if (err) return false;
+    int64_t last_offset = saturating_add_i64(batch.base_offset, batch.last_offset_delta);
+    if (last_offset != entry.offset)
+        cli_note(dump->command, "Mismatch in %s: Index offset: %lld, log offset: %lld", dump->path, (long long)entry.offset,
+                 (long long)last_offset);
+    return true;
+}
+
 static bool dump_offset_entries(struct dump *dump, struct dumped_index *index)
 {
     struct dumped_entry entry;
-    struct record_batch batch;
     for (size_t i = 0; next_dumped_entry(dump, index, i, &entry); i++) {
-        enum err err = dump_file_batch(dump, &index->segment, entry.position, &batch);
-        if (err == ERR_AGAIN)
-            cli_note(dump->command, "%s points to position %lld, where the segment of %lld bytes has no whole batch", dump->path,
-                     (long long)entry.position, (long long)index->segment.size);
-        if (err) return false;
-        int64_t last_offset = saturating_add_i64(batch.base_offset, batch.last_offset_delta);
-        if (last_offset != entry.offset)
-            cli_note(dump->command, "Mismatch in %s: Index offset: %lld, log offset: %lld", dump->path, (long long)entry.offset,
-                     (long long)last_offset);
+        if (!is_dumped_padding(dump, index, entry) && !verify_offset_entry(dump, &index->segment, entry)) return false;
         if (dump->only_verifies) continue;
         dump_begin_row(dump, "index", "");
         dump_number(dump, "offset", entry.offset);
@@ -102,7 +116,7 @@ static bool dump_time_entries(struct dump *dump, struct dumped_index *index)
     struct dumped_entry entry;
     int64_t position = 0, previous = NO_TIMESTAMP;
     for (size_t i = 0; next_dumped_entry(dump, index, i, &entry); i++) {
-        if (!verify_time_entry(dump, &index->segment, entry, &position)) return false;
+        if (!is_dumped_padding(dump, index, entry) && !verify_time_entry(dump, &index->segment, entry, &position)) return false;
         if (entry.timestamp <= previous)
             cli_note(dump->command, "Out of order in %s: timestamp %lld follows %lld", dump->path, (long long)entry.timestamp,
                      (long long)previous);
@@ -173,4 +187,40 @@ bool dump_producer_snapshot(struct dump *dump, struct dump_file *file)
     }
     for (size_t i = 0; i < count; i++) dump_producer_entry(dump, &r);
     return true;
+}
+
+bool dump_aborted_transactions(struct dump *dump, struct dump_file *file)
+{
+    struct slice bytes;
+    if (!dump_file_read(dump, file, 0, file->size, &bytes)) return false;
+    struct reader r = reader_make(bytes);
+    while (r.left >= DUMP_ABORTED_ENTRY_BYTES) {
+        dump_begin_row(dump, "aborted", "");
+        dump_number(dump, "version", reader_i16(&r));
+        dump_number(dump, "producerId", reader_i64(&r));
+        dump_number(dump, "firstOffset", reader_i64(&r));
+        dump_number(dump, "lastOffset", reader_i64(&r));
+        dump_number(dump, "lastStableOffset", reader_i64(&r));
+        dump_end_row(dump);
+    }
+    if (r.left) cli_note(dump->command, "%s (%zu bytes) is damaged: it ends in the middle of an entry", dump->path, bytes.n);
+    return true;
+}
+
+bool dump_leader_epochs(struct dump *dump, struct dump_file *file)
+{
+    struct slice text;
+    struct epoch_cache epochs;
+    if (!dump_file_read(dump, file, 0, file->size, &text)) return false;
+    epoch_cache_init(&epochs);
+    bool is_good = text.n == 0 || epoch_cache_parse(&epochs, text);
+    if (!is_good) cli_note(dump->command, "%s is damaged: it is no whole list of rising epochs and offsets", dump->path);
+    for (uint32_t i = 0; i < epochs.count; i++) {
+        dump_begin_row(dump, "epoch", "");
+        dump_number(dump, "leaderEpoch", epochs.entries[i].epoch);
+        dump_number(dump, "startOffset", epochs.entries[i].start);
+        dump_end_row(dump);
+    }
+    epoch_cache_deinit(&epochs);
+    return is_good;
 }

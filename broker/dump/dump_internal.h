@@ -10,6 +10,8 @@
 
 /* The most that is held in memory: one batch, its decompressed records, or an index. */
 #define DUMP_BYTES_MAX (1 << 30)
+/* An entry of a .txnindex file: a version, the producer, and three offsets. */
+#define DUMP_ABORTED_ENTRY_BYTES 34
 
 struct dump {
     const struct cli_command *command;
@@ -19,6 +21,7 @@ struct dump {
     /* Of the file that is being dumped: */
     const char *path, *name;
     int64_t base_offset;
+    int64_t gap_count;
     struct progress *progress;
     struct json json;
     const char *separator; /* before the next pair of the row */
@@ -57,5 +60,7 @@ bool dump_segment(struct dump *dump, struct dump_file *file);
 bool dump_offset_index(struct dump *dump, struct dump_file *file);
 bool dump_time_index(struct dump *dump, struct dump_file *file);
 bool dump_producer_snapshot(struct dump *dump, struct dump_file *file);
+bool dump_aborted_transactions(struct dump *dump, struct dump_file *file);
+bool dump_leader_epochs(struct dump *dump, struct dump_file *file);
 
 #endif

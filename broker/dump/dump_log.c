@@ -1,24 +1,31 @@
 #include "broker/dump/dump_log.h"
 
 #include "broker/dump/dump_internal.h"
+#include "broker/log/checkpoint.h"
 #include "common/mem.h"
 #include "common/str.h"
 
 #include <errno.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define FOREIGN_DECODER "refused: Skiff writes no such log"
+#define DUMPED_FILES    ".log, .index, .timeindex, .txnindex, .snapshot and " LEADER_EPOCH_FILE " files"
 
 static const struct dumped_kind {
-    const char *suffix;
+    const char *suffix; /* or the whole name */
     bool (*dump)(struct dump *dump, struct dump_file *file);
-} DUMPED_KINDS[] = {
-    {".log", dump_segment}, {".index", dump_offset_index}, {".timeindex", dump_time_index}, {".snapshot", dump_producer_snapshot}};
+} DUMPED_KINDS[] = {{".log", dump_segment},
+                    {".index", dump_offset_index},
+                    {".timeindex", dump_time_index},
+                    {".snapshot", dump_producer_snapshot},
+                    {".txnindex", dump_aborted_transactions},
+                    {LEADER_EPOCH_FILE, dump_leader_epochs}};
 
 static bool dump_file_of_kind(struct dump *dump, const struct dumped_kind *kind)
 {
     struct dump_file file;
-    if (!str_parse_i64(slice_make(dump->name, strcspn(dump->name, ".")), &dump->base_offset)) {
+    if (kind->suffix[0] == '.' && !str_parse_i64(slice_make(dump->name, strcspn(dump->name, ".")), &dump->base_offset)) {
         cli_note(dump->command, "%s is no file of a partition: those are named by their first offset, as 00000000000000000000%s",
                  dump->path, kind->suffix);
         return false;
@@ -39,10 +46,12 @@ static bool dump_named_file(struct dump *dump, const char *path)
     dump->name = slash ? slash + 1 : path;
     const char *suffix = strrchr(dump->name, '.');
     if (!dump->is_json) dump_remark(dump, "Dumping %s", path);
-    for (size_t i = 0; suffix && i < sizeof DUMPED_KINDS / sizeof *DUMPED_KINDS; i++)
-        if (strcmp(suffix, DUMPED_KINDS[i].suffix) == 0) return dump_file_of_kind(dump, &DUMPED_KINDS[i]);
-    cli_note(dump->command, "Ignoring unknown file %s: this tool reads .log, .index, .timeindex and .snapshot files", path);
-    return suffix != NULL;
+    for (size_t i = 0; i < sizeof DUMPED_KINDS / sizeof *DUMPED_KINDS; i++)
+        if (strcmp(suffix ? suffix : dump->name, DUMPED_KINDS[i].suffix) == 0) return dump_file_of_kind(dump, &DUMPED_KINDS[i]);
+    cli_note(dump->command, "Ignoring unknown file %s: this tool reads " DUMPED_FILES, path);
+    /* The marks in a partition's directory have no suffix, and come along when a shell names all files. */
+    struct stat status;
+    return suffix || (stat(path, &status) == 0 && S_ISREG(status.st_mode));
 }
 
 static bool dump_listed_files(struct dump *dump, const char *list)
@@ -82,7 +91,7 @@ int command_dump_log(int argc, char **argv)
     struct dump dump = {.bytes_max = INT32_MAX};
     const char *key_class = "StringDecoder", *value_class = key_class;
     const struct cli_option options[] = {
-        {"--files", "FILE", .help = ".log, .index, .timeindex and .snapshot files, with commas or blanks between"},
+        {"--files", "FILE", .help = DUMPED_FILES ", with commas or blanks between"},
         {"--deep-iteration", NULL, "a line for each record", .flag = &dump.shows_records},
         {"--print-data-log", NULL, .help = "with its key and value"},
         {"--skip-record-metadata", NULL, "and nothing else", .flag = &dump.skips_metadata},

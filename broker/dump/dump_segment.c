@@ -5,6 +5,7 @@
 
 #define CONTROL_ABORT  0
 #define CONTROL_COMMIT 1
+#define GAPS_TOLD_MAX  10 /* in one file: a compacted one may have millions */
 
 static const char *timestamp_type_of(const struct record_batch *batch)
 {
@@ -148,7 +149,7 @@ static bool dump_batch_records(struct dump *dump, const struct record_batch *bat
     enum err err = record_iterator_init(&records, batch, DUMP_BYTES_MAX);
     bool is_shown = true;
     for (struct record record; !err && is_shown && record_iterator_next(&records, &record); *last_offset = record.offset) {
-        if (*last_offset >= 0 && record.offset != saturating_add_i64(*last_offset, 1))
+        if (*last_offset >= 0 && record.offset != saturating_add_i64(*last_offset, 1) && ++dump->gap_count <= GAPS_TOLD_MAX)
             cli_note(dump->command, "Non-consecutive offsets in %s: %lld is followed by %lld", dump->path, (long long)*last_offset,
                      (long long)record.offset);
         dump_begin_row(dump, "record", "| ");
@@ -170,6 +171,7 @@ bool dump_segment(struct dump *dump, struct dump_file *file)
     int64_t position = 0, last_offset = -1;
     enum err err;
     file->size = min_i64(file->size, dump->bytes_max);
+    dump->gap_count = 0;
     while ((err = dump_file_batch(dump, file, position, &batch)) == ERR_OK && !ferror(stdout)) {
         dump_batch_header(dump, &batch, position);
         if (dump->shows_records && !dump_batch_records(dump, &batch, &last_offset)) return false;
@@ -178,5 +180,8 @@ bool dump_segment(struct dump *dump, struct dump_file *file)
     }
     if (err == ERR_AGAIN && position < file->size && dump->bytes_max == INT32_MAX)
         dump_remark(dump, "Found %lld invalid bytes at the end of %s", (long long)(file->size - position), dump->name);
+    if (dump->gap_count > GAPS_TOLD_MAX)
+        cli_note(dump->command, "Non-consecutive offsets in %s: %lld places in all, as compaction leaves them", dump->path,
+                 (long long)dump->gap_count);
     return err == ERR_AGAIN;
 }

@@ -16,6 +16,10 @@
 #define CHECKPOINT_CLEAN_SHUTDOWN ".kafka_cleanshutdown"
 #define CHECKPOINT_META           "meta.properties"
 #define CHECKPOINT_PARTITION      "partition.metadata"
+#define LEADER_EPOCH_FILE         "leader-epoch-checkpoint"
+#define GENERATION_PREFIX         "journal-generation-"
+/* Contains an offset. Recovery does not trust a recovery point above it (see plog_recovery_point()). Kafka has no such file. */
+#define RECOVERY_LIMIT_FILE "recovery-limit"
 
 /* ---- lines of numbers ---------------------------------------------------------------------------------------------- */
 

@@ -11,6 +11,8 @@
 
 /* A batch may follow a gap only if its base offset is at most this. Other gaps are damage, since no CRC covers the base offset. */
 int64_t plog_gaps_end(const struct plog *log);
+/* The same from the name of a file in a log's directory; 0 if it is not the file that tells. */
+int64_t plog_gaps_end_of_name(const char *file_name);
 /* Below this offset each key has one record at most, and no record belongs to an aborted transaction. */
 int64_t plog_cleaned_end(const struct plog *log);
 /* Tombstones and markers may have been removed below this offset. */

@@ -17,10 +17,7 @@
 #include "broker/log/producer_state.h"
 #include "broker/log/segment.h"
 
-/* Contains an offset. Recovery does not trust a recovery point above it (see plog_recovery_point()). Kafka has no such file. */
-#define RECOVERY_LIMIT_FILE "recovery-limit"
-#define SWAP_SUFFIX         ".log.swap"
-#define LEADER_EPOCH_FILE   "leader-epoch-checkpoint"
+#define SWAP_SUFFIX ".log.swap"
 
 /* A segment whose files are to be removed. */
 struct removal {

@@ -20,8 +20,7 @@
 
 #include <stdio.h>
 
-#define GENERATION_PREFIX "journal-generation-"
-#define FRESH_BYTES_MAX   ((size_t)16 << 20) /* of all logs of a node; reached only while a disk stalls */
+#define FRESH_BYTES_MAX ((size_t)16 << 20) /* of all logs of a node; reached only while a disk stalls */
 
 struct log_journal {
     struct writer fresh;

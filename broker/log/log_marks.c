@@ -53,18 +53,31 @@ static void keep_marks(struct plog *log, struct compaction_marks marks)
     log->marks->named = marks;
 }
 
-void plog_note_marks(struct plog *log, const char *file_name)
+static bool parse_marks(const char *file_name, struct compaction_marks *out)
 {
     struct compaction_marks marks = {0};
     int64_t *numbers[] = {&marks.gaps_end, &marks.rewritten_end, &marks.cleaned_end, &marks.purged_end, &marks.horizon_ms};
     char name[MARKS_NAME_MAX];
-    if (strncmp(file_name, MARKS_PREFIX, sizeof MARKS_PREFIX - 1) != 0) return;
+    if (strncmp(file_name, MARKS_PREFIX, sizeof MARKS_PREFIX - 1) != 0) return false;
     struct slice rest = slice_str(file_name + sizeof MARKS_PREFIX - 1), part;
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
-        if (!str_split(&rest, '-', &part) || !str_parse_i64(part, numbers[i])) return;
+        if (!str_split(&rest, '-', &part) || !str_parse_i64(part, numbers[i])) return false;
     name_marks(marks, name);
+    *out = marks;
+    return strcmp(name, file_name) == 0;
+}
+
+int64_t plog_gaps_end_of_name(const char *file_name)
+{
+    struct compaction_marks marks;
+    return parse_marks(file_name, &marks) ? marks.gaps_end : 0;
+}
+
+void plog_note_marks(struct plog *log, const char *file_name)
+{
+    struct compaction_marks marks;
     /* A directory that was copied over an older copy of itself has two such files. */
-    if (strcmp(name, file_name) == 0 && marks.gaps_end >= plog_gaps_end(log)) keep_marks(log, marks);
+    if (parse_marks(file_name, &marks) && marks.gaps_end >= plog_gaps_end(log)) keep_marks(log, marks);
 }
 
 enum err plog_set_marks(struct plog *log, struct compaction_marks marks)
