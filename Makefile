@@ -158,7 +158,7 @@ SEES_backup      := common proto proto/records broker/client
 SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/dashboard broker/admin broker/client
 SEES_cli         := common common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process
 # Headers that only their own folder sees.
-PRIVATE := *_internal.h batch_check.h disks.h fill_forecast.h replica_cleaner.h replica_fetcher.h replica_metrics.h replica_peers.h
+PRIVATE := *_internal.h batch_check.h disks.h fill_forecast.h replica_cleaner.h replica_damage.h replica_fetcher.h replica_metrics.h replica_peers.h
 # Layers that may touch the system; the others are linked into the simulator, too.
 IMPURE := io dashboard admin client command survey tools dump console doctor backup process cli
 PURE := $(filter-out $(IMPURE),$(LAYERS))

@@ -7,6 +7,7 @@
  *   - Records below the flushed end survive a power cut: they are in synced files or in the journal. A flush
  *     does not count if the log was truncated after it began (`generation`).
  *   - Bytes that a reader got as a file range never change: a segment is appended to or replaced by a new file, but not overwritten.
+ *     Only damaged bytes are (damage.h).
  *
  * The files are created with the first append. An idle log may hold no descriptor: all logs share a limited number of them (file_cache.h).
  *
@@ -38,6 +39,9 @@ struct plog_shared {
     size_t journal_append_max; /* set by the owner: a flush of more bytes than this does not go through the journal; 0: none does */
     size_t fresh_bytes;        /* log_journal.c */
     int64_t last_generation;
+    /* Optional, set by the owner: a log needs an inspection or a patch (damage.h). Comes from inside reads, so it must only take a note. */
+    void (*on_suspect)(void *user, struct uuid topic_id, int32_t partition);
+    void *suspect_user;
 };
 /* At most files_max open descriptors, and tail_bytes_max bytes of recent appends in memory. */
 void plog_shared_init(struct plog_shared *shared, struct env *env, uint32_t files_max, size_t tail_bytes_max);
@@ -177,6 +181,7 @@ struct plog_read {
     bool is_first_whole; /* the first batch is returned even when it is larger than bytes_max (KIP-74) */
     bool is_in_memory;   /* return buffers only, for example for TLS */
     bool refuses_zstd;   /* the client cannot read zstd: return only batches before the first one with zstd */
+    bool is_doubted;     /* the client may have found these bytes wrong: check them, even if they were good before */
     /* Out: whole batches, the first one contains `offset`. The references are the caller's. */
     struct env_piece pieces[PLOG_READ_PIECES_MAX];
     size_t piece_count;
@@ -185,8 +190,8 @@ struct plog_read {
     bool is_before_zstd;   /* the next batch has zstd and was left out for that reason */
     struct plog_want want; /* ERR_AGAIN: pass it to plog_fetch_from_disk(), then read again */
 };
-/* ERR_NOT_FOUND: offset is outside [start, end]. ERR_AGAIN: the bytes are not in memory. ERR_CORRUPT: the file does not contain the
- * expected batch. Never blocks. */
+/* ERR_NOT_FOUND: offset is outside [start, end]. ERR_AGAIN: the bytes are not in memory. ERR_CORRUPT: the batch is damaged
+ * (damage.h). Never blocks. */
 NODISCARD enum err plog_read(struct plog *log, struct plog_read *read);
 void plog_read_release(struct plog_read *read);
 

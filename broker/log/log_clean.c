@@ -4,6 +4,7 @@
  * The job knows segments only by their offsets. Whoever removes or changes one that it has yet to replace calls plog_stop_cleaning(). */
 #include "broker/log/clean_internal.h"
 
+#include "broker/log/damage.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -194,6 +195,7 @@ static void after_pass_step(struct cleaning_job *job)
     job->uncommitted_bytes += pass->written_bytes;
     if (pass->err) {
         if (pass->err == ERR_IO) plog_fail(job->log, ERR_IO);
+        if (pass->err == ERR_CORRUPT || pass->err == ERR_LIMIT) plog_suspect(job->log, pass->offset);
         cleaning->bad_offset = pass->offset;
         end_cleaning(job, pass->err);
         return;

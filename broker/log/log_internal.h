@@ -96,6 +96,7 @@ struct plog {
     /* -- failure -- */
     bool is_failed;
     bool is_deleted;
+    bool doubts_epochs; /* an inspection found `epochs` wrong, so batches are not checked against them */
 
     /* -- background -- */
     struct list removals;

@@ -1,5 +1,5 @@
 /* Reading. The result is buffers of the tail, a range of a segment file, or a copy of such a range. Never waits for the disk. */
-#include "broker/log/log_internal.h"
+#include "broker/log/damage_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -110,13 +110,8 @@ static bool read_tail(struct plog *log, struct plog_read *read, int64_t limit, b
 
 /* ---- from a file --------------------------------------------------------------------------------------------------- */
 
-struct range {
-    int64_t from, to; /* positions */
-    int64_t next_offset;
-};
-
 /* Extends the range, which contains the first batch, by as many whole batches as the limits allow. */
-static enum err extend(struct segment_cursor *cursor, struct range *range, int64_t limit, int64_t position_max)
+static enum err extend(struct segment_cursor *cursor, struct batch_range *range, int64_t limit, int64_t position_max)
 {
     struct segment *segment = cursor->segment;
     if (segment->next_offset <= limit && segment->size <= position_max) {
@@ -145,11 +140,11 @@ static enum err extend(struct segment_cursor *cursor, struct range *range, int64
     return ERR_OK;
 }
 
-static enum err find_range(struct segment_cursor *cursor, const struct plog_read *read, int64_t limit, struct range *range)
+static enum err find_range(struct segment_cursor *cursor, const struct plog_read *read, int64_t limit, struct batch_range *range)
 {
     struct record_batch head;
     size_t size = 0;
-    *range = (struct range){.next_offset = read->offset};
+    *range = (struct batch_range){.next_offset = read->offset};
     enum err err = segment_cursor_seek(cursor, read->offset, &range->from, &head, &size);
     range->to = range->from;
     if (err) return err;
@@ -161,7 +156,7 @@ static enum err find_range(struct segment_cursor *cursor, const struct plog_read
 }
 
 /* Ends the range before the first batch with zstd. Reads only headers after plain_end. */
-static enum err end_before_zstd(struct segment_cursor *cursor, struct range *range, struct plog_read *read)
+static enum err end_before_zstd(struct segment_cursor *cursor, struct batch_range *range, struct plog_read *read)
 {
     struct segment *segment = cursor->segment;
     struct record_batch head;
@@ -177,7 +172,7 @@ static enum err end_before_zstd(struct segment_cursor *cursor, struct range *ran
     return ERR_OK;
 }
 
-static enum err copy_range(struct segment_cursor *cursor, const struct range *range, struct plog_read *read)
+static enum err copy_range(struct segment_cursor *cursor, const struct batch_range *range, struct plog_read *read)
 {
     struct segment *segment = cursor->segment;
     size_t size = (size_t)(range->to - range->from);
@@ -195,7 +190,7 @@ static enum err copy_range(struct segment_cursor *cursor, const struct range *ra
 
 /* Returns the range as a piece of the file, if its last byte is in the page cache. Its first bytes are, because they were just read. The
  * bytes between were written or read ahead together with these. */
-static enum err hand_out_range(struct segment_cursor *cursor, const struct range *range, struct plog_read *read)
+static enum err hand_out_range(struct segment_cursor *cursor, const struct batch_range *range, struct plog_read *read)
 {
     struct segment *segment = cursor->segment;
     uint8_t last = 0;
@@ -211,19 +206,41 @@ static enum err hand_out_range(struct segment_cursor *cursor, const struct range
     return ERR_OK;
 }
 
-static enum err read_log_segment(struct segment *segment, struct plog_read *read, int64_t limit, bool in_memory)
+/* Reads only a few headers where the bytes are trusted, and otherwise checks each batch. */
+static enum err find_good_range(struct plog *log, struct segment_cursor *cursor, struct plog_read *read, int64_t limit,
+                                struct batch_range *range)
+{
+    int64_t trusted_end = read->is_doubted ? 0 : segment_trusted_end(cursor->segment, read->offset);
+    enum err err = trusted_end > 0 ? find_range(cursor, read, limit, range) : ERR_CORRUPT;
+    bool needs_check =
+        err == ERR_CORRUPT || err == ERR_NOT_FOUND || (!err && range->to >= trusted_end && trusted_end < cursor->segment->size);
+    return needs_check ? plog_find_checked_range(log, cursor->segment, read, limit, range) : err;
+}
+
+/* An index that cannot be parsed is loaded as an empty one. */
+static enum err load_index_to_read(struct plog *log, struct segment *segment, struct plog_want *want)
+{
+    if (segment->is_index_loaded) return ERR_OK;
+    enum err err = segment_load_index(segment, want);
+    if (!err && segment->index.time_count == 0 && segment->max_timestamp_ms >= 0) plog_suspect(log, segment->base_offset);
+    return err;
+}
+
+static enum err read_log_segment(struct plog *log, struct segment *segment, struct plog_read *read, int64_t limit, bool in_memory)
 {
     struct segment_cursor cursor;
-    struct range range;
-    enum err err = segment_load_index(segment, &read->want);
+    struct batch_range range;
+    enum err err = load_index_to_read(log, segment, &read->want);
     if (err) return err;
     segment_cursor_init(&cursor, segment, SEGMENT_CHUNK_LOOKUP, false);
     cursor.want = &read->want;
     cursor.want_size = (size_t)max_i64(read->bytes_max, WANT_BYTES_MIN);
-    err = find_range(&cursor, read, limit, &range);
+    err = find_good_range(log, &cursor, read, limit, &range);
     if (!err && read->refuses_zstd) err = end_before_zstd(&cursor, &range, read);
     if (!err && range.to > range.from) {
         err = in_memory ? copy_range(&cursor, &range, read) : hand_out_range(&cursor, &range, read);
+        if (err == ERR_AGAIN) segment_health_distrust(&segment->health);
+        if (err == ERR_CORRUPT) plog_suspect(log, segment->base_offset);
         if (!err) {
             read->bytes = range.to - range.from;
             read->next_offset = range.next_offset;
@@ -238,7 +255,7 @@ static enum err read_files(struct plog *log, struct plog_read *read, int64_t lim
     enum err err = ERR_NOT_FOUND;
     /* Compaction may leave a gap at the end of a segment. If the offset lies there, the next segment has the next batch. */
     for (uint32_t i = plog_segment_at(log, read->offset); err == ERR_NOT_FOUND && i < log->segment_count; i++)
-        err = read_log_segment(log->segments[i], read, limit, in_memory);
+        err = read_log_segment(log, log->segments[i], read, limit, in_memory);
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -257,7 +274,7 @@ enum err plog_read(struct plog *log, struct plog_read *read)
 
     bool in_memory = read->is_in_memory || read->offset >= read->file_limit;
     if (!in_memory) limit = min_i64(limit, read->file_limit);
-    if (read_tail(log, read, limit, in_memory)) return ERR_OK;
+    if (!read->is_doubted && read_tail(log, read, limit, in_memory)) return ERR_OK;
     enum err err = read_files(log, read, limit, in_memory);
     return err == ERR_IO ? plog_check(log, err) : err;
 }

@@ -189,6 +189,19 @@ static void reset_segment(struct segment *segment)
     segment->is_index_loaded = true;
 }
 
+/* A closed segment below the recovery point was scanned only for its index. If batches are bad or missing in it, a cut would also throw
+ * away all later segments. So it stays as a suspect, and is repaired like one whose index was there (damage.h). */
+static void keep_as_suspect(struct segment *segment, int64_t next_offset, struct damage *damage)
+{
+    if (!damage->is_found && (segment->size == 0 || segment->next_offset >= next_offset)) return;
+    if (damage->is_found) segment->size = damage->file_size;
+    segment->next_offset = next_offset;
+    segment->max_timestamp_ms = segment->max_timestamp_last = -1; /* retention goes by the time of the file until the inspection */
+    segment->is_closed = true;
+    segment->health = (struct segment_health){.is_suspect = true};
+    *damage = (struct damage){0};
+}
+
 enum err recovery_look_behind(struct recovery *recovery, const struct damage *damage, uint32_t until, bool *is_found)
 {
     struct plog *log = recovery->log;
@@ -231,6 +244,7 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
              * the file may have the epoch of the last deleted record. */
             if (!is_below && segment->size > 0) (void)epoch_cache_cut_end(&log->epochs, segment->base_offset);
             err = scan_segment(recovery, segment, !is_below, damage);
+            if (!err && trusts && !is_last) keep_as_suspect(segment, log->segments[i + 1]->base_offset, damage);
         }
         if (err) return err;
         damage->segment = i;

@@ -138,6 +138,7 @@ static void inherit_ages(const struct plog *log, struct segment *target)
 enum err plog_swap_finish(struct plog *log, struct segment *target)
 {
     inherit_ages(log, target);
+    segment_health_distrust(&target->health); /* a cleaning does not check leader epochs */
     segment_index_deinit(&target->index);
     target->is_index_loaded = false;
     target->is_closed = true;

@@ -374,6 +374,8 @@ static enum err find_cut(struct segment *segment, int64_t offset, int64_t *posit
     size_t size = 0;
     enum err err = load_index_wait(segment);
     if (err) return err;
+    *end = offset;
+    if (segment_health_find_border(&segment->health, offset, position)) return ERR_OK;
     segment_cursor_init(&cursor, segment, SEGMENT_CHUNK_LOOKUP, true);
     err = segment_cursor_seek(&cursor, offset, position, &head, &size);
     if (!err) err = find_end_before(&cursor, *position, end);

@@ -69,6 +69,7 @@ struct segment *segment_create(struct plog_shared *shared, const char *directory
 
 void segment_destroy(struct segment *segment)
 {
+    segment_health_reset(&segment->health);
     file_cache_remove(&segment->shared->files, &segment->cached);
     close_file(segment);
     segment_index_deinit(&segment->index);
@@ -188,6 +189,7 @@ void segment_add(struct segment *segment, const struct record_batch *head, size_
     if (segment->bytes_since_index > index_interval_bytes) add_index_entries(segment, last_offset);
     (void)segment_note_plain(segment, segment->size, head, size);
     segment->size += (int64_t)size;
+    segment->health.added_bytes += (int32_t)size;
     segment->bytes_since_index += (int64_t)size;
     segment->next_offset = last_offset + 1;
 }
@@ -223,6 +225,7 @@ enum err segment_cut_wait(struct segment *segment, int64_t position, int64_t nex
     ASSERT(position <= segment->size && segment->is_index_loaded);
     ASSERT(next_offset >= segment->base_offset);
     segment->size = position;
+    segment_health_reset(&segment->health);
     segment->plain_end = min_i64(segment->plain_end, position);
     segment->next_offset = next_offset;
     segment->is_closed = false;

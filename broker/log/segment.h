@@ -8,6 +8,7 @@
 
 #include "broker/log/file_set.h"
 #include "broker/log/log.h"
+#include "broker/log/segment_health.h"
 #include "broker/log/segment_index.h"
 #include "proto/records/record_batch.h"
 
@@ -37,6 +38,7 @@ struct segment {
     struct env_file *file;      /* NULL while no descriptor is open */
     struct segment_index index; /* valid if is_index_loaded, which is always true for an open segment */
     struct file_cache_entry cached;
+    struct segment_health health;
     bool is_closed;
     bool is_index_loaded;
     bool is_dirty; /* it has bytes that no commit covers */

@@ -30,6 +30,7 @@ static enum err fill(struct segment_cursor *cursor, int64_t position)
     err = env_pread_now(env, file, cursor->chunk->data, cursor->chunk_capacity, position, &cursor->chunk->size);
     if (err == ERR_AGAIN) {
         ASSERT(cursor->want != NULL && cursor->want->file == NULL);
+        segment_health_distrust(&cursor->segment->health);
         size_t size = max_size(cursor->want_size, cursor->chunk_capacity);
         *cursor->want = (struct plog_want){.file = env_file_ref(file), .position = position, .size = size};
     }

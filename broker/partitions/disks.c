@@ -16,6 +16,12 @@ bool log_dir_is_online(const struct log_dir *dir) { return dir->is_online; }
 bool log_dir_is_full(const struct log_dir *dir) { return dir->space.is_full; }
 const char *log_dir_produce_refusal(const struct log_dir *dir) { return dir->produce_refusal; }
 
+void disks_watch_suspects(struct disks *disks, void (*on_suspect)(void *user, struct uuid topic_id, int32_t partition), void *user)
+{
+    disks->logs.on_suspect = on_suspect;
+    disks->logs.suspect_user = user;
+}
+
 struct plog *disk_log_plog(const struct disk_log *log) { return log->log; }
 struct log_dir *disk_log_dir(const struct disk_log *log) { return log->dir; }
 int64_t disk_log_high_watermark(const struct disk_log *log) { return log->high_watermark; }

@@ -140,6 +140,8 @@ void disks_cordon(struct disks *disks, struct slice cordoned);
 bool log_dir_is_cordoned(const struct log_dir *dir);
 /* Metadata is complete: logs that are still unclaimed belong to no replica of this node, and are set aside (D-STRAY). */
 void disks_set_unclaimed_aside(struct disks *disks);
+/* Sets plog_shared.on_suspect for all logs. */
+void disks_watch_suspects(struct disks *disks, void (*on_suspect)(void *user, struct uuid topic_id, int32_t partition), void *user);
 
 struct plog *disk_log_plog(const struct disk_log *log);
 struct log_dir *disk_log_dir(const struct disk_log *log);

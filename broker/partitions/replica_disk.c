@@ -1,5 +1,6 @@
 /* Connects the replicas with their disks (disks.h): handles the events of the disks, and passes on requests of the replicas. */
 #include "broker/partitions/replica_cleaner.h"
+#include "broker/partitions/replica_damage.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "common/mem.h"
@@ -91,7 +92,7 @@ void replica_tell_full(struct replica_manager *m)
     struct fetch_target *targets = mem_calloc(replica_manager_count(m) + 1, sizeof *targets);
     size_t count = 0;
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
-        if (is_in_full_dir(replica)) targets[count++] = replica->target;
+        if (is_in_full_dir(replica) || replica_is_resigning(replica)) targets[count++] = replica->target;
     if (m->channel) controller_channel_set_full(m->channel, targets, count);
     mem_free(targets);
 }

@@ -6,7 +6,7 @@
  *
  * Q-REPEAT: a consumer gets nothing at or above the high watermark. Only bytes below the high watermark are sent as file ranges, which
  * never change. */
-#include "broker/partitions/replica_internal.h"
+#include "broker/partitions/replica_damage.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -16,6 +16,8 @@
 
 struct fetch_part {
     struct list watchers; /* fetch_entry.watch */
+    /* A follower has asked twice for this offset; -1: none has. That is how it tells that it found a batch wrong, in every release. */
+    int64_t repeated_offset;
 };
 REPLICA_PART(fetch);
 
@@ -164,6 +166,7 @@ static struct plog_read read_of(const struct replica_fetch *request, const struc
         .bytes_max = position->bytes_max > 0 ? position->bytes_max : 0, /* a client may send any value */
         .is_in_memory = request->is_in_memory,
         .refuses_zstd = request->refuses_zstd,
+        .is_doubted = is_follower(request) && position->offset == fetch_part(replica)->repeated_offset,
     };
 }
 
@@ -312,10 +315,10 @@ static void refuse_records(struct fetch_result *result, enum kafka_error error)
                                     .preferred_replica = -1};
 }
 
-static enum finding fail_read(struct draft *draft, enum err err)
+static enum finding fail_read(const struct replica *replica, struct draft *draft, enum err err)
 {
-    refuse_records(&draft->result, err == ERR_CORRUPT ? KAFKA_CORRUPT_MESSAGE : KAFKA_KAFKA_STORAGE_ERROR);
-    draft->read_err = err;
+    refuse_records(&draft->result, err == ERR_CORRUPT ? replica_damage_error(replica) : KAFKA_KAFKA_STORAGE_ERROR);
+    draft->read_err = err == ERR_CORRUPT ? ERR_OK : err; /* the log reports damage itself, and only once */
     return FINDING_GIVEN;
 }
 
@@ -350,7 +353,7 @@ static enum finding read_records(struct replica_fetch *request, const struct rep
     }
     if (err != ERR_OK) {
         plog_read_release(&read);
-        return fail_read(draft, err);
+        return fail_read(replica, draft, err);
     }
     if (read.bytes == 0 && read.is_before_zstd) {
         refuse_records(&draft->result, KAFKA_UNSUPPORTED_COMPRESSION_TYPE);
@@ -481,6 +484,9 @@ static void note_follower(struct replica_fetch *request, struct fetch_entry *ent
                        .is_full = is_without_space(request, position),
                        .is_matching = !find_divergence(replica, position, &unused)},
     };
+    const struct partition *p = &replica->partition;
+    if (position->offset < p->log_end && position->offset == p->replicas[partition_find(p, request->replica_id)].end_offset)
+        fetch_part(replica)->repeated_offset = position->offset;
     entry->is_noted = true;
     replica_feed(replica, &event);
 }
@@ -660,4 +666,8 @@ void fetch_queue_destroy(struct fetch_queue *queue)
     mem_free(queue);
 }
 
-void replica_fetch_init(const struct replica *replica) { list_init(&fetch_part(replica)->watchers); }
+void replica_fetch_init(const struct replica *replica)
+{
+    list_init(&fetch_part(replica)->watchers);
+    fetch_part(replica)->repeated_offset = -1;
+}

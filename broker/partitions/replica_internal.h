@@ -11,6 +11,8 @@
  *   replica_cleaner.c     compaction                                       struct cleaner
  *   replica_fetcher.c     the connections to leaders elsewhere             struct replica_fetchers
  *   replica_peers.c       questions to other replicas                      struct replica_peers
+ *   replica_repair.c      repairs damaged logs from other replicas         struct repairs
+ *   replica_scrub.c       looks for damage                                 struct scrubber
  *   disks.h               log directories, and the logs in them            struct disks
  *   replica_disk.c        between replicas and disks                       nothing
  *   replica_metrics.c     counters */
@@ -47,7 +49,7 @@ struct replica {
     /* Space for the state that one file keeps about the replica, in a struct that only this file knows. It begins as zeros. The parts lie
      * here and not behind pointers, so that they cost neither allocations nor cache misses. */
     struct {
-        uint64_t manager[3], produce[4], fetch[2], fetcher[12], admin[2], retention[2];
+        uint64_t manager[3], produce[4], fetch[3], fetcher[12], admin[2], retention[2];
         uint64_t cleaner[3], agreement[1];
     } parts;
 };
@@ -80,6 +82,8 @@ struct replica_manager {
     struct deletion_queue *deletions; /* replica_admin.c */
     struct retention *retention;      /* replica_retention.c */
     struct cleaner *cleaner;          /* replica_cleaner.c */
+    struct repairs *repairs;          /* replica_repair.c */
+    struct scrubber *scrubber;        /* replica_scrub.c */
     struct replica_fetchers *fetchers;
     struct replica_peers *peers;
 };

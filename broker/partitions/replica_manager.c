@@ -1,5 +1,6 @@
 /* The replicas of a node: how they come, live and go. See replica_manager.h. */
 #include "broker/partitions/replica_cleaner.h"
+#include "broker/partitions/replica_damage.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "broker/partitions/replica_peers.h"
@@ -54,6 +55,8 @@ const struct replica_manager_options replica_manager_options_default = {
     .full_warning_ms = 21600000,
     .journal_bytes = -1,
     .journal_append_max = 65536,
+    .scrub_bytes_per_second = 8 << 20,
+    .scrub_interval_ms = 604800000,
     .fetch_sessions_max = FETCH_SESSIONS_MAX,
     .open_files_max = 512,
     .tail_bytes_max = 16 << 20,
@@ -271,6 +274,7 @@ const struct replica *replica_create(struct replica_manager *m, const struct ima
     replica->traffic = topic_traffic_ref(&m->counters, topic->id);
     list_push_back(&m->set->all, &manager_part(replica)->in_manager);
     m->set->is_full_stale |= replica_lacks_space(replica);
+    replica_repair_init(replica);
     configure(replica);
     return replica;
 }
@@ -397,6 +401,8 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->set = create_set(m);
     set_tick(m);
     m->disks = replica_create_disks(m);
+    m->repairs = repairs_create(m);
+    m->scrubber = scrubber_create(m);
     m->fetchers = replica_fetchers_create(env);
     m->peers = replica_peers_create(env);
     replica_counters_init(&m->counters, env_random64(env));
@@ -411,6 +417,7 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
         replica_manager_destroy(m);
         return err;
     }
+    scrubber_load(m->scrubber);
     *out = m;
     return ERR_OK;
 }
@@ -421,6 +428,8 @@ static void stop_timers(struct replica_manager *m)
 {
     env_timer_clear(m->env, &m->set->tick);
     env_timer_clear(m->env, &m->set->stop.timer);
+    repairs_stop(m->repairs);
+    scrubber_stop(m->scrubber);
     retention_stop(m->retention);
     disks_stop(m->disks);
 }
@@ -473,6 +482,8 @@ void replica_manager_destroy(struct replica_manager *m)
     produce_queue_destroy(m->produces, m->env);
     fetch_queue_destroy(m->fetches);
     offset_queue_destroy(m->offsets);
+    repairs_destroy(m->repairs);
+    scrubber_destroy(m->scrubber);
     deletion_queue_destroy(m->deletions);
     retention_destroy(m->retention);
     env_cancel_turn_end(m->env, &m->turn_end);

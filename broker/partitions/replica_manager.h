@@ -60,6 +60,8 @@ struct replica_manager_options {
     int64_t full_warning_ms;                 /* log.dir.full.warning.ms */
     int64_t journal_bytes;                   /* log.journal.bytes; -1: by the size of the file system; 0: no journal */
     int64_t journal_append_max;              /* log.journal.append.max.bytes */
+    int64_t scrub_bytes_per_second;          /* log.scrub.bytes.per.second; 0: no scrubber */
+    int64_t scrub_interval_ms;               /* log.scrub.interval.ms */
     int64_t throttled_rates[THROTTLE_SIDES]; /* leader., follower.replication.throttled.rate */
     struct slice cordoned_dirs;              /* cordoned.log.dirs of the file; borrowed */
     bool is_rack_aware;                      /* replica.selector.class=RackAwareReplicaSelector */

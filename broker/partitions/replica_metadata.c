@@ -1,5 +1,6 @@
 /* Applies metadata to the replicas of this node: which there are, who leads them, and their settings. See replica_manager.h. */
 #include "broker/partitions/replica_cleaner.h"
+#include "broker/partitions/replica_damage.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "controller/metadata/cordon.h"
@@ -189,4 +190,5 @@ void replica_manager_start(struct replica_manager *m, int64_t broker_epoch)
     m->broker_epoch = broker_epoch;
     replica_manager_apply_all(m);
     if (is_first) disks_set_unclaimed_aside(m->disks);
+    if (is_first) scrubber_start(m->scrubber);
 }

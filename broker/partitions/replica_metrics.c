@@ -1,6 +1,7 @@
 #include "broker/partitions/replica_metrics.h"
 
 #include "broker/partitions/replica_cleaner.h"
+#include "broker/partitions/replica_damage.h"
 #include "broker/partitions/replica_internal.h"
 #include "common/assert.h"
 #include "common/mem.h"
@@ -183,6 +184,7 @@ void replica_manager_measure(const struct replica_manager *m, struct metrics *me
     disks_measure(m->disks, metrics);
     cleaner_measure(m->cleaner, metrics);
     put_counters(metrics, &m->counters);
+    scrubber_measure(m->scrubber, metrics);
     put_totals(metrics, m);
     put_topics(metrics, m);
 }

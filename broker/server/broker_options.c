@@ -123,6 +123,8 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.producer_check_ms = config_number(config, CONFIG_PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS);
     options.journal_bytes = config_number(config, CONFIG_LOG_JOURNAL_BYTES);
     options.journal_append_max = config_number(config, CONFIG_LOG_JOURNAL_APPEND_MAX_BYTES);
+    options.scrub_bytes_per_second = config_number(config, CONFIG_LOG_SCRUB_BYTES_PER_SECOND);
+    options.scrub_interval_ms = config_number(config, CONFIG_LOG_SCRUB_INTERVAL_MS);
     options.reserved_bytes = config_number(config, CONFIG_LOG_DIR_RESERVED_BYTES);
     options.priority_bytes = config_number(config, CONFIG_LOG_DIR_PRIORITY_BYTES);
     options.full_warning_ms = config_number(config, CONFIG_LOG_DIR_FULL_WARNING_MS);

@@ -296,9 +296,12 @@ void sessions_on_full(struct controller_node *node, const Skiff__BrokerHeartbeat
     uint32_t now = told_replicas_count(&node->full, heartbeat->broker_id);
     if (before == 0)
         log_line(env_logger(node->env), LOG_WARN, "controller",
-                 "broker %d has no disk space left for %u replicas: they leave the ISR where another in-sync replica has space",
+                 "broker %d has no disk space left for %u replicas, or resigns as their damaged leader: they leave the ISR where another "
+                 "in-sync replica has space",
                  heartbeat->broker_id, now);
-    if (now == 0) log_line(env_logger(node->env), LOG_INFO, "controller", "broker %d has disk space again", heartbeat->broker_id);
+    if (now == 0)
+        log_line(env_logger(node->env), LOG_INFO, "controller", "broker %d can take records for all its replicas again",
+                 heartbeat->broker_id);
     if (now > 0) sessions_set_aside(node);
 }
 

@@ -15,7 +15,7 @@
  *   Q-LEADER    a new leader's log reaches the greatest high watermark that ever was
  *   Q-LOST      so does every member of ISR and ELR, also one that is down (by what was durable)
  *   Q-DUR       what a replica called durable before a crash is there after it
- *   L-TORN      no log is called damaged: power cuts and failing disks leave torn tails, and nothing rots here
+ *   L-TORN      no log is called damaged unless it has rotted: power cuts and failing disks leave torn tails
  *   Q-ACK       nothing is acknowledged above the greatest high watermark
  *   L-START     no log starts above what clients asked to be deleted
  *   Q-TRIM      the leader's log does not start below what an answer called deleted
@@ -59,6 +59,7 @@ struct checker_partition {
 struct checker_node {
     bool is_seen, is_known;
     bool is_replaced; /* has another disk, and so is another voter */
+    bool has_rot;     /* a bit has flipped on its disk */
     int64_t lost;     /* entries that its wiped disk held: their acknowledgements may still be on their way */
     int64_t term, commit, last_term;
     int64_t durable;      /* was once, and was not seen cut: enough to have been counted */

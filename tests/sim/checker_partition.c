@@ -271,11 +271,27 @@ static void see_unclean_election(struct checker *checker, uint32_t partition, co
     history_forget(checker->history, partition, state->leader_epoch);
 }
 
+/* Recovery has cut this log at a flipped bit. As after a wipe, the replica owes nothing until its node has registered again. */
+static void excuse_rotten_log(struct checker *checker, const struct fetch_target *target)
+{
+    struct checker_node *node = &checker->nodes[checker->current_node];
+    for (uint32_t t = 0; t < checker->workload->topic_count; t++) {
+        const struct workload_topic *topic = &checker->workload->topics[t];
+        if (!uuid_equal(topic->id, target->topic_id)) continue;
+        struct checker_replica *replica = &checker->partitions[topic->first + (uint32_t)target->partition].replicas[checker->current_node];
+        if (replica->is_seen || !replica->is_known) continue;
+        *replica = (struct checker_replica){.owes_nothing = true, .moved_before = replica->moved_before};
+        node->lost_epoch = node->broker_epoch;
+    }
+}
+
 /* L-TORN. */
 static void check_recovery(struct checker *checker)
 {
-    size_t count = replica_manager_claims(checker->current.replicas).damaged_count;
-    if (count > 0)
+    struct disk_claims claims = replica_manager_claims(checker->current.replicas);
+    size_t count = claims.damaged_count;
+    for (size_t i = 0; i < count; i++) excuse_rotten_log(checker, &claims.damaged[i]);
+    if (count > 0 && !checker->nodes[checker->current_node].has_rot)
         verdict_fail(checker->verdict, "L-TORN", "node %u calls %zu logs damaged that only a power cut has seen", checker->current_node,
                      count);
 }

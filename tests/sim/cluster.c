@@ -157,7 +157,7 @@ static bool is_settled(void *context)
     const struct workload *workload = &cluster->workload;
     bool is_shared_out = !workload->groups || members_are_stable(workload);
     bool is_quiet = workload_is_quiet(workload) && is_shared_out;
-    return has_failed(cluster) || (is_quiet && cluster_is_converged(cluster) && cluster_is_trimmed(cluster));
+    return has_failed(cluster) || (is_quiet && cluster_is_converged(cluster) && cluster_is_trimmed(cluster) && rot_is_healed(cluster));
 }
 
 /* ---- phases -------------------------------------------------------------------------------------------------------- */
@@ -241,6 +241,7 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
         cluster->has_lost_disk |= cluster->workload.topics[t].min_insync < 2;
     faults_init(cluster, options->faults);
     cluster->checker.counts_memory = cluster->is_flushed_later;
+    if (options->faults & BIT(ROT)) cluster->segment_bytes = prng_range(&prng, 1000, 4000);
     if (cluster->is_enabled[FAULT_RECREATE]) name_topics_by_id(&cluster->workload);
     /* There and back while logs of the same name are deleted and created. */
     bool is_restless = cluster->is_enabled[FAULT_RECREATE] && !options->has_groups;
@@ -264,6 +265,12 @@ void cluster_run(const struct cluster_options *options, struct cluster_result *r
     *result = (struct cluster_result){.outcome = run_phases(cluster, options)};
     if (sim_mark_count(cluster->sim, "recovery found a damaged journal") > 0)
         verdict_fail(&cluster->verdict, "J-REUSE", "a node calls its journal damaged, though nothing rots here");
+    /* A failed commit loses pages, which is damage, too. */
+    bool may_have_flaws = cluster->fault_counts[FAULT_ROT] + cluster->fault_counts[FAULT_EIO] > 0;
+    if (!may_have_flaws && sim_mark_count(cluster->sim, "log: an inspection found a flaw") > 0)
+        verdict_fail(&cluster->verdict, "L-ROT", "a node calls a segment damaged, though nothing has rotted");
+    if (result->outcome == OUTCOME_NO_PROGRESS && !rot_is_healed(cluster))
+        verdict_fail(&cluster->verdict, "L-ROT", "a flipped bit was not repaired");
     if (has_failed(cluster)) result->outcome = OUTCOME_FAIL;
     if (result->outcome == OUTCOME_NO_PROGRESS) {
         cluster->verdict.id = "N-STUCK";

@@ -41,6 +41,7 @@ enum fault {
     FAULT_TRIM,       /* records are deleted */
     FAULT_SETTING,    /* a topic's setting is changed */
     FAULT_UNREGISTER, /* a broker's registration is removed while it lives; a loss as that of a disk */
+    FAULT_ROT,        /* a bit flips in a closed segment: faults_rot.c */
     FAULT_USURP,      /* with groups only */
     FAULT_COUNT
 };
@@ -95,6 +96,14 @@ struct cluster_node {
     int64_t undo_pause_at, undo_full_at, undo_slow_disk_at;
     int64_t voted_term; /* the newest in which it was seen to vote */
 };
+/* The last flipped bit of a partition, known by the bytes around it. */
+struct rot {
+    struct sim_node *node; /* NULL: none */
+    char path[192];
+    int64_t base_offset;
+    size_t position, size;
+    uint8_t bytes[256];
+};
 struct cluster {
     struct sim *sim;
     struct verdict verdict;
@@ -112,6 +121,7 @@ struct cluster {
     int64_t usurped_epoch;                   /* of the last handover that was seen coming */
     bool injects, has_lost_disk, is_plotting_amnesia;
     uint64_t fault_counts[FAULT_COUNT];
+    struct rot rots[WORKLOAD_PARTITIONS_MAX];
     int64_t learned_index;            /* of metadata */
     struct sim_standstill standstill; /* the longest of a node that served */
     /* Settings of the nodes, drawn from the seed. */
@@ -147,6 +157,12 @@ void cluster_check_members(struct cluster *cluster);
 void cluster_check_logs(struct cluster *cluster);
 
 #define TICK_MS 10 /* between two faults_tick() */
+
+/* faults_rot.c */
+bool rot_inject(struct cluster_node *node);
+bool rot_is_in(const struct cluster *cluster, uint32_t node, uint32_t partition);
+/* No flipped bit is left, except among deleted records. */
+bool rot_is_healed(const struct cluster *cluster);
 
 /* faults.c */
 void faults_init(struct cluster *cluster, uint64_t wanted);

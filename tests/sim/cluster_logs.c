@@ -151,7 +151,7 @@ void cluster_check_members(struct cluster *cluster)
         if (known->partition_epoch == cluster->members_epoch[p] || workload_topic_of(&cluster->workload, p)->is_deleted) continue;
         cluster->members_epoch[p] = known->partition_epoch;
         for (uint32_t n = 0; n < cluster->node_count; n++) {
-            bool is_owing = (known->counted_on >> n & 1) && !known->replicas[n].owes_nothing;
+            bool is_owing = (known->counted_on >> n & 1) && !known->replicas[n].owes_nothing && !rot_is_in(cluster, n, p);
             if (is_owing && sim_node_is_running(cluster->nodes[n].node)) check_member(cluster, p, n);
         }
     }
@@ -210,6 +210,14 @@ static void compare_logs(struct cluster *cluster, const struct workload_topic *t
     bytes_free(&first.bytes);
 }
 
+/* Deleted records are not repaired. */
+static bool keeps_rot(const struct cluster *cluster, uint32_t partition)
+{
+    for (uint32_t n = 0; n < cluster->node_count; n++)
+        if (rot_is_in(cluster, n, partition)) return true;
+    return false;
+}
+
 void cluster_check_logs(struct cluster *cluster)
 {
     const struct image *image = broker_node_image(cluster->nodes[cluster->workload.first_broker].broker);
@@ -221,6 +229,7 @@ void cluster_check_logs(struct cluster *cluster)
             verdict_fail(&cluster->verdict, "Q-LOST", "topic %s is gone, and nobody deleted it", topic->name);
             return;
         }
-        for (int32_t i = 0; i < found->partition_count; i++) compare_logs(cluster, topic, i, &found->partitions[i]);
+        for (int32_t i = 0; i < found->partition_count; i++)
+            if (!keeps_rot(cluster, topic->first + (uint32_t)i)) compare_logs(cluster, topic, i, &found->partitions[i]);
     }
 }

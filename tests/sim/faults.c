@@ -12,10 +12,10 @@
 
 const char *fault_name(enum fault fault)
 {
-    static const char *const names[] = {"kill",   "power",    "power-all", "stop", "pause",    "isolate",    "split",
-                                        "cut",    "slow",     "stall",     "eio",  "eio-read", "eio-write",  "full",
-                                        "clock",  "calendar", "drift",     "wipe", "recreate", "vote",       "amnesia",
-                                        "depose", "restore",  "unclean",   "trim", "setting",  "unregister", "usurp"};
+    static const char *const names[] = {"kill",  "power",   "power-all",  "stop",     "pause",     "isolate", "split",   "cut",
+                                        "slow",  "stall",   "eio",        "eio-read", "eio-write", "full",    "clock",   "calendar",
+                                        "drift", "wipe",    "recreate",   "vote",     "amnesia",   "depose",  "restore", "unclean",
+                                        "trim",  "setting", "unregister", "rot",      "usurp"};
     _Static_assert(sizeof names / sizeof *names == FAULT_COUNT, "a name for each");
     ASSERT((size_t)fault < FAULT_COUNT);
     return names[fault];
@@ -263,6 +263,7 @@ static bool inject(struct cluster *cluster, enum fault fault)
                              &cluster->faults);
     case FAULT_SETTING: cluster->workload.wants_change = true; return true;
     case FAULT_UNREGISTER: return unregister(node);
+    case FAULT_ROT: return rot_inject(node);
     case FAULT_COUNT: break;
     }
     UNREACHABLE();

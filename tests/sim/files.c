@@ -415,7 +415,8 @@ static void begin_commit(struct env *env, struct env_op *op, struct env_file *co
 {
     struct sim_node *node = node_of(env);
     if (!begin_change(node, 'f', file_count << 8 ^ directory_count)) return;
-    if (end_change(node, ERR_OK) != ERR_OK) return;
+    /* If the power fails now, the operation is dropped with all others, so that its owner can free it. */
+    err = end_change(node, err);
     struct commit_operation *commit = commit_collect(node, files, file_count, directories, directory_count);
     commit->operation = (struct sim_operation){.perform = perform_commit, .release = release_commit, .err = err};
     sim_operation_begin(sim_env_of(env), &commit->operation, op, commit_delay(sim_env_of(env)));

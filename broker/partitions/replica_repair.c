@@ -1,0 +1,361 @@
+/* Repairs damaged logs from other replicas, whatever their roles are. broker/log/damage.h defines suspect, flaw and patch.
+ *
+ *   ticket   Stands for a replica that may be damaged, until a round finds it whole.
+ *
+ *   round    Inspects the suspect segments of one replica, and then asks the other replicas, one by one, for the records of each flaw. A
+ *            node runs one round at a time. The pause between the rounds of a ticket grows.
+ *
+ * The records are fetched as by a consumer. Leaders and followers of every release answer that, and only with committed records.
+ *
+ * No log is ever shortened because of a flaw, so no follower can follow a damaged leader into a loss. A leader that cannot repair itself
+ * resigns, unless the other in-sync replicas have the same records damaged. */
+#include "broker/partitions/replica_damage.h"
+
+#include "common/checked.h"
+#include "common/mem.h"
+#include "common/metrics.h"
+#include "proto/codec.h"
+#include "proto/net/channel.h"
+
+#include <stdio.h>
+
+#define REPAIR_FETCH_VERSION 17
+#define REPAIR_FETCH_BYTES   (4 << 20)
+#define REPAIR_FRAME_BYTES   (1 << 30) /* the first batch comes whole */
+#define REPAIR_TIMEOUT_US    5000000
+#define ROUND_PAUSE_US       ((int64_t)50000)
+#define ROUND_DOUBLINGS_MAX  9 /* 25 s */
+#define FAILED_ROUNDS_MAX    5 /* then the operator is told, and a leader resigns */
+#define RESIGN_US            ((int64_t)10 * 1000000)
+#define RESIGN_AGAIN_US      ((int64_t)60 * 1000000)
+
+struct repair_ticket {
+    struct fetch_target target; /* key in the map */
+    int64_t due_us;
+    uint32_t rounds, failed_rounds;
+    bool has_news; /* something became suspect since the last round began */
+    bool has_hope; /* in the last round an in-sync replica may have had the records of a flaw that stayed */
+    bool is_resigning;
+    int64_t resigned_us;
+};
+
+struct repairs {
+    struct replica_manager *manager;
+    struct map tickets;
+    struct env_timer timer;
+    struct plog_care care;
+    uint64_t repaired;
+    /* The round. */
+    struct repair_ticket *ticket; /* NULL: none is under way */
+    int64_t inspected_end, patched_end;
+    struct plog_flaw flaw;
+    size_t next_peer; /* for that flaw, in partition.replicas */
+    int32_t peer_id;
+    bool has_hope;
+    struct channel *channel;
+    struct channel_call call;
+};
+
+/* NULL: there is nothing to repair any more. */
+static const struct replica *replica_of_ticket(const struct repairs *r, const struct repair_ticket *ticket)
+{
+    const struct replica *replica = replica_find(r->manager, ticket->target.topic_id, ticket->target.partition);
+    return replica && replica->partition.role != PARTITION_OFFLINE && !plog_is_failed(replica->log) ? replica : NULL;
+}
+
+static struct repair_ticket *earliest_ticket(const struct repairs *r)
+{
+    struct repair_ticket *earliest = NULL;
+    MAP_FOR_EACH (&r->tickets, struct repair_ticket, ticket)
+        if (!earliest || ticket->due_us < earliest->due_us) earliest = ticket;
+    return earliest;
+}
+
+static void continue_round_soon(struct repairs *r) { env_timer_set(r->manager->env, &r->timer, env_now_us(r->manager->env)); }
+
+static void schedule_next_round(struct repairs *r)
+{
+    const struct repair_ticket *next = r->ticket || r->manager->is_closing ? NULL : earliest_ticket(r);
+    if (next) env_timer_set(r->manager->env, &r->timer, next->due_us);
+}
+
+static void on_log_suspect(void *repairs, struct uuid topic_id, int32_t partition)
+{
+    struct repairs *r = repairs;
+    struct fetch_target target = {topic_id, partition};
+    int64_t now_us = env_now_us(r->manager->env);
+    struct repair_ticket *ticket = map_get(&r->tickets, MAP_KEY(&target));
+    if (!ticket) {
+        ticket = mem_alloc(sizeof *ticket);
+        *ticket = (struct repair_ticket){.target = target, .due_us = now_us, .resigned_us = now_us - RESIGN_AGAIN_US};
+        map_put(&r->tickets, MAP_KEY(&ticket->target), ticket);
+    }
+    ticket->due_us = min_i64(ticket->due_us, now_us + ROUND_PAUSE_US);
+    ticket->has_news = true;
+    schedule_next_round(r);
+}
+
+/* ---- the end of a round ---- */
+
+static void tell_unrepaired(const struct replica *replica, const struct plog_flaw *flaw)
+{
+    log_line(env_logger(replica->manager->env), LOG_ERROR, "replica",
+             "%s: offsets %lld to %lld in %020lld.log are not repaired: %s. All other records are served. If no good copy comes back, stop "
+             "the node and restore that file from a copy, or move consumers on to offset %lld, or delete the records below it",
+             plog_name(replica->log), (long long)flaw->offset, (long long)flaw->next_offset - 1, (long long)flaw->segment,
+             replica->partition.replica_count > 1 ? "no copy from another replica could be put there yet, and this node keeps trying"
+                                                  : "the partition has no other replica",
+             (long long)flaw->next_offset);
+}
+
+/* The controller takes a replica without space out of the ISR if another one stays there. A resigning leader claims that until it has
+ * become a follower. Then it joins again: all its other records are good. */
+static void update_resignation(struct repairs *r, struct repair_ticket *ticket, const struct replica *replica, int64_t now_us)
+{
+    bool should = replica && partition_is_leader(&replica->partition) && ticket->has_hope && ticket->failed_rounds >= FAILED_ROUNDS_MAX;
+    if (should && now_us - ticket->resigned_us >= RESIGN_AGAIN_US) {
+        log_line(env_logger(r->manager->env), LOG_WARN, "replica",
+                 "%s: this leader resigns, because it has damage that it cannot repair now", plog_name(replica->log));
+        env_mark(r->manager->env, "a damaged leader resigned");
+        ticket->resigned_us = now_us;
+        ticket->rounds = 0;
+    }
+    bool resigns = should && now_us - ticket->resigned_us < RESIGN_US;
+    if (resigns != ticket->is_resigning) replica_tell_full_soon(r->manager);
+    ticket->is_resigning = resigns;
+}
+
+static void end_repair_round(struct repairs *r, const struct replica *replica, int64_t now_us)
+{
+    struct repair_ticket *ticket = r->ticket;
+    struct plog_flaw flaw;
+    bool has_failed = replica && plog_next_flaw(replica->log, 0, &flaw);
+    ticket->failed_rounds = has_failed ? ticket->failed_rounds + 1 : 0;
+    ticket->has_hope = r->has_hope;
+    if (has_failed && ticket->failed_rounds == FAILED_ROUNDS_MAX) tell_unrepaired(replica, &flaw);
+    update_resignation(r, ticket, replica, now_us);
+    ticket->due_us = now_us + (ROUND_PAUSE_US << (ticket->has_news ? 0 : ticket->rounds));
+    if (ticket->rounds < ROUND_DOUBLINGS_MAX) ticket->rounds++;
+    r->ticket = NULL;
+    if (!replica || plog_next_damaged(replica->log, 0) < 0) {
+        map_remove(&r->tickets, MAP_KEY(&ticket->target));
+        mem_free(ticket);
+        scrubber_save(r->manager->scrubber);
+    }
+    schedule_next_round(r);
+}
+
+/* ---- one flaw ---- */
+
+static void on_flaw_patched(struct plog_care *care, enum err err, int64_t now_us)
+{
+    (void)now_us;
+    struct repairs *r = CONTAINER_OF(care, struct repairs, care);
+    const struct replica *replica = replica_of_ticket(r, r->ticket);
+    continue_round_soon(r);
+    if (!replica) return;
+    if (err == ERR_IO) {
+        disk_log_on_error(replica->disk, "a repair", err);
+    } else if (err == ERR_AGAIN) {
+        disk_log_flush(replica->disk); /* a splice waits for that */
+    } else if (err && r->ticket->failed_rounds < FAILED_ROUNDS_MAX) {
+        log_line(env_logger(r->manager->env), LOG_WARN, "replica", "%s: the copy of broker %d cannot replace offset %lld: %s",
+                 plog_name(replica->log), r->peer_id, (long long)r->flaw.offset, err_text(err));
+    }
+    if (err) return;
+    log_line(env_logger(r->manager->env), LOG_INFO, "replica", "%s: offsets %lld to %lld in %020lld.log are repaired from broker %d",
+             plog_name(replica->log), (long long)r->flaw.offset, (long long)care->next_offset - 1, (long long)r->flaw.segment, r->peer_id);
+    r->repaired += care->next_offset == r->flaw.next_offset;
+    r->next_peer = 0;
+    if (r->ticket->failed_rounds > 0) r->ticket->rounds = 0;
+}
+
+/* `answer` is NULL if there was none. */
+static void take_repair_answer(struct repairs *r, const struct replica *replica, const struct fetch_response_partitions *answer)
+{
+    const struct partition *p = &replica->partition;
+    int32_t peer = partition_find(p, r->peer_id);
+    bool is_damaged_too = answer && (answer->error_code == KAFKA_CORRUPT_MESSAGE || answer->error_code == KAFKA_KAFKA_STORAGE_ERROR);
+    r->has_hope |= peer >= 0 && isr_has(p->isr, (size_t)peer) && !is_damaged_too;
+    if (!answer || answer->error_code != KAFKA_NONE || answer->records.n == 0) return;
+    r->care.done = on_flaw_patched;
+    enum err err = plog_patch(replica->log, r->flaw.offset, answer->records, &r->care);
+    if (err) on_flaw_patched(&r->care, err, env_now_us(r->manager->env));
+}
+
+static void on_repair_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+{
+    (void)frame, (void)now_us;
+    struct repairs *r = CONTAINER_OF(call, struct repairs, call);
+    const struct replica *replica = replica_of_ticket(r, r->ticket);
+    struct channel *open = err == ERR_OK || err == ERR_TIMEOUT ? r->channel : NULL;
+    struct fetch_response response;
+    struct arena arena;
+    r->channel = NULL;
+    arena_init(&arena, codec_decode_budget(body.n));
+    if (!err) err = codec_decode_exact(KMSG_FETCH_RESPONSE, REPAIR_FETCH_VERSION, body, &arena, &response);
+    bool is_answer = !err && response.responses_count == 1 && response.responses[0].partitions_count == 1;
+    if (replica) take_repair_answer(r, replica, is_answer ? response.responses[0].partitions : NULL);
+    arena_deinit(&arena);
+    if (open) channel_close(open);
+    if (!r->care.job && !r->manager->is_closing) continue_round_soon(r);
+}
+
+/* The call has been told before. */
+static void on_repair_channel_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+{
+    (void)user, (void)channel, (void)err, (void)now_us;
+}
+
+static struct buf *encode_repair_fetch(const struct replica *replica, const struct plog_flaw *flaw)
+{
+    struct fetch_request_partitions partition = {.partition = replica->target.partition,
+                                                 .current_leader_epoch = replica->partition.leader_epoch,
+                                                 .fetch_offset = max_i64(flaw->offset, plog_start(replica->log)),
+                                                 .last_fetched_epoch = -1,
+                                                 .log_start_offset = -1,
+                                                 .partition_max_bytes =
+                                                     (int32_t)min_i64(flaw->size + REPAIR_FETCH_BYTES / 4, REPAIR_FETCH_BYTES),
+                                                 .high_watermark = INT64_MAX};
+    struct fetch_request_topics topic = {.topic_id = replica->target.topic_id, .partitions = &partition, .partitions_count = 1};
+    struct fetch_request request;
+    struct writer w;
+    codec_set_defaults(KMSG_FETCH_REQUEST, &request);
+    request.replica_state = (struct fetch_request_replica_state){.replica_id = -1, .replica_epoch = -1};
+    request.session_epoch = FETCH_EPOCH_FINAL;
+    request.max_bytes = REPAIR_FETCH_BYTES;
+    request.topics = &topic;
+    request.topics_count = 1;
+    writer_init(&w, 128);
+    enum err err = codec_encode(KMSG_FETCH_REQUEST, REPAIR_FETCH_VERSION, &request, &w);
+    ASSERT(err == ERR_OK);
+    return writer_take(&w);
+}
+
+/* False: all have been asked. */
+static bool ask_next_peer_for_flaw(struct repairs *r, const struct replica *replica)
+{
+    const struct partition *p = &replica->partition;
+    const struct image_listener *listener = NULL;
+    for (int64_t epoch = -1; !listener && r->next_peer < p->replica_count; r->next_peer++) {
+        r->peer_id = p->replicas[r->next_peer].id;
+        if (r->next_peer != p->local && image_is_active(r->manager->image, r->peer_id))
+            listener = replica_manager_endpoint(r->manager, r->peer_id, &epoch);
+    }
+    if (!listener) return false;
+    char client_id[64];
+    (void)snprintf(client_id, sizeof client_id, "broker-%d-repair", r->manager->options.node_id);
+    const struct channel_handler handler = {.on_closed = on_repair_channel_closed};
+    r->channel = channel_open(r->manager->env, listener->host, listener->port, client_id, REPAIR_TIMEOUT_US, REPAIR_FRAME_BYTES, &handler);
+    r->call =
+        (struct channel_call){.api_key = API_FETCH, .api_version = REPAIR_FETCH_VERSION, .is_flexible = true, .done = on_repair_answer};
+    struct env_piece piece = env_piece_buf(encode_repair_fetch(replica, &r->flaw));
+    channel_send(r->channel, &r->call, &piece, 1, REPAIR_TIMEOUT_US);
+    return true;
+}
+
+/* ---- the steps of a round ---- */
+
+static void on_suspect_inspected(struct plog_care *care, enum err err, int64_t now_us)
+{
+    (void)now_us;
+    struct repairs *r = CONTAINER_OF(care, struct repairs, care);
+    r->inspected_end = care->next_offset;
+    continue_round_soon(r);
+    if (err && err != ERR_AGAIN && err != ERR_NO_SPACE) replica_on_read_error(r->manager, r->ticket->target, err);
+}
+
+/* False: the round has nothing more to do. */
+static bool begin_repair_step(struct repairs *r, const struct replica *replica, int64_t now_us)
+{
+    int64_t suspect = plog_next_suspect(replica->log, r->inspected_end);
+    if (suspect >= 0) {
+        r->care.done = on_suspect_inspected;
+        enum err err = plog_inspect(replica->log, suspect, &r->care);
+        if (err) on_suspect_inspected(&r->care, err, now_us);
+        return true;
+    }
+    r->inspected_end = INT64_MAX;
+    for (; plog_next_flaw(replica->log, r->patched_end, &r->flaw); r->patched_end = r->flaw.next_offset, r->next_peer = 0)
+        if (ask_next_peer_for_flaw(r, replica)) return true;
+    return false;
+}
+
+static void on_repair_timer(struct env_timer *timer, int64_t now_us)
+{
+    struct repairs *r = CONTAINER_OF(timer, struct repairs, timer);
+    if (!r->ticket) {
+        r->ticket = earliest_ticket(r);
+        ASSERT(r->ticket != NULL);
+        r->inspected_end = r->patched_end = 0;
+        r->next_peer = 0;
+        if (r->ticket->has_news) scrubber_save(r->manager->scrubber);
+        r->has_hope = r->ticket->has_news = false;
+    }
+    const struct replica *replica = replica_of_ticket(r, r->ticket);
+    if (!replica || !begin_repair_step(r, replica, now_us)) end_repair_round(r, replica, now_us);
+}
+
+/* ---- for the other files ---- */
+
+void replica_repair_init(const struct replica *replica)
+{
+    if (plog_next_damaged(replica->log, 0) >= 0)
+        on_log_suspect(replica->manager->repairs, replica->target.topic_id, replica->target.partition);
+}
+
+/* Clients try again by themselves after KAFKA_STORAGE_ERROR. They hand CORRUPT_MESSAGE to the application. */
+enum kafka_error replica_damage_error(const struct replica *replica)
+{
+    const struct repair_ticket *ticket = map_get(&replica->manager->repairs->tickets, MAP_KEY(&replica->target));
+    bool is_lost = ticket && ticket->failed_rounds >= FAILED_ROUNDS_MAX && !ticket->has_hope;
+    return is_lost ? KAFKA_CORRUPT_MESSAGE : KAFKA_KAFKA_STORAGE_ERROR;
+}
+
+bool replica_is_resigning(const struct replica *replica)
+{
+    const struct repair_ticket *ticket = map_get(&replica->manager->repairs->tickets, MAP_KEY(&replica->target));
+    return ticket && ticket->is_resigning;
+}
+
+const struct replica *replica_next_damaged(const struct replica_manager *m, uint32_t *at)
+{
+    const struct replica *replica = NULL;
+    for (const struct repair_ticket *ticket; !replica && (ticket = map_next(&m->repairs->tickets, at)) != NULL;)
+        replica = replica_of_ticket(m->repairs, ticket);
+    return replica;
+}
+
+void repairs_measure(const struct repairs *r, const struct plog_care *scrubbed, struct metrics *metrics)
+{
+    metrics_put(metrics, METRIC_DAMAGED_REPLICAS, (double)map_count(&r->tickets));
+    metrics_put(metrics, METRIC_DAMAGE_FOUND, (double)(r->care.found_flaws + scrubbed->found_flaws));
+    metrics_put(metrics, METRIC_DAMAGE_REPAIRED, (double)r->repaired);
+    metrics_put(metrics, METRIC_INDEXES_REBUILT, (double)(r->care.rebuilt_indexes + scrubbed->rebuilt_indexes));
+}
+
+struct repairs *repairs_create(struct replica_manager *m)
+{
+    struct repairs *r = mem_alloc(sizeof *r);
+    r->manager = m;
+    map_init(&r->tickets, 0);
+    env_timer_init(&r->timer, on_repair_timer);
+    disks_watch_suspects(m->disks, on_log_suspect, r);
+    return r;
+}
+
+void repairs_stop(struct repairs *r)
+{
+    disks_watch_suspects(r->manager->disks, NULL, NULL);
+    env_timer_clear(r->manager->env, &r->timer);
+    plog_care_cancel(&r->care);
+    if (r->channel) channel_close(r->channel);
+    r->channel = NULL;
+}
+
+void repairs_destroy(struct repairs *r)
+{
+    MAP_FOR_EACH (&r->tickets, struct repair_ticket, ticket) mem_free(ticket);
+    map_deinit(&r->tickets);
+    mem_free(r);
+}

@@ -1,0 +1,373 @@
+/* Damage in the closed segments of one log: reads, inspections and patches. The model plays the healthy replica. */
+#include "tests/node/fixture/keyed.h"
+
+#include "broker/log/damage.h"
+#include "tests/unit/suite.h"
+
+#define FIRST_FILE(suffix) BENCH_DIR "/" BENCH_NAME "/00000000000000000000" suffix
+#define FILE_BYTES_MAX     4096
+
+struct ward {
+    struct bench bench;
+    struct plog_care care;
+    bool is_done;
+    enum err err;
+};
+
+static void on_ward_done(struct plog_care *care, enum err err, int64_t now_us)
+{
+    (void)now_us;
+    struct ward *w = CONTAINER_OF(care, struct ward, care);
+    w->is_done = true;
+    w->err = err;
+}
+
+/* `err` comes from the call that began the work. */
+static enum err ward_wait(struct ward *w, enum err err)
+{
+    w->is_done = false;
+    if (err) return err;
+    return sim_wait(w->bench.sim, is_true, &w->is_done, 100 * SIM_SECOND) ? w->err : ERR_TIMEOUT;
+}
+
+static void ward_restart(struct ward *w)
+{
+    struct plog_recovery report;
+    sim_node_crash(w->bench.host.node, SIM_CRASH_POWER);
+    bench_start(&w->bench);
+    CHECK_EQ(bench_open(&w->bench, &(struct plog_claims){.recovery_point = w->bench.model.end}, &report), ERR_OK);
+    CHECK_EQ(plog_end(w->bench.log), w->bench.model.end);
+}
+
+/* Batches of two records; the leader epoch rises with every third. This process has written them, and trusts them. */
+static void ward_begin(struct ward *w, uint64_t seed, bool is_compacted)
+{
+    *w = (struct ward){.care.done = on_ward_done};
+    bench_begin(&w->bench, seed);
+    w->bench.config.segment_bytes = 800;
+    w->bench.config.index_interval_bytes = 150;
+    w->bench.config.is_compacted = is_compacted;
+    w->bench.tail_bytes_max = 0;
+    bench_start_with_log(&w->bench);
+    for (int i = 0; i < 20; i++) {
+        struct batch_wish wish = {.epoch = 2 + i / 3, .records = 2, .value_bytes = 8, .timestamp_ms = 1000 + 10 * i};
+        CHECK_EQ(bench_append(&w->bench, &wish), PLOG_APPENDED);
+    }
+    CHECK_EQ(plog_close_clean(w->bench.log), ERR_OK);
+}
+
+static int64_t ward_batch_bytes(const struct ward *w) { return (int64_t)w->bench.model.batches[0].bytes->size; }
+
+static struct buf *ward_file(struct ward *w, const char *path)
+{
+    struct buf *bytes = buf_create(FILE_BYTES_MAX);
+    CHECK(sim_disk_read(w->bench.host.node, path, bytes->data, FILE_BYTES_MAX, &bytes->size));
+    return bytes;
+}
+
+static void ward_check_file(struct ward *w, const char *path, const struct buf *expected)
+{
+    struct buf *found = ward_file(w, path);
+    CHECK(slice_equal(buf_slice(found), buf_slice(expected)));
+    buf_unref(found);
+}
+
+/* The model's batches from `offset` on, at most `count`. */
+static struct buf *ward_copy(const struct ward *w, int64_t offset, size_t count)
+{
+    const struct model *model = &w->bench.model;
+    struct writer out;
+    writer_init(&out, FILE_BYTES_MAX);
+    for (size_t i = 0; i < model->count && count > 0; i++) {
+        if (model->batches[i].end <= offset) continue;
+        writer_bytes(&out, buf_slice(model->batches[i].bytes));
+        count--;
+    }
+    return writer_take(&out);
+}
+
+/* Reads from each batch on. Whatever comes must be right. Returns the batches that were refused, as bits. */
+static uint32_t ward_refused(struct ward *w)
+{
+    uint32_t refused = 0;
+    for (size_t i = 0; i < w->bench.model.count; i++) {
+        struct plog_read read = {.offset = w->bench.model.batches[i].base, .limit = INT64_MAX, .file_limit = INT64_MAX, .bytes_max = 300};
+        enum err err = bench_read(&w->bench, &read);
+        struct buf *found = bench_bytes(&w->bench, &read), *expected = ward_copy(w, read.offset, 5);
+        CHECK(err == ERR_CORRUPT || (err == ERR_OK && found->size > 0));
+        CHECK(found->size <= expected->size && memcmp(found->data, expected->data, found->size) == 0);
+        refused |= (uint32_t)(err != ERR_OK) << i;
+        plog_read_release(&read);
+        buf_unref(found);
+        buf_unref(expected);
+    }
+    return refused;
+}
+
+static enum err ward_inspect(struct ward *w) { return ward_wait(w, plog_inspect(w->bench.log, 0, &w->care)); }
+static void ward_scrub(struct ward *w) { CHECK_EQ(ward_wait(w, plog_scrub(w->bench.log, 0, 1 << 20, &w->care)), ERR_OK); }
+
+/* Takes over `batches`. */
+static enum err ward_patch(struct ward *w, int64_t offset, struct buf *batches)
+{
+    enum err err = plog_patch(w->bench.log, offset, buf_slice(batches), &w->care);
+    buf_unref(batches);
+    return ward_wait(w, err);
+}
+
+/* Patches all flaws, with `count` batches at a time. */
+static enum err ward_heal(struct ward *w, size_t count)
+{
+    struct plog_flaw flaw;
+    enum err err = ERR_OK;
+    while (!err && plog_next_flaw(w->bench.log, 0, &flaw)) err = ward_patch(w, flaw.offset, ward_copy(w, flaw.offset, count));
+    return err ? err : ward_inspect(w);
+}
+
+static void ward_check_whole(struct ward *w)
+{
+    CHECK_EQ(ward_refused(w), 0);
+    CHECK_EQ(plog_next_damaged(w->bench.log, 0), -1);
+}
+
+START_TEST(a_flip_in_any_byte_is_found_withheld_and_repaired)
+{
+    struct ward w;
+    struct plog_flaw flaw;
+    ward_begin(&w, 1, _i == 1);
+    struct buf *whole = ward_file(&w, FIRST_FILE(".log"));
+    int64_t size = ward_batch_bytes(&w);
+    for (int64_t bit = 0; bit < 8 * (int64_t)whole->size; bit++) {
+        int64_t at = bit / 8, batch = at / size;
+        if (at % size >= RECORD_BATCH_CRC_FROM + 6 && bit % 8 != at % 8) continue; /* all bits only of the fields that steer a walk */
+        CHECK(sim_disk_flip_bit(w.bench.host.node, FIRST_FILE(".log"), at, (unsigned)bit % 8));
+        ward_restart(&w);
+        CHECK_THAT(ward_refused(&w) >> batch & 1, "bit %lld", (long long)bit);
+        CHECK_EQ(plog_next_suspect(w.bench.log, 0), 0);
+        CHECK_EQ(ward_inspect(&w), ERR_OK);
+        CHECK(plog_next_flaw(w.bench.log, 0, &flaw) && flaw.position == batch * size && flaw.offset == 2 * batch);
+        /* Where gaps are allowed, two overlapping batches are both in doubt. */
+        bool is_pair = _i == 1 && at % size < 8 && flaw.size == 2 * size;
+        CHECK_EQ(ward_refused(&w), (is_pair ? 3 : 1) << batch);
+        CHECK_EQ(plog_next_suspect(w.bench.log, 0), -1);
+        CHECK_EQ(ward_heal(&w, 3), ERR_OK);
+        ward_check_file(&w, FIRST_FILE(".log"), whole);
+        CHECK_EQ(plog_next_damaged(w.bench.log, 0), -1);
+    }
+    CHECK_EQ((int64_t)w.care.rebuilt_indexes, 0);
+    buf_unref(whole);
+    bench_end(&w.bench);
+}
+END_TEST
+
+START_TEST(a_flip_in_any_bit_of_an_index_misleads_no_read_and_is_repaired)
+{
+    struct ward w;
+    const char *path = _i == 0 ? FIRST_FILE(".index") : FIRST_FILE(".timeindex");
+    ward_begin(&w, 1, false);
+    struct buf *whole = ward_file(&w, path);
+    CHECK(whole->size >= 24);
+    for (int64_t bit = 0; bit < 8 * (int64_t)whole->size; bit++) {
+        sim_disk_write(w.bench.host.node, path, whole->data, whole->size);
+        CHECK(sim_disk_flip_bit(w.bench.host.node, path, bit / 8, (unsigned)bit % 8));
+        ward_restart(&w);
+        CHECK(bench_flush(&w.bench));
+        (void)ward_refused(&w);
+        if (plog_next_suspect(w.bench.log, 0) == 0) CHECK_EQ(ward_inspect(&w), ERR_OK);
+        ward_check_whole(&w);
+        ward_scrub(&w);
+        ward_check_file(&w, path, whole);
+    }
+    CHECK_EQ((int64_t)w.care.found_flaws, 0);
+    buf_unref(whole);
+    bench_end(&w.bench);
+}
+END_TEST
+
+START_TEST(written_bytes_are_trusted_until_the_segment_is_read_from_the_disk)
+{
+    struct ward w;
+    struct plog_read read = {.limit = INT64_MAX, .file_limit = INT64_MAX, .bytes_max = 1000};
+    ward_begin(&w, 1, false);
+    sim_disk_set_cold_rate(w.bench.host.node, 0);
+    CHECK(sim_disk_flip_bit(w.bench.host.node, FIRST_FILE(".log"), 70, 0));
+    CHECK(plog_read(w.bench.log, &read) == ERR_OK && read.pieces[0].file);
+    plog_read_release(&read);
+    sim_disk_set_cold_rate(w.bench.host.node, 1000000);
+    CHECK_EQ(plog_read(w.bench.log, &read), ERR_AGAIN);
+    plog_read_release(&read);
+    sim_disk_set_cold_rate(w.bench.host.node, 0);
+    CHECK_EQ(bench_read(&w.bench, &read), ERR_CORRUPT);
+    bench_end(&w.bench);
+}
+END_TEST
+
+START_TEST(a_copy_that_is_damaged_or_of_another_history_is_refused)
+{
+    struct ward w;
+    ward_begin(&w, 1, false);
+    CHECK(sim_disk_flip_bit(w.bench.host.node, FIRST_FILE(".log"), 70, 0));
+    ward_scrub(&w);
+    for (int64_t at = 0; at < ward_batch_bytes(&w); at++) {
+        struct buf *copy = ward_copy(&w, 0, 2);
+        copy->data[at] ^= 1;
+        CHECK_EQ(ward_patch(&w, 0, copy), ERR_CORRUPT);
+    }
+    CHECK_EQ(ward_patch(&w, 0, ward_copy(&w, 2, 2)), ERR_CORRUPT);
+    CHECK_EQ(ward_refused(&w), 1);
+    bench_end(&w.bench);
+}
+END_TEST
+
+START_TEST(a_wrong_list_of_epochs_withholds_no_batch)
+{
+    struct ward w;
+    ward_begin(&w, 1, false);
+    CHECK(sim_disk_flip_bit(w.bench.host.node, BENCH_DIR "/" BENCH_NAME "/leader-epoch-checkpoint", 4, 1));
+    ward_restart(&w);
+    CHECK_EQ(plog_epoch_at(w.bench.log, 0), 0);
+    CHECK_EQ(ward_inspect(&w), ERR_OK);
+    ward_check_whole(&w);
+    bench_end(&w.bench);
+}
+END_TEST
+
+/* 0: zeros over four batches, which are patched in place. 1, 2: the file is cut in or before a batch, which takes splices. */
+static void ward_wound(struct ward *w, int kind)
+{
+    struct buf *bytes = ward_file(w, FIRST_FILE(".log"));
+    size_t size = (size_t)ward_batch_bytes(w);
+    if (kind == 0) memset(bytes->data + 3 * size + 70, 0, 3 * size);
+    sim_disk_write(w->bench.host.node, FIRST_FILE(".log"), bytes->data, kind == 0 ? bytes->size : 5 * size + (kind == 1 ? 30 : 0));
+    buf_unref(bytes);
+}
+
+/* Returns false if the repair was over before that operation. */
+static bool crash_in_repair(int kind, enum sim_disk_outcome outcome, uint64_t operation)
+{
+    struct ward w;
+    ward_begin(&w, operation, false);
+    struct sim_node *node = w.bench.host.node;
+    struct buf *whole = ward_file(&w, FIRST_FILE(".log"));
+    ward_wound(&w, kind);
+    ward_restart(&w);
+    CHECK(bench_flush(&w.bench));
+    CHECK_EQ(ward_inspect(&w), ERR_OK);
+    uint32_t refused = ward_refused(&w);
+    CHECK_EQ(refused, kind == 0 ? 0x78 : 0xe0);
+    sim_disk_set_outcome(node, outcome);
+    sim_disk_crash_at(node, sim_disk_operations(node) + operation);
+    bool has_crashed = ward_heal(&w, 2) != ERR_OK;
+    sim_disk_crash_at(node, 0);
+    CHECK(has_crashed == !sim_node_is_running(node));
+    ward_restart(&w);
+    CHECK(bench_flush(&w.bench));
+    CHECK_EQ(ward_inspect(&w), ERR_OK);
+    CHECK_EQ(ward_refused(&w) & (has_crashed ? ~refused : ~0u), 0);
+    CHECK_EQ(ward_heal(&w, 2), ERR_OK);
+    ward_check_whole(&w);
+    ward_check_file(&w, FIRST_FILE(".log"), whole);
+    bench_check_all(&w.bench);
+    buf_unref(whole);
+    bench_end(&w.bench);
+    return has_crashed;
+}
+
+START_TEST(a_power_cut_at_any_step_of_a_repair_loses_no_good_batch)
+{
+    for (int outcome = 0; outcome < SIM_DISK_OUTCOME_COUNT; outcome++) {
+        uint64_t operation = 1;
+        while (crash_in_repair(_i, (enum sim_disk_outcome)outcome, operation)) operation++;
+        CHECK(operation > 4);
+    }
+}
+END_TEST
+
+START_TEST(a_truncation_ends_a_patch_and_cuts_at_a_batch_without_a_header)
+{
+    struct ward w;
+    struct bench_op cut = bench_op_make();
+    ward_begin(&w, 1, false);
+    CHECK(sim_disk_flip_bit(w.bench.host.node, FIRST_FILE(".log"), 3 * ward_batch_bytes(&w) + RECORD_BATCH_MAGIC_AT, 0));
+    ward_scrub(&w);
+    struct buf *copy = ward_copy(&w, 6, 1);
+    CHECK_EQ(plog_patch(w.bench.log, 6, buf_slice(copy), &w.care), ERR_OK);
+    plog_truncate_to(w.bench.log, 6, &cut.op);
+    model_truncate(&w.bench.model, 6);
+    CHECK_EQ(ward_wait(&w, ERR_OK), ERR_AGAIN);
+    CHECK(bench_wait(&w.bench, &cut) && cut.err == ERR_OK);
+    CHECK_EQ(ward_inspect(&w), ERR_OK);
+    ward_check_whole(&w);
+    buf_unref(copy);
+    bench_end(&w.bench);
+}
+END_TEST
+
+START_TEST(a_segment_keeps_its_end_when_the_other_replica_has_compacted_that_away)
+{
+    struct ward w;
+    struct record_batch batch;
+    ward_begin(&w, 1, true);
+    int64_t last = 7 * ward_batch_bytes(&w);
+    CHECK(sim_disk_flip_bit(w.bench.host.node, FIRST_FILE(".log"), last + 70, 0));
+    ward_scrub(&w);
+    CHECK_EQ(ward_patch(&w, 14, ward_copy(&w, 18, 1)), ERR_OK);
+    ward_restart(&w);
+    CHECK(plog_gaps_end(w.bench.log) == 16 && plog_next_damaged(w.bench.log, 0) == -1);
+    struct buf *bytes = ward_file(&w, FIRST_FILE(".log"));
+    CHECK_EQ(record_batch_parse(slice_make(bytes->data + last, bytes->size - (size_t)last), &batch), ERR_OK);
+    CHECK(batch.count == 0 && record_batch_next_offset(&batch) == 16 && batch.partition_leader_epoch == 4);
+    buf_unref(bytes);
+    bench_end(&w.bench);
+}
+END_TEST
+
+static enum err clean_keyed(struct keyed *keyed)
+{
+    CHECK(keyed_begin_cleaning(keyed));
+    return keyed_end_cleaning(keyed);
+}
+
+/* 0: the other replica is compacted, and the cleaner finds the damage. 1: only the damaged one is compacted. */
+START_TEST(a_compacted_replica_and_one_that_is_not_repair_each_other)
+{
+    struct keyed *pair[] = {keyed_create(1), keyed_create(1)}, *damaged = pair[_i], *other = pair[1 - _i];
+    struct ward w = {.bench.sim = damaged->bench.sim, .bench.log = damaged->bench.log, .care.done = on_ward_done};
+    struct plog_read read = {.limit = INT64_MAX, .bytes_max = FILE_BYTES_MAX};
+    for (size_t i = 0; i < 2; i++) {
+        keyed_append(pair[i], 0, "abc");
+        keyed_append(pair[i], 0, "ab");
+        keyed_settle(pair[i]);
+    }
+    CHECK_EQ(clean_keyed(pair[1]), ERR_OK);
+    CHECK(sim_disk_flip_bit(damaged->bench.host.node, FIRST_FILE(".log"), 64, 0));
+    CHECK_EQ(_i == 0 ? clean_keyed(damaged) : bench_read(&damaged->bench, &read), ERR_CORRUPT);
+    CHECK(plog_next_suspect(w.bench.log, 0) == 0 && !keyed_begin_cleaning(damaged));
+    CHECK_EQ(ward_inspect(&w), ERR_OK);
+    CHECK_EQ(bench_read(&other->bench, &read), ERR_OK);
+    CHECK_EQ(ward_patch(&w, 0, bench_bytes(&other->bench, &read)), ERR_OK);
+    plog_read_release(&read);
+    ck_assert_str_eq(keyed_check(damaged), keyed_check(other));
+    keyed_restart(damaged, SIM_CRASH_POWER);
+    keyed_settle(damaged);
+    CHECK_EQ(clean_keyed(damaged), ERR_OK);
+    ck_assert_str_eq(keyed_check(damaged), "c ab");
+    for (size_t i = 0; i < 2; i++) keyed_destroy(pair[i]);
+}
+END_TEST
+
+int main(void)
+{
+    const struct test tests[] = {
+        TEST_LOOP(a_flip_in_any_byte_is_found_withheld_and_repaired, 0, 2),
+        TEST_LOOP(a_flip_in_any_bit_of_an_index_misleads_no_read_and_is_repaired, 0, 2),
+        TEST(written_bytes_are_trusted_until_the_segment_is_read_from_the_disk),
+        TEST(a_copy_that_is_damaged_or_of_another_history_is_refused),
+        TEST(a_wrong_list_of_epochs_withholds_no_batch),
+        TEST_LOOP(a_power_cut_at_any_step_of_a_repair_loses_no_good_batch, 0, 3),
+        TEST(a_truncation_ends_a_patch_and_cuts_at_a_batch_without_a_header),
+        TEST(a_segment_keeps_its_end_when_the_other_replica_has_compacted_that_away),
+        TEST_LOOP(a_compacted_replica_and_one_that_is_not_repair_each_other, 0, 2),
+    };
+    return check_main("log_damage", tests, COUNT_OF(tests), NULL, NULL);
+}

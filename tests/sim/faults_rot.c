@@ -1,0 +1,110 @@
+/* The fault `rot`: a bit flips among the committed records of a closed segment, or in one of its indexes.
+ *
+ * The node is killed at that moment. A process that had the good bytes in its page cache would not see the flip, and the next one must
+ * check what it sends. So clients may never get a wrong byte, and in the end each flip must be gone. */
+#include "tests/sim/faults_internal.h"
+
+#include "broker/server/broker_node.h"
+#include "common/checked.h"
+#include "proto/records/record_batch.h"
+#include "tests/sim/sim_internal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* NULL: the bit is right again, or the file was removed, cut or replaced. */
+static const struct inode *rotten_file(const struct rot *rot)
+{
+    const struct inode *file = rot->node ? disk_find(&rot->node->disk, rot->path) : NULL;
+    if (!file || file->live.size < rot->position + rot->size) return NULL;
+    return memcmp(file->live.p + rot->position, rot->bytes, rot->size) == 0 ? file : NULL;
+}
+
+bool rot_is_in(const struct cluster *cluster, uint32_t node, uint32_t partition)
+{
+    return cluster->rots[partition].node == cluster->nodes[node].node && rotten_file(&cluster->rots[partition]);
+}
+
+bool rot_is_healed(const struct cluster *cluster)
+{
+    for (uint32_t p = 0; p < cluster->workload.partition_count; p++) {
+        bool is_deleted = cluster->rots[p].base_offset < cluster->workload.history.partitions[p].trim_asked ||
+                          workload_topic_of(&cluster->workload, p)->is_deleted;
+        if (!is_deleted && rotten_file(&cluster->rots[p])) return false;
+    }
+    return true;
+}
+
+/* The base offset of a segment that ends at or below `end`; -1: there is none. */
+static int64_t draw_closed_segment(struct prng *prng, const struct inode *directory, int64_t end)
+{
+    int64_t drawn = -1, previous = -1;
+    for (uint32_t i = 0, count = 0; directory && i < directory->live_entries.count; i++) {
+        char *suffix = NULL;
+        int64_t base = strtoll(directory->live_entries.at[i].name, &suffix, 10);
+        if (strcmp(suffix, ".log") != 0 || base > end) continue;
+        if (previous >= 0 && prng_chance(prng, 1, ++count)) drawn = previous;
+        previous = base;
+    }
+    return drawn;
+}
+
+/* Between the gaps of a compacted log a batch can move by a few offsets, and nothing shows it. */
+static bool is_low_in_base_offset(const struct inode *file, size_t at)
+{
+    size_t begin = 0, size = 0;
+    while (record_batch_peek_size(slice_make(file->live.p + begin, file->live.size - begin), &size) == ERR_OK && begin + size <= at)
+        begin += size;
+    return at - begin == 6 || at - begin == 7;
+}
+
+static bool flip_in_segment(struct cluster_node *node, struct rot *rot, const char *directory, int64_t base_offset, bool has_gaps)
+{
+    static const char *const suffixes[] = {".log", ".log", ".log", ".log", ".index", ".timeindex"};
+    struct prng *prng = &node->cluster->faults;
+    *rot = (struct rot){.base_offset = base_offset};
+    (void)snprintf(rot->path, sizeof rot->path, "%s/%020lld%s", directory, (long long)base_offset,
+                   suffixes[prng_below(prng, sizeof suffixes / sizeof *suffixes)]);
+    const struct inode *file = disk_find(&node->node->disk, rot->path);
+    if (!file || file->live.size == 0 || !list_is_empty(&file->changes)) return false;
+    size_t at = prng_below(prng, file->live.size);
+    if (has_gaps && is_low_in_base_offset(file, at)) return false;
+    if (!sim_disk_flip_bit(node->node, rot->path, (int64_t)at, (unsigned)prng_below(prng, 8))) return false;
+    rot->node = node->node;
+    rot->position = at - min_size(at, sizeof rot->bytes / 2);
+    rot->size = min_size(sizeof rot->bytes, file->live.size - rot->position);
+    memcpy(rot->bytes, file->live.p + rot->position, rot->size);
+    log_line(env_logger(node->broker_env), LOG_INFO, "sim", "a bit flips in byte %zu of %s", at, rot->path);
+    return true;
+}
+
+/* Recovery may cut the log at the flip. So rot takes the place of the one lost disk of a run, and hits one replica of a partition at a
+ * time, while all are in sync. */
+static bool may_rot(struct cluster_node *node, uint32_t partition)
+{
+    struct cluster *cluster = node->cluster;
+    if (cluster->fault_counts[FAULT_ROT] == 0 && cluster->has_lost_disk) return false;
+    if (!sim_node_is_running(node->node) || !node->broker || rotten_file(&cluster->rots[partition])) return false;
+    return !workload_topic_of(&cluster->workload, partition)->is_unclean &&
+           (!cluster->rots[partition].node || cluster_is_converged(cluster));
+}
+
+bool rot_inject(struct cluster_node *node)
+{
+    struct cluster *cluster = node->cluster;
+    uint32_t partition = (uint32_t)prng_below(&cluster->faults, cluster->workload.partition_count);
+    const struct workload_topic *topic = workload_topic_of(&cluster->workload, partition);
+    int32_t index = (int32_t)(partition - topic->first);
+    struct replica_info info;
+    char directory[128];
+    if (!may_rot(node, partition) || !replica_manager_info(broker_node_replicas(node->broker), topic->id, index, &info)) return false;
+    for (uint32_t i = 0; info.isr_count == info.replica_count && i < cluster->directory_count; i++) {
+        (void)snprintf(directory, sizeof directory, "%s/%s-%d", cluster_directories[i], topic->name, index);
+        int64_t base = draw_closed_segment(&cluster->faults, disk_find(&node->node->disk, directory), info.high_watermark);
+        if (base < 0 || !flip_in_segment(node, &cluster->rots[partition], directory, base, topic->is_compacted)) continue;
+        cluster->has_lost_disk = cluster->checker.nodes[node->index].has_rot = true;
+        faults_crash(node, SIM_CRASH_PROCESS);
+        return true;
+    }
+    return false;
+}
