@@ -55,6 +55,10 @@ static struct record_batch_verdict check_client_header(const struct record_batch
     if (record_batch_is_transactional(b) && !record_batch_has_producer(b)) {
         return refuse_header(KAFKA_INVALID_RECORD, "The batch is transactional, but has no producer id.");
     }
+    /* Requests with a transactional id do not get here. No marker would follow this batch, so read_committed and compaction would stop. */
+    if (record_batch_is_transactional(b))
+        return refuse_header(KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+                             "The batch is transactional, but the request has no transactional id.");
     if (record_batch_is_log_append_time(b) && !is_restore)
         return refuse_header(KAFKA_INVALID_TIMESTAMP, "Clients may not set the timestamp type to log append time.");
     return accept(b->max_timestamp);

@@ -158,6 +158,7 @@ PRODUCED = {
     "no records": batch((), records=b"", last_delta=-1, count=0), "last delta too large": batch(last_delta=5),
     "deltas with a hole": batch((b"a", b"b"), deltas=(0, 2), last_delta=2), "deltas from 1": batch((b"a", b"b"), deltas=(1, 2)),
     "control batch": batch(attributes=0x20), "transactional without an id": batch(attributes=0x10),
+    "transactional, with a producer only": batch(attributes=0x10, pid=77, epoch=0, sequence=0),
     "unknown codec": batch(attributes=5), "snappy that is none": batch(attributes=2, records=b"nonsense"),
     "zstd that is none": batch(attributes=4, records=b"nonsense"), "lz4 that is none": batch(attributes=3, records=b"nonsense"),
     "gzip, deltas from 1": batch((b"a", b"b"), deltas=(1, 2), attributes=1), "gzip, count too large": batch(attributes=1, count=2, last_delta=1),

@@ -195,6 +195,16 @@ START_TEST(headers_of_clients)
 }
 END_TEST
 
+START_TEST(no_client_opens_a_transaction_that_nobody_ends)
+{
+    struct buf *buf = build_plain(5);
+    record_batch_set_producer(buf->data, buf->size, 7, 0, 0);
+    set(buf, 21, RECORD_BATCH_TRANSACTIONAL, 2);
+    ck_assert_int_eq(validate(buf, &lenient).error, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+    buf_unref(buf);
+}
+END_TEST
+
 START_TEST(more_records_claimed_than_there_are)
 {
     struct buf *buf = build_plain(5);
@@ -321,6 +331,7 @@ int main(void)
         TEST(every_cut_is_noticed),
         TEST(exactly_one_batch),
         TEST_LOOP(headers_of_clients, 0, sizeof bad_headers / sizeof bad_headers[0]),
+        TEST(no_client_opens_a_transaction_that_nobody_ends),
         TEST(more_records_claimed_than_there_are),
         TEST(topic_rules),
         TEST(only_a_restore_may_send_a_gap),
