@@ -56,7 +56,8 @@ struct compaction *compaction_create(const struct compaction_rules *rules)
     struct compaction *c = mem_alloc(sizeof *c);
     size_t outcome_bytes = rules->memory_bytes / OUTCOMES_SHARE;
     c->rules = *rules;
-    c->result = (struct compaction_result){.end = rules->dirty_end, .horizon_ms = COMPACTION_NO_HORIZON};
+    c->result = (struct compaction_result){
+        .end = rules->dirty_end, .horizon_ms = COMPACTION_NO_HORIZON, .coming_horizon_ms = COMPACTION_NO_HORIZON, .awaited_end = INT64_MAX};
     c->learned_end = rules->cleaned_end;
     c->leader_epoch = -1;
     key_map_init(&c->keys, rules->memory_bytes - outcome_bytes, rules->load_factor, rules->dirty_end - rules->cleaned_end, rules->seeds);
@@ -225,6 +226,17 @@ static void set_horizon(struct compaction *c, struct record_batch *head)
     head->base_timestamp = c->rules.horizon_ms;
 }
 
+/* Notes what a kept tombstone or marker waits for. */
+static void note_horizon(struct compaction *c, const struct record_batch *kept, bool is_new)
+{
+    struct compaction_result *result = &c->result;
+    result->horizon_ms = min_i64(result->horizon_ms, kept->base_timestamp);
+    if (is_new || kept->base_timestamp > c->rules.expired_ms)
+        result->coming_horizon_ms = min_i64(result->coming_horizon_ms, kept->base_timestamp);
+    else
+        result->awaited_end = min_i64(result->awaited_end, record_batch_is_control(kept) ? result->end : record_batch_next_offset(kept));
+}
+
 /* ---- the filter ---- */
 
 /* What stays of a batch. Its records are in kept_bytes. */
@@ -274,7 +286,7 @@ static enum err write_remainder(struct compaction *c, const struct record_batch 
     bool awaits = left->awaits_horizon && record_batch_next_offset(batch) <= c->result.end;
     bool gets_horizon = awaits && !has_own_horizon(c, batch);
     if (gets_horizon) set_horizon(c, &left->head);
-    if (awaits) c->result.horizon_ms = min_i64(c->result.horizon_ms, left->head.base_timestamp);
+    if (awaits) note_horizon(c, &left->head, gets_horizon);
     if (gets_horizon || left->head.count != batch->count) return record_batch_write(&left->head, writer_slice(&c->kept_bytes), out);
     writer_bytes(out, batch->bytes);
     return ERR_OK;
@@ -285,6 +297,7 @@ static void empty_remainder(struct record_batch *head, bool keeps_producer)
 {
     head->attributes &= RECORD_BATCH_LOG_APPEND_TIME | (keeps_producer ? RECORD_BATCH_TRANSACTIONAL : 0);
     head->base_timestamp = NO_TIMESTAMP;
+    head->max_timestamp = max_i64(head->max_timestamp, 0); /* for record_batch_is_thinned() */
     if (keeps_producer) return;
     head->producer_id = NO_PRODUCER_ID;
     head->producer_epoch = NO_PRODUCER_EPOCH;

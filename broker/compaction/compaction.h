@@ -23,9 +23,11 @@ struct compaction_rules {
 };
 
 struct compaction_result {
-    int64_t end;        /* the new cleaned_end; final when COMPACTION_FILTER begins */
-    int64_t horizon_ms; /* the earliest one of the tombstones and markers that wait for theirs */
-    int64_t keyless;    /* records from before the topic was compacted, which were removed because they have no key */
+    int64_t end;               /* the new cleaned_end; final when COMPACTION_FILTER begins */
+    int64_t horizon_ms;        /* the earliest one of the tombstones and markers that were kept */
+    int64_t coming_horizon_ms; /* the earliest of those that has not passed */
+    int64_t awaited_end;       /* the least agreed_end with which one of the others could go; INT64_MAX: there are none */
+    int64_t keyless;           /* records from before the topic was compacted, which were removed because they have no key */
 };
 
 enum compaction_pass {

@@ -24,11 +24,6 @@ struct compaction_marks plog_marks(const struct plog *log);
 /* Durable with the next commit of the log's directory. */
 NODISCARD enum err plog_set_marks(struct plog *log, struct compaction_marks marks);
 
-/* ---- log_dirt.c ---- */
-
-/* Delete horizons up to this one have passed. */
-int64_t plog_expired_horizon_ms(const struct plog *log, int64_t delete_retention_ms);
-
 /* ---- segment_pass.c ---- */
 
 #define PASS_SOURCES_MAX 16 /* each takes a descriptor. More segments than that are merged by several cleanings */

@@ -180,7 +180,7 @@ static void stamp(struct plog *log, struct plog_batch *batch, int64_t base_offse
     uint8_t *bytes = batch->buf->data + batch->at;
     record_batch_stamp(bytes, base_offset, leader_epoch);
     batch->base_offset = base_offset;
-    if (!log->config.is_log_append_time) return;
+    if (!log->config.is_log_append_time || batch->size == RECORD_BATCH_HEADER) return; /* the gap of a restore has no time */
     record_batch_set_log_append_time(bytes, batch->size, now_ms);
     batch->append_time_ms = now_ms;
 }

@@ -237,7 +237,7 @@ static enum err open_pass_target(struct cleaning_job *job)
     struct segment_pass *pass = &job->pass;
     int64_t free_bytes = 0, total_bytes = 0;
     bool knows_space = env_space(pass->env, log->directory, &free_bytes, &total_bytes) == ERR_OK && total_bytes > 0;
-    pass->bytes_max = knows_space ? free_bytes / 2 : INT64_MAX;
+    pass->bytes_max = knows_space ? free_bytes / 2 / (job->cleaning->others_max + 1) : INT64_MAX;
     pass->is_changed = pass->source_count > 1;
     pass->target = segment_create(log->shared, log->directory, job->from);
     for (uint32_t i = 0; i < pass->source_count; i++) job->cleaning->bytes_before += pass->sources[i].size;
@@ -271,6 +271,8 @@ static void note_cleaned(struct cleaning_job *job)
     marks.cleaned_end = result.end;
     marks.horizon_ms = result.horizon_ms == COMPACTION_NO_HORIZON ? 0 : max_i64(result.horizon_ms, 1);
     job->cleaning->keyless = result.keyless;
+    job->cleaning->coming_horizon_ms = result.coming_horizon_ms;
+    job->cleaning->awaited_end = result.awaited_end;
     if (!ends_cleaning(job, plog_set_marks(job->log, marks))) commit_cleaning(job, NULL, 0, succeed_cleaning);
 }
 
@@ -301,14 +303,13 @@ static void begin_next_pass(struct cleaning_job *job)
 static struct compaction *create_log_compaction(struct plog *log, const struct plog_cleaning *cleaning)
 {
     struct env *env = log->shared->env;
-    struct compaction_rules rules = {
-        .cleaned_end = plog_cleaned_end(log),
-        .dirty_end = cleaning->dirt.dirty_end,
-        .agreed_end = cleaning->agreed_end,
-        .horizon_ms = saturating_add_i64(env_wall_ms(env), cleaning->delete_retention_ms),
-        .expired_ms = cleaning->dirt.is_past_horizon ? plog_expired_horizon_ms(log, cleaning->delete_retention_ms) : INT64_MIN,
-        .memory_bytes = cleaning->memory_bytes,
-        .load_factor = cleaning->load_factor};
+    struct compaction_rules rules = {.cleaned_end = plog_cleaned_end(log),
+                                     .dirty_end = cleaning->dirt.dirty_end,
+                                     .agreed_end = cleaning->agreed_end,
+                                     .horizon_ms = saturating_add_i64(env_wall_ms(env), cleaning->delete_retention_ms),
+                                     .expired_ms = cleaning->dirt.is_past_horizon ? cleaning->dirt.expired_ms : INT64_MIN,
+                                     .memory_bytes = cleaning->memory_bytes,
+                                     .load_factor = cleaning->load_factor};
     for (size_t i = 0; i < 2; i++) rules.seeds[i] = env_random64(env);
     struct compaction *compaction = compaction_create(&rules);
     const struct producer *producer = NULL;

@@ -15,6 +15,8 @@ int64_t plog_gaps_end(const struct plog *log);
 int64_t plog_gaps_end_of_name(const char *file_name);
 /* Below this offset each key has one record at most, and no record belongs to an aborted transaction. */
 int64_t plog_cleaned_end(const struct plog *log);
+/* The batches below this offset are committed, and durable in their files. They may have other places there than the journal says. */
+int64_t plog_rewritten_end(const struct plog *log);
 /* Tombstones and markers may have been removed below this offset. */
 int64_t plog_purged_end(const struct plog *log);
 /* For a follower, with the two offsets of its leader. plog_append_follower() takes compacted batches a little later, when they are durable.
@@ -36,6 +38,7 @@ struct plog_dirt {
     int64_t dirty_end;    /* a cleaning would get so far; plog_cleaned_end() if nothing is dirty */
     double ratio;         /* of the dirty bytes to all bytes below dirty_end */
     int64_t overdue_ms;   /* how much older than max_lag_ms the first dirty record is; 0: it is not */
+    int64_t expired_ms;   /* delete horizons up to this one have passed */
     bool is_past_horizon; /* some tombstones or markers may go, if the other replicas agree */
     bool needs_flush;     /* a flush would raise stable_end */
 };
@@ -52,16 +55,18 @@ struct plog_cleaning {
     int64_t agreed_end; /* all other replicas are cleaned up to here */
     size_t memory_bytes, io_bytes;
     double load_factor;
+    int64_t others_max; /* cleanings that may take disk space beside this one */
     /* Optional. So many bytes were read and written: returns how long to pause. */
     int64_t (*throttle_us)(struct plog_cleaning *cleaning, int64_t bytes, int64_t now_us);
     /* Never comes from inside a call; the log may be gone by then. Segments that were replaced stay so after an error.
      *   ERR_AGAIN      It was stopped.
-     *   ERR_NO_SPACE   A new segment would have taken more than half of the free space.
+     *   ERR_NO_SPACE   A new segment would have taken more than its share of half the free space.
      *   ERR_IO         The log has failed.
      *   others         The batch at or after `bad_offset` cannot be read. */
     void (*done)(struct plog_cleaning *cleaning, enum err err, int64_t now_us);
     /* Out. */
     int64_t read_bytes, bytes_before, bytes_after, keyless, bad_offset;
+    int64_t coming_horizon_ms, awaited_end; /* more tombstones can go at this time, or with this agreed_end; INT64_MAX: none */
     /* For the log. */
     struct cleaning_job *job;
 };

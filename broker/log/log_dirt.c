@@ -6,7 +6,7 @@
 #include "common/mutant.h"
 
 /* L-CLOCK. Once the clocks have agreed for delete.retention.ms, a horizon was either set by this wall clock, or is that old anyway. */
-int64_t plog_expired_horizon_ms(const struct plog *log, int64_t delete_retention_ms)
+static int64_t expired_horizon_ms(const struct plog *log, int64_t delete_retention_ms)
 {
     const struct clock_trust *clock = &log->shared->clock;
     bool is_trusted = clock_trust_is_settled(clock) || clock_age_ms(clock->agreed_us, clock->looked_us) >= delete_retention_ms;
@@ -59,6 +59,7 @@ struct plog_dirt plog_look_for_dirt(struct plog *log, const struct plog_clean_po
     if (dirt.stable_end < dirt.dirty_end) return dirt;
     weigh_dirt(log, policy, &dirt);
     int64_t horizon_ms = plog_marks(log).horizon_ms;
-    dirt.is_past_horizon = horizon_ms > 0 && horizon_ms <= plog_expired_horizon_ms(log, policy->delete_retention_ms);
+    dirt.expired_ms = expired_horizon_ms(log, policy->delete_retention_ms);
+    dirt.is_past_horizon = horizon_ms > 0 && horizon_ms <= dirt.expired_ms;
     return dirt;
 }

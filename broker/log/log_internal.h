@@ -207,8 +207,6 @@ NODISCARD enum err plog_recover_swap(struct plog *log, int64_t base_offset);
 NODISCARD enum err plog_recover_marks(struct plog *log, int64_t found_gaps_end);
 /* For a truncation, after the journal's entries were made outdated. The caller commits the directory. */
 NODISCARD enum err plog_cut_marks(struct plog *log, int64_t end);
-/* The batches below this offset are durable in their files, and may have other places there than the journal says. */
-int64_t plog_rewritten_end(const struct plog *log);
 /* A follower may append a batch after a gap if its base offset is at most this. */
 int64_t plog_allowed_gaps_end(const struct plog *log);
 /* To be called before the segments below `offset` are removed. */

@@ -272,8 +272,10 @@ enum err plog_read(struct plog *log, struct plog_read *read)
     int64_t limit = min_i64(read->limit, plog_end(log));
     if (read->offset >= limit) return ERR_OK;
 
-    bool in_memory = read->is_in_memory || read->offset >= read->file_limit;
-    if (!in_memory) limit = min_i64(limit, read->file_limit);
+    /* After a start the high watermark may lie in a gap. The batch after it is committed, and a follower must get it. */
+    int64_t file_limit = max_i64(read->file_limit, plog_gaps_end(log));
+    bool in_memory = read->is_in_memory || read->offset >= file_limit;
+    if (!in_memory) limit = min_i64(limit, file_limit);
     if (!read->is_doubted && read_tail(log, read, limit, in_memory)) return ERR_OK;
     enum err err = read_files(log, read, limit, in_memory);
     return err == ERR_IO ? plog_check(log, err) : err;

@@ -17,7 +17,7 @@ struct agreement {
     struct peer_call round;
     int32_t round_epoch;
     size_t asked_count;
-    int64_t least_end;
+    int64_t least_end, awaited_end;
     struct peer_call gaps;
     int64_t missed_end;    /* the leader has removed tombstones up to here that this log may need */
     int64_t restarted_end; /* the log was emptied when they had been removed up to here */
@@ -99,8 +99,7 @@ static void ask_next_replica(struct agreement *agreement)
     const struct partition *p = &agreement->replica->partition;
     if (agreement->asked_count == p->local) agreement->asked_count++;
     if (agreement->asked_count < p->replica_count) {
-        ask_cleaner(&agreement->round, agreement->replica, p->replicas[agreement->asked_count++].id,
-                    plog_cleaned_end(agreement->replica->log));
+        ask_cleaner(&agreement->round, agreement->replica, p->replicas[agreement->asked_count++].id, agreement->awaited_end);
         return;
     }
     agreement->agreed_end = agreement->least_end;
@@ -119,12 +118,13 @@ static void on_round_answer(struct peer_call *call, const Skiff__ReplicaResponse
     ask_next_replica(agreement);
 }
 
-void replica_seek_agreement(const struct replica *replica)
+void replica_seek_agreement(const struct replica *replica, int64_t awaited_end)
 {
     struct agreement *agreement = agreement_of(replica);
     if (agreement->round.peer || replica->partition.replica_count < 2) return;
     agreement->round.done = on_round_answer;
     agreement->round_epoch = replica->partition.partition_epoch;
+    agreement->awaited_end = awaited_end;
     agreement->asked_count = 0;
     agreement->least_end = INT64_MAX;
     ask_next_replica(agreement);

@@ -15,9 +15,10 @@
 #define MEBIBYTES(bytes)  ((double)(bytes) / (1 << 20))
 
 struct cleaner_part {
-    int64_t retry_at_us; /* after an error; 0: the last cleaning had none */
-    int64_t stuck_end;   /* with this stable end the last cleaning got no further, because of an open transaction */
-    int64_t agreed_end;  /* what the last cleaning knew of the other replicas */
+    int64_t retry_at_us;                    /* after an error; 0: the last cleaning had none */
+    int64_t stuck_end;                      /* with this stable end the last cleaning got no further, because of an open transaction */
+    int64_t coming_horizon_ms, awaited_end; /* from the last cleaning; 0: there was none */
+    int64_t asked_us;                       /* when the other replicas were first asked since then; 0: not yet */
 };
 REPLICA_PART(cleaner);
 
@@ -61,17 +62,28 @@ static bool is_cleanable(const struct replica *replica)
            m->cleaner->settings.is_enabled && replica_peers_may_ask(m);
 }
 
+/* Whether a cleaning would remove tombstones. Answers of the other replicas are awaited for one look, which saves a second cleaning. */
+static bool can_purge(const struct replica *replica, const struct plog_dirt *dirt)
+{
+    const struct cleaner_part *part = cleaner_part(replica);
+    int64_t agreed_end = replica_agreed_end(replica);
+    if (!dirt->is_past_horizon || agreed_end == 0) return false;
+    if (agreed_end >= plog_cleaned_end(replica->log)) return true;
+    bool has_asked = part->asked_us != 0 && part->asked_us < env_now_us(replica->manager->env);
+    return has_asked && (part->coming_horizon_ms <= dirt->expired_ms || agreed_end >= part->awaited_end);
+}
+
 /* 0: it is not due. Overdue logs come first, then the dirtiest. */
 static double cleaning_urgency(const struct replica *replica, const struct plog_dirt *dirt)
 {
     const struct cleaner_part *part = cleaner_part(replica);
-    int64_t cleaned_end = plog_cleaned_end(replica->log), agreed_end = replica_agreed_end(replica);
+    int64_t cleaned_end = plog_cleaned_end(replica->log);
     if (env_now_us(replica->manager->env) < part->retry_at_us) return 0;
     if (dirt->dirty_end > cleaned_end && dirt->stable_end != part->stuck_end) {
         if (dirt->overdue_ms > 0) return 2 + dirt->ratio;
         if (dirt->ratio > replica->settings.cleaning.dirty_ratio || replica_wanted_end(replica) > cleaned_end) return 1 + dirt->ratio;
     }
-    return dirt->is_past_horizon && (agreed_end >= cleaned_end || agreed_end > part->agreed_end) ? 1 : 0;
+    return can_purge(replica, dirt) ? 1 : 0;
 }
 
 static struct plog_dirt dirt_of(const struct replica *replica)
@@ -102,10 +114,10 @@ static void tell_uncleanable(const struct running_cleaning *run, enum err err)
     const struct logger *logger = env_logger(run->cleaner->manager->env);
     const char *name = plog_name(run->replica->log);
     if (err == ERR_NO_SPACE)
-        log_line(
-            logger, LOG_WARN, "cleaner",
-            "%s cannot be compacted now: %s needs free space for twice a cleaned segment (segment.bytes=%lld at most). Make room there",
-            name, log_dir_path(run->replica->dir), (long long)run->replica->settings.log.segment_bytes);
+        log_line(logger, LOG_WARN, "cleaner",
+                 "%s cannot be compacted now: %s needs free space for twice a cleaned segment (segment.bytes=%lld at most) for each of "
+                 "log.cleaner.threads. Make room there",
+                 name, log_dir_path(run->replica->dir), (long long)run->replica->settings.log.segment_bytes);
     else
         log_line(
             logger, LOG_ERROR, "cleaner",
@@ -119,13 +131,19 @@ static void count_cleaning(const struct running_cleaning *run, int64_t now_us)
     struct cleaner *cleaner = run->cleaner;
     bool has_progressed = plog_cleaned_end(run->replica->log) > run->cleaned_before;
     bool is_stuck = !has_progressed && cleaning->dirt.dirty_end > run->cleaned_before;
-    *cleaner_part(run->replica) =
-        (struct cleaner_part){.stuck_end = is_stuck ? cleaning->dirt.stable_end : 0, .agreed_end = cleaning->agreed_end};
+    *cleaner_part(run->replica) = (struct cleaner_part){.stuck_end = is_stuck ? cleaning->dirt.stable_end : 0,
+                                                        .coming_horizon_ms = cleaning->coming_horizon_ms,
+                                                        .awaited_end = cleaning->awaited_end};
     cleaner->has_progressed |= has_progressed;
     cleaner->cleanings++;
     cleaner->removed_bytes += (uint64_t)max_i64(cleaning->bytes_before - cleaning->bytes_after, 0);
     env_mark(cleaner->manager->env, "a log was compacted");
-    tell_cleaned(run, now_us);
+    if (is_stuck)
+        log_line(env_logger(cleaner->manager->env), LOG_WARN, "cleaner",
+                 "%s: compaction waits for the end of the transaction at offset %lld", plog_name(run->replica->log),
+                 (long long)run->cleaned_before);
+    else
+        tell_cleaned(run, now_us);
 }
 
 static int64_t look_interval_us(const struct cleaner *cleaner)
@@ -194,6 +212,7 @@ static void start_cleaning(struct cleaner *cleaner, const struct replica *replic
                                .memory_bytes = (size_t)(max_i64(settings->memory_bytes, 0) / cleanings_max(cleaner)),
                                .io_bytes = (size_t)(settings->io_bytes / cleanings_max(cleaner) / 2), /* to read, and to write */
                                .load_factor = settings->load_factor,
+                               .others_max = cleanings_max(cleaner) - 1,
                                .throttle_us = throttle_cleaning,
                                .done = on_cleaning_done};
     list_push_back(&cleaner->running, &run->node);
@@ -216,9 +235,11 @@ static double look_at_dirt(struct cleaner *cleaner, const struct replica *replic
 {
     struct plog_dirt dirt = dirt_of(replica);
     bool is_unagreed = dirt.is_past_horizon && replica_agreed_end(replica) < plog_cleaned_end(replica->log);
-    if (is_unagreed) replica_seek_agreement(replica);
+    struct cleaner_part *part = cleaner_part(replica);
+    if (is_unagreed) replica_seek_agreement(replica, part->awaited_end == INT64_MAX ? 0 : part->awaited_end);
+    if (is_unagreed && part->asked_us == 0) part->asked_us = env_now_us(cleaner->manager->env);
     cleaner->unagreed += is_unagreed;
-    cleaner->uncleanable += cleaner_part(replica)->retry_at_us != 0;
+    cleaner->uncleanable += part->retry_at_us != 0 || part->stuck_end != 0;
     cleaner->dirtiest = dirt.ratio > cleaner->dirtiest ? dirt.ratio : cleaner->dirtiest;
     cleaner->most_overdue_ms = max_i64(cleaner->most_overdue_ms, dirt.overdue_ms);
     return cleaning_urgency(replica, &dirt);

@@ -21,8 +21,8 @@ void replica_cleaner_forget(const struct replica *replica);
 int64_t replica_agreed_end(const struct replica *replica);
 /* Another replica waits for this one to clean its log up to here. */
 int64_t replica_wanted_end(const struct replica *replica);
-/* Asks the other replicas, so that replica_agreed_end() can rise. */
-void replica_seek_agreement(const struct replica *replica);
+/* Asks the other replicas, so that replica_agreed_end() can rise. Those that are not cleaned up to `awaited_end` do that now. */
+void replica_seek_agreement(const struct replica *replica, int64_t awaited_end);
 /* For a follower that got a batch after a gap. Its log takes the batch later, if the leader says that compaction made the gap. False: the
  * caller must empty the log, because it may have values whose tombstones are gone. */
 NODISCARD bool replica_ask_about_gaps(const struct replica *replica);

@@ -108,7 +108,7 @@ static void on_space(void *manager, const struct log_dir *dir)
 bool replica_explain_full_followers(const struct replica *replica, char reason[static REPLICA_REASON_MAX])
 {
     const struct partition *p = &replica->partition;
-    char full[REPLICA_REASON_MAX / 2] = "";
+    char full[REPLICA_REASON_MAX / 4] = "";
     size_t used = 0;
     for (size_t i = 0; i < p->replica_count && used < sizeof full; i++)
         if (p->replicas[i].is_full) used += (size_t)snprintf(full + used, sizeof full - used, "%s%d", used ? ", " : "", p->replicas[i].id);

@@ -121,6 +121,9 @@ static bool find_divergence(const struct replica *replica, const struct fetch_po
 {
     if (position->last_fetched_epoch < 0) return false;
     plog_epoch_end(replica->log, position->last_fetched_epoch, &result->diverging_epoch, &result->diverging_end_offset);
+    /* A compacted log may start in a gap, whose epochs it has never seen. So it cannot confirm what a follower has there. */
+    bool is_in_first_gap = plog_gaps_end(replica->log) > 0 && plog_epoch_at(replica->log, result->diverging_end_offset - 1) < 0;
+    if (is_in_first_gap) result->diverging_end_offset = min_i64(result->diverging_end_offset, plog_start(replica->log));
     result->is_diverging = result->diverging_epoch < position->last_fetched_epoch || result->diverging_end_offset < position->offset;
     return result->is_diverging;
 }

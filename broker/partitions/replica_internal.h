@@ -50,7 +50,7 @@ struct replica {
      * here and not behind pointers, so that they cost neither allocations nor cache misses. */
     struct {
         uint64_t manager[3], produce[4], fetch[3], fetcher[12], admin[2], retention[2];
-        uint64_t cleaner[3], agreement[1];
+        uint64_t cleaner[5], agreement[1];
     } parts;
 };
 

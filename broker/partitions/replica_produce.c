@@ -136,7 +136,8 @@ static struct batch_check describe_check(const struct replica *replica, const st
                 .needs_keys = settings->log.is_compacted,
                 .trusts_compressed = replica->manager->options.trusts_producers,
                 .bytes_max = (size_t)settings->max_message_bytes,
-                .decompressed_max = batch_check_decompressed_max(settings->max_message_bytes),
+                /* The cleaner holds the records of a batch in memory, so a compacted topic gets the least limit. */
+                .decompressed_max = batch_check_decompressed_max(settings->log.is_compacted ? 0 : settings->max_message_bytes),
                 .timestamp_min = is_create_time ? saturating_add_i64(wall_ms, -settings->timestamp_before_max_ms) : INT64_MIN,
                 .timestamp_max = is_create_time ? saturating_add_i64(wall_ms, settings->timestamp_after_max_ms) : INT64_MAX,
             },

@@ -110,6 +110,7 @@ START_TEST(c_agree_a_tombstone_waits_for_the_other_replicas)
     k->wish.agreed_end = 2;
     ck_assert_str_eq(cleaned(k), "x A B y");
     ck_assert_str_eq(cleaned_after(k, 2000), "x B y");
+    ck_assert(k->cleaning.awaited_end == 3 && k->cleaning.coming_horizon_ms == INT64_MAX && plog_purged_end(k->bench.log) == 2);
     k->wish.agreed_end = 3;
     ck_assert_str_eq(cleaned(k), "x y");
     ck_assert(!keyed_begin_cleaning(k));
@@ -209,6 +210,16 @@ START_TEST(a_compacted_log_opens_from_its_segment_files_alone)
         keyed_restart(k, SIM_CRASH_PROCESS);
         ck_assert_str_eq(keyed_check(k), "x a b c d");
     }
+    keyed_check_copy(k);
+    keyed_destroy(k);
+}
+END_TEST
+
+START_TEST(a_follower_reads_past_a_high_watermark_that_lies_in_a_gap)
+{
+    struct keyed *k = log_of("x a a a a /");
+    ck_assert_str_eq(cleaned(k), "x a");
+    k->watermark = 2;
     keyed_check_copy(k);
     keyed_destroy(k);
 }
@@ -320,6 +331,7 @@ int main(void)
         TEST(a_full_disk_leaves_the_log_as_it_was),
         TEST(a_flipped_bit_stops_the_cleaning_before_it_removes_anything),
         TEST(a_compacted_log_opens_from_its_segment_files_alone),
+        TEST(a_follower_reads_past_a_high_watermark_that_lies_in_a_gap),
         TEST(a_truncation_into_a_gap_ends_at_the_batch_before_it),
         TEST_LOOP(c_swap_the_power_fails_at_every_operation, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(a_truncation_retention_or_deletion_comes_at_every_step, 0, 3),

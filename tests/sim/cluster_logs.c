@@ -88,7 +88,7 @@ static void check_batch(struct reading *reading, const struct record_batch *batc
     struct record_iterator it;
     struct record record;
     if (reading->is_compacted)
-        history_check_gap(&reading->cluster->workload.history, reading->partition, reading->next, batch->base_offset);
+        workload_check_gap(&reading->cluster->workload, reading->partition, reading->next, batch->base_offset);
     else if (batch->base_offset > reading->next && reading->next >= 0)
         verdict_fail(&reading->cluster->verdict, "Q-LOST", "partition %u: the log of node %u goes from offset %lld to %lld",
                      reading->partition, reading->node, (long long)reading->next, (long long)batch->base_offset);
@@ -138,7 +138,6 @@ static void check_member(struct cluster *cluster, uint32_t partition, uint32_t n
     if (!broker || !replica_manager_info(broker_node_replicas(broker), topic->id, index, &info) || info.role == PARTITION_OFFLINE) return;
     bool is_known = read_log(&cluster->nodes[node], topic, index, cluster->workload.history.partitions[partition].trim_asked, &log);
     struct slice left = slice_make(log.bytes.p, is_known ? log.bytes.size : 0);
-    if (topic->is_compacted && topic->is_unclean) reading.next = info.log_start;
     if (!topic->is_compacted && record_batch_parse(left, &batch) == ERR_OK) check_beginning(&reading, batch.base_offset);
     check_batches(&reading, left);
     bytes_free(&log.bytes);

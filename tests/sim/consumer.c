@@ -72,7 +72,7 @@ static void skip_compacted(struct consumer *consumer, int64_t offset)
 {
     struct workload *workload = consumer->client->workload;
     if (!workload_topic_of(workload, consumer->partition)->is_compacted) return;
-    history_check_gap(&workload->history, consumer->partition, consumer->offset, offset);
+    workload_check_gap(workload, consumer->partition, consumer->offset, offset);
     for (; consumer->offset < offset; consumer->offset++)
         if (consumer->is_final) keep(consumer, 0);
 }

@@ -106,8 +106,10 @@ uint64_t record_identity(const struct record *record)
     return value;
 }
 
-void history_check_gap(struct history *history, uint32_t partition, int64_t from, int64_t to)
+void workload_check_gap(struct workload *workload, uint32_t partition, int64_t from, int64_t to)
 {
+    struct history *history = &workload->history;
+    if (workload_topic_of(workload, partition)->is_unclean) return; /* a retry may be a second record of the key */
     const struct history_partition *p = &history->partitions[partition];
     for (int64_t offset = from; offset < to && offset < p->count; offset++)
         if (offset >= p->trim_asked && record_is_unique(p->values[offset]))

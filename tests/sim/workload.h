@@ -97,8 +97,6 @@ static inline bool history_counts(const struct history *history, uint32_t partit
 void history_readable(struct history *history, uint32_t partition, int64_t end);
 /* Where the last record is that was acknowledged with all before it; 0: there is none. */
 int64_t history_settled(const struct history *history, uint32_t partition, uint32_t client);
-/* Someone found no records in [from, to) of a compacted partition. */
-void history_check_gap(struct history *history, uint32_t partition, int64_t from, int64_t to);
 /* When all is acknowledged: `values` has 0 where `reader` found no record. Checks that each of these could go, and puts it back. */
 void history_fill_gaps(struct history *history, uint32_t partition, uint64_t *values, int64_t start, int64_t count, const char *reader);
 /* The whole partition as it is in the end, by offset; it begins at `start`. */
@@ -160,6 +158,8 @@ bool workload_trim(struct workload *workload, uint32_t partition, struct prng *p
 /* Committed metadata has a topic of that name and id. */
 void workload_learn(struct workload *workload, struct slice name, struct uuid id);
 const struct workload_topic *workload_topic_of(const struct workload *workload, uint32_t partition);
+/* Someone found no records in [from, to) of a compacted partition. */
+void workload_check_gap(struct workload *workload, uint32_t partition, int64_t from, int64_t to);
 /* Reads every partition from the start to the high watermark and checks it. Drives the simulation; false: not done in time. */
 bool workload_final_read(struct workload *workload, int64_t timeout_us);
 
