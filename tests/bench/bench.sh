@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Skiff beside Apache Kafka on this machine, in one run:
 #
-#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--only SYSTEM,...] [--quick] [--bytes | --small | --groups | --kills]
+#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--partitions 10000] [--only SYSTEM,...] [--quick] [--bytes | --small | --groups | --kills | --storage]
 #
 # Four systems in turn, round by round: skiff-os and kafka (no flush before an acknowledgement: Kafka's default), skiff-fsync
 # (Skiff's default) and kafka-fsync (flush.messages=1). The load generator sends both the same bytes. Single results are in
@@ -9,7 +9,8 @@
 # absent. `floor` is what this machine takes to move the same bytes and do nothing else (tests/bench/floor.c). --quick: one round
 # with 200 MB, a few minutes with Kafka, no spread. The other options measure one part only. --bytes: large
 # batches; --small: small requests; --groups: consumer groups, many partitions and many connections; --kills: what a client sees of
-# a killed node. SKIFF_SERVER names another program for Skiff's columns.
+# a killed node; --storage: compaction, recovery, cold reads and a restart with so many --partitions, in one round unless --rounds
+# says more. SKIFF_SERVER names another program for Skiff's columns.
 #
 # Before the first round the free memory is filled with pages of a file: a virtual machine pays its host for memory that it touches
 # for the first time, a server that has run for a while does not. --cold leaves that out.
@@ -19,21 +20,24 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/build/release
 work=$root/build/bench
 client_program=$tools/failover-client
-rounds=3 megabytes=1000 only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts="bytes small groups kills"
+rounds= megabytes=1000 restarted_partitions=10000 only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts="bytes small groups kills storage"
 . "$root/deploy/demo/steer.sh"
 . "$root/tests/compat/kafka-env.sh"
+. "$root/tests/bench/storage.sh"
 
 while (($#)); do
   case $1 in
     --rounds) rounds=${2:?}; shift 2 ;;
     --megabytes) megabytes=${2:?}; shift 2 ;;
+    --partitions) restarted_partitions=${2:?}; shift 2 ;;
     --only) only=${2:?}; shift 2 ;;
     --quick) rounds=1 megabytes=200; shift ;;
     --cold) cold=1; shift ;;
-    --bytes | --small | --groups | --kills) parts=${1#--}; shift ;;
+    --bytes | --small | --groups | --kills | --storage) parts=${1#--}; shift ;;
     *) sed -n '4p' "${BASH_SOURCE[0]}" | sed 's/^# *//' >&2; exit 2 ;;
   esac
 done
+if [[ $parts == storage ]]; then rounds=${rounds:-1}; else rounds=${rounds:-3}; fi
 
 measures() { [[ " $parts " == *" $1 "* ]]; } # PART
 cluster() { "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
@@ -289,6 +293,9 @@ measure_one_node() {
 
 run_system() { # NAME
   choose_system "$1" 1
+  if measures storage && [[ $1 != kafka-fsync ]]; then measure_storage; fi
+  [[ $parts != storage ]] || return 0
+  choose_system "$1" 1
   if measures bytes; then measure_one_node; fi
   if measures small; then measure_small_requests; fi
   if measures groups; then measure_many; measure_coordinator; fi
@@ -346,6 +353,7 @@ produce-rf1-mb-per-s|MB/s, produce, one replica||
 replicate-rf3-mb-per-s|MB/s, three replicas, acks=all||
 consume-mb-per-s|MB/s, consume||
 ROWS
+  storage_rows
 }
 print_table() {
   echo
@@ -377,7 +385,7 @@ mkdir -p "$work"
 trap leave EXIT
 kafka_absent=$(kafka_missing)
 ulimit -Sn "$(ulimit -Hn)" # thousands of partitions and connections
-if { measures bytes || measures small; } && ! ((cold)); then touch_memory; fi
+if { measures bytes || measures small || measures storage; } && ! ((cold)); then touch_memory; fi
 for ((round = 1; round <= rounds; round++)); do
   echo "round $round of $rounds"
   if measures bytes || measures small; then measure_floor; fi

@@ -23,7 +23,16 @@
  *   load idle ADDRESS TOPIC CLIENTS SECONDS [PID...] so many members of a group that wait for records with Fetch and send heartbeats,
  *                                                    and as many producers that send nothing: CPU of the processes, % of a core
  *
- * ADDRESS is any node; leaders and coordinators are looked up. */
+ * ADDRESS is any node; leaders and coordinators are looked up. The following commands are for a cluster of one node.
+ *
+ *   load fill ADDRESS TOPIC PARTITIONS MEGABYTES     16 KiB batches of 256-byte records with rising times, four for each key
+ *   load seal ADDRESS TOPIC PARTITIONS               closes the open segments, with records that are a month younger
+ *   load compact ADDRESS TOPIC                       sets cleanup.policy=compact for a sealed topic, and waits for the cleaner: MB/s
+ *   load touch ADDRESS TOPIC PARTITIONS              two batches of 5 KB to each partition
+ *   load seek ADDRESS TOPIC PARTITIONS SEEKS         ListOffsets by time and a Fetch there, partitions in turn: p50 in microseconds
+ *   load await-served ADDRESS SINCE PARTITIONS TOPIC...
+ *                                                    milliseconds from SINCE until all partitions of the topics serve
+ *   load sparse DIRECTORY MEGABYTES                  writes the files of a partition of a stopped node */
 #include "tests/bench/load.h"
 #include "tests/bench/open_loop.h"
 #include "tests/bench/raw.h"
@@ -111,7 +120,7 @@ static int first_ack(char **arguments, int count)
     return 0;
 }
 
-static bool take_answer(struct wire *w)
+bool load_take_ack(struct wire *w)
 {
     struct buf *answer = NULL;
     bool ok = wire_receive(w, &answer) == WIRE_ANSWERED && raw_produce_error(answer) == 0;
@@ -134,7 +143,7 @@ static int produce(char **arguments, int count)
             ok = wire_send(&w, buf_slice(frame));
             sent++;
         } else {
-            ok = take_answer(&w);
+            ok = load_take_ack(&w);
             acked++;
         }
     }
@@ -172,8 +181,7 @@ static int64_t next_offset(struct slice records, int64_t offset)
     return offset;
 }
 
-/* Reads one answer; false on an error.  *end is the high watermark. */
-static bool read_fetched(struct reader *r, int16_t version, int64_t *offset, int64_t *end, size_t *bytes)
+bool load_read_fetched(struct reader *r, int16_t version, int64_t *offset, int64_t *end, size_t *bytes)
 {
     (void)reader_i32(r); /* throttle */
     if (version >= 7 && reader_i16(r) != 0) return false;
@@ -207,7 +215,7 @@ static int consume(char **arguments, int count)
     bool ok = open_leader(arguments[0], topic, &w);
     while (ok && offset < end) {
         struct buf *frame = fetch(&w, version, topic, offset, &r);
-        ok = frame && read_fetched(&r, version, &offset, &end, &bytes);
+        ok = frame && load_read_fetched(&r, version, &offset, &end, &bytes);
         buf_unref(frame);
     }
     wire_close(&w);
@@ -237,7 +245,7 @@ static int latency(char **arguments, int count)
 
 /* ---- create ---- */
 
-static bool all_serve(const char *address, const char *topic, int32_t partitions)
+bool load_all_serve(const char *address, const char *topic, int32_t partitions)
 {
     struct raw_topic about;
     int32_t serving = 0;
@@ -262,7 +270,7 @@ static int create(char **arguments, int count)
         (void)fprintf(stderr, "load: the topic was not created: error %d\n", error);
         return 1;
     }
-    while (!all_serve(address, topic, partitions)) {
+    while (!load_all_serve(address, topic, partitions)) {
         if (raw_now_us() - began_us > PATIENCE_US) return load_fail("not every leader serves");
         (void)usleep(RETRY_US);
     }
@@ -290,6 +298,13 @@ static const struct command {
     {"metadata", 2, 2, load_metadata},
     {"hold", 3, 3, load_hold},
     {"idle", 4, 99, load_idle},
+    {"fill", 4, 4, load_fill},
+    {"seal", 3, 3, load_seal},
+    {"compact", 2, 2, load_compact},
+    {"touch", 3, 3, load_touch},
+    {"seek", 4, 4, load_seek},
+    {"await-served", 4, 99, load_await_served},
+    {"sparse", 2, 2, load_sparse},
 };
 
 /* Thousands of connections. */

@@ -2,7 +2,7 @@
 #ifndef SKIFF_TESTS_BENCH_LOAD_H
 #define SKIFF_TESTS_BENCH_LOAD_H
 
-#include <stdint.h>
+#include "tests/integration/wire.h"
 
 enum { PATIENCE_US = 120000000, RETRY_US = 1000 };
 
@@ -10,6 +10,11 @@ enum { PATIENCE_US = 120000000, RETRY_US = 1000 };
 int64_t load_number(const char *text);
 /* Reports what has failed, and returns the command's exit status. */
 int load_fail(const char *what);
+/* Receives the answer to a Produce. Returns false on an error. */
+bool load_take_ack(struct wire *w);
+/* Reads the answer to a Fetch. Returns false on an error. *end is the high watermark. */
+bool load_read_fetched(struct reader *r, int16_t version, int64_t *offset, int64_t *end, size_t *bytes);
+bool load_all_serve(const char *address, const char *topic, int32_t partitions);
 
 /* ---- load_closed.c ---- */
 int load_closed(char **arguments, int count);
@@ -24,5 +29,16 @@ int load_rebalance(char **arguments, int count);
 int load_metadata(char **arguments, int count);
 int load_hold(char **arguments, int count);
 int load_idle(char **arguments, int count);
+
+/* ---- load_storage.c, load_sparse.c ---- */
+#define LOAD_FIRST_MS INT64_C(1700000000000)
+void load_set_batch_times(struct writer *w, size_t start, int64_t first_ms, int64_t last_ms);
+int load_fill(char **arguments, int count);
+int load_seal(char **arguments, int count);
+int load_compact(char **arguments, int count);
+int load_touch(char **arguments, int count);
+int load_seek(char **arguments, int count);
+int load_await_served(char **arguments, int count);
+int load_sparse(char **arguments, int count);
 
 #endif
