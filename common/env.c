@@ -254,6 +254,14 @@ void env_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *a
     ASSERT(op->done != NULL);
     env->ops->work(env, op, fn, arg);
 }
+void env_parallel(struct env *env, size_t count, void (*fn)(void *arg, size_t number), void *arg)
+{
+    if (env->ops->parallel)
+        env->ops->parallel(count, fn, arg);
+    else
+        for (size_t i = 0; i < count; i++) fn(arg, i);
+}
+
 void env_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg)
 {
     ASSERT(op->done != NULL);

@@ -223,6 +223,9 @@ void env_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *a
 /* The same for work that no request waits for, on threads of its own. fn may wait for the disk: it may pass `env` to env_pread_wait(),
  * env_pwritev() and env_truncate(). It should return within some milliseconds, because a stop waits for it. */
 void env_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+/* Runs fn(arg, 0) to fn(arg, count - 1) on a thread each (the simulator: one after the other), and waits for them: for start-up only. The
+ * loop stands still, so fn may use the clocks, randomness, the logger, env_commit_wait() and the file calls that answer at once. */
+void env_parallel(struct env *env, size_t count, void (*fn)(void *arg, size_t number), void *arg);
 
 /* A message between loops of one process, embedded in the sender's struct; ownership moves with it. */
 struct env_message {
@@ -285,6 +288,7 @@ struct env_ops {
     const char *(*peer)(const struct env_stream *stream);
     void (*work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*chore)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+    void (*parallel)(size_t count, void (*fn)(void *arg, size_t number), void *arg); /* NULL: there are no threads */
     void (*post)(struct env *target, struct env_message *message);
     void (*mark)(struct env *env, const char *name);
     /* The earliest timer has changed: wake up at `at_us`. INT64_MAX: there is no timer. */

@@ -62,6 +62,11 @@ NODISCARD bool partition_metadata_parse(struct slice text, struct uuid *topic_id
 NODISCARD enum err file_read_wait(struct env *env, const char *directory, const char *name, size_t bytes_max, struct buf **out);
 /* Replaces directory/name durably. Waits for the disk, so only for start and stop. */
 NODISCARD enum err file_replace_wait(struct env *env, const char *directory, const char *name, struct slice bytes);
+/* The same in steps, for many files at once. The caller commits *file, which is its reference, before the second call, and the directory
+ * after it. */
+NODISCARD enum err file_replace_prepare(struct env *env, const char *directory, const char *name, struct slice bytes,
+                                        struct env_file **file);
+NODISCARD enum err file_replace_finish(struct env *env, const char *directory, const char *name);
 /* Removes directory/name durably, waiting for the disk. A missing file is no error. */
 NODISCARD enum err file_remove_wait(struct env *env, const char *directory, const char *name);
 

@@ -58,17 +58,31 @@ static enum err write_temporary(struct env *env, const char *temporary, struct s
     return env_unlink(env, temporary) == ERR_IO ? ERR_IO : err;
 }
 
+enum err file_replace_prepare(struct env *env, const char *directory, const char *name, struct slice bytes, struct env_file **file)
+{
+    char *temporary = checkpoint_path_of(directory, name, TEMPORARY_SUFFIX);
+    enum err err = write_temporary(env, temporary, bytes, file);
+    mem_free(temporary);
+    return err;
+}
+
+enum err file_replace_finish(struct env *env, const char *directory, const char *name)
+{
+    char *path = checkpoint_path_of(directory, name, ""), *temporary = checkpoint_path_of(directory, name, TEMPORARY_SUFFIX);
+    enum err err = env_rename(env, temporary, path);
+    mem_free(path);
+    mem_free(temporary);
+    return err;
+}
+
 enum err file_replace_wait(struct env *env, const char *directory, const char *name, struct slice bytes)
 {
     struct env_file *file = NULL;
-    char *path = checkpoint_path_of(directory, name, ""), *temporary = checkpoint_path_of(directory, name, TEMPORARY_SUFFIX);
-    enum err err = write_temporary(env, temporary, bytes, &file);
+    enum err err = file_replace_prepare(env, directory, name, bytes, &file);
     if (!err) err = env_commit_wait(env, &file, 1, NULL, 0);
-    if (!err) err = env_rename(env, temporary, path);
+    if (!err) err = file_replace_finish(env, directory, name);
     if (!err) err = env_commit_wait(env, NULL, 0, &directory, 1);
     env_file_unref(file);
-    mem_free(path);
-    mem_free(temporary);
     return err;
 }
 

@@ -146,40 +146,6 @@ void plog_abandon(struct plog *log)
     plog_unref(log);
 }
 
-enum err plog_close_clean(struct plog *log)
-{
-    if (plog_is_busy(log) || log->is_flushing || log->epochs_write || log->cleaning || plog_is_journaled(log)) return ERR_AGAIN;
-    struct segment *active = plog_active(log);
-    struct env *env = log->shared->env;
-    if (log->is_failed) return ERR_IO;
-    if (!log->has_directory) return ERR_OK;
-    enum err err = ERR_OK;
-    if (active->size > 0) {
-        segment_finish_index(active);
-        err = segment_give_back(active);
-        if (!err) err = segment_write_index(active, &log->unsynced);
-        if (!err) err = plog_write_snapshot(log);
-    }
-    struct writer w;
-    writer_init(&w, 64);
-    epoch_cache_write(&log->epochs, &w);
-    if (!err && log->epochs_missing != INT64_MAX) err = file_replace_wait(env, log->directory, LEADER_EPOCH_FILE, writer_slice(&w));
-    writer_deinit(&w);
-    if (err) return plog_check(log, err);
-    log->epochs_missing = INT64_MAX;
-
-    struct plog_flush flush;
-    struct file_set set;
-    file_set_init(&set);
-    if (plog_flush_begin(log, &set, &flush)) {
-        err = file_set_commit_wait(&set, env);
-        (void)plog_flush_done(log, &flush, err);
-    }
-    file_set_deinit(&set);
-    ASSERT_IMPLIES(!log->is_failed, log->flushed_end == plog_end(log));
-    return log->is_failed ? ERR_IO : ERR_OK;
-}
-
 void plog_fail(struct plog *log, enum err err)
 {
     if (!log->is_failed && !log->is_deleted)

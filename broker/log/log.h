@@ -73,6 +73,9 @@ struct plog_claims {
     bool is_clean;          /* .kafka_cleanshutdown existed: no batches are read */
     bool cut_damage;        /* cut at the first damage, whatever follows: only if an operator wants it, or the leader fills the log again */
     const struct journal_contents *journal; /* what the journal of the log directory holds; NULL: nothing */
+    /* Optional: is told again and again how many more bytes of batches were read. */
+    void (*on_scanned)(void *user, int64_t bytes);
+    void *user;
 };
 enum plog_found {
     PLOG_WHOLE,   /* all batches in the files are good */
@@ -91,12 +94,19 @@ struct plog_recovery {
  * NULL, and nothing is removed. The caller reports the damage and may set the directory aside. */
 NODISCARD enum err plog_open(struct plog_shared *shared, const char *log_dir, const char *name, const struct plog_config *config,
                              const struct plog_claims *claims, struct plog **log, struct plog_recovery *recovery);
+/* The same for the threads of env_parallel(): changes nothing in `shared`. The owner calls plog_take_over() before it uses the log. */
+NODISCARD enum err plog_open_apart(struct plog_shared *shared, const char *log_dir, const char *name, const struct plog_config *config,
+                                   const struct plog_claims *claims, struct plog **log, struct plog_recovery *recovery);
+void plog_take_over(struct plog *log);
 /* Splits "TOPIC-PARTITION". False for any other name, also for those that end in -delete, -stray or -future. */
 bool plog_parse_name(struct slice name, struct slice *topic, int32_t *partition);
 
 /* Writes indexes and the producer snapshot, and commits everything, waiting for the disk. To be called before the mark of a clean shutdown
  * is written. ERR_AGAIN: a flush, a truncation or a file of the log is under way, or it needs a write-back. */
 NODISCARD enum err plog_close_clean(struct plog *log);
+/* The same for many logs, with two commits. plog_may_close() must be true for each. */
+NODISCARD enum err plog_close_together(struct plog *const *logs, size_t count);
+bool plog_may_close(const struct plog *log);
 /* Operations under way still end, and call done(). The memory is freed after the last of them. */
 void plog_destroy(struct plog *log);
 
@@ -233,6 +243,7 @@ void plog_epoch_end(const struct plog *log, int32_t epoch, int32_t *found_epoch,
 /* Writes leader-epoch-checkpoint in the background, if an epoch is missing there. Call this some time before each recovery-point
  * checkpoint, because the recovery point never passes an epoch that is missing in the file. */
 void plog_write_epochs(struct plog *log);
+bool plog_is_writing_epochs(const struct plog *log);
 
 /* ---- flush --------------------------------------------------------------------------------------------------------- */
 
@@ -247,6 +258,12 @@ bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush 
 /* Returns whether the flushed end has moved. An error makes the log failed. Must be called for every flush that was begun, also after
  * plog_truncate_to(), plog_delete() and plog_destroy(). */
 bool plog_flush_done(struct plog *log, const struct plog_flush *flush, enum err err);
+
+/* Whether the recovery point has moved far enough in the open segment to be worth a save. */
+bool plog_wants_save(const struct plog *log);
+/* If so, writes the indexes up to there and the producers, so that recovery can begin there. The caller commits `set` before the next save
+ * and before a clean close. */
+NODISCARD enum err plog_save(struct plog *log, struct file_set *set);
 
 /* ---- the journal --------------------------------------------------------------------------------------------------- */
 

@@ -182,6 +182,8 @@ static void on_epochs_written(struct file_replace *replace, enum err err, int64_
     plog_unref(log);
 }
 
+bool plog_is_writing_epochs(const struct plog *log) { return log->epochs_write != NULL; }
+
 void plog_write_epochs(struct plog *log)
 {
     if (log->is_failed || log->is_deleted || log->epochs_write || plog_is_busy(log)) return;

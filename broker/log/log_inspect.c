@@ -97,6 +97,7 @@ static void install_new_index(struct inspection *in)
     if (walk->position < segment->size) copy_index_from(&good->index, &segment->index, walk->position, walk->offset - walk->base_offset);
     segment_index_deinit(&segment->index);
     segment->index = good->index;
+    segment_forget_index_files(segment);
     segment->is_index_loaded = true;
     segment_index_init(&good->index);
     segment_index_truncate(&segment->index, (uint32_t)max_i64(0, segment->max_timestamp_last - segment->base_offset + 1), UINT32_MAX);

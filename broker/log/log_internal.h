@@ -17,7 +17,8 @@
 #include "broker/log/producer_state.h"
 #include "broker/log/segment.h"
 
-#define SWAP_SUFFIX ".log.swap"
+#define SWAP_SUFFIX      ".log.swap"
+#define SAVED_INDEX_FILE "saved-index" /* see log_save.c; Kafka has no such file */
 
 /* A segment whose files are to be removed. */
 struct removal {
@@ -155,6 +156,10 @@ bool plog_producer_event(const struct record_batch *batch, struct producer_event
 int64_t plog_producer_time_us(const struct plog *log);
 /* Writes a snapshot of the producers at the log end. On a full disk there will be none, which is no error. */
 NODISCARD enum err plog_write_snapshot(struct plog *log);
+/* The same, but the caller commits `set`, in place of the log's next flush. */
+NODISCARD enum err plog_write_snapshot_to(struct plog *log, struct file_set *set);
+/* Removes snapshots inside segments, so that they lie the further apart the older they are. The newest two stay. */
+NODISCARD enum err plog_thin_snapshots(struct plog *log);
 void plog_note_snapshot(struct plog *log, int64_t offset);
 
 /* ---- log_replay.c -------------------------------------------------------------------------------------------------- */
@@ -163,6 +168,11 @@ void plog_note_snapshot(struct plog *log, int64_t offset);
 NODISCARD enum err plog_rebuild_producers_wait(struct plog *log);
 /* The same as a step of a truncation, without waiting. */
 void plog_rebuild_producers(struct plog *log, int64_t now_us);
+/* Lets the scan of a recovery do that work, if the newest good snapshot is not below `offset`. The scan must then pass every batch from
+ * there on to plog_replay_scanned(), and plog_rebuild_producers_wait() reads nothing. */
+NODISCARD enum err plog_replay_with_scan(struct plog *log, int64_t offset);
+NODISCARD enum err plog_replay_scanned(struct plog *log, struct segment_cursor *cursor, int64_t position, struct record_batch head,
+                                       size_t size);
 void plog_abandon_replay(struct plog *log);
 
 /* ---- log_copy.c ---------------------------------------------------------------------------------------------------- */

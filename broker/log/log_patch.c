@@ -93,6 +93,7 @@ static void take_spliced_copy(struct care_job *job)
     struct patch *patch = patch_of(job);
     struct segment *segment = job->segment;
     const char *directory = job->log->directory;
+    segment_forget_index_files(segment);
     enum err err = plog_unlink_indexes(job->log, segment->base_offset);
     if (!err) err = care_job_rename(job, SPLICE_SUFFIX, ".log");
     if (err) {

@@ -8,6 +8,8 @@
 
 #include <stdio.h>
 
+#define THINNED_SNAPSHOTS 64 /* only the newest are looked at, because a log may have thousands of segments */
+
 int64_t plog_producer_time_us(const struct plog *log)
 {
     struct env *env = log->shared->env;
@@ -44,7 +46,7 @@ void plog_note_snapshot(struct plog *log, int64_t offset)
     log->snapshots[log->snapshot_count++] = offset;
 }
 
-static enum err write_snapshot_file(struct plog *log, const char *path)
+static enum err write_snapshot_file(struct plog *log, const char *path, struct file_set *set)
 {
     struct env *env = log->shared->env;
     struct env_file *file = NULL;
@@ -55,20 +57,22 @@ static enum err write_snapshot_file(struct plog *log, const char *path)
     enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &file);
     if (!err) err = env_pwritev(env, file, &bytes, 1, 0);
     if (!err) {
-        file_set_add_file(&log->unsynced, file);
-        file_set_add_directory(&log->unsynced, log->directory);
+        file_set_add_file(set, file);
+        file_set_add_directory(set, log->directory);
     }
     env_file_unref(file);
     writer_deinit(&w);
     return err;
 }
 
-enum err plog_write_snapshot(struct plog *log)
+enum err plog_write_snapshot(struct plog *log) { return plog_write_snapshot_to(log, &log->unsynced); }
+
+enum err plog_write_snapshot_to(struct plog *log, struct file_set *set)
 {
     int64_t end = plog_end(log);
     if (log->snapshot_count > 0 && log->snapshots[log->snapshot_count - 1] == end) return ERR_OK;
     char *path = segment_path(log->directory, end, ".snapshot");
-    enum err err = write_snapshot_file(log, path);
+    enum err err = write_snapshot_file(log, path, set);
     if (!err) plog_note_snapshot(log, end);
     if (err == ERR_NO_SPACE) {
         /* Without this snapshot, recovery begins with an older one. */
@@ -77,6 +81,27 @@ enum err plog_write_snapshot(struct plog *log)
     }
     mem_free(path);
     return err;
+}
+
+/* Whether a truncation that would use this snapshot can do with the one before: it then reads at most twice what it cuts off. */
+static bool is_snapshot_spare(const struct plog *log, uint32_t i)
+{
+    const int64_t *offsets = log->snapshots;
+    if (log->segments[plog_segment_at(log, offsets[i])]->base_offset >= offsets[i]) return false;
+    int64_t before = i > 0 ? offsets[i - 1] : log->segments[0]->base_offset;
+    return (offsets[i + 1] - before) / 2 < offsets[log->snapshot_count - 1] - offsets[i + 1];
+}
+
+enum err plog_thin_snapshots(struct plog *log)
+{
+    for (uint32_t i = (uint32_t)max_i64(0, (int64_t)log->snapshot_count - THINNED_SNAPSHOTS); i + 2 < log->snapshot_count; i++) {
+        if (!is_snapshot_spare(log, i)) continue;
+        enum err err = plog_unlink_file(log, log->snapshots[i], ".snapshot");
+        if (err) return err;
+        log->snapshot_count--;
+        memmove(log->snapshots + i, log->snapshots + i + 1, (log->snapshot_count - i) * sizeof *log->snapshots);
+    }
+    return ERR_OK;
 }
 
 const struct producer *plog_next_producer(const struct plog *log, uint32_t *at) { return map_next(&log->producers.producers, at); }

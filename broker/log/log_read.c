@@ -218,11 +218,12 @@ static enum err find_good_range(struct plog *log, struct segment_cursor *cursor,
 }
 
 /* An index that cannot be parsed is loaded as an empty one. */
-static enum err load_index_to_read(struct plog *log, struct segment *segment, struct plog_want *want)
+static enum err load_index_to_read(struct plog *log, struct segment *segment, struct plog_read *read)
 {
     if (segment->is_index_loaded) return ERR_OK;
-    enum err err = segment_load_index(segment, want);
-    if (!err && segment->index.time_count == 0 && segment->max_timestamp_ms >= 0) plog_suspect(log, segment->base_offset);
+    enum err err = segment_load_index_at(segment, read->offset, read->bytes_max, &read->want);
+    if (!err && segment->is_index_loaded && segment->index.time_count == 0 && segment->max_timestamp_ms >= 0)
+        plog_suspect(log, segment->base_offset);
     return err;
 }
 
@@ -230,7 +231,7 @@ static enum err read_log_segment(struct plog *log, struct segment *segment, stru
 {
     struct segment_cursor cursor;
     struct batch_range range;
-    enum err err = load_index_to_read(log, segment, &read->want);
+    enum err err = load_index_to_read(log, segment, read);
     if (err) return err;
     segment_cursor_init(&cursor, segment, SEGMENT_CHUNK_LOOKUP, false);
     cursor.want = &read->want;

@@ -12,7 +12,8 @@
  *
  * Nothing is removed before APPLY, so that a damaged log is kept for the operator.
  *
- * Below the recovery point, indexes and epochs are trusted: they were durable before the recovery point passed them. */
+ * Below the recovery point, indexes and epochs are trusted: they were durable before the recovery point passed them. For the
+ * segment that contains it, see log_save.c. */
 #include "broker/log/recovery_internal.h"
 
 #include "common/assert.h"
@@ -60,6 +61,7 @@ static void on_file(void *context, const char *name, bool is_directory)
     int64_t offset = 0;
     if (is_directory) return;
     if (strcmp(name, RECOVERY_LIMIT_FILE) == 0) log->has_limit = true;
+    if (strcmp(name, SAVED_INDEX_FILE) == 0) recovery->has_notes = true;
     plog_note_generation(log, name);
     plog_note_marks(log, name);
     for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++)
@@ -227,6 +229,7 @@ static enum err truncate_file(struct plog *log, struct segment *segment)
 
 static enum err cut_segment(struct plog *log, struct segment *segment)
 {
+    segment_forget_index_files(segment);
     enum err err = truncate_file(log, segment);
     return err ? err : plog_unlink_indexes(log, segment->base_offset);
 }
@@ -246,6 +249,7 @@ static enum err apply_cut(struct recovery *recovery, const struct damage *damage
      * needed. */
     bool is_above = recovery->claims->log_start > recovery->report->end;
     while (!err && is_above && log->segment_count > 0) err = drop_segment(log, log->segment_count - 1);
+    if (recovery->has_notes && recovery->report->found == PLOG_DAMAGED) add_junk(recovery, SAVED_INDEX_FILE);
     for (size_t i = 0; !err && i < recovery->junk_count; i++) err = unlink_named(log, recovery->junk[i]);
     return err;
 }
@@ -286,7 +290,10 @@ static enum err apply_derived(struct recovery *recovery)
     log->start = max_i64(claims->log_start, log->segments[0]->base_offset);
     log->flushed_end = claims->is_clean ? end : max_i64(log->segments[0]->base_offset, min_i64(recovery->durable_end, end));
     log->recovery_claimed = max_i64(claims->recovery_point, claims->high_watermark);
-    if (recovery->first_scanned < log->segment_count) log->epochs_missing = log->segments[recovery->first_scanned]->base_offset;
+    /* The recovery point must not fall back here, or a second crash would make the next start read more. */
+    int64_t epochs_end = recovery->are_epochs_known ? min_i64(recovery->recovery_point, end) : 0;
+    if (recovery->first_scanned < log->segment_count)
+        log->epochs_missing = max_i64(log->segments[recovery->first_scanned]->base_offset, epochs_end);
     cut_epochs(recovery, end);
     (void)epoch_cache_cut_start(&log->epochs, log->start);
     if (!claims->is_clean) {
@@ -325,8 +332,11 @@ static enum err apply_damage(struct recovery *recovery, const struct damage *dam
 {
     enum err err = apply_cut(recovery, damage);
     if (!err) err = apply_segments(recovery);
+    /* A snapshot above the log end must not come back either, when the log has grown again. */
+    uint32_t snapshot_count = recovery->log->snapshot_count;
     if (!err) err = apply_derived(recovery);
-    if (!err && damage->is_found && !MUTANT("recovery_without_commit_of_cut")) err = commit_cut(recovery->log);
+    bool is_cut = damage->is_found || recovery->log->snapshot_count < snapshot_count;
+    if (!err && is_cut && !MUTANT("recovery_without_commit_of_cut")) err = commit_cut(recovery->log);
     return err ? err : plog_recover_marks(recovery->log, recovery->gaps_end);
 }
 
@@ -357,6 +367,7 @@ static enum err open_once(struct plog_shared *shared, const char *log_dir, const
     enum err err = run_recovery(&recovery);
     for (size_t i = 0; i < recovery.junk_count; i++) mem_free(recovery.junk[i]);
     mem_free(recovery.junk);
+    plog_abandon_replay(recovery.log);
     if (err) {
         plog_unref(recovery.log);
         return err;
@@ -382,3 +393,23 @@ enum err plog_open(struct plog_shared *shared, const char *log_dir, const char *
     struct plog_claims nothing = {.log_start = claims->log_start, .cut_damage = true};
     return open_once(shared, log_dir, name, config, &nothing, log, report);
 }
+
+/* The log is opened with a copy of `shared` that has caches of its own. A small file cache is enough, and many threads may have one. */
+enum err plog_open_apart(struct plog_shared *shared, const char *log_dir, const char *name, const struct plog_config *config,
+                         const struct plog_claims *claims, struct plog **log, struct plog_recovery *report)
+{
+    struct plog_shared own = *shared;
+    file_cache_init(&own.files, 2, shared->files.index_bytes_max);
+    tail_cache_init(&own.tails, 0);
+    enum err err = plog_open(&own, log_dir, name, config, claims, log, report);
+    if (!err) {
+        for (uint32_t i = 0; i < (*log)->segment_count; i++) segment_hand_over((*log)->segments[i], shared);
+        (*log)->shared = shared;
+        tail_init(&(*log)->tail, &shared->tails);
+    }
+    file_cache_deinit(&own.files);
+    tail_cache_deinit(&own.tails);
+    return err;
+}
+
+void plog_take_over(struct plog *log) { log->shared->last_generation = max_i64(log->shared->last_generation, log->journal_generation); }

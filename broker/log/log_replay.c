@@ -15,6 +15,8 @@ struct producer_replay {
     struct producer_state producers; /* replaces the log's when all is read */
     uint32_t snapshots;              /* number of snapshots that were not tried yet; the newest of them is the last */
     bool has_begun;                  /* the snapshot was read, and the batches follow */
+    int64_t end;                     /* snapshots above it are not used */
+    int64_t scanned_end;             /* of the batches that a scan has passed on */
     int64_t from;                    /* offset of the snapshot */
     uint32_t segment;
     int64_t position;
@@ -45,6 +47,7 @@ static void begin_batches(struct producer_replay *replay, int64_t from)
     const struct segment *segment = log->segments[replay->segment];
     int64_t relative = min_i64(from - segment->base_offset, SEGMENT_POSITION_MAX);
     replay->position = segment->is_index_loaded ? segment_index_floor(&segment->index, (uint32_t)relative) : 0;
+    if (from == replay->end) replay->position = segment->size;
 }
 
 /* Leaves replay->file NULL if the file is missing or cannot be a snapshot. */
@@ -72,7 +75,7 @@ static enum err find_snapshot(struct producer_replay *replay)
     enum err err = ERR_OK;
     while (!err && !replay->file && replay->snapshots > 0) {
         replay->from = log->snapshots[--replay->snapshots];
-        if (replay->from <= plog_end(log) && replay->from >= log->segments[0]->base_offset) err = open_snapshot(replay, replay->from);
+        if (replay->from <= replay->end && replay->from >= log->segments[0]->base_offset) err = open_snapshot(replay, replay->from);
     }
     if (!err && !replay->file) begin_batches(replay, log->segments[0]->base_offset);
     return err;
@@ -153,7 +156,7 @@ static enum err take_piece(struct producer_replay *replay)
 static struct producer_replay *replay_create(struct plog *log)
 {
     struct producer_replay *replay = mem_alloc(sizeof *replay);
-    *replay = (struct producer_replay){.log = log, .snapshots = log->snapshot_count};
+    *replay = (struct producer_replay){.log = log, .snapshots = log->snapshot_count, .end = plog_end(log)};
     producer_state_init(&replay->producers, env_random64(log->shared->env));
     return replay;
 }
@@ -174,13 +177,50 @@ static void take_producers(struct plog *log, struct producer_replay *replay)
     replay->producers = old;
 }
 
+static enum err read_piece_wait(struct producer_replay *replay)
+{
+    struct buf *piece = replay->piece;
+    enum err err = env_pread_wait(replay->log->shared->env, replay->file, piece->data, replay->wanted, replay->position, &piece->size);
+    if (!err) err = take_piece(replay);
+    env_file_unref(replay->file);
+    replay->file = NULL;
+    return err;
+}
+
+enum err plog_replay_with_scan(struct plog *log, int64_t offset)
+{
+    struct producer_replay *replay = log->replay = replay_create(log);
+    enum err err = ERR_OK;
+    replay->end = INT64_MAX;
+    replay->scanned_end = offset;
+    while (!err && !replay->has_begun) err = replay->file ? read_piece_wait(replay) : find_snapshot(replay);
+    if (err || replay->from < offset) plog_abandon_replay(log);
+    return err;
+}
+
+enum err plog_replay_scanned(struct plog *log, struct segment_cursor *cursor, int64_t position, struct record_batch head, size_t size)
+{
+    struct slice bytes = SLICE_NULL;
+    if (!log->replay) return ERR_OK;
+    bool is_control = record_batch_is_control(&head);
+    log->replay->scanned_end = record_batch_next_offset(&head);
+    if (is_control && size > TXN_MARKER_BYTES_MAX) return ERR_OK;
+    enum err err = is_control ? segment_cursor_bytes(cursor, position, size, &bytes) : ERR_OK;
+    if (!err) (void)replay_log_batch(log->replay, &head, bytes, size);
+    return err;
+}
+
 enum err plog_rebuild_producers_wait(struct plog *log)
 {
+    /* The scan may have found that the log ends below the snapshot. */
+    bool is_done = log->replay && log->replay->from <= plog_end(log) && log->replay->scanned_end == plog_end(log);
+    if (is_done) take_producers(log, log->replay);
+    plog_abandon_replay(log);
+    if (is_done) return ERR_OK;
     struct producer_replay *replay = replay_create(log);
     enum err err = find_piece(replay);
     while (!err && replay->file) {
-        err = env_pread_wait(log->shared->env, replay->file, replay->piece->data, replay->wanted, replay->position, &replay->piece->size);
-        if (!err) err = take_piece(replay);
+        err = read_piece_wait(replay);
         if (!err) err = find_piece(replay);
     }
     if (!err) take_producers(log, replay);

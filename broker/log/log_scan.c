@@ -14,7 +14,7 @@ enum err recovery_check_crc(struct segment_cursor *cursor, int64_t position, siz
     uint32_t crc = 0;
     for (size_t at = RECORD_BATCH_CRC_FROM; at < size;) {
         struct slice bytes = SLICE_NULL;
-        size_t n = min_size(size - at, cursor->chunk_capacity);
+        size_t n = min_size(size - at, segment_cursor_reach(cursor, position + (int64_t)at));
         enum err err = segment_cursor_bytes(cursor, position + (int64_t)at, n, &bytes);
         if (err) return err;
         crc = crc32c_extend(crc, bytes);
@@ -97,21 +97,28 @@ static enum err turn_to_medium(struct segment_cursor *cursor)
     segment_cursor_deinit(cursor);
     segment_cursor_init(cursor, segment, SEGMENT_CHUNK_SCAN, true);
     enum err err = segment_open(segment, false, &is_created, &file);
-    return err ? err : env_drop_cache(segment->shared->env, file);
+    return err ? err : env_drop_cache_from(segment->shared->env, file, segment->size);
 }
 
-/* Reads the whole segment. Sets segment->size to the end of its good batches. */
-static enum err scan_segment(struct recovery *recovery, struct segment *segment, bool follows_epochs, struct damage *damage)
+/* Counts the bytes from *told to `position`, if they are at least `least`. */
+static void tell_scanned(const struct recovery *recovery, int64_t *told, int64_t position, int64_t least)
+{
+    if (position - *told < least) return;
+    recovery->report->scanned_bytes += position - *told;
+    if (recovery->claims->on_scanned) recovery->claims->on_scanned(recovery->claims->user, position - *told);
+    *told = position;
+}
+
+/* Reads the file from segment->size on, and moves that to the end of its good batches. */
+static enum err scan_batches(struct recovery *recovery, struct segment *segment, int64_t file_size, bool follows_epochs,
+                             struct damage *damage)
 {
     struct plog *log = recovery->log;
     struct segment_cursor cursor;
-    int64_t file_size = segment->size;
+    int64_t told = segment->size;
     bool is_medium = recovery->claims->is_clean;
     enum err err = ERR_OK;
     segment_cursor_init(&cursor, segment, SEGMENT_CHUNK_SCAN, true);
-    segment->size = 0;
-    segment_index_deinit(&segment->index);
-    segment->is_index_loaded = true;
     while (!err && segment->size < file_size) {
         struct record_batch head;
         size_t size = 0;
@@ -124,14 +131,34 @@ static enum err scan_segment(struct recovery *recovery, struct segment *segment,
         }
         if (err || !is_good || !has_order(recovery, &cursor, &head, size, file_size)) break;
         if (follows_epochs && head.partition_leader_epoch < epoch_cache_last(&log->epochs)) break;
+        err = plog_replay_scanned(log, &cursor, segment->size, head, size);
         segment_add(segment, &head, size, log->config.index_interval_bytes);
         if (follows_epochs) (void)epoch_cache_assign(&log->epochs, head.partition_leader_epoch, head.base_offset);
+        tell_scanned(recovery, &told, segment->size, SEGMENT_CHUNK_SCAN);
     }
     segment_cursor_deinit(&cursor);
-    recovery->report->scanned_bytes += segment->size;
+    tell_scanned(recovery, &told, segment->size, 1);
     if (!err && segment->size < file_size)
         *damage = (struct damage){.is_found = true, .offset = segment->next_offset, .behind = segment->size + 1, .file_size = file_size};
     return err;
+}
+
+/* Reads a segment. The first one that is not trusted is read only from its last save on. */
+static enum err scan_segment(struct recovery *recovery, struct segment *segment, bool follows_epochs, struct damage *damage)
+{
+    struct plog *log = recovery->log;
+    int64_t file_size = segment->size;
+    bool is_first = follows_epochs && segment == log->segments[recovery->first_scanned], is_resumed = false;
+    enum err err = is_first ? recovery_resume(recovery, segment, &is_resumed) : ERR_OK;
+    if (!is_resumed) {
+        segment->size = 0;
+        segment_index_deinit(&segment->index);
+        /* The scan finds the epochs of this segment again, so those from the file are dropped. But not if the segment is empty: then the
+         * file may have the epoch of the last deleted record. */
+        if (follows_epochs && file_size > 0) (void)epoch_cache_cut_end(&log->epochs, segment->base_offset);
+    }
+    if (!err && is_first) err = plog_replay_with_scan(log, segment->next_offset);
+    return err ? err : scan_batches(recovery, segment, file_size, follows_epochs, damage);
 }
 
 /* A recovery point at the very end of a segment is not enough. It may be from the time before the segment was closed, and then the index
@@ -160,7 +187,7 @@ static enum err take_closed(struct recovery *recovery, uint32_t i, bool *needs_s
 }
 
 /* Takes the open segment after a clean stop, from its index files. */
-static enum err take_open(struct segment *segment, bool *needs_scan)
+static enum err take_open(const struct recovery *recovery, struct segment *segment, bool *needs_scan)
 {
     struct segment_cursor cursor;
     struct record_batch head = {0};
@@ -172,10 +199,12 @@ static enum err take_open(struct segment *segment, bool *needs_scan)
     *needs_scan = !is_good;
     if (err || !is_good) return err;
     err = segment_read_rest_wait(segment, &segment->next_offset);
-    segment_cursor_init(&cursor, segment, SEGMENT_CHUNK_LOOKUP, true);
+    segment_cursor_init(&cursor, segment, RECORD_BATCH_HEADER, true);
     if (!err) err = segment_cursor_head(&cursor, 0, &head, &size);
     segment_cursor_deinit(&cursor);
     if (!err) segment->first_timestamp_ms = head.max_timestamp;
+    if (!err) err = recovery_count_saved(recovery, segment);
+    segment->is_index_written = !err;
     *needs_scan = err == ERR_CORRUPT;
     return err == ERR_CORRUPT ? ERR_OK : err;
 }
@@ -230,7 +259,7 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
         bool is_last = i + 1 == log->segment_count, needs_scan = false;
         enum err err = ERR_OK;
         bool trusts = is_below && is_trusted(recovery, i) && recovery->are_epochs_known;
-        if (trusts) err = is_last ? take_open(segment, &needs_scan) : take_closed(recovery, i, &needs_scan);
+        if (trusts) err = is_last ? take_open(recovery, segment, &needs_scan) : take_closed(recovery, i, &needs_scan);
         if (err) return err;
         if (!trusts && is_below) {
             is_below = false;
@@ -240,9 +269,6 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
             *damage = (struct damage){.is_found = true, .is_gap = true, .offset = expected, .file_size = segment->size};
         else if (!trusts || needs_scan) {
             reset_segment(segment);
-            /* The scan finds the epochs of this segment again, so those from the file are dropped. But not if the segment is empty: then
-             * the file may have the epoch of the last deleted record. */
-            if (!is_below && segment->size > 0) (void)epoch_cache_cut_end(&log->epochs, segment->base_offset);
             err = scan_segment(recovery, segment, !is_below, damage);
             if (!err && trusts && !is_last) keep_as_suspect(segment, log->segments[i + 1]->base_offset, damage);
         }

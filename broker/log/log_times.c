@@ -57,7 +57,8 @@ static enum err search_segment(struct segment *segment, int64_t offset, int64_t 
     segment_cursor_init(&cursor, segment, SEGMENT_CHUNK_LOOKUP, false);
     cursor.want = &out->want;
     cursor.want_size = WANT_BYTES;
-    enum err err = segment_cursor_seek(&cursor, offset, &position, &head, &size);
+    enum err err = segment_load_index_at(segment, offset, 0, &out->want);
+    if (!err) err = segment_cursor_seek(&cursor, offset, &position, &head, &size);
     while (!err && !is_found) {
         if (head.max_timestamp >= timestamp_ms) err = search_batch(&cursor, position, size, start, timestamp_ms, out, &is_found);
         if (err || is_found) break;
@@ -91,9 +92,9 @@ enum err plog_find_timestamp(struct plog *log, int64_t timestamp_ms, int64_t lim
     for (uint32_t i = 0; err == ERR_NOT_FOUND && i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (segment->size == 0 || segment->max_timestamp_ms < timestamp_ms || segment->next_offset <= log->start) continue;
-        err = segment_load_index(segment, &out->want);
+        int64_t from = 0;
+        err = segment_floor_time(segment, timestamp_ms, i > 0 ? log->segments[i - 1]->max_timestamp_ms : -1, &out->want, &from);
         if (err) break;
-        int64_t from = segment->base_offset + segment_index_floor_time(&segment->index, timestamp_ms);
         err = search_segment(segment, max_i64(from, log->start), log->start, timestamp_ms, out);
     }
     if (!err && out->offset >= limit) err = ERR_NOT_FOUND;
@@ -110,7 +111,6 @@ enum err plog_find_max_timestamp(struct plog *log, struct plog_found_offset *out
         if (segment->max_timestamp_ms >= 0 && (!best || segment->max_timestamp_ms > best->max_timestamp_ms)) best = segment;
     }
     if (!best) return ERR_OK;
-    enum err err = segment_load_index(best, &out->want);
-    if (!err) err = search_segment(best, best->max_timestamp_last, 0, best->max_timestamp_ms, out);
+    enum err err = search_segment(best, best->max_timestamp_last, 0, best->max_timestamp_ms, out);
     return finish_time(log, err, out);
 }

@@ -247,6 +247,7 @@ static void cut_file(struct plog *log, int64_t now_us)
     struct segment *segment = plog_active(log);
     struct env_file *file = NULL;
     bool is_created = false;
+    segment_forget_index_files(segment);
     enum err err = plog_unlink_indexes(log, segment->base_offset);
     if (!err) err = plog_cut_marks(log, log->truncation_kept);
     if (!err && segment->published > segment->size) {

@@ -17,7 +17,8 @@ struct recovery {
     bool has_swap;
     int64_t swap_base;      /* of the file BASE.log.swap */
     int64_t gaps_end;       /* the scan has accepted a gap up to here that the marks of the log do not allow */
-    uint32_t first_scanned; /* index of the first segment whose batches were all read */
+    bool has_notes;         /* SAVED_INDEX_FILE exists */
+    uint32_t first_scanned; /* index of the first segment that is not trusted as a whole */
     char **junk;            /* names of files to remove */
     size_t junk_count;
 };
@@ -36,6 +37,10 @@ NODISCARD enum err recovery_redo(struct recovery *recovery);
 /* Fills the segments in memory. Of a segment that can be trusted only the name and the indexes are read, of the others every batch. Stops
  * at the first damage. */
 NODISCARD enum err recovery_scan(struct recovery *recovery, struct damage *damage);
+/* log_save.c. Fills the segment up to the recovery point from its last save. If *is_resumed is false, only its index has changed. */
+NODISCARD enum err recovery_resume(struct recovery *recovery, struct segment *segment, bool *is_resumed);
+/* Sets saved_count of an open segment whose index is loaded. */
+NODISCARD enum err recovery_count_saved(const struct recovery *recovery, struct segment *segment);
 /* Whether there is a good batch after the damage, in the same segment or in a later one with an index below `until`. */
 NODISCARD enum err recovery_look_behind(struct recovery *recovery, const struct damage *damage, uint32_t until, bool *is_found);
 /* Compares the CRC of the batch at `position`, which has `size` bytes. */

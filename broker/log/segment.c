@@ -7,8 +7,6 @@
 
 #include <stdio.h>
 
-/* An index file may have segment.index.bytes, for which Kafka allows any int32. A larger file than this is not read. */
-#define INDEX_FILE_BYTES_MAX ((int64_t)64 * 1024 * 1024)
 /* Space is reserved ahead in steps: not for small segments, and at most half of the segment's size. */
 #define ALLOCATE_FROM     ((int64_t)4 * 1024 * 1024)
 #define ALLOCATE_STEP_MAX ((int64_t)32 * 1024 * 1024)
@@ -81,7 +79,7 @@ void segment_destroy(struct segment *segment)
 static void update_cache(struct segment *segment)
 {
     struct file_cache *cache = &segment->shared->files;
-    size_t index_bytes = segment->is_closed && segment->is_index_loaded ? segment_index_bytes(&segment->index) : 0;
+    size_t index_bytes = segment->is_closed ? segment_index_bytes(&segment->index) : 0;
     if (segment->is_dirty || (!segment->file && index_bytes == 0))
         file_cache_remove(cache, &segment->cached);
     else
@@ -116,6 +114,14 @@ void segment_close_file(struct segment *segment)
 {
     close_file(segment);
     update_cache(segment);
+}
+
+void segment_hand_over(struct segment *segment, struct plog_shared *shared)
+{
+    file_cache_remove(&segment->shared->files, &segment->cached);
+    close_file(segment);
+    if (segment->is_closed) unload_index(segment);
+    segment->shared = shared;
 }
 
 void segment_mark_dirty(struct segment *segment, bool is_dirty)
@@ -192,16 +198,23 @@ void segment_add(struct segment *segment, const struct record_batch *head, size_
     segment->health.added_bytes += (int32_t)size;
     segment->bytes_since_index += (int64_t)size;
     segment->next_offset = last_offset + 1;
+    segment->is_index_written = false;
+}
+
+void segment_take_last_time(struct segment *segment)
+{
+    const struct segment_index *index = &segment->index;
+    const struct time_entry *last = index->time_count ? &index->times[index->time_count - 1] : NULL;
+    segment->max_timestamp_ms = last ? last->timestamp_ms : -1;
+    segment->max_timestamp_last = last ? segment->base_offset + last->relative : -1;
 }
 
 /* The largest timestamp is in the last entry of the time index, or in a batch after the last index entry. */
 enum err segment_read_rest_wait(struct segment *segment, int64_t *next_offset)
 {
     const struct segment_index *index = &segment->index;
-    const struct time_entry *last = index->time_count ? &index->times[index->time_count - 1] : NULL;
     int64_t position = index->offset_count ? index->offsets[index->offset_count - 1].position : 0;
-    segment->max_timestamp_ms = last ? last->timestamp_ms : -1;
-    segment->max_timestamp_last = last ? segment->base_offset + last->relative : -1;
+    segment_take_last_time(segment);
     segment->bytes_since_index = segment->size - position;
 
     struct segment_cursor cursor;
@@ -232,6 +245,7 @@ enum err segment_cut_wait(struct segment *segment, int64_t position, int64_t nex
     segment->allocated = 0;
     segment->index_state = SEGMENT_INDEX_DURABLE;
     segment_index_truncate(&segment->index, relative_of(segment, next_offset), (uint32_t)position);
+    segment_forget_index_files(segment);
     if (position == 0) segment->first_timestamp_ms = -1;
     update_cache(segment);
     int64_t end_of_batches = 0;
@@ -275,6 +289,12 @@ enum err segment_write_index(struct segment *segment, struct file_set *unsynced)
     return err;
 }
 
+void segment_forget_index_files(struct segment *segment)
+{
+    segment->saved_count = 0;
+    segment->is_index_written = false;
+}
+
 void segment_finish_index(struct segment *segment)
 {
     ASSERT(segment->is_index_loaded);
@@ -310,7 +330,7 @@ static enum err read_file_wait(struct segment *segment, const char *suffix, stru
 {
     char name[64];
     (void)snprintf(name, sizeof name, "%020lld%s", (long long)segment->base_offset, suffix);
-    return file_read_wait(segment->shared->env, segment->directory, name, (size_t)INDEX_FILE_BYTES_MAX, out);
+    return file_read_wait(segment->shared->env, segment->directory, name, (size_t)SEGMENT_INDEX_BYTES_MAX, out);
 }
 
 /* Reads the last entry of an index file. ERR_CORRUPT: the file does not consist of whole entries. */
@@ -365,15 +385,35 @@ enum err segment_read_index_wait(struct segment *segment, bool *is_good)
     if (!err) err = read_file_wait(segment, ".timeindex", &times);
     *is_good = !err && segment_index_parse(&segment->index, buf_slice(offsets), buf_slice(times), segment->size);
     segment->is_index_loaded = *is_good;
-    if (*is_good && segment->index.time_count) {
-        const struct time_entry *last = &segment->index.times[segment->index.time_count - 1];
-        segment->max_timestamp_ms = last->timestamp_ms;
-        segment->max_timestamp_last = segment->base_offset + last->relative;
-    }
+    if (!*is_good) segment_index_deinit(&segment->index);
+    if (segment->index.time_count) segment_take_last_time(segment);
     buf_unref(offsets);
     buf_unref(times);
     update_cache(segment);
     return err == ERR_IO ? ERR_IO : ERR_OK;
+}
+
+enum err segment_read_index_front_wait(struct segment *segment, uint32_t offset_count, uint32_t time_count)
+{
+    struct buf *offsets = NULL, *times = NULL;
+    size_t offset_bytes = (size_t)offset_count * OFFSET_INDEX_ENTRY_BYTES, time_bytes = (size_t)time_count * TIME_INDEX_ENTRY_BYTES;
+    enum err err = read_file_wait(segment, ".index", &offsets);
+    if (!err) err = read_file_wait(segment, ".timeindex", &times);
+    bool is_good =
+        !err && offsets->size >= offset_bytes && times->size >= time_bytes &&
+        segment_index_parse(&segment->index, slice_make(offsets->data, offset_bytes), slice_make(times->data, time_bytes), segment->size);
+    buf_unref(offsets);
+    buf_unref(times);
+    return is_good || err == ERR_IO ? err : ERR_CORRUPT;
+}
+
+void segment_take_window(struct segment *segment, struct segment_index *window)
+{
+    ASSERT(segment->is_closed && !segment->is_index_loaded);
+    segment_index_deinit(&segment->index);
+    segment->index = *window;
+    segment_index_init(window);
+    update_cache(segment);
 }
 
 static enum err read_file_now(struct segment *segment, const char *suffix, struct plog_want *want, struct buf **out)
@@ -386,7 +426,7 @@ static enum err read_file_now(struct segment *segment, const char *suffix, struc
     mem_free(path);
     if (err) return err;
     err = env_file_size(file, &size);
-    if (!err && size > INDEX_FILE_BYTES_MAX) err = ERR_LIMIT;
+    if (!err && size > SEGMENT_INDEX_BYTES_MAX) err = ERR_LIMIT;
     if (!err) {
         struct buf *buf = buf_create((size_t)size);
         err = env_pread_now(env, file, buf->data, (size_t)size, 0, &buf->size);
@@ -412,6 +452,7 @@ enum err segment_load_index(struct segment *segment, struct plog_want *want)
     buf_unref(offsets);
     buf_unref(times);
     if (err && err != ERR_NOT_FOUND) return err;
+    if (!is_good) segment_index_deinit(&segment->index);
     if (!is_good) env_mark(segment->shared->env, "log: a closed segment has no index");
     segment->is_index_loaded = true;
     update_cache(segment);

@@ -13,6 +13,8 @@
 #include "proto/records/record_batch.h"
 
 #define SEGMENT_POSITION_MAX INT32_MAX /* positions and relative offsets are int32 in the index files */
+/* An index file may have segment.index.bytes, for which Kafka allows any int32. A larger file than this is not read. */
+#define SEGMENT_INDEX_BYTES_MAX ((int64_t)64 * 1024 * 1024)
 
 #define SEGMENT_NO_APPEND INT64_MIN
 
@@ -36,9 +38,11 @@ struct segment {
     int64_t plain_end;          /* no batch in [0, plain_end) has zstd; later ones were not looked at */
     int64_t allocated;          /* position up to which space is reserved on the disk */
     struct env_file *file;      /* NULL while no descriptor is open */
-    struct segment_index index; /* valid if is_index_loaded, which is always true for an open segment */
+    struct segment_index index; /* whole if is_index_loaded, which is always true for an open segment; otherwise a window */
     struct file_cache_entry cached;
     struct segment_health health;
+    uint32_t saved_count;  /* offset entries of the open segment that its last save covers (log_save.c) */
+    bool is_index_written; /* the index files of the open segment are as a clean stop writes them */
     bool is_closed;
     bool is_index_loaded;
     bool is_dirty; /* it has bytes that no commit covers */
@@ -75,6 +79,22 @@ NODISCARD enum err segment_check_index_wait(struct segment *segment, bool *is_go
 NODISCARD enum err segment_read_index_wait(struct segment *segment, bool *is_good);
 /* Loads the index of a closed segment without waiting. ERR_AGAIN: read *want from the disk first. */
 NODISCARD enum err segment_load_index(struct segment *segment, struct plog_want *want);
+/* The same, but loads only what a read of `bytes` at `offset` needs. */
+NODISCARD enum err segment_load_index_at(struct segment *segment, int64_t offset, int64_t bytes, struct plog_want *want);
+/* Finds an offset below which all records of the segment have smaller timestamps. `earlier_ms` is about the time at which the segment
+ * begins, or -1. ERR_AGAIN as above. */
+NODISCARD enum err segment_floor_time(struct segment *segment, int64_t timestamp_ms, int64_t earlier_ms, struct plog_want *want,
+                                      int64_t *offset);
+/* Moves the entries of `window` to the segment. */
+void segment_take_window(struct segment *segment, struct segment_index *window);
+/* Reads the first entries of both index files, and waits for the disk. ERR_CORRUPT: the files do not have so many good ones. */
+NODISCARD enum err segment_read_index_front_wait(struct segment *segment, uint32_t offset_count, uint32_t time_count);
+/* Takes the segment's largest timestamp from the last entry of its time index. */
+void segment_take_last_time(struct segment *segment);
+/* To be called when the index files of the open segment are removed, or no longer agree with its index. */
+void segment_forget_index_files(struct segment *segment);
+/* Gives the segment to the logs that have `shared`. It leaves its file cache, and does not enter theirs. */
+void segment_hand_over(struct segment *segment, struct plog_shared *shared);
 /* Reads the batch headers after the last index entry, and waits for the disk. Sets the segment's largest timestamp, and *next_offset to the
  * offset after the last batch. */
 NODISCARD enum err segment_read_rest_wait(struct segment *segment, int64_t *next_offset);
@@ -117,6 +137,8 @@ void segment_cursor_init(struct segment_cursor *cursor, struct segment *segment,
 void segment_cursor_deinit(struct segment_cursor *cursor);
 /* Returns `size` bytes at `position`, at most chunk_capacity. They are valid until the next call. ERR_NOT_FOUND: the file ends before. */
 NODISCARD enum err segment_cursor_bytes(struct segment_cursor *cursor, int64_t position, size_t size, struct slice *bytes);
+/* The most to ask for at `position`, so that no byte is read twice. */
+size_t segment_cursor_reach(const struct segment_cursor *cursor, int64_t position);
 /* As segment_cursor_head(), but the batches end at `end`: recovery does not know segment->size yet. */
 NODISCARD enum err segment_cursor_head_within(struct segment_cursor *cursor, int64_t position, int64_t end, struct record_batch *head,
                                               size_t *size);

@@ -50,6 +50,12 @@ enum err segment_cursor_bytes(struct segment_cursor *cursor, int64_t position, s
     return ERR_OK;
 }
 
+size_t segment_cursor_reach(const struct segment_cursor *cursor, int64_t position)
+{
+    int64_t left = cursor->chunk && position >= cursor->chunk_at ? cursor->chunk_at + (int64_t)cursor->chunk->size - position : 0;
+    return left > 0 ? (size_t)left : cursor->chunk_capacity;
+}
+
 /* Checks the fields that the rest of the code relies on. */
 static bool is_head_sane(const struct segment *segment, const struct record_batch *head)
 {
@@ -82,7 +88,6 @@ enum err segment_cursor_head_within(struct segment_cursor *cursor, int64_t posit
 enum err segment_cursor_seek(struct segment_cursor *cursor, int64_t offset, int64_t *position, struct record_batch *head, size_t *size)
 {
     struct segment *segment = cursor->segment;
-    ASSERT(segment->is_index_loaded);
     int64_t relative = max_i64(0, min_i64(offset - segment->base_offset, SEGMENT_POSITION_MAX));
     int64_t at = segment_index_floor(&segment->index, (uint32_t)relative);
     while (at < segment->size) {

@@ -1,6 +1,7 @@
 #include "broker/log/segment_index.h"
 
 #include "common/assert.h"
+#include "common/crc32c.h"
 #include "common/mem.h"
 #include "common/reader.h"
 
@@ -41,7 +42,7 @@ void segment_index_add_time(struct segment_index *index, int64_t timestamp_ms, u
     if (last && timestamp_ms <= last->timestamp_ms) return;
     ASSERT_IMPLIES(last, last->relative <= relative);
     index->times = grow_index(index->times, index->time_count, &index->time_capacity, sizeof *index->times);
-    index->times[index->time_count++] = (struct time_entry){timestamp_ms, relative};
+    index->times[index->time_count++] = (struct time_entry){timestamp_ms, relative, 0};
 }
 
 void segment_index_truncate(struct segment_index *index, uint32_t relative, uint32_t position)
@@ -50,8 +51,23 @@ void segment_index_truncate(struct segment_index *index, uint32_t relative, uint
     while (index->time_count && index->times[index->time_count - 1].relative >= relative) index->time_count--;
 }
 
-/* Number of entries with relative <= `relative`. */
-static uint32_t count_up_to(const struct segment_index *index, uint32_t relative)
+struct segment_index segment_index_front(const struct segment_index *index, uint32_t count)
+{
+    ASSERT(count <= index->offset_count);
+    struct segment_index front = *index;
+    front.offset_count = count;
+    if (count == 0) front.time_count = 0;
+    while (front.time_count && front.times[front.time_count - 1].relative > front.offsets[count - 1].relative) front.time_count--;
+    return front;
+}
+
+uint32_t segment_index_crc(const struct segment_index *index)
+{
+    uint32_t crc = index->offset_count ? crc32c(slice_make(index->offsets, index->offset_count * sizeof *index->offsets)) : 0;
+    return index->time_count ? crc32c_extend(crc, slice_make(index->times, index->time_count * sizeof *index->times)) : crc;
+}
+
+uint32_t segment_index_count_up_to(const struct segment_index *index, uint32_t relative)
 {
     uint32_t low = 0, high = index->offset_count;
     while (low < high) {
@@ -66,13 +82,13 @@ static uint32_t count_up_to(const struct segment_index *index, uint32_t relative
 
 uint32_t segment_index_floor(const struct segment_index *index, uint32_t relative)
 {
-    uint32_t count = count_up_to(index, relative);
+    uint32_t count = segment_index_count_up_to(index, relative);
     return count ? index->offsets[count - 1].position : 0;
 }
 
 uint32_t segment_index_floor_position(const struct segment_index *index, uint32_t relative, uint32_t position)
 {
-    uint32_t low = 0, high = count_up_to(index, relative);
+    uint32_t low = 0, high = segment_index_count_up_to(index, relative);
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
         if (index->offsets[middle].position <= position)

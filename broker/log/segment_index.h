@@ -4,8 +4,8 @@
  * Offsets are relative to the segment's base offset. Both columns of both tables increase strictly, but the offset may repeat in the time
  * index.
  *
- * The files are written when the segment is closed, and at a clean shutdown. Until then the index exists only in memory, and after a crash
- * recovery makes it again from the batches. Pure. Owner: the segment. */
+ * The files are written when the segment is closed, and at a clean shutdown. Before that they have the entries of the last save
+ * (log_save.c), and after a crash recovery makes the others again from the batches. Pure. Owner: the segment. */
 #ifndef SKIFF_BROKER_LOG_SEGMENT_INDEX_H
 #define SKIFF_BROKER_LOG_SEGMENT_INDEX_H
 
@@ -22,12 +22,14 @@ struct offset_entry {
 struct time_entry {
     int64_t timestamp_ms;
     uint32_t relative;
+    uint32_t zero; /* in place of padding, for segment_index_crc() */
 };
 struct segment_index {
     struct offset_entry *offsets;
     struct time_entry *times;
     uint32_t offset_count, offset_capacity;
     uint32_t time_count, time_capacity;
+    bool has_first, has_last; /* only for a window (segment_window.c): it reaches that end of the file */
 };
 
 void segment_index_init(struct segment_index *index);
@@ -41,6 +43,13 @@ void segment_index_add_time(struct segment_index *index, int64_t timestamp_ms, u
 /* Drops entries of batches at or above `position` and `relative`. */
 void segment_index_truncate(struct segment_index *index, uint32_t relative, uint32_t position);
 
+/* The index as it was when it got offset entry number `count`. The result shares the memory of `index`. */
+struct segment_index segment_index_front(const struct segment_index *index, uint32_t count);
+/* Of the entries as they are in memory, which is quick. A machine with another byte order gets another value. */
+uint32_t segment_index_crc(const struct segment_index *index);
+
+/* The number of offset entries that are not above `relative`. */
+uint32_t segment_index_count_up_to(const struct segment_index *index, uint32_t relative);
 /* Where to start the search for the batch that contains `relative`: the position of that batch, or of an earlier one. */
 uint32_t segment_index_floor(const struct segment_index *index, uint32_t relative);
 /* The position in the last entry that is above neither `relative` nor `position`; 0 if there is none. */

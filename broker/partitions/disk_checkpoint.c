@@ -180,9 +180,6 @@ void disks_on_checkpoint_timer(struct env_timer *timer, int64_t now_us)
     for (size_t i = 0; i < disks->dir_count; i++)
         for (size_t which = 0; disks->dirs[i]->is_online && which < LOG_DIR_CHECKPOINTS; which++) write_checkpoint(disks->dirs[i], which);
     look_at_claims(disks);
-    /* The recovery points in the next checkpoint can only be as high as the epochs that are written now. */
-    for (size_t i = 0; i < disks->dir_count; i++)
-        if (disks->dirs[i]->is_online)
-            LIST_FOR_EACH (&disks->dirs[i]->attached, node) plog_write_epochs(disk_log_in_dir(node)->log);
+    for (size_t i = 0; i < disks->dir_count; i++) log_dir_save_logs(disks->dirs[i]);
     env_timer_set(disks->env, timer, saturating_add_i64(env_now_us(disks->env), disks->options.checkpoint_interval_ms * 1000));
 }

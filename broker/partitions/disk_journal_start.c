@@ -42,6 +42,7 @@ enum err log_dir_read_journal(struct log_dir *dir, struct journal_copy *copy, st
     if (uuid_is_zero(dir->meta.journal_id)) return ERR_OK;
     enum err err = journal_copy_init(copy, dir->env, dir->path);
     if (err == ERR_NOT_FOUND) {
+        contents->is_damaged = true;
         give_up_claims(dir, "missing");
         return ERR_OK;
     }

@@ -8,7 +8,6 @@
 
 #define PARTITION_METADATA_BYTES_MAX 4096
 #define CHECKPOINT_BYTES_MAX         (64 << 20) /* 100,000 partitions take about 3 MB */
-#define PROGRESS_EVERY_NS            1000000000
 
 struct name_list {
     char **names;
@@ -91,7 +90,11 @@ static int64_t offset_map_get(const struct offset_map *map, const char *name)
 
 /* ---- one log ---- */
 
+/* What the start knows of one directory. */
 struct claims {
+    struct name_list names;
+    struct dir_openings *openings; /* in the order of the names */
+    size_t taken;                  /* so many of them are dealt with */
     struct offset_map recovery_points, log_starts, high_watermarks;
     struct journal_copy journal_file;
     struct journal_contents journal;
@@ -107,6 +110,10 @@ static void load_claims(struct claims *claims, const struct log_dir *dir)
 
 static void free_claims(struct claims *claims)
 {
+    for (size_t i = claims->taken; i < claims->openings->count; i++)
+        if (claims->openings->logs[i].log) plog_destroy(claims->openings->logs[i].log);
+    mem_free(claims->openings->logs);
+    free_names(&claims->names);
     offset_map_deinit(&claims->recovery_points);
     offset_map_deinit(&claims->log_starts);
     offset_map_deinit(&claims->high_watermarks);
@@ -169,20 +176,39 @@ static enum err set_twin_aside(struct disks *disks, const struct disk_log *kept,
     return plog_set_aside(disks->env, dir->path, name);
 }
 
-static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struct claims *claims, const char *name, int32_t partition)
+static struct plog_claims claims_of_log(const struct log_dir *dir, const struct claims *claims, const char *name)
 {
-    const struct disk_log *twin = map_get(&disks->unclaimed, slice_str(name));
-    if (twin) return set_twin_aside(disks, twin, dir, name, partition);
-    struct plog_claims claim = {
+    return (struct plog_claims){
         .recovery_point = offset_map_get(&claims->recovery_points, name),
         .log_start = offset_map_get(&claims->log_starts, name),
         .high_watermark = offset_map_get(&claims->high_watermarks, name),
         .is_clean = dir->was_clean,
         .journal = &claims->journal,
     };
+}
+
+/* Takes what a thread has made of the log. ERR_AGAIN: no thread has tried it. */
+static enum err take_opened_log(struct claims *claims, const char *name, struct plog **log, struct plog_recovery *recovery)
+{
+    if (claims->taken == claims->openings->count || claims->openings->logs[claims->taken].name != name) return ERR_AGAIN;
+    const struct log_opening *opening = &claims->openings->logs[claims->taken++];
+    *log = opening->log;
+    *recovery = opening->recovery;
+    if (*log) plog_take_over(*log);
+    return opening->err;
+}
+
+static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struct claims *claims, const char *name, int32_t partition)
+{
+    const struct disk_log *twin = map_get(&disks->unclaimed, slice_str(name));
+    if (twin) return set_twin_aside(disks, twin, dir, name, partition);
+    struct plog_claims claim = claims_of_log(dir, claims, name);
     struct plog_recovery recovery = {0};
     struct plog *log = NULL;
-    enum err err = plog_open(&disks->logs, dir->path, name, disks->options.log_defaults, &claim, &log, &recovery);
+    enum err err = take_opened_log(claims, name, &log, &recovery);
+    /* There may be more space and more descriptors now than the threads had. */
+    if (err == ERR_AGAIN || err == ERR_NO_SPACE || err == ERR_LIMIT)
+        err = plog_open(&disks->logs, dir->path, name, disks->options.log_defaults, &claim, &log, &recovery);
     if (err == ERR_NO_SPACE && log_dir_free_kept_space(dir))
         err = plog_open(&disks->logs, dir->path, name, disks->options.log_defaults, &claim, &log, &recovery);
     claims->redone_bytes += recovery.redone_bytes;
@@ -237,40 +263,71 @@ static void explain_open_error(const struct log_dir *dir, const struct claims *c
         (void)snprintf(reason, reason_size, "%s/%s cannot be opened: %s", dir->path, name, err_text(err));
 }
 
-static enum err recover_logs(struct log_dir *dir, const struct name_list *list, struct claims *claims, char *reason, size_t reason_size)
+/* `planned` has the names of the directories before this one. A twin of theirs is not opened. */
+static void plan_openings(const struct log_dir *dir, struct claims *claims, struct map *planned)
 {
-    const struct logger *logger = env_logger(dir->env);
-    int64_t began_ns = env_clock_ns(dir->env), told_ns = began_ns;
-    for (size_t i = 0; i < list->count; i++) {
-        enum err err = recover_entry(dir->disks, dir, claims, list->names[i]);
-        if (err != ERR_OK) {
-            explain_open_error(dir, claims, list->names[i], err, reason, reason_size);
-            return err;
-        }
-        if (env_clock_ns(dir->env) - told_ns < PROGRESS_EVERY_NS) continue;
-        told_ns = env_clock_ns(dir->env);
-        log_line(logger, LOG_INFO, "log", "%s: %zu of %zu logs are recovered", dir->path, i + 1, list->count);
+    struct dir_openings *openings = claims->openings;
+    openings->path = dir->path;
+    openings->logs = mem_calloc(claims->names.count, sizeof *openings->logs);
+    for (size_t i = 0; i < claims->names.count; i++) {
+        char *name = claims->names.names[i];
+        struct slice topic;
+        int32_t partition = 0;
+        if (!plog_parse_name(slice_str(name), &topic, &partition) || map_get(planned, slice_str(name))) continue;
+        map_put(planned, slice_str(name), name);
+        openings->logs[openings->count++] = (struct log_opening){.name = name, .claims = claims_of_log(dir, claims, name)};
     }
-    if (claims->journal.count > 0)
-        log_line(logger, LOG_INFO, "log", "%s: recovered in %lld ms; the journal had %lld bytes of records, of which the logs lacked %lld",
-                 dir->path, (long long)((env_clock_ns(dir->env) - began_ns) / 1000000), (long long)claims->journal.batch_bytes,
-                 (long long)claims->redone_bytes);
-    return ERR_OK;
 }
 
-static enum err recover_dir(struct log_dir *dir, char *reason, size_t reason_size)
+/* Before the logs are opened. */
+static enum err prepare_dir_recovery(struct log_dir *dir, struct claims *claims, struct map *planned, char *reason, size_t reason_size)
 {
-    struct name_list list = {0};
-    struct claims claims = {0};
-    enum err err = env_list(dir->env, dir->path, collect_directory, &list);
+    enum err err = env_list(dir->env, dir->path, collect_directory, &claims->names);
     if (err != ERR_OK) (void)snprintf(reason, reason_size, "%s cannot be listed: %s", dir->path, err_text(err));
-    load_claims(&claims, dir);
-    if (err == ERR_OK) err = log_dir_read_journal(dir, &claims.journal_file, &claims.journal, reason, reason_size);
-    if (err == ERR_OK) err = recover_logs(dir, &list, &claims, reason, reason_size);
-    if (err == ERR_OK) forget_gone_logs(dir, &claims);
-    free_claims(&claims);
-    free_names(&list);
-    return err == ERR_OK ? log_dir_begin_journal(dir, reason, reason_size) : err;
+    load_claims(claims, dir);
+    if (err == ERR_OK) err = log_dir_read_journal(dir, &claims->journal_file, &claims->journal, reason, reason_size);
+    if (err == ERR_OK) plan_openings(dir, claims, planned);
+    return err;
+}
+
+static enum err finish_dir_recovery(struct log_dir *dir, struct claims *claims, char *reason, size_t reason_size)
+{
+    for (size_t i = 0; i < claims->names.count; i++) {
+        enum err err = recover_entry(dir->disks, dir, claims, claims->names.names[i]);
+        if (err == ERR_OK) continue;
+        explain_open_error(dir, claims, claims->names.names[i], err, reason, reason_size);
+        return err;
+    }
+    if (claims->journal.count > 0)
+        log_line(env_logger(dir->env), LOG_INFO, "log", "%s: the journal had %lld bytes of records, of which the logs lacked %lld",
+                 dir->path, (long long)claims->journal.batch_bytes, (long long)claims->redone_bytes);
+    forget_gone_logs(dir, claims);
+    return log_dir_begin_journal(dir, reason, reason_size);
+}
+
+/* ---- all directories ---- */
+
+static enum err recover_dirs(struct disks *disks, struct log_dir *const *dirs, size_t count, char *reason, size_t reason_size)
+{
+    struct dir_openings openings[LOG_DIRS_MAX] = {0};
+    struct claims *claims = mem_calloc(count, sizeof *claims);
+    struct map planned;
+    size_t prepared = 0;
+    enum err err = ERR_OK;
+    map_init(&planned, env_random64(disks->env));
+    for (; err == ERR_OK && prepared < count; prepared++) {
+        ASSERT(dirs[prepared] != NULL);
+        claims[prepared].openings = &openings[prepared];
+        err = prepare_dir_recovery(dirs[prepared], &claims[prepared], &planned, reason, reason_size);
+    }
+    map_deinit(&planned);
+    if (err == ERR_OK) disks_open_logs(disks, openings, count);
+    for (size_t i = 0; i < prepared; i++) {
+        if (err == ERR_OK) err = finish_dir_recovery(dirs[i], &claims[i], reason, reason_size);
+        free_claims(&claims[i]);
+    }
+    mem_free(claims);
+    return err;
 }
 
 static enum err open_dirs(struct disks *disks, char *reason, size_t reason_size)
@@ -301,9 +358,5 @@ enum err disks_recover(struct disks *disks, char *reason, size_t reason_size)
     env_timer_set(disks->env, &disks->space, env_now_us(disks->env));
     enum err err = open_dirs(disks, reason, reason_size);
     sort_dirs(disks, sorted);
-    for (size_t i = 0; err == ERR_OK && i < disks->dir_count; i++) {
-        ASSERT(sorted[i] != NULL);
-        err = recover_dir(sorted[i], reason, reason_size);
-    }
-    return err;
+    return err != ERR_OK ? err : recover_dirs(disks, sorted, disks->dir_count, reason, reason_size);
 }

@@ -85,6 +85,7 @@ struct disk_log *disk_log_create(struct log_dir *dir, struct plog *plog)
 void disk_log_free(struct disk_log *log)
 {
     if (list_is_linked(&log->in_dir)) list_remove(&log->in_dir);
+    if (list_is_linked(&log->to_save)) list_remove(&log->to_save);
     mem_free(log);
 }
 
@@ -183,6 +184,7 @@ void disk_log_release(struct disk_log *log)
     if (!log->owner) return;
     log->high_watermark = log->dir->disks->options.events->high_watermark(log->owner);
     log->owner = NULL;
+    if (list_is_linked(&log->to_save)) list_remove(&log->to_save);
     if (!log->is_flushing && list_is_linked(&log->to_sync)) list_remove(&log->to_sync);
 }
 
@@ -249,12 +251,7 @@ static enum err close_dir(struct log_dir *dir)
 {
     if (dir->is_online && !dir->is_committing) log_dir_write_back_wait(dir);
     if (!dir->is_online) return ERR_IO;
-    enum err err = is_busy(dir) ? ERR_AGAIN : ERR_OK;
-    struct list *lists[] = {&dir->attached, &dir->unclaimed};
-    for (size_t i = 0; i < 2; i++)
-        LIST_FOR_EACH (lists[i], node)
-            if (err == ERR_OK) err = plog_close_clean(disk_log_in_dir(node)->log);
-    return err;
+    return is_busy(dir) ? ERR_AGAIN : log_dir_close_logs(dir);
 }
 
 enum err disks_close(struct disks *disks)

@@ -74,6 +74,8 @@ struct disks_options {
     int64_t journal_bytes;                  /* log.journal.bytes; -1: by the size of the file system; 0: no journal */
     int64_t journal_append_max;             /* log.journal.append.max.bytes */
     uint32_t open_files_max;
+    uint32_t recovery_threads;                   /* num.recovery.threads.per.data.dir */
+    struct recovery_progress *recovery_progress; /* optional */
     size_t tail_bytes_max;
     struct env_turn_end *turn_end; /* the caller's; its run() calls disks_run_turn_end() */
     const struct disk_events *events;

@@ -16,6 +16,7 @@ struct disk_log {
     void *owner;                    /* the replica that gets the events; NULL: none */
     int64_t high_watermark;         /* the last known one; only used while there is no owner to ask */
     struct list_node in_dir;        /* in dir->attached, unclaimed or deleted */
+    struct list_node to_save;       /* in dir->saves.waiting */
     struct list_node to_sync;       /* in dir->to_flush or flushing, or in dir->journal.to_write or writing */
     struct list_node to_write_back; /* while the log is journaled: in dir->journal.journaled, due or writing_back */
     bool is_flushing, is_writing_back;
@@ -81,6 +82,14 @@ struct log_dir_journal {
     uint64_t written_bytes, overflows, repairs; /* for metrics */
 };
 
+/* disk_save.c */
+struct log_dir_saves {
+    struct list waiting;
+    bool is_under_way;
+    int64_t until_us; /* no further save begins after this time */
+    struct env_op commit;
+};
+
 struct log_dir {
     struct env *env;
     struct disks *disks;
@@ -105,6 +114,7 @@ struct log_dir {
     struct env_op commit;
     struct patience stall;
     struct log_dir_journal journal;
+    struct log_dir_saves saves;
 
     struct log_dir_checkpoint checkpoints[LOG_DIR_CHECKPOINTS];
     uint64_t dropped;     /* counts deleted logs. A checkpoint on the disk names them until it is written again. */
@@ -196,6 +206,32 @@ NODISCARD enum err log_dir_read_journal(struct log_dir *dir, struct journal_copy
 NODISCARD enum err log_dir_begin_journal(struct log_dir *dir, char *reason, size_t reason_size);
 /* Notes in meta.properties that the segment files lack nothing, waiting for the disk. */
 NODISCARD enum err log_dir_retire_journal(struct log_dir *dir);
+
+/* ---- disk_open.c ---- */
+
+/* The arguments and results of one plog_open_apart(). */
+struct log_opening {
+    const char *name;
+    struct plog_claims claims;
+    enum err err;
+    struct plog *log;
+    struct plog_recovery recovery;
+};
+struct dir_openings {
+    const char *path;
+    struct log_opening *logs;
+    size_t count;
+    _Atomic size_t next; /* the first that no thread has taken */
+};
+/* Waits for the disks, and tells its progress. */
+void disks_open_logs(struct disks *disks, struct dir_openings *dirs, size_t dir_count);
+
+/* ---- disk_save.c ---- */
+
+/* To be called with each checkpoint. */
+void log_dir_save_logs(struct log_dir *dir);
+/* As plog_close_clean(), for all logs of the directory. */
+NODISCARD enum err log_dir_close_logs(struct log_dir *dir);
 
 /* ---- disk_repair.c ---- */
 

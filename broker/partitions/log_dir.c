@@ -134,6 +134,7 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
                             &dir->flushing,    &dir->journal.to_write,    &dir->journal.writing, &dir->journal.journaled,
                             &dir->journal.due, &dir->journal.writing_back};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) list_init(lists[i]);
+    list_init(&dir->saves.waiting);
     enum err err = open_steps(dir, disks->options.node_id, reason, reason_size);
     if (err == ERR_OK) {
         *out = dir;

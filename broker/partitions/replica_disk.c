@@ -154,6 +154,8 @@ struct disks *replica_create_disks(struct replica_manager *m)
         .journal_bytes = options->counts_unflushed ? 0 : options->journal_bytes,
         .journal_append_max = options->journal_append_max,
         .open_files_max = options->open_files_max,
+        .recovery_threads = options->recovery_threads,
+        .recovery_progress = options->recovery_progress,
         .tail_bytes_max = options->tail_bytes_max,
         .turn_end = &m->turn_end,
         .events = &disk_events,

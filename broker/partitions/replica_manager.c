@@ -437,7 +437,11 @@ static void stop_timers(struct replica_manager *m)
 static void on_stop(struct env_timer *timer, int64_t now_us)
 {
     struct replica_manager *m = CONTAINER_OF(timer, struct replica_set, stop.timer)->manager;
+    int64_t began_ns = env_clock_ns(m->env);
     enum err err = disks_close(m->disks);
+    /* While that call wrote thousands of logs, the operations of the others could not end. */
+    int64_t took_us = (env_clock_ns(m->env) - began_ns) / 1000;
+    if (took_us > STOP_PATIENCE_US / 10) m->set->stop.deadline_us += took_us;
     if (err == ERR_AGAIN && now_us < m->set->stop.deadline_us) {
         env_timer_set(m->env, timer, now_us + STOP_AGAIN_US);
         return;

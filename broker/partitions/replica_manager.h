@@ -67,6 +67,8 @@ struct replica_manager_options {
     bool is_rack_aware;                      /* replica.selector.class=RackAwareReplicaSelector */
     uint32_t fetch_sessions_max;             /* max.incremental.fetch.session.cache.slots */
     uint32_t open_files_max;
+    uint32_t recovery_threads;                   /* num.recovery.threads.per.data.dir */
+    struct recovery_progress *recovery_progress; /* optional */
     size_t tail_bytes_max;
     /* The last log directory went offline, so the broker can serve nothing any more. `reason` names the directory. */
     void (*on_failed)(void *user, const char *reason);

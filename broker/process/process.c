@@ -375,7 +375,8 @@ static void report_main(void *user, struct report *report)
     report->is_ready = broker_node_is_ready(process->broker, report->reason);
 }
 
-/* Whether clients can be served is the broker's answer, if there is one. */
+/* Whether clients can be served is the broker's answer, if there is one. Recovery is reported here, because it holds up the broker's loop.
+ */
 static void report_controller(void *user, struct report *report)
 {
     const struct process *process = user;
@@ -383,6 +384,7 @@ static void report_controller(void *user, struct report *report)
         controller_node_measure(process->controller, &report->metrics);
     else
         quorum_describe(controller_node_raft(process->controller), &report->quorum);
+    if (report->wants_metrics && process->is_broker) broker_node_measure_recovery(process->broker, &report->metrics);
     if (!report->wants_metrics) outlook_describe(process->controller, &report->outlook);
     report->is_ready = controller_node_is_ready(process->controller, report->reason) || process->is_broker;
 }

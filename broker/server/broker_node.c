@@ -3,6 +3,7 @@
 #include "broker/control/controller_channel.h"
 #include "broker/groups/group_coordinator.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/partitions/recovery_progress.h"
 #include "broker/partitions/replica_manager.h"
 #include "broker/server/broker_metrics.h"
 #include "broker/server/broker_options.h"
@@ -35,6 +36,7 @@ struct broker_node {
     struct broker_node_options options;
     enum broker_state state;
     int64_t started_us;
+    struct recovery_progress recovery;
     struct image image;
     struct image_delta delta;
     struct replica_manager *replicas;
@@ -300,6 +302,7 @@ static enum err open_replicas(struct broker_node *node, char *reason)
     struct replica_manager_options options = broker_replica_options(node->config, &node->listeners, node->options.open_files_max);
     char why[REPLICA_REASON_MAX] = "";
     options.on_failed = on_disks_failed;
+    options.recovery_progress = &node->recovery;
     options.on_leader_lost = on_leader_lost;
     options.user = node;
     log_dir_names_init(&dirs, node->config);
@@ -462,6 +465,12 @@ bool broker_node_is_ready(const struct broker_node *node, char reason[static BRO
     else if (readiness.idle_count > 0)
         (void)snprintf(reason, BROKER_REASON_MAX, "%zu replicas neither lead nor follow yet", readiness.idle_count);
     return readiness.offline_count == 0 && readiness.idle_count == 0;
+}
+
+void broker_node_measure_recovery(const struct broker_node *node, struct metrics *metrics)
+{
+    metrics_put(metrics, METRIC_RECOVERY_REMAINING_LOGS, (double)node->recovery.remaining_logs);
+    metrics_put(metrics, METRIC_RECOVERY_READ_BYTES, (double)node->recovery.read_bytes);
 }
 
 void broker_node_measure(const struct broker_node *node, struct metrics *metrics)

@@ -50,9 +50,11 @@ bool broker_node_is_active(const struct broker_node *node);
 /* Whether clients can be served and every replica has begun to lead or follow. If not, `reason` says why. */
 #define BROKER_REASON_MAX 160
 bool broker_node_is_ready(const struct broker_node *node, char reason[static BROKER_REASON_MAX]);
-/* Adds all metrics of this broker. */
+/* Adds the metrics of this broker, but for those of the next function. */
 struct metrics;
 void broker_node_measure(const struct broker_node *node, struct metrics *metrics);
+/* Any thread may call this one, also during broker_node_open(). */
+void broker_node_measure_recovery(const struct broker_node *node, struct metrics *metrics);
 /* For the tests' checkers. */
 const struct image *broker_node_image(const struct broker_node *node);
 struct replica_manager *broker_node_replicas(struct broker_node *node);

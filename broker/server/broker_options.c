@@ -134,6 +134,7 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.throttled_rates[THROTTLE_LEADER] = config_number(config, CONFIG_LEADER_REPLICATION_THROTTLED_RATE);
     options.throttled_rates[THROTTLE_FOLLOWER] = config_number(config, CONFIG_FOLLOWER_REPLICATION_THROTTLED_RATE);
     options.cordoned_dirs = config->values[CONFIG_CORDONED_LOG_DIRS].text;
+    options.recovery_threads = (uint32_t)config_number(config, CONFIG_NUM_RECOVERY_THREADS_PER_DATA_DIR);
     options.open_files_max = open_files_max;
     options.tail_bytes_max = (size_t)min_i64(TAIL_BYTES_MAX, broker_server_limits(config).memory_bytes_max);
     return options;

@@ -358,13 +358,3 @@ enum err io_sync_directory(const char *path)
     close(fd);
     return err;
 }
-
-enum err io_commit_wait(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
-                        size_t directory_count)
-{
-    (void)env;
-    enum err err = ERR_OK;
-    for (size_t i = 0; i < file_count && err == ERR_OK; i++) err = io_sync_file(io_fd(files[i]));
-    for (size_t i = 0; i < directory_count && err == ERR_OK; i++) err = io_sync_directory(directories[i]);
-    return err;
-}

@@ -185,12 +185,15 @@ static int64_t clock_ns(struct env *env)
 static uint64_t random64(struct env *env)
 {
     struct io *io = io_of(env);
+    uv_mutex_lock(&io->mailbox);
     if (io->random_left == 0) {
         ssize_t got = getrandom(io->random, sizeof io->random, 0);
         ASSERT(got == (ssize_t)sizeof io->random); /* up to 256 bytes are never interrupted */
         io->random_left = sizeof io->random / sizeof *io->random;
     }
-    return io->random[--io->random_left];
+    uint64_t bits = io->random[--io->random_left];
+    uv_mutex_unlock(&io->mailbox);
+    return bits;
 }
 
 /* Does nothing: only the simulator counts rare states. */
@@ -240,6 +243,7 @@ static const struct env_ops ops = {
     .work = io_later_work,
     .chore = io_later_chore,
     .post = post,
+    .parallel = io_parallel,
     .mark = mark,
     .deadline_changed = io_deadline_changed,
 };

@@ -56,7 +56,7 @@ struct io {
     uv_thread_t thread;
     char thread_name[16];
 
-    uv_mutex_t mailbox; /* guards the two lists */
+    uv_mutex_t mailbox; /* guards the two lists, and `random` for the threads of env_parallel() */
     struct list messages, finished_jobs;
 
     struct lane commit_lane, durable_lane, read_lane, work_lane, chore_lane, resolve_lane;
@@ -83,7 +83,7 @@ void io_finish_job(struct io *io, struct lane_job *job); /* any thread */
 enum err io_err(int error_number);
 const struct env_ops *io_ops(void);
 
-/* ---- file.c, later.c ----------------------------------------------------------------------------------------------- */
+/* ---- file.c, later.c, parallel.c ----------------------------------------------------------------------------------- */
 
 struct io_file {
     struct env_file file;
@@ -123,6 +123,7 @@ enum err io_commit_wait(struct env *env, struct env_file *const *files, size_t f
 void io_later_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position);
 void io_later_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position);
 void io_later_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+void io_parallel(size_t count, void (*fn)(void *arg, size_t number), void *arg);
 void io_later_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 
 /* ---- stream.c, connect.c, listen.c --------------------------------------------------------------------------------- */

@@ -61,6 +61,16 @@ static void flush(struct script *script)
     if (bench_flush(&script->bench) && script->bench.log) script->safe_end = plog_flushed_end(script->bench.log);
 }
 
+static void save(struct bench *bench)
+{
+    struct file_set set;
+    file_set_init(&set);
+    enum err err = plog_save(bench->log, &set);
+    if (!err) err = file_set_commit_wait(&set, bench->host.env);
+    CHECK(err == ERR_OK || err == ERR_IO);
+    file_set_deinit(&set);
+}
+
 /* The broker's periodic checkpoints; the worst case for recovery is that they are on disk at once. */
 static void checkpoint(struct script *script)
 {
@@ -69,6 +79,7 @@ static void checkpoint(struct script *script)
     if (!script->bench.log) return;
     script->claims.recovery_point = plog_recovery_point(script->bench.log);
     script->claims.log_start = plog_start(script->bench.log);
+    save(&script->bench);
 }
 
 static void truncate(struct script *script, int64_t offset)
@@ -149,6 +160,30 @@ static void flush_over_roll(struct script *script)
 
 static void raise_high_watermark(struct script *script) { script->claims.high_watermark = script->safe_end; }
 
+#define SAVE_ROUNDS 7
+
+/* One long segment is saved again and again, with records above the recovery point, and cut below its last save. Then a clean stop. */
+static void step_of_saves(struct script *script, int number)
+{
+    script->bench.config.segment_bytes = 12000;
+    plog_configure(script->bench.log, &script->bench.config);
+    if (number == SAVE_ROUNDS * 5) {
+        if (plog_close_clean(script->bench.log) == ERR_OK) script->safe_end = plog_end(script->bench.log);
+        return;
+    }
+    switch (number % 5) {
+    case 0: append(script, 4, 2, 190); break;
+    case 1: flush(script); break;
+    case 2:
+        script->epoch += number % 2;
+        append(script, 1, 1, 50);
+        break;
+    case 3: checkpoint(script); break;
+    default:
+        if (number / 5 == 3) truncate(script, script->claims.recovery_point - 12);
+    }
+}
+
 static void step(struct script *script, int number)
 {
     switch (number) {
@@ -186,10 +221,10 @@ static void step(struct script *script, int number)
     case 31: append(script, 7, 2, 300); break;
     case 32: flush(script); break;
     case 33: append(script, 2, 1, 700); break;
-    default: UNREACHABLE();
+    default: step_of_saves(script, number - 34);
     }
 }
-#define STEPS 34
+#define STEPS (34 + SAVE_ROUNDS * 5 + 1)
 
 static void script_begin(struct script *script, uint64_t seed)
 {
@@ -274,7 +309,7 @@ static void check_producers(struct bench *bench)
 }
 
 struct tally {
-    unsigned runs, whole, cut, absent;
+    unsigned runs, whole, cut, absent, resumed;
 };
 
 /* Whatever the disk did with what was not flushed: a power cut alone never looks like damage. */
@@ -283,6 +318,7 @@ static void open_after_crash(struct script *script, struct tally *tally, struct 
     enum err err = bench_open(&script->bench, &script->claims, report);
     ck_assert_msg(err == ERR_OK, "%s at operation %llu: %s", err_text(err), (unsigned long long)script->crash_at, report->reason);
     tally->whole += report->found == PLOG_WHOLE;
+    tally->resumed += sim_mark_count(script->bench.sim, "log: recovery began in the middle of a segment") > 0;
     tally->cut += report->found == PLOG_CUT;
 }
 
@@ -312,6 +348,21 @@ static void check_life_after(struct script *script)
     bench_check_all(bench);
 }
 
+/* A batch that is newer than all before it is found by its time. */
+static void check_times(struct bench *bench)
+{
+    int64_t newest_ms = -1;
+    for (size_t i = 0; i < bench->model.count; i++) {
+        struct record_batch head;
+        struct plog_found_offset found;
+        CHECK(record_batch_parse(buf_slice(bench->model.batches[i].bytes), &head) == ERR_OK);
+        if (head.max_timestamp <= newest_ms) continue;
+        newest_ms = head.max_timestamp;
+        CHECK(bench_find_time(bench, newest_ms, &found) == ERR_OK);
+        CHECK(found.offset == record_batch_last_offset(&head));
+    }
+}
+
 static void check_after_crash(struct script *script, struct tally *tally)
 {
     struct bench *bench = &script->bench;
@@ -334,6 +385,7 @@ static void check_after_crash(struct script *script, struct tally *tally)
     ck_assert(is_new || (script->is_truncating && is_beginning_of(bench, &script->before)));
     adopt(bench, is_new ? &bench->model : &script->before);
     bench_check_all(bench);
+    check_times(bench);
     check_producers(bench);
     check_life_after(script);
 }
@@ -375,6 +427,7 @@ START_TEST(a_crash_at_every_file_operation_loses_nothing_that_was_flushed)
         for (uint64_t round = 0; round < rounds; round++) crash_and_recover(at, round, (enum sim_disk_outcome)_i, &tally);
     ck_assert_uint_eq(tally.runs, rounds * (last - first + 1));
     ck_assert_uint_gt(tally.whole, tally.runs / 4);
+    ck_assert_uint_gt(tally.resumed, tally.runs / 8);
     ck_assert(tally.cut > 0 || _i == SIM_DISK_KEEP_ALL);
 }
 END_TEST

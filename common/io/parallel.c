@@ -1,0 +1,70 @@
+/* Work for which the loop waits, at the start and the end of a process. Its threads end with it. */
+#include "common/io/io_internal.h"
+
+#include <unistd.h>
+
+#define MANY_FLUSHES  64 /* a commit of fewer files and directories takes them one after the other */
+#define FLUSH_THREADS 16
+
+struct helper_thread {
+    uv_thread_t thread;
+    bool is_running;
+    void (*fn)(void *arg, size_t number);
+    void *arg;
+    size_t number;
+};
+
+static void run_helper_thread(void *arg)
+{
+    const struct helper_thread *helper = arg;
+    helper->fn(helper->arg, helper->number);
+}
+
+/* This thread takes the first call, and those for which the system refuses a thread. */
+void io_parallel(size_t count, void (*fn)(void *arg, size_t number), void *arg)
+{
+    struct helper_thread *helpers = mem_calloc(count, sizeof *helpers);
+    for (size_t i = 1; i < count; i++) {
+        helpers[i] = (struct helper_thread){.fn = fn, .arg = arg, .number = i};
+        helpers[i].is_running = uv_thread_create(&helpers[i].thread, run_helper_thread, &helpers[i]) == 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (helpers[i].is_running)
+            uv_thread_join(&helpers[i].thread);
+        else
+            fn(arg, i);
+    }
+    mem_free(helpers);
+}
+
+struct waited_commit {
+    struct env_file *const *files;
+    const char *const *directories;
+    size_t file_count, count;
+    _Atomic size_t next;
+    _Atomic enum err err;
+};
+
+static void flush_next_parts(void *arg, size_t number)
+{
+    struct waited_commit *commit = arg;
+    (void)number;
+    for (size_t i = commit->next++; i < commit->count && commit->err == ERR_OK; i = commit->next++) {
+        enum err err =
+            i < commit->file_count ? io_sync_file(io_fd(commit->files[i])) : io_sync_directory(commit->directories[i - commit->file_count]);
+        if (err != ERR_OK) commit->err = err;
+    }
+}
+
+/* syncfs() writes many small files in a few large requests. It only saves time: older kernels report no errors from it, and some file
+ * systems ignore it. The flushes that follow make the promise, and the kernel merges those that wait at the same time. */
+enum err io_commit_wait(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
+                        size_t directory_count)
+{
+    struct waited_commit commit = {
+        .files = files, .directories = directories, .file_count = file_count, .count = file_count + directory_count};
+    (void)env;
+    if (file_count >= MANY_FLUSHES) (void)syncfs(io_fd(files[0]));
+    io_parallel(commit.count >= MANY_FLUSHES ? FLUSH_THREADS : 1, flush_next_parts, &commit);
+    return commit.err;
+}
