@@ -5,6 +5,8 @@
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/move_control.h"
 #include "controller/metadata/notes.h"
+#include "controller/metadata/offline_notes.h"
+#include "controller/metadata/replica_claims.h"
 #include "controller/metadata/replication_control.h"
 #include "proto/pb.h"
 
@@ -39,6 +41,17 @@ bool cluster_has_endpoint(const struct image_broker *before, const Skiff__Regist
     return now && now->port == before->listeners[0].port && strcmp(now->host, before->listeners[0].host) == 0;
 }
 
+/* NULL if all directories of the last registration are here, and each has the last epoch in which the broker was unfenced. */
+static const char *why_directories_fail(const struct image_broker *before, const Skiff__RegisterBrokerRequest *request)
+{
+    if (!cluster_has_directories(before, request)) return "one of its log directories is missing or new";
+    if (MUTANT("old_copy_keeps_claim")) return NULL;
+    for (uint32_t i = 0; i < before->directory_count; i++)
+        if (directory_of(request, before->directories[i])->written_epoch < before->unfenced_epoch)
+            return "one of its log directories is an older copy";
+    return NULL;
+}
+
 /* NULL if the broker still holds everything that it held in its last unfenced epoch. That is certain for the same process that registers
  * again. Another process proves it by all the log directories that the broker had then, each written in that epoch, if nothing can have
  * been lost in memory: the broker was shut down cleanly, or flushes before it acknowledges. */
@@ -46,13 +59,7 @@ static const char *why_claim_fails(const struct image_broker *before, const Skif
 {
     if (slice_equal(pb_slice(request->incarnation_id), slice_make(before->incarnation.bytes, 16))) return NULL;
     if (!request->clean_shutdown && !before->is_flushing) return "it did not shut down cleanly, and ran with log.flush.policy=os";
-    /* All directories of that time are here, and none is an old copy: each has the last epoch in which the broker was unfenced. */
-    if (!cluster_has_directories(before, request)) return "one of its log directories is missing or new";
-    if (MUTANT("old_copy_keeps_claim")) return NULL;
-    for (uint32_t i = 0; i < before->directory_count; i++)
-        if (directory_of(request, before->directories[i])->written_epoch < before->unfenced_epoch)
-            return "one of its log directories is an older copy";
-    return NULL;
+    return why_directories_fail(before, request);
 }
 
 static bool are_listeners_valid(const Skiff__RegisterBrokerRequest *request)
@@ -126,6 +133,28 @@ static void add_registration(struct control *control, const Skiff__RegisterBroke
     records_cut(control->records);
 }
 
+/* The broker is fenced until it has recovered, so it leaves every ISR. It leaves the ELRs, too, where it cannot prove what it holds.
+ * Without lists of replicas its directories count together. */
+static void judge_previous_replicas(struct control *control, const struct image_broker *before, const Skiff__RegisterBrokerRequest *request)
+{
+    const char *doubt = why_claim_fails(before, request);
+    if (request->lists_replicas && offline_notes_are_kept(control->image)) {
+        bool has_all_directories = doubt ? !why_directories_fail(before, request) : cluster_has_directories(before, request);
+        uint32_t count = replica_claims_judge(control, before, request, has_all_directories);
+        if (count > 0)
+            refusal_log_write(&control->refusals, REFUSAL_REGISTRATION,
+                              "broker %d may have lost records, so %u of its replicas no longer count as complete: %s", before->id, count,
+                              doubt ? doubt : "their logs are damaged, outdated or gone");
+        return;
+    }
+    if (doubt)
+        refusal_log_write(&control->refusals, REFUSAL_REGISTRATION,
+                          "broker %d may have lost records, so its replicas no longer count as complete: %s", before->id, doubt);
+    replication_broker_leaves(control, before->id, doubt ? BROKER_LEAVES_ISR_AND_ELR : BROKER_LEAVES_ISR, request->damaged,
+                              request->n_damaged);
+    offline_notes_on_removed(control, before->id);
+}
+
 void cluster_register_broker(struct control *control, const Skiff__RegisterBrokerRequest *request, enum previous_session previous,
                              Skiff__RegisterBrokerResponse *response)
 {
@@ -137,14 +166,8 @@ void cluster_register_broker(struct control *control, const Skiff__RegisterBroke
         return;
     }
     const struct image_broker *before = image_broker_get(control->image, request->broker_id);
-    const char *doubt = before ? why_claim_fails(before, request) : NULL;
-    if (doubt)
-        refusal_log_write(&control->refusals, REFUSAL_REGISTRATION,
-                          "broker %d may have lost records, so its replicas no longer count as complete: %s", request->broker_id, doubt);
-    /* The broker is fenced until it has recovered, so it leaves every ISR. It leaves the ELRs, too, if it cannot prove what it holds. */
     if (before)
-        replication_broker_leaves(control, request->broker_id, doubt ? BROKER_LEAVES_ISR_AND_ELR : BROKER_LEAVES_ISR, request->damaged,
-                                  request->n_damaged);
+        judge_previous_replicas(control, before, request);
     else
         move_on_broker_added(control, request->broker_id);
     int64_t epoch = control->image->last_broker_epoch + 1;
@@ -182,6 +205,7 @@ void cluster_fence_broker(struct control *control, int32_t broker_id)
 
 static void unfence(struct control *control, const struct image_broker *broker)
 {
+    offline_notes_on_unfenced(control, broker->id);
     records_add_broker_change(control->records, broker, false, false);
     records_cut(control->records);
     replication_broker_arrives(control, broker->id);
@@ -231,6 +255,7 @@ void cluster_heartbeat(struct control *control, const Skiff__BrokerHeartbeatRequ
     if (wish == HEARTBEAT_FENCE || wish == HEARTBEAT_LEAVE) cluster_fence_broker(control, broker->id);
     if (wish == HEARTBEAT_SHUT_DOWN) shut_down(control, broker);
     if (wish == HEARTBEAT_LOSE_REPLICAS) replication_directory_fails(control, broker->id, request->offline, request->n_offline);
+    if (wish == HEARTBEAT_LOSE_REPLICAS) offline_notes_on_failed(control, broker);
     response->is_fenced = wish == HEARTBEAT_FENCE || wish == HEARTBEAT_LEAVE || (broker->fenced && wish != HEARTBEAT_UNFENCE);
     response->should_shutdown = request->want_shutdown && response->is_fenced;
 }
@@ -276,6 +301,7 @@ void cluster_unregister_broker(struct control *control, int32_t broker_id, struc
     if (is_refused(refusal)) return;
     /* Without its registration the broker cannot prove what it holds when it comes back. */
     replication_broker_leaves(control, broker_id, BROKER_LEAVES_ISR_AND_ELR, NULL, 0);
+    offline_notes_on_removed(control, broker_id);
     move_on_broker_removed(control, broker);
     records_add_unregister_broker(control->records, broker);
     records_cut(control->records);

@@ -18,10 +18,12 @@ static struct slice comparable_path(struct slice path)
     return path;
 }
 
+bool cordon_is_same_path(struct slice a, struct slice b) { return slice_equal(comparable_path(a), comparable_path(b)); }
+
 static bool is_path_listed(struct slice list, struct slice path)
 {
     for (struct slice item; str_split(&list, ',', &item);)
-        if (slice_equal(comparable_path(item), comparable_path(path))) return true;
+        if (cordon_is_same_path(item, path)) return true;
     return false;
 }
 

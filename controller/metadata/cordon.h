@@ -9,6 +9,8 @@
 
 /* The broker's cordoned.log.dirs: the value in the metadata, otherwise that of its file. */
 struct slice cordon_list(const struct image *image, int32_t broker_id, struct slice of_file);
+/* Blanks around a path and slashes at its end do not count. */
+bool cordon_is_same_path(struct slice a, struct slice b);
 bool cordon_has(struct slice cordoned, struct slice path);
 /* Whether every directory of the list `log_dirs` is cordoned. */
 bool cordon_has_all(struct slice cordoned, struct slice log_dirs);

@@ -79,6 +79,7 @@ static void visit_topic_logs(struct surveying *s, struct plan_broker *broker, co
     const struct image_topic *topic = image_topic_by_name(s->image, told->name);
     struct plan_partition *first = map_get(&s->first_partitions, told->name);
     for (int32_t i = 0; topic && i < told->partitions_count; i++) {
+        if (told->partitions[i].is_future_key) continue;
         int32_t index = told->partitions[i].partition_index;
         int64_t bytes = min_i64(max_i64(told->partitions[i].partition_size, 0), LOG_BYTES_MAX);
         if (index >= 0 && index < topic->partition_count) visit(s, &(struct surveyed_log){broker, topic, &first[index], bytes});

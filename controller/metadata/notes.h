@@ -18,8 +18,9 @@
 #define NOTE_CORDONED  NOTE_PREFIX "cordoned"  /* all its log directories are cordoned */
 #define NOTE_REMOVED   NOTE_PREFIX "removed"   /* it was drained and removed; the id of its first log directory */
 /* -- of a topic -- */
-#define NOTE_PINNED       NOTE_PREFIX "pinned"  /* an operator has chosen brokers for it */
-#define NOTE_MOVE         NOTE_PREFIX "moving." /* followed by a partition that the controller moves, and why: */
+#define NOTE_PINNED       NOTE_PREFIX "pinned"   /* an operator has chosen brokers for it */
+#define NOTE_OFFLINE      NOTE_PREFIX "offline." /* offline_notes.h */
+#define NOTE_MOVE         NOTE_PREFIX "moving."  /* followed by a partition that the controller moves, and why: */
 #define NOTE_MOVE_BALANCE "balance"
 #define NOTE_MOVE_DRAIN   "drain"
 #define NOTE_MOVE_RUSH    "rush" /* a drain without the throttle, because producers wait for it (move_plan.h) */

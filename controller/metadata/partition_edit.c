@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/config/config.h"
 #include "common/mutant.h"
+#include "controller/metadata/offline_notes.h"
 #include "controller/metadata/told_replicas.h"
 
 #include <stdio.h>
@@ -70,7 +71,8 @@ void partition_edit_set_isr(struct partition_edit *edit, struct node_ids isr)
 
 static bool is_offline(const struct partition_edit *edit, int32_t broker_id)
 {
-    return told_replicas_has(edit->offline, broker_id, edit->topic->id, edit->partition);
+    return told_replicas_has(edit->offline, broker_id, edit->topic->id, edit->partition) ||
+           offline_note_is_away(edit->topic, edit->partition, broker_id);
 }
 
 static bool may_lead(const struct partition_edit *edit, int32_t broker_id)
@@ -325,6 +327,7 @@ bool partition_edit_finish(struct partition_edit *edit)
         after->last_known_leader = NO_BROKER;
     else if (before->leader != NO_LEADER)
         after->last_known_leader = before->leader;
+    if (edit->is_dropped_empty && after->last_known_leader == edit->dropped) after->last_known_leader = NO_BROKER;
     if (!is_changed(edit)) return false;
     after->leader_epoch = next_leader_epoch(edit);
     after->partition_epoch = before->partition_epoch + 1;

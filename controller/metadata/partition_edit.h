@@ -42,6 +42,7 @@ struct partition_edit {
     int32_t leaving;         /* broker that the same batch fences or shuts down; NO_BROKER */
     int32_t arriving;        /* broker that the same batch unfences; NO_BROKER */
     int32_t dropped;         /* broker that may have lost data (E2); NO_BROKER */
+    bool is_dropped_empty;   /* that broker has lost the whole replica, and no longer counts as the last leader (E4) */
     bool is_unclean_allowed; /* unclean.leader.election.enable: the topic's, else that of all brokers, else this controller's file */
     bool wants_preferred;    /* prefer the first replica to the current leader */
     bool moves_on;           /* the partition epoch grows even if nothing else changes */

@@ -59,6 +59,7 @@ static void name_eligible(const struct image_partition *partition, char *text, s
         for (uint32_t i = 0; i < sets[s].count && used < size; i++)
             used += (size_t)snprintf(text + used, size - used, "%s%d", count++ ? " or " : " ", sets[s].ids[i]);
     if (count == 0 && used < size) (void)snprintf(text + used, size - used, " %d", partition->last_known_leader);
+    if (count == 0 && partition->last_known_leader == NO_BROKER) (void)snprintf(text, size, "a broker that has lost the log");
 }
 
 static void collect_change(struct news *news, const struct partition_change *change)
