@@ -131,6 +131,8 @@ static void on_registration_refused(struct controller_channel *cc, const Skiff__
 {
     int32_t error = outcome ? outcome->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
     const char *text = outcome ? outcome->error_message : "no outcome";
+    if (error == KAFKA_UNSUPPORTED_VERSION && cc->disks.claims(cc->disks.user).has_unread)
+        text = "A start with a log directory that cannot be used needs skiff.version 4. Mend the directory, or take it out of log.dirs.";
     if (cc->refusal != error) cc->refusal_count = 0;
     cc->refusal = error;
     cc->refusal_count++;
@@ -188,11 +190,23 @@ static Skiff__LogDirectory **list_directories(struct arena *arena, struct disk_c
         skiff__log_directory__init(pointers[i]);
         pointers[i]->directory_id = pb_uuid_data(&claims->directories[i].id);
         pointers[i]->written_epoch = claims->directories[i].written_epoch;
+        pointers[i]->clean_shutdown = claims->directories[i].was_clean;
+        pointers[i]->replicas =
+            controller_partition_lists(arena, claims->directories[i].held, claims->directories[i].held_count, &pointers[i]->n_replicas);
     }
     return pointers;
 }
 
-static Skiff__FeatureRange **list_features(struct arena *arena)
+static Skiff__PartitionList **list_damaged_and_lost(struct arena *arena, const struct disk_claims *claims, size_t *list_count)
+{
+    size_t count = claims->damaged_count + claims->lost_count;
+    struct fetch_target *all = arena_calloc(arena, count, sizeof *all);
+    for (size_t i = 0; i < count; i++) all[i] = i < claims->damaged_count ? claims->damaged[i] : claims->lost[i - claims->damaged_count];
+    return controller_partition_lists(arena, all, count, list_count);
+}
+
+/* Below SKIFF_LEVEL_STORAGE a start without one directory would cost the claims of all. So such a broker has itself refused there. */
+static Skiff__FeatureRange **list_features(struct arena *arena, const struct disk_claims *claims)
 {
     Skiff__FeatureRange **pointers = arena_calloc(arena, FEATURE_COUNT, sizeof *pointers);
     for (size_t i = 0; i < FEATURE_COUNT; i++) {
@@ -203,6 +217,7 @@ static Skiff__FeatureRange **list_features(struct arena *arena)
         memcpy(pointers[i]->name, FEATURES[i].name, size);
         pointers[i]->level_min = FEATURES[i].level_min;
         pointers[i]->level_max = FEATURES[i].level_max;
+        if (claims->has_unread && strcmp(FEATURES[i].name, "skiff.version") == 0) pointers[i]->level_min = SKIFF_LEVEL_STORAGE;
     }
     return pointers;
 }
@@ -247,8 +262,10 @@ static void send_registration(struct controller_channel *cc)
     request.n_directories = claims.directory_count;
     request.flush_policy = claims.is_flushing ? SKIFF__FLUSH_POLICY__FLUSH_POLICY_FSYNC : SKIFF__FLUSH_POLICY__FLUSH_POLICY_OS;
     request.clean_shutdown = claims.was_clean;
-    request.damaged = controller_partition_lists(&arena, claims.damaged, cc->is_damage_told ? 0 : claims.damaged_count, &request.n_damaged);
-    request.features = list_features(&arena);
+    request.lists_replicas = true;
+    request.has_offline_directory = claims.has_offline;
+    if (!cc->is_damage_told) request.damaged = list_damaged_and_lost(&arena, &claims, &request.n_damaged);
+    request.features = list_features(&arena, &claims);
     request.n_features = FEATURE_COUNT;
     controller_send(cc, &cc->registration, PRIVATE_API_REGISTER_BROKER, &request.base, on_registration_answer);
     arena_deinit(&arena);

@@ -29,16 +29,22 @@ struct controller_channel_listener {
 
 /* What a registration says of this node's disks. The controller decides by it which of its replicas may still count as in sync. */
 struct disk_claims {
-    struct {
+    struct directory_claims {
         struct uuid id;
         int64_t written_epoch; /* the broker epoch that was last written and synced there; -1: none */
+        bool was_clean;
+        const struct fetch_target *held; /* the replicas that live there */
+        size_t held_count;
     } directories[LOG_DIRS_MAX];
     size_t directory_count;             /* only usable ones */
     bool was_clean;                     /* the last process on these directories shut down cleanly */
     bool is_flushing;                   /* log.flush.policy=fsync */
     const struct fetch_target *damaged; /* replicas that recovery found damaged */
     size_t damaged_count;
-    const char *cluster_id; /* "": no directory has one yet */
+    const struct fetch_target *lost; /* replicas whose files are gone from a usable directory */
+    size_t lost_count;
+    bool has_offline, has_unread; /* another directory is offline; it has been so since the start */
+    const char *cluster_id;       /* "": no directory has one yet */
 };
 /* What the channel needs of this node's partitions. */
 struct controller_channel_disks {

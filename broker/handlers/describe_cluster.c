@@ -72,10 +72,11 @@ static struct slice *sorted_names(struct call *call, const struct describe_topic
     return names;
 }
 
-static void fill_cluster_partition(struct call *call, const struct image_partition *partition, int32_t index,
+static void fill_cluster_partition(struct call *call, const struct image_topic *topic, int32_t index,
                                    struct describe_topic_partitions_response_partitions *out)
 {
-    struct partition_view view = partition_view(call, partition, KAFKA_LISTENER_NOT_FOUND);
+    const struct image_partition *partition = &topic->partitions[index];
+    struct partition_view view = partition_view(call, topic, index, KAFKA_LISTENER_NOT_FOUND);
     *out = (struct describe_topic_partitions_response_partitions){.error_code = (int16_t)view.error,
                                                                   .partition_index = index,
                                                                   .leader_id = view.leader_id,
@@ -120,8 +121,7 @@ static bool add_topic(struct page *page, struct slice name, int32_t first_partit
     if (first_partition > end) first_partition = end;
     if (end - first_partition > page->left) end = first_partition + page->left;
     out->partitions = arena_calloc(&call->arena, (size_t)(end - first_partition), sizeof *out->partitions);
-    for (int32_t i = first_partition; i < end; i++)
-        fill_cluster_partition(call, &topic->partitions[i], i, &out->partitions[out->partitions_count++]);
+    for (int32_t i = first_partition; i < end; i++) fill_cluster_partition(call, topic, i, &out->partitions[out->partitions_count++]);
     page->left -= end - first_partition;
     if (end == topic->partition_count) return true;
     turn_page(page, name, end);

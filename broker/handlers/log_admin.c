@@ -1,5 +1,4 @@
-/* Requests of admin tools about a broker's logs. DeleteRecords waits for all replicas; DescribeProducers and DescribeLogDirs are answered
- * at once. */
+/* Requests of admin tools about a broker's logs. DeleteRecords waits for all replicas; the others are answered at once. */
 #include "broker/handlers/topic_view.h"
 #include "broker/log/producer_state.h"
 #include "common/map.h"
@@ -194,19 +193,17 @@ static struct wanted want_named(struct call *call, const struct describe_log_dir
 }
 
 /* Lists the wanted partitions that lie in this directory. */
-static void list_logs(struct call *call, const struct wanted_topic *wanted, struct uuid directory,
-                      struct describe_log_dirs_response_topics *out)
+static void list_logs(struct call *call, const struct wanted_topic *wanted, size_t dir_index, struct describe_log_dirs_response_topics *out)
 {
     const struct image_topic *topic = wanted->topic;
     *out = (struct describe_log_dirs_response_topics){.name = slice_make(topic->name, topic->name_size)};
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        struct replica_info info;
+        struct replica_stored stored;
         if (wanted->partitions && !wanted->partitions[i]) continue;
-        if (!replica_manager_info(call->dispatch->replicas, topic->id, i, &info) || !uuid_equal(info.directory_id, directory)) continue;
+        if (!replica_manager_stored(call->dispatch->replicas, topic->id, i, dir_index, &stored)) continue;
         if (!out->partitions) out->partitions = arena_calloc(&call->arena, (size_t)topic->partition_count, sizeof *out->partitions);
-        /* offset_lag stays 0: for a log in its final place it is the distance by which the high watermark is beyond the log's end. */
-        out->partitions[out->partitions_count++] =
-            (struct describe_log_dirs_response_partitions){.partition_index = i, .partition_size = info.size_bytes};
+        out->partitions[out->partitions_count++] = (struct describe_log_dirs_response_partitions){
+            .partition_index = i, .partition_size = stored.bytes, .offset_lag = stored.offset_lag, .is_future_key = stored.is_future};
     }
 }
 
@@ -228,10 +225,41 @@ enum request_progress handle_describe_log_dirs(struct call *call, const void *me
         if (!dirs[d].is_online) continue;
         to->topics = arena_calloc(&call->arena, wanted.count, sizeof *to->topics);
         for (size_t t = 0; t < wanted.count; t++) {
-            list_logs(call, &wanted.items[t], dirs[d].id, &to->topics[to->topics_count]);
+            list_logs(call, &wanted.items[t], (size_t)d, &to->topics[to->topics_count]);
             to->topics_count += to->topics[to->topics_count].partitions_count > 0;
         }
     }
+    call_respond(call, &response);
+    return REQUEST_DONE;
+}
+
+/* ---- AlterReplicaLogDirs --------------------------------------------------------------------------------------------- */
+
+static void move_topic_logs(struct call *call, struct slice path, const struct alter_replica_log_dirs_request_topics *topic,
+                            struct alter_replica_log_dirs_response_results *out)
+{
+    *out = (struct alter_replica_log_dirs_response_results){.topic_name = topic->name, .partitions_count = topic->partitions_count};
+    out->partitions = arena_calloc(&call->arena, (size_t)topic->partitions_count, sizeof *out->partitions);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        out->partitions[i].partition_index = topic->partitions[i];
+        out->partitions[i].error_code = (int16_t)replica_manager_move(call->dispatch->replicas, topic->name, topic->partitions[i], path);
+    }
+}
+
+enum request_progress handle_alter_replica_log_dirs(struct call *call, const void *message)
+{
+    const struct alter_replica_log_dirs_request *request = message;
+    struct alter_replica_log_dirs_response response = {0};
+    size_t topic_count = 0, partition_count = 0;
+    for (int32_t d = 0; d < request->dirs_count; d++)
+        for (int32_t t = 0; t < request->dirs[d].topics_count; t++, topic_count++)
+            partition_count += (size_t)request->dirs[d].topics[t].partitions_count;
+    if (partition_count > TOPIC_PARTITIONS_MAX || !call_has_room(call, topic_count + partition_count, sizeof *response.results))
+        return call_refuse_too_much(call);
+    response.results = arena_calloc(&call->arena, topic_count, sizeof *response.results);
+    for (int32_t d = 0; d < request->dirs_count; d++)
+        for (int32_t t = 0; t < request->dirs[d].topics_count; t++)
+            move_topic_logs(call, request->dirs[d].path, &request->dirs[d].topics[t], &response.results[response.results_count++]);
     call_respond(call, &response);
     return REQUEST_DONE;
 }

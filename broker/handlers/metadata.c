@@ -22,11 +22,11 @@ static void add_metadata_brokers(struct call *call, struct metadata_response *re
     }
 }
 
-static void fill_metadata_partition(struct call *call, const struct image_partition *partition, int32_t index,
+static void fill_metadata_partition(struct call *call, const struct image_topic *topic, int32_t index,
                                     struct metadata_response_partitions *out)
 {
     enum kafka_error no_listener = call->api_version >= 6 ? KAFKA_LISTENER_NOT_FOUND : KAFKA_LEADER_NOT_AVAILABLE;
-    struct partition_view view = partition_view(call, partition, no_listener);
+    struct partition_view view = partition_view(call, topic, index, no_listener);
     *out = (struct metadata_response_partitions){.error_code = (int16_t)view.error,
                                                  .partition_index = index,
                                                  .leader_id = view.leader_id,
@@ -50,7 +50,7 @@ static void fill_topic(struct call *call, const struct metadata_request *request
                                              .topic_authorized_operations =
                                                  request->include_topic_authorized_operations ? ACL_TOPIC_OPERATIONS : OPERATIONS_UNKNOWN};
     out->partitions = arena_calloc(&call->arena, (size_t)topic->partition_count, sizeof *out->partitions);
-    for (int32_t i = 0; i < topic->partition_count; i++) fill_metadata_partition(call, &topic->partitions[i], i, &out->partitions[i]);
+    for (int32_t i = 0; i < topic->partition_count; i++) fill_metadata_partition(call, topic, i, &out->partitions[i]);
 }
 
 /* Whether the request means the topic by its id. If it has both an id and a name, the id counts. */

@@ -16,7 +16,7 @@ struct partition_view {
     struct ids replicas, isr, elr, offline;
 };
 /* `error_of_listener` is the error if the leader has no address on this call's listener; old clients need another one. */
-struct partition_view partition_view(struct call *call, const struct image_partition *partition, enum kafka_error error_of_listener);
+struct partition_view partition_view(struct call *call, const struct image_topic *topic, int32_t index, enum kafka_error error_of_listener);
 
 /* Whether the broker is unfenced and has an address on this call's listener. */
 bool is_visible_broker(const struct call *call, const struct image_broker *broker);

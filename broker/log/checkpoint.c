@@ -86,6 +86,7 @@ void log_dir_meta_write(const struct log_dir_meta *meta, struct writer *w)
     (void)snprintf(number, sizeof number, "%d", meta->node_id);
     write_property(w, "node.id", number);
     write_property(w, "directory.id", id);
+    if (meta->has_inventory) write_property(w, "skiff.inventory", "true");
     bool has_journal = !uuid_is_zero(meta->journal_id);
     uuid_text(meta->journal_id, id);
     if (has_journal) write_property(w, "skiff.journal.id", id);
@@ -107,6 +108,8 @@ static bool parse_property(struct log_dir_meta *meta, struct slice key, struct s
         return str_parse_i64(value, &number) && checked_narrow_i32(number, &meta->node_id);
     } else if (slice_equal_str(key, "directory.id")) {
         return uuid_parse(value, &meta->directory_id);
+    } else if (slice_equal_str(key, "skiff.inventory")) {
+        meta->has_inventory = true;
     } else if (slice_equal_str(key, "skiff.journal.id")) {
         return uuid_parse(value, &meta->journal_id);
     } else if (slice_equal_str(key, "skiff.broker.epoch") || slice_equal_str(key, "skiff.journal.broker.epoch")) {

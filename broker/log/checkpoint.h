@@ -47,6 +47,7 @@ struct log_dir_meta {
     /* skiff.journal.id; zero: the segment files lack nothing. With an id, the epoch is written as skiff.journal.broker.epoch. A release
      * that ignores the journal does not find it there, and so claims no place in the ISR (J-BACK). */
     struct uuid journal_id;
+    bool has_inventory; /* skiff.inventory: the last process kept the file of that name up to date */
 };
 void log_dir_meta_write(const struct log_dir_meta *meta, struct writer *w);
 NODISCARD bool log_dir_meta_parse(struct log_dir_meta *meta, struct slice text);

@@ -174,7 +174,7 @@ int64_t plog_start(const struct plog *log) { return log->start; }
 int64_t plog_end(const struct plog *log) { return plog_active(log)->next_offset; }
 int64_t plog_flushed_end(const struct plog *log) { return log->flushed_end; }
 bool plog_is_failed(const struct plog *log) { return log->is_failed; }
-bool plog_is_busy(const struct plog *log) { return log->truncation != TRUNCATION_NONE; }
+bool plog_is_busy(const struct plog *log) { return log->truncation != TRUNCATION_NONE || log->is_frozen; }
 
 int64_t plog_size(const struct plog *log) { return log->closed_bytes + plog_active(log)->size; }
 

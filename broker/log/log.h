@@ -306,7 +306,8 @@ struct plog_op {
 void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op);
 /* Removes all records; the log starts at `offset` from then on. */
 void plog_truncate_fully(struct plog *log, int64_t offset, struct plog_op *op);
-bool plog_is_busy(const struct plog *log); /* a truncation is under way */
+bool plog_is_busy(const struct plog *log);   /* a truncation is under way, or the log is frozen */
+bool plog_is_frozen(const struct plog *log); /* for the last moments of a move (log_mirror.h) */
 
 /* Moves the log start up to `offset`, but at most to the log end: for DeleteRecords, and for a follower whose leader's log starts higher.
  * The next plog_delete_old_segments() removes the segments below it. False: the start was already there. */

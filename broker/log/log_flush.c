@@ -59,7 +59,10 @@ enum err plog_add_unsynced(struct plog *log, struct file_set *set)
     return add_metadata(log, set);
 }
 
-bool plog_may_flush(const struct plog *log) { return !log->is_failed && !log->is_deleted && !log->is_flushing && !plog_is_busy(log); }
+bool plog_may_flush(const struct plog *log)
+{
+    return !log->is_failed && !log->is_deleted && !log->is_flushing && log->truncation == TRUNCATION_NONE;
+}
 
 void plog_enter_flush(struct plog *log, struct plog_flush *flush)
 {

@@ -59,6 +59,7 @@ static void rename_new_index(struct care_job *job)
     const char *directory = job->log->directory;
     enum err err = ERR_OK;
     for (size_t i = 0; !err && i < INDEX_FILES; i++) err = care_job_rename(job, index_files[i].temporary, index_files[i].suffix);
+    job->segment->edition = 0;
     if (err)
         care_job_end(job, err);
     else

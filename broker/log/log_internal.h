@@ -17,8 +17,9 @@
 #include "broker/log/producer_state.h"
 #include "broker/log/segment.h"
 
-#define SWAP_SUFFIX      ".log.swap"
-#define SAVED_INDEX_FILE "saved-index" /* see log_save.c; Kafka has no such file */
+#define GENERATION_PREFIX "journal-generation-"
+#define SWAP_SUFFIX       ".log.swap"
+#define SAVED_INDEX_FILE  "saved-index" /* see log_save.c; Kafka has no such file */
 
 /* A segment whose files are to be removed. */
 struct removal {
@@ -101,6 +102,7 @@ struct plog {
 
     /* -- background -- */
     struct list removals;
+    bool is_frozen; /* log_mirror.h */
     bool is_removing;
     struct env_op removal_op;
     enum truncation_step truncation;

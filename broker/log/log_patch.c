@@ -56,6 +56,7 @@ static void shrink_patched_flaw(struct patch *patch)
     health->is_patched = true;
     segment_health_distrust(health);
     patch->job.segment->plain_end = 0;
+    patch->job.segment->edition = 0;
     if (tail_find(&patch->job.log->tail, patch->next_offset - 1)) tail_truncate(&patch->job.log->tail, INT64_MIN);
 }
 

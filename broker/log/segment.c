@@ -135,6 +135,7 @@ void segment_replace_file(struct segment *segment, struct env_file *file)
     close_file(segment);
     segment->file = file;
     segment->published = 0;
+    segment->edition = 0;
     segment->allocated = 0;
     update_cache(segment);
 }
@@ -239,6 +240,7 @@ enum err segment_cut_wait(struct segment *segment, int64_t position, int64_t nex
     ASSERT(next_offset >= segment->base_offset);
     segment->size = position;
     segment_health_reset(&segment->health);
+    segment->edition = 0;
     segment->plain_end = min_i64(segment->plain_end, position);
     segment->next_offset = next_offset;
     segment->is_closed = false;

@@ -40,6 +40,7 @@ struct segment {
     struct env_file *file;      /* NULL while no descriptor is open */
     struct segment_index index; /* whole if is_index_loaded, which is always true for an open segment; otherwise a window */
     struct file_cache_entry cached;
+    uint64_t edition; /* of log_mirror.c; to be set to 0 when bytes below `size` change, or the index files of a closed segment */
     struct segment_health health;
     uint32_t saved_count;  /* offset entries of the open segment that its last save covers (log_save.c) */
     bool is_index_written; /* the index files of the open segment are as a clean stop writes them */

@@ -1,13 +1,14 @@
-/* The three offset checkpoints of a log directory (log_dir.h). See disks.h. */
+/* The three offset checkpoints and the inventory of a log directory (log_dir.h). See disks.h. */
 #include "broker/partitions/disks_internal.h"
 #include "common/checked.h"
 
 #define CHECKPOINT_AGAIN_US 10000 /* the wait after a checkpoint that could not be written */
 
 static const char *const checkpoint_names[LOG_DIR_CHECKPOINTS] = {CHECKPOINT_RECOVERY_POINT, CHECKPOINT_LOG_START,
-                                                                  CHECKPOINT_HIGH_WATERMARK};
+                                                                  CHECKPOINT_HIGH_WATERMARK, INVENTORY_FILE};
 
 #define CHECKPOINT_OF_STARTS 1 /* index of CHECKPOINT_LOG_START in checkpoint_names */
+#define CHECKPOINT_OF_LOGS   3 /* and of INVENTORY_FILE */
 
 /* ---- the text ---- */
 
@@ -31,12 +32,18 @@ static void write_log_offset(struct writer *w, size_t which, const struct disk_l
 
 static void write_checkpoint_text(const struct log_dir *dir, size_t which, struct writer *w)
 {
+    if (which == CHECKPOINT_OF_LOGS) {
+        log_dir_write_inventory(dir, w);
+        return;
+    }
     size_t count = 0;
+    LIST_FOR_EACH (&dir->arriving, node) count++;
     LIST_FOR_EACH (&dir->attached, node) count++;
     LIST_FOR_EACH (&dir->unclaimed, node) count++;
     checkpoint_write_head(w, count);
     LIST_FOR_EACH (&dir->attached, node) write_log_offset(w, which, disk_log_in_dir(node));
     LIST_FOR_EACH (&dir->unclaimed, node) write_log_offset(w, which, disk_log_in_dir(node));
+    LIST_FOR_EACH (&dir->arriving, node) write_log_offset(w, which, CONTAINER_OF(node, struct disk_log, in_target));
 }
 
 /* ---- names of deleted logs ---- */
@@ -44,7 +51,7 @@ static void write_checkpoint_text(const struct log_dir *dir, size_t which, struc
 void log_dir_drop_claims(struct log_dir *dir)
 {
     dir->dropped++;
-    env_timer_set(dir->env, &dir->disks->checkpoint, env_now_us(dir->env));
+    if (!dir->disks->is_stopped) env_timer_set(dir->env, &dir->disks->checkpoint, env_now_us(dir->env));
 }
 
 bool disks_have_stale_claims(const struct disks *disks)
@@ -74,11 +81,12 @@ static void look_at_claims(struct disks *disks)
 
 /* ---- writing ---- */
 
+/* After a crash a frozen log may be in another directory, whose checkpoint has an older start. */
 static void tell_durable_starts(struct log_dir *dir)
 {
     LIST_FOR_EACH (&dir->attached, node) {
         const struct disk_log *log = disk_log_in_dir(node);
-        if (log->owner) dir->disks->options.events->on_start_durable(log->owner, log->writing_start);
+        if (log->owner && !plog_is_frozen(log->log)) dir->disks->options.events->on_start_durable(log->owner, log->writing_start);
     }
 }
 
@@ -94,6 +102,7 @@ static void on_checkpoint_written(struct file_replace *replace, enum err err, in
     else
         checkpoint->hash = 0;
     if (err == ERR_OK && is_of_starts) tell_durable_starts(dir);
+    if (dir->is_online && dir->checkpoints[CHECKPOINT_OF_LOGS].covered == dir->dropped) log_dir_forget_departures(dir);
     if (dir->is_start_wanted) disks_schedule(dir->disks);
     if (err != ERR_OK && err != ERR_NO_SPACE) log_dir_fail(dir, "writing a checkpoint", err);
     look_at_claims(dir->disks);
@@ -107,30 +116,53 @@ static void note_starts(struct log_dir *dir)
     }
 }
 
+static void start_checkpoint(struct log_dir *dir, size_t which, struct slice text, uint64_t hash)
+{
+    struct log_dir_checkpoint *checkpoint = &dir->checkpoints[which];
+    checkpoint->dir = dir;
+    checkpoint->covers = dir->dropped;
+    checkpoint->replace = (struct file_replace){.done = on_checkpoint_written};
+    enum err err = file_replace_start(&checkpoint->replace, dir->env, dir->path, checkpoint_names[which], text);
+    if (err == ERR_OK) {
+        checkpoint->hash = hash;
+        checkpoint->is_under_way = true;
+        if (which == CHECKPOINT_OF_STARTS) note_starts(dir);
+    } else if (err != ERR_NO_SPACE) {
+        log_dir_fail(dir, "writing a checkpoint", err);
+    }
+}
+
 static void write_checkpoint(struct log_dir *dir, size_t which)
 {
     struct log_dir_checkpoint *checkpoint = &dir->checkpoints[which];
-    if (checkpoint->is_under_way) return;
+    bool is_inventory = which == CHECKPOINT_OF_LOGS;
+    if (checkpoint->is_under_way || (is_inventory && log_dir_inventory_stamp(dir) == checkpoint->hash)) return;
     struct writer w;
     writer_init(&w, 1024);
     write_checkpoint_text(dir, which, &w);
-    uint64_t hash = map_hash(0, writer_slice(&w));
-    if (hash == checkpoint->hash) {
+    uint64_t hash = is_inventory ? log_dir_inventory_stamp(dir) : map_hash(0, writer_slice(&w));
+    if (hash == checkpoint->hash)
         checkpoint->covered = dir->dropped;
-    } else {
-        checkpoint->dir = dir;
-        checkpoint->covers = dir->dropped;
-        checkpoint->replace = (struct file_replace){.done = on_checkpoint_written};
-        enum err err = file_replace_start(&checkpoint->replace, dir->env, dir->path, checkpoint_names[which], writer_slice(&w));
-        if (err == ERR_OK) {
-            checkpoint->hash = hash;
-            checkpoint->is_under_way = true;
-            if (which == CHECKPOINT_OF_STARTS) note_starts(dir);
-        } else if (err != ERR_NO_SPACE) {
-            log_dir_fail(dir, "writing a checkpoint", err);
-        }
-    }
+    else
+        start_checkpoint(dir, which, writer_slice(&w), hash);
     writer_deinit(&w);
+}
+
+bool log_dir_await_checkpoints(struct log_dir *dir, uint64_t dropped)
+{
+    bool is_covered = true;
+    for (size_t which = 0; which < LOG_DIR_CHECKPOINTS; which++) {
+        if (dir->is_online && dir->checkpoints[which].covered < dropped) write_checkpoint(dir, which);
+        is_covered &= dir->checkpoints[which].covered >= dropped;
+    }
+    return is_covered;
+}
+
+void disk_log_confirm_start(struct disk_log *log)
+{
+    if (plog_start(log->log) == 0 || !log->owner) return;
+    log->dir->checkpoints[CHECKPOINT_OF_STARTS].hash = 0;
+    disk_log_want_durable_start(log);
 }
 
 void disk_log_want_durable_start(struct disk_log *log)

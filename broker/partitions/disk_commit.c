@@ -142,13 +142,14 @@ void disk_log_delete(struct disk_log *log)
 {
     struct log_dir *dir = log->dir;
     ASSERT(!log->owner);
+    disk_log_end_move(log);
     list_remove(&log->in_dir);
     list_push_back(&dir->deleted, &log->in_dir);
-    dir->attached_count--;
+    dir->log_count--;
     dir->operations++;
     log->is_deleting = true;
     log->deletion.done = on_log_deleted;
     disk_log_hurry_write_back(log); /* its open file keeps space on the disk */
+    log_dir_note_departure(dir, log);
     plog_delete(log->log, &log->deletion);
-    log_dir_drop_claims(dir);
 }

@@ -80,6 +80,7 @@ void disks_write_epoch(struct disks *disks, int64_t broker_epoch, const char *cl
         struct log_dir *dir = disks->dirs[i];
         if (!dir->is_online) continue;
         dir->meta.broker_epoch = broker_epoch;
+        dir->meta.has_inventory = true;
         dir->has_untold_damage = false;
         dir->meta.journal_id = dir->journal.id;
         (void)snprintf(dir->meta.cluster_id, sizeof dir->meta.cluster_id, "%s", cluster_id);

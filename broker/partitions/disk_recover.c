@@ -6,8 +6,7 @@
 
 #include <stdio.h>
 
-#define PARTITION_METADATA_BYTES_MAX 4096
-#define CHECKPOINT_BYTES_MAX         (64 << 20) /* 100,000 partitions take about 3 MB */
+#define CHECKPOINT_BYTES_MAX (64 << 20) /* 100,000 partitions take about 3 MB */
 
 struct name_list {
     char **names;
@@ -124,15 +123,8 @@ static void free_claims(struct claims *claims)
 /* Remembers a damaged replica for the registration, so that the controller removes it from the ISR before it elects a leader. */
 static void note_damaged(struct disks *disks, const struct log_dir *dir, const char *name, int32_t partition)
 {
-    char path[PATH_BYTES_MAX];
-    struct buf *text = NULL;
-    struct fetch_target target = {.partition = partition};
-    int n = snprintf(path, sizeof path, "%s/%s", dir->path, name);
-    if (n < 0 || (size_t)n >= sizeof path) return;
-    if (file_read_wait(disks->env, path, CHECKPOINT_PARTITION, PARTITION_METADATA_BYTES_MAX, &text) != ERR_OK) return;
-    bool is_known = partition_metadata_parse(buf_slice(text), &target.topic_id);
-    buf_unref(text);
-    if (!is_known) return;
+    struct fetch_target target = {log_dir_read_topic_id(dir, name), partition};
+    if (uuid_is_zero(target.topic_id)) return;
     disks->damaged = mem_realloc(disks->damaged, disks->damaged_count + 1, sizeof *disks->damaged);
     disks->damaged[disks->damaged_count++] = target;
 }
@@ -160,7 +152,10 @@ static void keep_unclaimed(struct disks *disks, struct log_dir *dir, struct plog
     struct disk_log *log = disk_log_create(dir, plog);
     log->high_watermark = high_watermark;
     list_push_back(&dir->unclaimed, &log->in_dir);
-    map_put(&disks->unclaimed, slice_str(plog_name(plog)), log);
+    if (map_get(&disks->unclaimed, slice_str(plog_name(plog))))
+        disks->has_namesakes = true;
+    else
+        map_put(&disks->unclaimed, slice_str(plog_name(plog)), log);
 }
 
 /* Two directories have a log of this name, for example because one of them was not mounted for a while. The directory with the higher
@@ -201,7 +196,8 @@ static enum err take_opened_log(struct claims *claims, const char *name, struct 
 static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struct claims *claims, const char *name, int32_t partition)
 {
     const struct disk_log *twin = map_get(&disks->unclaimed, slice_str(name));
-    if (twin) return set_twin_aside(disks, twin, dir, name, partition);
+    if (twin && uuid_equal(plog_topic_id(twin->log), log_dir_read_topic_id(dir, name)))
+        return set_twin_aside(disks, twin, dir, name, partition);
     struct plog_claims claim = claims_of_log(dir, claims, name);
     struct plog_recovery recovery = {0};
     struct plog *log = NULL;
@@ -319,11 +315,13 @@ static enum err recover_dirs(struct disks *disks, struct log_dir *const *dirs, s
         ASSERT(dirs[prepared] != NULL);
         claims[prepared].openings = &openings[prepared];
         err = prepare_dir_recovery(dirs[prepared], &claims[prepared], &planned, reason, reason_size);
+        if (err != ERR_OK) err = log_dir_leave_unread(dirs[prepared], err, reason);
     }
     map_deinit(&planned);
     if (err == ERR_OK) disks_open_logs(disks, openings, count);
     for (size_t i = 0; i < prepared; i++) {
-        if (err == ERR_OK) err = finish_dir_recovery(dirs[i], &claims[i], reason, reason_size);
+        enum err own = err == ERR_OK && dirs[i]->is_online ? finish_dir_recovery(dirs[i], &claims[i], reason, reason_size) : ERR_OK;
+        if (own != ERR_OK) err = log_dir_leave_unread(dirs[i], own, reason);
         free_claims(&claims[i]);
     }
     mem_free(claims);
@@ -341,14 +339,17 @@ static enum err open_dirs(struct disks *disks, char *reason, size_t reason_size)
     return ERR_OK;
 }
 
-/* Sorts the directories by broker epoch, the highest first. */
-static void sort_dirs(const struct disks *disks, struct log_dir *sorted[static LOG_DIRS_MAX])
+/* Sorts the directories that are online by broker epoch, the highest first. Returns their number. */
+static size_t sort_dirs(const struct disks *disks, struct log_dir *sorted[static LOG_DIRS_MAX])
 {
+    size_t count = 0;
     for (size_t i = 0; i < disks->dir_count; i++) {
-        size_t at = i;
+        if (!disks->dirs[i]->is_online) continue;
+        size_t at = count++;
         for (; at > 0 && sorted[at - 1]->meta.broker_epoch < disks->dirs[i]->meta.broker_epoch; at--) sorted[at] = sorted[at - 1];
         sorted[at] = disks->dirs[i];
     }
+    return count;
 }
 
 enum err disks_recover(struct disks *disks, char *reason, size_t reason_size)
@@ -357,6 +358,9 @@ enum err disks_recover(struct disks *disks, char *reason, size_t reason_size)
     reason[0] = '\0';
     env_timer_set(disks->env, &disks->space, env_now_us(disks->env));
     enum err err = open_dirs(disks, reason, reason_size);
-    sort_dirs(disks, sorted);
-    return err != ERR_OK ? err : recover_dirs(disks, sorted, disks->dir_count, reason, reason_size);
+    if (err != ERR_OK) return err;
+    disks_recover_moves(disks);
+    size_t count = sort_dirs(disks, sorted);
+    err = recover_dirs(disks, sorted, count, reason, reason_size);
+    return err != ERR_OK ? err : disks_check_inventories(disks, reason, reason_size);
 }

@@ -183,9 +183,16 @@ static bool look_at_space(struct log_dir *dir, int64_t now_us)
     return space->total_bytes > 0;
 }
 
-void disk_log_count_written(struct disk_log *log, int64_t bytes)
+bool log_dir_has_room(const struct log_dir *dir, int64_t bytes)
 {
-    struct log_dir *dir = log->dir;
+    const struct log_dir_space *space = &dir->space;
+    return !space->is_full && (space->total_bytes == 0 || space->free_bytes - space->written_bytes - bytes >= limit_of(dir));
+}
+
+void disk_log_count_written(struct disk_log *log, int64_t bytes) { log_dir_count_written(log->dir, bytes); }
+
+void log_dir_count_written(struct log_dir *dir, int64_t bytes)
+{
     dir->space.written_bytes += bytes;
     dir->space.expected_free_bytes -= bytes;
     dir->space.trim_at_us = 0;

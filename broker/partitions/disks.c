@@ -1,10 +1,8 @@
 /* All log directories of a node, and how logs come, go and fail. See disks.h. */
-#include "broker/control/controller_channel.h"
 #include "broker/partitions/disks_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
-#include "controller/metadata/cordon.h"
 
 #include <stdio.h>
 
@@ -59,6 +57,7 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err)
     while (list_pop_front(&dir->to_flush) != NULL) continue;
     while (list_pop_front(&dir->journal.to_write) != NULL) continue;
     disks_schedule(dir->disks);
+    disks_wake_moves(dir->disks);
     options->events->on_failed(options->user, dir, reason);
 }
 
@@ -79,6 +78,7 @@ struct disk_log *disk_log_create(struct log_dir *dir, struct plog *plog)
     struct disk_log *log = mem_alloc(sizeof *log);
     log->log = plog;
     log->dir = dir;
+    dir->log_count++;
     return log;
 }
 
@@ -87,21 +87,6 @@ void disk_log_free(struct disk_log *log)
     if (list_is_linked(&log->in_dir)) list_remove(&log->in_dir);
     if (list_is_linked(&log->to_save)) list_remove(&log->to_save);
     mem_free(log);
-}
-
-/* A full directory is chosen only if all are full. */
-static bool is_emptier(const struct log_dir *a, const struct log_dir *b)
-{
-    if (a->is_cordoned != b->is_cordoned) return b->is_cordoned;
-    return a->space.is_full == b->space.is_full ? a->attached_count < b->attached_count : b->space.is_full;
-}
-
-static struct log_dir *emptiest_dir(const struct disks *disks)
-{
-    struct log_dir *best = NULL;
-    for (size_t i = 0; i < disks->dir_count; i++)
-        if (disks->dirs[i]->is_online && (!best || is_emptier(disks->dirs[i], best))) best = disks->dirs[i];
-    return best;
 }
 
 /* The log belongs to no replica of this node (D-STRAY, D-RESURRECT). */
@@ -113,7 +98,8 @@ static void set_aside(struct disk_log *log)
     char id[UUID_TEXT_SIZE];
     uuid_text(plog_topic_id(log->log), id);
     map_remove(&dir->disks->unclaimed, slice_str(name));
-    log_dir_drop_claims(dir);
+    log_dir_note_departure(dir, log);
+    dir->log_count--;
     plog_destroy(log->log);
     log_line(env_logger(dir->env), LOG_WARN, "log", "%s/%s, topic id %s, belongs to no replica of this node; set aside as -stray",
              dir->path, name, id);
@@ -127,6 +113,20 @@ void disks_set_unclaimed_aside(struct disks *disks)
 {
     for (size_t i = 0; i < disks->dir_count; i++)
         LIST_FOR_EACH (&disks->dirs[i]->unclaimed, node) set_aside(disk_log_in_dir(node));
+    for (size_t i = 0; i < disks->dir_count; i++) log_dir_dismiss_absent(disks->dirs[i]);
+}
+
+/* If a topic was deleted and made again while a directory was offline, two logs have one name. The map has only the first of them. */
+static struct disk_log *find_namesake_log(struct disks *disks, const char *name)
+{
+    for (size_t i = 0; disks->has_namesakes && i < disks->dir_count; i++)
+        LIST_FOR_EACH (&disks->dirs[i]->unclaimed, node) {
+            struct disk_log *log = disk_log_in_dir(node);
+            if (strcmp(plog_name(log->log), name) != 0) continue;
+            map_put(&disks->unclaimed, slice_str(plog_name(log->log)), log);
+            return log;
+        }
+    return NULL;
 }
 
 static struct disk_log *find_unclaimed(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id)
@@ -134,9 +134,8 @@ static struct disk_log *find_unclaimed(struct disks *disks, const char *topic, i
     char name[TOPIC_NAME_MAX + 16];
     (void)snprintf(name, sizeof name, "%s-%d", topic, partition);
     struct disk_log *log = map_get(&disks->unclaimed, slice_str(name));
-    if (!log || uuid_equal(plog_topic_id(log->log), topic_id)) return log;
-    set_aside(log);
-    return NULL;
+    for (; log && !uuid_equal(plog_topic_id(log->log), topic_id); log = find_namesake_log(disks, name)) set_aside(log);
+    return log;
 }
 
 /* Checkpoints name logs by topic and partition, not by id. If one still named a deleted log after a crash, recovery would apply its offsets
@@ -153,13 +152,6 @@ bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition,
     return false;
 }
 
-void disks_cordon(struct disks *disks, struct slice cordoned)
-{
-    for (size_t i = 0; i < disks->dir_count; i++) disks->dirs[i]->is_cordoned = cordon_has(cordoned, slice_str(disks->dirs[i]->path));
-}
-
-bool log_dir_is_cordoned(const struct log_dir *dir) { return dir->is_cordoned; }
-
 struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id,
                               const struct plog_config *config, void *owner)
 {
@@ -169,13 +161,15 @@ struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t pa
         list_remove(&log->in_dir);
         plog_configure(log->log, config);
     } else {
-        struct log_dir *dir = emptiest_dir(disks);
+        struct log_dir *dir = disks_find_home(disks, (struct fetch_target){topic_id, partition});
+        if (!dir) dir = disks_choose_dir(disks, topic, partition);
         ASSERT(dir != NULL);
         log = disk_log_create(dir, plog_create(&disks->logs, dir->path, topic, partition, topic_id, config));
     }
     log->owner = owner;
     list_push_back(&log->dir->attached, &log->in_dir);
-    log->dir->attached_count++;
+    disk_log_note_present(log);
+    disk_log_follow_wish(log);
     return log;
 }
 
@@ -188,22 +182,6 @@ void disk_log_release(struct disk_log *log)
     if (!log->is_flushing && list_is_linked(&log->to_sync)) list_remove(&log->to_sync);
 }
 
-/* ---- what a restarting broker may claim ---- */
-
-struct disk_claims disks_claims(const struct disks *disks)
-{
-    struct disk_claims claims = {.was_clean = true, .damaged = disks->damaged, .damaged_count = disks->damaged_count, .cluster_id = ""};
-    for (size_t i = 0; i < disks->dir_count; i++) {
-        const struct log_dir *dir = disks->dirs[i];
-        claims.was_clean &= dir->was_clean;
-        if (!claims.cluster_id[0]) claims.cluster_id = dir->meta.cluster_id;
-        if (!dir->is_online) continue;
-        claims.directories[claims.directory_count].id = dir->meta.directory_id;
-        claims.directories[claims.directory_count++].written_epoch = dir->meta.broker_epoch;
-    }
-    return claims;
-}
-
 /* ---- life ---- */
 
 struct disks *disks_create(struct env *env, const struct disks_options *options)
@@ -212,6 +190,10 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
     disks->env = env;
     disks->options = *options;
     map_init(&disks->unclaimed, env_random64(env));
+    map_init(&disks->wishes, disks->unclaimed.seed);
+    list_init(&disks->ended_moves);
+    list_init(&disks->discarded);
+    env_timer_init(&disks->discard, disks_on_discard_timer);
     disks->journaled_max = options->journal_bytes == 0 ? 0 : options->open_files_max / 2;
     plog_shared_init(&disks->logs, env, options->open_files_max - disks->journaled_max, options->tail_bytes_max);
     disks->logs.journal_append_max = options->journal_bytes == 0 ? 0 : (size_t)options->journal_append_max;
@@ -250,13 +232,14 @@ static bool is_busy(const struct log_dir *dir)
 static enum err close_dir(struct log_dir *dir)
 {
     if (dir->is_online && !dir->is_committing) log_dir_write_back_wait(dir);
-    if (!dir->is_online) return ERR_IO;
+    if (!dir->is_online) return disks_is_any_online(dir->disks) ? ERR_OK : ERR_IO; /* it gets no mark, but the others do */
     return is_busy(dir) ? ERR_AGAIN : log_dir_close_logs(dir);
 }
 
 enum err disks_close(struct disks *disks)
 {
     enum err all = ERR_OK;
+    if (!disks_close_moves(disks)) return ERR_AGAIN;
     for (size_t i = 0; i < disks->dir_count; i++) {
         enum err err = close_dir(disks->dirs[i]);
         if (err == ERR_AGAIN || all == ERR_OK) all = err;
@@ -264,15 +247,17 @@ enum err disks_close(struct disks *disks)
     return all;
 }
 
+static bool mark_dir_clean(struct log_dir *dir)
+{
+    return dir->is_online && log_dir_retire_journal(dir) == ERR_OK && log_dir_write_checkpoints_wait(dir) &&
+           file_replace_wait(dir->env, dir->path, CHECKPOINT_CLEAN_SHUTDOWN, SLICE_LITERAL("{\"version\":0}")) == ERR_OK;
+}
+
 bool disks_mark_clean(struct disks *disks)
 {
-    for (size_t i = 0; i < disks->dir_count; i++) {
-        struct log_dir *dir = disks->dirs[i];
-        if (log_dir_retire_journal(dir) != ERR_OK || !log_dir_write_checkpoints_wait(dir) ||
-            file_replace_wait(dir->env, dir->path, CHECKPOINT_CLEAN_SHUTDOWN, SLICE_LITERAL("{\"version\":0}")) != ERR_OK)
-            return false;
-    }
-    return true;
+    bool are_all_clean = true;
+    for (size_t i = 0; i < disks->dir_count; i++) are_all_clean &= mark_dir_clean(disks->dirs[i]);
+    return are_all_clean;
 }
 
 static void abandon_dir(struct log_dir *dir)
@@ -296,10 +281,14 @@ static void abandon_dir(struct log_dir *dir)
 void disks_destroy(struct disks *disks)
 {
     disks_stop(disks);
+    disks_abandon_moves(disks);
+    disks_forget_discarded(disks);
+    disks_forget_wishes(disks);
     for (size_t i = 0; i < disks->dir_count; i++) abandon_dir(disks->dirs[i]);
     plog_shared_deinit(&disks->logs);
     map_deinit(&disks->unclaimed);
     mem_free(disks->damaged);
+    mem_free(disks->lost);
     mem_free(disks);
 }
 
@@ -328,6 +317,7 @@ void disks_measure(const struct disks *disks, struct metrics *metrics)
         log_dir_measure_space(dir, metrics);
     }
     metrics_put(metrics, METRIC_FULL_DIRS, (double)full);
+    disks_measure_moves(disks, metrics);
     metrics_put(metrics, METRIC_OFFLINE_DIRS, (double)offline);
     metrics_put_histogram(metrics, METRIC_FLUSH_SECONDS, NULL, &disks->flushes);
 }

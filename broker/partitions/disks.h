@@ -19,8 +19,8 @@
  *
  *   scarce      The directory takes no records of topics with a low disk.priority. This begins before it is full.
  *
- * This module knows nothing of replicas, metadata or the network. It reports through struct disk_events. on_failed(), on_space() and
- * on_scarcity() may come from inside a call to this module, the other events come later. One owner thread: the env's. */
+ * This module knows nothing of replicas, metadata or the network. It reports through struct disk_events. on_failed(), on_moved(),
+ * on_space() and on_scarcity() may come from inside a call to this module, the other events come later. One owner thread: the env's. */
 #ifndef SKIFF_BROKER_PARTITIONS_DISKS_H
 #define SKIFF_BROKER_PARTITIONS_DISKS_H
 
@@ -44,6 +44,10 @@ struct disk_events {
     void (*on_flush_end)(void *owner);
     /* After a crash the log will start at `log_start` or above. */
     void (*on_start_durable)(void *owner, int64_t log_start);
+    /* A move has changed the log's directory, or the log is no longer frozen. */
+    void (*on_moved)(void *owner);
+    /* The other directory of a move has failed at its very end. The log must take no records until the next start. */
+    void (*on_stranded)(void *owner);
 
     /* About a directory. */
 
@@ -102,7 +106,7 @@ void disks_destroy(struct disks *disks);
 
 /* ---- directories --------------------------------------------------------------------------------------------------- */
 
-/* What a restarting broker may claim of its disks. Its pointers are valid until disks_destroy(). The caller sets
+/* What a restarting broker may claim of its disks. Its pointers are valid until the next call. The caller sets
  * is_flushing. */
 struct disk_claims disks_claims(const struct disks *disks);
 /* Writes and syncs the epoch, and the cluster's id, in every usable directory. done(OK) comes when each of them has it or has failed, an
@@ -137,6 +141,8 @@ bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition,
  * another topic id is set aside (D-RESURRECT). */
 struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id,
                               const struct plog_config *config, void *owner);
+/* To be called before disks_attach() for a replica that metadata calls offline. Unless its log is found, it gets an offline directory. */
+void disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t partition);
 /* `cordoned` is a value of cordoned.log.dirs. These directories get a new log only if no other one is online. */
 void disks_cordon(struct disks *disks, struct slice cordoned);
 bool log_dir_is_cordoned(const struct log_dir *dir);
@@ -167,5 +173,24 @@ void disk_log_on_error(struct disk_log *log, const char *what, enum err err);
 void disk_log_release(struct disk_log *log);
 /* After disk_log_release(). The log's files are deleted in the background. */
 void disk_log_delete(struct disk_log *log);
+
+/* ---- moves between directories ------------------------------------------------------------------------------------- */
+
+#define MOVABLE_NAME_MAX 215 /* of TOPIC-PARTITION: the name of the copy has 40 more bytes */
+
+/* NULL: log.dirs has no such directory. */
+struct log_dir *disks_find_dir(const struct disks *disks, struct slice path);
+/* The log TOPIC-PARTITION is made in this directory, or moves there, when it is attached. */
+void log_dir_wish(struct log_dir *dir, struct slice name);
+/* Begins to move the log, in place of an earlier move. Its own directory only cancels. Errors: a directory is offline, or lacks space. */
+NODISCARD enum err disk_log_move(struct disk_log *log, struct log_dir *target);
+/* The copy that a move makes. */
+struct disk_future {
+    const struct log_dir *dir; /* NULL: there is none */
+    int64_t bytes, offset_lag;
+};
+struct disk_future disk_log_future(const struct disk_log *log);
+/* For all moves together, in bytes a second; 0: no limit. */
+void disks_set_move_rate(struct disks *disks, double rate);
 
 #endif

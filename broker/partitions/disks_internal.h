@@ -5,6 +5,7 @@
 #include "broker/log/checkpoint.h"
 #include "broker/partitions/disks.h"
 #include "broker/partitions/fill_forecast.h"
+#include "broker/partitions/replica_throttle.h"
 #include "broker/replica/fetch_session.h"
 #include "common/histogram.h"
 #include "common/map.h"
@@ -19,6 +20,8 @@ struct disk_log {
     struct list_node to_save;       /* in dir->saves.waiting */
     struct list_node to_sync;       /* in dir->to_flush or flushing, or in dir->journal.to_write or writing */
     struct list_node to_write_back; /* while the log is journaled: in dir->journal.journaled, due or writing_back */
+    struct disk_move *move;         /* to another directory, or NULL */
+    struct list_node in_target;     /* in `arriving` of that directory */
     bool is_flushing, is_writing_back;
     struct plog_flush flush;    /* under way */
     uint32_t flush_truncations; /* the value of `truncations` when the flush began */
@@ -28,8 +31,8 @@ struct disk_log {
     int64_t writing_start; /* the log start in the checkpoint that is being written */
 };
 
-/* One each for recovery points, log starts and high watermarks. */
-#define LOG_DIR_CHECKPOINTS 3
+/* One each for recovery points, log starts, high watermarks and the inventory. */
+#define LOG_DIR_CHECKPOINTS 4
 struct log_dir_checkpoint {
     struct file_replace replace;
     struct log_dir *dir;
@@ -96,16 +99,22 @@ struct log_dir {
     char *path;
     struct log_dir_meta meta;
     bool is_online;
+    bool is_unread; /* it has been offline since the start, so nobody knows which logs it has */
     bool is_cordoned;
     bool has_untold_damage;      /* recovery found a damaged log, and this broker has not registered since */
     bool was_clean;              /* the last process that used the directory wrote the mark of a clean shutdown */
     const char *produce_refusal; /* see log_dir_produce_refusal() */
     struct list attached;        /* in the order in which they were attached */
     struct list unclaimed;
-    struct list deleted;   /* deleted logs whose last operations have not ended */
-    size_t attached_count; /* to spread new partitions */
-    size_t operations;     /* truncations and deletions under way */
+    struct list deleted; /* deleted logs whose last operations have not ended */
+    size_t log_count;    /* that live here or are on their way; to spread new ones */
+    size_t operations;   /* truncations and deletions under way */
     struct log_dir_space space;
+
+    struct map absent;         /* by struct fetch_target (disk_inventory.c) */
+    struct fetch_target *held; /* for disks_claims() */
+    struct list moves;         /* to this directory; the first one is under way */
+    struct list arriving;      /* frozen logs of other directories, which the checkpoints here must name already */
 
     struct list to_flush; /* logs that wait for the next round */
     struct list flushing; /* logs in the round that is under way */
@@ -117,7 +126,7 @@ struct log_dir {
     struct log_dir_saves saves;
 
     struct log_dir_checkpoint checkpoints[LOG_DIR_CHECKPOINTS];
-    uint64_t dropped;     /* counts deleted logs. A checkpoint on the disk names them until it is written again. */
+    uint64_t dropped;     /* counts changes that checkpoints must cover: mostly deleted logs, which they name until then */
     bool is_start_wanted; /* an owner waits for a durable log start: write that checkpoint as soon as possible */
     struct file_replace meta_replace;
     bool is_writing_meta;
@@ -145,6 +154,16 @@ struct disks {
         size_t pending;
         enum err err;
     } epoch_write;
+
+    struct fetch_target *lost; /* disk_inventory.c */
+    size_t lost_count;
+    bool has_namesakes; /* some unclaimed logs are not in the map (disks.c) */
+    struct map wishes;  /* by TOPIC-PARTITION (disk_place.c) */
+    struct list ended_moves;
+    struct replica_throttle move_throttle;
+    uint64_t moved_bytes, failed_moves; /* for metrics */
+    struct list discarded;              /* disk_discard.c */
+    struct env_timer discard;
 };
 
 static inline void disks_schedule(struct disks *disks) { env_at_turn_end(disks->env, disks->options.turn_end); }
@@ -165,6 +184,10 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err);
  * and what to do. Removes the mark of a clean shutdown, and remembers it in was_clean. */
 NODISCARD enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **out, char *reason, size_t reason_size);
 void log_dir_destroy(struct log_dir *dir);
+/* To be called when opening or recovering the directory has failed. ERR_OK: it is offline, and the start goes on with the others. */
+NODISCARD enum err log_dir_leave_unread(struct log_dir *dir, enum err err, const char *reason);
+/* From partition.metadata in its entry `name`, waiting for the disk. Zero: unknown. */
+struct uuid log_dir_read_topic_id(const struct log_dir *dir, const char *name);
 struct uuid log_dir_draw_id(const struct log_dir *dir);
 NODISCARD enum err log_dir_write_meta_wait(struct log_dir *dir);
 
@@ -246,9 +269,69 @@ void disk_repair_free(struct disk_repair *repair);
 void log_dir_drop_claims(struct log_dir *dir);
 /* Whether a checkpoint on some disk may still name a deleted log. */
 bool disks_have_stale_claims(const struct disks *disks);
+/* Whether the checkpoints on the disk cover this value of dir->dropped. If not, they are being written. */
+bool log_dir_await_checkpoints(struct log_dir *dir, uint64_t dropped);
+/* Causes on_start_durable(), which does not come for a frozen log. */
+void disk_log_confirm_start(struct disk_log *log);
 void disks_on_checkpoint_timer(struct env_timer *timer, int64_t now_us);
 void log_dir_write_wanted_starts(struct log_dir *dir);
 NODISCARD bool log_dir_write_checkpoints_wait(struct log_dir *dir);
+
+/* ---- disk_inventory.c ---- */
+
+#define INVENTORY_FILE "skiff.inventory"
+
+/* The first before the logs are recovered, the second when those of all directories are. */
+NODISCARD enum err log_dir_read_inventory(struct log_dir *dir);
+NODISCARD enum err disks_check_inventories(struct disks *disks, char *reason, size_t reason_size);
+/* Changes when the inventory must be written. Costs less than its text. */
+uint64_t log_dir_inventory_stamp(const struct log_dir *dir);
+void log_dir_write_inventory(const struct log_dir *dir, struct writer *w);
+/* The directory in which a log without files must be made; NULL: any. */
+struct log_dir *disks_find_home(const struct disks *disks, struct fetch_target target);
+void disk_log_note_present(const struct disk_log *log);
+/* The log leaves the directory. Includes log_dir_drop_claims(). */
+void log_dir_note_departure(struct log_dir *dir, const struct disk_log *log);
+/* The inventory on the disk covers all departures. */
+void log_dir_forget_departures(struct log_dir *dir);
+/* Metadata is complete: listed logs that are not attached belong to no replica. */
+void log_dir_dismiss_absent(struct log_dir *dir);
+void log_dir_free_absent(struct log_dir *dir);
+
+/* ---- disk_place.c ---- */
+
+/* For a new log. NULL: no directory is online. */
+struct log_dir *disks_choose_dir(const struct disks *disks, const char *topic, int32_t partition);
+void disk_log_follow_wish(struct disk_log *log);
+void disks_forget_wishes(struct disks *disks);
+/* When the directories are open, before their logs are recovered. */
+void disks_recover_moves(struct disks *disks);
+
+/* ---- disk_move.c ---- */
+
+/* Ends the log's move, if it has one, and removes the files that the log does not use. */
+void disk_log_end_move(struct disk_log *log);
+/* A directory has failed. */
+void disks_wake_moves(struct disks *disks);
+/* Leaves unfinished copies to the next start. False: ask again. */
+bool disks_close_moves(struct disks *disks);
+void disks_abandon_moves(struct disks *disks);
+void disks_measure_moves(const struct disks *disks, struct metrics *metrics);
+
+/* ---- disk_discard.c ---- */
+
+#define ENTRY_NAME_SIZE 256
+#define FUTURE_ENDING   "-future"
+#define DELETE_ENDING   "-delete"
+
+/* Both return their last argument: the path of an entry, and NAME.UNIQUE-ENDING. */
+const char *log_dir_entry(const struct log_dir *dir, const char *name, char path[static PATH_BYTES_MAX]);
+const char *log_dir_unique_name(const struct log_dir *dir, const char *name, const char *ending, char unique[static ENTRY_NAME_SIZE]);
+NODISCARD enum err log_dir_rename(const struct log_dir *dir, const char *from, const char *to);
+/* Renames a directory that no log uses to -delete, and removes it in the background. */
+void log_dir_discard(struct log_dir *dir, const char *name);
+void disks_on_discard_timer(struct env_timer *timer, int64_t now_us);
+void disks_forget_discarded(struct disks *disks);
 
 /* ---- disk_epoch.c ---- */
 
@@ -257,6 +340,9 @@ void disks_write_epochs_again(struct disks *disks);
 
 /* ---- disk_space.c ---- */
 
+/* Whether so many more bytes would not make it full, as of the last look. */
+bool log_dir_has_room(const struct log_dir *dir, int64_t bytes);
+void log_dir_count_written(struct log_dir *dir, int64_t bytes);
 /* To be called when a write was refused because there was no space. */
 void log_dir_on_no_space(struct log_dir *dir);
 /* Frees the space that was kept for a start on a full file system. False: none was kept, or it is already freed. */

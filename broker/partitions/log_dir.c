@@ -117,8 +117,54 @@ static enum err open_steps(struct log_dir *dir, int32_t node_id, char *reason, s
     enum err err = env_mkdir_durable(dir->env, dir->path);
     if (err == ERR_OK) err = lock_dir(dir, reason, reason_size);
     if (err == ERR_OK) err = read_identity(dir, node_id, reason, reason_size);
+    if (err == ERR_OK) err = log_dir_read_inventory(dir);
     if (err == ERR_OK) err = take_clean_mark(dir);
     return err;
+}
+
+bool log_dir_is_disk_error(enum err err)
+{
+    return err == ERR_IO || err == ERR_DENIED || err == ERR_EXISTS || err == ERR_NOT_FOUND || err == ERR_CORRUPT;
+}
+
+bool log_dir_has_served(struct env *env, const char *path, int32_t node_id)
+{
+    char reason[1];
+    struct log_dir_meta meta;
+    return read_log_dir_meta(env, path, node_id, &meta, reason, sizeof reason) == ERR_OK && meta.broker_epoch >= 0;
+}
+
+/* On a node that has never served, a directory that cannot be used is a mistake in its settings. */
+static bool has_serving_sibling(const struct log_dir *dir)
+{
+    const struct disks *disks = dir->disks;
+    for (size_t i = 0; i < disks->options.path_count; i++) {
+        const char *path = disks->options.paths[i];
+        bool is_usable = strcmp(path, dir->path) != 0 && (i >= disks->dir_count || disks->dirs[i]->is_online);
+        if (is_usable && log_dir_has_served(dir->env, path, disks->options.node_id)) return true;
+    }
+    return false;
+}
+
+enum err log_dir_leave_unread(struct log_dir *dir, enum err err, const char *reason)
+{
+    if (!log_dir_is_disk_error(err) || !has_serving_sibling(dir)) return err;
+    log_line(env_logger(dir->env), LOG_ERROR, "log", "log directory %s is offline, and the node starts with its others: %s", dir->path,
+             reason);
+    dir->is_online = dir->was_clean = false;
+    dir->is_unread = true;
+    return ERR_OK;
+}
+
+struct uuid log_dir_read_topic_id(const struct log_dir *dir, const char *name)
+{
+    char path[PATH_BYTES_MAX];
+    struct buf *text = NULL;
+    struct uuid id;
+    enum err err = file_read_wait(dir->env, log_dir_entry(dir, name, path), CHECKPOINT_PARTITION, META_BYTES_MAX, &text);
+    if (err != ERR_OK || !partition_metadata_parse(buf_slice(text), &id)) id = UUID_ZERO;
+    buf_unref(text);
+    return id;
 }
 
 enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **out, char *reason, size_t reason_size)
@@ -130,18 +176,22 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
     dir->disks = disks;
     dir->path = mem_strdup(path);
     dir->is_online = true;
-    struct list *lists[] = {&dir->attached,    &dir->unclaimed,           &dir->deleted,         &dir->to_flush,
-                            &dir->flushing,    &dir->journal.to_write,    &dir->journal.writing, &dir->journal.journaled,
-                            &dir->journal.due, &dir->journal.writing_back};
+    map_init(&dir->absent, 0);
+    struct list *lists[] = {&dir->attached,        &dir->unclaimed,
+                            &dir->deleted,         &dir->to_flush,
+                            &dir->flushing,        &dir->journal.to_write,
+                            &dir->journal.writing, &dir->journal.journaled,
+                            &dir->journal.due,     &dir->journal.writing_back,
+                            &dir->moves,           &dir->arriving};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) list_init(lists[i]);
     list_init(&dir->saves.waiting);
     enum err err = open_steps(dir, disks->options.node_id, reason, reason_size);
-    if (err == ERR_OK) {
+    if (err != ERR_OK && !reason[0]) (void)snprintf(reason, reason_size, "log directory %s: %s; log.dirs names it", path, err_text(err));
+    if (err != ERR_OK) err = log_dir_leave_unread(dir, err, reason);
+    if (err == ERR_OK)
         *out = dir;
-        return ERR_OK;
-    }
-    if (!reason[0]) (void)snprintf(reason, reason_size, "log directory %s: %s; log.dirs names it", path, err_text(err));
-    log_dir_destroy(dir);
+    else
+        log_dir_destroy(dir);
     return err;
 }
 
@@ -149,6 +199,8 @@ void log_dir_destroy(struct log_dir *dir)
 {
     ASSERT(list_is_empty(&dir->attached) && list_is_empty(&dir->unclaimed) && list_is_empty(&dir->deleted));
     journal_destroy(dir->journal.ring);
+    log_dir_free_absent(dir);
+    mem_free(dir->held);
     mem_free(dir->path);
     mem_free(dir);
 }

@@ -46,7 +46,7 @@ void replica_restart_log(const struct replica *replica, int64_t offset)
 
 /* ---- failure ---- */
 
-static void fail_replica(const struct replica *replica)
+void replica_fail(const struct replica *replica)
 {
     replica_refuse_queued(replica, KAFKA_KAFKA_STORAGE_ERROR);
     replica_fetcher_forget(replica);
@@ -69,9 +69,16 @@ static void on_dir_failed(void *manager, const struct log_dir *dir, const char *
 {
     struct replica_manager *m = manager;
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
-        if (replica->dir == dir) fail_replica(replica);
+        if (replica->dir == dir) replica_fail(replica);
     report_offline(m, dir);
     if (!disks_is_any_online(m->disks) && m->options.on_failed) m->options.on_failed(m->options.user, reason);
+}
+
+static void on_log_stranded(void *owner)
+{
+    const struct replica *replica = owner;
+    replica_fail(replica);
+    controller_channel_on_offline(replica->manager->channel, &replica->target, 1);
 }
 
 void replica_on_read_error(struct replica_manager *m, struct fetch_target target, enum err err)
@@ -130,6 +137,8 @@ static const struct disk_events disk_events = {
     .on_durable = on_log_durable,
     .on_flush_end = on_flush_end,
     .on_start_durable = replica_on_start_durable,
+    .on_moved = replica_on_moved,
+    .on_stranded = on_log_stranded,
     .on_failed = on_dir_failed,
     .on_space = on_space,
     .on_space_wanted = replica_retain_dir,

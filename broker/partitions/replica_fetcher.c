@@ -459,7 +459,9 @@ static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, 
     const struct replica *replica = replica_find(call->fetcher->manager, topic_id, part->partition_index);
     if (!is_fetcher_wanted(call, replica)) return;
     ASSERT(replica->partition.role == PARTITION_FOLLOWER);
-    if (part->error_code != KAFKA_NONE)
+    if (plog_is_frozen(replica->log))
+        delay(replica);
+    else if (part->error_code != KAFKA_NONE)
         on_error(replica, part);
     else if (part->diverging_epoch.end_offset >= 0)
         on_divergence(replica, &part->diverging_epoch, part->log_start_offset);

@@ -109,6 +109,8 @@ const struct replica *replica_create(struct replica_manager *manager, const stru
 void replica_reconfigure(const struct replica *replica, const struct image_topic *topic);
 /* To be called when a checkpoint with this log start has been written. */
 void replica_on_start_durable(void *owner, int64_t log_start);
+/* See on_moved() in disks.h. */
+void replica_on_moved(void *owner);
 /* Deletes the replica and its log. */
 void replica_delete(const struct replica *replica);
 /* Asks for a call at the end of this loop turn. */
@@ -163,6 +165,8 @@ int64_t replica_trim_dir(void *manager, struct log_dir *dir, int64_t wanted_byte
 #define FETCH_WITHOUT_SPACE (-1)
 
 struct disks *replica_create_disks(struct replica_manager *manager);
+/* Takes the replica offline. The caller tells the controller. */
+void replica_fail(const struct replica *replica);
 /* Reports that a log could not be read. The replica may have been deleted meanwhile. */
 void replica_on_read_error(struct replica_manager *manager, struct fetch_target target, enum err err);
 /* Cuts the log at `offset`. The replica can fetch again when the cut is durable. */
@@ -179,6 +183,8 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
 void replica_produce_init(const struct replica *replica);
 /* Appends the batches of this turn to the logs. */
 void replica_produce_append(struct replica_manager *manager, int64_t now_us);
+/* Batches wait in their queue while the log is frozen. */
+void replica_produce_resume(const struct replica *replica);
 void replica_refuse_queued(const struct replica *replica, enum kafka_error error);
 /* Forgets refused batches that no longer count (producer_gaps.h). */
 void replica_produce_expire_gaps(const struct replica_manager *manager);

@@ -60,6 +60,7 @@ const struct replica_manager_options replica_manager_options_default = {
     .fetch_sessions_max = FETCH_SESSIONS_MAX,
     .open_files_max = 512,
     .tail_bytes_max = 16 << 20,
+    .dir_move_rate = INT64_MAX,
     .throttled_rates = {INT64_MAX, INT64_MAX},
 };
 
@@ -254,6 +255,16 @@ void replica_on_start_durable(void *owner, int64_t log_start)
     replica_check_deletions(replica);
 }
 
+void replica_on_moved(void *owner)
+{
+    struct replica *replica = owner;
+    bool lacked_space = replica_lacks_space(replica);
+    replica->dir = disk_log_dir(replica->disk);
+    replica_produce_resume(replica);
+    replica_retain_soon(replica);
+    if (lacked_space != replica_lacks_space(replica)) replica_on_space_change(replica);
+}
+
 const struct replica *replica_create(struct replica_manager *m, const struct image_topic *topic, int32_t partition)
 {
     if (!disks_may_attach(m->disks, topic->name, partition, topic->id)) return NULL;
@@ -276,6 +287,7 @@ const struct replica *replica_create(struct replica_manager *m, const struct ima
     m->set->is_full_stale |= replica_lacks_space(replica);
     replica_repair_init(replica);
     configure(replica);
+    if (!log_dir_is_online(replica->dir)) replica_fail(replica);
     return replica;
 }
 

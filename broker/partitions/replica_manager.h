@@ -63,6 +63,7 @@ struct replica_manager_options {
     int64_t scrub_bytes_per_second;          /* log.scrub.bytes.per.second; 0: no scrubber */
     int64_t scrub_interval_ms;               /* log.scrub.interval.ms */
     int64_t throttled_rates[THROTTLE_SIDES]; /* leader., follower.replication.throttled.rate */
+    int64_t dir_move_rate;                   /* replica.alter.log.dirs.io.max.bytes.per.second */
     struct slice cordoned_dirs;              /* cordoned.log.dirs of the file; borrowed */
     bool is_rack_aware;                      /* replica.selector.class=RackAwareReplicaSelector */
     uint32_t fetch_sessions_max;             /* max.incremental.fetch.session.cache.slots */
@@ -292,6 +293,16 @@ struct replica_dir_info {
 };
 /* Describes all directories of log.dirs. Returns their number. */
 size_t replica_manager_dir_infos(const struct replica_manager *manager, struct replica_dir_info infos[static LOG_DIRS_MAX]);
+/* What a directory has of a replica: its log, or the copy that a move makes there. */
+struct replica_stored {
+    int64_t bytes, offset_lag;
+    bool is_future;
+};
+/* `dir_index` is the place in log.dirs. False: it has nothing. */
+bool replica_manager_stored(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, size_t dir_index,
+                            struct replica_stored *stored);
+/* One partition of AlterReplicaLogDirs. A replica that is not here is refused, but will be made in that directory if it comes. */
+enum kafka_error replica_manager_move(struct replica_manager *manager, struct slice topic_name, int32_t partition, struct slice path);
 /* Moves the log start of a leader up to `offset`. Does nothing if the log starts there or later. OFFSET_OUT_OF_RANGE: `offset` is above the
  * high watermark. Whole segments below the start are deleted. Followers learn the new start with their next fetch. It is not yet durable:
  * after a crash, records that are still in the files may be back. */
@@ -305,7 +316,7 @@ bool replica_manager_answer_peer(struct replica_manager *manager, struct request
 
 /* ---- for the controller channel ------------------------------------------------------------------------------------ */
 
-/* What a restarting broker may claim about its disks. The pointers are valid until the replicas change. */
+/* What a restarting broker may claim about its disks. The pointers are valid until the next call. */
 struct disk_claims replica_manager_claims(const struct replica_manager *manager);
 /* Writes and syncs the epoch (and the cluster's id) in every usable directory. done(OK) comes when each of them has it or has failed, an
  * error when all have failed. A directory without space is waited for. */

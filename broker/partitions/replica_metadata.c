@@ -5,6 +5,7 @@
 #include "broker/partitions/replica_internal.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/move_control.h"
+#include "controller/metadata/offline_notes.h"
 
 /* Until this process is registered, the image may contain the roles of an earlier process of this node. */
 static bool is_started(const struct replica_manager *m) { return m->broker_epoch >= 0; }
@@ -33,18 +34,22 @@ static void assign(const struct replica *replica, const struct image_partition *
                      .isr = isr.ids,
                      .isr_count = isr.count},
     };
+    /* Without this a batch that waits for a move could be appended in a later leadership than the one that took it. */
+    if (plog_is_frozen(replica->log) && now->leader_epoch != replica->partition.leader_epoch)
+        replica_refuse_queued(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     replica_feed(replica, &event);
     replica_fetcher_assign(replica);
 }
 
 /* Tells the controller again that the replica is offline. It was told when the directory failed, but an older fetch that arrived late may
  * have brought the replica back into the ISR. */
-static void report_lost(const struct replica *replica, const struct image_partition *now)
+static void report_lost(const struct replica *replica, const struct image_topic *topic, const struct image_partition *now)
 {
     struct replica_manager *m = replica->manager;
     int32_t id = m->options.node_id;
     bool is_counted_on = node_ids_contain(image_isr(now), id) || node_ids_contain(image_elr(now), id);
-    if (is_counted_on && m->channel) controller_channel_on_offline(m->channel, &replica->target, 1);
+    bool is_unnoted = offline_notes_are_kept(m->image) && !offline_note_is_away(topic, replica->target.partition, id);
+    if ((is_counted_on || is_unnoted) && m->channel) controller_channel_on_offline(m->channel, &replica->target, 1);
 }
 
 uint32_t replica_share_of(struct uuid topic_id, int32_t partition, uint32_t count)
@@ -68,10 +73,11 @@ static void apply_metadata_partition(struct replica_manager *m, const struct ima
         if (replica) replica_delete(replica);
         return;
     }
+    if (!replica && offline_note_is_away(topic, partition, m->options.node_id)) disks_note_offline(m->disks, topic->id, partition);
     if (!replica) replica = replica_create(m, topic, partition);
     if (!replica) return;
     if (replica->partition.role == PARTITION_OFFLINE)
-        report_lost(replica, now);
+        report_lost(replica, topic, now);
     else
         assign(replica, now);
 }
@@ -112,6 +118,8 @@ static double throttled_rate(const struct replica_manager *m, enum throttle_side
 
 static void take_rates(struct replica_manager *m)
 {
+    const char *dir_rate = config_table[CONFIG_REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND].name;
+    disks_set_move_rate(m->disks, replica_throttle_named_rate(m->image, m->options.node_id, dir_rate, m->options.dir_move_rate));
     replica_fetch_set_rate(m, throttled_rate(m, THROTTLE_LEADER));
     replica_fetchers_set_rates(m, throttled_rate(m, THROTTLE_FOLLOWER), (double)move_throttle_rate(m->image));
 }

@@ -161,6 +161,11 @@ static void want_append(const struct replica *replica)
     replica_manager_schedule(replica->manager);
 }
 
+void replica_produce_resume(const struct replica *replica)
+{
+    if (!list_is_empty(&produce_part(replica)->produced)) want_append(replica);
+}
+
 static void enqueue(const struct replica *replica, struct produce_partition *part)
 {
     part->buf = buf_ref(part->request->buf);
@@ -453,7 +458,7 @@ void replica_produce_append(struct replica_manager *m, int64_t now_us)
     struct list_node *node = NULL;
     while ((node = list_pop_front(&m->produces->to_append)) != NULL) {
         const struct replica *replica = replica_of_produce(CONTAINER_OF(node, struct produce_part, to_append));
-        while (next_checked(replica)) append_some(replica, now_us);
+        while (next_checked(replica) && !plog_is_frozen(replica->log)) append_some(replica, now_us);
     }
 }
 

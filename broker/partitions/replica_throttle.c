@@ -6,14 +6,19 @@
 static const char *const RATES[] = {"leader.replication.throttled.rate", "follower.replication.throttled.rate"};
 static const char *const LISTS[] = {"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"};
 
-double replica_throttle_rate(const struct image *image, int32_t broker_id, enum throttle_side side, int64_t otherwise)
+double replica_throttle_named_rate(const struct image *image, int32_t broker_id, const char *name, int64_t otherwise)
 {
-    const char *text = dynamic_config_text(image, broker_id, RATES[side]);
+    const char *text = dynamic_config_text(image, broker_id, name);
     int64_t rate = otherwise;
     if (text && !str_parse_i64(str_trim(slice_str(text)), &rate))
         rate = otherwise; /* cannot happen: the value was checked when it was set */
     if (rate == INT64_MAX) return 0;
     return rate > 0 ? (double)rate : 1; /* with a rate of 0, replication would never end */
+}
+
+double replica_throttle_rate(const struct image *image, int32_t broker_id, enum throttle_side side, int64_t otherwise)
+{
+    return replica_throttle_named_rate(image, broker_id, RATES[side], otherwise);
 }
 
 /* Whether `part`, which has the form "PARTITION:BROKER", names this replica. */

@@ -21,6 +21,8 @@ struct replica_throttle {
 /* The throttled.rate of this side, as it is set for the broker or for all brokers. If neither is set: `otherwise`, where INT64_MAX means no
  * limit. */
 double replica_throttle_rate(const struct image *image, int32_t broker_id, enum throttle_side side, int64_t otherwise);
+/* The same for any setting that is a rate. */
+double replica_throttle_named_rate(const struct image *image, int32_t broker_id, const char *name, int64_t otherwise);
 /* Whether the topic's throttled.replicas of this side names the broker's replica. */
 bool replica_throttle_names(const struct image_topic *topic, int32_t partition, int32_t broker_id, enum throttle_side side);
 void replica_throttle_passed(struct replica_throttle *throttle, int64_t bytes, int64_t now_us);

@@ -55,7 +55,7 @@ static bool take_given_id(struct node_dirs *dirs, struct env *env, const char *p
     struct log_dir_meta meta;
     struct uuid id;
     size_t partitions = 0;
-    if (!node_dirs_read_meta(env, path, &meta) || !meta.cluster_id[0] || meta.broker_epoch >= 0) return true;
+    if (!node_dirs_read_meta(env, path, &meta) || !meta.cluster_id[0] || meta.broker_epoch >= 0 || meta.has_inventory) return true;
     if (env_list(env, path, count_partition, &partitions) != ERR_OK) return true; /* opening it later will say what is wrong */
     if (partitions > 0)
         return refuse_start("%s has %zu partitions of an Apache Kafka broker, whose metadata only Kafka reads: choose other log.dirs, "
@@ -122,6 +122,20 @@ static bool prepare(struct node_dirs *dirs, struct env *env, const struct config
     return take_given_id(dirs, env, path);
 }
 
+/* Whether the directory cannot be used, and the broker will go on without it. */
+static bool is_left_to_broker(struct env *env, const struct config *config, struct slice dir)
+{
+    char path[PATH_BYTES_MAX], reason[CONFIG_LINE_MAX];
+    (void)snprintf(path, sizeof path, "%.*s", SLICE_ARG(dir));
+    enum err err = env_mkdir(env, path);
+    if (!log_dir_is_disk_error(err ? err : log_dir_check(env, path, config_node_id(config), reason, sizeof reason))) return false;
+    for (struct slice rest = config_log_dirs(config), other; str_split(&rest, ',', &other);) {
+        (void)snprintf(path, sizeof path, "%.*s", SLICE_ARG(str_trim(other)));
+        if (log_dir_has_served(env, path, config_node_id(config))) return true;
+    }
+    return false;
+}
+
 static bool prepare_each_dir(struct node_dirs *dirs, struct env *env, const struct config *config, make_dir_fn *make_dir)
 {
     const char *own = config_text(config, CONFIG_METADATA_LOG_DIR);
@@ -133,6 +147,7 @@ static bool prepare_each_dir(struct node_dirs *dirs, struct env *env, const stru
     while ((is_broker || slice_is_null(metadata)) && str_split(&rest, ',', &dir)) {
         dir = str_trim(dir);
         if (dir.n == 0) continue;
+        if (make_dir == env_mkdir && !slice_is_null(metadata) && is_left_to_broker(env, config, dir)) continue;
         if (slice_is_null(metadata)) metadata = dir;
         if (!prepare(dirs, env, config, dir, make_dir)) return false;
     }

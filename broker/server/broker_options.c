@@ -133,6 +133,7 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.is_rack_aware = selector && strcmp(selector, "org.apache.kafka.common.replica.RackAwareReplicaSelector") == 0;
     options.throttled_rates[THROTTLE_LEADER] = config_number(config, CONFIG_LEADER_REPLICATION_THROTTLED_RATE);
     options.throttled_rates[THROTTLE_FOLLOWER] = config_number(config, CONFIG_FOLLOWER_REPLICATION_THROTTLED_RATE);
+    options.dir_move_rate = config_number(config, CONFIG_REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND);
     options.cordoned_dirs = config->values[CONFIG_CORDONED_LOG_DIRS].text;
     options.recovery_threads = (uint32_t)config_number(config, CONFIG_NUM_RECOVERY_THREADS_PER_DATA_DIR);
     options.open_files_max = open_files_max;

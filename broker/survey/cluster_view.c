@@ -220,6 +220,7 @@ static void add_view_logs(struct cluster_view *view, struct view_node *node, con
     for (int32_t p = 0; p < topic->partitions_count; p++) {
         struct view_partition *partition = find_view_partition(view, topic->name, topic->partitions[p].partition_index);
         node->bytes += topic->partitions[p].partition_size;
+        if (topic->partitions[p].is_future_key) continue;
         for (uint32_t i = 0; partition && i < partition->replicas.count; i++)
             if (partition->replicas.ids[i] == node->id) partition->sizes[i] = topic->partitions[p].partition_size;
     }

@@ -252,6 +252,7 @@ bool admin_step(struct client *client)
     if (!is_busy) {
         maybe_move(client);
         maybe_trim(client);
+        admin_move_between_dirs(client);
         admin_make_changes(client);
     }
     return is_busy;

@@ -86,6 +86,8 @@ struct client {
     bool has_begun[WORKLOAD_TOPICS_MAX]; /* to produce and to consume */
     struct client_call metadata_call, create_call, delete_call, move_call, trim_call, change_call, unregister_call, producer_id_call;
     int64_t move_at_us; /* the next reassignment */
+    struct client_call dirs_call;
+    int64_t dirs_at_us; /* the next move between directories */
     bool is_refresh_due, is_set_up;
     struct env_timer refresh_timer, setup_timer;
     uint32_t creating, deleting; /* the topic that the call is about */
@@ -110,6 +112,8 @@ void admin_init(struct client *client);
 /* The next thing to do; false: nothing now. */
 bool admin_step(struct client *client);
 bool admin_is_done(const struct workload *workload);
+/* admin_dirs.c */
+void admin_move_between_dirs(struct client *client);
 /* admin_changes.c */
 void admin_changes_init(struct client *client);
 void admin_make_changes(struct client *client);

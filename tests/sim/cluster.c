@@ -230,6 +230,8 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
         cluster->workload.topics[0].is_unclean = false;
     }
     draw_compaction(cluster);
+    cluster->workload.directories = cluster_directories;
+    cluster->workload.directory_count = cluster->directory_count;
     cluster->workload.leads = leads;
     cluster->workload.context = cluster;
     cluster->workload.history.on_acked = on_acked;

@@ -45,7 +45,7 @@ static void drop_deleted(struct bytes *bytes, int64_t start)
     if (at > 0) memmove(bytes->p, bytes->p + at, bytes->size);
 }
 
-/* False: it is in several directories, of which all but one had failed when it came to the next. */
+/* False: it is in several directories, because one had failed or a move is just ending. */
 static bool read_log(struct cluster_node *node, const struct workload_topic *topic, int32_t partition, int64_t start, struct log_bytes *log)
 {
     uint32_t found = 0;

@@ -128,6 +128,8 @@ struct workload {
     uint32_t first_broker; /* ... and those from this one on brokers: some are both */
     char hosts[WORKLOAD_NODES_MAX][16];
     uint16_t port;
+    const char *const *directories; /* log.dirs of each broker */
+    uint32_t directory_count;
     uint32_t topic_count, partition_count, client_count;
     uint32_t first_life_count; /* the topics that are created at the start; the others were created again */
     struct workload_topic topics[WORKLOAD_TOPICS_MAX];

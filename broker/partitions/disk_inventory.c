@@ -1,0 +1,263 @@
+/* The inventory of a log directory: which replicas live there. It is written with the checkpoints and in their format, with a line
+ * "TOPIC-ID PARTITION 1" for a log that has had records, and 0 for an unused one. An unused log has no files, so without the inventory the
+ * next start could not tell it from a lost one.
+ *
+ * A directory vouches for the logs that it has and the unused ones that it lists. So no log may take records in one directory while another
+ * one with the same broker epoch vouches for it (D-HOME):
+ *
+ *   1. An unused log stays in its directory over a restart. A move takes it out of the inventory first.
+ *
+ *   2. A deleted log is made again only when the inventory is written without it (disks_may_attach()).
+ *
+ *   3. If its directory fails before that, it is made again in that directory, and so is offline.
+ *
+ *   4. A release that keeps no inventory drops skiff.inventory from meta.properties. The file is then outdated, and is removed. */
+#include "broker/control/controller_channel.h"
+#include "broker/partitions/disks_internal.h"
+#include "common/mem.h"
+
+#include <stdio.h>
+
+#define INVENTORY_BYTES_MAX (64 << 20)
+
+enum listed_as { LISTED_UNUSED, LISTED_USED, LISTED_NOT };
+
+/* A replica that has no struct disk_log in the directory. USED: its files are lost. NOT: it has left, but the disk may still show it. */
+struct absent_log {
+    struct fetch_target target;
+    enum listed_as listed;
+};
+
+static struct fetch_target target_of_log(const struct disk_log *log)
+{
+    struct fetch_target target = {.topic_id = plog_topic_id(log->log)};
+    struct slice topic;
+    bool is_name = plog_parse_name(slice_str(plog_name(log->log)), &topic, &target.partition);
+    ASSERT(is_name);
+    return target;
+}
+
+static bool forget_absent(struct log_dir *dir, struct fetch_target target)
+{
+    struct absent_log *absent = map_remove(&dir->absent, MAP_KEY(&target));
+    if (!absent) return false;
+    dir->log_count -= absent->listed != LISTED_NOT;
+    mem_free(absent);
+    return true;
+}
+
+static void note_absent(struct log_dir *dir, struct fetch_target target, enum listed_as listed)
+{
+    struct absent_log *absent = mem_alloc(sizeof *absent);
+    *absent = (struct absent_log){target, listed};
+    forget_absent(dir, target);
+    map_put(&dir->absent, MAP_KEY(&absent->target), absent);
+    dir->log_count += listed != LISTED_NOT;
+}
+
+void log_dir_note_departure(struct log_dir *dir, const struct disk_log *log)
+{
+    note_absent(dir, target_of_log(log), LISTED_NOT);
+    log_dir_drop_claims(dir);
+}
+
+void log_dir_forget_departures(struct log_dir *dir)
+{
+    MAP_FOR_EACH (&dir->absent, struct absent_log, absent)
+        if (absent->listed == LISTED_NOT) forget_absent(dir, absent->target);
+}
+
+void log_dir_dismiss_absent(struct log_dir *dir)
+{
+    MAP_FOR_EACH (&dir->absent, struct absent_log, absent) {
+        if (absent->listed == LISTED_NOT) continue;
+        absent->listed = LISTED_NOT;
+        dir->log_count--;
+        log_dir_drop_claims(dir);
+    }
+}
+
+void log_dir_free_absent(struct log_dir *dir)
+{
+    MAP_FOR_EACH (&dir->absent, struct absent_log, absent) mem_free(absent);
+    map_deinit(&dir->absent);
+}
+
+struct log_dir *disks_find_home(const struct disks *disks, struct fetch_target target)
+{
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        const struct absent_log *absent = map_get(&disks->dirs[i]->absent, MAP_KEY(&target));
+        if (absent && (absent->listed != LISTED_NOT || !disks->dirs[i]->is_online)) return disks->dirs[i];
+    }
+    return NULL;
+}
+
+void disk_log_note_present(const struct disk_log *log) { forget_absent(log->dir, target_of_log(log)); }
+
+void disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t partition)
+{
+    for (size_t i = 0; i < disks->dir_count; i++)
+        if (!disks->dirs[i]->is_online) note_absent(disks->dirs[i], (struct fetch_target){topic_id, partition}, LISTED_NOT);
+}
+
+/* ---- writing ---- */
+
+static enum listed_as listing_of(const struct disk_log *log)
+{
+    if (plog_flushed_end(log->log) > 0) return LISTED_USED;
+    return log->move ? LISTED_NOT : LISTED_UNUSED;
+}
+
+uint64_t log_dir_inventory_stamp(const struct log_dir *dir)
+{
+    const uint64_t prime = 0x100000001b3;
+    uint64_t stamp = map_hash(0, MAP_KEY(&dir->dropped));
+    LIST_FOR_EACH (&dir->attached, node) stamp = (stamp ^ listing_of(disk_log_in_dir(node))) * prime;
+    return stamp;
+}
+
+static bool write_inventory_line(struct writer *w, struct fetch_target target, enum listed_as listed)
+{
+    char id[UUID_TEXT_SIZE];
+    if (listed == LISTED_NOT || uuid_is_zero(target.topic_id)) return false;
+    uuid_text(target.topic_id, id);
+    offset_checkpoint_write_entry(w, slice_str(id), target.partition, listed);
+    return true;
+}
+
+void log_dir_write_inventory(const struct log_dir *dir, struct writer *w)
+{
+    const struct list *lists[] = {&dir->attached, &dir->unclaimed};
+    struct writer lines;
+    size_t count = 0;
+    writer_init(&lines, 1024);
+    for (size_t i = 0; i < 2; i++)
+        LIST_FOR_EACH (lists[i], node)
+            count += write_inventory_line(&lines, target_of_log(disk_log_in_dir(node)), listing_of(disk_log_in_dir(node)));
+    MAP_FOR_EACH (&dir->absent, struct absent_log, absent) count += write_inventory_line(&lines, absent->target, absent->listed);
+    checkpoint_write_head(w, count);
+    writer_bytes(w, writer_slice(&lines));
+    writer_deinit(&lines);
+}
+
+/* ---- the start ---- */
+
+static void take_inventory_line(void *dir, struct slice id, int32_t partition, int64_t listed)
+{
+    struct fetch_target target = {.partition = partition};
+    if (uuid_parse(id, &target.topic_id)) note_absent(dir, target, listed == LISTED_UNUSED ? LISTED_UNUSED : LISTED_USED);
+}
+
+enum err log_dir_read_inventory(struct log_dir *dir)
+{
+    struct buf *text = NULL;
+    if (!dir->meta.has_inventory) return file_remove_wait(dir->env, dir->path, INVENTORY_FILE);
+    enum err err = file_read_wait(dir->env, dir->path, INVENTORY_FILE, INVENTORY_BYTES_MAX, &text);
+    if (err != ERR_NOT_FOUND && (err != ERR_OK || !offset_checkpoint_parse(buf_slice(text), take_inventory_line, dir)))
+        log_line(env_logger(dir->env), LOG_WARN, "log",
+                 "%s/" INVENTORY_FILE " cannot be read as a whole, so a log that is missing there may go unnoticed. It is written anew",
+                 dir->path);
+    buf_unref(text);
+    return ERR_OK;
+}
+
+static bool is_listed_later(const struct log_dir *dir, struct fetch_target target)
+{
+    for (size_t i = 0; i < dir->disks->dir_count; i++) {
+        const struct log_dir *other = dir->disks->dirs[i];
+        const struct absent_log *absent = map_get(&other->absent, MAP_KEY(&target));
+        if (!absent || other == dir || !other->is_online) continue;
+        if (other->meta.broker_epoch > dir->meta.broker_epoch) return true;
+        if (other->meta.broker_epoch == dir->meta.broker_epoch && absent->listed == LISTED_USED) return true;
+    }
+    return false;
+}
+
+/* Returns whether the inventory names a log that lives in another directory. */
+static bool strike_found_logs(struct log_dir *dir)
+{
+    bool is_outdated = false;
+    for (size_t i = 0; i < dir->disks->dir_count; i++)
+        LIST_FOR_EACH (&dir->disks->dirs[i]->unclaimed, node)
+            is_outdated |= forget_absent(dir, target_of_log(disk_log_in_dir(node))) && dir->disks->dirs[i] != dir;
+    MAP_FOR_EACH (&dir->absent, struct absent_log, absent)
+        if (is_listed_later(dir, absent->target)) is_outdated |= forget_absent(dir, absent->target);
+    return is_outdated;
+}
+
+static void report_lost_log(struct log_dir *dir, struct fetch_target target)
+{
+    struct disks *disks = dir->disks;
+    char id[UUID_TEXT_SIZE];
+    uuid_text(target.topic_id, id);
+    log_line(env_logger(dir->env), LOG_WARN, "log",
+             "%s had records of partition %d of the topic with id %s, whose directory is gone. Unless that replica was being deleted, it "
+             "leaves the in-sync replicas, and its leader refills it",
+             dir->path, target.partition, id);
+    disks->lost = mem_realloc(disks->lost, disks->lost_count + 1, sizeof *disks->lost);
+    disks->lost[disks->lost_count++] = target;
+}
+
+static enum err check_inventory(struct log_dir *dir)
+{
+    bool is_outdated = strike_found_logs(dir);
+    MAP_FOR_EACH (&dir->absent, struct absent_log, absent)
+        if (absent->listed == LISTED_USED) report_lost_log(dir, absent->target);
+    if (!is_outdated) return ERR_OK;
+    struct writer w;
+    writer_init(&w, 1024);
+    log_dir_write_inventory(dir, &w);
+    enum err err = file_replace_wait(dir->env, dir->path, INVENTORY_FILE, writer_slice(&w));
+    writer_deinit(&w);
+    return err == ERR_NO_SPACE ? file_remove_wait(dir->env, dir->path, INVENTORY_FILE) : err;
+}
+
+enum err disks_check_inventories(struct disks *disks, char *reason, size_t reason_size)
+{
+    enum err err = ERR_OK;
+    for (size_t i = 0; err == ERR_OK && i < disks->dir_count; i++) {
+        struct log_dir *dir = disks->dirs[i];
+        if (dir->is_online) err = check_inventory(dir);
+        if (err == ERR_OK) continue;
+        (void)snprintf(reason, reason_size, "%s/" INVENTORY_FILE " cannot be written: %s", dir->path, err_text(err));
+        err = log_dir_leave_unread(dir, err, reason);
+    }
+    return err;
+}
+
+/* ---- what a restarting broker may claim ---- */
+
+static size_t list_held(struct log_dir *dir)
+{
+    const struct list *lists[] = {&dir->attached, &dir->unclaimed};
+    size_t count = 0;
+    dir->held = mem_realloc(dir->held, dir->log_count + 1, sizeof *dir->held);
+    for (size_t i = 0; i < 2; i++)
+        LIST_FOR_EACH (lists[i], node) dir->held[count++] = target_of_log(disk_log_in_dir(node));
+    MAP_FOR_EACH (&dir->absent, struct absent_log, absent)
+        if (absent->listed == LISTED_UNUSED) dir->held[count++] = absent->target;
+    ASSERT(count <= dir->log_count);
+    return count;
+}
+
+struct disk_claims disks_claims(const struct disks *disks)
+{
+    struct disk_claims claims = {.was_clean = true, .damaged = disks->damaged, .damaged_count = disks->damaged_count, .cluster_id = ""};
+    claims.lost = disks->lost;
+    claims.lost_count = disks->lost_count;
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        struct log_dir *dir = disks->dirs[i];
+        claims.was_clean &= dir->was_clean;
+        claims.has_offline |= !dir->is_online;
+        claims.has_unread |= dir->is_unread;
+        if (!claims.cluster_id[0]) claims.cluster_id = dir->meta.cluster_id;
+        if (!dir->is_online) continue;
+        size_t held_count = list_held(dir);
+        claims.directories[claims.directory_count++] = (struct directory_claims){.id = dir->meta.directory_id,
+                                                                                 .written_epoch = dir->meta.broker_epoch,
+                                                                                 .was_clean = dir->was_clean,
+                                                                                 .held = dir->held,
+                                                                                 .held_count = held_count};
+    }
+    return claims;
+}

@@ -1,0 +1,291 @@
+/* Whole nodes with two log directories: what a failed or lost one costs (D-CLAIM), and AlterReplicaLogDirs. */
+#include "tests/node/fixture/nodes.h"
+
+#include "broker/log/log_clean.h"
+#include "broker/partitions/replica_internal.h"
+#include "tests/unit/suite.h"
+
+#define TWO_DIRS        "log.dirs=/data,/other\n"
+#define RESOURCE_BROKER 4
+#define MOVE_RATE       "replica.alter.log.dirs.io.max.bytes.per.second"
+
+static int16_t ask_move(struct fixture *f, const char *name, int32_t partition, const char *path)
+{
+    struct alter_replica_log_dirs_request_topics topic = {.name = slice_str(name), .partitions = &partition, .partitions_count = 1};
+    struct alter_replica_log_dirs_request_dirs dir = {.path = slice_str(path), .topics = &topic, .topics_count = 1};
+    struct alter_replica_log_dirs_request request = {.dirs = &dir, .dirs_count = 1};
+    const struct alter_replica_log_dirs_response *response = fixture_ask(f, API_ALTER_REPLICA_LOG_DIRS, 2, &request);
+    CHECK(response->results_count == 1 && response->results->partitions->partition_index == partition);
+    return response->results->partitions->error_code;
+}
+
+/* Partition 0 as DescribeLogDirs shows it in that directory; the size is -1 if it does not. */
+static struct describe_log_dirs_response_partitions described(struct fixture *f, const char *name, int dir)
+{
+    struct describe_log_dirs_request_topics topic = {.topic = slice_str(name), .partitions = &(int32_t){0}, .partitions_count = 1};
+    struct describe_log_dirs_request request = {.topics = &topic, .topics_count = 1};
+    const struct describe_log_dirs_response *response = fixture_ask(f, API_DESCRIBE_LOG_DIRS, 4, &request);
+    if (response->results[dir].topics_count == 0) return (struct describe_log_dirs_response_partitions){.partition_size = -1};
+    return *response->results[dir].topics->partitions;
+}
+
+static const struct replica *first_replica(const struct fixture *f, const char *name)
+{
+    return replica_find(broker_node_replicas(f->broker), fixture_topic(f, 0, name)->id, 0);
+}
+
+static const char *dir_of(const struct fixture *f, const char *name) { return log_dir_path(first_replica(f, name)->dir); }
+
+/* Node 0 leads it. */
+static void create_in(struct fixture *f, const char *name, const char *path, int32_t replicas, int records)
+{
+    CHECK_EQ(ask_move(f, name, 0, path), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    fixture_create_topic_on(f, name, (int32_t[]){0, 1, 2}, replicas);
+    fixture_fill(f, name, -1, records, fixture_batch("value"));
+    ck_assert_str_eq(dir_of(f, name), path);
+}
+
+/* ---- directories that fail or are lost ---- */
+
+static struct fixture *create_filled(const char *settings)
+{
+    struct fixture *f = fixture_create_nodes(settings, 3);
+    create_in(f, "safe", "/data", 1, 5);
+    create_in(f, "unused", "/data", 1, 0);
+    create_in(f, "single", "/other", 1, 5);
+    create_in(f, "triple", "/other", 3, 5);
+    sim_run_for(f->sim, 6 * SIM_SECOND);
+    return f;
+}
+
+static void restart_first(struct fixture *f)
+{
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_run_for(f->sim, SIM_SECOND);
+    sim_node_start(f->nodes[0].host.node);
+    CHECK(sim_wait(f->sim, fixture_is_active, f, 30 * SIM_SECOND));
+    sim_run_for(f->sim, 6 * SIM_SECOND);
+}
+
+static void rename_on_first(struct fixture *f, const char *from, const char *to)
+{
+    CHECK_EQ(env_rename(f->nodes[0].host.env, from, to), ERR_OK);
+}
+
+/* As node 1 tells clients. */
+static void expect_state(struct fixture *f, const char *name, int32_t in_sync, int32_t offline)
+{
+    struct metadata_request_topics topic = {.name = slice_str(name)};
+    fixture_connect_to(f, 1);
+    const struct metadata_response *response =
+        fixture_ask(f, API_METADATA, 12, &(struct metadata_request){.topics = &topic, .topics_count = 1});
+    const struct metadata_response_partitions *told = response->topics->partitions;
+    CHECK_THAT(told->isr_nodes_count == in_sync && told->offline_replicas_count == offline && (told->leader_id >= 0) == (in_sync > 0),
+               "%s: leader %d, %d in sync, %d offline", name, told->leader_id, told->isr_nodes_count, told->offline_replicas_count);
+    fixture_connect(f);
+}
+
+static void expect_served(struct fixture *f, const char *name, int32_t in_sync, int64_t end)
+{
+    expect_state(f, name, in_sync, 0);
+    CHECK_EQ(plog_end(first_replica(f, name)->log), end);
+}
+
+static void expect_other_offline(struct fixture *f)
+{
+    expect_served(f, "safe", 1, 5);
+    expect_served(f, "unused", 1, 0);
+    expect_state(f, "single", 0, 1);
+    expect_state(f, "triple", 2, 1);
+    CHECK_EQ(ask_move(f, "safe", 0, "/other"), KAFKA_KAFKA_STORAGE_ERROR);
+    CHECK_EQ(ask_move(f, "single", 0, "/data"), KAFKA_KAFKA_STORAGE_ERROR);
+}
+
+static void block_other(struct fixture *f)
+{
+    rename_on_first(f, "/other", "/away");
+    sim_disk_write(f->nodes[0].host.node, "/other", "", 0);
+    restart_first(f);
+}
+
+START_TEST(a_directory_that_is_offline_over_restarts_comes_back_with_its_replicas)
+{
+    struct fixture *f = create_filled(TWO_DIRS);
+    if (_i == 1) {
+        disk_log_on_error(first_replica(f, "single")->disk, "a test", ERR_IO);
+        sim_run_for(f->sim, SIM_SECOND);
+        expect_other_offline(f);
+    }
+    block_other(f);
+    expect_other_offline(f);
+    create_in(f, "later", "/data", 1, 2);
+    restart_first(f);
+    expect_other_offline(f);
+    rename_on_first(f, "/other", "/file");
+    rename_on_first(f, "/away", "/other");
+    restart_first(f);
+    expect_served(f, "single", 1, 5);
+    expect_served(f, "triple", 3, 5);
+    expect_served(f, "later", 1, 2);
+    ck_assert_uint_eq(fixture_topic(f, 1, "single")->configs.count, fixture_topic(f, 1, "safe")->configs.count);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(a_replica_that_is_too_new_for_the_inventory_is_not_lost)
+{
+    struct fixture *f = fixture_create_nodes(TWO_DIRS "replica.high.watermark.checkpoint.interval.ms=600000", 3);
+    create_in(f, "new", "/other", 1, 0);
+    disk_log_on_error(first_replica(f, "new")->disk, "a test", ERR_IO);
+    sim_run_for(f->sim, SIM_SECOND);
+    expect_state(f, "new", 0, 1);
+    restart_first(f);
+    expect_served(f, "new", 1, 0);
+    fixture_end(f);
+}
+END_TEST
+
+enum loss { EMPTIED, EMPTIED_UNFLUSHED, EMPTIED_AFTER_OFFLINE, TAKEN_OUT, LOGS_REMOVED, LOSS_COUNT };
+
+START_TEST(lost_replicas_are_refilled_and_never_lead_empty)
+{
+    struct fixture *f = create_filled(_i == EMPTIED_UNFLUSHED ? TWO_DIRS "log.flush.policy=os" : TWO_DIRS);
+    if (_i == EMPTIED_AFTER_OFFLINE) block_other(f);
+    if (_i == TAKEN_OUT) f->settings = "";
+    if (_i < TAKEN_OUT) rename_on_first(f, "/other", "/gone");
+    if (_i == LOGS_REMOVED) rename_on_first(f, "/other/single-0", "/other/gone");
+    if (_i == LOGS_REMOVED) rename_on_first(f, "/other/triple-0", "/other/gone_too");
+    for (int i = 0; i < 2; i++) {
+        restart_first(f);
+        expect_served(f, "safe", 1, 5);
+        expect_served(f, "unused", 1, 0);
+        expect_served(f, "triple", 3, 5);
+        expect_state(f, "single", 0, 0);
+        ck_assert_str_eq(dir_of(f, "triple"), _i == TAKEN_OUT ? "/data" : "/other");
+    }
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(a_directory_from_an_earlier_start_proves_nothing)
+{
+    struct fixture *f = create_filled(TWO_DIRS);
+    char meta[512];
+    size_t size = 0;
+    CHECK(sim_disk_read(f->nodes[0].host.node, "/other/meta.properties", meta, sizeof meta - 1, &size));
+    meta[size] = '\0';
+    *strstr(meta, "skiff.journal.id") = '#'; /* so that only its epoch speaks against it */
+    restart_first(f);
+    sim_disk_write(f->nodes[0].host.node, "/other/meta.properties", meta, size);
+    restart_first(f);
+    expect_served(f, "safe", 1, 5);
+    expect_state(f, "single", 0, 0);
+    fixture_end(f);
+}
+END_TEST
+
+/* ---- AlterReplicaLogDirs ---- */
+
+START_TEST(a_move_is_refused_with_kafkas_codes)
+{
+    struct fixture *f = fixture_create_nodes(TWO_DIRS, 2);
+    char long_name[TOPIC_NAME_MAX] = "";
+    memset(long_name, 'x', 214);
+    create_in(f, "here", "/other", 1, 1);
+    fixture_create_topic_on(f, "coming", (int32_t[]){1}, 1);
+    fixture_connect(f);
+    ck_assert_int_eq(ask_move(f, "here", 0, "/nowhere"), KAFKA_LOG_DIR_NOT_FOUND);
+    ck_assert_int_eq(ask_move(f, "here", 1, "/data"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    ck_assert_int_eq(ask_move(f, "here", -1, "/data"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    ck_assert_int_eq(ask_move(f, long_name, 0, "/data"), KAFKA_INVALID_TOPIC_EXCEPTION);
+    ck_assert_int_eq(ask_move(f, "coming", 0, "/other/"), KAFKA_REPLICA_NOT_AVAILABLE);
+    ck_assert_int_eq(fixture_reassign(f, "coming", (int32_t[]){0}, 1), 0);
+    sim_run_for(f->sim, SIM_SECOND);
+    ck_assert_str_eq(dir_of(f, "coming"), "/other");
+    ck_assert_int_eq(fixture_alter_config(f, 1, RESOURCE_BROKER, "0", "cordoned.log.dirs", 0, "*"), 0);
+    sim_run_for(f->sim, SIM_SECOND);
+    ck_assert_int_eq(ask_move(f, "here", 0, "/data"), KAFKA_INVALID_REPLICA_ASSIGNMENT);
+    ck_assert_int_eq(ask_move(f, "here", 0, "/other"), 0);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(a_throttled_move_shows_its_progress)
+{
+    struct fixture *f = fixture_create(TWO_DIRS MOVE_RATE "=500");
+    create_in(f, "t", "/data", 1, 100);
+    int64_t size = described(f, "t", 0).partition_size;
+    ck_assert_int_eq(ask_move(f, "t", 0, "/other"), 0);
+    sim_run_for(f->sim, 5 * SIM_SECOND);
+    struct describe_log_dirs_response_partitions future = described(f, "t", 1);
+    ck_assert(future.is_future_key && !described(f, "t", 0).is_future_key);
+    ck_assert(future.partition_size >= 5 * 500 && future.partition_size <= 7 * 500);
+    ck_assert_int_eq(future.offset_lag, 100 * (size - future.partition_size) / size);
+    ck_assert_int_eq(_i ? fixture_alter_config(f, 1, RESOURCE_BROKER, "0", MOVE_RATE, 0, "1000000") : ask_move(f, "t", 0, "/data"), 0);
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    ck_assert_int_eq(described(f, "t", _i).partition_size, size);
+    ck_assert_int_eq(described(f, "t", !_i).partition_size, -1);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(producers_and_the_isr_notice_nothing_of_moves)
+{
+    struct fixture *f = fixture_create_nodes(TWO_DIRS, 3);
+    create_in(f, "t", "/data", 3, 10);
+    int32_t epoch = fixture_topic(f, 0, "t")->partitions->partition_epoch;
+    for (int32_t node = 2; node >= 0; node--) {
+        fixture_connect_to(f, node);
+        ck_assert_int_eq(ask_move(f, "t", 0, "/other"), 0);
+    }
+    fixture_fill(f, "t", -1, 90, fixture_batch("value"));
+    ck_assert_uint_eq(sim_mark_count(f->sim, "a log moved to another directory"), 3);
+    expect_served(f, "t", 3, 100);
+    ck_assert_int_eq(fixture_topic(f, 0, "t")->partitions->partition_epoch, epoch);
+    fixture_end(f);
+}
+END_TEST
+
+/* All records have one key. The last one begins a new segment, so that the others can be compacted. */
+static void fill_and_await_compaction(struct fixture *f)
+{
+    fixture_fill(f, "t", -1, 50, batch_of_value(1, env_wall_ms(f->client.env), "old"));
+    int64_t size = plog_size(first_replica(f, "t")->log);
+    sim_run_for(f->sim, 5 * SIM_SECOND);
+    fixture_fill(f, "t", -1, 1, batch_of_value(1, env_wall_ms(f->client.env), "new"));
+    sim_run_for(f->sim, 30 * SIM_SECOND);
+    ck_assert_int_lt(plog_size(first_replica(f, "t")->log), size / 4);
+}
+
+START_TEST(a_compacted_log_moves_with_its_gaps_and_is_compacted_on)
+{
+    struct fixture *f = fixture_create(TWO_DIRS "log.cleanup.policy=compact\nlog.roll.ms=2000");
+    create_in(f, "t", "/data", 1, 0);
+    fill_and_await_compaction(f);
+    int64_t gaps_end = plog_gaps_end(first_replica(f, "t")->log);
+    ck_assert_int_eq(ask_move(f, "t", 0, "/other"), 0);
+    sim_run_for(f->sim, SIM_SECOND);
+    if (_i == 1) restart_first(f);
+    fixture_connect(f);
+    ck_assert_str_eq(dir_of(f, "t"), "/other");
+    ck_assert(gaps_end > 0 && plog_gaps_end(first_replica(f, "t")->log) == gaps_end);
+    fill_and_await_compaction(f);
+    ck_assert_int_eq(plog_end(first_replica(f, "t")->log), 102);
+    fixture_end(f);
+}
+END_TEST
+
+int main(void)
+{
+    const struct test tests[] = {
+        TEST_LOOP(a_directory_that_is_offline_over_restarts_comes_back_with_its_replicas, 0, 2),
+        TEST(a_replica_that_is_too_new_for_the_inventory_is_not_lost),
+        TEST_LOOP(lost_replicas_are_refilled_and_never_lead_empty, 0, LOSS_COUNT),
+        TEST(a_directory_from_an_earlier_start_proves_nothing),
+        TEST(a_move_is_refused_with_kafkas_codes),
+        TEST_LOOP(a_throttled_move_shows_its_progress, 0, 2),
+        TEST_LOOP(a_compacted_log_moves_with_its_gaps_and_is_compacted_on, 0, 2),
+        TEST(producers_and_the_isr_notice_nothing_of_moves),
+    };
+    return check_main("log_dirs", tests, COUNT_OF(tests), NULL, NULL);
+}
