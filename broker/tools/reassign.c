@@ -6,6 +6,11 @@
 #define ALTER_REASSIGNMENTS_VERSION 1
 #define PLAN_OPTION                 "--reassignment-json-file"
 
+/* In bytes a second; -1: not given. */
+struct move_rates {
+    int64_t brokers, dirs;
+};
+
 static void put_move_state(struct tool *tool, const struct partition_entry *entry, const char *state)
 {
     if (!tool->is_json) return;
@@ -61,14 +66,19 @@ static bool send_moves(struct tool *tool, const struct partition_entries *entrie
 static bool execute_move_plan(struct reassign_run *run)
 {
     struct tool *tool = run->tool;
-    const int64_t *throttle = tool->user;
+    const struct move_rates *rates = tool->user;
     if (run->moves->topics_count && !tool_has(tool, "--additional"))
         return TOOL_FAIL(tool, "partitions are being moved already (--list shows them): wait, or add --additional");
     if (!reassign_load_current(run) || !reassign_check_plan(run)) return false;
     tool_print(tool, "Current partition replica assignment\n\n");
     reassign_put_plan(tool, NULL, &run->current);
     tool_print(tool, "\nSave this to use as the " PLAN_OPTION " option during rollback\n");
-    return (*throttle < 0 || reassign_set_throttle(run, *throttle)) && send_moves(tool, &run->plan, false);
+    if (rates->brokers >= 0 || rates->dirs >= 0)
+        tool_print(tool,
+                   "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.\n");
+    if (rates->brokers >= 0 && !reassign_set_throttle(run, rates->brokers)) return false;
+    if (rates->dirs >= 0 && !reassign_set_dir_throttle(run, rates->dirs)) return false;
+    return send_moves(tool, &run->plan, false) && reassign_start_dirs(run);
 }
 
 static bool cancel_move_plan(const struct reassign_run *run)
@@ -80,56 +90,43 @@ static bool cancel_move_plan(const struct reassign_run *run)
         tool_print(run->tool, "None of the specified partition reassignments are active.\n");
     else if (!send_moves(run->tool, &active, true))
         return false;
-    /* Kafka says this of moves between directories, and ends no line. */
-    tool_print(run->tool, "None of the specified partition moves are active.");
-    return reassign_clear_throttle(run);
+    return reassign_cancel_dirs(run) && reassign_clear_throttle(run);
 }
 
 /* ---- --verify, --list ---- */
 
-static void verify_planned_partition(const struct reassign_run *run, const struct partition_entry *entry, struct ids replicas)
+static void verify_planned_partition(const struct reassign_run *run, const struct partition_entry *entry, struct ids replicas,
+                                     enum plan_state of_dirs)
 {
+    static const char *const results[] = {[PLAN_COMPLETED] = "completed", [PLAN_DIFFERENT] = "different", [PLAN_MOVING] = "moving"};
     struct tool *tool = run->tool;
     const char *now = ids_text(tool->arena, replicas), *wanted = ids_text(tool->arena, entry->replicas);
     if (topic_lookup_move(run->moves, entry->topic, entry->partition)) {
         tool_print(tool, "Reassignment of partition %s is still in progress.\n", entry->label);
-        put_move_state(tool, entry, "moving");
+        put_move_state(tool, entry, results[PLAN_MOVING]);
     } else if (strcmp(now, wanted) == 0) {
         tool_print(tool, "Reassignment of partition %s is completed.\n", entry->label);
-        put_move_state(tool, entry, "completed");
+        put_move_state(tool, entry, results[of_dirs]);
     } else {
         tool_print(tool, "There is no active reassignment of partition %s, but replica set is %s rather than %s.\n", entry->label, now,
                    wanted);
-        put_move_state(tool, entry, "different");
-    }
-}
-
-static void verify_planned_dirs(const struct reassign_run *run, const struct partition_entry *entry, struct names *lines)
-{
-    for (size_t r = 0; r < entry->log_dirs.count; r++) {
-        int32_t broker = entry->replicas.at[r];
-        const char *wanted = entry->log_dirs.at[r], *now = reassign_replica_dir(run, entry, broker);
-        if (strcmp(wanted, REASSIGN_ANY_DIR) == 0) continue;
-        if (strcmp(now, wanted) == 0)
-            NAMES_ADD(lines, "Reassignment of replica %s-%d completed successfully.", entry->label, broker);
-        else if (strcmp(now, REASSIGN_ANY_DIR) == 0)
-            NAMES_ADD(lines, "Partition %s cannot be found in any live log directory on broker %d.", entry->label, broker);
-        else
-            NAMES_ADD(lines, "Partition %s on broker %d is not being moved from log dir %s to %s.", entry->label, broker, now, wanted);
+        put_move_state(tool, entry, results[PLAN_DIFFERENT]);
     }
 }
 
 static bool verify_move_plan(struct reassign_run *run)
 {
+    bool is_moving = run->moves->topics_count > 0;
     struct names dir_lines = {.arena = run->tool->arena};
     if (!reassign_load_current(run)) return false;
     tool_print(run->tool, "Status of partition reassignment:\n");
     for (size_t i = 0; i < run->plan.count; i++) {
-        verify_planned_partition(run, &run->plan.at[i], run->current.at[i].replicas);
-        verify_planned_dirs(run, &run->plan.at[i], &dir_lines);
+        enum plan_state of_dirs = reassign_verify_dirs(run, &run->plan.at[i], &dir_lines);
+        verify_planned_partition(run, &run->plan.at[i], run->current.at[i].replicas, of_dirs);
+        is_moving |= of_dirs == PLAN_MOVING;
     }
     tool_print(run->tool, "%s\n", names_join(&dir_lines, "\n"));
-    return run->moves->topics_count > 0 || reassign_clear_throttle(run);
+    return is_moving || reassign_clear_throttle(run);
 }
 
 static void print_listed_move(struct tool *tool, struct slice topic, const struct list_partition_reassignments_response_partitions *move)
@@ -167,18 +164,21 @@ static bool run_reassign_tool(struct tool *tool)
     run.moves = topic_lookup_moves(tool);
     if (!run.moves) return false;
     if (tool_has(tool, "--list")) return list_moves(tool, run.moves);
-    if (tool_has(tool, "--cancel") && tool_has(tool, "--preserve-throttles")) return cancel_move_plan(&run); /* controllers can do that */
+    bool has_dirs = reassign_dir_brokers(&run).count > 0 && !tool_has(tool, "--bootstrap-controller");
+    if (tool_has(tool, "--cancel") && !has_dirs && tool_has(tool, "--preserve-throttles"))
+        return cancel_move_plan(&run); /* controllers can do that */
     run.metadata = topic_lookup_all(tool);
     if (!run.metadata) return false;
     if (tool_has(tool, "--generate")) return reassign_generate(&run);
     if (tool_has(tool, "--execute")) return execute_move_plan(&run);
-    return tool_has(tool, "--verify") ? verify_move_plan(&run) : cancel_move_plan(&run);
+    if (tool_has(tool, "--verify")) return verify_move_plan(&run);
+    return (!has_dirs || reassign_load_current(&run)) && cancel_move_plan(&run);
 }
 
 int command_reassign_partitions(int argc, char **argv)
 {
-    int64_t throttle = -1;
-    struct tool tool = {.user = &throttle, .error_prefix = "Error: "};
+    struct move_rates rates = {-1, -1};
+    struct tool tool = {.user = &rates, .error_prefix = "Error: "};
     const struct cli_option options[] = {
         {"--generate", NULL, "propose a plan; changes nothing", .only_with = "--topics-to-move-json-file"},
         {"--execute", NULL, "begin to move the replicas of a plan", .only_with = PLAN_OPTION},
@@ -190,13 +190,14 @@ int command_reassign_partitions(int argc, char **argv)
         {"--topics-to-move-json-file", "FILE", "{\"topics\":[{\"topic\":\"orders\"}]}", .only_with = "--generate"},
         {"--broker-list", "ID,...", "the brokers to spread them over", .only_with = "--generate"},
         {"--disable-rack-aware", NULL, "ignore broker.rack", .only_with = "--generate"},
-        {"--throttle", "BYTES", "copy at most so much a second on each broker", .integer = &throttle, .only_with = "--execute"},
+        {"--throttle", "BYTES", "copy at most so much a second on each broker", .integer = &rates.brokers, .only_with = "--execute"},
         {"--additional", NULL, "although moves are in progress; also to change their throttle", .only_with = "--execute"},
         {"--disallow-replication-factor-change", NULL, "refuse to change the number of replicas", .only_with = "--execute"},
         {"--preserve-throttles", NULL, "leave the throttle in place", .only_with = "--verify --cancel"},
-        {"--replica-alter-log-dirs-throttle", "BYTES", "without effect: replicas do not move between directories",
-         .only_with = "--execute"},
-        {"--timeout", "MS", "without effect, for the same reason", .only_with = "--execute --cancel"},
+        {"--replica-alter-log-dirs-throttle", "BYTES", "copy at most so much a second between a broker's directories",
+         .integer = &rates.dirs, .only_with = "--execute"},
+        {"--timeout", "MS", "without effect: a broker remembers the directory for a replica that is yet to come",
+         .only_with = "--execute --cancel"},
         BOOTSTRAP_OPTIONS_BUT_BROKER_LIST(&tool.bootstrap),
         BOOTSTRAP_OPTION_CONTROLLER(&tool.bootstrap),
         CLI_OPTION_JSON(&tool.is_json),

@@ -1,8 +1,7 @@
 /* Where replicas are, and where they could go. */
 #include "broker/tools/reassign_internal.h"
 
-/* The index in the metadata; -1 if the broker does not run. */
-static int32_t running_broker_index(const struct reassign_run *run, int32_t id)
+int32_t reassign_broker_index(const struct reassign_run *run, int32_t id)
 {
     for (int32_t b = 0; b < run->metadata->brokers_count; b++)
         if (run->metadata->brokers[b].node_id == id) return b;
@@ -10,28 +9,37 @@ static int32_t running_broker_index(const struct reassign_run *run, int32_t id)
 }
 
 static void note_stored_replicas(struct arena *arena, const struct describe_log_dirs_response *answer, struct partition_entries *stored,
-                                 struct names *dirs)
+                                 struct partition_entries *futures, struct names *dirs)
 {
     size_t count = 0;
     for (int32_t d = 0; d < answer->results_count; d++)
         for (int32_t t = 0; t < answer->results[d].topics_count; t++) count += (size_t)answer->results[d].topics[t].partitions_count;
     stored->at = arena_calloc(arena, count, sizeof *stored->at);
+    futures->at = arena_calloc(arena, count, sizeof *futures->at);
     dirs->arena = arena;
     for (int32_t d = 0; d < answer->results_count; d++) {
         const struct describe_log_dirs_response_results *dir = &answer->results[d];
         NAMES_ADD(dirs, "%.*s", SLICE_ARG(dir->log_dir));
         for (int32_t t = 0; t < dir->topics_count; t++)
             for (int32_t p = 0; p < dir->topics[t].partitions_count; p++) {
-                stored->at[stored->count] = partition_entry_make(arena, dir->topics[t].name, dir->topics[t].partitions[p].partition_index);
-                names_add(&stored->at[stored->count++].log_dirs, dirs->at[d]);
+                struct partition_entries *list = dir->topics[t].partitions[p].is_future_key ? futures : stored;
+                list->at[list->count] = partition_entry_make(arena, dir->topics[t].name, dir->topics[t].partitions[p].partition_index);
+                names_add(&list->at[list->count++].log_dirs, dirs->at[d]);
             }
     }
     partition_entries_sort(stored);
+    partition_entries_sort(futures);
+}
+
+const struct partition_entry *reassign_future(const struct reassign_run *run, const struct partition_entry *entry, int32_t broker)
+{
+    int32_t index = reassign_broker_index(run, broker);
+    return index < 0 ? NULL : partition_entries_find(&run->futures[index], entry->topic, entry->partition);
 }
 
 const char *reassign_replica_dir(const struct reassign_run *run, const struct partition_entry *entry, int32_t broker)
 {
-    int32_t index = running_broker_index(run, broker);
+    int32_t index = reassign_broker_index(run, broker);
     const struct partition_entry *stored = index < 0 ? NULL : partition_entries_find(&run->stored[index], entry->topic, entry->partition);
     return stored ? stored->log_dirs.at[0] : REASSIGN_ANY_DIR;
 }
@@ -40,11 +48,12 @@ bool reassign_load_current(struct reassign_run *run)
 {
     struct arena *arena = run->tool->arena;
     run->stored = arena_calloc(arena, (size_t)run->metadata->brokers_count, sizeof *run->stored);
+    run->futures = arena_calloc(arena, (size_t)run->metadata->brokers_count, sizeof *run->futures);
     run->log_dirs = arena_calloc(arena, (size_t)run->metadata->brokers_count, sizeof *run->log_dirs);
     for (int32_t b = 0; b < run->metadata->brokers_count; b++) {
         const struct describe_log_dirs_response *answer = topic_lookup_log_dirs(run->tool, run->metadata->brokers[b].node_id);
         if (!answer) return false;
-        note_stored_replicas(arena, answer, &run->stored[b], &run->log_dirs[b]);
+        note_stored_replicas(arena, answer, &run->stored[b], &run->futures[b], &run->log_dirs[b]);
     }
     run->current = (struct partition_entries){arena_calloc(arena, run->plan.count, sizeof *run->current.at), run->plan.count};
     for (size_t i = 0; i < run->plan.count; i++) {
@@ -60,13 +69,12 @@ bool reassign_load_current(struct reassign_run *run)
 
 static bool check_planned_replica(const struct reassign_run *run, const struct partition_entry *entry, int32_t replica)
 {
-    int32_t broker = entry->replicas.at[replica], index = running_broker_index(run, broker);
+    int32_t broker = entry->replicas.at[replica], index = reassign_broker_index(run, broker);
     const char *dir = entry->log_dirs.count ? entry->log_dirs.at[replica] : REASSIGN_ANY_DIR;
     if (index < 0) return TOOL_FAIL(run->tool, "Unknown broker id %d", broker);
-    if (strcmp(dir, REASSIGN_ANY_DIR) == 0 || strcmp(dir, reassign_replica_dir(run, entry, broker)) == 0) return true;
-    if (run->log_dirs[index].count == 1 && names_contain(&run->log_dirs[index], dir)) return true;
-    return TOOL_FAIL(run->tool, "%s cannot be put into %s: broker %d chooses the directory itself. Write \"any\" in \"log_dirs\"",
-                     entry->label, dir, broker);
+    if (strcmp(dir, REASSIGN_ANY_DIR) == 0 || names_contain(&run->log_dirs[index], dir)) return true;
+    return TOOL_FAIL(run->tool, "%s cannot be put into %s: broker %d has only %s. Write one of those, or \"any\", in \"log_dirs\"",
+                     entry->label, dir, broker, names_join(&run->log_dirs[index], ", "));
 }
 
 bool reassign_check_plan(const struct reassign_run *run)
@@ -123,7 +131,7 @@ static bool choose_plan_targets(const struct reassign_run *run, struct plan_targ
         return TOOL_MISUSED(tool, "--generate needs --broker-list with different ids, such as 0,1,2");
     *targets = (struct plan_targets){arena_calloc(tool->arena, (size_t)ids.count, sizeof *targets->at), ids.count};
     for (int32_t i = 0; i < ids.count; i++) {
-        int32_t index = running_broker_index(run, ids.at[i]);
+        int32_t index = reassign_broker_index(run, ids.at[i]);
         if (index < 0) return TOOL_FAIL(tool, "Unknown broker id %d", ids.at[i]);
         targets->at[i].id = ids.at[i];
         if (!tool_has(tool, "--disable-rack-aware")) targets->at[i].rack = run->metadata->brokers[index].rack;

@@ -51,7 +51,6 @@ bool reassign_set_throttle(const struct reassign_run *run, int64_t rate)
     struct names involved = {.arena = tool->arena}, running = running_broker_names(tool);
     struct config_edit edit = config_edit_begin(tool);
     const char *text = TEXT_OF(tool->arena, "%lld", (long long)rate);
-    tool_print(tool, "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.\n");
     for (int32_t t = 0; t < run->metadata->topics_count; t++)
         if (!throttle_moving_topic(run, &run->metadata->topics[t], &involved)) return false;
     config_edit_put(&edit, LEADER_RATE, text);
@@ -59,6 +58,17 @@ bool reassign_set_throttle(const struct reassign_run *run, int64_t rate)
     for (size_t i = 0; i < running.count; i++)
         if (names_contain(&involved, running.at[i]) && !config_edit_apply(tool, OWNER_BROKER, running.at[i], &edit)) return false;
     tool_print(tool, "The inter-broker throttle limit was set to %s B/s\n", text);
+    return true;
+}
+
+bool reassign_set_dir_throttle(const struct reassign_run *run, int64_t rate)
+{
+    struct names brokers = reassign_dir_brokers(run);
+    struct config_edit edit = config_edit_begin(run->tool);
+    config_edit_put(&edit, LOG_DIR_RATE, TEXT_OF(run->tool->arena, "%lld", (long long)rate));
+    for (size_t i = 0; i < brokers.count; i++)
+        if (!config_edit_apply(run->tool, OWNER_BROKER, brokers.at[i], &edit)) return false;
+    tool_print(run->tool, "The replica-alter-dir throttle limit was set to %lld B/s\n", (long long)rate);
     return true;
 }
 
