@@ -30,8 +30,10 @@ static void on_log_saved(struct env_op *op, enum err err, int64_t now_us)
 static void save_next_log(struct log_dir *dir)
 {
     struct log_dir_saves *saves = &dir->saves;
-    while (!saves->is_under_way && dir->is_online && !dir->space.is_full && !dir->disks->is_stopped && !list_is_empty(&saves->waiting)) {
-        struct disk_log *log = CONTAINER_OF(list_pop_front(&saves->waiting), struct disk_log, to_save);
+    while (!saves->is_under_way && dir->is_online && !dir->space.is_full && !dir->disks->is_stopped) {
+        struct list_node *node = list_pop_front(&saves->waiting);
+        if (!node) return;
+        struct disk_log *log = CONTAINER_OF(node, struct disk_log, to_save);
         struct file_set set;
         file_set_init(&set);
         enum err err = log->dir == dir ? plog_save(log->log, &set) : ERR_OK;
