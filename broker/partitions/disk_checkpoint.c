@@ -54,13 +54,17 @@ void log_dir_drop_claims(struct log_dir *dir)
     if (!dir->disks->is_stopped) env_timer_set(dir->env, &dir->disks->checkpoint, env_now_us(dir->env));
 }
 
-bool disks_have_stale_claims(const struct disks *disks)
+bool log_dir_has_stale_claims(const struct log_dir *dir)
 {
-    for (size_t i = 0; i < disks->dir_count; i++) {
-        const struct log_dir *dir = disks->dirs[i];
-        for (size_t which = 0; dir->is_online && which < LOG_DIR_CHECKPOINTS; which++)
-            if (dir->checkpoints[which].covered < dir->dropped) return true;
-    }
+    for (size_t which = 0; dir->is_online && which < LOG_DIR_CHECKPOINTS; which++)
+        if (dir->checkpoints[which].covered < dir->dropped) return true;
+    return false;
+}
+
+static bool has_any_stale_claims(const struct disks *disks, bool counts_full_dirs)
+{
+    for (size_t i = 0; i < disks->dir_count; i++)
+        if (log_dir_has_stale_claims(disks->dirs[i]) && (counts_full_dirs || !log_dir_is_full(disks->dirs[i]))) return true;
     return false;
 }
 
@@ -71,11 +75,12 @@ static void look_at_claims(struct disks *disks)
     for (size_t i = 0; i < disks->dir_count; i++)
         for (size_t which = 0; which < LOG_DIR_CHECKPOINTS; which++)
             if (disks->dirs[i]->checkpoints[which].is_under_way) return;
-    if (disks_have_stale_claims(disks)) {
+    disks->awaits_checkpoint = has_any_stale_claims(disks, true);
+    if (disks->awaits_checkpoint) {
         env_timer_set(disks->env, &disks->checkpoint, saturating_add_i64(env_now_us(disks->env), CHECKPOINT_AGAIN_US));
-        return;
+        if (!disks->awaits_dir_with_space || has_any_stale_claims(disks, false)) return;
     }
-    disks->awaits_checkpoint = false;
+    disks->awaits_dir_with_space = false;
     disks->options.events->on_names_free(disks->options.user);
 }
 

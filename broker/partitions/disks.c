@@ -138,6 +138,26 @@ static struct disk_log *find_unclaimed(struct disks *disks, const char *topic, i
     return log;
 }
 
+static struct log_dir *dir_of_new_log(const struct disks *disks, const char *topic, struct fetch_target target)
+{
+    struct log_dir *home = disks_find_home(disks, target);
+    return home ? home : disks_choose_dir(disks, topic, target.partition);
+}
+
+/* A full directory may be unable to write its checkpoints for long. So it holds back only a log that would be made in it, or that its
+ * inventory may still list (D-HOME). */
+static bool must_await_checkpoints(struct disks *disks, const char *topic, struct fetch_target target)
+{
+    bool must_wait = false;
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        const struct log_dir *dir = disks->dirs[i];
+        if (!log_dir_has_stale_claims(dir)) continue;
+        disks->awaits_dir_with_space |= !log_dir_is_full(dir);
+        must_wait |= !log_dir_is_full(dir) || dir == dir_of_new_log(disks, topic, target) || map_get(&dir->absent, MAP_KEY(&target));
+    }
+    return must_wait;
+}
+
 /* Checkpoints name logs by topic and partition, not by id. If one still named a deleted log after a crash, recovery would apply its offsets
  * to a new log of the same name, and call that one damaged because it is shorter. So no log is created until the checkpoints are written
  * without the deleted logs. */
@@ -146,7 +166,7 @@ bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition,
     if (!disks_is_any_online(disks)) return false;
     bool is_found = find_unclaimed(disks, topic, partition, topic_id) != NULL;
     if (!disks_is_any_online(disks)) return false; /* setting a stray log aside has failed in the last directory */
-    if (is_found || !disks_have_stale_claims(disks)) return true;
+    if (is_found || !must_await_checkpoints(disks, topic, (struct fetch_target){topic_id, partition})) return true;
     if (!disks->awaits_checkpoint) env_timer_set(disks->env, &disks->checkpoint, env_now_us(disks->env));
     disks->awaits_checkpoint = true;
     return false;
@@ -161,8 +181,7 @@ struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t pa
         list_remove(&log->in_dir);
         plog_configure(log->log, config);
     } else {
-        struct log_dir *dir = disks_find_home(disks, (struct fetch_target){topic_id, partition});
-        if (!dir) dir = disks_choose_dir(disks, topic, partition);
+        struct log_dir *dir = dir_of_new_log(disks, topic, (struct fetch_target){topic_id, partition});
         ASSERT(dir != NULL);
         log = disk_log_create(dir, plog_create(&disks->logs, dir->path, topic, partition, topic_id, config));
     }

@@ -144,7 +144,8 @@ struct disks {
     size_t damaged_count;
     uint32_t journaled_count, journaled_max; /* logs, in all directories */
     bool is_stopped;
-    bool awaits_checkpoint; /* disks_may_attach() said no, because a checkpoint on a disk may still have the name */
+    bool awaits_checkpoint;     /* disks_may_attach() said no, because a checkpoint on a disk may still have the name */
+    bool awaits_dir_with_space; /* and that disk was not full: ask again when only full ones are left */
     struct env_timer checkpoint, space;
     struct histogram flushes;
     struct {
@@ -267,8 +268,8 @@ void disk_repair_free(struct disk_repair *repair);
 
 /* To be called when a log was deleted. The checkpoints on the disk must then be written without it. */
 void log_dir_drop_claims(struct log_dir *dir);
-/* Whether a checkpoint on some disk may still name a deleted log. */
-bool disks_have_stale_claims(const struct disks *disks);
+/* Whether a checkpoint on the disk may still name a deleted log. */
+bool log_dir_has_stale_claims(const struct log_dir *dir);
 /* Whether the checkpoints on the disk cover this value of dir->dropped. If not, they are being written. */
 bool log_dir_await_checkpoints(struct log_dir *dir, uint64_t dropped);
 /* Causes on_start_durable(), which does not come for a frozen log. */
