@@ -70,6 +70,18 @@ static enum audit_finding note_audited_fault(struct audited_segment *segment)
     return segment->partition->next_offset < segment->partition->settled_end ? AUDIT_DAMAGE : AUDIT_UNSETTLED;
 }
 
+/* The first position from `at` on with the magic byte of a batch in its place, or the file's size. */
+static int64_t find_audited_magic(struct audited_segment *segment, int64_t at)
+{
+    while (at + RECORD_BATCH_HEADER <= segment->size && !segment->error) {
+        struct slice bytes = audited_bytes(segment, at + RECORD_BATCH_MAGIC_AT, 1);
+        const uint8_t *magic = memchr(bytes.p, RECORD_BATCH_MAGIC, bytes.n);
+        if (magic) return at + (magic - bytes.p);
+        at += (int64_t)bytes.n;
+    }
+    return segment->size;
+}
+
 /* The next good batch may begin at any byte, because the length of the bad one may be wrong. Returns its position, or the file's size. */
 static int64_t skip_audited_fault(struct audited_segment *segment, int64_t position, const char *fault)
 {
@@ -78,7 +90,7 @@ static int64_t skip_audited_fault(struct audited_segment *segment, int64_t posit
     enum audit_finding finding = note_audited_fault(segment);
     struct record_batch head = {0};
     partition->is_after_fault = true;
-    for (int64_t at = position + 1, end = 0; at < segment->size && !segment->error; at++) {
+    for (int64_t at = position + 1, end = 0; (at = find_audited_magic(segment, at)) < segment->size; at++) {
         if (segment->wasted_bytes / WASTED_TIMES > segment->size) break;
         if (read_audited_batch(segment, at, &head, &end) || head.base_offset <= place.offset) continue;
         audit_report(partition->audit, finding, place, "%s; good batches go on at position %lld, offset %lld", fault, (long long)at,
