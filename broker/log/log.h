@@ -203,6 +203,8 @@ struct plog_read {
 /* ERR_NOT_FOUND: offset is outside [start, end]. ERR_AGAIN: the bytes are not in memory. ERR_CORRUPT: the batch is damaged
  * (damage.h). Never blocks. */
 NODISCARD enum err plog_read(struct plog *log, struct plog_read *read);
+/* The same, but moves `offset` on while that gives only batches without records, and others follow. Not for followers. */
+NODISCARD enum err plog_read_records(struct plog *log, struct plog_read *read);
 void plog_read_release(struct plog_read *read);
 
 /* Reads a wanted range, so that the kernel has it in its cache. Takes over the reference in `want`. */
