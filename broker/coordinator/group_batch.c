@@ -356,6 +356,19 @@ static void forget_unborn(struct group_shard *shard, struct group *group)
     group_destroy(shard, group);
 }
 
+/* If offsets are left, the log has refused their tombstones, and the client must ask again. */
+static void finish_large_deletion(struct group_shard *shard, struct group_batch *committed)
+{
+    if (committed->group->offsets.count > 0) {
+        answer_request(shard, committed, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        return;
+    }
+    struct group_batch *last = batch_create(committed->group, BATCH_DELETE);
+    batch_add_group_tombstone(last);
+    batch_submit(shard, last, committed->request);
+    committed->request = NULL;
+}
+
 static void on_group_committed(struct group_shard *shard, struct group_batch *batch)
 {
     struct list waiting;
@@ -365,6 +378,7 @@ static void on_group_committed(struct group_shard *shard, struct group_batch *ba
         batch->group->is_deleting = false;
     }
     apply_committed(shard, batch);
+    if (batch->lacks_group_tombstone) finish_large_deletion(shard, batch);
     run_continuation(shard, batch, KAFKA_NONE);
     answer_request(shard, batch, KAFKA_NONE);
     answer_readers(shard, batch, KAFKA_NONE);

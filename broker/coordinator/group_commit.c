@@ -313,11 +313,12 @@ void on_offset_delete(struct group_shard *shard, struct group_request *request)
 
 /* ---- DeleteGroups, one of them ---- */
 
-/* Writes tombstones for all offsets and, in the last batch, for the group. Should an earlier batch be refused, the group's tombstone
- * removes its offsets, too. */
+/* Writes tombstones for all offsets, and returns the last batch. The group's own tombstone is in it only if there is no other batch, which
+ * the log could refuse: an offset without a tombstone would be back when compaction has removed that of the group. */
 static struct group_batch *add_all_tombstones(struct group_shard *shard, struct group *group)
 {
     struct group_batch *batch = batch_create(group, BATCH_OFFSETS);
+    uint64_t token_before = shard->last_token;
     batch_add_tombstones_under_way(shard, batch, SLICE_NULL);
     MAP_FOR_EACH (&group->offsets.topics, const struct group_topic, topic) {
         for (uint32_t i = 0; i < group_topic_count(topic); i++) {
@@ -325,9 +326,9 @@ static struct group_batch *add_all_tombstones(struct group_shard *shard, struct 
             batch_add_offset_tombstone(batch, group_topic_name(topic), group_topic_at(topic, i).partition);
         }
     }
-    batch = batch_with_room(shard, batch);
     batch->kind = BATCH_DELETE;
-    batch_add_group_tombstone(batch);
+    batch->lacks_group_tombstone = shard->last_token != token_before || batch_is_full(batch);
+    if (!batch->lacks_group_tombstone) batch_add_group_tombstone(batch);
     return batch;
 }
 

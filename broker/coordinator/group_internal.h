@@ -29,7 +29,7 @@ void group_account(struct group_shard *shard, struct group *group);
 
 enum batch_kind {
     BATCH_OFFSETS,    /* commits, or tombstones of offsets: the effect is in the records */
-    BATCH_DELETE,     /* ends with the group's tombstone */
+    BATCH_DELETE,     /* the last tombstones of a group */
     BATCH_CREATE,     /* a new group, because a member joins */
     BATCH_EMPTY,      /* the group without members: the last one has gone */
     BATCH_ASSIGNMENT, /* the new generation with the assignments that the leader sent */
@@ -58,6 +58,7 @@ struct group_batch {
     struct group *group;
     int32_t generation;            /* ASSIGNMENT */
     struct static_swap swap;       /* STATIC */
+    bool lacks_group_tombstone;    /* DELETE: it follows when this batch is committed */
     bool is_given_up;              /* it timed out: whatever waited for it has got an error */
     struct group_request *request; /* its answer waits for this batch; may be NULL */
     struct list readers;           /* struct group_request: offset fetches that wait for the commits in this batch (require_stable) */

@@ -140,10 +140,10 @@ static bool write_topics(struct lot *lot)
     return true;
 }
 
-/* Skips a group that is being deleted: its tombstones lie behind the beginning of the snapshot. */
+/* Skips a group whose own tombstone is under way: that lies behind the beginning of the snapshot. */
 static bool write_group(struct lot *lot, struct group *group)
 {
-    if (group->is_deleting) return true;
+    if (group->is_deleting && !batch_newest(lot->shard, group)->lacks_group_tombstone) return true;
     lot->group = group;
     collect_under_way(lot->shard, group, &lot->under_way);
     write_metadata(lot);

@@ -29,8 +29,9 @@ struct led_partition {
     bool is_fetching;
     struct replica_fetch fetch;
     struct fetch_position position;
-    int64_t end_offset; /* where the log ended when the epoch began; NO_OFFSET: not known yet */
-    int64_t log_bytes;  /* how large the log was then */
+    int64_t end_offset;  /* where the log ended when the epoch began; NO_OFFSET: not known yet */
+    int64_t log_bytes;   /* how large the log was then */
+    int64_t cleaned_end; /* and how far it was compacted */
     int64_t began_us;
     uint64_t unreadable_count; /* batches */
     struct env_timer again;    /* loading: try again; serving: see whether batches in doubt are committed */
@@ -133,7 +134,7 @@ static void store_destroy(struct store *store)
     mem_free(store);
 }
 
-/* Keeps the log small: begins a snapshot when it is time for one, and lets the log begin there when the snapshot is committed. */
+/* Keeps the log small where the cleaner does not: begins a snapshot, and lets the log begin there when the snapshot is committed. */
 static void look_after_log(struct led_partition *led, int64_t now_us)
 {
     struct group_event event = {.type = GROUP_EVENT_SNAPSHOT};
@@ -146,6 +147,9 @@ static void look_after_log(struct led_partition *led, int64_t now_us)
                  (unsigned long long)led->shard.snapshot.records, (long long)start);
         (void)replica_manager_advance_start(led->owner->replicas, led->topic_id, led->partition, start);
     }
+    struct replica_info info;
+    if (replica_manager_info(led->owner->replicas, led->topic_id, led->partition, &info))
+        group_log_measured(&led->log, info.is_cleanable, info.size_bytes);
     if (led->unreadable_count == 0 && group_log_begin(&led->log, &led->shard)) step(led, &event, now_us);
 }
 
@@ -305,7 +309,7 @@ static void finish_loading(struct led_partition *led, int64_t now_us)
         log_line(coordinator_logger_of(led->owner), LOG_WARN, "groups",
                  OFFSETS_TOPIC
                  "-%d holds %llu records of kinds that are not served, %llu that are malformed and %llu batches that cannot be"
-                 " opened: they stay in the log, which grows",
+                 " opened: they stay in the log, which only compaction can keep small",
                  led->partition, (unsigned long long)counters->records_skipped, (unsigned long long)counters->records_malformed,
                  (unsigned long long)led->unreadable_count);
 }
@@ -350,6 +354,22 @@ static void replay_pieces(struct led_partition *led, const struct fetch_result *
     buf_unref(whole);
 }
 
+/* The load may have read a value whose tombstone is removed before the load gets there. That takes a cleaning that passes the tombstone,
+ * and then another one. So the load begins again after the first. This ends, because nothing is appended meanwhile. */
+static void reload_if_cleaned(struct led_partition *led, int64_t read_from, int64_t now_us)
+{
+    struct group_coordinator *c = led->owner;
+    struct replica_info info;
+    if (!replica_manager_info(c->replicas, led->topic_id, led->partition, &info)) return;
+    if (info.cleaned_end <= max_i64(led->cleaned_end, read_from)) return;
+    env_mark(c->env, "groups: a cleaning overtook the load");
+    step(led, &(struct group_event){.type = GROUP_EVENT_UNLOADED}, now_us);
+    group_shard_deinit(&led->shard);
+    group_shard_init(&led->shard, &c->config, env_random64(c->env));
+    led->unreadable_count = 0;
+    led->end_offset = NO_OFFSET;
+}
+
 static void on_coordinator_fetched(struct replica_fetch *fetch, int64_t now_us)
 {
     struct led_partition *led = CONTAINER_OF(fetch, struct led_partition, fetch);
@@ -361,6 +381,7 @@ static void on_coordinator_fetched(struct replica_fetch *fetch, int64_t now_us)
     if (result && result->bytes > 0) replay_pieces(led, result, now_us);
     replica_manager_release_fetch(fetch);
     if (error == KAFKA_OFFSET_OUT_OF_RANGE && log_start > led->position.offset) led->position.offset = log_start;
+    reload_if_cleaned(led, before, now_us);
     if (error == KAFKA_NONE && led->position.offset > before)
         env_timer_set(led->owner->env, &led->again, NEXT_TURN); /* so that the loop serves others in between */
     else
@@ -392,6 +413,7 @@ static bool find_end(struct led_partition *led)
     if (info.role != PARTITION_LEADER || info.leader_epoch != led->leader_epoch) return false;
     led->end_offset = info.log_end;
     led->log_bytes = info.size_bytes;
+    led->cleaned_end = info.cleaned_end;
     led->position.offset = info.log_start;
     return true;
 }

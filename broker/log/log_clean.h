@@ -31,6 +31,7 @@ struct plog_clean_policy {
     int64_t min_lag_ms, max_lag_ms; /* min., max.compaction.lag.ms */
     int64_t delete_retention_ms;    /* delete.retention.ms */
     double dirty_ratio;             /* min.cleanable.dirty.ratio */
+    int64_t active_bytes_max;       /* 0: segment.bytes is the only limit */
 };
 
 struct plog_dirt {
@@ -42,7 +43,7 @@ struct plog_dirt {
     bool is_past_horizon; /* some tombstones or markers may go, if the other replicas agree */
     bool needs_flush;     /* a flush would raise stable_end */
 };
-/* Also closes the active segment if its first record is older than max_lag_ms. Finds no dirt while the log cannot be cleaned. */
+/* Also closes the active segment if it is beyond max_lag_ms or active_bytes_max. Finds no dirt while the log cannot be cleaned. */
 struct plog_dirt plog_look_for_dirt(struct plog *log, const struct plog_clean_policy *policy, int64_t high_watermark);
 
 /* ---- a cleaning ---------------------------------------------------------------------------------------------------- */

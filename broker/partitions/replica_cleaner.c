@@ -55,7 +55,7 @@ struct cleaner {
 
 /* ---- whether a replica is due ---- */
 
-static bool is_cleanable(const struct replica *replica)
+bool replica_is_cleanable(const struct replica *replica)
 {
     const struct replica_manager *m = replica->manager;
     return replica->settings.log.is_compacted && replica->partition.role != PARTITION_OFFLINE && !m->is_closing &&
@@ -225,7 +225,7 @@ static void start_due_cleanings(struct cleaner *cleaner)
     while (cleaner->due_count > 0 && (int64_t)cleaner->running_count < cleanings_max(cleaner)) {
         struct fetch_target target = cleaner->due[--cleaner->due_count].target;
         const struct replica *replica = replica_find(cleaner->manager, target.topic_id, target.partition);
-        if (replica && is_cleanable(replica)) start_cleaning(cleaner, replica);
+        if (replica && replica_is_cleanable(replica)) start_cleaning(cleaner, replica);
     }
 }
 
@@ -261,7 +261,7 @@ static void on_cleaner_look(struct env_timer *timer, int64_t now_us)
     cleaner->most_overdue_ms = 0;
     cleaner->uncleanable = cleaner->unagreed = 0;
     for (const struct replica *replica = NULL; (replica = replica_next(cleaner->manager, replica)) != NULL;) {
-        double urgency = is_cleanable(replica) ? look_at_dirt(cleaner, replica) : 0;
+        double urgency = replica_is_cleanable(replica) ? look_at_dirt(cleaner, replica) : 0;
         if (urgency <= 0 || !makes_list) continue;
         if (cleaner->due_count == 0)
             cleaner->due = mem_realloc(cleaner->due, replica_manager_count(cleaner->manager), sizeof *cleaner->due);

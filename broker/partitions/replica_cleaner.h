@@ -14,6 +14,7 @@ void cleaner_configure(struct cleaner *cleaner);
 void cleaner_measure(const struct cleaner *cleaner, struct metrics *metrics);
 /* Ends the cleaning and the questions of a replica that goes away. */
 void replica_cleaner_forget(const struct replica *replica);
+bool replica_is_cleanable(const struct replica *replica);
 
 /* ---- replica_agreement.c ---- */
 

@@ -529,6 +529,8 @@ static struct replica_info info_of(const struct replica *replica)
         .replica_count = p->replica_count,
         .isr_count = (size_t)isr_count(p->isr),
         .is_under_min_isr = p->replica_count > 0 && isr_count(p->isr) < isr_effective_minimum(p->min_insync, p->replica_count),
+        .is_cleanable = replica_is_cleanable(replica),
+        .cleaned_end = plog_cleaned_end(replica->log),
         .directory_id = log_dir_id(replica->dir),
     };
 }

@@ -337,6 +337,8 @@ struct replica_info {
     int64_t size_bytes;
     size_t replica_count, isr_count;
     bool is_under_min_isr;
+    bool is_cleanable;   /* its topic, this node and skiff.version allow compaction */
+    int64_t cleaned_end; /* plog_cleaned_end() */
     struct uuid directory_id;
 };
 /* Returns false if the partition has no replica on this broker. */

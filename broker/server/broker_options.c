@@ -98,6 +98,7 @@ static struct topic_settings topic_defaults(const struct config *config)
     settings.lz4_level = config_number(config, CONFIG_COMPRESSION_LZ4_LEVEL);
     settings.zstd_level = config_number(config, CONFIG_COMPRESSION_ZSTD_LEVEL);
     settings.max_message_bytes = config_number(config, CONFIG_MESSAGE_MAX_BYTES);
+    settings.offsets_active_bytes = config_number(config, CONFIG_OFFSETS_TOPIC_SNAPSHOT_MIN_BYTES);
     return settings;
 }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What a topic keeps, and how: retention, segments, sizes, codecs and times, changed while clients work; and how the offsets topic stays
-# small. kcat and librdkafka's admin client against one node, or three.
+# small without the cleaner. kcat and librdkafka's admin client against one node, or three.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
@@ -148,6 +148,6 @@ sizes_and_keys
 cluster clean
 
 [[ -z ${SKIFF_SERVER:-} ]] || exit $((failures > 0)) # Kafka compacts its offsets
-start_cluster 3 --set offsets.topic.snapshot.min.bytes=3000 --set offsets.topic.num.partitions=1 --set group.initial.rebalance.delay.ms=0
+start_cluster 3 --set log.cleaner.enable=false --set offsets.topic.snapshot.min.bytes=3000 --set offsets.topic.num.partitions=1 --set group.initial.rebalance.delay.ms=0
 offsets_stay_small
 exit $((failures > 0))

@@ -853,6 +853,64 @@ START_TEST(offsets_of_partitions_that_are_not_there_are_not_deleted)
 }
 END_TEST
 
+/* ---- compaction ---------------------------------------------------------------------------------------------------- */
+
+#define CLEANING "offsets.topic.num.partitions=1\noffsets.topic.snapshot.min.bytes=5000\nlog.cleaner.delete.retention.ms=0\n"
+
+static struct replica_info offsets_log_of(const struct fixture *f, int32_t node)
+{
+    struct replica_info info;
+    ck_assert(replica_manager_info(broker_node_replicas(f->nodes[node].broker), offsets_topic(f, node)->id, 0, &info));
+    return info;
+}
+
+static int64_t offset_when_loaded(struct fixture *f)
+{
+    int16_t error = 0;
+    int64_t offset = -2;
+    for (int tries = 0; tries < 1000 && offset == -2; tries++, sim_run_for(f->sim, 20 * SIM_MS)) offset = fetch_offset(f, &error);
+    return offset;
+}
+
+/* By compaction alone, or by snapshots if the cleaner does not come. */
+START_TEST(the_offsets_topic_stays_small)
+{
+    struct fixture *f;
+    int32_t first = begin(&f, _i == 0 ? CLEANING "log.cleaner.backoff.ms=50\n" : CLEANING "log.cleaner.backoff.ms=9999999\n", 3);
+    struct joined who = begin_group(f);
+    for (int64_t i = 0; i < 1000; i++, sim_run_for(f->sim, 5 * SIM_MS))
+        ck_assert_int_eq(commit_as(f, who.member, who.generation, i), KAFKA_NONE);
+    for (int32_t node = 0; node < 3; node++) {
+        if (_i == 0) ck_assert_int_lt(offsets_log_of(f, node).size_bytes, 15000);
+        ck_assert_int_eq(offsets_log_of(f, node).log_start > 0, _i);
+    }
+    sim_node_crash(f->nodes[first].host.node, SIM_CRASH_POWER);
+    (void)find_other(f, first);
+    ck_assert_int_eq(offset_when_loaded(f), 999);
+    ck_assert_int_eq(heartbeat(f, &who), KAFKA_NONE);
+    fixture_end(f);
+}
+END_TEST
+
+/* The load reads from a cold disk while the cleaner removes the commits, and then their tombstone. */
+START_TEST(a_load_that_the_cleaner_overtakes_brings_no_offset_back)
+{
+    struct fixture *f;
+    (void)begin(&f, "offsets.topic.num.partitions=1\nlog.roll.ms=1\nlog.cleaner.enable=false\n", 1);
+    for (int64_t i = 0; i < 300; i++, sim_run_for(f->sim, 2 * SIM_MS)) ck_assert_int_eq(commit(f, i), KAFKA_NONE);
+    ck_assert_int_eq(delete_offsets(f, GROUP, TOPIC, 1)->error_code, KAFKA_NONE);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    f->settings = CLEANING "log.cleaner.backoff.ms=0\nlog.cleaner.max.compaction.lag.ms=1\n";
+    sim_disk_set_cold_rate(f->nodes[0].host.node, 700000);
+    sim_node_start(f->nodes[0].host.node);
+    ck_assert(sim_wait(f->sim, fixture_is_active, f, 30 * SIM_SECOND));
+    fixture_connect(f);
+    ck_assert_int_eq(offset_when_loaded(f), -1);
+    ck_assert_uint_gt(sim_mark_count(f->sim, "groups: a cleaning overtook the load"), 0);
+    fixture_end(f);
+}
+END_TEST
+
 /* ---- doubt --------------------------------------------------------------------------------------------------------- */
 
 /* The offsets topic, for which each commit needs all three. */
@@ -909,6 +967,8 @@ int main(void)
         TEST(a_commit_takes_four_ways_and_one_flush),
         TEST(g_offmon_offsets_of_a_topic_that_was_deleted_behind_the_coordinator_do_not_count),
         TEST(a_long_log_is_loaded_between_other_things),
+        TEST_LOOP(the_offsets_topic_stays_small, 0, 2),
+        TEST(a_load_that_the_cleaner_overtakes_brings_no_offset_back),
         TEST(a_client_that_waits_may_leave),
         TEST(a_node_may_die_while_clients_wait),
         TEST(offsets_of_partitions_that_do_not_exist_are_refused),

@@ -199,7 +199,10 @@ static void draw_compaction(struct cluster *cluster)
 {
     struct prng prng = sim_prng(cluster->sim, "compaction");
     cluster->cleaner_bytes = INT64_C(1024) << prng_below(&prng, 4);
-    if (prng_chance(&prng, 2, 3)) return;
+    if (prng_chance(&prng, 2, 3)) {
+        if (prng_chance(&prng, 2, 3)) cluster->without_cleaner = prng_below(&prng, 256);
+        return;
+    }
     cluster->workload.topics[0].is_compacted = true;
     cluster->segment_bytes = prng_range(&prng, 1200, 8000);
 }
@@ -289,6 +292,7 @@ void cluster_run(const struct cluster_options *options, struct cluster_result *r
     result->unclean_elections = cluster->checker.unclean_elections;
     result->group_commits = cluster->groups.acked;
     result->group_reads = cluster->groups.read;
+    result->offsets_cleanings = cluster->workload.topics[0].is_compacted ? 0 : sim_mark_count(cluster->sim, "a log was compacted");
     result->rebalances = cluster->groups.rebalances;
     result->standstill = cluster->standstill;
     memcpy(result->faults, cluster->fault_counts, sizeof result->faults);

@@ -70,7 +70,7 @@ struct cluster_result {
     struct verdict verdict;
     uint64_t events, hash, acked, read, elections, leader_changes, unclean_elections;
     uint64_t faults[FAULT_COUNT];
-    uint64_t group_commits, group_reads, rebalances;
+    uint64_t group_commits, group_reads, rebalances, offsets_cleanings;
     int64_t virtual_us;
     struct sim_standstill standstill;
 };
@@ -128,6 +128,7 @@ struct cluster {
     uint32_t directory_count; /* of each node, for logs; one can fail alone */
     bool is_flushed_later;    /* log.flush.policy=os: no promise holds when power or a disk fails, and none does */
     int64_t journal_bytes, journal_append_max, cleaner_bytes;
+    uint64_t without_cleaner; /* a bit for each node. Their coordinators write snapshots, as below skiff.version 4 */
     int64_t session_timeout_ms, lag_max_ms, segment_bytes, snapshot_log_bytes, rebalance_interval_ms;
 };
 

@@ -94,6 +94,7 @@ static void load_config(struct process *process)
     process->config.values[CONFIG_LOG_JOURNAL_BYTES].number = node->cluster->journal_bytes;
     process->config.values[CONFIG_LOG_JOURNAL_APPEND_MAX_BYTES].number = node->cluster->journal_append_max;
     process->config.values[CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE].number = node->cluster->cleaner_bytes;
+    process->config.values[CONFIG_LOG_CLEANER_ENABLE].number = !(node->cluster->without_cleaner >> node->index & 1);
     if (node->cluster->is_enabled[FAULT_ROT]) process->config.values[CONFIG_LOG_SCRUB_INTERVAL_MS].number = 3000;
     err = listeners_parse(&process->listeners, &process->config, sim_node_host(node->node), reason);
     ASSERT(err == ERR_OK);

@@ -381,7 +381,7 @@ START_TEST(a_large_group_is_deleted_in_several_appends)
     commit_one(&f);
     ck_assert(under_way->is_done);
     ck_assert(!deletion->is_done);
-    refuse_one(&f, KAFKA_NOT_ENOUGH_REPLICAS); /* the last, with the group's own tombstone */
+    refuse_one(&f, KAFKA_NOT_ENOUGH_REPLICAS); /* the last */
     ck_assert_int_eq(deletion->request.out.deleted, KAFKA_COORDINATOR_NOT_AVAILABLE);
     commit_all(&f);
     ck_assert_int_eq(commit_error(after), KAFKA_NONE);
@@ -391,6 +391,25 @@ START_TEST(a_large_group_is_deleted_in_several_appends)
     ck_assert_int_eq(deletion->request.out.deleted, KAFKA_NONE);
     ck_assert_ptr_null(find_group(&f, "g"));
     ck_assert_uint_eq(f.shard.offset_count, 0);
+}
+END_TEST
+
+/* Compaction may remove the group's tombstone, so each offset needs its own. */
+START_TEST(a_large_group_stays_if_tombstones_of_its_offsets_are_refused)
+{
+    for (int32_t i = 0; i < 1500; i++) commit(&f, (struct committer){.partition = i, .offset = 1});
+    f.is_auto = false;
+    struct ask *deletion = delete_group(&f, "g");
+    step(&f, (struct group_event){.type = GROUP_EVENT_APPENDED, .appended = {take_flight(&f, 0), KAFKA_NOT_ENOUGH_REPLICAS}});
+    commit_all(&f);
+    ck_assert_int_eq(deletion->request.out.deleted, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    ck_assert_uint_eq(f.shard.offset_count, GROUP_BATCH_RECORDS_MAX);
+    deletion = delete_group(&f, "g");
+    commit_all(&f);
+    ck_assert(deletion->is_done);
+    ck_assert_int_eq(deletion->request.out.deleted, KAFKA_NONE);
+    ck_assert_ptr_null(find_group(&f, "g"));
+    ck_assert_uint_eq(f.log_count, 2 * 1500 + 1);
 }
 END_TEST
 
@@ -826,6 +845,7 @@ int main(void)
         TEST(a_group_with_a_long_name_can_be_deleted),
         TEST(delete_group_checks_and_deletes_all),
         TEST(a_large_group_is_deleted_in_several_appends),
+        TEST(a_large_group_stays_if_tombstones_of_its_offsets_are_refused),
         TEST(who_comes_while_a_group_is_deleted_waits_for_the_outcome),
         TEST(each_of_those_who_waited_gets_an_id_of_its_own),
         TEST(a_refused_deletion_leaves_the_group_to_those_who_waited),

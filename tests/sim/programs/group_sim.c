@@ -24,7 +24,7 @@ static struct arguments {
 } arguments = {.from = 1, .to = 40, .seconds = 15};
 
 struct totals {
-    uint64_t count, failed, acked, read, rebalances;
+    uint64_t count, failed, acked, read, rebalances, cleanings;
 };
 
 #ifdef SKIFF_MUTANTS
@@ -79,13 +79,15 @@ static int check(struct cluster_result *result)
         t.acked += result->group_commits;
         t.read += result->group_reads;
         t.rebalances += result->rebalances;
+        t.cleanings += result->offsets_cleanings;
         t.failed += !is_ok;
         if (!is_ok) report_failure(seed, result);
     }
-    bool is_vacuous = t.acked < t.count || t.rebalances < 2 * t.count;
+    bool is_vacuous = t.acked < t.count || t.rebalances < 2 * t.count || (t.count >= 20 && t.cleanings == 0);
     printf("%s - groups under faults, %" PRIu64 " seeds from %" PRIu64 "\n", t.failed || is_vacuous ? "not ok" : "ok", t.count,
            arguments.from);
-    printf("# %" PRIu64 " commits acknowledged, %" PRIu64 " offsets read, %" PRIu64 " rebalances\n", t.acked, t.read, t.rebalances);
+    printf("# %" PRIu64 " commits acknowledged, %" PRIu64 " offsets read, %" PRIu64 " rebalances, %" PRIu64 " cleanings\n", t.acked, t.read,
+           t.rebalances, t.cleanings);
     return t.failed || is_vacuous;
 }
 
