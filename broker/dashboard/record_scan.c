@@ -11,6 +11,7 @@
 #define HEADER_JSON_BYTES 32
 #define FIRST_FETCH_BYTES (32 << 10) /* often enough for a page */
 #define FETCH_BYTES       (1 << 20)
+#define STEP_RECORDS_MAX  2000 /* of one step back through a compacted log */
 
 /* ---- picks --------------------------------------------------------------------------------------------------------- */
 
@@ -63,6 +64,7 @@ static void pick_record(struct record_scan *scan, struct scan_range *range, cons
 
 static bool may_scan_on(const struct record_scan *scan, const struct scan_range *range, int64_t at)
 {
+    if (scan->counted_max > 0 && scan->scanned_records > scan->counted_max) return false;
     return at < range->to && !*range->trouble && scan->scanned_bytes < SCANNED_BYTES_MAX &&
            env_clock_ns(client_env(scan->client)) < scan->until_ns;
 }
@@ -80,7 +82,7 @@ static void scan_page_batch(struct record_scan *scan, struct scan_range *range, 
         is_enough = record.offset >= range->to;
         if (is_enough || record.offset < at) continue;
         scan->scanned_records++;
-        if (!slice_is_null(scan->key) && !slice_equal(record.key, scan->key)) continue;
+        if (scan->counted_max > 0 || (!slice_is_null(scan->key) && !slice_equal(record.key, scan->key))) continue;
         range->rank = max_i64(range->rank, record.timestamp);
         pick_record(scan, range, &record);
     }
@@ -126,11 +128,67 @@ static void scan_whole_range(struct record_scan *scan, struct scan_range *range)
     range->to = min_i64(range->to, at);
 }
 
+/* ---- compacted logs ------------------------------------------------------------------------------------------------ */
+
+/* Returns an offset with `missing` records between it and the range, as far as half of the remaining time and bytes allow. Steps double to
+ * cross a gap, and halve once one of them has met too many records. */
+static int64_t step_back_over_gaps(struct record_scan *scan, const struct scan_range *range, int64_t missing)
+{
+    struct record_scan count = {.client = scan->client, .counted_max = STEP_RECORDS_MAX};
+    size_t held_back = (SCANNED_BYTES_MAX - min_size(scan->scanned_bytes, SCANNED_BYTES_MAX)) / 2;
+    count.scanned_bytes = scan->scanned_bytes + held_back;
+    count.until_ns = scan->until_ns / 2 + env_clock_ns(client_env(scan->client)) / 2;
+    int64_t from = range->from, step = missing;
+    for (bool has_overshot = false; missing > 0 && step > 0 && from > range->row->start;) {
+        struct scan_range part = {.row = range->row, .from = max_i64(from - step, range->row->start), .to = from};
+        count.scanned_records = 0;
+        scan_whole_range(&count, &part);
+        if (part.to < from) {
+            if (count.scanned_records <= count.counted_max) break;
+            has_overshot = true;
+            step /= 2;
+            continue;
+        }
+        from = part.from;
+        missing -= count.scanned_records;
+        if (!has_overshot) step = saturating_add_i64(step, step);
+    }
+    scan->scanned_bytes = count.scanned_bytes - held_back;
+    return from;
+}
+
+static void unpick_range(struct record_scan *scan, const struct scan_range *range)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < scan->pick_count; i++) {
+        if (scan->picks[i].range != range) {
+            scan->picks[kept++] = scan->picks[i];
+            continue;
+        }
+        scan->picked_bytes -= pick_weight(&scan->picks[i].record);
+        mem_free(scan->picks[i].bytes);
+    }
+    scan->pick_count = kept;
+}
+
+/* The last N offsets of a compacted log hold fewer than N records. Then the range begins earlier, and is read again. */
+static void scan_enough_of_range(struct record_scan *scan, struct scan_range *range)
+{
+    int64_t from = range->from, scanned_before = scan->scanned_records;
+    scan_whole_range(scan, range);
+    if (!scan->wants_newest || !slice_is_null(scan->key) || *range->trouble || range->from != from) return;
+    range->from = step_back_over_gaps(scan, range, (int64_t)scan->limit - (scan->scanned_records - scanned_before));
+    if (range->from == from) return;
+    unpick_range(scan, range);
+    scan->scanned_records = scanned_before;
+    scan_whole_range(scan, range);
+}
+
 void record_scan_run(struct record_scan *scan, int64_t time_ms)
 {
     scan->picks = mem_calloc(scan->limit + 1, sizeof *scan->picks);
     scan->until_ns = env_clock_ns(client_env(scan->client)) + time_ms * 1000000;
-    for (size_t i = 0; i < scan->range_count; i++) scan_whole_range(scan, &scan->ranges[i]);
+    for (size_t i = 0; i < scan->range_count; i++) scan_enough_of_range(scan, &scan->ranges[i]);
 }
 
 void record_scan_deinit(struct record_scan *scan)

@@ -35,6 +35,7 @@ struct record_scan {
     /* Only for the scan: */
     size_t picked_bytes, scanned_bytes;
     int64_t until_ns;
+    int64_t counted_max; /* above 0: records are only counted, until there are more */
     bool has_dropped;
     int64_t dropped_rank;
 };

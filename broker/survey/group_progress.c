@@ -7,6 +7,8 @@
 #define FETCH_VERSION      12
 #define ASSIGNMENT_VERSION 3
 #define BATCH_BYTES_MAX    (64 << 20)
+#define LAG_FETCHES_MAX    32
+#define LAG_FETCH_BYTES    (32 << 10)
 
 /* The bytes are a version, then the message. */
 const struct consumer_protocol_assignment *group_parse_assignment(struct client *client, struct slice bytes)
@@ -19,18 +21,27 @@ const struct consumer_protocol_assignment *group_parse_assignment(struct client 
     return codec_decode(KMSG_CONSUMER_PROTOCOL_ASSIGNMENT, version, &r, client_arena(client), assignment) ? NULL : assignment;
 }
 
-static int64_t timestamp_at(struct slice records, int64_t offset)
+/* The time of the first record from *offset on, or ROW_UNKNOWN if it cannot be read. False: compaction has left none in these batches, and
+ * *offset is behind them. */
+static bool find_first_timestamp(struct slice batches, int64_t *offset, int64_t *timestamp)
 {
     struct record_batch batch;
     struct record_iterator it;
     struct record record;
-    int64_t timestamp = ROW_UNKNOWN;
-    if (record_batch_parse(records, &batch)) return ROW_UNKNOWN;
-    enum err err = record_iterator_init(&it, &batch, BATCH_BYTES_MAX);
-    while (!err && timestamp == ROW_UNKNOWN && record_iterator_next(&it, &record))
-        if (record.offset >= offset) timestamp = record.timestamp;
-    record_iterator_deinit(&it);
-    return timestamp;
+    *timestamp = ROW_UNKNOWN;
+    if (record_batch_parse(batches, &batch)) return true;
+    do {
+        bool is_found = false;
+        enum err err = record_iterator_init(&it, &batch, BATCH_BYTES_MAX);
+        while (!err && !is_found && record_iterator_next(&it, &record)) is_found = record.offset >= *offset;
+        bool is_whole = record_iterator_is_whole(&it);
+        record_iterator_deinit(&it);
+        if (is_found) *timestamp = record.timestamp;
+        if (is_found || !is_whole) return true;
+        *offset = record_batch_next_offset(&batch);
+        batches = slice_make(batches.p + batch.bytes.n, batches.n - batch.bytes.n);
+    } while (!record_batch_parse(batches, &batch));
+    return false;
 }
 
 int16_t group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes, struct slice *batches)
@@ -53,9 +64,13 @@ int16_t group_fetch_batches(struct client *client, const struct group_row *row, 
 
 int64_t group_ask_lag_ms(struct client *client, const struct group_row *row)
 {
-    struct slice batch = SLICE_NULL;
-    if (group_fetch_batches(client, row, row->committed, 1, &batch)) return ROW_UNKNOWN;
-    int64_t timestamp = timestamp_at(batch, row->committed);
+    int64_t offset = row->committed, timestamp = ROW_UNKNOWN;
+    for (int i = 0; i < LAG_FETCHES_MAX; i++) {
+        struct slice batches = SLICE_NULL;
+        if (group_fetch_batches(client, row, offset, i == 0 ? 1 : LAG_FETCH_BYTES, &batches)) return ROW_UNKNOWN;
+        if (find_first_timestamp(batches, &offset, &timestamp)) break;
+        if (offset >= row->end) return 0;
+    }
     int64_t now_ms = env_wall_ms(client_env(client));
     return timestamp < 0 ? ROW_UNKNOWN : now_ms > timestamp ? now_ms - timestamp : 0;
 }
