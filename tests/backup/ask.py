@@ -1,30 +1,17 @@
 """Requests that kcat cannot send: ask.py BOOTSTRAP FUNCTION ARGUMENT..."""
 import os
 import sys
-import time
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 from wire_cases import batch, record
-from wire_peer import Peer, error_codes
+from wire_peer import Peer, ask_any
 
 PEERS = [Peer(address) for address in sys.argv[1].split(",")]
 
 
 def ask(api, version, request):
-    """The first answer without an error, which is that of the leader or the coordinator."""
-    deadline = time.monotonic() + 60
-    while True:
-        for peer in PEERS:
-            try:
-                answer = peer.ask(api, version, request)
-            except OSError as error:
-                answer = str(error)
-            if not isinstance(answer, str) and not any(code for _, code in error_codes(answer)):
-                return answer
-        if time.monotonic() > deadline:
-            sys.exit(f"{api}: {answer}")
-        time.sleep(0.05)
+    return ask_any(PEERS, api, version, request)
 
 
 def produce(topic, records, **more):

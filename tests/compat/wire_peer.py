@@ -167,6 +167,22 @@ TOPICS = [("t", 3, ()), ("u", 2, (("retention.ms", "100000"),)), ("p", 1, ()), (
           ("small", 1, (("max.message.bytes", "1000"),))] + [(f"gone-{v}", 1, ()) for v in range(1, 7)]
 
 
+def ask_any(peers, api, version, request):
+    """The first answer without an error, which is that of the leader or the coordinator."""
+    deadline = time.monotonic() + 60
+    while True:
+        for peer in peers:
+            try:
+                answer = peer.ask(api, version, request)
+            except OSError as error:
+                answer = str(error)
+            if not isinstance(answer, str) and not any(code for _, code in error_codes(answer)):
+                return answer
+        if time.monotonic() > deadline:
+            raise Unready(f"{api}: {answer}")
+        time.sleep(0.05)
+
+
 def until(is_so):
     deadline = time.monotonic() + 30
     while True:

@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # The client matrix: unmodified clients against three nodes of Skiff and three of Apache Kafka, with the same programs.
 #
-#   matrix.sh [--only CLIENT,...] [--system skiff,kafka]     COMPAT_CLIENTS=CLIENT,... does the same as --only
+#   matrix.sh [--only CLIENT,...] [--system skiff,kafka] [--case NAME]     COMPAT_CLIENTS=CLIENT,... does the same as --only
 #
 # Each folder here that has a `run` is a client:
 #   setup     installs it below build/compat/CLIENT; status 77: it cannot be had here, and why is on stdout
 #   version   prints its name and version on one line
 #   run       prints `ok - CASE[: note]`, `not ok - CASE: reason` or `ok - CASE # SKIP reason` for each case of cases.txt that it
 #             has; finds the cluster in BOOTSTRAP, a name for its topics and groups in PREFIX, a folder in WORK, and
-#             in KILL_LEADER a program (kill-leader.sh)
+#             in KILL_LEADER a program (kill-leader.sh). The topic `compacted` has two partitions with COMPACTED_RECORDS records, whose
+#             values are their offsets
 # What it prints goes to $COMPAT_RESULTS/SYSTEM.CLIENT.tap (build/compat/results), from which report.py makes the document. A failure
 # that differences.txt explains is reported as known (todo, in TAP).
 . "$(dirname "${BASH_SOURCE[0]}")/../../integration/lib.sh"
@@ -19,7 +20,7 @@ results=${COMPAT_RESULTS:-$root/build/compat/results}
 cases=$work
 patience=${COMPAT_PATIENCE:-1}    # multiplies time limits, for machines that have other work
 client_limit=$((900 * patience)) # seconds
-systems=(skiff kafka) clients=()
+systems=(skiff kafka) clients=() only_case=
 for i in "$here"/*/run; do i=${i%/run}; clients+=("${i##*/}"); done
 [ -z "${COMPAT_CLIENTS:-}" ] || IFS=, read -ra clients <<<"$COMPAT_CLIENTS"
 
@@ -28,7 +29,8 @@ parse_arguments() {
     case $1 in
       --only) IFS=, read -ra clients <<<"${2:?client,...}" ;;
       --system) IFS=, read -ra systems <<<"${2:?skiff,kafka}" ;;
-      *) echo "usage: matrix.sh [--only CLIENT,...] [--system skiff,kafka]" >&2; exit 2 ;;
+      --case) only_case=${2:?name} results=$results/$2 ;; # apart, or report.py would forget the other cases
+      *) echo "usage: matrix.sh [--only CLIENT,...] [--system skiff,kafka] [--case NAME]" >&2; exit 2 ;;
     esac
     shift 2
   done
@@ -78,10 +80,12 @@ run_client() { # SYSTEM CLIENT
   echo "# version $("$here/$client/version")" >"$tap"
   mkdir -p "$work/$client"
   BOOTSTRAP=$bootstrap PREFIX=$client-$$ WORK=$work/$client KILL_LEADER=$here/kill-leader.sh COMPAT_CLUSTER=$work/cluster \
-    timeout -k 10 "$client_limit" "$here/$client/run" >>"$tap" 2>"$work/$client/stderr" </dev/null &
+    timeout -k 10 "$client_limit" "$here/$client/run" ${only_case:+"$only_case"} >>"$tap" 2>"$work/$client/stderr" </dev/null &
   background+=("$!")
   wait "$!"
   status=$?
+  # Drivers in bash answer for a single case with their status.
+  [[ -z $only_case ]] || ((status)) || ! grep -q "^case_${only_case//-/_}()" "$here/$client/run" || echo "ok - $only_case" >>"$tap"
   grep -qE '^(not )?ok - ' "$tap" || ((status)) || status=1
   if ((status)) && ! grep -q '^not ok - ' "$tap"; then echo "not ok - driver: it ended with status $status" >>"$tap"; fi
   judge "$system" "$client" <"$tap"
@@ -90,16 +94,17 @@ run_client() { # SYSTEM CLIENT
 
 # ---- systems ---------------------------------------------------------------------------------------------------------
 start_system() { # SYSTEM
+  local settings=(--set offsets.topic.num.partitions=8 --set log.cleaner.backoff.ms=500)
   work=$cases/$1
   mkdir -p "$work"
   if [[ $1 == kafka ]]; then
     skiff=$root/tests/compat/kafka-node.sh
-    KAFKA_CLUSTER_DIR=$work/cluster "$root/tests/compat/kafka.sh" start 3 --timeout $((120 * patience)) --set offsets.topic.num.partitions=8 ||
+    KAFKA_CLUSTER_DIR=$work/cluster "$root/tests/compat/kafka.sh" start 3 --timeout $((120 * patience)) "${settings[@]}" ||
       { not_ok "start three nodes of Apache Kafka"; exit 1; }
     bootstrap=$(cluster bootstrap)
   else
     skiff=$root/build/release/skiff
-    start_cluster 3 --set offsets.topic.num.partitions=8 --set group.initial.rebalance.delay.ms=0
+    start_cluster 3 "${settings[@]}" --set group.initial.rebalance.delay.ms=0
   fi
 }
 
@@ -108,6 +113,9 @@ run_system() { # SYSTEM
   reason=$([[ $1 != kafka ]] || kafka_missing)
   [[ -z $reason ]] || { skip "$1" "$reason"; return; }
   start_system "$1"
+  must "$1: a topic is compacted" python3 -B "$root/tests/compaction/shapes.py" "$bootstrap" holes compacted "$1"
+  COMPACTED_RECORDS=$(<"$work/output")
+  export COMPACTED_RECORDS
   for client in "${clients[@]}"; do
     run_client "$1" "$client"
     COMPAT_CLUSTER=$work/cluster check "$1: three nodes after $client" "$here/kill-leader.sh"
@@ -117,6 +125,7 @@ run_system() { # SYSTEM
 }
 
 parse_arguments "$@"
+command -v python3 >/dev/null || skip_all "python3 is not installed"
 mkdir -p "$results"
 set_up_clients
 ((${#clients[@]} == 0)) || for system in "${systems[@]}"; do run_system "$system"; done

@@ -3,6 +3,7 @@ package driver
 import (
 	"context"
 	"fmt"
+	"os"
 	"time"
 )
 
@@ -108,4 +109,21 @@ func (r *run) latestIsNew(ctx context.Context, topic string, end int64) error {
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
+}
+
+// compacted: each record that a cleaning has left comes once, at its own offset.
+func (r *run) compacted(ctx context.Context) error {
+	var wrong error
+	want, seen := os.Getenv("COMPACTED_RECORDS"), map[int64]bool{}
+	err := r.library.Consume(ctx, "compacted", []int32{0, 1}, Earliest, func(record Record) bool {
+		if seen[record.Offset] || string(record.Value) != fmt.Sprint(record.Offset) {
+			wrong = fmt.Errorf("offset %d comes twice, or with the wrong value %s", record.Offset, record.Value)
+		}
+		seen[record.Offset] = true
+		return wrong == nil && fmt.Sprint(len(seen)) != want
+	})
+	if wrong == nil && fmt.Sprint(len(seen)) != want {
+		return fmt.Errorf("%d records, not %s: %v", len(seen), want, err)
+	}
+	return wrong
 }

@@ -90,6 +90,7 @@ var cases = []testCase{
 	{name: "idempotence", run: (*run).idempotence},
 	{name: "partitioner", run: (*run).partitioner},
 	{name: "offsets", run: (*run).offsets},
+	{name: "compacted", run: (*run).compacted},
 	{name: "group", run: (*run).group},
 	{name: "group-cooperative", run: (*run).groupCooperative},
 	{name: "group-static", run: (*run).groupStatic},

@@ -132,6 +132,11 @@ async function latestIsNew(cluster, topic) {
   assert.ok(first >= 300, `the first is ${first}`)
 }
 
+async function compacted(cluster) {
+  const records = await read(cluster, 'compacted', Number(process.env.COMPACTED_RECORDS))
+  assert.deepEqual(records.map((record) => record.offset), [...new Set(records.map((record) => String(record.value)))])
+}
+
 async function txnRefused(cluster) {
   const start = Date.now()
   let error
@@ -159,5 +164,6 @@ module.exports = {
   idempotence,
   partitioner,
   offsets,
+  compacted,
   'txn-refused': txnRefused,
 }

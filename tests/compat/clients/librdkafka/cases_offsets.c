@@ -1,6 +1,10 @@
 /* Where reading begins: first, last, by offset, by time. */
 #include "tests/compat/clients/librdkafka/kit.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 enum { RECORDS = 100 };
 
 static rd_kafka_topic_partition_list_t *at(const char *topic, int64_t offset)
@@ -80,4 +84,19 @@ void cases_offsets(void)
     kit_expect_error("first and last offset", RD_KAFKA_RESP_ERR_NO_ERROR,
                      rd_kafka_query_watermark_offsets(consumer, topic, 0, &low, &high, KIT_TIMEOUT_MS));
     kit_expect(low == 0 && high == RECORDS, "first and last offset: %lld and %lld", (long long)low, (long long)high);
+}
+
+void cases_compacted(void)
+{
+    struct kit_messages messages = {0};
+    const char *count = getenv("COMPACTED_RECORDS");
+    if (!count) kit_fail("the environment lacks COMPACTED_RECORDS");
+    kit_read_all("compacted", &messages);
+    kit_expect(messages.count == strtoul(count, NULL, 10), "%zu records, not %s", messages.count, count);
+    for (size_t i = 0; i < messages.count; i++) {
+        const rd_kafka_message_t *message = messages.at[i];
+        char offset[24];
+        size_t size = (size_t)snprintf(offset, sizeof offset, "%lld", (long long)message->offset);
+        kit_expect(message->len == size && memcmp(message->payload, offset, size) == 0, "another record is at offset %s", offset);
+    }
 }

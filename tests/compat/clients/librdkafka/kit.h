@@ -88,6 +88,7 @@ void cases_big_record(void);
 void cases_idempotence(void);
 void cases_partitioner(void);
 void cases_offsets(void);
+void cases_compacted(void);
 void cases_group(void);
 void cases_group_cooperative(void);
 void cases_group_static(void);

@@ -17,6 +17,7 @@ static const struct kit_case cases[] = {
     {"idempotence", cases_idempotence, false},
     {"partitioner", cases_partitioner, false},
     {"offsets", cases_offsets, false},
+    {"compacted", cases_compacted, false},
     {"group", cases_group, false},
     {"group-cooperative", cases_group_cooperative, false},
     {"group-static", cases_group_static, false},

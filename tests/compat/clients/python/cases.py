@@ -18,6 +18,7 @@
 """
 
 import itertools
+import os
 import time
 
 from kit import Record, Skip, expect, expect_error, kill_leader, name, same, wait_for
@@ -171,6 +172,12 @@ def offsets(lib):
     wait_for("reading from latest: nothing comes", lambda: found, send_one_and_look)
     expect(found[0].offset >= 100, f"reading from latest: offset {found[0].offset} comes")
     reader.close()
+
+
+def compacted(lib):
+    messages = read_all(lib, "compacted")
+    same("records", int(os.environ["COMPACTED_RECORDS"]), len(messages))
+    same("offsets", [int(message.value) for message in messages], [message.offset for message in messages])
 
 
 # ---- groups --------------------------------------------------------------------------------------------------------------
@@ -347,6 +354,7 @@ CASES = [
     ("idempotence", idempotence),
     ("partitioner", partitioner),
     ("offsets", offsets),
+    ("compacted", compacted),
     ("group", group),
     ("group-cooperative", group_cooperative),
     ("group-static", group_static),

@@ -1,5 +1,7 @@
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
@@ -18,7 +20,17 @@ final class OffsetCases {
 
     private OffsetCases() {}
 
-    static void addTo(Map<String, Matrix.Case> cases) { cases.put("offsets", OffsetCases::offsets); }
+    static void addTo(Map<String, Matrix.Case> cases) {
+        cases.put("offsets", OffsetCases::offsets);
+        cases.put("compacted", OffsetCases::compacted);
+    }
+
+    private static void compacted(Lab lab) {
+        List<ConsumerRecord<byte[], byte[]>> records = new ArrayList<>();
+        lab.readAll("compacted", 2).values().forEach(records::addAll);
+        Check.same("records", System.getenv("COMPACTED_RECORDS"), Integer.toString(records.size()));
+        records.forEach(record -> Check.same("the offset", new String(record.value()), Long.toString(record.offset())));
+    }
 
     private static void offsets(Lab lab) throws Exception {
         // The records are years old: they must not expire while they are read.
