@@ -88,14 +88,15 @@ bool archive_file_init(struct job *job, struct archive_file *out, const Skiff__B
 
 bool archive_can_hold(const struct record_batch *batch)
 {
-    return batch->count > 0 && batch->last_offset_delta == batch->count - 1 &&
-           !(batch->attributes & (RECORD_BATCH_TRANSACTIONAL | RECORD_BATCH_CONTROL | RECORD_BATCH_DELETE_HORIZON));
+    return batch->count > 0 && batch->last_offset_delta >= batch->count - 1 &&
+           !(batch->attributes & (RECORD_BATCH_TRANSACTIONAL | RECORD_BATCH_CONTROL));
 }
 
 bool archive_file_add(struct job *job, struct archive_file *out, const struct record_batch *batch)
 {
     Skiff__BackupPartition *saved = out->saved;
     if (batch->bytes.n > ARCHIVE_BATCH_BYTES_MAX) return job_fail(job, "a batch of %zu bytes is too large for a backup", batch->bytes.n);
+    out->records += batch->count;
     saved->bytes += (int64_t)batch->bytes.n;
     saved->crc = crc32c_extend(saved->crc, batch->bytes);
     saved->has_log_append_time |= record_batch_is_log_append_time(batch);
@@ -213,7 +214,7 @@ static bool read_archive_batch(struct job *job, struct archive_input *in, int64_
         (int64_t)size <= in->size - position) {
         if (!fill_archive_input(job, in, RECORD_BATCH_PREFIX, size)) return false;
         if (record_batch_parse(slice_make(in->bytes, size), batch) == ERR_OK && record_batch_is_crc_valid(batch) &&
-            archive_can_hold(batch) && batch->base_offset == offset && offset <= INT64_MAX - batch->count)
+            archive_can_hold(batch) && batch->base_offset >= offset && batch->base_offset < INT64_MAX - batch->last_offset_delta)
             return true;
     }
     return job_fail(job, "%s is damaged in the batch at byte %lld, offset %lld", in->path, (long long)position, (long long)offset);
@@ -223,16 +224,17 @@ static bool read_archive_batches(struct job *job, struct archive_input *in, cons
                                  void *context)
 {
     struct record_batch batch = {0};
-    int64_t offset = saved->start_offset;
+    int64_t offset = saved->start_offset, removed = saved->end_offset - saved->start_offset;
     uint32_t crc = 0;
     if (in->size != saved->bytes)
         return job_fail(job, "%s is damaged: it has %lld bytes instead of %lld", in->path, (long long)in->size, (long long)saved->bytes);
     for (int64_t position = 0; position < in->size; position += (int64_t)batch.bytes.n) {
         if (!read_archive_batch(job, in, position, offset, &batch) || (take && !take(job, context, &batch))) return false;
         crc = crc32c_extend(crc, batch.bytes);
+        removed -= batch.count;
         offset = record_batch_next_offset(&batch);
     }
-    return (crc == saved->crc && offset == saved->end_offset) ||
+    return (crc == saved->crc && offset <= saved->end_offset && removed == saved->removed) ||
            job_fail(job, "%s is damaged: it is not the file that the manifest describes", in->path);
 }
 

@@ -1,6 +1,6 @@
 /* The files of a backup, in the directory of the job's options. Main thread.
  *
- *   records/TOPIC/PARTITION    record batches as in a log, without a gap between their offsets
+ *   records/TOPIC/PARTITION    record batches as in a log, but no empty ones
  *   manifest                   everything else, and the size and checksum of each file (manifest.h)
  *
  * The manifest gets its name last, when every other byte and name is durable. So a backup that has a manifest was finished.
@@ -24,13 +24,14 @@ struct archive_file {
     FILE *file;
     char *path;
     Skiff__BackupPartition *saved;
+    int64_t records;
 };
 /* Begins the file anew if it exists. Call archive_file_deinit() also after a failure. */
 bool archive_file_init(struct job *job, struct archive_file *out, const Skiff__BackupTopic *topic, int32_t partition);
 bool archive_file_add(struct job *job, struct archive_file *out, const struct record_batch *batch);
 bool archive_file_sync(struct job *job, struct archive_file *out);
 void archive_file_deinit(struct archive_file *out);
-/* Whether a backup can hold this batch: it has a record at each of its offsets, and is no part of a transaction. */
+/* Whether a backup can hold this batch: it has records, and is no part of a transaction. */
 bool archive_can_hold(const struct record_batch *batch);
 
 Skiff__Backup *archive_read_manifest(struct job *job);

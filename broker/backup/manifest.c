@@ -57,8 +57,10 @@ static bool is_saved_group_sound(const Skiff__BackupGroup *group, size_t partiti
 
 static bool is_saved_topic_sound(const Skiff__BackupTopic *topic)
 {
-    for (size_t i = 0; i < topic->n_partitions; i++)
-        if (topic->partitions[i]->start_offset < 0 || topic->partitions[i]->end_offset < topic->partitions[i]->start_offset) return false;
+    for (size_t i = 0; i < topic->n_partitions; i++) {
+        const Skiff__BackupPartition *saved = topic->partitions[i];
+        if (saved->start_offset < 0 || saved->end_offset < saved->start_offset || saved->removed < 0) return false;
+    }
     for (size_t i = 0; i < topic->n_settings; i++)
         if (strlen(topic->settings[i]->name) > INT16_MAX || strlen(topic->settings[i]->value) > INT16_MAX) return false;
     for (size_t i = 0; i < topic->n_groups; i++)
@@ -132,7 +134,7 @@ void manifest_print_topic(const char *verb, const Skiff__BackupTopic *topic)
 {
     long long records = 0, bytes = 0;
     for (size_t p = 0; p < topic->n_partitions; p++) {
-        records += topic->partitions[p]->end_offset - topic->partitions[p]->start_offset;
+        records += topic->partitions[p]->end_offset - topic->partitions[p]->start_offset - topic->partitions[p]->removed;
         bytes += topic->partitions[p]->bytes;
     }
     (void)printf("%s %s: partitions %zu, records %lld, bytes %lld, groups %zu\n", verb, topic->name, topic->n_partitions, records, bytes,

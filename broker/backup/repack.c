@@ -3,7 +3,9 @@
 #include "common/mem.h"
 
 /* In another batch the varints of a record's length, timestamp and offset can be longer by this much. */
-#define RECORD_GROWTH_MAX 14
+#define RECORD_GROWTH_MAX    14
+#define SPLIT_BYTES_MAX      ((size_t)256 << 20)
+#define COMPRESSED_BYTES_MIN 256 /* a smaller batch would only grow */
 
 /* A log append time is in the header, and holds for all records of the batch. */
 static bool has_fitting_time(const struct record_batch_builder *builder, const struct record_batch *batch)
@@ -16,8 +18,8 @@ static bool has_fitting_time(const struct record_batch_builder *builder, const s
 static bool are_records_sound(struct record_iterator records)
 {
     struct record record;
-    for (int32_t i = 0; record_iterator_next(&records, &record); i++)
-        if (record.offset_delta != i) return false;
+    for (int32_t last = -1; record_iterator_next(&records, &record); last = record.offset_delta)
+        if (record.offset_delta <= last || record.offset_delta > records.batch->last_offset_delta) return false;
     return record_iterator_is_whole(&records);
 }
 
@@ -39,7 +41,7 @@ static void repack_record(struct record_batch_builder *builder, const struct rec
     mem_free(headers);
 }
 
-bool repack_add(struct repack *repack, const struct record_batch *batch, int64_t from, size_t bytes_max)
+bool repack_add(struct repack *repack, const struct record_batch *batch, size_t bytes_max)
 {
     struct record_batch_builder *builder = &repack->builder;
     struct record_iterator records;
@@ -48,15 +50,41 @@ bool repack_add(struct repack *repack, const struct record_batch *batch, int64_t
     bool fits = record_iterator_init(&records, batch, bytes_max) == ERR_OK &&
                 record_batch_builder_size(builder) + records.r.left + (size_t)batch->count * RECORD_GROWTH_MAX <= bytes_max &&
                 are_records_sound(records);
-    while (fits && record_iterator_next(&records, &record))
-        if (record.offset >= from) repack_record(builder, batch, &record);
+    while (fits && record_iterator_next(&records, &record)) repack_record(builder, batch, &record);
     record_iterator_deinit(&records);
     return fits;
 }
 
 struct buf *repack_take(struct repack *repack)
 {
+    if (record_batch_builder_size(&repack->builder) < COMPRESSED_BYTES_MIN) repack->builder.spec.compression = COMPRESSION_NONE;
     struct buf *batch = repack->builder.count > 0 ? record_batch_builder_finish(&repack->builder) : NULL;
     *repack = (struct repack){0};
     return batch;
+}
+
+static bool hand_over_run(struct job *job, struct repack *run, archive_take_fn *take, void *context)
+{
+    struct record_batch batch;
+    struct buf *bytes = repack_take(run);
+    bool ok = !bytes || (record_batch_parse(buf_slice(bytes), &batch) == ERR_OK && take(job, context, &batch));
+    buf_unref(bytes);
+    return ok;
+}
+
+bool repack_split(struct job *job, const struct record_batch *batch, int64_t from, archive_take_fn *take, void *context)
+{
+    struct repack run = {0};
+    struct record_iterator records;
+    struct record record;
+    bool ok = record_iterator_init(&records, batch, SPLIT_BYTES_MAX) == ERR_OK && are_records_sound(records);
+    if (!ok)
+        job_fail(job, "cannot open the batch at offset %lld: it is malformed, expands beyond %zu MiB, or its codec's library is missing",
+                 (long long)batch->base_offset, SPLIT_BYTES_MAX >> 20);
+    while (ok && record_iterator_next(&records, &record)) {
+        if (record.offset != run.builder.spec.base_offset + run.builder.count) ok = hand_over_run(job, &run, take, context);
+        if (ok && record.offset >= from) repack_record(&run.builder, batch, &record);
+    }
+    record_iterator_deinit(&records);
+    return ok && hand_over_run(job, &run, take, context);
 }

@@ -178,7 +178,8 @@ static enum attempt step_settle_topic(struct job *job, void *context)
 static bool needs_restore_flag(const Skiff__BackupTopic *topic)
 {
     for (size_t p = 0; p < topic->n_partitions; p++)
-        if (topic->partitions[p]->start_offset > 0 || topic->partitions[p]->has_log_append_time) return true;
+        if (topic->partitions[p]->start_offset > 0 || topic->partitions[p]->removed > 0 || topic->partitions[p]->has_log_append_time)
+            return true;
     return false;
 }
 
@@ -196,10 +197,11 @@ static enum attempt step_check_brokers(struct job *job, void *context)
         const struct api_versions_response *answer = job_ask(job, nodes[i].id, API_API_VERSIONS, &request);
         if (!answer) return ATTEMPT_AGAIN;
         if (slice_is_null(answer->skiff_version))
-            return JOB_GIVE_UP(job,
-                               "it starts above offset 0 or has log append times, which broker %d cannot restore: upgrade that broker to "
-                               "Skiff 0.2.0 or newer",
-                               nodes[i].id);
+            return JOB_GIVE_UP(
+                job,
+                "it starts above offset 0, is compacted or has log append times, which broker %d cannot restore: upgrade that broker to "
+                "Skiff 0.2.0 or newer",
+                nodes[i].id);
     }
     return ATTEMPT_DONE;
 }

@@ -7,7 +7,7 @@
  * 3. The end of every partition. A consumer commits after it has read a record, and after it has written what it makes of the record. So
  *    whatever led to an offset of phase 2 lies below these ends.
  *
- * 4. The records below these ends. They are committed, so every later leader has the same ones. */
+ * 4. The records below these ends. They are committed, so every later leader has the same ones, apart from compaction (save_records.c). */
 #include "broker/backup/backup_internal.h"
 #include "common/assert.h"
 #include "common/version.h"

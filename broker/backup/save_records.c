@@ -1,13 +1,22 @@
-/* Copies partitions from their leaders into the files of a backup. */
+/* Copies partitions from their leaders into the files of a backup.
+ *
+ * The cleaner may work on a partition meanwhile. A hole is an offset without a record. Two rules keep the map of the copy right:
+ *
+ * 1. The record of a hole may have gone for a newer one beyond the noted end. So a fetch with a hole moves the end to the log's present
+ * one.
+ *
+ * 2. A hole may have been the tombstone of a value that is copied already, if the copy takes about delete.retention.ms. Such a copy is
+ *    doubtful, and is made again. The value would be gone by then, so a copy that comes out the same is right. */
 #include "broker/backup/backup_internal.h"
 #include "broker/backup/repack.h"
 #include "common/checked.h"
+#include "common/str.h"
 
-#define FETCH_BYTES       (1 << 20)
-#define FETCH_WAIT_MS     500
-#define TRIMMED_BYTES_MAX ((size_t)256 << 20)
-#define OFFSET_LATEST     (-1)
-#define OFFSET_EARLIEST   (-2)
+#define FETCH_BYTES     (1 << 20)
+#define FETCH_WAIT_MS   500
+#define COPIES_MAX      4
+#define OFFSET_LATEST   (-1)
+#define OFFSET_EARLIEST (-2)
 
 struct download {
     const Skiff__BackupTopic *topic;
@@ -15,7 +24,10 @@ struct download {
     int32_t partition;
     struct archive_file out;
     int64_t next_offset;
-    int32_t last_epoch; /* of the last batch in the file; -1: it is empty */
+    int32_t last_epoch; /* of the last batch that was read; -1: none */
+    int64_t began_us;
+    bool is_doubtful;
+    Skiff__BackupPartition doubted; /* the copy before this one; no bytes: there is none */
 };
 
 static enum attempt ask_log_offset(struct job *job, struct download *d, int64_t which, int64_t *offset)
@@ -59,6 +71,8 @@ static bool begin_download(struct job *job, struct download *d)
     archive_file_deinit(&d->out);
     d->next_offset = d->topic->partitions[d->partition]->start_offset;
     d->last_epoch = -1;
+    d->began_us = client_now_us(job->client);
+    d->is_doubtful = false;
     return archive_file_init(job, &d->out, d->topic, d->partition);
 }
 
@@ -83,35 +97,69 @@ static enum attempt follow_log_start(struct job *job, struct download *d)
     return begin_download(job, d) ? ATTEMPT_DONE : ATTEMPT_FAILED;
 }
 
-/* The log starts inside this batch. The records before the start are deleted, and must not come back with a restore. */
-static bool save_trimmed(struct job *job, struct download *d, const struct record_batch *batch)
+/* Half of delete.retention.ms, since that counts from the beginning of a cleaning, which may lie before that of the copy. */
+static int64_t safe_copy_ms(const Skiff__BackupTopic *topic)
 {
-    struct repack repack = {0};
-    struct record_batch trimmed;
-    if (!repack_add(&repack, batch, d->next_offset, TRIMMED_BYTES_MAX))
-        return job_fail(job,
-                        "cannot open the batch at offset %lld: it is malformed, expands beyond %zu MiB, or its codec's library is missing",
-                        (long long)batch->base_offset, TRIMMED_BYTES_MAX >> 20);
-    struct buf *bytes = repack_take(&repack);
-    bool ok = record_batch_parse(buf_slice(bytes), &trimmed) == ERR_OK && archive_file_add(job, &d->out, &trimmed);
-    buf_unref(bytes);
-    return ok;
+    int64_t ms = 0;
+    for (size_t i = 0; i < topic->n_settings; i++)
+        if (strcmp(topic->settings[i]->name, "delete.retention.ms") == 0 && str_parse_i64(slice_str(topic->settings[i]->value), &ms)) break;
+    return ms / 2;
+}
+
+static bool has_hole(struct slice records, int64_t offset)
+{
+    struct record_batch batch;
+    for (; record_batch_parse(records, &batch) == ERR_OK; offset = record_batch_next_offset(&batch)) {
+        if (batch.base_offset > offset || batch.count <= batch.last_offset_delta) return true;
+        records = slice_make(records.p + batch.bytes.n, records.n - batch.bytes.n);
+    }
+    return false;
+}
+
+static enum attempt follow_cleaner(struct job *job, struct download *d)
+{
+    Skiff__BackupPartition *saved = d->out.saved;
+    int64_t end = 0;
+    enum attempt attempt = ask_log_offset(job, d, OFFSET_LATEST, &end);
+    if (attempt != ATTEMPT_DONE) return attempt;
+    if (end < saved->end_offset) return give_up_on_lost_records(job, d);
+    saved->end_offset = end;
+    saved->leader_epoch = d->route->leaders[d->partition].epoch;
+    d->is_doubtful |= saved->bytes > 0 && (client_now_us(job->client) - d->began_us) / 1000 >= safe_copy_ms(d->topic);
+    return ATTEMPT_DONE;
+}
+
+static void end_if_copied_alike(struct download *d)
+{
+    Skiff__BackupPartition *saved = d->out.saved;
+    if (saved->bytes == 0 || saved->bytes != d->doubted.bytes || saved->crc != d->doubted.crc) return;
+    d->next_offset = saved->end_offset = d->doubted.end_offset;
+    d->is_doubtful = false;
+}
+
+static bool save_trimmed(struct job *job, void *out, const struct record_batch *batch) { return archive_file_add(job, out, batch); }
+
+/* The log may start inside this batch. The records before the start are deleted, and must not come back with a restore. */
+static bool save_live_records(struct job *job, struct download *d, const struct record_batch *batch)
+{
+    if (batch->count == 0) return true;
+    if (batch->base_offset < d->next_offset) return repack_split(job, batch, d->next_offset, save_trimmed, &d->out);
+    return archive_file_add(job, &d->out, batch);
 }
 
 static enum attempt save_batch(struct job *job, struct download *d, const struct record_batch *batch)
 {
-    if (!archive_can_hold(batch) || batch->base_offset > d->next_offset)
-        return JOB_GIVE_UP(job,
-                           "a backup cannot hold what is at offset %lld: a transaction, or a gap of compaction or of an unfinished restore",
-                           (long long)d->next_offset);
+    if (batch->count != 0 && !archive_can_hold(batch))
+        return JOB_GIVE_UP(job, "a backup cannot hold the transaction at offset %lld", (long long)batch->base_offset);
     int64_t next = record_batch_next_offset(batch);
     if (next <= d->next_offset) return job_misfit(job, API_FETCH);
     /* The end was between two batches when it was noted, and only an unclean leader writes below it later. */
     if (next > d->out.saved->end_offset || batch->partition_leader_epoch > d->out.saved->leader_epoch)
         return give_up_on_lost_records(job, d);
-    if (!(batch->base_offset < d->next_offset ? save_trimmed(job, d, batch) : archive_file_add(job, &d->out, batch))) return ATTEMPT_FAILED;
+    if (!save_live_records(job, d, batch)) return ATTEMPT_FAILED;
     d->next_offset = next;
     d->last_epoch = batch->partition_leader_epoch;
+    end_if_copied_alike(d);
     return ATTEMPT_DONE;
 }
 
@@ -158,16 +206,31 @@ static enum attempt step_download(struct job *job, void *context)
     if (answer->responses_count != 1 || answer->responses->partitions_count != 1) return job_misfit(job, API_FETCH);
     const struct fetch_response_partitions *got = answer->responses->partitions;
     if (got->error_code == KAFKA_OFFSET_OUT_OF_RANGE || got->diverging_epoch.end_offset >= 0) return follow_log_start(job, d);
-    return got->error_code ? job_judge(job, got->error_code, SLICE_NULL) : save_batches(job, d, got->records);
+    if (got->error_code) return job_judge(job, got->error_code, SLICE_NULL);
+    enum attempt attempt = has_hole(got->records, d->next_offset) ? follow_cleaner(job, d) : ATTEMPT_DONE;
+    return attempt == ATTEMPT_DONE ? save_batches(job, d, got->records) : attempt;
+}
+
+static bool download_partition(struct job *job, struct download *d)
+{
+    Skiff__BackupPartition *saved = d->topic->partitions[d->partition];
+    for (int copies = 0; copies < COPIES_MAX; copies++) {
+        bool ok = begin_download(job, d);
+        while (ok && d->next_offset < saved->end_offset) ok = job_run(job, step_download, d);
+        saved->removed = saved->end_offset - saved->start_offset - d->out.records;
+        if (!ok || !d->is_doubtful) return ok;
+        d->doubted = *saved;
+    }
+    return job_fail(
+        job, "compaction has changed it during each of %d copies, which may lack tombstones: raise its delete.retention.ms well above %lld",
+        COPIES_MAX, (long long)(client_now_us(job->client) - d->began_us) / 1000 * 2);
 }
 
 bool save_records(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route)
 {
     for (int32_t p = 0; p < route->count; p++) {
         struct download d = {.topic = topic, .route = route, .partition = p};
-        bool ok = begin_download(job, &d);
-        while (ok && d.next_offset < topic->partitions[p]->end_offset) ok = job_run(job, step_download, &d);
-        ok = ok && archive_file_sync(job, &d.out);
+        bool ok = download_partition(job, &d) && archive_file_sync(job, &d.out);
         archive_file_deinit(&d.out);
         if (!ok) return job_fail(job, "%s-%d: %s", topic->name, p, job->reason);
     }

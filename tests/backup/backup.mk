@@ -1,5 +1,5 @@
 # skiff backup and skiff restore, with real processes.
-BACKUP_TESTS := tests/backup/round_trip.sh tests/backup/disturbed.sh
+BACKUP_TESTS := tests/backup/round_trip.sh tests/backup/disturbed.sh tests/backup/compacted.sh
 CHECK_RUN += tests/backup/round_trip.sh
 NIGHTLY += check-backup
 check-backup: all $(addprefix $(B)/,probe admin group-watch failover-client) ## back up and restore, also damaged backups and while leaders die
