@@ -332,6 +332,12 @@ static struct replica_info log_of(const struct lag *lag, int32_t node)
     return info;
 }
 
+static bool is_in_all_logs(void *context)
+{
+    const struct lag *lag = context;
+    return log_of(lag, 0).log_end >= lag->end && log_of(lag, 1).log_end >= lag->end && log_of(lag, 2).log_end >= lag->end;
+}
+
 /* Committed, as the leader alone knows. */
 static bool is_known_to_leader(void *context)
 {
@@ -368,6 +374,8 @@ START_TEST(g_offdur_a_coordinator_that_loads_says_so)
     sim_run_for(f->sim, SIM_SECOND);
     lag.end = log_of(&lag, lag.leader).log_end + 1;
     send_commit(f, "", -1, 8);
+    ck_assert(sim_wait(f->sim, is_in_all_logs, &lag, SIM_SECOND));
+    for (int32_t i = 1; i < 3; i++) sim_net_block(f->sim, f->nodes[lag.leader].host.node, f->nodes[(lag.leader + i) % 3].host.node);
     ck_assert(sim_wait(f->sim, is_known_to_leader, &lag, SIM_SECOND));
     int32_t dead = lag.leader;
     sim_node_crash(f->nodes[dead].host.node, SIM_CRASH_PROCESS);
@@ -520,6 +528,7 @@ START_TEST(g_offmon_a_coordinator_that_is_cut_off_goes_silent_in_time)
     int16_t error = 0;
     struct joined who = begin_group(f);
     ck_assert_int_eq(commit_as(f, who.member, who.generation, 7), KAFKA_NONE);
+    sim_run_for(f->sim, SIM_SECOND); /* it may be the controller, whose silence is noticed only by nodes that watch it already */
     cut_off(f, first);
     for (int64_t told = 7; told == 7; sim_run_for(f->sim, 50 * SIM_MS)) {
         int64_t other_told = fetch_from_successor(f, first);
