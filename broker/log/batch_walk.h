@@ -27,6 +27,7 @@ struct batch_walk {
     size_t chunk_bytes;
     int64_t base_offset, next_offset, size; /* of the segment */
     int64_t gaps_end;
+    bool may_end_early;               /* as a segment does that Apache Kafka has compacted */
     const struct epoch_cache *epochs; /* NULL: any epoch is right */
     const struct segment_index *index;
 
@@ -56,9 +57,6 @@ NODISCARD bool batch_walk_step(struct batch_walk *walk);
 /* Goes on at another batch. */
 void batch_walk_jump(struct batch_walk *walk, int64_t position, int64_t offset);
 /* At the end of the file: whether batches are missing. */
-static inline bool batch_walk_ends_early(const struct batch_walk *walk)
-{
-    return walk->offset < walk->next_offset && walk->next_offset > walk->gaps_end;
-}
+static inline bool batch_walk_ends_early(const struct batch_walk *walk) { return walk->offset < walk->next_offset && !walk->may_end_early; }
 
 #endif

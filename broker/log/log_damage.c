@@ -16,6 +16,7 @@ struct batch_walk plog_walk_of(const struct plog *log, const struct segment *seg
                                .next_offset = segment->next_offset,
                                .size = segment->size,
                                .gaps_end = plog_tolerated_gaps_end(log),
+                               .may_end_early = log->config.is_compacted && segment->next_offset > plog_rewritten_end(log),
                                .epochs = log->doubts_epochs ? NULL : &log->epochs,
                                .index = &segment->index,
                                .offset = segment->base_offset};

@@ -106,11 +106,11 @@ static void install_new_index(struct inspection *in)
     segment_mark_dirty(segment, segment->is_dirty); /* tells the file cache */
 }
 
-/* Whether the time index of a closed segment fails to end with the largest timestamp, which decides about retention. */
+/* Whether a closed segment or its time index lacks the largest timestamp, which decides about retention. */
 static bool lacks_newest_time(const struct inspection *in)
 {
     int64_t stated_ms = in->index.time_count ? in->index.times[in->index.time_count - 1].timestamp_ms : -1;
-    return in->was_closed && stated_ms < in->search.good.max_timestamp_ms;
+    return in->was_closed && min_i64(stated_ms, in->job.segment->max_timestamp_ms) < in->search.good.max_timestamp_ms;
 }
 
 /* ---- the result ---------------------------------------------------------------------------------------------------- */

@@ -21,6 +21,7 @@ struct patch {
     struct buf *batches;
     int64_t next_offset; /* the flaw's, or less: then the rest of the flaw stays */
     int64_t replaced;    /* bytes of the flaw */
+    int64_t padding;     /* zeros that are added to the rest of the flaw, so that the next parts fit without a splice each */
     bool is_compacted;   /* the batches lack records */
     struct buf *scratch;
     /* For a splice. */
@@ -31,7 +32,7 @@ struct patch {
 };
 
 static struct patch *patch_of(struct care_job *job) { return CONTAINER_OF(job, struct patch, job); }
-static int64_t patch_growth(const struct patch *patch) { return (int64_t)patch->batches->size - patch->replaced; }
+static int64_t patch_growth(const struct patch *patch) { return (int64_t)patch->batches->size + patch->padding - patch->replaced; }
 
 static void destroy_patch(struct care_job *job)
 {
@@ -49,8 +50,8 @@ static void shrink_patched_flaw(struct patch *patch)
     struct segment_health *health = &patch->job.segment->health;
     struct plog_flaw *flaw = &health->flaws[patch->flaw_index];
     for (uint32_t i = patch->flaw_index; i < health->flaw_count; i++) health->flaws[i].position += patch_growth(patch);
-    flaw->position += patch->replaced;
-    flaw->size -= patch->replaced;
+    flaw->position += patch->replaced - patch->padding;
+    flaw->size -= patch->replaced - patch->padding;
     flaw->offset = patch->next_offset;
     if (flaw->offset == flaw->next_offset) memmove(flaw, flaw + 1, (--health->flaw_count - patch->flaw_index) * sizeof *flaw);
     health->is_patched = true;
@@ -156,6 +157,7 @@ static void begin_splice(struct care_job *job)
     patch->copy_path = segment_path(job->log->directory, job->segment->base_offset, SPLICE_SUFFIX);
     patch->copy_err =
         env_open(job->env, patch->copy_path, ENV_OPEN_READ | ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &patch->copy);
+    if (!patch->copy_err) patch->copy_err = env_truncate(job->env, patch->copy, patch->old_size + patch_growth(patch));
     continue_splice(job);
 }
 
@@ -233,6 +235,8 @@ static enum err prepare_patch(struct patch *patch, struct plog *log, const struc
     int64_t size = (int64_t)patch->batches->size;
     /* Some bad bytes stay until the last part comes. In a compacted log nothing else would show the next start that records are missing. */
     patch->replaced = patch->next_offset == flaw->next_offset ? flaw->size : size < flaw->size ? size : 0;
+    if (patch->next_offset < flaw->next_offset && patch->replaced == 0)
+        patch->padding = max_i64(0, min_i64(segment->size / 2, SEGMENT_POSITION_MAX - segment->size - size));
     if (!err && patch_growth(patch) != 0) err = prepare_splice(patch, log, segment);
     return err ? err : mark_patched_range(patch, log, segment);
 }

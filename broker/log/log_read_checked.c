@@ -55,6 +55,7 @@ static bool collect_checked(struct batch_walk *walk, int64_t end, const struct p
         if (!fits || walk->offset > limit) return true;
         range->to = walk->position;
         range->next_offset = walk->offset;
+        if (range->to - range->from >= read->bytes_max) return true;
     }
     return end < walk->size ? range->to > range->from : !batch_walk_ends_early(walk);
 }

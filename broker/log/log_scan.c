@@ -220,8 +220,12 @@ static void reset_segment(struct segment *segment)
 
 /* A closed segment below the recovery point was scanned only for its index. If batches are bad or missing in it, a cut would also throw
  * away all later segments. So it stays as a suspect, and is repaired like one whose index was there (damage.h). */
-static void keep_as_suspect(struct segment *segment, int64_t next_offset, struct damage *damage)
+static void keep_as_suspect(struct plog *log, uint32_t i, struct damage *damage)
 {
+    int64_t next_offset = log->segments[i + 1]->base_offset;
+    /* An empty file is removed, and its records are then missing at the end of the segment before it. */
+    while (!damage->is_found && i > 0 && log->segments[i]->size == 0) i--;
+    struct segment *segment = log->segments[i];
     if (!damage->is_found && (segment->size == 0 || segment->next_offset >= next_offset)) return;
     if (damage->is_found) segment->size = damage->file_size;
     segment->next_offset = next_offset;
@@ -270,7 +274,7 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
         else if (!trusts || needs_scan) {
             reset_segment(segment);
             err = scan_segment(recovery, segment, !is_below, damage);
-            if (!err && trusts && !is_last) keep_as_suspect(segment, log->segments[i + 1]->base_offset, damage);
+            if (!err && trusts && !is_last) keep_as_suspect(log, i, damage);
         }
         if (err) return err;
         damage->segment = i;

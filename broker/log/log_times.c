@@ -1,5 +1,5 @@
 /* Finds offsets by time. */
-#include "broker/log/log_internal.h"
+#include "broker/log/damage_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -46,8 +46,20 @@ static enum err search_batch(struct segment_cursor *cursor, int64_t position, si
     return err;
 }
 
+/* Checks a batch as for a fetch. A wrong offset in the answer would make a consumer skip records. */
+static enum err check_timed_batch(struct plog *log, struct segment *segment, int64_t position, int64_t offset, struct plog_want *want)
+{
+    struct plog_read read = {.offset = offset, .is_first_whole = true};
+    struct batch_range range = {0};
+    if (position >= segment->size - segment->health.added_bytes) return ERR_OK;
+    enum err err = plog_find_checked_range(log, segment, &read, INT64_MAX, &range);
+    *want = read.want;
+    return err == ERR_NOT_FOUND || (!err && range.from != position) ? ERR_CORRUPT : err;
+}
+
 /* Searches the segment from the batch that contains `offset` on, for a record that is not below `start`. ERR_NOT_FOUND: there is none. */
-static enum err search_segment(struct segment *segment, int64_t offset, int64_t start, int64_t timestamp_ms, struct plog_found_offset *out)
+static enum err search_segment(struct plog *log, struct segment *segment, int64_t offset, int64_t start, int64_t timestamp_ms,
+                               struct plog_found_offset *out)
 {
     struct segment_cursor cursor;
     struct record_batch head;
@@ -60,12 +72,15 @@ static enum err search_segment(struct segment *segment, int64_t offset, int64_t 
     enum err err = segment_load_index_at(segment, offset, 0, &out->want);
     if (!err) err = segment_cursor_seek(&cursor, offset, &position, &head, &size);
     while (!err && !is_found) {
-        if (head.max_timestamp >= timestamp_ms) err = search_batch(&cursor, position, size, start, timestamp_ms, out, &is_found);
+        bool is_candidate = head.max_timestamp >= timestamp_ms;
+        if (is_candidate) err = check_timed_batch(log, segment, position, head.base_offset, &out->want);
+        if (is_candidate && !err) err = search_batch(&cursor, position, size, start, timestamp_ms, out, &is_found);
         if (err || is_found) break;
         position += (int64_t)size;
         err = position < segment->size ? segment_cursor_head(&cursor, position, &head, &size) : ERR_NOT_FOUND;
     }
     segment_cursor_deinit(&cursor);
+    if (err == ERR_CORRUPT && segment->health.flaw_count == 0) plog_suspect(log, segment->base_offset);
     return err;
 }
 
@@ -95,7 +110,7 @@ enum err plog_find_timestamp(struct plog *log, int64_t timestamp_ms, int64_t lim
         int64_t from = 0;
         err = segment_floor_time(segment, timestamp_ms, i > 0 ? log->segments[i - 1]->max_timestamp_ms : -1, &out->want, &from);
         if (err) break;
-        err = search_segment(segment, max_i64(from, log->start), log->start, timestamp_ms, out);
+        err = search_segment(log, segment, max_i64(from, log->start), log->start, timestamp_ms, out);
     }
     if (!err && out->offset >= limit) err = ERR_NOT_FOUND;
     return finish_time(log, err, out);
@@ -111,6 +126,6 @@ enum err plog_find_max_timestamp(struct plog *log, struct plog_found_offset *out
         if (segment->max_timestamp_ms >= 0 && (!best || segment->max_timestamp_ms > best->max_timestamp_ms)) best = segment;
     }
     if (!best) return ERR_OK;
-    enum err err = search_segment(best, best->max_timestamp_last, 0, best->max_timestamp_ms, out);
+    enum err err = search_segment(log, best, best->max_timestamp_last, 0, best->max_timestamp_ms, out);
     return finish_time(log, err, out);
 }

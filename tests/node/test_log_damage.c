@@ -356,6 +356,38 @@ START_TEST(a_compacted_replica_and_one_that_is_not_repair_each_other)
 }
 END_TEST
 
+START_TEST(a_look_up_by_time_answers_with_no_rotten_offset)
+{
+    struct ward w;
+    struct plog_found_offset found;
+    ward_begin(&w, 1, false);
+    CHECK(sim_disk_flip_bit(w.bench.host.node, FIRST_FILE(".log"), ward_batch_bytes(&w) + 7, 3));
+    ward_restart(&w);
+    CHECK_EQ(bench_find_time(&w.bench, 1010, &found), ERR_CORRUPT);
+    CHECK_EQ(plog_next_suspect(w.bench.log, 0), 0);
+    bench_end(&w.bench);
+}
+END_TEST
+
+START_TEST(the_records_of_an_emptied_file_come_back_with_few_copies)
+{
+    struct ward w;
+    ward_begin(&w, 1, false);
+    for (int i = 0; i < 8; i++) (void)bench_append(&w.bench, &(struct batch_wish){.epoch = 9, .records = 2, .value_bytes = 8});
+    CHECK_EQ(plog_close_clean(w.bench.log), ERR_OK);
+    sim_disk_write(w.bench.host.node, BENCH_DIR "/" BENCH_NAME "/00000000000000000016.log", "", 0);
+    ward_restart(&w);
+    CHECK_EQ(plog_next_suspect(w.bench.log, 0), 0);
+    CHECK_EQ(ward_refused(&w), 0xff00);
+    CHECK_EQ(ward_inspect(&w), ERR_OK);
+    CHECK_EQ(ward_heal(&w, 1), ERR_OK);
+    CHECK(sim_mark_count(w.bench.sim, "log: a flaw was patched by a splice") <= 3);
+    ward_check_whole(&w);
+    bench_check_all(&w.bench);
+    bench_end(&w.bench);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -368,6 +400,8 @@ int main(void)
         TEST(a_truncation_ends_a_patch_and_cuts_at_a_batch_without_a_header),
         TEST(a_segment_keeps_its_end_when_the_other_replica_has_compacted_that_away),
         TEST_LOOP(a_compacted_replica_and_one_that_is_not_repair_each_other, 0, 2),
+        TEST(a_look_up_by_time_answers_with_no_rotten_offset),
+        TEST(the_records_of_an_emptied_file_come_back_with_few_copies),
     };
     return check_main("log_damage", tests, COUNT_OF(tests), NULL, NULL);
 }
