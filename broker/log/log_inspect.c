@@ -136,11 +136,12 @@ static void take_found_flaws(struct inspection *in)
     struct segment_health *health = &in->job.segment->health;
     for (uint32_t i = 0; i < search->found_count; i++) report_flaw(&in->job, &search->found[i]);
     mem_free(health->flaws);
-    health->flaws = search->found_count ? mem_calloc(search->found_count, sizeof *health->flaws) : NULL;
-    for (uint32_t i = 0; i < search->found_count; i++) health->flaws[i] = search->found[i].flaw;
+    health->flaws = NULL;
     health->flaw_count = (uint16_t)search->found_count;
     if (in->bytes_per_second == 0) health->is_suspect = health->is_patched = false;
     if (search->found_count == 0) return;
+    health->flaws = mem_calloc(search->found_count, sizeof *health->flaws);
+    for (uint32_t i = 0; i < search->found_count; i++) health->flaws[i] = search->found[i].flaw;
     segment_health_distrust(health);
     if (in->bytes_per_second > 0) plog_tell_damage(in->job.log);
 }

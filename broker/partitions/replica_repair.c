@@ -189,7 +189,7 @@ static void on_repair_answer(struct channel_call *call, enum err err, struct buf
     struct repairs *r = CONTAINER_OF(call, struct repairs, call);
     const struct replica *replica = replica_of_ticket(r, r->ticket);
     struct channel *open = err == ERR_OK || err == ERR_TIMEOUT ? r->channel : NULL;
-    struct fetch_response response;
+    struct fetch_response response = {0};
     struct arena arena;
     r->channel = NULL;
     arena_init(&arena, codec_decode_budget(body.n));

@@ -139,7 +139,8 @@ static void leave_scrubbed_replica(struct scrubber *s)
     }
     s->is_in_pass = next != NULL;
     s->passes += next == NULL;
-    s->next = next ? (struct scrub_place){.target = next->target} : (struct scrub_place){0};
+    s->next = (struct scrub_place){0};
+    if (next) s->next.target = next->target;
     s->log_end = next ? next->partition.log_end : 0;
     scrub_after(s, 0);
 }

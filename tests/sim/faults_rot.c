@@ -15,7 +15,13 @@
 /* NULL: the bit is right again, or the file was removed, cut or replaced. */
 static const struct inode *rotten_file(const struct rot *rot)
 {
-    const struct inode *file = rot->node ? disk_find(&rot->node->disk, rot->path) : NULL;
+    const struct inode *file = NULL;
+    char path[2 * sizeof rot->path];
+    /* A move to another log directory takes the flip along. */
+    for (size_t i = 0; rot->node && !file && i < CLUSTER_DIRECTORIES_MAX; i++) {
+        (void)snprintf(path, sizeof path, "%s%s", cluster_directories[i], rot->path + 1 + strcspn(rot->path + 1, "/"));
+        file = disk_find(&rot->node->disk, path);
+    }
     if (!file || file->live.size < rot->position + rot->size) return NULL;
     return memcmp(file->live.p + rot->position, rot->bytes, rot->size) == 0 ? file : NULL;
 }
