@@ -73,10 +73,11 @@ static void note_mirror_file(void *context, const char *name, bool is_directory)
     if (is_directory || strstr(name, ".tmp") || strstr(name, ".deleted") ||
         strncmp(name, GENERATION_PREFIX, strlen(GENERATION_PREFIX)) == 0)
         return;
-    struct mirror_file *file = map_get(&mirror->files, slice_str(name));
+    size_t size = strlen(name);
+    struct mirror_file *file = map_get(&mirror->files, slice_make(name, size));
     if (!file) {
-        file = mem_alloc(sizeof *file + strlen(name) + 1);
-        memcpy(file->name, name, strlen(name) + 1);
+        file = mem_alloc(sizeof *file + size + 1);
+        memcpy(file->name, name, size + 1);
         map_put(&mirror->files, slice_str(file->name), file);
     }
     file->pass = mirror->pass;

@@ -59,7 +59,7 @@ void log_dir_discard(struct log_dir *dir, const char *name)
     if (!dir->is_online) return;
     struct slice topic;
     int32_t partition = 0;
-    bool has_log_name = plog_parse_name(slice_str(name), &topic, &partition);
+    bool has_log_name = plog_parse_name(slice_make(name, strlen(name)), &topic, &partition);
     if (has_log_name)
         log_dir_unique_name(dir, name, DELETE_ENDING, unique);
     else

@@ -31,7 +31,8 @@
 
 #define MOVE_PIECE_BYTES ((int64_t)1 << 20)
 #define FROZEN_BYTES_MAX ((int64_t)16 << 20) /* what may be left for the last pass */
-#define LOOK_AGAIN_US    500                 /* the first pause of a move that waits; each further one is a quarter longer */
+#define CHECKPOINT_ROOM  ((int64_t)1 << 20)
+#define LOOK_AGAIN_US    500 /* the first pause of a move that waits; each further one is a quarter longer */
 #define LOOK_LATEST_US   1000000
 
 enum move_step { MOVE_QUEUED, MOVE_COPY, MOVE_REST, MOVE_FINISH, MOVE_LIST, MOVE_ARRIVE, MOVE_LEAVE, MOVE_STUCK, MOVE_OVER };
@@ -210,6 +211,8 @@ static void end_copy_pass(struct disk_move *move)
 {
     struct disks *disks = move->target->disks;
     disk_log_flush(move->log);
+    /* The source must write its checkpoints first, and the move is what will give it space. */
+    if (log_dir_is_full(move->source) && move->source->space.free_bytes < CHECKPOINT_ROOM) (void)log_dir_free_kept_space(move->source);
     if (plog_mirror_lag(move->mirror).bytes > replica_throttle_cut(&disks->move_throttle, FROZEN_BYTES_MAX) ||
         !log_dir_await_checkpoints(move->source, move->listing)) {
         pause_move(move);

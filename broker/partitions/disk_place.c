@@ -137,7 +137,7 @@ static void look_for_move_trace(void *context, const char *name, bool is_directo
     int32_t partition = 0;
     if (!is_directory || !dash) return;
     bool is_future = dot && strcmp(dash, FUTURE_ENDING) == 0;
-    struct slice log_name = is_future ? slice_make(name, (size_t)(dot - name)) : slice_str(name);
+    struct slice log_name = slice_make(name, is_future ? (size_t)(dot - name) : strlen(name));
     if (!plog_parse_name(log_name, &topic, &partition)) return;
     const struct placed_name *twin = map_get(&traces->logs, log_name);
     int64_t twin_epoch = twin ? twin->dir->meta.broker_epoch : INT64_MIN;

@@ -216,6 +216,20 @@ START_TEST(a_move_may_be_disturbed_at_any_moment)
 }
 END_TEST
 
+START_TEST(a_large_segment_is_copied_and_committed_in_parts)
+{
+    struct rig *rig = start_two_dirs(6);
+    rig->config.segment_bytes = 1 << 30;
+    plog_configure(rig->logs[0].bench.log, &rig->config);
+    struct batch_wish wish = {.records = 100, .value_bytes = 2000, .timestamp_ms = 1};
+    for (int i = 0; i < 90; i++) CHECK(bench_append(&rig->logs[0].bench, &wish) == PLOG_APPENDED);
+    CHECK(rig_settle(rig) && move_under_load(rig, 1) && disk_log_dir(rig->logs[0].disk) == dir_number(rig, 1));
+    rig_cut_power(rig, SIM_DISK_DROP_ALL);
+    check_one_whole_log(rig);
+    rig_destroy(rig);
+}
+END_TEST
+
 /* Both directories then have a log of that name, and the same broker epoch. */
 START_TEST(a_topic_that_is_made_again_while_its_directory_is_offline_keeps_its_new_log)
 {
@@ -269,6 +283,7 @@ int main(void)
         TEST_LOOP(a_power_cut_at_any_file_operation_leaves_one_whole_log, 0, 7),
         TEST_LOOP(a_failed_flush_at_any_moment_loses_nothing, 0, 3),
         TEST_LOOP(a_move_may_be_disturbed_at_any_moment, 0, COUNT_OF(DISTURBANCES)),
+        TEST(a_large_segment_is_copied_and_committed_in_parts),
         TEST(a_topic_that_is_made_again_while_its_directory_is_offline_keeps_its_new_log),
         TEST(a_replica_that_a_failed_directory_may_still_show_is_made_in_no_other),
         TEST_LOOP(a_directory_that_fails_during_recovery_keeps_its_logs_for_a_later_start, 0, 2),
