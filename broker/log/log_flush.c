@@ -177,7 +177,7 @@ static void on_epochs_written(struct file_replace *replace, enum err err, int64_
     if (err) log->epochs_missing = min_i64(log->epochs_missing, write->missing);
     log->epochs_write = NULL;
     mem_free(write);
-    if (!log->is_deleted && err != ERR_NO_SPACE && err) plog_fail(log, err);
+    if (!log->is_deleted && err != ERR_NO_SPACE && err != ERR_LIMIT && err) plog_fail(log, err);
     /* Before segments are removed, epochs that changed during this write are written, too. But not after an error: on a full disk, the
      * removal of segments is what gives space. */
     if (!err && !list_is_empty(&log->removals)) plog_write_epochs(log);
@@ -199,7 +199,7 @@ void plog_write_epochs(struct plog *log)
     enum err err = file_replace_start(&write->replace, log->shared->env, log->directory, LEADER_EPOCH_FILE, writer_slice(&w));
     writer_deinit(&w);
     if (err) mem_free(write);
-    if (plog_check(log, err)) return;
+    if (err == ERR_LIMIT || plog_check(log, err)) return; /* without space or a descriptor, the next checkpoint tries again */
     log->epochs_write = write;
     log->epochs_missing = INT64_MAX;
     plog_ref(log);

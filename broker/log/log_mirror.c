@@ -176,11 +176,19 @@ static void copy_mirror_piece(void *arg)
     buf_unref(buf);
 }
 
+/* Before and after a piece is read, which may bring unchecked bytes into the page cache. */
+static void distrust_mirrored_segment(const struct plog_mirror *mirror)
+{
+    struct segment *segment = segment_named(mirror->log, mirror->file->name);
+    if (segment) segment_health_distrust(&segment->health);
+}
+
 /* If the segment was cut or removed meanwhile, the piece is worthless, and the next pass sees to the file. */
 static enum err count_mirror_piece(struct plog_mirror *mirror)
 {
     struct mirror_file *file = mirror->file;
     bool is_outdated = file->edition != 0 && !is_of_edition(file, segment_named(mirror->log, file->name));
+    distrust_mirrored_segment(mirror);
     file->copied += mirror->piece.size;
     mirror->unsynced_bytes += mirror->piece.size;
     mirror->piece.size = 0;
@@ -228,6 +236,7 @@ enum err plog_mirror_step(struct plog_mirror *mirror, int64_t bytes_max, struct 
     if (mirror->file && !is_mirror_commit_due(mirror)) {
         piece->at = mirror->file->copied;
         *bytes = piece->size = min_i64(mirror->until - piece->at, bytes_max);
+        distrust_mirrored_segment(mirror);
         env_chore(piece->env, op, copy_mirror_piece, piece);
         return ERR_AGAIN;
     }

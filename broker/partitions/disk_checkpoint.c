@@ -74,7 +74,7 @@ static void look_at_claims(struct disks *disks)
     if (!disks->awaits_checkpoint || disks->is_stopped) return;
     for (size_t i = 0; i < disks->dir_count; i++)
         for (size_t which = 0; which < LOG_DIR_CHECKPOINTS; which++)
-            if (disks->dirs[i]->checkpoints[which].is_under_way) return;
+            if (disks->dirs[i]->is_online && disks->dirs[i]->checkpoints[which].is_under_way) return;
     disks->awaits_checkpoint = has_any_stale_claims(disks, true);
     if (disks->awaits_checkpoint) {
         env_timer_set(disks->env, &disks->checkpoint, saturating_add_i64(env_now_us(disks->env), CHECKPOINT_AGAIN_US));
@@ -95,6 +95,22 @@ static void tell_durable_starts(struct log_dir *dir)
     }
 }
 
+/* The space that is kept for a start goes only to a checkpoint that moves or new logs may wait for. */
+static void note_refused_checkpoint(struct log_dir_checkpoint *checkpoint)
+{
+    struct log_dir *dir = checkpoint->dir;
+    bool is_awaited = checkpoint == &dir->checkpoints[CHECKPOINT_OF_LOGS] || checkpoint->covered < dir->dropped;
+    if (!is_awaited || !dir->is_online || !log_dir_free_kept_space(dir)) checkpoint->refusals++;
+}
+
+static void note_written_checkpoint(struct log_dir_checkpoint *checkpoint)
+{
+    checkpoint->covered = checkpoint->covers;
+    checkpoint->writes++;
+    checkpoint->refusals = 0;
+    if (checkpoint == &checkpoint->dir->checkpoints[CHECKPOINT_OF_LOGS]) checkpoint->dir->is_inventory_due = false;
+}
+
 static void on_checkpoint_written(struct file_replace *replace, enum err err, int64_t now_us)
 {
     (void)now_us;
@@ -103,9 +119,10 @@ static void on_checkpoint_written(struct file_replace *replace, enum err err, in
     struct log_dir *dir = checkpoint->dir;
     bool is_of_starts = checkpoint == &dir->checkpoints[CHECKPOINT_OF_STARTS];
     if (err == ERR_OK)
-        checkpoint->covered = checkpoint->covers;
+        note_written_checkpoint(checkpoint);
     else
         checkpoint->hash = 0;
+    if (err == ERR_NO_SPACE) note_refused_checkpoint(checkpoint);
     if (err == ERR_OK && is_of_starts) tell_durable_starts(dir);
     if (dir->is_online && dir->checkpoints[CHECKPOINT_OF_LOGS].covered == dir->dropped) log_dir_forget_departures(dir);
     if (dir->is_start_wanted) disks_schedule(dir->disks);
@@ -132,7 +149,9 @@ static void start_checkpoint(struct log_dir *dir, size_t which, struct slice tex
         checkpoint->hash = hash;
         checkpoint->is_under_way = true;
         if (which == CHECKPOINT_OF_STARTS) note_starts(dir);
-    } else if (err != ERR_NO_SPACE) {
+    } else if (err == ERR_NO_SPACE) {
+        note_refused_checkpoint(checkpoint);
+    } else {
         log_dir_fail(dir, "writing a checkpoint", err);
     }
 }
@@ -161,6 +180,22 @@ bool log_dir_await_checkpoints(struct log_dir *dir, uint64_t dropped)
         is_covered &= dir->checkpoints[which].covered >= dropped;
     }
     return is_covered;
+}
+
+uint64_t log_dir_inventory_ticket(const struct log_dir *dir)
+{
+    const struct log_dir_checkpoint *inventory = &dir->checkpoints[CHECKPOINT_OF_LOGS];
+    return inventory->writes + inventory->is_under_way;
+}
+
+enum err log_dir_await_inventory(struct log_dir *dir, uint64_t ticket)
+{
+    const struct log_dir_checkpoint *inventory = &dir->checkpoints[CHECKPOINT_OF_LOGS];
+    if (inventory->writes > ticket) return ERR_OK;
+    if (inventory->is_under_way) return ERR_AGAIN;
+    if (inventory->hash == log_dir_inventory_stamp(dir)) return ERR_OK;
+    write_checkpoint(dir, CHECKPOINT_OF_LOGS);
+    return inventory->refusals > 0 ? ERR_NO_SPACE : ERR_AGAIN;
 }
 
 void disk_log_confirm_start(struct disk_log *log)

@@ -31,7 +31,8 @@ static void write_meta_in(struct log_dir *dir)
     writer_init(&w, 256);
     log_dir_meta_write(&dir->meta, &w);
     dir->meta_replace = (struct file_replace){.done = on_meta_written};
-    enum err err = file_replace_start(&dir->meta_replace, dir->env, dir->path, CHECKPOINT_META, writer_slice(&w));
+    enum err err = dir->is_inventory_due ? ERR_NO_SPACE
+                                         : file_replace_start(&dir->meta_replace, dir->env, dir->path, CHECKPOINT_META, writer_slice(&w));
     writer_deinit(&w);
     dir->is_writing_meta = err == ERR_OK;
     if (err != ERR_OK) on_meta_written(&dir->meta_replace, err, env_now_us(dir->env));
@@ -71,6 +72,7 @@ void disks_write_epoch(struct disks *disks, int64_t broker_epoch, const char *cl
                        void (*done)(void *user, enum err err, int64_t now_us), void *user)
 {
     ASSERT(disks->epoch_write.pending == 0);
+    disks->has_registered = true;
     disks->epoch_write.done = done;
     disks->epoch_write.user = user;
     disks->epoch_write.err = ERR_IO;

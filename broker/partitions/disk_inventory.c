@@ -83,13 +83,17 @@ void log_dir_free_absent(struct log_dir *dir)
     map_deinit(&dir->absent);
 }
 
+/* A log that seems lost may have moved to a directory that is offline, so that one comes first. */
 struct log_dir *disks_find_home(const struct disks *disks, struct fetch_target target)
 {
+    struct log_dir *lost_in = NULL;
     for (size_t i = 0; i < disks->dir_count; i++) {
         const struct absent_log *absent = map_get(&disks->dirs[i]->absent, MAP_KEY(&target));
-        if (absent && (absent->listed != LISTED_NOT || !disks->dirs[i]->is_online)) return disks->dirs[i];
+        if (!absent) continue;
+        if (absent->listed == LISTED_UNUSED || !disks->dirs[i]->is_online) return disks->dirs[i];
+        if (absent->listed == LISTED_USED) lost_in = disks->dirs[i];
     }
-    return NULL;
+    return lost_in;
 }
 
 void disk_log_note_present(const struct disk_log *log) { forget_absent(log->dir, target_of_log(log)); }
@@ -153,10 +157,7 @@ enum err log_dir_read_inventory(struct log_dir *dir)
     struct buf *text = NULL;
     if (!dir->meta.has_inventory) return file_remove_wait(dir->env, dir->path, INVENTORY_FILE);
     enum err err = file_read_wait(dir->env, dir->path, INVENTORY_FILE, INVENTORY_BYTES_MAX, &text);
-    if (err != ERR_NOT_FOUND && (err != ERR_OK || !offset_checkpoint_parse(buf_slice(text), take_inventory_line, dir)))
-        log_line(env_logger(dir->env), LOG_WARN, "log",
-                 "%s/" INVENTORY_FILE " cannot be read as a whole, so a log that is missing there may go unnoticed. It is written anew",
-                 dir->path);
+    dir->inventory_err = err == ERR_OK && !offset_checkpoint_parse(buf_slice(text), take_inventory_line, dir) ? ERR_CORRUPT : err;
     buf_unref(text);
     return ERR_OK;
 }
@@ -191,8 +192,8 @@ static void report_lost_log(struct log_dir *dir, struct fetch_target target)
     char id[UUID_TEXT_SIZE];
     uuid_text(target.topic_id, id);
     log_line(env_logger(dir->env), LOG_WARN, "log",
-             "%s had records of partition %d of the topic with id %s, whose directory is gone. Unless that replica was being deleted, it "
-             "leaves the in-sync replicas, and its leader refills it",
+             "%s had records of partition %d of the topic with id %s, whose directory is gone. Unless that replica was being deleted or "
+             "moved, it leaves the in-sync replicas, and its leader refills it",
              dir->path, target.partition, id);
     disks->lost = mem_realloc(disks->lost, disks->lost_count + 1, sizeof *disks->lost);
     disks->lost[disks->lost_count++] = target;
@@ -209,7 +210,8 @@ static enum err check_inventory(struct log_dir *dir)
     log_dir_write_inventory(dir, &w);
     enum err err = file_replace_wait(dir->env, dir->path, INVENTORY_FILE, writer_slice(&w));
     writer_deinit(&w);
-    return err == ERR_NO_SPACE ? file_remove_wait(dir->env, dir->path, INVENTORY_FILE) : err;
+    dir->is_inventory_due = err == ERR_NO_SPACE;
+    return dir->is_inventory_due ? ERR_OK : err;
 }
 
 enum err disks_check_inventories(struct disks *disks, char *reason, size_t reason_size)

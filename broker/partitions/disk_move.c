@@ -44,6 +44,7 @@ struct disk_move {
     struct log_dir *source, *target;
     char *spare; /* the name of the copy; from LEAVE on that of the original */
     struct plog_mirror *mirror;
+    uint64_t ticket;  /* for the source's inventory, which must no longer call the log unused (D-HOME) */
     uint64_t listing; /* the value of log_dir.dropped that the awaited checkpoints must cover */
     uint64_t repairs; /* of the source's journal, when the copy was begun */
     struct env_op op;
@@ -186,10 +187,14 @@ static void begin_copying(struct disk_move *move)
         give_up_move(move, "there is too little space for it");
         return;
     }
+    enum err err = log_dir_await_inventory(move->source, move->ticket);
+    if (err == ERR_AGAIN) pause_move(move);
+    if (err == ERR_NO_SPACE)
+        give_up_move(move, "its own directory has no space for " INVENTORY_FILE ". Free some, and ask for the move again");
+    if (err != ERR_OK) return;
     plog_hold_cleaning(move->log->log, true);
     move->mirror = plog_mirror_create(move->log->log, move->target->path, log_dir_entry(move->target, move->spare, path));
     move->repairs = move->source->journal.repairs;
-    move->listing = ++move->source->dropped; /* its inventory may call the log empty */
     enter_move_step(move, MOVE_COPY);
 }
 
@@ -211,10 +216,9 @@ static void end_copy_pass(struct disk_move *move)
 {
     struct disks *disks = move->target->disks;
     disk_log_flush(move->log);
-    /* The source must write its checkpoints first, and the move is what will give it space. */
+    /* The rename in the source may need a block, and the move is what will give it space. */
     if (log_dir_is_full(move->source) && move->source->space.free_bytes < CHECKPOINT_ROOM) (void)log_dir_free_kept_space(move->source);
-    if (plog_mirror_lag(move->mirror).bytes > replica_throttle_cut(&disks->move_throttle, FROZEN_BYTES_MAX) ||
-        !log_dir_await_checkpoints(move->source, move->listing)) {
+    if (plog_mirror_lag(move->mirror).bytes > replica_throttle_cut(&disks->move_throttle, FROZEN_BYTES_MAX)) {
         pause_move(move);
         return;
     }
@@ -265,6 +269,8 @@ static enum err rename_spare(struct disk_move *move, const char *name)
     mem_free(move->spare);
     move->spare = mem_strdup(name);
     move->is_op_under_way = true;
+    /* A stall now fails this directory, so the time that the other one took must not count. */
+    patience_begin(&move->stall, dir->env, dir->disks->options.flush_stall_ms * 1000, on_move_stall);
     env_commit(dir->env, &move->op, NULL, 0, &path, 1);
     return ERR_OK;
 }
@@ -358,6 +364,7 @@ static enum err queue_move(struct disk_log *log, struct log_dir *target)
     }
     struct disk_move *move = log->move = mem_alloc(sizeof *move);
     *move = (struct disk_move){.log = log, .source = log->dir, .target = target, .spare = mem_strdup(name), .op.done = on_move_op};
+    move->ticket = log_dir_inventory_ticket(log->dir);
     env_timer_init(&move->timer, on_move_timer);
     list_push_back(&target->moves, &move->node);
     target->log_count++;

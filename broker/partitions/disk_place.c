@@ -92,15 +92,26 @@ struct log_dir *disks_choose_dir(const struct disks *disks, const char *topic, i
 struct move_traces {
     struct log_dir *dir; /* being listed */
     struct map logs;     /* struct placed_name, of the directories so far */
+    enum err err;        /* ends the start */
+    char reason[2 * PATH_BYTES_MAX];
 };
 
-static bool is_moved_copy(const struct log_dir *dir, const struct log_dir *source, const char *name)
+/* Whether the log `name` in `dir` is a finished copy of the entry `original` in `source`. */
+static bool is_moved_copy(const struct log_dir *dir, const char *name, const struct log_dir *source, const char *original)
 {
     char path[PATH_BYTES_MAX];
     struct buf *mark = NULL;
     enum err err = file_read_wait(dir->env, log_dir_entry(dir, name, path), PLOG_MIRROR_MARK, 0, &mark);
     buf_unref(mark);
-    return err == ERR_OK && uuid_equal(log_dir_read_topic_id(dir, name), log_dir_read_topic_id(source, name));
+    return err == ERR_OK && uuid_equal(log_dir_read_topic_id(dir, name), log_dir_read_topic_id(source, original));
+}
+
+/* Of NAME.UNIQUE-ENDING. */
+static const char *name_before_unique(const char *entry, char name[static ENTRY_NAME_SIZE])
+{
+    const char *dot = strrchr(entry, '.');
+    (void)snprintf(name, ENTRY_NAME_SIZE, "%.*s", dot ? (int)(dot - entry) : 0, entry);
+    return name;
 }
 
 static enum err commit_names_wait(const struct log_dir *dir)
@@ -109,15 +120,24 @@ static enum err commit_names_wait(const struct log_dir *dir)
     return env_commit_wait(dir->env, NULL, 0, &path, 1);
 }
 
-/* After kill -9 the copy's name may be only in memory, so it is committed first. After an error recovery finds both logs. */
-static void drop_moved_original(struct log_dir *source, struct log_dir *target, const char *name)
+/* The original is a stray until the copy has recovered. After kill -9 the copy's name may be only in memory, so it is committed first. A
+ * directory that fails here stays unread, and the log in the other one serves. */
+static void set_original_aside(struct move_traces *traces, struct log_dir *target, const char *name, struct log_dir *source,
+                               const char *original)
 {
     char unique[ENTRY_NAME_SIZE];
+    log_dir_unique_name(source, name, STRAY_ENDING, unique);
     enum err err = commit_names_wait(target);
-    if (err == ERR_OK) err = log_dir_rename(source, name, log_dir_unique_name(source, name, DELETE_ENDING, unique));
+    struct log_dir *failing = err == ERR_OK ? source : target;
+    if (err == ERR_OK) err = log_dir_rename(source, original, unique);
     if (err == ERR_OK) err = commit_names_wait(source);
-    log_line(env_logger(source->env), err == ERR_OK ? LOG_INFO : LOG_WARN, "log", "finishing the move of %s from %s to %s: %s", name,
-             source->path, target->path, err_text(err));
+    if (err == ERR_OK) {
+        put_placed_name(&target->originals, slice_str(unique), source);
+        return;
+    }
+    (void)snprintf(traces->reason, sizeof traces->reason, "the move of %s cannot be finished in %s: %s", name, failing->path,
+                   err_text(err));
+    traces->err = log_dir_leave_unread(failing, err, traces->reason);
 }
 
 /* Nothing tells how much of an unfinished copy is good, so its move begins again. */
@@ -135,7 +155,7 @@ static void look_for_move_trace(void *context, const char *name, bool is_directo
     const char *dot = strrchr(name, '.'), *dash = strrchr(name, '-');
     struct slice topic;
     int32_t partition = 0;
-    if (!is_directory || !dash) return;
+    if (!is_directory || !dash || !dir->is_online || traces->err != ERR_OK) return;
     bool is_future = dot && strcmp(dash, FUTURE_ENDING) == 0;
     struct slice log_name = slice_make(name, is_future ? (size_t)(dot - name) : strlen(name));
     if (!plog_parse_name(log_name, &topic, &partition)) return;
@@ -143,23 +163,67 @@ static void look_for_move_trace(void *context, const char *name, bool is_directo
     int64_t twin_epoch = twin ? twin->dir->meta.broker_epoch : INT64_MIN;
     if (is_future)
         restart_unfinished_move(dir, name, log_name);
-    else if (!twin || twin_epoch < dir->meta.broker_epoch)
+    else if (!twin || !twin->dir->is_online || twin_epoch < dir->meta.broker_epoch)
         put_placed_name(&traces->logs, log_name, dir);
-    else if (twin_epoch == dir->meta.broker_epoch && is_moved_copy(dir, twin->dir, name))
-        drop_moved_original(twin->dir, dir, name);
-    else if (twin_epoch == dir->meta.broker_epoch && is_moved_copy(twin->dir, dir, name))
-        drop_moved_original(dir, twin->dir, name);
+    else if (twin_epoch == dir->meta.broker_epoch && is_moved_copy(dir, name, twin->dir, name))
+        set_original_aside(traces, dir, name, twin->dir, name);
+    else if (twin_epoch == dir->meta.broker_epoch && is_moved_copy(twin->dir, name, dir, name))
+        set_original_aside(traces, twin->dir, name, dir, name);
 }
 
-void disks_recover_moves(struct disks *disks)
+static void look_for_deleted_original(void *context, const char *entry, bool is_directory)
 {
-    struct move_traces traces;
-    map_init(&traces.logs, 0);
+    struct move_traces *traces = context;
+    char name[ENTRY_NAME_SIZE];
+    const char *dash = strrchr(entry, '-');
+    if (!is_directory || !dash || strcmp(dash, DELETE_ENDING) != 0 || !traces->dir->is_online || traces->err != ERR_OK) return;
+    const struct placed_name *copy = map_get(&traces->logs, slice_str(name_before_unique(entry, name)));
+    if (copy && copy->dir != traces->dir && copy->dir->is_online && is_moved_copy(copy->dir, name, traces->dir, entry))
+        set_original_aside(traces, copy->dir, name, traces->dir, entry);
+}
+
+static void list_move_traces(struct disks *disks, struct move_traces *traces,
+                             void (*look)(void *traces, const char *name, bool is_directory))
+{
     for (size_t i = 0; i < disks->dir_count; i++) {
-        traces.dir = disks->dirs[i];
-        if (!traces.dir->is_online) continue;
-        enum err err = env_list(disks->env, traces.dir->path, look_for_move_trace, &traces);
+        traces->dir = disks->dirs[i];
+        if (!traces->dir->is_online) continue;
+        enum err err = env_list(disks->env, traces->dir->path, look, traces);
         (void)err; /* recovery lists the directory, too, and reports that */
     }
+}
+
+enum err disks_recover_moves(struct disks *disks, char *reason, size_t reason_size)
+{
+    struct move_traces traces = {0};
+    map_init(&traces.logs, 0);
+    for (size_t i = 0; i < disks->dir_count; i++) map_init(&disks->dirs[i]->originals, 0);
+    list_move_traces(disks, &traces, look_for_move_trace);
+    if (disks->dir_count > 1) list_move_traces(disks, &traces, look_for_deleted_original);
     free_placed_names(&traces.logs);
+    if (traces.err != ERR_OK) (void)snprintf(reason, reason_size, "%s", traces.reason);
+    return traces.err;
+}
+
+static void settle_original(const struct placed_name *original, const struct log_dir *target, bool is_target_sound)
+{
+    const struct log_dir *source = original->dir;
+    if (is_target_sound && source->is_online && plog_remove_directory(source->env, source->path, original->name) == ERR_OK)
+        log_line(env_logger(source->env), LOG_INFO, "log", "finished a move to %s, and removed its original %s/%s", target->path,
+                 source->path, original->name);
+    else
+        log_line(env_logger(source->env), LOG_WARN, "log",
+                 "%s/%s is the original of a log that has moved to %s. It is kept, because one of the two directories has a fault. Remove "
+                 "it when the partition is in sync again",
+                 source->path, original->name, target->path);
+}
+
+void disks_settle_originals(struct disks *disks, bool is_recovered)
+{
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        struct log_dir *target = disks->dirs[i];
+        bool is_sound = is_recovered && target->is_online && !target->has_untold_damage && target->meta.broker_epoch >= 0;
+        MAP_FOR_EACH (&target->originals, struct placed_name, original) settle_original(original, target, is_sound);
+        free_placed_names(&target->originals);
+    }
 }

@@ -41,6 +41,7 @@ static bool has_ending(struct slice text, struct slice end)
 /* Maps TOPIC-PARTITION to an offset. */
 struct offset_map {
     struct map by_name;
+    bool is_whole;
 };
 struct offset_entry {
     int64_t offset;
@@ -67,8 +68,8 @@ static void offset_map_load(struct offset_map *map, const struct log_dir *dir, c
     map_init(&map->by_name, env_random64(dir->env));
     struct buf *text = NULL;
     enum err err = file_read_wait(dir->env, dir->path, file, CHECKPOINT_BYTES_MAX, &text);
-    bool is_whole = err == ERR_OK && offset_checkpoint_parse(buf_slice(text), add_offset, map);
-    if (!is_whole && err != ERR_NOT_FOUND)
+    map->is_whole = err == ERR_OK && offset_checkpoint_parse(buf_slice(text), add_offset, map);
+    if (!map->is_whole && err != ERR_NOT_FOUND)
         log_line(env_logger(dir->env), LOG_WARN, "log", "%s/%s cannot be read as a whole; what is missing is recovered from the logs",
                  dir->path, file);
     buf_unref(text);
@@ -167,7 +168,11 @@ static enum err set_twin_aside(struct disks *disks, const struct disk_log *kept,
     ASSERT(kept->dir != dir);
     log_line(env_logger(disks->env), LOG_WARN, "log", "%s/%s is in %s too; the one in %s is set aside", dir->path, name, kept->dir->path,
              dir->path);
-    if (kept->dir->meta.broker_epoch == dir->meta.broker_epoch) note_damaged(disks, dir, name, partition);
+    if (kept->dir->meta.broker_epoch == dir->meta.broker_epoch) {
+        enum err err = log_dir_note_damage(kept->dir);
+        if (err != ERR_OK) return err;
+        note_damaged(disks, dir, name, partition);
+    }
     return plog_set_aside(disks->env, dir->path, name);
 }
 
@@ -210,8 +215,8 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
     claims->redone_bytes += recovery.redone_bytes;
     if (err == ERR_CORRUPT) {
         note_damaged(disks, dir, name, partition);
-        dir->has_untold_damage = true;
-        err = open_damaged(disks, dir, name, &claim, &log, &recovery);
+        err = log_dir_note_damage(dir);
+        if (err == ERR_OK) err = open_damaged(disks, dir, name, &claim, &log, &recovery);
     }
     if (err != ERR_OK || !log) return err;
     if (recovery.found == PLOG_CUT)
@@ -223,11 +228,19 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
 
 /* ---- one directory ---- */
 
+/* It may be the original of a log that has moved to a directory which cannot be read. */
+static enum err remove_deleted_entry(const struct log_dir *dir, const char *name)
+{
+    for (size_t i = 0; i < dir->disks->dir_count; i++)
+        if (dir->disks->dirs[i]->is_unread) return ERR_OK;
+    return plog_remove_directory(dir->env, dir->path, name);
+}
+
 static enum err recover_entry(struct disks *disks, struct log_dir *dir, struct claims *claims, const char *name)
 {
     struct slice topic;
     int32_t partition = 0;
-    if (has_ending(slice_str(name), SLICE_LITERAL("-delete"))) return plog_remove_directory(disks->env, dir->path, name);
+    if (has_ending(slice_str(name), SLICE_LITERAL("-delete"))) return remove_deleted_entry(dir, name);
     if (!plog_parse_name(slice_str(name), &topic, &partition)) return ERR_OK;
     return recover_disk_log(disks, dir, claims, name, partition);
 }
@@ -237,6 +250,33 @@ static bool claims_what_is_gone(const struct log_dir *dir, const struct offset_m
     size_t found = 0;
     LIST_FOR_EACH (&dir->unclaimed, node) found += map_get(&claims->by_name, slice_str(plog_name(disk_log_in_dir(node)->log))) != NULL;
     return map_count(&claims->by_name) > found;
+}
+
+static bool claims_gone_records(const struct name_list *names, const struct offset_map *claims)
+{
+    size_t claimed = 0, found = 0;
+    MAP_FOR_EACH (&claims->by_name, struct offset_entry, entry) claimed += entry->offset > 0;
+    for (size_t i = 0; i < names->count; i++) found += offset_map_get(claims, names->names[i]) > 0;
+    return claimed > found;
+}
+
+/* The offset checkpoints also show whether a log with records is gone. But they lack its topic id, so the controller cannot be told which
+ * replica it is, and the whole directory gives up its claims. */
+static enum err do_without_inventory(struct log_dir *dir, const struct claims *claims)
+{
+    bool has_offsets = claims->recovery_points.is_whole || claims->high_watermarks.is_whole;
+    bool is_before_first_checkpoint = dir->inventory_err == ERR_NOT_FOUND && !has_offsets && !dir->was_clean;
+    if (is_before_first_checkpoint) return ERR_OK;
+    bool is_complete = has_offsets && !claims_gone_records(&claims->names, &claims->recovery_points) &&
+                       !claims_gone_records(&claims->names, &claims->high_watermarks);
+    log_line(env_logger(dir->env), is_complete ? LOG_WARN : LOG_ERROR, "log",
+             "%s/" INVENTORY_FILE " cannot be read, and is written anew: %s. %s", dir->path, err_text(dir->inventory_err),
+             is_complete ? "The offset checkpoints show that no log is missing"
+                         : "A log may be missing, too, so the replicas there leave the in-sync replicas, and their leaders refill them");
+    if (is_complete) return ERR_OK;
+    enum err err = log_dir_note_damage(dir);
+    dir->meta.broker_epoch = -1;
+    return err;
 }
 
 /* The checkpoints may still name deleted logs, if the last process ended before it had written them again. */
@@ -297,6 +337,11 @@ static enum err finish_dir_recovery(struct log_dir *dir, struct claims *claims, 
     if (claims->journal.count > 0)
         log_line(env_logger(dir->env), LOG_INFO, "log", "%s: the journal had %lld bytes of records, of which the logs lacked %lld",
                  dir->path, (long long)claims->journal.batch_bytes, (long long)claims->redone_bytes);
+    enum err err = dir->inventory_err == ERR_OK ? ERR_OK : do_without_inventory(dir, claims);
+    if (err != ERR_OK) {
+        (void)snprintf(reason, reason_size, "%s/" CHECKPOINT_META " cannot be written: %s", dir->path, err_text(err));
+        return err;
+    }
     forget_gone_logs(dir, claims);
     return log_dir_begin_journal(dir, reason, reason_size);
 }
@@ -359,8 +404,10 @@ enum err disks_recover(struct disks *disks, char *reason, size_t reason_size)
     env_timer_set(disks->env, &disks->space, env_now_us(disks->env));
     enum err err = open_dirs(disks, reason, reason_size);
     if (err != ERR_OK) return err;
-    disks_recover_moves(disks);
+    err = disks_recover_moves(disks, reason, reason_size);
     size_t count = sort_dirs(disks, sorted);
-    err = recover_dirs(disks, sorted, count, reason, reason_size);
-    return err != ERR_OK ? err : disks_check_inventories(disks, reason, reason_size);
+    if (err == ERR_OK) err = recover_dirs(disks, sorted, count, reason, reason_size);
+    if (err == ERR_OK) err = disks_check_inventories(disks, reason, reason_size);
+    disks_settle_originals(disks, err == ERR_OK);
+    return err;
 }

@@ -9,6 +9,7 @@
 /* Each of the logs that write together has up to this number of files open. */
 #define FILES_A_CLOSING_LOG 8
 #define LOGS_TOGETHER_MAX   1024
+#define EPOCH_FILES_SHARE   4 /* the epoch files of all directories take 1/4 of open_files_max */
 
 static size_t logs_together(const struct log_dir *dir)
 {
@@ -49,12 +50,13 @@ static void save_next_log(struct log_dir *dir)
  * one. Some then wait for a later checkpoint, because flushes and a stop wait behind these writes. */
 void log_dir_save_logs(struct log_dir *dir)
 {
+    size_t writes_max = min_size(LOGS_TOGETHER_MAX, 1 + dir->disks->options.open_files_max / EPOCH_FILES_SHARE / dir->disks->dir_count);
     size_t epoch_writes = 0;
     if (!dir->is_online) return;
     LIST_FOR_EACH (&dir->attached, node) {
         struct disk_log *log = disk_log_in_dir(node);
         if (log->owner && !list_is_linked(&log->to_save) && plog_wants_save(log->log)) list_push_back(&dir->saves.waiting, &log->to_save);
-        if (epoch_writes < LOGS_TOGETHER_MAX) plog_write_epochs(log->log);
+        if (epoch_writes < writes_max) plog_write_epochs(log->log);
         epoch_writes += plog_is_writing_epochs(log->log);
     }
     dir->saves.until_us = saturating_add_i64(env_now_us(dir->env), dir->disks->options.checkpoint_interval_ms * SAVE_US_A_CHECKPOINT_MS);

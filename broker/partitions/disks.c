@@ -279,6 +279,18 @@ bool disks_mark_clean(struct disks *disks)
     return are_all_clean;
 }
 
+void disks_put_marks_back(struct disks *disks)
+{
+    if (disks->has_registered || disks->is_stopped) return;
+    disks_stop(disks);
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        struct log_dir *dir = disks->dirs[i];
+        if (dir->was_clean && (close_dir(dir) != ERR_OK || !mark_dir_clean(dir)))
+            log_line(env_logger(dir->env), LOG_WARN, "log", "%s has lost its mark of a clean shutdown; the next start recovers it",
+                     dir->path);
+    }
+}
+
 static void abandon_dir(struct log_dir *dir)
 {
     struct list *lists[] = {&dir->attached, &dir->unclaimed, &dir->deleted};

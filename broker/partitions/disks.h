@@ -101,6 +101,8 @@ void disks_stop(struct disks *disks);
 NODISCARD enum err disks_close(struct disks *disks);
 /* After disks_close(): writes checkpoints and the mark of a clean shutdown, waiting for the disk. */
 NODISCARD bool disks_mark_clean(struct disks *disks);
+/* The process is about to end. If it has never registered, this stops the disks and puts back the marks of a clean shutdown. */
+void disks_put_marks_back(struct disks *disks);
 /* Frees all logs. Operations under way never complete, because the process is dead. */
 void disks_destroy(struct disks *disks);
 

@@ -37,8 +37,9 @@ struct log_dir_checkpoint {
     struct file_replace replace;
     struct log_dir *dir;
     bool is_under_way;
-    uint64_t hash;            /* of the text that was written last. The same text is not written again, so an idle node writes nothing. */
-    uint64_t covers, covered; /* the value of log_dir.dropped when the file under way was made, and the same for the file on the disk */
+    uint64_t hash;             /* of the text that was written last. The same text is not written again, so an idle node writes nothing. */
+    uint64_t covers, covered;  /* the value of log_dir.dropped when the file under way was made, and the same for the file on the disk */
+    uint64_t writes, refusals; /* how often it was written, and how often there was no space since then */
 };
 
 /* The space on the file system, as of the last look (disk_space.c). */
@@ -111,6 +112,9 @@ struct log_dir {
     size_t operations;   /* truncations and deletions under way */
     struct log_dir_space space;
 
+    enum err inventory_err;    /* why the start could not read the inventory that meta.properties promises */
+    bool is_inventory_due;     /* the one on the disk is outdated, and must not get a new broker epoch (D-HOME) */
+    struct map originals;      /* of moves to this directory, during the start (disk_place.c) */
     struct map absent;         /* by struct fetch_target (disk_inventory.c) */
     struct fetch_target *held; /* for disks_claims() */
     struct list moves;         /* to this directory; the first one is under way */
@@ -144,6 +148,7 @@ struct disks {
     size_t damaged_count;
     uint32_t journaled_count, journaled_max; /* logs, in all directories */
     bool is_stopped;
+    bool has_registered;
     bool awaits_checkpoint;     /* disks_may_attach() said no, because a checkpoint on a disk may still have the name */
     bool awaits_dir_with_space; /* and that disk was not full: ask again when only full ones are left */
     struct env_timer checkpoint, space;
@@ -191,6 +196,8 @@ NODISCARD enum err log_dir_leave_unread(struct log_dir *dir, enum err err, const
 struct uuid log_dir_read_topic_id(const struct log_dir *dir, const char *name);
 struct uuid log_dir_draw_id(const struct log_dir *dir);
 NODISCARD enum err log_dir_write_meta_wait(struct log_dir *dir);
+/* To be called before the traces of damage are removed. Takes the broker epoch off the disk until this broker has registered. */
+NODISCARD enum err log_dir_note_damage(struct log_dir *dir);
 
 /* ---- disk_commit.c ---- */
 
@@ -272,6 +279,9 @@ void log_dir_drop_claims(struct log_dir *dir);
 bool log_dir_has_stale_claims(const struct log_dir *dir);
 /* Whether the checkpoints on the disk cover this value of dir->dropped. If not, they are being written. */
 bool log_dir_await_checkpoints(struct log_dir *dir, uint64_t dropped);
+/* ERR_OK: the inventory on the disk is no older than the ticket. ERR_AGAIN: it is being written. Or ERR_NO_SPACE. */
+uint64_t log_dir_inventory_ticket(const struct log_dir *dir);
+NODISCARD enum err log_dir_await_inventory(struct log_dir *dir, uint64_t ticket);
 /* Causes on_start_durable(), which does not come for a frozen log. */
 void disk_log_confirm_start(struct disk_log *log);
 void disks_on_checkpoint_timer(struct env_timer *timer, int64_t now_us);
@@ -306,7 +316,9 @@ struct log_dir *disks_choose_dir(const struct disks *disks, const char *topic, i
 void disk_log_follow_wish(struct disk_log *log);
 void disks_forget_wishes(struct disks *disks);
 /* When the directories are open, before their logs are recovered. */
-void disks_recover_moves(struct disks *disks);
+NODISCARD enum err disks_recover_moves(struct disks *disks, char *reason, size_t reason_size);
+/* After that, when recovery has ended or failed. */
+void disks_settle_originals(struct disks *disks, bool is_recovered);
 
 /* ---- disk_move.c ---- */
 
@@ -323,6 +335,7 @@ void disks_measure_moves(const struct disks *disks, struct metrics *metrics);
 
 #define ENTRY_NAME_SIZE 256
 #define FUTURE_ENDING   "-future"
+#define STRAY_ENDING    "-stray"
 #define DELETE_ENDING   "-delete"
 
 /* Both return their last argument: the path of an entry, and NAME.UNIQUE-ENDING. */

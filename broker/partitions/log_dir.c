@@ -25,12 +25,22 @@ enum err log_dir_write_meta_wait(struct log_dir *dir)
 {
     struct writer w;
     struct log_dir_meta meta = dir->meta;
-    /* Only this process knows of the damage, once the journal is gone. If it ends before it registers, the next one must claim nothing. */
+    /* Only this process knows of the damage, once the log is cut. If it ends before it registers, the next one must claim nothing. */
     if (dir->has_untold_damage) meta.broker_epoch = -1;
     writer_init(&w, 256);
     log_dir_meta_write(&meta, &w);
     enum err err = file_replace_wait(dir->env, dir->path, CHECKPOINT_META, writer_slice(&w));
     writer_deinit(&w);
+    return err;
+}
+
+enum err log_dir_note_damage(struct log_dir *dir)
+{
+    if (dir->has_untold_damage || dir->meta.broker_epoch < 0) return ERR_OK;
+    dir->has_untold_damage = true;
+    enum err err = log_dir_write_meta_wait(dir);
+    if (err == ERR_NO_SPACE && log_dir_free_kept_space(dir)) err = log_dir_write_meta_wait(dir);
+    dir->has_untold_damage = err == ERR_OK;
     return err;
 }
 
@@ -131,7 +141,7 @@ bool log_dir_has_served(struct env *env, const char *path, int32_t node_id)
 {
     char reason[1];
     struct log_dir_meta meta;
-    return read_log_dir_meta(env, path, node_id, &meta, reason, sizeof reason) == ERR_OK && meta.broker_epoch >= 0;
+    return read_log_dir_meta(env, path, node_id, &meta, reason, sizeof reason) == ERR_OK && (meta.broker_epoch >= 0 || meta.has_inventory);
 }
 
 /* On a node that has never served, a directory that cannot be used is a mistake in its settings. */

@@ -188,6 +188,8 @@ void replica_manager_write_epoch(struct replica_manager *m, int64_t broker_epoch
     disks_write_epoch(m->disks, broker_epoch, cluster_id, done, user);
 }
 
+void replica_manager_on_refused(struct replica_manager *m) { disks_put_marks_back(m->disks); }
+
 static struct disk_claims claims_of(const void *manager) { return replica_manager_claims(manager); }
 static void write_epoch_of(void *manager, int64_t broker_epoch, const char *cluster_id,
                            void (*done)(void *user, enum err err, int64_t now_us), void *user)

@@ -327,6 +327,8 @@ void replica_manager_write_epoch(struct replica_manager *manager, int64_t broker
 void replica_manager_start(struct replica_manager *manager, int64_t broker_epoch);
 /* The three functions above, for controller_channel_create(). */
 struct controller_channel_disks replica_manager_disks(struct replica_manager *manager);
+/* The controller refuses this broker for good. The next start must not take this one for a crash. Waits for the disks. */
+void replica_manager_on_refused(struct replica_manager *m);
 
 /* ---- looking at it ------------------------------------------------------------------------------------------------- */
 

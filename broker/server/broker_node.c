@@ -266,6 +266,7 @@ static void on_broker_refused(void *user, enum kafka_error error, const char *me
             : "";
     (void)snprintf(reason, sizeof reason, "the controller refuses broker %d: %s (%s)%s", config_node_id(node->config),
                    message && *message ? message : kafka_error_message((int16_t)error), kafka_error_name((int16_t)error), way_out);
+    replica_manager_on_refused(node->replicas);
     node->options.on_failed(node->options.user, reason);
 }
 

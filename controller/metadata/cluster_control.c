@@ -108,7 +108,8 @@ static struct refusal check_registration(struct control *control, const Skiff__R
     if (is_other && previous == PREVIOUS_MAY_LIVE)
         return REFUSE(control, DUPLICATE_BROKER_REGISTRATION, "Another broker is registered with id %d and may be running, at %s:%u.",
                       request->broker_id, before->listeners[0].host, before->listeners[0].port);
-    return feature_check_broker(control, request->features, request->n_features);
+    struct refusal refusal = feature_check_broker(control, request->features, request->n_features);
+    return is_refused(refusal) ? refusal : replica_claims_check(control, before, request);
 }
 
 static void add_registration(struct control *control, const Skiff__RegisterBrokerRequest *request, int64_t epoch)

@@ -277,6 +277,163 @@ START_TEST(a_directory_that_fails_during_recovery_keeps_its_logs_for_a_later_sta
 }
 END_TEST
 
+/* ---- faults of one directory ---- */
+
+static struct {
+    struct env_ops real, ops;
+    const char *prefix;
+    enum err err;
+} fault;
+
+static bool is_faulty_path(const char *path) { return fault.err != ERR_OK && strncmp(path, fault.prefix, strlen(fault.prefix)) == 0; }
+
+static enum err open_with_fault(struct env *env, const char *path, unsigned flags, struct env_file **out)
+{
+    bool is_hit = is_faulty_path(path) && (fault.err != ERR_NO_SPACE || (flags & ENV_OPEN_CREATE));
+    return is_hit ? fault.err : fault.real.open(env, path, flags, out);
+}
+
+static enum err rename_with_fault(struct env *env, const char *from, const char *to)
+{
+    return is_faulty_path(to) && fault.err == ERR_IO ? ERR_IO : fault.real.rename(env, from, to);
+}
+
+/* Paths that begin with `prefix` get this error, also in later processes. */
+static void set_path_fault(struct rig *rig, const char *prefix, enum err err)
+{
+    fault.real = fault.ops = *rig->host.env->ops;
+    fault.ops.open = open_with_fault;
+    fault.ops.rename = rename_with_fault;
+    fault.prefix = prefix;
+    fault.err = err;
+    rig->host.env->ops = rig->ops = &fault.ops;
+}
+
+#define COPIED_SEGMENT "/other/topic-0/00000000000000000000.log"
+
+static bool has_rig_file(const struct rig *rig, const char *path) { return sim_disk_read(rig->host.node, path, NULL, 0, &(size_t){0}); }
+
+/* Runs a move up to its first or second rename. */
+static struct rig *move_until_renamed(bool has_left)
+{
+    struct rig *rig = start_two_dirs(6);
+    CHECK(move_for(rig, 0));
+    for (int i = 0; !has_rig_file(rig, COPIED_SEGMENT) || (has_left && has_rig_file(rig, RIG_SEGMENT(0))); i++)
+        CHECK(i < 1000 && sim_step(rig->sim));
+    return rig;
+}
+
+START_TEST(the_original_is_kept_if_its_copy_does_not_recover)
+{
+    struct rig *rig = move_until_renamed(_i % 2 == 1);
+    if (_i >= 2) set_path_fault(rig, COPIED_SEGMENT, ERR_IO);
+    rig_cut_power(rig, SIM_DISK_KEEP_ALL);
+    if (_i < 2) sim_disk_write(rig->host.node, COPIED_SEGMENT, "", 0);
+    CHECK(rig_recover(rig) && (_i < 2 ? rig->claims.damaged_count == 1 : rig->claims.has_unread));
+    CHECK_EQ(count_directories(rig, "-stray"), 1);
+    rig_destroy(rig);
+}
+END_TEST
+
+START_TEST(a_deleted_original_is_kept_while_the_target_is_unread)
+{
+    struct rig *rig = move_until_renamed(true);
+    set_path_fault(rig, "/other", ERR_IO);
+    rig_cut_power(rig, SIM_DISK_KEEP_ALL);
+    CHECK(rig_recover(rig) && rig->claims.has_unread);
+    CHECK_EQ(count_directories(rig, "-delete"), 1);
+    fault.err = ERR_OK;
+    rig_cut_power(rig, SIM_DISK_KEEP_ALL);
+    check_one_whole_log(rig);
+    rig_destroy(rig);
+}
+END_TEST
+
+START_TEST(a_source_that_cannot_give_up_its_original_stays_unread)
+{
+    struct rig *rig = move_until_renamed(false);
+    set_path_fault(rig, BENCH_DIR "/topic-0.", ERR_IO);
+    rig_cut_power(rig, SIM_DISK_KEEP_ALL);
+    CHECK(rig_start(rig) && !log_dir_is_online(dir_number(rig, 0)) && disk_log_dir(rig->logs[0].disk) == dir_number(rig, 1));
+    rig_check_recovered(rig);
+    rig_destroy(rig);
+}
+END_TEST
+
+/* The second log is unused, so it could move only with a new inventory. */
+START_TEST(a_move_out_of_a_directory_without_a_free_byte_ends)
+{
+    struct rig *rig = start_two_dirs(7);
+    fill_first_log(rig, _i == 0 ? 3 : 0);
+    set_path_fault(rig, BENCH_DIR, ERR_NO_SPACE);
+    CHECK_EQ(disk_log_move(rig->logs[0].disk, dir_number(rig, 1)), ERR_OK);
+    CHECK(rig_pass(rig, SIM_SECOND) && !is_moving(rig) && disk_log_dir(rig->logs[0].disk) == dir_number(rig, _i == 0));
+    CHECK(!has_rig_file(rig, BENCH_DIR "/reserved-space"));
+    CHECK(_i == 0 || disks_may_attach(rig->disks, "new", 9, BENCH_TOPIC_ID));
+    rig_destroy(rig);
+}
+END_TEST
+
+START_TEST(an_outdated_inventory_gets_no_new_epoch_and_is_not_removed)
+{
+    struct rig *rig = move_until_renamed(false);
+    set_path_fault(rig, BENCH_DIR "/skiff.inventory", ERR_NO_SPACE);
+    rig_cut_power(rig, SIM_DISK_KEEP_ALL);
+    CHECK(rig_recover(rig));
+    rig_write_epoch(rig);
+    CHECK(rig_pass(rig, 7 * SIM_SECOND) && !rig->has_epoch && has_rig_file(rig, BENCH_DIR "/skiff.inventory"));
+    fault.err = ERR_OK;
+    CHECK(rig_pass(rig, 7 * SIM_SECOND) && rig->has_epoch);
+    rig_destroy(rig);
+}
+END_TEST
+
+START_TEST(epochs_wait_for_a_free_descriptor)
+{
+    const char *path = BENCH_DIR "/topic-0/leader-epoch-checkpoint";
+    struct rig *rig = start_two_dirs(8);
+    set_path_fault(rig, path, ERR_LIMIT);
+    fill_first_log(rig, 1);
+    CHECK(!has_rig_file(rig, path));
+    fault.err = ERR_OK;
+    CHECK(rig_pass(rig, 6 * SIM_SECOND) && !rig->reason[0] && has_rig_file(rig, path));
+    rig_destroy(rig);
+}
+END_TEST
+
+/* ---- starts that never register ---- */
+
+START_TEST(damage_that_no_controller_has_heard_of_outlives_the_process)
+{
+    struct rig *rig = start_two_dirs(9);
+    fill_first_log(rig, 1);
+    CHECK(rig_stop_clean(rig));
+    rig_cut_power(rig, SIM_DISK_KEEP_ALL);
+    sim_disk_write(rig->host.node, RIG_SEGMENT(0), "", 0);
+    CHECK(rig_recover(rig) && rig->claims.damaged_count == 1 && rig_pass(rig, 6 * SIM_SECOND));
+    rig_cut_power(rig, SIM_DISK_DROP_ALL);
+    CHECK(rig_recover(rig));
+    CHECK_EQ(rig->claims.directories[0].written_epoch, -1);
+    CHECK_EQ(rig->claims.directories[1].written_epoch, rig->broker_epoch);
+    rig_destroy(rig);
+}
+END_TEST
+
+START_TEST(a_refused_start_leaves_the_marks_as_it_found_them)
+{
+    struct rig *rig = start_two_dirs(10);
+    fill_first_log(rig, 3);
+    CHECK(_i == 0 || rig_stop_clean(rig));
+    rig_cut_power(rig, SIM_DISK_DROP_ALL);
+    CHECK(rig_recover(rig));
+    disks_put_marks_back(rig->disks);
+    rig_cut_power(rig, SIM_DISK_DROP_ALL);
+    check_one_whole_log(rig);
+    CHECK_EQ(rig->claims.was_clean, _i);
+    rig_destroy(rig);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -287,6 +444,14 @@ int main(void)
         TEST(a_topic_that_is_made_again_while_its_directory_is_offline_keeps_its_new_log),
         TEST(a_replica_that_a_failed_directory_may_still_show_is_made_in_no_other),
         TEST_LOOP(a_directory_that_fails_during_recovery_keeps_its_logs_for_a_later_start, 0, 2),
+        TEST_LOOP(the_original_is_kept_if_its_copy_does_not_recover, 0, 4),
+        TEST(a_deleted_original_is_kept_while_the_target_is_unread),
+        TEST(a_source_that_cannot_give_up_its_original_stays_unread),
+        TEST_LOOP(a_move_out_of_a_directory_without_a_free_byte_ends, 0, 2),
+        TEST(an_outdated_inventory_gets_no_new_epoch_and_is_not_removed),
+        TEST(epochs_wait_for_a_free_descriptor),
+        TEST(damage_that_no_controller_has_heard_of_outlives_the_process),
+        TEST_LOOP(a_refused_start_leaves_the_marks_as_it_found_them, 0, 2),
     };
     return check_main("disk_move", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -108,6 +108,13 @@ static void block_other(struct fixture *f)
     restart_first(f);
 }
 
+static void unblock_other(struct fixture *f)
+{
+    rename_on_first(f, "/other", "/file");
+    rename_on_first(f, "/away", "/other");
+    restart_first(f);
+}
+
 START_TEST(a_directory_that_is_offline_over_restarts_comes_back_with_its_replicas)
 {
     struct fixture *f = create_filled(TWO_DIRS);
@@ -121,9 +128,7 @@ START_TEST(a_directory_that_is_offline_over_restarts_comes_back_with_its_replica
     create_in(f, "later", "/data", 1, 2);
     restart_first(f);
     expect_other_offline(f);
-    rename_on_first(f, "/other", "/file");
-    rename_on_first(f, "/away", "/other");
-    restart_first(f);
+    unblock_other(f);
     expect_served(f, "single", 1, 5);
     expect_served(f, "triple", 3, 5);
     expect_served(f, "later", 1, 2);
@@ -180,6 +185,71 @@ START_TEST(a_directory_from_an_earlier_start_proves_nothing)
     restart_first(f);
     expect_served(f, "safe", 1, 5);
     expect_state(f, "single", 0, 0);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(without_an_inventory_only_a_directory_that_lacks_nothing_keeps_its_claims)
+{
+    struct fixture *f = create_filled(TWO_DIRS);
+    bool is_log_gone = _i >= 2;
+    const char *inventory = is_log_gone ? "/other/skiff.inventory" : "/data/skiff.inventory";
+    sim_disk_write(f->nodes[0].host.node, inventory, "garbled", 7);
+    if (_i % 2 == 1) CHECK_EQ(env_unlink(f->nodes[0].host.env, inventory), ERR_OK);
+    if (is_log_gone) rename_on_first(f, "/other/single-0", "/other/gone");
+    restart_first(f);
+    expect_served(f, "safe", 1, 5);
+    expect_served(f, "unused", 1, 0);
+    expect_served(f, "triple", 3, 5);
+    expect_state(f, "single", is_log_gone ? 0 : 1, 0);
+    fixture_end(f);
+}
+END_TEST
+
+static void move_until_file(struct fixture *f, const char *name, const char *path, bool is_there)
+{
+    CHECK_EQ(ask_move(f, name, 0, "/other"), 0);
+    for (int i = 0; sim_disk_read(f->nodes[0].host.node, path, NULL, 0, &(size_t){0}) != is_there; i++)
+        CHECK(i < 10000 && sim_step(f->sim));
+}
+
+START_TEST(a_replica_that_has_just_moved_to_an_unusable_directory_is_not_lost)
+{
+    struct fixture *f = create_filled(TWO_DIRS);
+    move_until_file(f, "safe", "/data/safe-0/partition.metadata", false);
+    block_other(f);
+    expect_state(f, "safe", 0, 1);
+    restart_first(f);
+    expect_state(f, "safe", 0, 1);
+    unblock_other(f);
+    expect_served(f, "safe", 1, 5);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(an_outdated_copy_does_not_win_while_the_current_one_is_offline)
+{
+    struct fixture *f = fixture_create_nodes("log.dirs=/data,/other,/old", 3);
+    create_in(f, "t", "/old", 1, 5);
+    move_until_file(f, "t", "/other/t-0/partition.metadata", true);
+    f->settings = TWO_DIRS;
+    restart_first(f);
+    fixture_connect(f);
+    fixture_fill(f, "t", -1, 2, fixture_batch("value"));
+    f->settings = "log.dirs=/data,/other,/old";
+    rename_on_first(f, "/other", "/away");
+    sim_disk_write(f->nodes[0].host.node, "/other", "", 0);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_run_for(f->sim, SIM_SECOND);
+    sim_node_start(f->nodes[0].host.node);
+    CHECK(!sim_wait(f->sim, fixture_is_active, f, 30 * SIM_SECOND));
+    if (_i == 1) {
+        rename_on_first(f, "/old/t-0", "/old/gone");
+        restart_first(f);
+        expect_state(f, "t", 0, 1);
+    }
+    unblock_other(f);
+    expect_served(f, "t", 1, 7);
     fixture_end(f);
 }
 END_TEST
@@ -282,6 +352,9 @@ int main(void)
         TEST(a_replica_that_is_too_new_for_the_inventory_is_not_lost),
         TEST_LOOP(lost_replicas_are_refilled_and_never_lead_empty, 0, LOSS_COUNT),
         TEST(a_directory_from_an_earlier_start_proves_nothing),
+        TEST_LOOP(without_an_inventory_only_a_directory_that_lacks_nothing_keeps_its_claims, 0, 4),
+        TEST(a_replica_that_has_just_moved_to_an_unusable_directory_is_not_lost),
+        TEST_LOOP(an_outdated_copy_does_not_win_while_the_current_one_is_offline, 0, 2),
         TEST(a_move_is_refused_with_kafkas_codes),
         TEST_LOOP(a_throttled_move_shows_its_progress, 0, 2),
         TEST_LOOP(a_compacted_log_moves_with_its_gaps_and_is_compacted_on, 0, 2),
