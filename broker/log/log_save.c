@@ -3,7 +3,7 @@
  * A save appends the new entries to .index and .timeindex, writes a producer snapshot, and writes two notes to SAVED_INDEX_FILE: its own
  * and that of the save before it. A note says how many entries of both indexes are right, and has their checksum.
  *
- * No record depends on a save:
+ * No record depends on a save (D-SAVE):
  *
  *   1. A note covers only batches below the recovery point, and recovery skips only those below the recovery point that it is told.
  *
