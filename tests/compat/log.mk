@@ -4,7 +4,7 @@ $(B)/write-log: $(B)/tests/compat/write_log.o $(B)/liblog.a $(B)/libcompaction.a
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(filter %.a,$^)) $(LIBS)
 
 COMPAT_LOG := tests/compat/dump_log.sh
-COMPAT_RUN += $(COMPAT_LOG) tests/compat/saved_index.sh
+COMPAT_RUN += $(COMPAT_LOG) tests/compat/kafka_recovers.sh
 CHECK_NEEDS += $(B)/write-log
 check-dump-log: $(B)/write-log ## let Apache Kafka's DumpLogSegments judge our files (needs Java and Maven)
 	tests/run.sh -t 300 $(COMPAT_LOG)

@@ -3,7 +3,7 @@ data=$work/cluster/0/data
 
 numbered() { seq -f '%01000g' "$1" "$2"; }
 produce() { numbered "$1" "$2" | kcat -q -b "$bootstrap" -P -t saved -p 0 -X enable.idempotence=true -X batch.num.messages=10; }
-has_all() { cmp <(numbered 1 "$1") <(kcat -q -b "$bootstrap" -C -e -t saved -p 0 -X check.crcs=true -X fetch.wait.max.ms=10); }
+has_all() { cmp <(numbered 1 "$1") <(timeout 60 kcat -q -b "$bootstrap" -C -e -t saved -p 0 -X check.crcs=true -X fetch.wait.max.ms=10); }
 # All but the last 300 KB are saved.
 is_saved() { # RECORDS
   grep -q "^saved 0 $1$" "$data/recovery-point-offset-checkpoint" && [[ -s $data/saved-0/saved-index ]] &&

@@ -6,7 +6,8 @@
 read_bytes() { node_log 0 | sed -n 's/.* and read \([0-9]*\) bytes of their batches/\1/p' | tail -n 1; }
 
 configure_roles 1 1 0
-echo replica.high.watermark.checkpoint.interval.ms=100 >>"$work/cluster/0/server.properties"
+# With a journal the release would give up its claim after a crash (journal.sh), and this is the only replica.
+printf '%s\n' log.journal.bytes=0 replica.high.watermark.checkpoint.interval.ms=100 >>"$work/cluster/0/server.properties"
 must "the release founds the cluster" run_as "${programs[old]}"
 cluster stop 0
 must "today's node takes over" run_as "${programs[new]}"
