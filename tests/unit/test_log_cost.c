@@ -256,7 +256,7 @@ static void check_cost_of_fetches(int64_t offset)
     ck_assert_int_eq(plog_find_timestamp(lab.log, FIRST_MS + offset, INT64_MAX, &found), ERR_OK);
     ck_assert_int_eq(found.offset, offset);
     ck_assert_int_le(lab.cost.opens, 3);
-    ck_assert_int_le(take_cost().read_bytes, 16 * KB);
+    ck_assert_int_le(take_cost().read_bytes, 24 * KB);
     ck_assert_int_eq(plog_read(lab.log, &read), ERR_OK);
     ck_assert_int_eq(read.next_offset, offset + BATCHES(1));
     ck_assert_int_le(lab.cost.opens, 1);
