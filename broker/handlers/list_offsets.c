@@ -1,8 +1,7 @@
 /* ListOffsets, where each partition may wait for the disk, and OffsetForLeaderEpoch, which is answered at once. */
 #include "broker/handlers/handler.h"
 
-#define LEADER_EPOCH_FROM  4    /* answers of earlier versions have no field for the leader epoch, and cannot be encoded with one */
-#define DEBUGGING_CONSUMER (-2) /* a replica id that may ask any replica for its log end */
+#define LEADER_EPOCH_FROM 4 /* answers of earlier versions have no field for the leader epoch, and cannot be encoded with one */
 
 struct list_offsets_call {
     struct call *call;

@@ -348,7 +348,8 @@ static enum finding read_records(struct replica_fetch *request, const struct rep
     if (*left <= 0 && !is_first) return FINDING_LATER;
     read.bytes_max = (int32_t)max_i64(min_i64(read.bytes_max, *left), 0);
     read.is_first_whole = is_first;
-    enum err err = is_follower(request) ? plog_read(replica->log, &read) : plog_read_records(replica->log, &read);
+    bool wants_all = is_follower(request) || request->replica_id == DEBUGGING_CONSUMER;
+    enum err err = wants_all ? plog_read(replica->log, &read) : plog_read_records(replica->log, &read);
     if (err == ERR_AGAIN) {
         start_cold_read(request, replica, &read.want);
         plog_read_release(&read);

@@ -25,6 +25,9 @@
 
 struct replica_manager;
 
+/* Kafka's replica id for a consumer that looks at one replica as it is: it may ask followers, and gets empty batches, too. */
+#define DEBUGGING_CONSUMER (-2)
+
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
 /* Several managers, each on a loop of its own, may divide the partitions of a node. This is the part of one of them. Each manager has its

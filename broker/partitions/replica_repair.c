@@ -221,7 +221,7 @@ static struct buf *encode_repair_fetch(const struct replica *replica, const stru
     struct fetch_request request;
     struct writer w;
     codec_set_defaults(KMSG_FETCH_REQUEST, &request);
-    request.replica_state = (struct fetch_request_replica_state){.replica_id = -1, .replica_epoch = -1};
+    request.replica_state = (struct fetch_request_replica_state){.replica_id = DEBUGGING_CONSUMER, .replica_epoch = -1};
     request.session_epoch = FETCH_EPOCH_FINAL;
     request.max_bytes = REPAIR_FETCH_BYTES;
     request.topics = &topic;

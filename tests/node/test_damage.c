@@ -213,6 +213,26 @@ START_TEST(the_scrubber_rests_for_its_interval_which_restarts_do_not_prolong)
 }
 END_TEST
 
+/* Consumers are spared such batches, but they hold the beginnings of epochs and the sequences of producers. */
+START_TEST(a_batch_without_records_is_repaired_too)
+{
+    struct fixture *f = start_with_segments(SCRUBBED, 2, 2);
+    struct writer empty;
+    writer_init(&empty, RECORD_BATCH_HEADER);
+    const struct record_batch head = {.last_offset_delta = BATCHES - 1, .max_timestamp = 1000, .producer_id = NO_PRODUCER_ID};
+    CHECK_EQ(record_batch_write(&head, SLICE_LITERAL(""), &empty), ERR_OK);
+    for (int32_t i = 0; i < 2; i++) {
+        sim_disk_write(f->nodes[i].host.node, SEGMENT_FILE, writer_slice(&empty).p, writer_size(&empty));
+        restart_rotten_node(f, i);
+    }
+    rot_batch(f, 0, 0, 30);
+    sim_run_for(f->sim, 5 * SIM_SECOND);
+    CHECK_EQ(damage_metric(f, 0, "damage_repaired_total"), 1);
+    writer_deinit(&empty);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -223,6 +243,7 @@ int main(void)
         TEST(a_repair_that_a_crash_has_ended_goes_on_without_a_reader),
         TEST(the_scrubber_keeps_its_budget_and_its_place_across_restarts),
         TEST(the_scrubber_rests_for_its_interval_which_restarts_do_not_prolong),
+        TEST(a_batch_without_records_is_repaired_too),
     };
     return check_main("damage", tests, COUNT_OF(tests), NULL, NULL);
 }
