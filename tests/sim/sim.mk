@@ -29,7 +29,8 @@ JOURNAL_MUTANTS := journal_released_before_write_back journal_reuses_before_rele
                    journal_entry_after_gap journal_replays_across_truncation truncation_before_write_back
 # One make builds them all: with -j, several would write the same archives at once.
 MUTANT_PROGRAMS := sim tests/sim/programs/raft_sim tests/sim/programs/group_sim tests/node/test_raft_voters \
-                   tests/node/test_raft_store tests/node/test_journal_crash tests/node/test_log_clean tests/unit/test_partition
+                   tests/node/test_raft_store tests/node/test_journal_crash tests/node/test_log_clean tests/unit/test_partition \
+                   tests/unit/test_group_snapshot
 mutant-programs:
 	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS $(MUTANT_PROGRAMS:%=build/mutants/%)
 # $(call HUNT_IN_TEST,PROGRAM,MUTANTS): the test program passes as it is, and fails with each mutant.
@@ -51,9 +52,10 @@ $(B)/tests/sim/programs/group_sim: $(B)/tests/sim/programs/group_sim.o $(B)/libs
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a) $(LIBS)
 CHECK_C += $(B)/tests/sim/programs/group_sim
-GROUP_MUTANTS := coordinator_without_lease removal_without_leader_epoch snapshot_undoes_commit
+GROUP_MUTANTS := coordinator_without_lease removal_without_leader_epoch
 check-mutants-groups: mutant-programs ## planted bugs that only groups or quick moves of replicas bring to light: they must be found
 	for m in $(GROUP_MUTANTS); do build/mutants/tests/sim/programs/group_sim --seeds 1-1000 --mutant $$m || exit 1; done
+	$(call HUNT_IN_TEST,tests/unit/test_group_snapshot,snapshot_undoes_commit)
 check-mutants: check-mutants-groups
 check-sim-groups: $(B)/tests/sim/programs/group_sim ## consumer groups under faults, 40 seeds
 	tests/run.sh $<
