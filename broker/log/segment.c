@@ -256,12 +256,16 @@ enum err segment_cut_wait(struct segment *segment, int64_t position, int64_t nex
 
 /* ---- index files --------------------------------------------------------------------------------------------------- */
 
+/* Does not empty the file first: freeing and allocating its blocks is slow, and a power cut would take the entries of the last save. */
 static enum err write_file(struct segment *segment, const char *suffix, struct slice bytes, struct file_set *unsynced)
 {
     struct env *env = segment->shared->env;
     struct env_file *file = NULL;
     char *path = segment_path(segment->directory, segment->base_offset, suffix);
-    enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &file);
+    int64_t size = 0;
+    enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
+    if (!err) err = env_file_size(file, &size);
+    if (!err && size > (int64_t)bytes.n) err = env_truncate(env, file, (int64_t)bytes.n);
     if (!err && bytes.n) err = env_pwritev(env, file, &bytes, 1, 0);
     if (!err) file_set_add_file(unsynced, file);
     env_file_unref(file);
