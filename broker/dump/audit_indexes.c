@@ -34,8 +34,8 @@ static struct audit_index_file load_audited_index(struct audit_indexes *indexes,
 void audit_indexes_init(struct audit_indexes *indexes, struct audit_partition *partition, int64_t base_offset, bool is_closed)
 {
     *indexes = (struct audit_indexes){.partition = partition, .base_offset = base_offset, .is_closed = is_closed};
-    indexes->max_timestamp = indexes->indexed_timestamp = indexes->owed_timestamp = NO_TIMESTAMP;
-    indexes->max_timestamp_last = -1;
+    indexes->max_timestamp = indexes->kafka_timestamp = indexes->indexed_timestamp = indexes->owed_timestamp = NO_TIMESTAMP;
+    indexes->max_timestamp_last = indexes->kafka_timestamp_last = -1;
     arena_init(&indexes->arena, SIZE_MAX);
     segment_index_init(&indexes->rebuilt);
     indexes->offsets = load_audited_index(indexes, ".index", OFFSET_INDEX_ENTRY_BYTES);
@@ -84,7 +84,9 @@ static void compare_time_entry(struct audit_indexes *indexes, const struct recor
     struct audit_index_file *file = &indexes->times;
     int64_t timestamp = 0, last_offset = record_batch_last_offset(head);
     if (!peek_audited_entry(indexes, file, &timestamp) || file->place.offset > last_offset) return;
-    if (file->place.offset < head->base_offset || timestamp != indexes->max_timestamp || last_offset != indexes->max_timestamp_last) {
+    bool is_ours = timestamp == indexes->max_timestamp && last_offset == indexes->max_timestamp_last;
+    bool is_kafkas = timestamp == indexes->kafka_timestamp && last_offset == indexes->kafka_timestamp_last;
+    if (file->place.offset < head->base_offset || (!is_ours && !is_kafkas)) {
         file->fault = "the entry's timestamp is not first reached at this offset";
         return;
     }
@@ -101,7 +103,11 @@ static void add_rebuilt_time(struct audit_indexes *indexes)
 void audit_indexes_add(struct audit_indexes *indexes, const struct record_batch *head, int64_t position)
 {
     int64_t last_offset = record_batch_last_offset(head);
-    if (head->max_timestamp > indexes->max_timestamp) {
+    if (head->max_timestamp > indexes->kafka_timestamp) {
+        indexes->kafka_timestamp = head->max_timestamp;
+        indexes->kafka_timestamp_last = last_offset;
+    }
+    if (head->count != 0 && head->max_timestamp > indexes->max_timestamp) {
         indexes->max_timestamp = head->max_timestamp;
         indexes->max_timestamp_last = last_offset;
     }

@@ -73,9 +73,10 @@ struct audit_indexes {
     int64_t base_offset;
     bool is_closed;
     struct audit_index_file offsets, times;
-    bool is_position_seen;                     /* a batch begins where the next entry of `offsets` says */
-    int64_t max_timestamp, max_timestamp_last; /* of the batches so far, and the last offset of the batch that brought it */
-    int64_t indexed_timestamp, owed_timestamp; /* the largest one that `times` has, and that it must have */
+    bool is_position_seen;                         /* a batch begins where the next entry of `offsets` says */
+    int64_t max_timestamp, max_timestamp_last;     /* of the batches so far, and the last offset of the batch that brought it */
+    int64_t kafka_timestamp, kafka_timestamp_last; /* the same with the empty batches, which only Kafka counts */
+    int64_t indexed_timestamp, owed_timestamp;     /* the largest one that `times` has, and that it must have */
     struct segment_index rebuilt;
     int64_t rebuilt_position; /* of its last entry */
 };

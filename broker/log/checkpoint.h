@@ -12,6 +12,7 @@
 
 #define CHECKPOINT_RECOVERY_POINT "recovery-point-offset-checkpoint"
 #define CHECKPOINT_LOG_START      "log-start-offset-checkpoint"
+#define CHECKPOINT_KAFKA_CLEANER  "cleaner-offset-checkpoint" /* only read */
 #define CHECKPOINT_HIGH_WATERMARK "replication-offset-checkpoint"
 #define CHECKPOINT_CLEAN_SHUTDOWN ".kafka_cleanshutdown"
 #define CHECKPOINT_META           "meta.properties"
@@ -59,7 +60,7 @@ NODISCARD bool partition_metadata_parse(struct slice text, struct uuid *topic_id
 
 /* ---- reading and replacing files ----------------------------------------------------------------------------------- */
 
-/* Reads the whole file, waiting for the disk. *out is the caller's reference. ERR_LIMIT: the file is larger than `bytes_max`. */
+/* Reads the whole file, waiting for the disk. *out is the caller's reference. ERR_CORRUPT: the file is larger than `bytes_max`. */
 NODISCARD enum err file_read_wait(struct env *env, const char *directory, const char *name, size_t bytes_max, struct buf **out);
 /* Replaces directory/name durably. Waits for the disk, so only for start and stop. */
 NODISCARD enum err file_replace_wait(struct env *env, const char *directory, const char *name, struct slice bytes);

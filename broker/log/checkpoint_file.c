@@ -23,7 +23,7 @@ static enum err read_whole(struct env *env, struct env_file *file, size_t bytes_
     int64_t size = 0;
     enum err err = env_file_size(file, &size);
     if (err) return err;
-    if ((uint64_t)size > bytes_max) return ERR_LIMIT;
+    if ((uint64_t)size > bytes_max) return ERR_CORRUPT;
     struct buf *buf = buf_create((size_t)size);
     err = env_pread_wait(env, file, buf->data, (size_t)size, 0, &buf->size);
     if (err) {

@@ -16,10 +16,15 @@
 
 #include "broker/log/log.h"
 
+/* The first batch of a disputed flaw has a right CRC and fits between its neighbours. Only a file without a checksum contradicts it. */
+enum plog_dispute { PLOG_UNDISPUTED, PLOG_DISPUTED_EPOCH, PLOG_DISPUTED_OFFSET };
+
 struct plog_flaw {
     int64_t segment;             /* its base offset */
     int64_t position, size;      /* size 0: the file ends too early */
     int64_t offset, next_offset; /* the records that belong there */
+    enum plog_dispute dispute;
+    int32_t epoch; /* in the header of a disputed batch */
 };
 
 /* Makes the segment that contains `offset` suspect, and tells plog_shared.on_suspect. */
@@ -31,6 +36,8 @@ int64_t plog_next_suspect(const struct plog *log, int64_t offset);
 int64_t plog_next_damaged(const struct plog *log, int64_t offset);
 /* Finds the first flaw that ends above `offset` and above the log start. */
 NODISCARD bool plog_next_flaw(const struct plog *log, int64_t offset, struct plog_flaw *flaw);
+/* Decides a dispute for the batch. The segment becomes suspect in place of the flaw. No patch may be under way. */
+void plog_believe_batch(struct plog *log, const struct plog_flaw *flaw);
 
 /* An inspection or a patch. The struct is the caller's, and must live until done() or plog_care_cancel(). The log may go meanwhile.
  *
@@ -47,8 +54,12 @@ NODISCARD enum err plog_inspect(struct plog *log, int64_t segment, struct plog_c
 /* Inspects any segment, slowly and past the page cache. If it has flaws, plog_shared.on_suspect is told. */
 NODISCARD enum err plog_scrub(struct plog *log, int64_t segment, int64_t bytes_per_second, struct plog_care *care);
 /* Patches the flaw that begins at `offset`, or its first part. `batches` are what another replica has from that offset on, and are copied.
+ * Below plog_purged_end(), that replica must be cleaned up to there.
  * ERR_CORRUPT: they are damaged themselves, or belong to another history. */
 NODISCARD enum err plog_patch(struct plog *log, int64_t offset, struct slice batches, struct plog_care *care);
+/* Whether plog_delete_old_segments() has stopped at a segment whose age must be read from the disk. plog_confirm_age() does that. */
+bool plog_awaits_age(const struct plog *log);
+NODISCARD enum err plog_confirm_age(struct plog *log, struct plog_care *care);
 /* Does nothing if nothing is under way. */
 void plog_care_cancel(struct plog_care *care);
 

@@ -16,6 +16,13 @@ int64_t plog_tolerated_gaps_end(const struct plog *log);
 /* A walk from the start of the segment. It borrows the segment's index and the log's epochs. */
 struct batch_walk plog_walk_of(const struct plog *log, const struct segment *segment, struct env_file *file);
 void plog_tell_damage(const struct plog *log);
+/* From now on batches are not checked against the log's epochs. Tells the operator once. */
+void plog_doubt_epochs(struct plog *log);
+/* To be called when the active segment is damaged. Recovery cuts that one at its first bad batch, but keeps a closed one. */
+NODISCARD enum err plog_close_damaged(struct plog *log);
+/* For a truncation that has met a bad header. Bad bytes below `offset` stay, because their records may be committed. Waits for the disk. */
+NODISCARD enum err plog_find_cut_in_damage(const struct plog *log, struct segment *segment, int64_t offset, int64_t *position,
+                                           int64_t *end);
 
 /* The first member of an inspection or a patch. A job is a chain of steps, and waits for one operation or timer between two of them. It
  * ends early when its segment changes, so each step may use `log` and `segment`. A chore may not. */

@@ -20,12 +20,19 @@ static const struct time_entry *pass_time_entry(struct flaw_search *search)
 
 /* ---- where a flaw ends --------------------------------------------------------------------------------------------- */
 
+void flaw_search_add(struct flaw_search *search, struct plog_flaw flaw)
+{
+    search->found = mem_realloc(search->found, search->found_count + 1, sizeof *search->found);
+    search->found[search->found_count++] = (struct found_flaw){flaw, search->reason};
+}
+
 static void close_flaw(struct flaw_search *search, int64_t position, int64_t offset)
 {
     struct batch_walk *walk = &search->walk;
-    search->found = mem_realloc(search->found, search->found_count + 1, sizeof *search->found);
-    search->found[search->found_count++] =
-        (struct found_flaw){{walk->base_offset, walk->position, position - walk->position, walk->offset, offset}, search->reason};
+    if (walk->err) return;
+    flaw_search_add(search, (struct plog_flaw){walk->base_offset, walk->position, position - walk->position, walk->offset, offset,
+                                               search->dispute, search->bad_epoch});
+    search->dispute = PLOG_UNDISPUTED;
     search->reason = NULL;
     search->good.size = position;
     batch_walk_jump(walk, position, offset);
@@ -57,6 +64,7 @@ static int64_t stated_batch_end(struct batch_walk *walk, int64_t position)
     for (uint32_t bit = 1; bit != 0; bit <<= 1) {
         int64_t size = RECORD_BATCH_PREFIX + (int64_t)(length ^ bit);
         if (size >= RECORD_BATCH_HEADER && size <= 2 * CARE_STEP_BYTES && batch_walk_has_crc(walk, position, size)) return position + size;
+        walk->err = ERR_OK; /* a guess may reach an unreadable sector far behind the batch */
     }
     return position + RECORD_BATCH_PREFIX + length;
 }
@@ -103,10 +111,21 @@ static bool may_have_moved(struct batch_walk *walk)
     return last < (batch_walk_head(walk, walk->position + walk->batch_size, &next, &size) ? next.base_offset : walk->next_offset);
 }
 
+static bool is_epoch_in_order(struct flaw_search *search)
+{
+    struct batch_walk *walk = &search->walk;
+    struct record_batch next;
+    int64_t size = 0;
+    bool has_next = batch_walk_head(walk, walk->position + walk->batch_size, &next, &size);
+    int32_t epoch = walk->head.partition_leader_epoch;
+    return epoch >= search->good_epoch && epoch <= (has_next ? next.partition_leader_epoch : epoch_cache_last(walk->epochs));
+}
+
 static void pass_good_batch(struct flaw_search *search)
 {
     struct batch_walk *walk = &search->walk;
     struct segment *good = &search->good;
+    search->good_epoch = walk->head.partition_leader_epoch;
     segment_add(good, &walk->head, (size_t)walk->batch_size, search->index_interval_bytes);
     search->is_index_wrong |= !batch_walk_step(walk);
     for (const struct time_entry *entry; (entry = pass_time_entry(search)) != NULL;)
@@ -118,7 +137,12 @@ static void search_next_batch(struct flaw_search *search)
 {
     struct batch_walk *walk = &search->walk;
     enum batch_verdict verdict = batch_walk_judge(walk, 0);
-    if (verdict == BATCH_GOOD && !search->believes_offsets && may_have_moved(walk)) verdict = BATCH_WRONG_OFFSET;
+    search->bad_epoch = walk->head.partition_leader_epoch;
+    search->dispute = verdict == BATCH_WRONG_EPOCH && is_epoch_in_order(search) ? PLOG_DISPUTED_EPOCH : PLOG_UNDISPUTED;
+    if (verdict == BATCH_GOOD && !search->believes_offsets && may_have_moved(walk)) {
+        verdict = BATCH_WRONG_OFFSET;
+        search->dispute = PLOG_DISPUTED_OFFSET;
+    }
     if (verdict == BATCH_GOOD)
         pass_good_batch(search);
     else if (verdict == BATCH_WRONG_EPOCH && outvotes_epochs(walk))
@@ -135,6 +159,8 @@ static bool pass_known_flaw(struct flaw_search *search)
     const struct plog_flaw *known = &search->known[search->next_known];
     if (known->position != walk->position || known->offset != walk->offset) return false;
     search->next_known++;
+    search->dispute = known->dispute;
+    search->bad_epoch = known->epoch;
     close_flaw(search, known->position + known->size, known->next_offset);
     return true;
 }

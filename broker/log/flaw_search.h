@@ -26,11 +26,16 @@ struct flaw_search {
     struct segment good; /* only the index and the timestamps of the good batches */
     /* Between two steps. */
     uint32_t next_known, next_time;
-    const char *reason; /* NULL, or why the batch at walk.position is bad */
-    int64_t probe;      /* then: where the search for the next good batch goes on */
+    const char *reason;        /* NULL, or why the batch at walk.position is bad */
+    int64_t probe;             /* then: where the search for the next good batch goes on */
+    enum plog_dispute dispute; /* and these two for its flaw */
+    int32_t bad_epoch;
+    int32_t good_epoch; /* of the last good batch */
 };
 
 /* Reads about CARE_STEP_BYTES, and waits for the disk. Sets walk.epochs to NULL if these turn out wrong. */
 void flaw_search_step(struct flaw_search *search);
+/* Appends to `found`. */
+void flaw_search_add(struct flaw_search *search, struct plog_flaw flaw);
 
 #endif

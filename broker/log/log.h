@@ -69,9 +69,10 @@ struct plog *plog_create(struct plog_shared *shared, const char *log_dir, const 
 struct plog_claims {
     int64_t recovery_point;
     int64_t log_start;
-    int64_t high_watermark; /* from plog_durable_watermark(), so everything below it was flushed */
-    bool is_clean;          /* .kafka_cleanshutdown existed: no batches are read */
-    bool cut_damage;        /* cut at the first damage, whatever follows: only if an operator wants it, or the leader fills the log again */
+    int64_t high_watermark;    /* from plog_durable_watermark(), so everything below it was flushed */
+    int64_t kafka_cleaned_end; /* Apache Kafka has compacted the log up to here, so segments may lack their last batches */
+    bool is_clean;             /* .kafka_cleanshutdown existed: no batches are read */
+    bool cut_damage; /* cut at the first damage, whatever follows: only if an operator wants it, or the leader fills the log again */
     const struct journal_contents *journal; /* what the journal of the log directory holds; NULL: nothing */
     /* Optional: is told again and again how many more bytes of batches were read. */
     void (*on_scanned)(void *user, int64_t bytes);

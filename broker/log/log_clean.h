@@ -15,8 +15,10 @@ int64_t plog_gaps_end(const struct plog *log);
 int64_t plog_gaps_end_of_name(const char *file_name);
 /* Below this offset each key has one record at most, and no record belongs to an aborted transaction. */
 int64_t plog_cleaned_end(const struct plog *log);
-/* The batches below this offset are committed, and durable in their files. They may have other places there than the journal says. */
+/* The batches below this offset are durable in their files. They may have other places there than the journal says. */
 int64_t plog_rewritten_end(const struct plog *log);
+/* The marks prove that the records below this offset are committed. A repair may rewrite a segment that reaches further. */
+int64_t plog_committed_end(const struct plog *log);
 /* Tombstones and markers may have been removed below this offset. */
 int64_t plog_purged_end(const struct plog *log);
 /* For a follower, with the two offsets of its leader. plog_append_follower() takes compacted batches a little later, when they are durable.

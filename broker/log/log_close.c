@@ -18,6 +18,7 @@ static enum err write_last_index(struct plog *log)
     enum err err = segment_give_back(active);
     if (!err) err = segment_write_index(active, &log->unsynced);
     active->is_index_written = !err;
+    active->index_state = SEGMENT_INDEX_DURABLE; /* the recovery point waits only for the indexes of closed segments */
     return err;
 }
 

@@ -16,7 +16,8 @@ struct batch_walk plog_walk_of(const struct plog *log, const struct segment *seg
                                .next_offset = segment->next_offset,
                                .size = segment->size,
                                .gaps_end = plog_tolerated_gaps_end(log),
-                               .may_end_early = log->config.is_compacted && segment->next_offset > plog_rewritten_end(log),
+                               .may_end_early =
+                                   segment->base_offset < log->kafka_cleaned_end && segment->next_offset > plog_rewritten_end(log),
                                .epochs = log->doubts_epochs ? NULL : &log->epochs,
                                .index = &segment->index,
                                .offset = segment->base_offset};
@@ -34,6 +35,7 @@ void plog_suspect(struct plog *log, int64_t offset)
     if (log->is_deleted || log->is_failed) return;
     struct segment_health *health = &log->segments[plog_segment_at(log, offset)]->health;
     segment_health_distrust(health);
+    tail_truncate(&log->tail, INT64_MIN);
     if (health->is_suspect || health->flaw_count == SEGMENT_FLAWS_MAX) return;
     health->is_suspect = true;
     plog_tell_damage(log);
@@ -80,11 +82,71 @@ bool plog_next_flaw(const struct plog *log, int64_t offset, struct plog_flaw *fl
     return found != NULL;
 }
 
+void plog_doubt_epochs(struct plog *log)
+{
+    if (log->doubts_epochs) return;
+    log->doubts_epochs = true;
+    log_line(env_logger(log->shared->env), LOG_ERROR, "log",
+             "%s/%s contradicts the batches, which are served all the same. A start makes that file again if it is missing, but then cuts "
+             "the log at its first bad batch. So stop the node, and delete the file only if `skiff check-log` finds no other damage",
+             log->directory, LEADER_EPOCH_FILE);
+}
+
+void plog_believe_batch(struct plog *log, const struct plog_flaw *flaw)
+{
+    struct segment_health *health = &log->segments[plog_segment_at(log, flaw->offset)]->health;
+    uint16_t kept = 0;
+    for (uint32_t i = 0; i < health->flaw_count; i++)
+        if (health->flaws[i].offset != flaw->offset) health->flaws[kept++] = health->flaws[i];
+    health->flaw_count = kept;
+    health->is_patched = true;
+    if (flaw->dispute == PLOG_DISPUTED_EPOCH) plog_doubt_epochs(log);
+}
+
+enum err plog_close_damaged(struct plog *log)
+{
+    struct env_file *file = NULL;
+    enum err err = plog_roll(log);
+    if (!err) err = plog_open_active(log, &file); /* its name tells recovery where the damaged segment ends */
+    return err == ERR_NO_SPACE ? ERR_OK : err;
+}
+
+enum err plog_find_cut_in_damage(const struct plog *log, struct segment *segment, int64_t offset, int64_t *position, int64_t *end)
+{
+    struct env_file *file = NULL;
+    bool is_created = false;
+    enum err err = segment_open(segment, false, &is_created, &file);
+    if (err) return err;
+    struct batch_walk walk = plog_walk_of(log, segment, file);
+    walk.may_wait = true;
+    walk.chunk_bytes = SEGMENT_CHUNK_SCAN;
+    /* The nearest entry may be what is wrong. */
+    uint32_t entries = segment_index_count_up_to(&segment->index, (uint32_t)min_i64(offset - segment->base_offset, SEGMENT_POSITION_MAX));
+    int64_t at = walk.position = entries >= 2 ? segment->index.offsets[entries - 2].position : 0;
+    while (at < walk.size && walk.offset < offset && !walk.err) {
+        if (!batch_walk_head(&walk, at, &walk.head, &walk.batch_size) || walk.head.base_offset < walk.offset ||
+            !batch_walk_has_crc(&walk, at, walk.batch_size)) {
+            at++;
+        } else if (record_batch_next_offset(&walk.head) <= offset) {
+            at += walk.batch_size;
+            batch_walk_jump(&walk, at, record_batch_next_offset(&walk.head));
+        } else {
+            offset = min_i64(offset, walk.head.base_offset);
+            break;
+        }
+    }
+    bool ends_in_flaw = at > walk.position && offset > walk.offset;
+    *position = ends_in_flaw ? at : walk.position;
+    *end = ends_in_flaw ? offset : walk.offset;
+    batch_walk_deinit(&walk);
+    return !walk.err && *position > 0 && *end == segment->base_offset ? ERR_CORRUPT : walk.err;
+}
+
 void segment_health_reset(struct segment_health *health)
 {
     if (health->job) health->job->segment = NULL;
     mem_free(health->flaws);
-    *health = (struct segment_health){.is_suspect = health->is_patched || health->is_suspect || health->flaw_count > 0};
+    *health = (struct segment_health){.is_suspect = segment_health_is_damaged(health)};
 }
 
 bool segment_health_find_border(const struct segment_health *health, int64_t offset, int64_t *position)

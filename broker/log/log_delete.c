@@ -4,29 +4,15 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
-#include "common/mutant.h"
 
 #include <stdio.h>
 
 /* ---- retention ----------------------------------------------------------------------------------------------------- */
 
-/* The age of the segment's newest record (L-CLOCK). It depends on the record's timestamp, as in Kafka, or on the time of the file if no
- * record has one. But the wall clock may be wrong now, or may have been wrong when the records came. So a record that this process appended
- * is old only if it is also old by the monotonic clock. For other records see common/clock_trust.h. */
-int64_t plog_segment_age_ms(const struct plog *log, const struct segment *segment)
-{
-    const struct clock_trust *clock = &log->shared->clock;
-    int64_t stamp_ms = segment->max_timestamp_ms >= 0 ? segment->max_timestamp_ms : segment->file_ms;
-    if (MUTANT("age_by_wall_clock")) return clock->offset_ms + clock->looked_us / 1000 - stamp_ms;
-    int64_t by_stamp_ms = clock_trust_age_ms(clock, stamp_ms, segment->appended_us);
-    if (segment->newest_us == SEGMENT_NO_APPEND) return by_stamp_ms;
-    return min_i64(by_stamp_ms, clock_age_ms(segment->newest_us, clock->looked_us));
-}
-
-static bool is_expendable(const struct plog *log, const struct segment *segment, int64_t retention_ms, int64_t excess_bytes)
+static bool is_expendable(struct plog *log, struct segment *segment, int64_t retention_ms, int64_t excess_bytes)
 {
     if (segment->next_offset <= log->start || excess_bytes >= segment->size) return true;
-    return retention_ms >= 0 && plog_segment_age_ms(log, segment) > retention_ms;
+    return retention_ms >= 0 && plog_is_segment_expired(log, segment, retention_ms);
 }
 
 static void drop_snapshots_below(struct plog *log, int64_t offset)
@@ -91,13 +77,14 @@ static bool is_active_dead(const struct plog *log)
 
 uint32_t plog_delete_old_segments(struct plog *log, int64_t retention_ms, int64_t retention_bytes, int64_t now_ms, int64_t high_watermark)
 {
+    log->awaits_age = false;
     if (log->is_failed || log->is_deleted || plog_is_busy(log)) return 0;
     clock_trust_look(&log->shared->clock, now_ms, env_now_us(log->shared->env));
     if (is_active_dead(log) && plog_roll(log) == ERR_IO) return 0;
     int64_t excess = retention_bytes >= 0 ? plog_size(log) - retention_bytes : -1;
     uint32_t count = 0;
     for (; count + 1 < log->segment_count; count++) {
-        const struct segment *segment = log->segments[count];
+        struct segment *segment = log->segments[count];
         if (segment->next_offset > high_watermark) break;
         if (!is_expendable(log, segment, retention_ms, excess)) break;
         excess -= segment->size;

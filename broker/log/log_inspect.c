@@ -52,7 +52,11 @@ static void copy_index_from(struct segment_index *to, const struct segment_index
         if (from->times[i].relative >= relative) segment_index_add_time(to, from->times[i].timestamp_ms, from->times[i].relative);
 }
 
-static void end_inspection(struct care_job *job) { care_job_end(job, ERR_OK); }
+static void end_inspection(struct care_job *job)
+{
+    enum err err = !job->segment->is_closed && job->segment->health.flaw_count > 0 ? plog_close_damaged(job->log) : ERR_OK;
+    care_job_end(job, err ? err : inspection_of(job)->search.walk.err);
+}
 
 static void rename_new_index(struct care_job *job)
 {
@@ -138,7 +142,6 @@ static void take_found_flaws(struct inspection *in)
     mem_free(health->flaws);
     health->flaws = NULL;
     health->flaw_count = (uint16_t)search->found_count;
-    if (in->bytes_per_second == 0) health->is_suspect = health->is_patched = false;
     if (search->found_count == 0) return;
     health->flaws = mem_calloc(search->found_count, sizeof *health->flaws);
     for (uint32_t i = 0; i < search->found_count; i++) health->flaws[i] = search->found[i].flaw;
@@ -146,16 +149,24 @@ static void take_found_flaws(struct inspection *in)
     if (in->bytes_per_second > 0) plog_tell_damage(in->job.log);
 }
 
+/* The flaws before an unreadable place can be repaired all the same. Those behind it stay as they were known, and so does a suspicion. */
+static void conclude_unreadable(struct inspection *in)
+{
+    const struct segment_health *health = &in->job.segment->health;
+    for (uint32_t i = 0; i < health->flaw_count && in->search.found_count < SEGMENT_FLAWS_MAX; i++)
+        if (health->flaws[i].position >= in->search.walk.position) flaw_search_add(&in->search, health->flaws[i]);
+    take_found_flaws(in);
+    end_inspection(&in->job);
+}
+
 static void conclude_inspection(struct care_job *job)
 {
     struct inspection *in = inspection_of(job);
     const struct logger *logger = env_logger(job->env);
     bool needs_index = in->search.is_index_wrong || lacks_newest_time(in);
-    if (!in->search.walk.epochs && !job->log->doubts_epochs)
-        log_line(logger, LOG_ERROR, "log",
-                 "%s/%s contradicts the batches. Stop the node and delete that file: the next start makes it again", job->log->directory,
-                 LEADER_EPOCH_FILE);
-    job->log->doubts_epochs |= !in->search.walk.epochs;
+    if (!in->search.walk.epochs) plog_doubt_epochs(job->log);
+    if (in->bytes_per_second == 0) job->segment->health.is_suspect = job->segment->health.is_patched = false;
+    if (in->search.found_count == 0) job->segment->is_time_unconfirmed = false;
     take_found_flaws(in);
     if (needs_index) install_new_index(in);
     if (needs_index && !in->search.believes_offsets) {
@@ -212,7 +223,7 @@ static void after_inspection_chore(struct care_job *job)
         log_line(env_logger(job->env), LOG_ERROR, "log", "%s/%020lld.log cannot be read from position %lld, offset %lld on: %s",
                  job->log->directory, (long long)walk->base_offset, (long long)walk->position, (long long)walk->offset,
                  err_text(walk->err));
-        care_job_end(job, walk->err);
+        conclude_unreadable(in);
         return;
     }
     void (*step)(struct care_job * job) = in->search.is_done ? conclude_inspection : begin_inspection_chore;

@@ -93,12 +93,15 @@ struct plog {
     /* -- compaction -- */
     struct log_marks *marks;       /* log_marks.c; NULL: never compacted */
     struct cleaning_job *cleaning; /* log_clean.c; under way, or NULL */
+    int64_t kafka_cleaned_end;     /* from plog_claims */
     uint32_t clean_holds;
 
     /* -- failure -- */
     bool is_failed;
     bool is_deleted;
-    bool doubts_epochs; /* an inspection found `epochs` wrong, so batches are not checked against them */
+    bool awaits_age;        /* plog_awaits_age() */
+    bool has_lost_snapshot; /* the last replay has removed a torn one */
+    bool doubts_epochs;     /* an inspection found `epochs` wrong, so batches are not checked against them */
 
     /* -- background -- */
     struct list removals;
@@ -162,6 +165,9 @@ NODISCARD enum err plog_write_snapshot(struct plog *log);
 NODISCARD enum err plog_write_snapshot_to(struct plog *log, struct file_set *set);
 /* Removes snapshots inside segments, so that they lie the further apart the older they are. The newest two stay. */
 NODISCARD enum err plog_thin_snapshots(struct plog *log);
+NODISCARD enum err plog_remove_snapshot(struct plog *log, uint32_t i);
+/* For the end of a replay. If that has removed a torn snapshot, writes a new one: retention will remove those before it. */
+NODISCARD enum err plog_replace_lost_snapshot(struct plog *log);
 void plog_note_snapshot(struct plog *log, int64_t offset);
 
 /* ---- log_replay.c -------------------------------------------------------------------------------------------------- */
@@ -202,10 +208,15 @@ NODISCARD enum err plog_unlink_segment(struct plog *log, int64_t base_offset);
 /* Deletes the index files of a segment that was cut, because they have entries for batches above the cut. */
 NODISCARD enum err plog_unlink_indexes(struct plog *log, int64_t base_offset);
 
-/* ---- log_delete.c -------------------------------------------------------------------------------------------------- */
+/* ---- log_age.c ----------------------------------------------------------------------------------------------------- */
 
 /* The age of the segment's newest record, at the last look at the clock. */
 int64_t plog_segment_age_ms(const struct plog *log, const struct segment *segment);
+/* Whether retention may remove the segment for its age. May set awaits_age. */
+bool plog_is_segment_expired(struct plog *log, struct segment *segment, int64_t retention_ms);
+
+/* ---- log_delete.c -------------------------------------------------------------------------------------------------- */
+
 /* To be called when the log is no longer journaled. */
 void plog_resume_deletion(struct plog *log);
 

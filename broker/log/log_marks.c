@@ -25,6 +25,7 @@ struct compaction_marks plog_marks(const struct plog *log) { return log->marks ?
 int64_t plog_gaps_end(const struct plog *log) { return plog_marks(log).gaps_end; }
 int64_t plog_purged_end(const struct plog *log) { return plog_marks(log).purged_end; }
 int64_t plog_rewritten_end(const struct plog *log) { return plog_marks(log).rewritten_end; }
+int64_t plog_committed_end(const struct plog *log) { return min_i64(plog_rewritten_end(log), plog_gaps_end(log)); }
 int64_t plog_allowed_gaps_end(const struct plog *log) { return log->marks ? log->marks->allowed_gaps_end : 0; }
 
 int64_t plog_cleaned_end(const struct plog *log)

@@ -53,6 +53,7 @@ static void shrink_patched_flaw(struct patch *patch)
     flaw->position += patch->replaced - patch->padding;
     flaw->size -= patch->replaced - patch->padding;
     flaw->offset = patch->next_offset;
+    flaw->dispute = PLOG_UNDISPUTED;
     if (flaw->offset == flaw->next_offset) memmove(flaw, flaw + 1, (--health->flaw_count - patch->flaw_index) * sizeof *flaw);
     health->is_patched = true;
     segment_health_distrust(health);
@@ -167,7 +168,8 @@ static bool is_patch_batch_good(const struct plog *log, const struct record_batc
 {
     if (batch->last_offset_delta < 0 || batch->base_offset < offset || batch->base_offset >= plog_end(log) - batch->last_offset_delta)
         return false;
-    if (batch->base_offset > offset && batch->base_offset > plog_tolerated_gaps_end(log)) return false;
+    /* No replica serves what lies below the log start, so that part of a flaw becomes a gap. */
+    if (batch->base_offset > max_i64(offset, log->start) && batch->base_offset > plog_tolerated_gaps_end(log)) return false;
     return batch_has_epoch(batch, &log->epochs) && record_batch_is_crc_valid(batch);
 }
 
@@ -210,10 +212,10 @@ static enum err mark_patched_range(const struct patch *patch, struct plog *log, 
     struct compaction_marks marks = plog_marks(log);
     plog_stop_cleaning(log);
     if (!log->marks && !patch->is_compacted) return ERR_OK;
-    if (patch->is_compacted) marks.gaps_end = max_i64(marks.gaps_end, patch->flaw.next_offset);
+    if (patch->is_compacted) marks.gaps_end = max_i64(marks.gaps_end, patch->next_offset);
     if (patch_growth(patch) != 0) marks.rewritten_end = max_i64(marks.rewritten_end, segment->next_offset);
     if (patch_growth(patch) < 0) marks.purged_end = max_i64(marks.purged_end, min_i64(marks.cleaned_end, patch->next_offset));
-    marks.cleaned_end = min_i64(marks.cleaned_end, patch->flaw.offset);
+    marks.cleaned_end = min_i64(marks.cleaned_end, max_i64(patch->flaw.offset, plog_purged_end(log)));
     return plog_set_marks(log, marks);
 }
 

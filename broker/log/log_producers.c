@@ -83,6 +83,23 @@ enum err plog_write_snapshot_to(struct plog *log, struct file_set *set)
     return err;
 }
 
+enum err plog_remove_snapshot(struct plog *log, uint32_t i)
+{
+    ASSERT(i < log->snapshot_count);
+    enum err err = plog_unlink_file(log, log->snapshots[i], ".snapshot");
+    if (err) return err;
+    log->snapshot_count--;
+    memmove(log->snapshots + i, log->snapshots + i + 1, (log->snapshot_count - i) * sizeof *log->snapshots);
+    return ERR_OK;
+}
+
+enum err plog_replace_lost_snapshot(struct plog *log)
+{
+    if (!log->has_lost_snapshot) return ERR_OK;
+    log->has_lost_snapshot = false;
+    return plog_write_snapshot(log);
+}
+
 /* Whether a truncation that would use this snapshot can do with the one before: it then reads at most twice what it cuts off. */
 static bool is_snapshot_spare(const struct plog *log, uint32_t i)
 {
@@ -96,10 +113,8 @@ enum err plog_thin_snapshots(struct plog *log)
 {
     for (uint32_t i = (uint32_t)max_i64(0, (int64_t)log->snapshot_count - THINNED_SNAPSHOTS); i + 2 < log->snapshot_count; i++) {
         if (!is_snapshot_spare(log, i)) continue;
-        enum err err = plog_unlink_file(log, log->snapshots[i], ".snapshot");
+        enum err err = plog_remove_snapshot(log, i);
         if (err) return err;
-        log->snapshot_count--;
-        memmove(log->snapshots + i, log->snapshots + i + 1, (log->snapshot_count - i) * sizeof *log->snapshots);
     }
     return ERR_OK;
 }

@@ -26,6 +26,7 @@
 
 #define SMALL_FILE_MAX ((size_t)16 * 1024 * 1024) /* enough for a leader-epoch-checkpoint with a million entries */
 #define OFFSET_DIGITS  20
+#define UNSYNCED_MAX   16
 
 /* ---- look ---------------------------------------------------------------------------------------------------------- */
 
@@ -84,7 +85,7 @@ static enum err read_small(struct recovery *recovery, const char *name, struct b
 {
     *out = NULL;
     enum err err = file_read_wait(recovery->log->shared->env, recovery->log->directory, name, SMALL_FILE_MAX, out);
-    return err == ERR_NOT_FOUND || err == ERR_LIMIT ? ERR_OK : err;
+    return err == ERR_NOT_FOUND || err == ERR_CORRUPT ? ERR_OK : err;
 }
 
 /* Reads RECOVERY_LIMIT_FILE. If that is unreadable the limit is 0, so that nothing is trusted. */
@@ -242,7 +243,9 @@ static enum err apply_cut(struct recovery *recovery, const struct damage *damage
     uint32_t kept = damage->is_found ? damage->segment + !damage->is_gap : log->segment_count;
     struct segment *cut = damage->is_found && !damage->is_gap ? log->segments[damage->segment] : NULL;
     while (!err && log->segment_count > kept) err = drop_segment(log, log->segment_count - 1);
-    if (!err && cut) err = cut_segment(log, cut);
+    /* A save lies below the recovery point, and a torn tail above it. */
+    bool keeps_save = cut && cut->saved_count > 0 && recovery->report->found == PLOG_CUT;
+    if (!err && cut) err = keeps_save ? truncate_file(log, cut) : cut_segment(log, cut);
     for (uint32_t i = log->segment_count; !err && i > 0; i--)
         if (log->segments[i - 1]->size == 0 && i != log->segment_count) err = drop_segment(log, i - 1);
     /* The log ends below its start: its records should have been deleted before, or the cut was below the start. So nothing in it is
@@ -254,6 +257,16 @@ static enum err apply_cut(struct recovery *recovery, const struct damage *damage
     return err;
 }
 
+/* Each file that recovery has written holds a descriptor until it is committed, and the first flush comes only when all logs are open. */
+static enum err commit_written_files(struct plog *log)
+{
+    if (log->unsynced.file_count == 0) return ERR_OK;
+    enum err err = file_set_commit_wait(&log->unsynced, log->shared->env);
+    file_set_clear(&log->unsynced);
+    file_set_add_directory(&log->unsynced, log->directory); /* so that a flush comes, and counts the indexes as durable */
+    return err;
+}
+
 /* Closes all segments but the last. Marks those that were scanned as dirty, because their bytes may not be on the medium. */
 static enum err apply_segments(struct recovery *recovery)
 {
@@ -262,6 +275,7 @@ static enum err apply_segments(struct recovery *recovery)
         struct segment *segment = log->segments[i];
         bool is_last = i + 1 == log->segment_count;
         enum err err = !is_last && !segment->is_closed ? segment_close(segment, &log->unsynced) : ERR_OK;
+        if (!err && log->unsynced.file_count >= UNSYNCED_MAX) err = commit_written_files(log);
         if (err) return err;
         if (i >= recovery->first_scanned && segment->size > 0) segment_mark_dirty(segment, true);
         segment_close_file(segment);
@@ -337,7 +351,9 @@ static enum err apply_damage(struct recovery *recovery, const struct damage *dam
     if (!err) err = apply_derived(recovery);
     bool is_cut = damage->is_found || recovery->log->snapshot_count < snapshot_count;
     if (!err && is_cut && !MUTANT("recovery_without_commit_of_cut")) err = commit_cut(recovery->log);
-    return err ? err : plog_recover_marks(recovery->log, recovery->gaps_end);
+    if (!err) err = plog_recover_marks(recovery->log, recovery->gaps_end);
+    if (!err) err = plog_replace_lost_snapshot(recovery->log);
+    return err ? err : commit_written_files(recovery->log);
 }
 
 /* ---- open ---------------------------------------------------------------------------------------------------------- */
@@ -364,6 +380,7 @@ static enum err open_once(struct plog_shared *shared, const char *log_dir, const
     *report = (struct plog_recovery){.found = PLOG_WHOLE};
     struct recovery recovery = {.log = plog_alloc(shared, log_dir, name, config), .claims = claims, .report = report};
     recovery.log->has_directory = true;
+    recovery.log->kafka_cleaned_end = claims->kafka_cleaned_end;
     enum err err = run_recovery(&recovery);
     for (size_t i = 0; i < recovery.junk_count; i++) mem_free(recovery.junk[i]);
     mem_free(recovery.junk);

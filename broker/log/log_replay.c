@@ -1,7 +1,7 @@
 /* Makes the state of the producers again after a start or a truncation, from the newest good snapshot and the headers of the batches after
  * it. These can be a whole segment. At a start this waits for the disk. In a truncation other threads read piece by piece, and the loop
  * only parses. */
-#include "broker/log/log_internal.h"
+#include "broker/log/damage_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -50,6 +50,13 @@ static void begin_batches(struct producer_replay *replay, int64_t from)
     if (from == replay->end) replay->position = segment->size;
 }
 
+/* Otherwise the log would take it for written. */
+static enum err drop_tried_snapshot(struct producer_replay *replay)
+{
+    replay->log->has_lost_snapshot = true;
+    return plog_remove_snapshot(replay->log, replay->snapshots);
+}
+
 /* Leaves replay->file NULL if the file is missing or cannot be a snapshot. */
 static enum err open_snapshot(struct producer_replay *replay, int64_t offset)
 {
@@ -58,13 +65,13 @@ static enum err open_snapshot(struct producer_replay *replay, int64_t offset)
     char *path = segment_path(replay->log->directory, offset, ".snapshot");
     enum err err = env_open(replay->log->shared->env, path, ENV_OPEN_READ, &file);
     mem_free(path);
-    if (err) return err == ERR_IO ? err : ERR_OK;
+    if (err) return err == ERR_IO || err == ERR_LIMIT ? err : ERR_OK;
     err = env_file_size(file, &size);
     if (!err && size > 0 && size <= SNAPSHOT_BYTES_MAX)
         want(replay, file, (size_t)size);
     else
         env_file_unref(file);
-    return err;
+    return err || size > 0 ? err : drop_tried_snapshot(replay);
 }
 
 /* Opens the newest snapshot that was not tried yet and is not above the log end. If there is none, reads all batches from the first segment
@@ -81,13 +88,14 @@ static enum err find_snapshot(struct producer_replay *replay)
     return err;
 }
 
-static void take_replay_snapshot(struct producer_replay *replay)
+static enum err take_replay_snapshot(struct producer_replay *replay)
 {
     struct env *env = replay->log->shared->env;
     if (producer_snapshot_parse(&replay->producers, buf_slice(replay->piece), plog_producer_time_us(replay->log)))
         begin_batches(replay, replay->from);
     else
         env_mark(env, "log: a producer snapshot is torn");
+    return replay->has_begun ? ERR_OK : drop_tried_snapshot(replay);
 }
 
 /* ---- the batches --------------------------------------------------------------------------------------------------- */
@@ -119,6 +127,20 @@ static bool replay_log_batch(struct producer_replay *replay, struct record_batch
     return true;
 }
 
+/* Goes on at the next batch that the index knows. A start does so only in a suspect segment, and otherwise reports the log as damaged. */
+static enum err skip_bad_header(struct producer_replay *replay)
+{
+    struct plog *log = replay->log;
+    const struct segment *segment = log->segments[replay->segment];
+    const struct segment_index *index = &segment->index;
+    if (log->truncation == TRUNCATION_NONE && !segment->health.is_suspect) return ERR_CORRUPT;
+    plog_suspect(log, segment->base_offset);
+    uint32_t i = 0;
+    while (i < index->offset_count && index->offsets[i].position <= replay->position) i++;
+    replay->position = i < index->offset_count ? index->offsets[i].position : segment->size;
+    return ERR_OK;
+}
+
 static enum err take_batches(struct producer_replay *replay)
 {
     const struct segment *segment = replay->log->segments[replay->segment];
@@ -129,11 +151,10 @@ static enum err take_batches(struct producer_replay *replay)
         struct slice bytes = slice_make(piece->data + at, piece->size - at);
         enum err err = segment_parse_head(segment, slice_make(bytes.p, RECORD_BATCH_HEADER), segment->size - replay->position - (int64_t)at,
                                           &head, &size);
-        if (err) return err;
-        if (!replay_log_batch(replay, &head, bytes, size)) break;
+        if (err || !replay_log_batch(replay, &head, bytes, size)) break;
     }
     replay->position += (int64_t)at;
-    return at > 0 ? ERR_OK : ERR_CORRUPT;
+    return at > 0 ? ERR_OK : skip_bad_header(replay);
 }
 
 /* ---- both ---------------------------------------------------------------------------------------------------------- */
@@ -148,9 +169,7 @@ static enum err find_piece(struct producer_replay *replay)
 
 static enum err take_piece(struct producer_replay *replay)
 {
-    if (replay->has_begun) return take_batches(replay);
-    take_replay_snapshot(replay);
-    return ERR_OK;
+    return replay->has_begun ? take_batches(replay) : take_replay_snapshot(replay);
 }
 
 static struct producer_replay *replay_create(struct plog *log)
@@ -237,6 +256,7 @@ static void read_on(struct producer_replay *replay, enum err err, int64_t now_us
         return;
     }
     if (!err && !log->is_deleted) take_producers(log, replay);
+    if (!err && !log->is_deleted) err = plog_replace_lost_snapshot(log);
     plog_abandon_replay(log);
     plog_continue_truncation(log, err, now_us);
 }

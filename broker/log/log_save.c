@@ -221,11 +221,11 @@ static enum err resume_at_note(struct recovery *recovery, struct segment_cursor 
 }
 
 /* Records below the recovery point may have been durable in the journal alone. If it is lost, only the batches show what is missing. */
-static bool may_resume(const struct recovery *recovery, const struct segment *segment)
+bool recovery_trusts_point(const struct recovery *recovery)
 {
     const struct journal_contents *journal = recovery->claims->journal;
     if (recovery->is_older_than_journal || (journal && journal->is_damaged)) return false;
-    return recovery->are_epochs_known && recovery->recovery_point > segment->base_offset;
+    return recovery->are_epochs_known;
 }
 
 enum err recovery_resume(struct recovery *recovery, struct segment *segment, bool *is_resumed)
@@ -233,7 +233,8 @@ enum err recovery_resume(struct recovery *recovery, struct segment *segment, boo
     struct save_note notes[NOTE_COUNT] = {0};
     struct segment_cursor cursor;
     *is_resumed = false;
-    enum err err = may_resume(recovery, segment) ? read_save_notes(recovery, segment, notes) : ERR_OK;
+    bool may_resume = recovery_trusts_point(recovery) && recovery->recovery_point > segment->base_offset;
+    enum err err = may_resume ? read_save_notes(recovery, segment, notes) : ERR_OK;
     segment_cursor_init(&cursor, segment, RECORD_BATCH_HEADER, true);
     for (size_t i = 0; !err && !*is_resumed && i < NOTE_COUNT; i++) {
         err = resume_at_note(recovery, &cursor, &notes[i]);

@@ -183,6 +183,7 @@ static enum err take_closed(struct recovery *recovery, uint32_t i, bool *needs_s
     segment->next_offset = log->segments[i + 1]->base_offset;
     segment->is_closed = true;
     segment->is_index_loaded = false;
+    segment->is_time_unconfirmed = true;
     return ERR_OK;
 }
 
@@ -204,7 +205,7 @@ static enum err take_open(const struct recovery *recovery, struct segment *segme
     segment_cursor_deinit(&cursor);
     if (!err) segment->first_timestamp_ms = head.max_timestamp;
     if (!err) err = recovery_count_saved(recovery, segment);
-    segment->is_index_written = !err;
+    segment->is_index_written = segment->is_time_unconfirmed = !err;
     *needs_scan = err == ERR_CORRUPT;
     return err == ERR_CORRUPT ? ERR_OK : err;
 }
@@ -235,6 +236,40 @@ static void keep_as_suspect(struct plog *log, uint32_t i, struct damage *damage)
     *damage = (struct damage){0};
 }
 
+/* An emptied first file has no segment before it that could lack its records. It gets some zeros, which are a flaw like any other. */
+static enum err pad_emptied_first(const struct recovery *recovery)
+{
+    const struct plog *log = recovery->log;
+    struct env_file *file = NULL;
+    bool is_created = false;
+    if (log->segment_count < 2 || log->segments[0]->size > 0) return ERR_OK;
+    if (log->segments[1]->base_offset <= max_i64(recovery->claims->log_start, log->kafka_cleaned_end)) return ERR_OK;
+    log->segments[0]->size = RECORD_BATCH_HEADER;
+    log->segments[0]->health.is_suspect = true;
+    enum err err = segment_open(log->segments[0], false, &is_created, &file);
+    return err ? err : env_truncate(log->shared->env, file, RECORD_BATCH_HEADER);
+}
+
+/* Scans a segment that is not trusted. If it is closed and ends at the recovery point, only its index files were in doubt, and damage
+ * makes it a suspect, too. That is how plog_close_damaged() leaves an idle log. */
+static enum err scan_untrusted(struct recovery *recovery, uint32_t i, struct damage *damage)
+{
+    struct plog *log = recovery->log;
+    struct epoch_cache known = {0};
+    int64_t point = recovery->recovery_point;
+    bool may_stay = i + 1 < log->segment_count && log->segments[i + 1]->base_offset == point && recovery_trusts_point(recovery);
+    for (uint32_t e = 0; may_stay && e < log->epochs.count && log->epochs.entries[e].start < point; e++)
+        (void)epoch_cache_assign(&known, log->epochs.entries[e].epoch, log->epochs.entries[e].start);
+    enum err err = scan_segment(recovery, log->segments[i], true, damage);
+    bool stays = !err && may_stay && damage->is_found && damage->offset < point;
+    epoch_cache_deinit(stays ? &log->epochs : &known);
+    if (!stays) return err;
+    log->epochs = known;
+    plog_abandon_replay(log);
+    keep_as_suspect(log, i, damage);
+    return ERR_OK;
+}
+
 enum err recovery_look_behind(struct recovery *recovery, const struct damage *damage, uint32_t until, bool *is_found)
 {
     struct plog *log = recovery->log;
@@ -261,9 +296,9 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
     for (uint32_t i = 0; i < log->segment_count && !damage->is_found; i++) {
         struct segment *segment = log->segments[i];
         bool is_last = i + 1 == log->segment_count, needs_scan = false;
-        enum err err = ERR_OK;
         bool trusts = is_below && is_trusted(recovery, i) && recovery->are_epochs_known;
-        if (trusts) err = is_last ? take_open(recovery, segment, &needs_scan) : take_closed(recovery, i, &needs_scan);
+        enum err err = trusts && i == 0 ? pad_emptied_first(recovery) : ERR_OK;
+        if (!err && trusts) err = is_last ? take_open(recovery, segment, &needs_scan) : take_closed(recovery, i, &needs_scan);
         if (err) return err;
         if (!trusts && is_below) {
             is_below = false;
@@ -273,7 +308,7 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
             *damage = (struct damage){.is_found = true, .is_gap = true, .offset = expected, .file_size = segment->size};
         else if (!trusts || needs_scan) {
             reset_segment(segment);
-            err = scan_segment(recovery, segment, !is_below, damage);
+            err = trusts ? scan_segment(recovery, segment, false, damage) : scan_untrusted(recovery, i, damage);
             if (!err && trusts && !is_last) keep_as_suspect(log, i, damage);
         }
         if (err) return err;

@@ -19,7 +19,7 @@
  * A crash between two steps leaves the old log or a shorter one without gaps. So does an error, after which no further step comes. If the
  * disk is full, the step is tried again later: the space that the truncation gives back may be what others need. The loop waits for the
  * disk only to read an index and a few batch headers around the cut. */
-#include "broker/log/log_internal.h"
+#include "broker/log/damage_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -138,6 +138,7 @@ void plog_resume_removals(struct plog *log, int64_t now_us)
 static void end_truncation(struct plog *log, enum err err, int64_t now_us)
 {
     struct plog_op *done = log->truncation_done;
+    if (!err && !log->is_deleted && plog_active(log)->health.is_suspect) err = plog_close_damaged(log);
     if (err && !log->is_deleted) plog_fail(log, err);
     log->truncation = TRUNCATION_NONE;
     log->truncation_done = NULL;
@@ -414,6 +415,8 @@ void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op)
         int64_t position = 0, end = 0;
         uint32_t at = plog_segment_at(log, offset);
         err = find_cut(log->segments[at], offset, &position, &end);
+        bool is_damaged = err == ERR_CORRUPT;
+        if (is_damaged) err = plog_find_cut_in_damage(log, log->segments[at], offset, &position, &end);
         if (!err && end < log->start) { /* DeleteRecords had moved the log start into that batch */
             plog_truncate_fully(log, log->start, op);
             return;
@@ -422,6 +425,8 @@ void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op)
             drop_segments_above(log, at + 1);
             err = segment_cut_wait(log->segments[at], position, end);
             plog_count_segments(log);
+            if (position > 0 && (is_damaged || err == ERR_CORRUPT)) plog_suspect(log, end);
+            if (err == ERR_CORRUPT) err = ERR_OK;
         }
         if (!err) err = forget_above(log);
     }

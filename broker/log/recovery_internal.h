@@ -39,6 +39,8 @@ NODISCARD enum err recovery_redo(struct recovery *recovery);
 NODISCARD enum err recovery_scan(struct recovery *recovery, struct damage *damage);
 /* log_save.c. Fills the segment up to the recovery point from its last save. If *is_resumed is false, only its index has changed. */
 NODISCARD enum err recovery_resume(struct recovery *recovery, struct segment *segment, bool *is_resumed);
+/* Whether the files should have all records and epochs below the recovery point. */
+bool recovery_trusts_point(const struct recovery *recovery);
 /* Sets saved_count of an open segment whose index is loaded. */
 NODISCARD enum err recovery_count_saved(const struct recovery *recovery, struct segment *segment);
 /* Whether there is a good batch after the damage, in the same segment or in a later one with an index below `until`. */

@@ -210,6 +210,16 @@ void segment_take_last_time(struct segment *segment)
     segment->max_timestamp_last = last ? segment->base_offset + last->relative : -1;
 }
 
+/* Whether entries for batches from `next_offset` on could follow those that the indexes have. */
+static bool is_index_below(const struct segment *segment, int64_t next_offset)
+{
+    const struct segment_index *index = &segment->index;
+    if (index->offset_count && segment->base_offset + index->offsets[index->offset_count - 1].relative >= next_offset) return false;
+    if (index->time_count && segment->base_offset + index->times[index->time_count - 1].relative > segment->max_timestamp_last)
+        return false;
+    return segment->max_timestamp_last < next_offset;
+}
+
 /* The largest timestamp is in the last entry of the time index, or in a batch after the last index entry. */
 enum err segment_read_rest_wait(struct segment *segment, int64_t *next_offset)
 {
@@ -231,7 +241,7 @@ enum err segment_read_rest_wait(struct segment *segment, int64_t *next_offset)
         position += (int64_t)size;
     }
     segment_cursor_deinit(&cursor);
-    return err;
+    return err || is_index_below(segment, *next_offset) ? err : ERR_CORRUPT;
 }
 
 enum err segment_cut_wait(struct segment *segment, int64_t position, int64_t next_offset)
@@ -247,11 +257,15 @@ enum err segment_cut_wait(struct segment *segment, int64_t position, int64_t nex
     segment->allocated = 0;
     segment->index_state = SEGMENT_INDEX_DURABLE;
     segment_index_truncate(&segment->index, relative_of(segment, next_offset), (uint32_t)position);
+    if (position > 0) segment->index.offset_count = segment_index_count_up_to(&segment->index, relative_of(segment, next_offset) - 1);
     segment_forget_index_files(segment);
     if (position == 0) segment->first_timestamp_ms = -1;
     update_cache(segment);
     int64_t end_of_batches = 0;
-    return segment_read_rest_wait(segment, &end_of_batches);
+    enum err err = segment_read_rest_wait(segment, &end_of_batches);
+    if (!err && end_of_batches > next_offset) err = ERR_CORRUPT;
+    if (err) segment_take_last_time(segment);
+    return err;
 }
 
 /* ---- index files --------------------------------------------------------------------------------------------------- */

@@ -27,7 +27,7 @@ struct segment {
     int64_t first_timestamp_ms; /* the largest in the first batch; -1: unknown */
     int64_t max_timestamp_ms;   /* -1 while there is none */
     int64_t max_timestamp_last; /* last offset of the batch with this timestamp */
-    /* For the age of the segment (log_delete.c). *_us are times of the monotonic clock. */
+    /* For the age of the segment (log_age.c). *_us are times of the monotonic clock. */
     int64_t created_us;  /* when this process created or opened it */
     int64_t appended_us; /* the last append of this process; created_us if there was none */
     int64_t newest_us;   /* the time in the newest record that this process appended; SEGMENT_NO_APPEND: none */
@@ -42,8 +42,9 @@ struct segment {
     struct file_cache_entry cached;
     uint64_t edition; /* of log_mirror.c; to be set to 0 when bytes below `size` change, or the index files of a closed segment */
     struct segment_health health;
-    uint32_t saved_count;  /* offset entries of the open segment that its last save covers (log_save.c) */
-    bool is_index_written; /* the index files of the open segment are as a clean stop writes them */
+    uint32_t saved_count;     /* offset entries of the open segment that its last save covers (log_save.c) */
+    bool is_index_written;    /* the index files of the open segment are as a clean stop writes them */
+    bool is_time_unconfirmed; /* max_timestamp_ms comes from an index file (log_age.c) */
     bool is_closed;
     bool is_index_loaded;
     bool is_dirty; /* it has bytes that no commit covers */
@@ -97,10 +98,10 @@ void segment_forget_index_files(struct segment *segment);
 /* Gives the segment to the logs that have `shared`. It leaves its file cache, and does not enter theirs. */
 void segment_hand_over(struct segment *segment, struct plog_shared *shared);
 /* Reads the batch headers after the last index entry, and waits for the disk. Sets the segment's largest timestamp, and *next_offset to the
- * offset after the last batch. */
+ * offset after the last batch. ERR_CORRUPT: a header is bad, or the indexes reach beyond the batches. */
 NODISCARD enum err segment_read_rest_wait(struct segment *segment, int64_t *next_offset);
 /* Cuts the segment at `position` and opens it again, in memory only. `next_offset` is its new end. The index must be loaded. Waits for the
- * disk, to read the batch headers after the last index entry. */
+ * disk, to read the batch headers after the last index entry. ERR_CORRUPT: these are damaged, but the segment is cut. */
 NODISCARD enum err segment_cut_wait(struct segment *segment, int64_t position, int64_t next_offset);
 /* To be called when a copy of [0, size) was renamed over the file. Takes over the reference to the copy. */
 void segment_replace_file(struct segment *segment, struct env_file *file);

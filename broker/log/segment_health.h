@@ -17,6 +17,10 @@ struct segment_health {
     struct care_job *job;
 };
 
+static inline bool segment_health_is_damaged(const struct segment_health *health)
+{
+    return health->is_suspect || health->is_patched || health->flaw_count > 0;
+}
 /* To be called when bytes come from the disk. The kernel reads ahead, so from then on any page of the file may have come from there. */
 static inline void segment_health_distrust(struct segment_health *health)
 {

@@ -1,6 +1,7 @@
 /* Which log directory a log belongs in. See disks.h.
  *
  * A wish names the directory for a log that cannot move there now: it is not attached yet, or is just finishing another move. */
+#include "broker/log/damage.h"
 #include "broker/log/log_mirror.h"
 #include "broker/partitions/disks_internal.h"
 #include "common/mem.h"
@@ -223,6 +224,7 @@ void disks_settle_originals(struct disks *disks, bool is_recovered)
     for (size_t i = 0; i < disks->dir_count; i++) {
         struct log_dir *target = disks->dirs[i];
         bool is_sound = is_recovered && target->is_online && !target->has_untold_damage && target->meta.broker_epoch >= 0;
+        LIST_FOR_EACH (&target->unclaimed, node) is_sound &= plog_next_damaged(disk_log_in_dir(node)->log, 0) < 0;
         MAP_FOR_EACH (&target->originals, struct placed_name, original) settle_original(original, target, is_sound);
         free_placed_names(&target->originals);
     }

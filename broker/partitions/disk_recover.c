@@ -95,7 +95,7 @@ struct claims {
     struct name_list names;
     struct dir_openings *openings; /* in the order of the names */
     size_t taken;                  /* so many of them are dealt with */
-    struct offset_map recovery_points, log_starts, high_watermarks;
+    struct offset_map recovery_points, log_starts, high_watermarks, kafka_cleaned_ends;
     struct journal_copy journal_file;
     struct journal_contents journal;
     int64_t redone_bytes; /* that logs have taken from the journal so far */
@@ -106,6 +106,7 @@ static void load_claims(struct claims *claims, const struct log_dir *dir)
     offset_map_load(&claims->recovery_points, dir, CHECKPOINT_RECOVERY_POINT);
     offset_map_load(&claims->log_starts, dir, CHECKPOINT_LOG_START);
     offset_map_load(&claims->high_watermarks, dir, CHECKPOINT_HIGH_WATERMARK);
+    offset_map_load(&claims->kafka_cleaned_ends, dir, CHECKPOINT_KAFKA_CLEANER);
 }
 
 static void free_claims(struct claims *claims)
@@ -117,6 +118,7 @@ static void free_claims(struct claims *claims)
     offset_map_deinit(&claims->recovery_points);
     offset_map_deinit(&claims->log_starts);
     offset_map_deinit(&claims->high_watermarks);
+    offset_map_deinit(&claims->kafka_cleaned_ends);
     journal_contents_deinit(&claims->journal);
     journal_copy_deinit(&claims->journal_file);
 }
@@ -182,6 +184,7 @@ static struct plog_claims claims_of_log(const struct log_dir *dir, const struct 
         .recovery_point = offset_map_get(&claims->recovery_points, name),
         .log_start = offset_map_get(&claims->log_starts, name),
         .high_watermark = offset_map_get(&claims->high_watermarks, name),
+        .kafka_cleaned_end = offset_map_get(&claims->kafka_cleaned_ends, name),
         .is_clean = dir->was_clean,
         .journal = &claims->journal,
     };

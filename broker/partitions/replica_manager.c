@@ -280,7 +280,7 @@ const struct replica *replica_create(struct replica_manager *m, const struct ima
     struct plog *log = replica->log;
     replica->durable_start = plog_start(log);
     partition_init(&replica->partition, &m->set->settings, topic->id, partition, plog_start(log), plog_end(log), plog_flushed_end(log),
-                   max_i64(disk_log_high_watermark(replica->disk), plog_rewritten_end(log)));
+                   max_i64(disk_log_high_watermark(replica->disk), plog_committed_end(log)));
     map_put(&m->set->by_target, MAP_KEY(&replica->target), replica);
     replica->traffic = topic_traffic_ref(&m->counters, topic->id);
     list_push_back(&m->set->all, &manager_part(replica)->in_manager);

@@ -8,14 +8,17 @@
  * The records are fetched as by a consumer. Leaders and followers of every release answer that, and only with committed records.
  *
  * No log is ever shortened because of a flaw, so no follower can follow a damaged leader into a loss. A leader that cannot repair itself
- * resigns, unless the other in-sync replicas have the same records damaged. */
+ * resigns, but only if an in-sync replica has just sent the records: one that is silent may be dead. */
 #include "broker/partitions/replica_damage.h"
 
+#include "broker/log/log_clean.h"
+#include "broker/partitions/replica_peers.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "proto/codec.h"
 #include "proto/net/channel.h"
+#include "proto/records/record_batch.h"
 
 #include <stdio.h>
 
@@ -44,7 +47,7 @@ struct repairs {
     struct map tickets;
     struct env_timer timer;
     struct plog_care care;
-    uint64_t repaired;
+    uint64_t repaired, failed_inspections;
     /* The round. */
     struct repair_ticket *ticket; /* NULL: none is under way */
     int64_t inspected_end, patched_end;
@@ -52,6 +55,8 @@ struct repairs {
     size_t next_peer; /* for that flaw, in partition.replicas */
     int32_t peer_id;
     bool has_hope;
+    bool has_successor; /* an in-sync replica has answered with records */
+    struct peer_call question;
     struct channel *channel;
     struct channel_call call;
 };
@@ -112,7 +117,7 @@ static void tell_unrepaired(const struct replica *replica, const struct plog_fla
  * become a follower. Then it joins again: all its other records are good. */
 static void update_resignation(struct repairs *r, struct repair_ticket *ticket, const struct replica *replica, int64_t now_us)
 {
-    bool should = replica && partition_is_leader(&replica->partition) && ticket->has_hope && ticket->failed_rounds >= FAILED_ROUNDS_MAX;
+    bool should = replica && partition_is_leader(&replica->partition) && r->has_successor && ticket->failed_rounds >= FAILED_ROUNDS_MAX;
     if (should && now_us - ticket->resigned_us >= RESIGN_AGAIN_US) {
         log_line(env_logger(r->manager->env), LOG_WARN, "replica",
                  "%s: this leader resigns, because it has damage that it cannot repair now", plog_name(replica->log));
@@ -132,6 +137,7 @@ static void end_repair_round(struct repairs *r, const struct replica *replica, i
     bool has_failed = replica && plog_next_flaw(replica->log, 0, &flaw);
     ticket->failed_rounds = has_failed ? ticket->failed_rounds + 1 : 0;
     ticket->has_hope = r->has_hope;
+    if (replica) disk_log_flush(replica->disk); /* a damaged segment may have been closed */
     if (has_failed && ticket->failed_rounds == FAILED_ROUNDS_MAX) tell_unrepaired(replica, &flaw);
     update_resignation(r, ticket, replica, now_us);
     ticket->due_us = now_us + (ROUND_PAUSE_US << (ticket->has_news ? 0 : ticket->rounds));
@@ -170,14 +176,28 @@ static void on_flaw_patched(struct plog_care *care, enum err err, int64_t now_us
     if (r->ticket->failed_rounds > 0) r->ticket->rounds = 0;
 }
 
+/* Whether the other replica's batch has the epoch that our leader-epoch-checkpoint denies. */
+static bool backs_disputed_epoch(const struct plog *log, const struct plog_flaw *flaw, struct slice records)
+{
+    struct record_batch batch;
+    if (flaw->dispute != PLOG_DISPUTED_EPOCH || record_batch_parse(records, &batch) || batch.base_offset >= flaw->next_offset) return false;
+    return batch.partition_leader_epoch == flaw->epoch && plog_epoch_at(log, record_batch_last_offset(&batch)) != flaw->epoch;
+}
+
 /* `answer` is NULL if there was none. */
 static void take_repair_answer(struct repairs *r, const struct replica *replica, const struct fetch_response_partitions *answer)
 {
     const struct partition *p = &replica->partition;
     int32_t peer = partition_find(p, r->peer_id);
     bool is_damaged_too = answer && (answer->error_code == KAFKA_CORRUPT_MESSAGE || answer->error_code == KAFKA_KAFKA_STORAGE_ERROR);
-    r->has_hope |= peer >= 0 && isr_has(p->isr, (size_t)peer) && !is_damaged_too;
+    bool is_in_sync = peer >= 0 && isr_has(p->isr, (size_t)peer);
+    r->has_hope |= is_in_sync && !is_damaged_too;
     if (!answer || answer->error_code != KAFKA_NONE || answer->records.n == 0) return;
+    r->has_successor |= is_in_sync;
+    if (backs_disputed_epoch(replica->log, &r->flaw, answer->records)) {
+        plog_believe_batch(replica->log, &r->flaw);
+        return;
+    }
     r->care.done = on_flaw_patched;
     enum err err = plog_patch(replica->log, r->flaw.offset, answer->records, &r->care);
     if (err) on_flaw_patched(&r->care, err, env_now_us(r->manager->env));
@@ -232,16 +252,10 @@ static struct buf *encode_repair_fetch(const struct replica *replica, const stru
     return writer_take(&w);
 }
 
-/* False: all have been asked. */
-static bool ask_next_peer_for_flaw(struct repairs *r, const struct replica *replica)
+static bool fetch_flaw_from_peer(struct repairs *r, const struct replica *replica)
 {
-    const struct partition *p = &replica->partition;
-    const struct image_listener *listener = NULL;
-    for (int64_t epoch = -1; !listener && r->next_peer < p->replica_count; r->next_peer++) {
-        r->peer_id = p->replicas[r->next_peer].id;
-        if (r->next_peer != p->local && image_is_active(r->manager->image, r->peer_id))
-            listener = replica_manager_endpoint(r->manager, r->peer_id, &epoch);
-    }
+    int64_t epoch = -1;
+    const struct image_listener *listener = replica_manager_endpoint(r->manager, r->peer_id, &epoch);
     if (!listener) return false;
     char client_id[64];
     (void)snprintf(client_id, sizeof client_id, "broker-%d-repair", r->manager->options.node_id);
@@ -254,15 +268,55 @@ static bool ask_next_peer_for_flaw(struct repairs *r, const struct replica *repl
     return true;
 }
 
+static void on_peer_cleaned_end(struct peer_call *call, const Skiff__ReplicaResponse *response, int64_t now_us)
+{
+    (void)now_us;
+    struct repairs *r = CONTAINER_OF(call, struct repairs, question);
+    const struct replica *replica = replica_of_ticket(r, r->ticket);
+    bool is_answer = replica && response && response->body_case == SKIFF__REPLICA_RESPONSE__BODY_CLEANER;
+    if (is_answer && response->cleaner->cleaned_end >= plog_purged_end(replica->log) && fetch_flaw_from_peer(r, replica)) return;
+    if (replica) take_repair_answer(r, replica, NULL);
+    continue_round_soon(r);
+}
+
+/* A replica with an old disk may still have values whose tombstones are gone here. The question also makes it clean its log. */
+static bool ask_peer_cleaned_end(struct repairs *r, const struct replica *replica)
+{
+    Skiff__CleanerRequest question = SKIFF__CLEANER_REQUEST__INIT;
+    Skiff__ReplicaRequest request = SKIFF__REPLICA_REQUEST__INIT;
+    question.wanted_end = plog_purged_end(replica->log);
+    request.body_case = SKIFF__REPLICA_REQUEST__BODY_CLEANER;
+    request.cleaner = &question;
+    r->question.done = on_peer_cleaned_end;
+    return peer_call_send(&r->question, replica, r->peer_id, request);
+}
+
+/* False: all have been asked. */
+static bool ask_next_peer_for_flaw(struct repairs *r, const struct replica *replica)
+{
+    const struct partition *p = &replica->partition;
+    bool is_asked = false;
+    if (p->replica_count == 1 && r->flaw.dispute != PLOG_UNDISPUTED) plog_believe_batch(replica->log, &r->flaw);
+    for (; !is_asked && r->next_peer < p->replica_count; r->next_peer++) {
+        r->peer_id = p->replicas[r->next_peer].id;
+        if (r->next_peer == p->local || !image_is_active(r->manager->image, r->peer_id)) continue;
+        is_asked = r->flaw.offset < plog_purged_end(replica->log) ? ask_peer_cleaned_end(r, replica) : fetch_flaw_from_peer(r, replica);
+    }
+    return is_asked;
+}
+
 /* ---- the steps of a round ---- */
 
+/* As with the scrubber, an unreadable sector leaves the directory online: the notes would lead each start to it again. */
 static void on_suspect_inspected(struct plog_care *care, enum err err, int64_t now_us)
 {
     (void)now_us;
     struct repairs *r = CONTAINER_OF(care, struct repairs, care);
     r->inspected_end = care->next_offset;
     continue_round_soon(r);
-    if (err && err != ERR_AGAIN && err != ERR_NO_SPACE) replica_on_read_error(r->manager, r->ticket->target, err);
+    if (!err || err == ERR_AGAIN || err == ERR_NO_SPACE) return;
+    r->failed_inspections++;
+    if (err != ERR_IO || !replica_of_ticket(r, r->ticket)) replica_on_read_error(r->manager, r->ticket->target, err);
 }
 
 /* False: the round has nothing more to do. */
@@ -290,7 +344,7 @@ static void on_repair_timer(struct env_timer *timer, int64_t now_us)
         r->inspected_end = r->patched_end = 0;
         r->next_peer = 0;
         if (r->ticket->has_news) scrubber_save(r->manager->scrubber);
-        r->has_hope = r->ticket->has_news = false;
+        r->has_hope = r->has_successor = r->ticket->has_news = false;
     }
     const struct replica *replica = replica_of_ticket(r, r->ticket);
     if (!replica || !begin_repair_step(r, replica, now_us)) end_repair_round(r, replica, now_us);
@@ -326,8 +380,9 @@ const struct replica *replica_next_damaged(const struct replica_manager *m, uint
     return replica;
 }
 
-void repairs_measure(const struct repairs *r, const struct plog_care *scrubbed, struct metrics *metrics)
+void repairs_measure(const struct repairs *r, const struct plog_care *scrubbed, uint64_t scrub_errors, struct metrics *metrics)
 {
+    metrics_put(metrics, METRIC_SCRUB_ERRORS, (double)(r->failed_inspections + scrub_errors));
     metrics_put(metrics, METRIC_DAMAGED_REPLICAS, (double)map_count(&r->tickets));
     metrics_put(metrics, METRIC_DAMAGE_FOUND, (double)(r->care.found_flaws + scrubbed->found_flaws));
     metrics_put(metrics, METRIC_DAMAGE_REPAIRED, (double)r->repaired);
@@ -349,6 +404,7 @@ void repairs_stop(struct repairs *r)
     disks_watch_suspects(r->manager->disks, NULL, NULL);
     env_timer_clear(r->manager->env, &r->timer);
     plog_care_cancel(&r->care);
+    peer_call_cancel(&r->question);
     if (r->channel) channel_close(r->channel);
     r->channel = NULL;
 }

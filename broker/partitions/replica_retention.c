@@ -1,4 +1,5 @@
 /* Deletes old records: by age and size, and below log starts that were moved up. Also forgets old producers. */
+#include "broker/log/damage.h"
 #include "broker/partitions/replica_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -12,6 +13,10 @@ struct retention {
     struct replica_manager *manager;
     struct env_timer retention, producers;
     struct list to_retain; /* replicas whose log start was moved up */
+    /* One replica at a time reads the age of a segment from the disk. */
+    struct plog_care care;
+    struct fetch_target confirming;
+    struct list to_confirm; /* the others, also by retention_part.to_retain */
 };
 
 /* Tells the state machine of the partition where the log starts now. */
@@ -41,12 +46,31 @@ enum kafka_error replica_check_new_start(const struct replica *replica, int64_t 
     return offset > replica_deletable_end(replica) ? KAFKA_NOT_LEADER_OR_FOLLOWER : KAFKA_NONE;
 }
 
+static void confirm_oldest_age(struct retention *r, const struct replica *replica)
+{
+    struct list_node *node = &retention_part(replica)->to_retain;
+    if (r->care.job && !list_is_linked(node)) list_push_back(&r->to_confirm, node);
+    if (!r->care.job && plog_confirm_age(replica->log, &r->care) == ERR_OK) r->confirming = replica->target;
+}
+
 static void retain(const struct replica *replica)
 {
     const struct replica_manager *m = replica->manager;
     if (m->is_closing || replica->partition.role == PARTITION_OFFLINE || plog_is_busy(replica->log)) return;
     delete_old(m, replica->log, &replica->settings, replica_deletable_end(replica));
+    if (plog_awaits_age(replica->log)) confirm_oldest_age(m->retention, replica);
     tell_start(replica);
+}
+
+/* After an error the next check tries again. */
+static void on_age_confirmed(struct plog_care *care, enum err err, int64_t now_us)
+{
+    (void)now_us;
+    struct retention *r = CONTAINER_OF(care, struct retention, care);
+    const struct replica *replica = replica_find(r->manager, r->confirming.topic_id, r->confirming.partition);
+    if (replica && !err) retain(replica);
+    while (!care->job && !list_is_empty(&r->to_confirm))
+        retain(replica_of_retention(CONTAINER_OF(list_pop_front(&r->to_confirm), struct retention_part, to_retain)));
 }
 
 void replica_retain_bytes(const struct replica *replica, int64_t bytes)
@@ -139,6 +163,8 @@ struct retention *retention_create(struct replica_manager *m)
     int64_t now_us = env_now_us(m->env);
     retention->manager = m;
     list_init(&retention->to_retain);
+    list_init(&retention->to_confirm);
+    retention->care.done = on_age_confirmed;
     env_timer_init(&retention->retention, on_retention);
     env_timer_init(&retention->producers, on_producer_check);
     env_timer_set(m->env, &retention->retention, saturating_add_i64(now_us, m->options.retention_check_ms * 1000));
@@ -150,6 +176,7 @@ void retention_stop(struct retention *retention)
 {
     env_timer_clear(retention->manager->env, &retention->retention);
     env_timer_clear(retention->manager->env, &retention->producers);
+    plog_care_cancel(&retention->care);
 }
 
 void retention_destroy(struct retention *retention)

@@ -222,8 +222,7 @@ void scrubber_destroy(struct scrubber *s)
 
 void scrubber_measure(const struct scrubber *s, struct metrics *metrics)
 {
-    repairs_measure(s->manager->repairs, &s->care, metrics);
+    repairs_measure(s->manager->repairs, &s->care, s->errors, metrics);
     metrics_put(metrics, METRIC_SCRUB_BYTES, (double)s->care.read_bytes);
     metrics_put(metrics, METRIC_SCRUB_PASSES, (double)s->passes);
-    metrics_put(metrics, METRIC_SCRUB_ERRORS, (double)s->errors);
 }

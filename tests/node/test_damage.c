@@ -1,7 +1,7 @@
 /* Whole nodes whose segments rot: who finds it, what clients get meanwhile, and how the replicas heal. */
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/partitions/replica_manager.h"
+#include "broker/partitions/replica_damage.h"
 #include "common/metrics.h"
 #include "tests/unit/suite.h"
 
@@ -148,16 +148,21 @@ START_TEST(without_a_good_copy_all_other_records_are_served_and_nobody_resigns)
 }
 END_TEST
 
-/* The follower does not scrub and trusts its bytes, so it keeps sending a copy that the leader cannot use. */
-START_TEST(a_leader_that_cannot_repair_itself_resigns_and_no_log_is_cut)
+static void lead_after_restart(struct fixture *f)
 {
-    struct fixture *f = start_with_segments(SMALL, 2, 2);
-    f->settings = SCRUBBED;
     restart_rotten_node(f, 0);
     sim_run_for(f->sim, 2 * SIM_SECOND);
     CHECK(fixture_ask(f, API_ELECT_LEADERS, 2, &(struct elect_leaders_request){.topic_partitions_count = -1, .timeout_ms = 5000}));
     sim_run_for(f->sim, SIM_SECOND);
     CHECK_EQ(events_partition(f)->leader, 0);
+}
+
+/* The follower does not scrub and trusts its bytes, so it keeps sending a copy that the leader cannot use. */
+START_TEST(a_leader_that_cannot_repair_itself_resigns_and_no_log_is_cut)
+{
+    struct fixture *f = start_with_segments(SMALL, 2, 2);
+    f->settings = SCRUBBED;
+    lead_after_restart(f);
     rot_batch(f, 0, 3, IN_RECORD);
     rot_batch(f, 1, 3, IN_RECORD);
     sim_run_for(f->sim, 15 * SIM_SECOND);
@@ -233,6 +238,68 @@ START_TEST(a_batch_without_records_is_repaired_too)
 }
 END_TEST
 
+START_TEST(a_replica_that_may_have_deleted_keys_gives_no_copy_and_gets_no_leadership)
+{
+    const char *marks = "/data/events-0/compacted-20-0-20-20-0";
+    struct fixture *f = start_with_segments(SCRUBBED, 2, 2);
+    sim_disk_write(f->nodes[0].host.node, marks, "", 0);
+    lead_after_restart(f);
+    rot_batch(f, 0, 3, IN_RECORD);
+    CHECK(!sim_wait(f->sim, are_files_whole, f, 10 * SIM_SECOND));
+    CHECK(damage_metric(f, 0, "damaged_replicas") == 1 && sim_mark_count(f->sim, "a damaged leader resigned") == 0);
+    sim_disk_write(f->nodes[1].host.node, marks, "", 0);
+    restart_rotten_node(f, 1);
+    CHECK(sim_wait(f->sim, are_files_whole, f, 60 * SIM_SECOND));
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(a_batch_is_served_when_only_the_list_of_epochs_contradicts_it)
+{
+    const char *path = "/data/events-0/leader-epoch-checkpoint";
+    char text[64] = {0};
+    size_t size = 0;
+    struct fixture *f = start_with_segments(SMALL, 1 + _i, 1 + _i);
+    lead_after_restart(f);
+    for (int i = 0; i < 3; i++) fixture_fill(f, "events", -1, BATCHES, batch_of_value(1, 9000 + 1000 * i, "value"));
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    CHECK(sim_disk_read(f->nodes[0].host.node, path, text, sizeof text - 1, &size) && strstr(text, " 50\n"));
+    CHECK(sim_disk_flip_bit(f->nodes[0].host.node, path, (int64_t)size - 2, 0));
+    lead_after_restart(f);
+    CHECK_EQ(fetched_batches(f, 50), -KAFKA_KAFKA_STORAGE_ERROR);
+    sim_run_for(f->sim, SIM_SECOND);
+    CHECK_EQ(fetched_batches(f, 50), BATCHES);
+    CHECK_EQ(damage_metric(f, 0, "damaged_replicas"), 0);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(an_inspection_that_cannot_read_leaves_the_directory_online)
+{
+    struct fixture *f = start_with_segments(SMALL, 1, 1);
+    rot_batch(f, 0, 3, IN_RECORD);
+    lead_after_restart(f);
+    plog_suspect(replica_find(broker_node_replicas(f->nodes[0].broker), fixture_topic(f, 0, "events")->id, 0)->log, 0);
+    sim_disk_fail_reads(f->nodes[0].host.node, 4);
+    sim_run_for(f->sim, SIM_SECOND);
+    CHECK(damage_metric(f, 0, "scrub_errors_total") > 0);
+    CHECK_EQ(fetched_batches(f, 4), BATCHES - 4);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(one_check_of_retention_reads_the_ages_of_all_old_segments_from_the_disk)
+{
+    struct fixture *f = start_with_segments(SMALL "log.retention.check.interval.ms=30000\n", 1, 1);
+    lead_after_restart(f);
+    CHECK_EQ(fixture_alter_config(f, 1, 2, "events", "retention.ms", 0, "86400000"), 0);
+    sim_disk_set_cold_rate(f->nodes[0].host.node, 400000);
+    sim_run_for(f->sim, 35 * SIM_SECOND);
+    CHECK_EQ(fetched_batches(f, SEGMENTS * BATCHES - 1), -KAFKA_OFFSET_OUT_OF_RANGE);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -244,6 +311,10 @@ int main(void)
         TEST(the_scrubber_keeps_its_budget_and_its_place_across_restarts),
         TEST(the_scrubber_rests_for_its_interval_which_restarts_do_not_prolong),
         TEST(a_batch_without_records_is_repaired_too),
+        TEST(a_replica_that_may_have_deleted_keys_gives_no_copy_and_gets_no_leadership),
+        TEST_LOOP(a_batch_is_served_when_only_the_list_of_epochs_contradicts_it, 0, 2),
+        TEST(an_inspection_that_cannot_read_leaves_the_directory_online),
+        TEST(one_check_of_retention_reads_the_ages_of_all_old_segments_from_the_disk),
     };
     return check_main("damage", tests, COUNT_OF(tests), NULL, NULL);
 }

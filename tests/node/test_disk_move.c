@@ -328,8 +328,9 @@ START_TEST(the_original_is_kept_if_its_copy_does_not_recover)
     struct rig *rig = move_until_renamed(_i % 2 == 1);
     if (_i >= 2) set_path_fault(rig, COPIED_SEGMENT, ERR_IO);
     rig_cut_power(rig, SIM_DISK_KEEP_ALL);
-    if (_i < 2) sim_disk_write(rig->host.node, COPIED_SEGMENT, "", 0);
-    CHECK(rig_recover(rig) && (_i < 2 ? rig->claims.damaged_count == 1 : rig->claims.has_unread));
+    /* 0: a closed segment, which becomes suspect. 1: the open one, at which the log is cut. */
+    if (_i < 2) sim_disk_write(rig->host.node, _i == 0 ? COPIED_SEGMENT : "/other/topic-0/00000000000000000002.log", "", 0);
+    CHECK(rig_recover(rig) && (_i < 2 ? rig->claims.damaged_count == (size_t)_i : rig->claims.has_unread));
     CHECK_EQ(count_directories(rig, "-stray"), 1);
     rig_destroy(rig);
 }

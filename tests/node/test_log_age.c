@@ -12,6 +12,7 @@
 static void begin(struct bench *bench, uint64_t seed)
 {
     bench_begin(bench, seed);
+    sim_disk_set_cold_rate(bench->host.node, 0); /* test_damage.c lets retention wait for the disk */
     bench_start_with_log(bench);
 }
 
