@@ -187,10 +187,12 @@ static int64_t measure_fetch(const struct replica_fetch *request, const struct r
     if (request->min_bytes <= 1) return 1;
     read.is_first_whole = true;
     enum err err = plog_read(replica->log, &read);
+    /* Waiting helps only if the read got to the end. It stops earlier at an error, a cold range, a batch with zstd that this client cannot
+     * get, the end of a segment, or the partition's limit. */
+    int64_t bytes = err == ERR_OK && read.next_offset >= read.limit ? read.bytes : max_i64(read.bytes, position->bytes_max);
+    if (err == ERR_OK && read.bytes == 0 && !read.is_before_zstd) bytes = 0; /* the next batch is not visible yet */
     plog_read_release(&read);
-    /* Otherwise waiting does not help, so this counts as enough. The answer will contain the error, or start a read from the disk. Or a
-     * batch with zstd follows, which this client cannot get. */
-    return err == ERR_OK && !read.is_before_zstd ? read.bytes : position->bytes_max;
+    return bytes;
 }
 
 /* KIP-73: the throttle for this fetch; NULL: none. Followers in sync have none, so that they stay in sync. */

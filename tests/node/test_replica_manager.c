@@ -235,6 +235,29 @@ START_TEST(an_empty_long_poll_ends_in_time_and_one_for_more_bytes_with_what_ther
 }
 END_TEST
 
+START_TEST(a_fetch_is_answered_as_soon_as_its_min_bytes_are_there)
+{
+    struct world w;
+    struct producing p;
+    struct fetching f;
+    world_begin(&w, 9, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
+    world_produce(&w, &p, "t", 0, -1, 1);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    world_fetch(&w, &f, "t", 0, 0);
+    f.request.min_bytes = 2 * (int32_t)world_info(&w, "t", 0).size_bytes;
+    f.request.max_wait_ms = 60000;
+    world_send(&w, &f);
+    ck_assert(!sim_wait(w.sim, is_true, &f.is_done, SIM_SECOND));
+    world_produce(&w, &p, "t", 0, -1, 1);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    ck_assert(sim_wait(w.sim, is_true, &f.is_done, SIM_SECOND));
+    ck_assert_int_eq(world_fetched(&w, &f)->bytes, f.request.min_bytes);
+    replica_manager_release_fetch(&f.request);
+    world_end(&w);
+}
+END_TEST
+
 START_TEST(offsets_outside_the_log_are_out_of_range_and_its_end_is_not)
 {
     struct world w;
@@ -873,6 +896,7 @@ int main(void)
         TEST(q_ack_refuses_before_the_append_below_min_insync_replicas),
         TEST(q_repeat_a_consumer_sees_nothing_above_the_watermark),
         TEST(an_empty_long_poll_ends_in_time_and_one_for_more_bytes_with_what_there_is),
+        TEST(a_fetch_is_answered_as_soon_as_its_min_bytes_are_there),
         TEST(offsets_outside_the_log_are_out_of_range_and_its_end_is_not),
         TEST(a_negative_limit_of_bytes_is_none_at_all),
         TEST(a_session_answers_only_what_changed),
