@@ -75,6 +75,8 @@ struct operation {
 
 /* ---- the node -------------------------------------------------------------------------------------------------------- */
 
+#define ELECTION_WAIT_US 1000000
+
 struct controller_node {
     struct env *env;
     struct controller_node_config config;
@@ -89,6 +91,8 @@ struct controller_node {
     struct uuid cluster_id;
     /* Office. */
     struct raft_node_leader leader;
+    bool awaits_election; /* the leader was lost a moment ago, and no other is known yet */
+    struct env_timer election_timer;
     struct heartbeats heartbeats;
     struct told_replicas full, offline;
     struct reach reach;

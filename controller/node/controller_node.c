@@ -140,12 +140,24 @@ static void leave_controller_office(struct controller_node *node)
     news_end_office(node);
 }
 
+static void on_election_overdue(struct env_timer *timer, int64_t now_us)
+{
+    (void)now_us;
+    struct controller_node *node = CONTAINER_OF(timer, struct controller_node, election_timer);
+    node->awaits_election = false;
+    if (node->leader.id == RAFT_NOBODY) controller_retry_held(node);
+}
+
 static void on_leader(void *user, const struct raft_node_leader *leader, int64_t now_us)
 {
     struct controller_node *node = user;
     if (node->has_failed) return;
     bool was_active = controller_is_active(node);
     bool is_new_office = leader->is_self && (!was_active || node->leader.term != leader->term);
+    if (leader->id != node->leader.id) {
+        node->awaits_election = leader->id == RAFT_NOBODY;
+        if (node->awaits_election) env_timer_set(node->env, &node->election_timer, now_us + ELECTION_WAIT_US);
+    }
     node->leader = *leader;
     if (was_active && (!leader->is_self || is_new_office)) leave_controller_office(node);
     if (is_new_office) take_controller_office(node, now_us);
@@ -207,6 +219,7 @@ static void init_state(struct controller_node *node)
     env_timer_init(&node->balance_timer, sessions_on_balance);
     env_timer_init(&node->answer_timer, operations_on_answer_time);
     env_timer_init(&node->voter_timer, voters_on_timer);
+    env_timer_init(&node->election_timer, on_election_overdue);
     env_timer_init(&node->retry_timer, operations_on_retry);
     node->leader.id = RAFT_NOBODY;
 }
@@ -214,6 +227,8 @@ static void init_state(struct controller_node *node)
 static void deinit_state(struct controller_node *node)
 {
     node->leader = (struct raft_node_leader){.id = RAFT_NOBODY};
+    node->awaits_election = false;
+    env_timer_clear(node->env, &node->election_timer);
     operations_drop_all(node);
     voters_end_office(node);
     controller_retry_held(node);

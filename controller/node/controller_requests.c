@@ -5,6 +5,7 @@
 #include "controller/metadata/producer_ids.h"
 #include "controller/metadata/replication_control.h"
 #include "controller/node/controller_internal.h"
+#include "proto/api.h"
 #include "proto/pb.h"
 
 #include <stdio.h>
@@ -356,7 +357,11 @@ static void dispatch_private(struct controller_node *node, struct request *reque
             controller_refuse(node, request, KAFKA_NOT_CONTROLLER, "");
         return;
     }
-    controller_on_tool_request(node, request);
+    /* Kafka's admin client does not ask again when it is told that no controller is active: its call runs into the timeout. */
+    if (request->api_key == API_DESCRIBE_CLUSTER && node->awaits_election)
+        hold_request(node, request, ELECTION_WAIT_US);
+    else
+        controller_on_tool_request(node, request);
 }
 
 enum request_progress controller_on_request(void *user, struct request *request)

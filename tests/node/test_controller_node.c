@@ -423,6 +423,30 @@ START_TEST(tools_find_the_active_controller_from_any)
 }
 END_TEST
 
+static bool knows_no_leader(void *controller) { return ((struct controller_node *)controller)->leader.id == RAFT_NOBODY; }
+
+START_TEST(a_tool_that_asks_during_an_election_waits_a_second_for_the_winner)
+{
+    struct controllers cluster;
+    struct describe_cluster_request request = {.endpoint_type = 2};
+    struct describe_cluster_response described;
+    bool is_in_time = _i == 0;
+    controllers_begin(&cluster, 3, 650);
+    int32_t old = controllers_leader(&cluster);
+    sim_net_set_delay(cluster.sim, 5 * SIM_MS, 0);
+    ck_assert(controller_node_resign(cluster.brokers[old].controller));
+    ck_assert(sim_wait(cluster.sim, knows_no_leader, cluster.brokers[old].controller, SIM_SECOND));
+    for (int32_t id = 0; id < 3; id++) {
+        sim_disk_stall_commits(cluster.brokers[id].host.node, sim_now_us(cluster.sim) + 100 * SIM_MS);
+        if (!is_in_time && id != old) sim_node_crash(cluster.brokers[id].host.node, SIM_CRASH_POWER);
+    }
+    sim_net_set_delay(cluster.sim, 50, 100);
+    ck_assert(tool_request(&cluster, old, API_DESCRIBE_CLUSTER, 2, 2, &request, &described));
+    ck_assert((described.controller_id >= 0) == is_in_time);
+    controllers_end(&cluster);
+}
+END_TEST
+
 START_TEST(tools_are_told_what_is_served)
 {
     struct controllers cluster;
@@ -724,6 +748,7 @@ int main(void)
         TEST(the_quorum_is_described_with_its_observers),
         TEST(a_quorum_request_that_repeats_itself_is_refused),
         TEST(tools_find_the_active_controller_from_any),
+        TEST_LOOP(a_tool_that_asks_during_an_election_waits_a_second_for_the_winner, 0, 2),
         TEST(tools_are_told_what_is_served),
         TEST(tools_change_the_voters),
         TEST(tools_change_the_cluster_through_the_active_controller),
