@@ -157,7 +157,8 @@ static bool is_settled(void *context)
     const struct workload *workload = &cluster->workload;
     bool is_shared_out = !workload->groups || members_are_stable(workload);
     bool is_quiet = workload_is_quiet(workload) && is_shared_out;
-    return has_failed(cluster) || (is_quiet && cluster_is_converged(cluster) && cluster_is_trimmed(cluster) && rot_is_healed(cluster));
+    return has_failed(cluster) || (is_quiet && cluster_is_converged(cluster) && cluster_is_trimmed(cluster) && rot_is_healed(cluster) &&
+                                   !cluster_has_twins(cluster));
 }
 
 /* ---- phases -------------------------------------------------------------------------------------------------------- */

@@ -154,6 +154,8 @@ bool cluster_is_trimmed(struct cluster *cluster);
 /* cluster_logs.c
  * Q-LOST: the members of each ISR and ELR that has changed hold the records that were acknowledged. */
 void cluster_check_members(struct cluster *cluster);
+/* Some node has a log in two directories, as for a moment at the end of a move. */
+bool cluster_has_twins(const struct cluster *cluster);
 /* L-MATCH: the replicas of each partition hold the same bytes. All nodes must run, and the clients be quiet. */
 void cluster_check_logs(struct cluster *cluster);
 

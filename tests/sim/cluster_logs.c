@@ -217,6 +217,23 @@ static bool keeps_rot(const struct cluster *cluster, uint32_t partition)
     return false;
 }
 
+bool cluster_has_twins(const struct cluster *cluster)
+{
+    for (uint32_t p = 0; p < cluster->workload.partition_count; p++) {
+        const struct workload_topic *topic = workload_topic_of(&cluster->workload, p);
+        for (uint32_t n = 0; n < cluster->node_count; n++) {
+            uint32_t found = 0;
+            for (uint32_t i = 0; i < cluster->directory_count; i++) {
+                char path[PATH_SIZE];
+                (void)snprintf(path, sizeof path, "%s/%s-%u", cluster_directories[i], topic->name, p - topic->first);
+                found += disk_find(&cluster->nodes[n].node->disk, path) != NULL;
+            }
+            if (found > 1) return true;
+        }
+    }
+    return false;
+}
+
 void cluster_check_logs(struct cluster *cluster)
 {
     const struct image *image = broker_node_image(cluster->nodes[cluster->workload.first_broker].broker);
