@@ -34,6 +34,7 @@ struct plog_clean_policy {
     int64_t delete_retention_ms;    /* delete.retention.ms */
     double dirty_ratio;             /* min.cleanable.dirty.ratio */
     int64_t active_bytes_max;       /* 0: segment.bytes is the only limit */
+    int64_t wanted_end;             /* the active segment is closed if it begins below this */
 };
 
 struct plog_dirt {

@@ -53,7 +53,7 @@ struct plog_dirt plog_look_for_dirt(struct plog *log, const struct plog_clean_po
     if (log->is_failed || plog_is_busy(log) || log->cleaning || log->clean_holds > 0 || plog_next_damaged(log, 0) >= 0) return dirt;
     clock_trust_look(&log->shared->clock, env_wall_ms(env), env_now_us(env));
     /* After a truncation or a start, a cleaned segment may be the active one. Its tombstones go only when it is closed again. */
-    bool is_cleaned = plog_active(log)->base_offset < dirt.dirty_end;
+    bool is_cleaned = plog_active(log)->base_offset < max_i64(dirt.dirty_end, min_i64(policy->wanted_end, plog_end(log)));
     bool is_large = policy->active_bytes_max > 0 && plog_active(log)->size > policy->active_bytes_max;
     if ((is_cleaned || is_large || overdue_ms_of(log, plog_active(log), policy->max_lag_ms) > 0) && plog_roll(log) != ERR_OK) return dirt;
     find_stable_end(log, high_watermark, &dirt);

@@ -88,7 +88,9 @@ static double cleaning_urgency(const struct replica *replica, const struct plog_
 
 static struct plog_dirt dirt_of(const struct replica *replica)
 {
-    struct plog_dirt dirt = plog_look_for_dirt(replica->log, &replica->settings.cleaning, replica->partition.high_watermark);
+    struct plog_clean_policy policy = replica->settings.cleaning;
+    policy.wanted_end = replica_wanted_end(replica);
+    struct plog_dirt dirt = plog_look_for_dirt(replica->log, &policy, replica->partition.high_watermark);
     if (plog_is_failed(replica->log)) disk_log_on_error(replica->disk, "compaction", ERR_IO);
     if (dirt.needs_flush) disk_log_flush(replica->disk);
     return dirt;

@@ -118,6 +118,16 @@ START_TEST(c_agree_a_tombstone_waits_for_the_other_replicas)
 }
 END_TEST
 
+START_TEST(c_agree_the_active_segment_is_closed_when_another_replica_waits_for_it)
+{
+    struct keyed *k = log_of("x a A");
+    k->watermark = k->policy.wanted_end = k->end;
+    ck_assert(!keyed_begin_cleaning(k) && bench_flush(&k->bench));
+    ck_assert_str_eq(cleaned(k), "x A");
+    keyed_destroy(k);
+}
+END_TEST
+
 START_TEST(c_tomb_neither_a_cleaning_nor_a_jump_of_the_clock_shortens_the_horizon)
 {
     struct keyed *k = log_of("x a A y /");
@@ -324,6 +334,7 @@ int main(void)
     const struct test tests[] = {
         TEST_LOOP(c_latest_what_a_cleaning_keeps_in_every_codec, 0, COUNT_OF(cases)),
         TEST(c_agree_a_tombstone_waits_for_the_other_replicas),
+        TEST(c_agree_the_active_segment_is_closed_when_another_replica_waits_for_it),
         TEST(c_tomb_neither_a_cleaning_nor_a_jump_of_the_clock_shortens_the_horizon),
         TEST(c_head_the_watermark_and_both_lags),
         TEST(a_batch_with_more_keys_than_the_memory_holds_is_cleaned_in_several_rounds),
