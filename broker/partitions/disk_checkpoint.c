@@ -100,7 +100,8 @@ static void note_refused_checkpoint(struct log_dir_checkpoint *checkpoint)
 {
     struct log_dir *dir = checkpoint->dir;
     bool is_awaited = checkpoint == &dir->checkpoints[CHECKPOINT_OF_LOGS] || checkpoint->covered < dir->dropped;
-    if (!is_awaited || !dir->is_online || !log_dir_free_kept_space(dir)) checkpoint->refusals++;
+    bool has_freed = is_awaited && dir->is_online && (dir->is_inventory_due ? log_dir_free_kept_space(dir) : log_dir_lend_kept_space(dir));
+    checkpoint->refusals += !has_freed;
 }
 
 static void note_written_checkpoint(struct log_dir_checkpoint *checkpoint)

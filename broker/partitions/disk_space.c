@@ -88,7 +88,21 @@ static void keep_some(struct log_dir *dir)
     struct env_file *file = NULL;
     if (open_kept(dir, ENV_OPEN_CREATE, path, &file) != ERR_OK) return;
     dir->space.keeps_some = env_allocate(dir->env, file, 0, KEPT_BYTES) == ERR_OK;
+    if (dir->space.keeps_some) dir->space.has_lent = false;
     env_file_unref(file);
+}
+
+bool log_dir_lend_kept_space(struct log_dir *dir)
+{
+    char path[PATH_BYTES_MAX];
+    struct env_file *file = NULL;
+    if (dir->space.has_lent || open_kept(dir, 0, path, &file) != ERR_OK) return false;
+    dir->space.has_lent = true;
+    dir->space.keeps_some = false;
+    enum err err = env_truncate(dir->env, file, 0);
+    if (err == ERR_OK) err = env_allocate(dir->env, file, 0, KEPT_BYTES / 2);
+    env_file_unref(file);
+    return err == ERR_OK || err == ERR_NO_SPACE;
 }
 
 bool log_dir_free_kept_space(struct log_dir *dir)

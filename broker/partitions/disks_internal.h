@@ -48,6 +48,7 @@ struct log_dir_space {
     int64_t written_bytes, look_after_bytes; /* bytes written to logs since then, and how many of them cause the next look */
     int64_t refused_until_us;                /* set after a write was refused though there are free bytes */
     int64_t retain_at_us;                    /* while the directory is full: when retention is asked next to delete something */
+    bool has_lent;                           /* half of the kept space has gone to checkpoints */
     bool keeps_some;                         /* there is a file that keeps some space for the next start */
     bool is_short;                           /* too little is left to reserve space for each log ahead of its appends */
     bool is_full;                            /* the partitions here take no records */
@@ -361,6 +362,8 @@ void log_dir_count_written(struct log_dir *dir, int64_t bytes);
 void log_dir_on_no_space(struct log_dir *dir);
 /* Frees the space that was kept for a start on a full file system. False: none was kept, or it is already freed. */
 bool log_dir_free_kept_space(struct log_dir *dir);
+/* The same for half of it, once: the next start needs the rest. */
+bool log_dir_lend_kept_space(struct log_dir *dir);
 void disks_on_space_timer(struct env_timer *timer, int64_t now_us);
 void log_dir_measure_space(const struct log_dir *dir, struct metrics *metrics);
 
