@@ -110,7 +110,7 @@ static enum err replace_segments(struct plog *log, struct segment *target, int64
 {
     int64_t base = target->base_offset;
     uint32_t first = plog_segment_at(log, base), last = plog_segment_at(log, end - 1);
-    ASSERT(log->segments[first]->base_offset == base && first <= last);
+    ASSERT(first <= last && log->segments[first]->base_offset == base);
     enum err err = unlink_inner_snapshots(log, base, end);
     for (uint32_t i = last; !err && i > first; i--) err = plog_unlink_segment(log, log->segments[i]->base_offset);
     for (const struct swapped_index *kind = swapped_indexes; !err && kind < swapped_indexes + SWAPPED_INDEXES; kind++)
@@ -132,6 +132,8 @@ static void inherit_ages(const struct plog *log, struct segment *target)
         target->appended_us = max_i64(target->appended_us, log->segments[i]->appended_us);
         target->newest_us = max_i64(target->newest_us, log->segments[i]->newest_us);
         target->file_ms = max_i64(target->file_ms, log->segments[i]->file_ms);
+        /* A segment of empty batches has no timestamp, and would count as one of 1970. */
+        if (target->max_timestamp_ms < 0) target->file_ms = max_i64(target->file_ms, log->segments[i]->max_timestamp_ms);
     }
 }
 
