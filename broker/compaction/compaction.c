@@ -295,7 +295,7 @@ static enum err write_remainder(struct compaction *c, const struct record_batch 
 /* A header that only marks offsets belongs to no producer. So it opens no transaction, and brings no expired producer back. */
 static void empty_remainder(struct record_batch *head, bool keeps_producer)
 {
-    head->attributes &= RECORD_BATCH_LOG_APPEND_TIME | (keeps_producer ? RECORD_BATCH_TRANSACTIONAL : 0);
+    head->attributes = (int16_t)(head->attributes & (RECORD_BATCH_LOG_APPEND_TIME | (keeps_producer ? RECORD_BATCH_TRANSACTIONAL : 0)));
     head->base_timestamp = NO_TIMESTAMP;
     head->max_timestamp = max_i64(head->max_timestamp, 0); /* for record_batch_is_thinned() */
     if (keeps_producer) return;

@@ -160,7 +160,7 @@ static void decide_swap(struct cleaning_job *job)
 static void prepare_swap(struct cleaning_job *job)
 {
     struct file_set set;
-    ASSERT(job->pass.target->next_offset == job->to);
+    ASSERT(job->pass.target && job->pass.target->next_offset == job->to);
     file_set_init(&set);
     if (!MUTANT("swap_before_commit")) file_set_add_file(&set, job->pass.file);
     if (!ends_cleaning(job, plog_swap_prepare(job->log, job->pass.target, &set)))

@@ -128,7 +128,7 @@ dump_log() {
     same "and finds no fault" 0 "$(grep -ciE 'isvalid: false|mismatch|exception|error' <<<"$said")" || head -c 2000 <<<"$said"
   done
   same "dump-log counts every record of console-0" 3 "$(tool kafka-dump-log --deep-iteration --files "$work"/cluster/0/data/console-0/*.log | grep -c '^| offset')"
-  for log in "$work"/cluster/0/data/orders-[0-2]/*index; do
+  for log in "$work"/cluster/0/data/orders-[0-2]/0*index; do
     said=$(tool kafka-dump-log --index-sanity-check --files "$log")
     matches "dump-log checks ${log#"$work"/cluster/0/data/}" 'passed sanity check' "$said"
     said=$(tool kafka-dump-log --verify-index-only --files "$log")

@@ -1,4 +1,4 @@
-/* Topics with a disk.priority on disks that fill: which are refused, which are trimmed, and by how much. */
+/* D-TRIM. Topics with a disk.priority on disks that fill: which are refused, which are trimmed, and by how much. */
 #include "tests/node/fixture/nodes.h"
 #include "tests/unit/suite.h"
 

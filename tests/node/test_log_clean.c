@@ -81,7 +81,7 @@ static const struct {
     {"a 3ab 3- c /", "a . - c", "a . - c"},                           /* an aborted record replaces nothing */
     {"x a 3a 4A 3+ 4- /", "x a . + -", "x a . + -"},
     {"x a a 3a a a / 3+", "x a a a a +", "x a a a a +"},                         /* the cleaning ends at a transaction without a marker */
-    {"x 3a 3- 3b 3+ 3b 3c 3d 3e 3f 3+ /", "x - + b c d e f +", "x b c d e f +"}, /* markers go after their records */
+    {"x 3a 3- 3b 3+ 3b 3c 3d 3e 3f 3+ /", "x - + b c d e f +", "x b c d e f +"}, /* C-TXN: markers go after their records */
     {"x 3- y /", "x - y", "x - y"},                                              /* but not one that alone tells a producer's epoch */
 };
 
@@ -281,7 +281,7 @@ static bool cut_power_in_cleaning(enum sim_disk_outcome outcome, uint64_t operat
     (void)cleaned(k);
     char *to = k->text; /* which headers stay depends on which segments were merged */
     for (const char *from = cleaned_after(k, 2000); (*to = *from) != '\0'; from++) to += *from != '.' && *from != ' ';
-    CHECK_THAT(strcmp(k->text, expected) == 0, "C-IDEM: %s", k->text);
+    CHECK_THAT(strcmp(k->text, expected) == 0, "C-SWAP: %s", k->text);
     keyed_destroy(k);
     return has_died;
 }

@@ -1,4 +1,5 @@
-/* Saves of the open segment that recovery must not believe, and look-ups in index files. test_log_recovery.c cuts the power in saves. */
+/* D-SAVE. Saves of the open segment that recovery must not believe, and look-ups in index files. test_log_recovery.c cuts the power in
+ * saves. */
 #include "tests/node/fixture/directory.h"
 #include "tests/unit/suite.h"
 
