@@ -300,7 +300,7 @@ static bool ask_next_peer_for_flaw(struct repairs *r, const struct replica *repl
     for (; !is_asked && r->next_peer < p->replica_count; r->next_peer++) {
         r->peer_id = p->replicas[r->next_peer].id;
         if (r->next_peer == p->local || !image_is_active(r->manager->image, r->peer_id)) continue;
-        bool is_purged = replica->settings.log.is_compacted && r->flaw.offset < plog_purged_end(replica->log);
+        bool is_purged = r->flaw.offset < plog_purged_end(replica->log);
         is_asked = is_purged ? ask_peer_cleaned_end(r, replica) : fetch_flaw_from_peer(r, replica);
     }
     return is_asked;
