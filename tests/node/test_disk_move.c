@@ -369,7 +369,7 @@ START_TEST(a_move_out_of_a_directory_without_a_free_byte_ends)
     set_path_fault(rig, BENCH_DIR, ERR_NO_SPACE);
     CHECK_EQ(disk_log_move(rig->logs[0].disk, dir_number(rig, 1)), ERR_OK);
     CHECK(rig_pass(rig, SIM_SECOND) && !is_moving(rig) && disk_log_dir(rig->logs[0].disk) == dir_number(rig, _i == 0));
-    CHECK(!has_rig_file(rig, BENCH_DIR "/reserved-space"));
+    CHECK(has_rig_file(rig, BENCH_DIR "/reserved-space")); /* checkpoints get only half of it */
     CHECK(_i == 0 || disks_may_attach(rig->disks, "new", 9, BENCH_TOPIC_ID));
     rig_destroy(rig);
 }
