@@ -7,6 +7,7 @@
 #include "broker/partitions/replica_manager.h"
 #include "broker/server/broker_metrics.h"
 #include "broker/server/broker_options.h"
+#include "broker/server/fence_check.h"
 #include "broker/settings/dynamic_config.h"
 #include "common/assert.h"
 #include "common/mem.h"
@@ -44,6 +45,7 @@ struct broker_node {
     struct group_coordinator *groups;
     struct dispatch dispatch;
     struct server server;
+    struct fence_check fence;
     bool is_listening;
     struct list early; /* struct early_request */
     void (*stopped)(void *user, bool is_clean);
@@ -99,7 +101,7 @@ static void serve_early(struct broker_node *node)
 static enum request_progress on_broker_request(void *user, struct request *request)
 {
     struct broker_node *node = user;
-    if (node->state == BROKER_STOPPED) {
+    if (node->state == BROKER_STOPPED || fence_check_is_outdated(&node->fence)) {
         connection_close(request->connection);
         request_finish(request);
         return REQUEST_DONE;
@@ -239,6 +241,24 @@ void broker_node_on_update(struct env_message *message, int64_t now_us)
 
 /* ---- reports of the controller channel and the replicas ---------------------------------------------------------- */
 
+/* Requests that wait here would only time out. */
+static void on_broker_outdated(struct fence_check *check)
+{
+    server_close_connections(&CONTAINER_OF(check, struct broker_node, fence)->server);
+}
+
+static void start_fence_check(struct broker_node *node)
+{
+    node->fence = (struct fence_check){.env = node->env,
+                                       .image = &node->image,
+                                       .controller = node->controller,
+                                       .replicas = node->replicas,
+                                       .node_id = config_node_id(node->config),
+                                       .interval_us = config_number(node->config, CONFIG_BROKER_HEARTBEAT_INTERVAL_MS) * 1000,
+                                       .on_outdated = on_broker_outdated};
+    fence_check_start(&node->fence);
+}
+
 static void on_broker_active(void *user, bool is_active, int64_t now_us)
 {
     struct broker_node *node = user;
@@ -246,6 +266,7 @@ static void on_broker_active(void *user, bool is_active, int64_t now_us)
     if (!is_active || node->state != BROKER_STARTING) return;
     open_listeners(node);
     node->state = BROKER_RUNNING;
+    start_fence_check(node);
     /* Scripts that drive Kafka wait for these words. */
     log_line(broker_logger_of(node), LOG_INFO, "server", "[BrokerLifecycleManager id=%d] Transitioning from RECOVERY to RUNNING", id);
     log_line(broker_logger_of(node), LOG_INFO, "server",
@@ -413,6 +434,7 @@ void broker_node_stop(struct broker_node *node, int64_t timeout_ms, void (*stopp
     node->stopped_user = user;
     if (node->state == BROKER_STOPPED) return;
     node->state = BROKER_LEAVING;
+    fence_check_stop(&node->fence);
     if (was_running && timeout_ms > 0 && config_flag(node->config, CONFIG_CONTROLLED_SHUTDOWN_ENABLE))
         controller_channel_shut_down(node->controller, timeout_ms, on_moved, node);
     else
@@ -424,6 +446,7 @@ void broker_node_destroy(struct broker_node *node)
     if (!node) return;
     env_timer_clear(node->env, &node->last_turn);
     env_timer_clear(node->env, &node->calm);
+    fence_check_stop(&node->fence);
     server_deinit(&node->server);
     if (node->controller) {
         group_coordinator_stop(node->groups, env_now_us(node->env));
@@ -444,7 +467,10 @@ uint16_t broker_node_port(const struct broker_node *node, size_t listener)
     ASSERT(listener < node->listeners.count);
     return node->ports[listener];
 }
-bool broker_node_is_active(const struct broker_node *node) { return node->controller && controller_channel_is_active(node->controller); }
+bool broker_node_is_active(const struct broker_node *node)
+{
+    return node->controller && controller_channel_is_active(node->controller) && !fence_check_is_outdated(&node->fence);
+}
 const struct image *broker_node_image(const struct broker_node *node) { return &node->image; }
 struct replica_manager *broker_node_replicas(struct broker_node *node) { return node->replicas; }
 
@@ -456,7 +482,7 @@ bool broker_node_is_ready(const struct broker_node *node, char reason[static BRO
         why = "the broker has not joined the cluster yet";
     else if (node->state != BROKER_RUNNING)
         why = "the broker is stopping";
-    else if (!controller_channel_is_active(node->controller))
+    else if (!broker_node_is_active(node))
         why = "the controller has fenced this broker";
     (void)snprintf(reason, BROKER_REASON_MAX, "%s", why ? why : "");
     if (why) return false;

@@ -180,6 +180,7 @@ NODISCARD enum err server_listen(struct server *server, const char *name, const 
                                  uint16_t *bound);
 /* Accepts no new connections any more. The others go on. */
 void server_stop_listening(struct server *server);
+void server_close_connections(struct server *server);
 /* For /metrics. */
 struct server_traffic {
     struct {

@@ -241,10 +241,15 @@ void server_traffic(const struct server *server, struct server_traffic *traffic)
     }
 }
 
+void server_close_connections(struct server *server)
+{
+    for (struct list_node *node; (node = list_first(&server->connections));) connection_close(CONTAINER_OF(node, struct connection, node));
+}
+
 void server_deinit(struct server *server)
 {
     server_stop_listening(server);
-    for (struct list_node *node; (node = list_first(&server->connections));) connection_close(CONTAINER_OF(node, struct connection, node));
+    server_close_connections(server);
     for (struct list_node *node; (node = list_pop_front(&server->listeners));) {
         struct server_listener *listener = CONTAINER_OF(node, struct server_listener, node);
         mem_free(listener->name);

@@ -99,9 +99,22 @@ for ((round = 0; round < ${CUT_OFF_ROUNDS:-1}; round++)); do
   cut_and_measure "$(controller)" "the active controller"
 done
 
+# Clients still reach a broker that has lost only the active controller. It must not go on telling them that it leads.
+fails() { ! "$@"; }
+active=$(controller)
+lonely=$(((active + 1) % 3))
+neighbour() { nsenter --net --target "${holders[lonely]}" ip neighbour "$1" "$subnet.$((active + 1))" dev eth0 "${@:2}"; }
+neighbour replace lladdr 02:00:00:00:ff:ff nud permanent
+must "a broker that has lost the controller is replaced" await 30 replaced_by "$lonely"
+check "it turns clients away" await 30 fails "$probe" topic "$subnet.$((lonely + 1)):9092" t
+check "and says why" grep -q 'in which this broker is fenced' "$work/$lonely/log"
+check "our tools go on to the next broker" "$skiff" node list --bootstrap-server "$subnet.$((lonely + 1)):9092,$(brokers "$lonely")"
+check "so do clients" await 30 takes_records ""
+neighbour delete
+must "mended, it leads again" await 60 all_lead
+
 # What is only slow keeps what it leads: the kernels go on accepting connections. There is no condition to wait for, so these take their time.
 verdicts() { cat "$work"/[012]/log | grep -cE 'broker [0-9]+ is (cut off|fenced)|partitions? .* other leader'; }
-fails() { ! "$@"; }
 begin_slowness() { before="$(leaders 0)$(verdicts)"; }
 replaced_nobody() { same "$1 replaced nobody" "$before" "$(leaders 0)$(verdicts)"; } # WHAT
 

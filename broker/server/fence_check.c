@@ -1,0 +1,122 @@
+/* See fence_check.h. */
+#include "broker/server/fence_check.h"
+
+#include "proto/api.h"
+#include "proto/codec.h"
+
+#include <stdio.h>
+
+#define VERSIONS_VERSION       3
+#define METADATA_VERSION       8
+#define FENCE_ANSWER_BYTES_MAX (1 << 20)
+
+static void end_fence_question(struct fence_check *check)
+{
+    if (check->channel) channel_close(check->channel);
+    check->channel = NULL;
+}
+
+static void on_fence_channel_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+{
+    (void)channel, (void)err, (void)now_us;
+    ((struct fence_check *)user)->channel = NULL;
+}
+
+static void send_fence_question(struct fence_check *check, enum kmsg kmsg, const void *request)
+{
+    struct writer w;
+    writer_init(&w, 64);
+    enum err err = codec_encode(kmsg, check->call.api_version, request, &w);
+    ASSERT(err == ERR_OK);
+    struct env_piece piece = env_piece_buf(writer_take(&w));
+    channel_send(check->channel, &check->call, &piece, 1, check->interval_us);
+}
+
+static bool lacks_this_broker(const struct fence_check *check, const struct metadata_response *response)
+{
+    for (int32_t i = 0; i < response->brokers_count; i++)
+        if (response->brokers[i].node_id == check->node_id) return false;
+    return slice_equal_str(response->cluster_id, check->image->cluster_id);
+}
+
+static void on_peer_brokers(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+{
+    (void)frame, (void)now_us;
+    struct fence_check *check = CONTAINER_OF(call, struct fence_check, call);
+    struct metadata_response response;
+    struct arena arena;
+    if (err) return;
+    arena_init(&arena, codec_decode_budget(body.n));
+    err = codec_decode_exact(KMSG_METADATA_RESPONSE, METADATA_VERSION, body, &arena, &response);
+    bool is_fenced = !err && lacks_this_broker(check, &response);
+    arena_deinit(&arena);
+    if (!is_fenced || check->peer_index <= check->image->index) return;
+    check->needed_index = check->peer_index;
+    env_mark(check->env, "a broker heard from another that it is fenced");
+    log_line(env_logger(check->env), LOG_WARN, "server",
+             "broker %d has newer metadata (index %lld, here %lld), in which this broker is fenced. Clients are turned away until this "
+             "node has caught up: check its network to the active controller",
+             check->peer_id, (long long)check->peer_index, (long long)check->image->index);
+    check->on_outdated(check);
+}
+
+static void on_peer_index(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+{
+    (void)frame, (void)now_us;
+    struct fence_check *check = CONTAINER_OF(call, struct fence_check, call);
+    struct api_versions_response response;
+    struct arena arena;
+    if (err) return;
+    arena_init(&arena, codec_decode_budget(body.n));
+    err = codec_decode_exact(KMSG_API_VERSIONS_RESPONSE, VERSIONS_VERSION, body, &arena, &response);
+    check->peer_index = err ? -1 : response.finalized_features_epoch;
+    arena_deinit(&arena);
+    if (check->peer_index <= check->image->index) return;
+    *call = (struct channel_call){.api_key = API_METADATA, .api_version = METADATA_VERSION, .done = on_peer_brokers};
+    send_fence_question(check, KMSG_METADATA_REQUEST, &(struct metadata_request){0});
+}
+
+/* In turn, and also the fenced ones, which may be back. NULL: there is no other broker. */
+static const struct image_listener *next_fence_witness(struct fence_check *check)
+{
+    for (size_t i = 0; i <= map_count(&check->image->brokers); i++) {
+        int64_t epoch = -1;
+        const struct image_broker *broker = image_next_broker(check->image, &check->next_broker);
+        if (!broker) check->next_broker = 0;
+        if (!broker || broker->id == check->node_id) continue;
+        check->peer_id = broker->id;
+        return replica_manager_endpoint(check->replicas, broker->id, &epoch);
+    }
+    return NULL;
+}
+
+static void on_fence_check_timer(struct env_timer *timer, int64_t now_us)
+{
+    struct fence_check *check = CONTAINER_OF(timer, struct fence_check, timer);
+    end_fence_question(check);
+    env_timer_set(check->env, timer, now_us + check->interval_us);
+    if (controller_channel_holds_lease(check->controller) || fence_check_is_outdated(check)) return;
+    const struct image_listener *peer = next_fence_witness(check);
+    if (!peer) return;
+    char client_id[64];
+    (void)snprintf(client_id, sizeof client_id, "broker-%d-fence-check", check->node_id);
+    const struct channel_handler handler = {.on_closed = on_fence_channel_closed, .user = check};
+    check->channel = channel_open(check->env, peer->host, peer->port, client_id, check->interval_us, FENCE_ANSWER_BYTES_MAX, &handler);
+    check->call =
+        (struct channel_call){.api_key = API_API_VERSIONS, .api_version = VERSIONS_VERSION, .is_flexible = true, .done = on_peer_index};
+    const struct api_versions_request request = {.client_software_name = SLICE_LITERAL("skiff-broker"),
+                                                 .client_software_version = SLICE_LITERAL("1")};
+    send_fence_question(check, KMSG_API_VERSIONS_REQUEST, &request);
+}
+
+void fence_check_start(struct fence_check *check)
+{
+    env_timer_init(&check->timer, on_fence_check_timer);
+    env_timer_set(check->env, &check->timer, env_now_us(check->env) + check->interval_us);
+}
+
+void fence_check_stop(struct fence_check *check)
+{
+    end_fence_question(check);
+    if (check->env) env_timer_clear(check->env, &check->timer);
+}
