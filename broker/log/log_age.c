@@ -58,6 +58,7 @@ static enum err confirm_segment_time(struct plog *log, struct segment *segment, 
 bool plog_is_segment_expired(struct plog *log, struct segment *segment, int64_t retention_ms)
 {
     struct plog_want want = {0};
+    if (MUTANT("retention_comes_early")) retention_ms /= 2;
     if (plog_segment_age_ms(log, segment) <= retention_ms) return false;
     if (!segment->is_time_unconfirmed || age_by_stamp_ms(log, segment, true) > retention_ms) return true;
     log->awaits_age = confirm_segment_time(log, segment, &want) == ERR_AGAIN;

@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#define WEEK_MS            (7 * 24 * 3600 * 1000)
 #define REQUEST_TIMEOUT_US (5 * (int64_t)SIM_SECOND)
 
 /* ---- creating ------------------------------------------------------------------------------------------------------ */
@@ -29,11 +30,13 @@ static void on_created(struct client_call *call, enum err err, const void *messa
 
 static void create_topic(struct client *client, const struct workload_topic *topic)
 {
-    char minimum[8];
+    char minimum[8], retention[12];
+    (void)snprintf(retention, sizeof retention, "%d", topic->retention_ms ? topic->retention_ms : WEEK_MS);
     (void)snprintf(minimum, sizeof minimum, "%d", topic->min_insync);
     struct create_topics_request_configs configs[] = {
         {SLICE_LITERAL("min.insync.replicas"), slice_str(minimum)},
         {SLICE_LITERAL("cleanup.policy"), slice_str(topic->is_compacted ? "compact,delete" : "delete")},
+        {SLICE_LITERAL("retention.ms"), slice_str(retention)},
         {SLICE_LITERAL("unclean.leader.election.enable"), SLICE_LITERAL("true")}};
     struct create_topics_request_topics wanted;
     struct create_topics_request request;
@@ -42,7 +45,7 @@ static void create_topic(struct client *client, const struct workload_topic *top
                                                    .num_partitions = topic->partition_count,
                                                    .replication_factor = topic->replication_factor,
                                                    .configs = configs,
-                                                   .configs_count = topic->is_unclean ? 3 : 2};
+                                                   .configs_count = topic->is_unclean ? 4 : 3};
     request.topics = &wanted;
     request.topics_count = 1;
     request.timeout_ms = 3000;
@@ -182,6 +185,7 @@ static void trim(struct client *client, uint32_t partition)
 static bool is_trimmed(const struct workload *workload, uint32_t partition)
 {
     const struct history_partition *known = &workload->history.partitions[partition];
+    if (known->has_expired && !workload->is_stopping) return true;
     return known->trim_done == known->trim_asked || workload_topic_of(workload, partition)->is_deleted;
 }
 
@@ -215,6 +219,7 @@ bool workload_trim(struct workload *workload, uint32_t partition, struct prng *p
     struct history_partition *known = &workload->history.partitions[partition];
     int64_t bound = trim_bound(workload, partition);
     if (workload_topic_of(workload, partition)->is_deleted || bound <= known->trim_asked) return false;
+    known->has_expired = false;
     known->trim_asked = prng_chance(prng, 1, 2) ? bound : prng_range(prng, known->trim_asked + 1, bound);
     for (uint32_t i = 0; i < workload->client_count; i++) {
         struct producer *producer = &workload->clients[i]->producers[partition];
@@ -271,7 +276,7 @@ bool admin_is_done(const struct workload *workload)
 {
     for (uint32_t t = 0; t < workload->topic_count; t++) {
         const struct workload_topic *topic = &workload->topics[t];
-        if (topic->is_deleted ? !topic->is_gone : !topic->is_created) return false;
+        if (topic->is_deleted ? !topic->is_gone : !topic->is_created || (topic->retention_ms && !topic->is_kept)) return false;
     }
     for (uint32_t p = 0; p < workload->partition_count; p++) {
         if (!is_trimmed(workload, p)) return false;

@@ -55,20 +55,47 @@ static void draw_change(struct client *client, const struct workload_topic *topi
     change->value = value ? slice_str(value) : SLICE_NULL;
 }
 
+static void send_change(struct client_call *call, const struct workload_topic *topic,
+                        struct incremental_alter_configs_request_configs change)
+{
+    struct incremental_alter_configs_request_resources resource = {
+        .resource_type = RESOURCE_TOPIC, .resource_name = slice_str(topic->name), .configs = &change, .configs_count = 1};
+    struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1};
+    client_send(call, -1, API_INCREMENTAL_ALTER_CONFIGS, 1, &request, REQUEST_TIMEOUT_US);
+}
+
 static void change_setting(struct client *client, const struct workload_topic *topic)
 {
     char number[8];
     struct incremental_alter_configs_request_configs change;
     draw_change(client, topic, &change, number);
-    struct incremental_alter_configs_request_resources resource = {
-        .resource_type = RESOURCE_TOPIC, .resource_name = slice_str(topic->name), .configs = &change, .configs_count = 1};
-    struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1};
-    client_send(&client->change_call, -1, API_INCREMENTAL_ALTER_CONFIGS, 1, &request, REQUEST_TIMEOUT_US);
+    send_change(&client->change_call, topic, change);
+}
+
+static void on_kept(struct client_call *call, enum err err, const void *message, int64_t now_us)
+{
+    const struct incremental_alter_configs_response *response = message;
+    (void)now_us;
+    call->client->workload->topics[call->client->keeping].is_kept = err == ERR_OK && response->responses[0].error_code == KAFKA_NONE;
+}
+
+/* Unlike the other changes this one is repeated until it is answered: the final read needs logs that stand still. */
+static void end_retention(struct client *client)
+{
+    for (uint32_t t = 0; t < client->workload->topic_count && !client_call_is_pending(&client->keep_call); t++) {
+        const struct workload_topic *topic = &client->workload->topics[t];
+        if (!topic->retention_ms || topic->is_kept || !topic->is_created || topic->is_deleted) continue;
+        client->keeping = t;
+        send_change(
+            &client->keep_call, topic,
+            (struct incremental_alter_configs_request_configs){.name = SLICE_LITERAL("retention.ms"), .value = SLICE_LITERAL("-1")});
+    }
 }
 
 void admin_make_changes(struct client *client)
 {
     struct workload *workload = client->workload;
+    if (workload->is_stopping) end_retention(client);
     if (workload->wants_change && !client_call_is_pending(&client->change_call)) {
         workload->wants_change = false;
         const struct workload_topic *topic = &workload->topics[prng_below(&client->prng, workload->topic_count)];
@@ -84,5 +111,6 @@ void admin_make_changes(struct client *client)
 void admin_changes_init(struct client *client)
 {
     client->change_call = (struct client_call){.client = client, .done = on_answered};
+    client->keep_call = (struct client_call){.client = client, .done = on_kept};
     client->unregister_call = (struct client_call){.client = client, .done = on_answered};
 }

@@ -15,7 +15,10 @@ void checker_init(struct checker *checker, struct verdict *verdict, struct workl
 
 void checker_deinit(struct checker *checker)
 {
-    for (uint32_t p = 0; p < WORKLOAD_PARTITIONS_MAX; p++) sim_free(checker->partitions[p].leaders);
+    for (uint32_t p = 0; p < WORKLOAD_PARTITIONS_MAX; p++) {
+        sim_free(checker->partitions[p].leaders);
+        sim_free(checker->partitions[p].written_ms);
+    }
     sim_free(checker->raft_leaders);
     sim_free(checker->committed_in_term);
     sim_free(checker->votes);

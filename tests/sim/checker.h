@@ -17,7 +17,7 @@
  *   Q-DUR       what a replica called durable before a crash is there after it
  *   L-TORN      no log is called damaged unless it has rotted: power cuts and failing disks leave torn tails
  *   Q-ACK       nothing is acknowledged above the greatest high watermark
- *   L-START     no log starts above what clients asked to be deleted
+ *   L-START     no log starts above what clients asked to be deleted, unless the records have been there for retention.ms
  *   Q-TRIM      the leader's log does not start below what an answer called deleted
  *   L-MATCH     in the end all replicas hold the same bytes
  *
@@ -52,6 +52,8 @@ struct checker_partition {
     int64_t watermark; /* the greatest of any leader */
     int32_t *leaders;  /* by leader epoch; -1: none seen */
     int32_t epoch_count;
+    int32_t *written_ms; /* by offset: when a replica first had it; only where records expire */
+    int64_t written_capacity, written_end;
     int32_t leader, leader_epoch, partition_epoch; /* committed */
     uint32_t counted_on;                           /* the nodes of its ISR and ELR, as bits */
     struct checker_replica replicas[WORKLOAD_NODES_MAX];

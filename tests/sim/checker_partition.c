@@ -134,6 +134,19 @@ static void check_ends(struct checker *checker, uint32_t partition, const struct
                  (long long)info->durable_end, (long long)info->log_end);
 }
 
+/* Allows the start of this log if all below it is old enough. A node's clock may run fast by a tenth. */
+static void allow_expiry(struct checker *checker, uint32_t partition, const struct replica_info *info, int32_t retention_ms)
+{
+    struct checker_partition *p = &checker->partitions[partition];
+    struct history_partition *known = &checker->history->partitions[partition];
+    int32_t now_ms = (int32_t)(sim_now_us(checker->workload->sim) / SIM_MS);
+    while (p->written_end < info->log_end) *checker_slot(&p->written_ms, &p->written_capacity, p->written_end++) = now_ms;
+    if (info->log_start <= known->trim_asked || info->log_start > p->written_end) return;
+    if (now_ms - p->written_ms[info->log_start - 1] < retention_ms * 9 / 10) return;
+    known->trim_asked = info->log_start;
+    known->has_expired = true;
+}
+
 /* Between what was asked and what was answered nothing is promised. An office that has ended is nobody's leader. */
 static void check_start(struct checker *checker, uint32_t partition, const struct replica_info *info, const struct image_partition *state)
 {
@@ -254,6 +267,7 @@ static void look_at_one(void *context, struct uuid topic_id, int32_t index, cons
         checker->present |= 1u << (topic->first + (uint32_t)index);
         struct replica_info seen = *info;
         if (checker->counts_memory) seen.durable_end = info->log_end;
+        if (topic->retention_ms) allow_expiry(checker, topic->first + (uint32_t)index, info, topic->retention_ms);
         if (topic->is_unclean)
             trace_replica(checker, topic->first + (uint32_t)index, info);
         else

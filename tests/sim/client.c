@@ -269,9 +269,9 @@ bool workload_final_read(struct workload *workload, int64_t timeout_us)
         const struct workload_topic *topic = workload_topic_of(workload, p);
         const struct consumer *read = &client->consumers[p];
         /* After an unclean election the history no longer knows what was in the gaps. */
-        if (topic->is_deleted || (topic->is_compacted && topic->is_unclean)) continue;
+        if (topic->is_deleted || (topic->is_compacted && !topic_is_idempotent(topic))) continue;
         if (topic->is_compacted) history_fill_gaps(&workload->history, p, read->values, read->start, read->count, "the final read");
-        if (!workload->verdict->id) history_check_final(&workload->history, p, read->values, read->start, read->count, topic->is_unclean);
+        if (!workload->verdict->id) history_check_final(&workload->history, p, read->values, read->start, read->count, topic);
     }
     return true;
 }

@@ -208,6 +208,15 @@ static void draw_compaction(struct cluster *cluster)
     cluster->segment_bytes = prng_range(&prng, 1200, 8000);
 }
 
+static void draw_retention(struct cluster *cluster)
+{
+    struct prng prng = sim_prng(cluster->sim, "retention");
+    struct workload_topic *topic = &cluster->workload.topics[cluster->workload.topic_count - 1];
+    if (topic->is_unclean || !prng_chance(&prng, 1, 5)) return;
+    topic->retention_ms = (int32_t)prng_range(&prng, 1000, 5000);
+    cluster->segment_bytes = prng_range(&prng, 1200, 8000);
+}
+
 static void cluster_begin(struct cluster *cluster, const struct cluster_options *options)
 {
     cluster->sim = sim_create(options->seed);
@@ -234,6 +243,7 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
         cluster->workload.topics[0].is_unclean = false;
     }
     draw_compaction(cluster);
+    if (!options->has_groups) draw_retention(cluster);
     cluster->workload.directories = cluster_directories;
     cluster->workload.directory_count = cluster->directory_count;
     cluster->workload.leads = leads;

@@ -58,7 +58,7 @@ static void print_config(const struct cluster_node *node, char *text, size_t siz
                         "log.cleaner.io.buffer.size=8192\n"
                         "log.cleaner.min.cleanable.ratio=0.2\n"
                         "log.cleaner.delete.retention.ms=1000\n"
-                        /* What is too old goes at once; nothing is, whatever the clocks say. */
+                        /* What is too old goes at once. */
                         "log.retention.check.interval.ms=300\n"
                         "producer.id.expiration.check.interval.ms=300\n"
                         "offsets.retention.check.interval.ms=300\n"

@@ -109,7 +109,7 @@ uint64_t record_identity(const struct record *record)
 void workload_check_gap(struct workload *workload, uint32_t partition, int64_t from, int64_t to)
 {
     struct history *history = &workload->history;
-    if (workload_topic_of(workload, partition)->is_unclean) return; /* a retry may be a second record of the key */
+    if (!topic_is_idempotent(workload_topic_of(workload, partition))) return; /* a retry may be a second record of the key */
     const struct history_partition *p = &history->partitions[partition];
     for (int64_t offset = from; offset < to && offset < p->count; offset++)
         if (offset >= p->trim_asked && record_is_unique(p->values[offset]))
@@ -160,7 +160,8 @@ static void check_sequences(struct history *history, uint32_t partition, const u
     }
 }
 
-void history_check_final(struct history *history, uint32_t partition, const uint64_t *values, int64_t start, int64_t count, bool is_unclean)
+void history_check_final(struct history *history, uint32_t partition, const uint64_t *values, int64_t start, int64_t count,
+                         const struct workload_topic *topic)
 {
     struct history_partition *p = &history->partitions[partition];
     for (uint32_t client = 0; client < WORKLOAD_CLIENTS_MAX; client++) {
@@ -174,7 +175,7 @@ void history_check_final(struct history *history, uint32_t partition, const uint
             return;
         }
     }
-    if (start != p->trim_asked && !is_unclean) {
+    if (start != p->trim_asked && !topic->is_unclean) {
         verdict_fail(history->verdict, "Q-TRIM", "partition %u starts at %lld; the deletion of what is below %lld was asked for", partition,
                      (long long)start, (long long)p->trim_asked);
         return;
@@ -184,5 +185,5 @@ void history_check_final(struct history *history, uint32_t partition, const uint
         verdict_fail(history->verdict, "Q-LOST", "partition %u ends at %lld; offset %lld was read or acknowledged", partition,
                      (long long)count, (long long)p->count - 1);
     }
-    if (!is_unclean) check_sequences(history, partition, values, start, count);
+    if (topic_is_idempotent(topic)) check_sequences(history, partition, values, start, count);
 }

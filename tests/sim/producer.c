@@ -19,7 +19,7 @@ static struct buf *build_records(struct producer *producer, const struct batch *
     uint8_t bytes[8 + PADDING_MAX];
     bool is_compacted = workload_topic_of(client->workload, producer->partition)->is_compacted;
     record_batch_spec_init(&spec);
-    if (!workload_topic_of(client->workload, producer->partition)->is_unclean) {
+    if (topic_is_idempotent(workload_topic_of(client->workload, producer->partition))) {
         spec.producer_id = client->producer_id;
         spec.producer_epoch = client->producer_epoch;
         spec.base_sequence = batch->base_sequence;

@@ -12,7 +12,7 @@ check-sim: $(B)/sim ## whole clusters under faults, 200 seeds (SIM_SEEDS=N)
 # A stale flush is hunted in the transcripts of one partition: a replica asks its leader for nothing while it flushes, and so cuts nothing.
 MUTANTS := hw_ignores_own_flush truncate_to_watermark isr_shrink_without_cas fenced_leader_acks hw_of_committed_isr \
            fetch_before_flush vote_before_flush:vote,kill wiped_voter_votes:amnesia \
-           age_by_wall_clock:calendar page_cache_believed:eio,power recovery_without_limit:depose,power,isolate \
+           age_by_wall_clock:calendar retention_comes_early page_cache_believed:eio,power recovery_without_limit:depose,power,isolate \
            join_before_epoch_start:kill,isolate,pause late_copy_of_proposal_wins:kill,isolate,cut,pause elr_keeps_dropped:wipe,kill,power,stop \
            old_copy_keeps_vote:restore,kill old_copy_keeps_claim:restore,kill full_disk_is_final:full \
            truncation_reads_on_loop:kill,isolate,pause read_error_is_swallowed:eio-read patience_counts_pauses:pause,stall \

@@ -61,6 +61,7 @@ static inline uint64_t record_key(uint64_t value)
 }
 static inline bool record_is_tombstone(uint64_t value) { return !record_is_unique(value) && record_number(value) % 3 == 0; }
 
+struct workload_topic;
 struct history_producer {
     int64_t *offsets; /* of each record's acknowledgement; -1: none yet */
     uint32_t count, capacity;
@@ -71,6 +72,7 @@ struct history_partition {
     int64_t readable_end; /* the greatest high watermark that a consumer was told */
     int64_t trim_asked;   /* the records below it were asked to be deleted ... */
     int64_t trim_done;    /* ... and the answer was that those below this one are */
+    bool has_expired;     /* trim_asked is where retention has got to on some replica; it is asked for only in the end */
     bool trim_lingers;    /* a request had no answer, and may come late */
     int32_t since_epoch;  /* the leader epoch of the last unclean election: what older leaders told counts no more */
     struct history_producer producers[WORKLOAD_CLIENTS_MAX];
@@ -101,7 +103,7 @@ int64_t history_settled(const struct history *history, uint32_t partition, uint3
 void history_fill_gaps(struct history *history, uint32_t partition, uint64_t *values, int64_t start, int64_t count, const char *reader);
 /* The whole partition as it is in the end, by offset; it begins at `start`. */
 void history_check_final(struct history *history, uint32_t partition, const uint64_t *values, int64_t start, int64_t count,
-                         bool is_unclean);
+                         const struct workload_topic *topic);
 
 /* ---- workload ------------------------------------------------------------------------------------------------------ */
 
@@ -114,10 +116,14 @@ struct workload_topic {
     bool is_gone;    /* its deletion was answered */
     int32_t partition_count;
     int16_t replication_factor, min_insync;
-    bool is_unclean; /* any replica may lead; its producers are not idempotent: after a loss their sequences would mean nothing */
+    bool is_unclean; /* any replica may lead */
     bool is_compacted;
-    uint32_t first; /* number of its partition 0 among all */
+    int32_t retention_ms; /* 0: nothing expires */
+    bool is_kept;         /* retention was switched off, for the final read */
+    uint32_t first;       /* number of its partition 0 among all */
 };
+/* A replica that never had a producer's last batches cannot recognize their retries: so it is after a loss, and after they expired. */
+static inline bool topic_is_idempotent(const struct workload_topic *topic) { return !topic->is_unclean && topic->retention_ms == 0; }
 struct group_history;
 struct workload {
     struct sim *sim;
