@@ -51,7 +51,7 @@ found=$(by_time table)
 must "both stop" eval 'cluster stop && kafka stop'
 
 # ---- DumpLogSegments -------------------------------------------------------------------------------------------------
-files=$(find "$ours"/{table,holes,txn}-? -size +0 \( -name '*.log' -o -name '*index' \) | sort | paste -sd,)
+files=$(find "$ours"/{table,holes,txn}-? -size +0 \( -name '*.log' -o -name '0*index' \) | sort | paste -sd,)
 "$root/tests/compat/kafka-tool.sh" kafka-dump-log --deep-iteration --files "$files" >"$work/dump" 2>&1
 same "DumpLogSegments reads segments and indexes" 0 $?
 same "it reports only the gaps" "" "$(grep -vE -e '^(Dumping|Log starting offset:|baseOffset: .* isvalid: true|\| offset: )' \

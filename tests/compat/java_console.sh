@@ -95,7 +95,7 @@ dumping() {
   alike "dump-log: all kinds of files" 'endTxnMarker: COMMIT' dump-log --deep-iteration "$(files "$logs"/*/*.{log,index,timeindex,snapshot})"
   alike "dump-log: data" 'key: 键' dump-log --print-data-log "$(files "$data"/{theirs,ours}-*/0* "$data/ours-0/partition.metadata")"
   alike "dump-log: parts" 'passed sanity' dump-log --print-data-log --skip-record-metadata --max-bytes 150 --index-sanity-check \
-    "$(files "$data"/loose-*/*.log "$logs"/*/*index)"
+    "$(files "$data"/loose-*/*.log "$logs"/*/0*index)"
   alike "dump-log: --offsets-decoder" assignedPartitions dump-log --offsets-decoder "$(files "$data"/__consumer_offsets-0/*.log)"
   cp -r "$data/load-0" "$damaged"
   overwrite "$damaged/$first.log" 100 '\0'
