@@ -10,7 +10,8 @@
 #define SKIFF_LEVEL_WITHOUT_CARDS 2 /* the highest one of controllers that do not say theirs (RaftCard in proto/raft.proto) */
 #define SKIFF_LEVEL_VOTER_CHANGES 3 /* voters are added and removed, their addresses are in the log, quorums have generations */
 #define SKIFF_LEVEL_STORAGE       4 /* logs are compacted, and replicas ask each other (proto/replica_rpc.proto) */
-#define SKIFF_LEVEL_MAX           4
+#define SKIFF_LEVEL_TRANSACTIONS  5 /* transactions, groups of the consumer protocol, settings of groups and of client metrics */
+#define SKIFF_LEVEL_MAX           5
 
 struct feature {
     const char *name;
