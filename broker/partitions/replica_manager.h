@@ -106,11 +106,20 @@ void replica_manager_destroy(struct replica_manager *manager);
 
 /* ---- produce ------------------------------------------------------------------------------------------------------- */
 
+/* From replica_manager_guard() (replica_txn.h). */
+struct txn_guard {
+    bool is_taken;           /* false: the append checks nothing */
+    bool needs_verification; /* the producer has no open transaction in this epoch */
+    int32_t leader_epoch;
+    int64_t log_end;
+};
+
 struct produce_partition {
     /* In. */
     struct uuid topic_id;
     int32_t partition;
-    struct slice records; /* one record batch, inside the request's buf; not yet checked */
+    struct slice records;   /* one record batch, inside the request's buf; not yet checked */
+    struct txn_guard guard; /* for a transactional batch */
     /* Out. */
     enum kafka_error error;
     const char *error_message;         /* NULL: the text of the error code */
@@ -137,7 +146,9 @@ struct replica_produce {
     struct buf *buf; /* borrowed during the call. Nobody else may read it any more, because the log writes offsets into its batches. */
     int16_t acks;    /* -1, 0, 1 */
     int16_t api_version;
-    bool is_restore; /* see struct record_batch_rules */
+    bool is_restore;            /* see struct record_batch_rules */
+    bool is_from_coordinator;   /* the batches may be markers, and their sequence numbers (always 0) are not checked */
+    int8_t transaction_version; /* of transactional batches and markers */
     int64_t timeout_ms;
     struct produce_partition *partitions;
     size_t partition_count;
