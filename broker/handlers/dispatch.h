@@ -14,6 +14,7 @@ struct image;
 struct replica_manager;
 struct controller_channel;
 struct group_coordinator;
+struct txn_coordinator;
 
 struct handler {
     int16_t api_key, version_min, version_max;
@@ -39,6 +40,7 @@ struct dispatch {
     struct replica_manager *replicas;
     struct controller_channel *controller;
     struct group_coordinator *groups;
+    struct txn_coordinator *transactions;
     int32_t node_id;
     bool is_stopping;      /* no request may begin to wait any more */
     struct list creations; /* struct topic_creation: topics that are being created because a client asked for them */
