@@ -17,6 +17,11 @@ static const enum config_key keys[] = {
     CONFIG_MAX_CONNECTION_CREATION_RATE,
     CONFIG_CORDONED_LOG_DIRS,
     CONFIG_PRODUCER_ID_EXPIRATION_MS,
+    CONFIG_TRANSACTION_PARTITION_VERIFICATION_ENABLE,
+    CONFIG_GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS,
+    CONFIG_GROUP_SHARE_ASSIGNMENT_INTERVAL_MS,
+    CONFIG_GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS,
+    CONFIG_GROUP_COORDINATOR_CACHED_BUFFER_MAX_BYTES,
     CONFIG_BACKGROUND_THREADS,
     CONFIG_NUM_IO_THREADS,
     CONFIG_NUM_NETWORK_THREADS,
@@ -83,7 +88,8 @@ int64_t dynamic_config_number(const struct image *image, const struct config *co
 {
     const char *text = dynamic_config_value(image, config_node_id(config), key);
     int64_t number = 0;
-    return text && str_parse_i64(str_trim(slice_str(text)), &number) ? number : config_number(config, key);
+    char reason[SETTING_REASON_MAX];
+    return text && setting_parse(&config_table[key], slice_str(text), &number, reason) ? number : config_number(config, key);
 }
 
 /* ---- changes --------------------------------------------------------------------------------------------------------- */

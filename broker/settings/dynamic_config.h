@@ -27,7 +27,7 @@ bool dynamic_config_is_hidden(const struct setting *setting);
 const char *dynamic_config_value(const struct image *image, int32_t broker_id, enum config_key key);
 /* The same by name. */
 const char *dynamic_config_text(const struct image *image, int32_t broker_id, const char *name);
-/* The number in force on this node, from the metadata or from `config`. */
+/* The number in force on this node, from the metadata or from `config`. Of a boolean: 0 or 1. */
 int64_t dynamic_config_number(const struct image *image, const struct config *config, enum config_key key);
 
 /* One change that a request makes to a broker's settings. A null value removes the setting. */

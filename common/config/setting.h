@@ -18,11 +18,15 @@
  * SETTING_ANY_CASE "this|that"  the same in any letter case
  * SETTING_NOT_EMPTY             a text of one character or more, a list of one item or more
  * SETTING_REPLICAS              "*", or a list of pairs
- * SETTING_DRAIN_ORDERS          a list of the items of drain_order.h */
+ * SETTING_DRAIN_ORDERS          a list of the items of drain_order.h
+ * SETTING_OFFSET_RESET          one of two words, or a duration as in ISO 8601
+ * SETTING_CLIENT_MATCH          a list of a client's properties, each with a regular expression */
 #define SETTING_ANY_CASE     "any case: "
 #define SETTING_NOT_EMPTY    "not empty"
 #define SETTING_REPLICAS     "*|PARTITION:BROKER"
 #define SETTING_DRAIN_ORDERS "BROKER[:SUCCESSOR][@RATE]"
+#define SETTING_OFFSET_RESET "earliest|latest|by_duration:PnDTnHnMn.nS"
+#define SETTING_CLIENT_MATCH "PROPERTY=EXPRESSION"
 
 /* Numbered as in Kafka's DescribeConfigs response. */
 enum setting_type {

@@ -3,9 +3,11 @@
 /* metadata.version 30 is Kafka's 4.3-IV0: the newest level that both 4.3's and 4.4's tools have a name for. skiff.version is the level
  * of our own records and requests. */
 const struct feature FEATURES[] = {
-    {"metadata.version", 7, 30, 30, true},
-    {"eligible.leader.replicas.version", 0, 1, 1, true},
-    {"skiff.version", 1, SKIFF_LEVEL_MAX, SKIFF_LEVEL_MAX, false},
+    {FEATURE_METADATA, 7, 30, 30, 0},
+    {"eligible.leader.replicas.version", 0, 1, 1, 0},
+    {FEATURE_SKIFF, 1, SKIFF_LEVEL_MAX, SKIFF_LEVEL_MAX, 0},
+    {FEATURE_TRANSACTION, 0, 2, 2, SKIFF_LEVEL_TRANSACTIONS},
+    {FEATURE_GROUP, 0, 1, 1, SKIFF_LEVEL_TRANSACTIONS},
 };
 const size_t FEATURE_COUNT = sizeof FEATURES / sizeof *FEATURES;
 
@@ -107,7 +109,7 @@ static struct refusal update_one(struct control *control, struct slice name, int
                       "type to either safe or unsafe downgrade.",
                       level, feature->name);
     /* The lower level would not understand what higher levels wrote. */
-    if (wanted < now && strcmp(feature->name, "eligible.leader.replicas.version") != 0)
+    if (wanted < now && feature->level_min > 0)
         return REFUSE(control, INVALID_UPDATE_VERSION, "Invalid update version %d for feature %s. It cannot be downgraded.", level,
                       feature->name);
     if (wanted > now && type != UPGRADE)
@@ -144,6 +146,7 @@ void feature_bootstrap(struct control *control)
 {
     for (size_t i = 0; i < FEATURE_COUNT; i++) {
         uint32_t level = FEATURES[i].level_first, limit = limit_of_controllers(control, &FEATURES[i]);
+        if (control->controllers.level && control->controllers.level < FEATURES[i].skiff_level) continue;
         if (level) records_add_feature(control->records, FEATURES[i].name, level < limit ? level : limit);
     }
 }

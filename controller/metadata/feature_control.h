@@ -13,11 +13,17 @@
 #define SKIFF_LEVEL_TRANSACTIONS  5 /* transactions, groups of the consumer protocol, settings of groups and of client metrics */
 #define SKIFF_LEVEL_MAX           5
 
+/* Names for image_feature_level(). The last two are 0 below SKIFF_LEVEL_TRANSACTIONS, and can be lowered at any time. */
+#define FEATURE_METADATA    "metadata.version"
+#define FEATURE_SKIFF       "skiff.version"
+#define FEATURE_TRANSACTION "transaction.version" /* 1: flexible records in __transaction_state; 2: KIP-890 */
+#define FEATURE_GROUP       "group.version"       /* 1: the consumer protocol (KIP-848) */
+
 struct feature {
     const char *name;
     uint32_t level_min, level_max;
     uint32_t level_first; /* in a new cluster; 0: not finalized */
-    bool is_public;       /* shown to Kafka's clients in ApiVersions */
+    uint32_t skiff_level; /* the skiff.version that a level above 0 needs */
 };
 extern const struct feature FEATURES[];
 extern const size_t FEATURE_COUNT;

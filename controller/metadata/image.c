@@ -20,6 +20,7 @@ void image_init(struct image *image, uint64_t seed)
     map_init(&image->broker_configs, seed);
     map_init(&image->reassignments, seed);
     map_init(&image->quotas, seed);
+    for (size_t kind = 0; kind < NAMED_KINDS; kind++) map_init(&image->named[kind], seed);
 }
 
 static void configs_deinit(struct image_configs *configs)
@@ -29,6 +30,13 @@ static void configs_deinit(struct image_configs *configs)
         mem_free(configs->items[i].value);
     }
     mem_free(configs->items);
+}
+
+static void named_configs_destroy(struct image_named_configs *entry)
+{
+    configs_deinit(&entry->configs);
+    mem_free(entry->name);
+    mem_free(entry);
 }
 
 void image_broker_forget_claims(struct image_broker *broker)
@@ -90,6 +98,10 @@ void image_deinit(struct image *image)
     map_deinit(&image->broker_configs);
     map_deinit(&image->reassignments);
     map_deinit(&image->quotas);
+    for (size_t kind = 0; kind < NAMED_KINDS; kind++) {
+        MAP_FOR_EACH (&image->named[kind], struct image_named_configs, entry) named_configs_destroy(entry);
+        map_deinit(&image->named[kind]);
+    }
 }
 
 /* ---- looking --------------------------------------------------------------------------------------------------------- */
@@ -137,6 +149,13 @@ const struct image_configs *image_broker_configs(const struct image *image, int3
 {
     static const struct image_configs none;
     const struct image_broker_configs *entry = map_get(&image->broker_configs, MAP_KEY(&id));
+    return entry ? &entry->configs : &none;
+}
+
+const struct image_configs *image_named_configs(const struct image *image, enum named_kind kind, struct slice name)
+{
+    static const struct image_configs none;
+    const struct image_named_configs *entry = map_get(&image->named[kind], name);
     return entry ? &entry->configs : &none;
 }
 
@@ -324,6 +343,20 @@ bool image_set_broker_config(struct image *image, int32_t id, const char *name, 
         mem_free(entry);
     }
     return changed;
+}
+
+void image_set_named_config(struct image *image, enum named_kind kind, const char *resource, const char *name, const char *value)
+{
+    struct image_named_configs *entry = map_get(&image->named[kind], slice_str(resource));
+    if (!entry) {
+        entry = mem_alloc(sizeof *entry);
+        entry->name = mem_strdup(resource);
+        map_put(&image->named[kind], slice_str(entry->name), entry);
+    }
+    (void)image_configs_set(&entry->configs, name, value);
+    if (entry->configs.count > 0) return;
+    map_remove(&image->named[kind], slice_str(resource));
+    named_configs_destroy(entry);
 }
 
 void image_set_feature(struct image *image, const char *name, uint32_t level)

@@ -138,6 +138,13 @@ struct image_broker_configs {
     struct image_configs configs;
 };
 
+/* Configs of a group, or of a subscription to client metrics. The metadata knows nothing else of either. */
+enum named_kind { NAMED_GROUP, NAMED_CLIENT_METRICS, NAMED_KINDS };
+struct image_named_configs {
+    char *name;
+    struct image_configs configs; /* never empty */
+};
+
 /* What a quota is set for: a user, a client id, both, or an address. */
 enum quota_entity_type { QUOTA_USER, QUOTA_CLIENT_ID, QUOTA_IP, QUOTA_ENTITY_TYPES };
 struct quota_entity {
@@ -163,6 +170,7 @@ struct image {
     struct map topics_by_id;        /* id -> the same */
     struct map brokers;             /* id -> struct image_broker */
     struct map broker_configs;      /* id -> struct image_broker_configs */
+    struct map named[NAMED_KINDS];  /* name -> struct image_named_configs */
     struct map reassignments;       /* key -> struct image_reassignment */
     struct map quotas;              /* entity -> struct image_quota */
     struct image_feature *features; /* finalized: level_min == level_max */
@@ -192,6 +200,8 @@ struct image_topic *image_next_topic(const struct image *image, uint32_t *at);
 struct image_broker *image_next_broker(const struct image *image, uint32_t *at);
 /* Dynamic configs of one broker; NO_BROKER: of all brokers. Never NULL. */
 const struct image_configs *image_broker_configs(const struct image *image, int32_t id);
+/* Never NULL. */
+const struct image_configs *image_named_configs(const struct image *image, enum named_kind kind, struct slice name);
 /* NULL: the entity has no quota. */
 const struct image_quota *image_quota_get(const struct image *image, const struct quota_entity *entity);
 /* The dynamic value that holds for the topic: its own, otherwise the one set for all brokers under `broker_name` (may be NULL). NULL if

@@ -30,6 +30,7 @@ void image_broker_forget_claims(struct image_broker *broker);
 /* `value` NULL removes the setting. Returns whether anything changed. */
 bool image_configs_set(struct image_configs *configs, const char *name, const char *value);
 bool image_set_broker_config(struct image *image, int32_t id, const char *name, const char *value);
+void image_set_named_config(struct image *image, enum named_kind kind, const char *resource, const char *name, const char *value);
 /* Level 0 removes the feature. */
 void image_set_feature(struct image *image, const char *name, uint32_t level);
 /* `value` NULL removes the quota. */

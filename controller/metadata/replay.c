@@ -246,6 +246,11 @@ static const char *apply_config(struct replay *replay, const Skiff__MetadataReco
         if (image_configs_set(&topic->configs, body->name, value)) image_delta_configured(replay->delta, topic);
         return NULL;
     }
+    bool is_group = body->resource == SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP;
+    if (is_group || body->resource == SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_CLIENT_METRICS) {
+        image_set_named_config(replay->image, is_group ? NAMED_GROUP : NAMED_CLIENT_METRICS, body->resource_name, body->name, value);
+        return NULL;
+    }
     if (body->resource != SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_BROKER) return "a config of an unknown kind of resource";
     int64_t id = NO_BROKER;
     if (body->resource_name[0] && (!str_parse_i64(slice_str(body->resource_name), &id) || id < 0 || id > INT32_MAX))

@@ -95,6 +95,11 @@ static void write_broker_configs(const struct image *image, struct records *reco
     }
 }
 
+static void write_named_configs(const struct map *entries, Skiff__ConfigResource resource, struct records *records)
+{
+    MAP_FOR_EACH (entries, struct image_named_configs, entry) write_configs(&entry->configs, resource, entry->name, records);
+}
+
 static void write_quota(const struct image_quota *quota, struct records *records)
 {
     for (uint32_t i = 0; i < quota->count; i++) {
@@ -121,6 +126,8 @@ void snapshot_write(const struct image *image, struct writer *out)
     MAP_FOR_EACH (&image->brokers, struct image_broker, broker) write_broker(broker, &records);
     if (image->last_broker_epoch > greatest_epoch(image)) records_add_broker_epoch(&records, image->last_broker_epoch);
     write_broker_configs(image, &records);
+    write_named_configs(&image->named[NAMED_GROUP], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP, &records);
+    write_named_configs(&image->named[NAMED_CLIENT_METRICS], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_CLIENT_METRICS, &records);
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) write_topic(image, topic, &records);
     MAP_FOR_EACH (&image->quotas, struct image_quota, quota) write_quota(quota, &records);
     if (image->next_producer_id) records_add_producer_ids(&records, image->next_producer_id);

@@ -107,12 +107,14 @@ struct registered {
 static inline struct registered meta_register(struct meta *meta, const struct claim *claim, enum previous_session previous)
 {
     static char cluster[] = "", host[] = "127.0.0.1", name[] = "PLAINTEXT", rack[] = "";
-    static char features[][40] = {"metadata.version", "eligible.leader.replicas.version", "skiff.version"};
+    static char features[][40] = {"metadata.version", "eligible.leader.replicas.version", "skiff.version", "transaction.version",
+                                  "group.version"};
+    enum { RANGES = sizeof features / sizeof *features };
     struct uuid incarnation = meta_uuid(claim->incarnation), directory_id = meta_uuid(claim->directory);
     Skiff__Sender sender;
     Skiff__Listener listener, *listeners = &listener;
     Skiff__LogDirectory directory, *directories = &directory;
-    Skiff__FeatureRange ranges[3], *range_pointers[3];
+    Skiff__FeatureRange ranges[RANGES], *range_pointers[RANGES];
     Skiff__RegisterBrokerRequest request;
     Skiff__Outcome outcome;
     Skiff__RegisterBrokerResponse response;
@@ -122,7 +124,7 @@ static inline struct registered meta_register(struct meta *meta, const struct cl
     skiff__register_broker_request__init(&request);
     skiff__outcome__init(&outcome);
     skiff__register_broker_response__init(&response);
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < RANGES; i++) {
         skiff__feature_range__init(&ranges[i]);
         ranges[i].name = features[i];
         ranges[i].level_min = 1, ranges[i].level_max = 99;
@@ -137,7 +139,7 @@ static inline struct registered meta_register(struct meta *meta, const struct cl
     request.rack = rack;
     request.n_listeners = 1, request.listeners = &listeners;
     request.n_directories = 1, request.directories = &directories;
-    request.n_features = 3, request.features = range_pointers;
+    request.n_features = RANGES, request.features = range_pointers;
     request.flush_policy = claim->is_flushing ? SKIFF__FLUSH_POLICY__FLUSH_POLICY_FSYNC : SKIFF__FLUSH_POLICY__FLUSH_POLICY_OS;
     request.clean_shutdown = claim->is_clean;
     request.damaged = claim->damaged, request.n_damaged = claim->damaged_count;

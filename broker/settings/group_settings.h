@@ -1,0 +1,12 @@
+/* The settings of a group as its coordinator uses them. No state. */
+#ifndef SKIFF_BROKER_SETTINGS_GROUP_SETTINGS_H
+#define SKIFF_BROKER_SETTINGS_GROUP_SETTINGS_H
+
+#include "common/config/group_config.h"
+#include "controller/metadata/image.h"
+
+/* The number in force: the group's own, within the bounds of `config`; otherwise the node's. `key` is one whose default a setting of the
+ * node gives. Costs a few lookups in hash tables, so it can be asked for each heartbeat. */
+int32_t group_settings_number(const struct image *image, const struct config *config, struct slice group_id, enum group_config_key key);
+
+#endif
