@@ -1,29 +1,11 @@
 /* The group coordinators of this broker: one struct group_shard (broker/coordinator/group_shard.h) for each partition of
- * __consumer_offsets that it leads.
- *
- *   handlers --struct group_call--> group_coordinator --events--> group_shard
- *                                      |      ^
- *              one produce a turn, acks=all    loading: a fetch from the log's start up to where the leader's epoch began
- *                                      v      |
- *                                   replica_manager
- *
- * The coordinator of a partition lives for one leader epoch:
- *
- *  1. It loads the log up to the end that the log had when the epoch began. All of that must be below the high watermark (G-OFFDUR).
- *
- *  2. It waits until the coordinator before it can no longer answer (broker/control/lease.h).
- *
- *  3. It serves. From memory it answers only while the broker holds its lease (G-OFFMON).
- *
- *  4. A newer leader epoch ends it, and all waiting requests get NOT_COORDINATOR (G-RACE).
- *
- * One owner thread: the broker's. */
+ * __consumer_offsets that it leads, bound to the shell (coordinator_shell.h). One owner thread: the broker's. */
 #ifndef SKIFF_BROKER_GROUPS_GROUP_COORDINATOR_H
 #define SKIFF_BROKER_GROUPS_GROUP_COORDINATOR_H
 
-#include "broker/control/controller_channel.h"
 #include "broker/coordinator/group_shard.h"
-#include "broker/partitions/replica_manager.h"
+#include "broker/groups/coordinator_shell.h"
+#include "broker/partitions/replica_txn.h"
 #include "common/config/config.h"
 
 #define OFFSETS_TOPIC "__consumer_offsets"
@@ -55,6 +37,10 @@ void group_coordinator_destroy(struct group_coordinator *coordinator);
 enum kafka_error group_coordinator_partition(const struct group_coordinator *coordinator, struct slice group_id, int32_t *partition);
 /* Sends the request to the group's shard. Errors such as NOT_COORDINATOR and COORDINATOR_LOAD_IN_PROGRESS come as answers, too. */
 void group_coordinator_send(struct group_coordinator *coordinator, struct group_call *call, int64_t now_us);
+/* replica_manager_write_marker() for any partition. A marker for __consumer_offsets also ends the transaction's offsets, so no marker may
+ * bypass this function. Returns NONE if done() will come. Otherwise nothing was written: NOT_LEADER_OR_FOLLOWER while that partition has
+ * no coordinator here that serves. */
+NODISCARD enum kafka_error group_coordinator_write_marker(struct group_coordinator *coordinator, struct replica_marker *marker);
 /* The shard that has the group, or NULL if this broker must not answer for it; then *error says why. */
 const struct group_shard *group_coordinator_shard(const struct group_coordinator *coordinator, struct slice group_id,
                                                   enum kafka_error *error);
@@ -62,8 +48,5 @@ const struct group_shard *group_coordinator_shard(const struct group_coordinator
 const struct group_shard *group_coordinator_next(const struct group_coordinator *coordinator, uint32_t *position);
 /* NONE if all partitions of __consumer_offsets that this broker leads are loaded, and no other broker can have taken them over. */
 enum kafka_error group_coordinator_check_all(const struct group_coordinator *coordinator);
-
-/* Java's String.hashCode() of a UTF-8 text, which Java computes over UTF-16. */
-int32_t java_string_hash(struct slice text);
 
 #endif
