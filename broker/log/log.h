@@ -19,13 +19,13 @@
 #include "broker/log/file_cache.h"
 #include "broker/log/file_set.h"
 #include "broker/log/journal.h"
+#include "broker/log/producer_state.h"
 #include "broker/log/tail_cache.h"
 #include "common/clock_trust.h"
 #include "common/env.h"
 #include "common/uuid.h"
 
 struct plog;
-struct producer;
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
@@ -139,6 +139,7 @@ enum plog_verdict {
     PLOG_DUPLICATE,          /* the log has this batch already, among the producer's last five: success with the original offset */
     PLOG_OUT_OF_ORDER,       /* OUT_OF_ORDER_SEQUENCE_NUMBER: a gap, an overlap, or older than the five */
     PLOG_OLD_PRODUCER_EPOCH, /* INVALID_PRODUCER_EPOCH */
+    PLOG_OLD_COORDINATOR,    /* TRANSACTION_COORDINATOR_FENCED */
     PLOG_BAD_TXN_STATE,      /* INVALID_TXN_STATE */
     PLOG_TOO_LARGE,          /* RECORD_LIST_TOO_LARGE: more than segment.bytes */
     PLOG_FAILED,             /* not appended, because of the error that the call returns */
@@ -150,6 +151,7 @@ struct plog_batch {
      * So nobody else may read the buffer yet, and the caller must not write to it any more. */
     struct buf *buf;
     size_t at, size;
+    struct producer_origin origin;
     /* Out. */
     enum plog_verdict verdict;
     int64_t base_offset;    /* with APPENDED and DUPLICATE; otherwise -1 */
@@ -343,6 +345,8 @@ void plog_expire_producers(struct plog *log);
 const struct producer *plog_next_producer(const struct plog *log, uint32_t *at);
 /* Whether the log remembers a batch of this producer. */
 bool plog_knows_producer(const struct plog *log, int64_t producer_id);
+/* Out of date while a truncation is under way. */
+const struct producer_state *plog_producers(const struct plog *log);
 /* First offset of the oldest open transaction, or -1. The last stable offset is this, or the high watermark if no transaction is open. */
 int64_t plog_first_unstable(const struct plog *log);
 

@@ -48,6 +48,7 @@ static void group_add(struct plog *log, struct group *group, const struct record
     struct producer_event event;
     ASSERT(group->count < GROUP_BATCHES_MAX && head->base_offset >= group->next_offset);
     if (plog_producer_event(head, &event)) {
+        if (batch) event.origin = batch->origin;
         producer_state_prepare_undo(&log->producers, event.producer_id, &group->undos[group->undo_count++]);
         producer_state_append(&log->producers, &event, plog_producer_time_us(log));
     }
@@ -163,10 +164,12 @@ static enum plog_verdict check_producer(const struct plog *log, struct plog_batc
     struct producer_event event;
     const struct producer_batch *original = NULL;
     if (!plog_producer_event(head, &event)) return PLOG_APPENDED;
+    event.origin = batch->origin;
     switch (producer_state_check(&log->producers, &event, &original)) {
     case PRODUCER_OK: return PLOG_APPENDED;
     case PRODUCER_OUT_OF_ORDER: return PLOG_OUT_OF_ORDER;
     case PRODUCER_OLD_EPOCH: return PLOG_OLD_PRODUCER_EPOCH;
+    case PRODUCER_OLD_COORDINATOR: return PLOG_OLD_COORDINATOR;
     case PRODUCER_BAD_TXN_STATE: return PLOG_BAD_TXN_STATE;
     case PRODUCER_DUPLICATE: break;
     }

@@ -31,6 +31,7 @@ bool plog_producer_event(const struct record_batch *batch, struct producer_event
     struct txn_marker marker;
     if (!record_batch_read_marker(batch, &marker)) return false;
     event->coordinator_epoch = marker.coordinator_epoch;
+    event->is_abort = marker.is_abort;
     return true;
 }
 
@@ -120,5 +121,7 @@ enum err plog_thin_snapshots(struct plog *log)
 }
 
 const struct producer *plog_next_producer(const struct plog *log, uint32_t *at) { return map_next(&log->producers.producers, at); }
+
+const struct producer_state *plog_producers(const struct plog *log) { return &log->producers; }
 
 bool plog_knows_producer(const struct plog *log, int64_t producer_id) { return producer_state_get(&log->producers, producer_id) != NULL; }

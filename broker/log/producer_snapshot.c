@@ -46,7 +46,7 @@ void producer_snapshot_write(const struct producer_state *state, struct writer *
 /* Returns false if the values are impossible. */
 static bool read_entry(struct producer_state *state, struct reader *r, int64_t now_us)
 {
-    struct producer entry = {.id = reader_i64(r), .epoch = reader_i16(r), .seen_us = now_us};
+    struct producer entry = {.id = reader_i64(r), .epoch = reader_i16(r), .txn_opened_us = now_us, .seen_us = now_us};
     struct producer_batch batch = {.last_sequence = reader_i32(r)};
     batch.last_offset = reader_i64(r);
     batch.offset_delta = reader_i32(r);
@@ -65,9 +65,8 @@ static bool read_entry(struct producer_state *state, struct reader *r, int64_t n
         map_put(&state->producers, MAP_KEY(&producer->id), producer);
     }
     if (producer->epoch != entry.epoch || producer->batch_count == PRODUCER_BATCHES_KEPT) return false;
-    state->open_transactions += (uint32_t)(entry.txn_first_offset >= 0) - (uint32_t)(producer->txn_first_offset >= 0);
     producer->coordinator_epoch = entry.coordinator_epoch;
-    producer->txn_first_offset = entry.txn_first_offset;
+    producer_state_set_txn(state, producer, entry.txn_first_offset);
     producer->last_timestamp_ms = batch.timestamp_ms;
     if (batch.last_sequence >= 0) producer->batches[producer->batch_count++] = batch;
     return true;

@@ -26,16 +26,38 @@ struct producer {
     int64_t id;
     int16_t epoch;
     uint8_t batch_count;
+    bool is_marker_inclusive;                             /* the last marker may have ended a transaction of its own epoch */
     int32_t coordinator_epoch;                            /* of the last transaction marker; -1: none */
     int64_t txn_first_offset;                             /* of the open transaction; -1: none */
+    int64_t txn_opened_us;                                /* as seen_us, for its first batch */
+    int64_t marker_end;                                   /* the offset after the last marker, if this process has seen that; otherwise 0 */
     int64_t last_timestamp_ms;                            /* of the last batch or marker */
     int64_t seen_us;                                      /* monotonic clock: when its last batch came, or when this process loaded it */
     struct producer_batch batches[PRODUCER_BATCHES_KEPT]; /* of this epoch, oldest first */
 };
 
 struct producer_state {
-    struct map producers;       /* by id */
-    uint32_t open_transactions; /* producers with txn_first_offset >= 0 */
+    struct map producers;   /* by id */
+    struct producer **open; /* those with an open transaction, by its first offset */
+    uint32_t open_transactions, open_capacity;
+    int64_t forgotten_marker_end; /* the greatest marker_end of the expired producers */
+};
+
+/* What a leader knows of a batch besides its bytes. Zeros: it is a client's, and has no guard (broker/partitions/replica_txn.h). */
+struct producer_origin {
+    bool is_coordinator; /* its sequence numbers mean nothing */
+    bool is_v2;          /* each transaction has an epoch of its own (KIP-890) */
+    bool is_guarded;
+    int64_t guarded_end; /* where the log ended when the guard was taken */
+};
+
+/* A transaction that a marker has ended: an entry of Kafka's .txnindex, if it was aborted. */
+struct ended_txn {
+    int64_t producer_id;
+    int64_t first_offset; /* -1: the batch has ended none */
+    int64_t marker_offset;
+    int64_t stable_offset; /* no transaction that ends later begins below it */
+    bool is_aborted;
 };
 
 /* The fields of a batch header that are needed here. */
@@ -49,9 +71,18 @@ struct producer_event {
     bool is_transactional;
     bool is_marker;            /* the end of a transaction */
     int32_t coordinator_epoch; /* markers */
+    bool is_abort;             /* markers */
+    struct producer_origin origin;
 };
 
-enum producer_verdict { PRODUCER_OK, PRODUCER_DUPLICATE, PRODUCER_OUT_OF_ORDER, PRODUCER_OLD_EPOCH, PRODUCER_BAD_TXN_STATE };
+enum producer_verdict {
+    PRODUCER_OK,
+    PRODUCER_DUPLICATE,
+    PRODUCER_OUT_OF_ORDER,
+    PRODUCER_OLD_EPOCH,
+    PRODUCER_OLD_COORDINATOR,
+    PRODUCER_BAD_TXN_STATE
+};
 
 void producer_state_init(struct producer_state *state, uint64_t seed);
 void producer_state_deinit(struct producer_state *state);
@@ -68,7 +99,7 @@ struct producer_undo {
 };
 /* To be called for every appended batch. Only a leader calls producer_state_check() first: a follower and recovery accept the order in the
  * log. */
-void producer_state_append(struct producer_state *state, const struct producer_event *event, int64_t now_us);
+struct ended_txn producer_state_append(struct producer_state *state, const struct producer_event *event, int64_t now_us);
 /* To be called before producer_state_append() if the write may still fail: producer_state_undo() then restores the producer. Several
  * appends must be undone in reverse order. */
 void producer_state_prepare_undo(const struct producer_state *state, int64_t producer_id, struct producer_undo *undo);
@@ -79,6 +110,11 @@ const struct producer *producer_state_get(const struct producer_state *state, in
 static inline uint32_t producer_state_count(const struct producer_state *state) { return map_count(&state->producers); }
 /* The first offset of the oldest open transaction; -1: none. */
 int64_t producer_state_first_unstable(const struct producer_state *state);
+
+/* producer_state_append() for a state that is only to find where transactions begin and end. It forgets each producer at its marker. */
+struct ended_txn producer_state_follow_txn(struct producer_state *state, const struct producer_event *event);
+/* Every change of txn_first_offset goes through this. -1: none. */
+void producer_state_set_txn(struct producer_state *state, struct producer *producer, int64_t first_offset);
 
 /* The last sequence number of a batch with offset_delta + 1 records. After INT32_MAX comes 0. */
 int32_t producer_last_sequence(int32_t first_sequence, int32_t offset_delta);

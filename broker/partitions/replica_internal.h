@@ -3,6 +3,7 @@
  *   replica_manager.c     the replicas, and their periodic checks          struct replica_set
  *   replica_metadata.c    applies metadata to them                         nothing
  *   replica_produce.c     batches on their way into the logs               struct produce_queue
+ *   replica_txn.c         guards, markers, open transactions               nothing
  *   replica_fetch.c       fetch sessions, and requests that wait for news  struct fetch_queue
  *   replica_offsets.c     look-ups that wait for the disk                  struct offset_queue
  *   replica_admin.c       deletions of records                             struct deletion_queue

@@ -118,8 +118,9 @@ struct produce_partition {
     /* In. */
     struct uuid topic_id;
     int32_t partition;
-    struct slice records;   /* one record batch, inside the request's buf; not yet checked */
-    struct txn_guard guard; /* for a transactional batch */
+    struct slice records;     /* one record batch, inside the request's buf; not yet checked */
+    struct txn_guard guard;   /* for a transactional batch */
+    enum kafka_error refusal; /* its verification has failed. The manager must know, or the producer's next batch could overtake it */
     /* Out. */
     enum kafka_error error;
     const char *error_message;         /* NULL: the text of the error code */
@@ -139,6 +140,7 @@ struct produce_partition {
     int32_t last_offset_delta;
     int64_t producer_id; /* -1: not idempotent */
     int16_t producer_epoch;
+    bool is_marker;
     int32_t sequence;
 };
 struct replica_produce {
@@ -146,7 +148,8 @@ struct replica_produce {
     struct buf *buf; /* borrowed during the call. Nobody else may read it any more, because the log writes offsets into its batches. */
     int16_t acks;    /* -1, 0, 1 */
     int16_t api_version;
-    bool is_restore;            /* see struct record_batch_rules */
+    bool is_restore; /* see struct record_batch_rules */
+    bool has_transactional_id;
     bool is_from_coordinator;   /* the batches may be markers, and their sequence numbers (always 0) are not checked */
     int8_t transaction_version; /* of transactional batches and markers */
     int64_t timeout_ms;

@@ -133,6 +133,7 @@ static struct batch_check describe_check(const struct replica *replica, const st
             {
                 .is_from_client = true,
                 .is_restore = part->request->is_restore,
+                .allows_transactional = part->request->has_transactional_id || part->request->is_from_coordinator,
                 .needs_keys = settings->log.is_compacted,
                 .trusts_compressed = replica->manager->options.trusts_producers,
                 .bytes_max = (size_t)settings->max_message_bytes,
@@ -147,11 +148,13 @@ static struct batch_check describe_check(const struct replica *replica, const st
 static void read_producer(struct produce_partition *part)
 {
     struct record_batch batch;
-    if (record_batch_parse(part->records, &batch) != ERR_OK || batch.base_sequence < 0) return;
+    if (record_batch_parse(part->records, &batch) != ERR_OK) return;
+    part->last_offset_delta = batch.last_offset_delta;
+    part->is_marker = part->request->is_from_coordinator && record_batch_is_control(&batch);
+    if (batch.base_sequence < 0 || part->request->is_from_coordinator) return;
     part->producer_id = batch.producer_id;
     part->producer_epoch = batch.producer_epoch;
     part->sequence = batch.base_sequence;
-    part->last_offset_delta = batch.last_offset_delta;
 }
 
 static void want_append(const struct replica *replica)
@@ -254,7 +257,10 @@ static enum kafka_error check_place(const struct replica *replica, struct produc
     enum kafka_error error = partition_check_produce(&replica->partition, part->request->acks);
     char reason[REPLICA_REASON_MAX];
     if (error != KAFKA_NONE && error != KAFKA_NOT_ENOUGH_REPLICAS) return error;
-    if (replica_lacks_space(replica)) {
+    /* Another leader may have appended a marker since the guard was taken. */
+    if (part->guard.is_taken && part->guard.leader_epoch != replica->partition.leader_epoch) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    /* A marker may use the reserved space, because consumers and the cleaner wait for it. */
+    if (replica_lacks_space(replica) && !part->is_marker) {
         explain_produce(part, log_dir_produce_refusal(replica->dir));
         return KAFKA_NOT_ENOUGH_REPLICAS;
     }
@@ -264,8 +270,12 @@ static enum kafka_error check_place(const struct replica *replica, struct produc
 
 static void admit(const struct replica *replica, struct produce_partition *part)
 {
-    struct batch_check check = describe_check(replica, part);
     enqueue(replica, part);
+    if (part->is_marker) { /* no setting of the topic may refuse or compress it */
+        want_append(replica);
+        return;
+    }
+    struct batch_check check = describe_check(replica, part);
     if (!batch_checker_try(replica->manager->produces->checker, &check)) {
         check_elsewhere(part, &check);
         return;
@@ -280,6 +290,7 @@ static void take_produce(struct replica_manager *m, struct produce_partition *pa
     m->counters.produce_batches++;
     read_producer(part);
     enum kafka_error error = replica ? check_place(replica, part) : replica_absent_error(m, part->topic_id, part->partition);
+    if (error == KAFKA_NONE) error = part->refusal;
     if (replica && error == KAFKA_NONE)
         admit(replica, part);
     else
@@ -320,6 +331,7 @@ static void begin_produce(struct replica_manager *m, struct replica_produce *req
         part->base_offset = part->append_time_ms = part->log_start_offset = -1;
         part->leader_id = part->leader_epoch = -1;
         part->producer_id = -1;
+        part->is_marker = false;
         part->buf = NULL;
         part->check = NULL;
         list_node_init(&part->node);
@@ -349,6 +361,7 @@ static enum kafka_error error_of(enum plog_verdict verdict, enum err err)
     case PLOG_DUPLICATE: return KAFKA_NONE;
     case PLOG_OUT_OF_ORDER: return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
     case PLOG_OLD_PRODUCER_EPOCH: return KAFKA_INVALID_PRODUCER_EPOCH;
+    case PLOG_OLD_COORDINATOR: return KAFKA_TRANSACTION_COORDINATOR_FENCED;
     case PLOG_BAD_TXN_STATE: return KAFKA_INVALID_TXN_STATE;
     case PLOG_TOO_LARGE: return KAFKA_RECORD_LIST_TOO_LARGE;
     case PLOG_FAILED:
@@ -418,6 +431,14 @@ static struct produce_partition *next_checked(const struct replica *replica)
     return NULL;
 }
 
+static struct producer_origin origin_of_produced(const struct produce_partition *part)
+{
+    return (struct producer_origin){.is_coordinator = part->request->is_from_coordinator,
+                                    .is_v2 = part->request->transaction_version >= 2,
+                                    .is_guarded = part->guard.is_taken,
+                                    .guarded_end = part->guard.log_end};
+}
+
 /* Takes up to APPEND_BATCHES_MAX batches from the queue. Refuses those that may no longer be appended. */
 static size_t collect_produce(const struct replica *replica, struct produce_partition **parts, struct plog_batch *batches)
 {
@@ -431,8 +452,10 @@ static size_t collect_produce(const struct replica *replica, struct produce_part
             continue;
         }
         parts[count] = part;
-        batches[count++] =
-            (struct plog_batch){.buf = buf_ref(part->buf), .at = (size_t)(part->records.p - part->buf->data), .size = part->records.n};
+        batches[count++] = (struct plog_batch){.buf = buf_ref(part->buf),
+                                               .at = (size_t)(part->records.p - part->buf->data),
+                                               .size = part->records.n,
+                                               .origin = origin_of_produced(part)};
         dequeue(part);
     }
     return count;

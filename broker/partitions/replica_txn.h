@@ -10,6 +10,8 @@
  *   3. The batch goes to replica_manager_produce() with the guard. If a marker of its producer was appended since step 1, the answer of
  *      step 2 is about a transaction that has ended, and the batch is refused with INVALID_TXN_STATE.
  *
+ * A marker of v2 ends only epochs below its own, so a batch may wait in step 2 for the marker of the transaction before it.
+ *
  * A guard is a plain value: nothing is kept for it. One owner thread: the manager's. */
 #ifndef SKIFF_BROKER_PARTITIONS_REPLICA_TXN_H
 #define SKIFF_BROKER_PARTITIONS_REPLICA_TXN_H

@@ -137,15 +137,18 @@ struct txn_marker {
 };
 /* False: the batch is no such marker. */
 bool record_batch_read_marker(const struct record_batch *batch, struct txn_marker *marker);
+/* Returns the control batch (one reference). */
+struct buf *record_batch_make_marker(int64_t producer_id, int16_t producer_epoch, struct txn_marker marker, int64_t timestamp);
 
 /* -- validation ---------------------------------------------------------------------------------------------------- */
 
 struct record_batch_rules {
-    bool is_from_client;    /* refuse what only brokers may write, such as control batches, and producer ids without a sequence */
-    bool is_restore;        /* but accept gaps (record_batch_make_gap()) and log append times, which a restore brings back */
-    bool needs_keys;        /* refuse records without a key: the topic is compacted */
-    bool trusts_compressed; /* check only the header of compressed batches, unless needs_keys */
-    size_t bytes_max;       /* max.message.bytes */
+    bool is_from_client;       /* refuse what only brokers may write, such as control batches, and producer ids without a sequence */
+    bool is_restore;           /* but accept gaps (record_batch_make_gap()) and log append times, which a restore brings back */
+    bool allows_transactional; /* the request has a transactional id */
+    bool needs_keys;           /* refuse records without a key: the topic is compacted */
+    bool trusts_compressed;    /* check only the header of compressed batches, unless needs_keys */
+    size_t bytes_max;          /* max.message.bytes */
     size_t decompressed_max;
     int64_t timestamp_min, timestamp_max; /* refuse create times outside; INT64_MIN and INT64_MAX: no limits */
 };

@@ -153,3 +153,20 @@ struct buf *record_batch_make_gap(int32_t span)
     fill_header(&b, span, buf->data, buf->size);
     return buf;
 }
+
+struct buf *record_batch_make_marker(int64_t producer_id, int16_t producer_epoch, struct txn_marker marker, int64_t timestamp)
+{
+    /* Key and value each begin with their version, an int16 of 0. */
+    uint32_t epoch = (uint32_t)marker.coordinator_epoch;
+    const uint8_t key[] = {0, 0, 0, !marker.is_abort};
+    const uint8_t value[] = {0, 0, (uint8_t)(epoch >> 24), (uint8_t)(epoch >> 16), (uint8_t)(epoch >> 8), (uint8_t)epoch};
+    struct record_batch_spec spec;
+    struct record_batch_builder b;
+    record_batch_spec_init(&spec);
+    spec.is_transactional = spec.is_control = true;
+    spec.producer_id = producer_id;
+    spec.producer_epoch = producer_epoch;
+    record_batch_builder_init(&b, &spec);
+    record_batch_builder_add(&b, timestamp, slice_make(key, sizeof key), slice_make(value, sizeof value), NULL, 0);
+    return record_batch_builder_finish(&b);
+}

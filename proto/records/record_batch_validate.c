@@ -39,9 +39,9 @@ static bool is_gap(const struct record_batch *b)
 }
 
 /* Refuses what a client may not send. */
-static struct record_batch_verdict check_client_header(const struct record_batch *b, bool is_restore)
+static struct record_batch_verdict check_client_header(const struct record_batch *b, const struct record_batch_rules *rules)
 {
-    bool needs_records = !is_restore || !is_gap(b);
+    bool needs_records = !rules->is_restore || !is_gap(b);
     if (b->base_offset != 0) return refuse_header(KAFKA_INVALID_RECORD, "The base offset of a client's batch must be 0.");
     if (needs_records && b->count < 1) return refuse_header(KAFKA_INVALID_RECORD, "The record batch has no records.");
     if (needs_records && b->last_offset_delta != b->count - 1)
@@ -55,11 +55,11 @@ static struct record_batch_verdict check_client_header(const struct record_batch
     if (record_batch_is_transactional(b) && !record_batch_has_producer(b)) {
         return refuse_header(KAFKA_INVALID_RECORD, "The batch is transactional, but has no producer id.");
     }
-    /* Requests with a transactional id do not get here. No marker would follow this batch, so read_committed and compaction would stop. */
-    if (record_batch_is_transactional(b))
+    /* No marker would follow this batch, so read_committed and compaction would stop. */
+    if (record_batch_is_transactional(b) && !rules->allows_transactional)
         return refuse_header(KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
                              "The batch is transactional, but the request has no transactional id.");
-    if (record_batch_is_log_append_time(b) && !is_restore)
+    if (record_batch_is_log_append_time(b) && !rules->is_restore)
         return refuse_header(KAFKA_INVALID_TIMESTAMP, "Clients may not set the timestamp type to log append time.");
     return accept(b->max_timestamp);
 }
@@ -106,7 +106,7 @@ static struct record_batch_verdict check_header(const struct record_batch *batch
     if (!compression_is_known(record_batch_compression(batch))) {
         return refuse_header(KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "The batch's compression is unknown.");
     }
-    return rules->is_from_client ? check_client_header(batch, rules->is_restore) : accept(batch->max_timestamp);
+    return rules->is_from_client ? check_client_header(batch, rules) : accept(batch->max_timestamp);
 }
 
 static bool is_timestamp_allowed(int64_t timestamp, const struct record_batch_rules *rules)

@@ -124,7 +124,7 @@ START_TEST(a_marker_ends_the_transaction)
     append(&state, marker);
     ck_assert_int_eq(producer_state_first_unstable(&state), -1);
     marker.coordinator_epoch = 3;
-    ck_assert_int_eq(check(&state, marker), PRODUCER_OLD_EPOCH);
+    ck_assert_int_eq(check(&state, marker), PRODUCER_OLD_COORDINATOR);
     append(&state, data(8, 1, 3, 1, 9)); /* sequences go on */
     producer_state_deinit(&state);
 }
