@@ -371,6 +371,7 @@ struct group *group_create(struct group_shard *shard, struct slice id)
     map_init(&group->instances, shard->seed);
     map_init(&group->pending, shard->seed);
     map_init(&group->votes, shard->seed);
+    map_init(&group->staged, shard->seed);
     list_init(&group->waiting);
     list_node_init(&group->in_snapshot);
     group_offsets_init(&group->offsets, &shard->names, shard->seed);
@@ -396,6 +397,7 @@ void group_destroy(struct group_shard *shard, struct group *group)
     ASSERT(group->batch_count == 0);
     ASSERT(list_is_empty(&group->waiting));
     group_forget_members(shard, group);
+    staged_deinit(shard, group);
     shard->bytes -= group->accounted;
     map_remove(&shard->groups, group->id);
     map_deinit(&group->members);
@@ -502,4 +504,5 @@ void group_invariants(const struct group *group)
     check_members(group);
     check_votes(group);
     group_offsets_invariants(&group->offsets);
+    staged_invariants(group);
 }

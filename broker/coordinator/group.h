@@ -127,11 +127,13 @@ struct group {
     struct list_node in_snapshot; /* in shard->snapshot.groups until the snapshot has this group */
     uint32_t snapshot_serial;     /* of the last snapshot that has the group's metadata record */
     struct group_offsets offsets;
-    uint32_t batch_count; /* batches on their way to the log */
-    bool is_deleting;     /* the group's tombstone is on its way: requests that would change the group wait for the outcome ... */
-    struct list waiting;  /* ... here: struct group_request */
+    struct map staged;     /* struct staged_key: the offsets of open transactions (group_staged.h) */
+    uint32_t staged_count; /* of those offsets */
+    uint32_t batch_count;  /* batches on their way to the log */
+    bool is_deleting;      /* the group's tombstone is on its way: requests that would change the group wait for the outcome ... */
+    struct list waiting;   /* ... here: struct group_request */
     struct group_reasons reasons;
-    size_t bytes;     /* heap of members and pending ids, estimated */
+    size_t bytes;     /* heap of members, pending ids and staged offsets, estimated */
     size_t accounted; /* what the shard has counted for this group */
 };
 

@@ -3,6 +3,7 @@
 
 #include "common/assert.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 /* ---- building ---- */
 
@@ -10,6 +11,7 @@ struct group_batch *batch_create(struct group *group, enum batch_kind kind)
 {
     struct group_batch *batch = mem_alloc(sizeof *batch);
     *batch = (struct group_batch){.kind = kind, .group = group, .generation = group->generation, .timer.kind = GROUP_TIMER_COMMIT};
+    batch->producer_id = -1;
     list_init(&batch->readers);
     writer_init(&batch->bytes, 256);
     return batch;
@@ -276,6 +278,14 @@ static void answer_readers(struct group_shard *shard, struct group_batch *batch,
     }
 }
 
+/* A batch can be refused while earlier ones of its group are still on their way. Its readers must wait for those. */
+static void pass_readers_on(struct group_shard *shard, struct group_batch *refused)
+{
+    if (MUTANT("refusal_frees_readers")) answer_readers(shard, refused, KAFKA_NONE);
+    for (struct list_node *node; (node = list_pop_front(&refused->readers));)
+        on_offset_fetch(shard, CONTAINER_OF(node, struct group_request, node));
+}
+
 static void answer_request(struct group_shard *shard, struct group_batch *batch, enum kafka_error error)
 {
     struct group_request *request = batch->request;
@@ -314,7 +324,7 @@ static void apply_committed(struct group_shard *shard, struct group_batch *batch
 {
     if (batch->kind == BATCH_SNAPSHOT) return;
     if (batch->kind == BATCH_OFFSETS || batch->kind == BATCH_DELETE)
-        for (size_t i = 0; i < batch->append.count; i++) apply_record(shard, &batch->append.records[i]);
+        for (size_t i = 0; i < batch->append.count; i++) apply_txn_record(shard, &batch->append.records[i], batch->producer_id);
     else {
         batch->group->is_committed = true;
         note_logged(batch);
@@ -359,7 +369,7 @@ static void forget_unborn(struct group_shard *shard, struct group *group)
 /* If offsets are left, the log has refused their tombstones, and the client must ask again. */
 static void finish_large_deletion(struct group_shard *shard, struct group_batch *committed)
 {
-    if (committed->group->offsets.count > 0) {
+    if (committed->group->offsets.count > 0 || committed->group->staged_count > 0) {
         answer_request(shard, committed, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
@@ -397,7 +407,7 @@ static void on_group_refused(struct group_shard *shard, struct group_batch *batc
     if (batch->kind == BATCH_CREATE) on_create_failed(shard, group, error);
     run_continuation(shard, batch, error);
     answer_request(shard, batch, error);
-    answer_readers(shard, batch, KAFKA_NONE); /* they get the committed offsets, which the refused batch did not change */
+    pass_readers_on(shard, batch);
     forget_unborn(shard, group);
     release_waiting(shard, &waiting);
 }

@@ -1,30 +1,35 @@
-/* OffsetCommit, OffsetFetch, OffsetDelete, DeleteGroups, all versions. See group_offsets.h, group_internal.h.
+/* OffsetCommit, TxnOffsetCommit, OffsetFetch, OffsetDelete, DeleteGroups, all versions. See group_offsets.h, group_internal.h.
  *
  * An OffsetCommit takes effect when its record is committed in the log (G-OFFMON). Several commits of a group may be on their way, and take
- * effect in the order of the log. Requests that delete offsets also delete those that are still on their way. */
+ * effect in the order of the log. Requests that delete offsets also delete those that are still on their way or staged. */
 #include "broker/coordinator/group_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 
 /* ---- OffsetCommit ---- */
 
-static enum kafka_error check_member_commit(const struct group *group, const struct offset_commit_request *in)
+static enum kafka_error check_member_commit(const struct group *group, const struct group_request *request)
 {
+    const struct offset_commit_request *in = request->in.commit;
     enum kafka_error error = group_check_member(group, in->member_id, in->group_instance_id);
     if (error != KAFKA_NONE) return error;
     if (in->generation_id_or_member_epoch != group->generation) return KAFKA_ILLEGAL_GENERATION;
+    if (request->is_transactional) return KAFKA_NONE; /* the next owner of a partition waits for the marker (require_stable) */
     /* The member knows the new generation but not its assignment: its partitions may belong to another member by now. */
     return group->state == GROUP_COMPLETING_REBALANCE ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_NONE;
 }
 
 /* Tools, and consumers that choose their partitions themselves, send a generation below 0. They may commit only while the group has no
- * members. */
-static enum kafka_error check_commit(const struct group *group, const struct offset_commit_request *in)
+ * members. A transaction may do so at any time, because TxnOffsetCommit names no member before version 3. */
+static enum kafka_error check_commit(const struct group *group, const struct group_request *request)
 {
+    const struct offset_commit_request *in = request->in.commit;
     if (in->generation_id_or_member_epoch < 0 && group->state == GROUP_EMPTY) return KAFKA_NONE;
     bool is_member = in->generation_id_or_member_epoch >= 0 || in->member_id.n > 0 || !slice_is_null(in->group_instance_id);
-    return is_member ? check_member_commit(group, in) : KAFKA_UNKNOWN_MEMBER_ID;
+    if (is_member) return check_member_commit(group, request);
+    return request->is_transactional ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
 }
 
 /* Kafka counts UTF-16 units. */
@@ -81,6 +86,10 @@ static void commit_offset(struct group_shard *shard, struct group *group, struct
 {
     const struct offset_commit_request *in = request->in.commit;
     struct group_batch *batch = batch_create(group, BATCH_OFFSETS);
+    if (request->is_transactional) {
+        batch->producer_id = request->producer_id;
+        batch->append.transactional = request;
+    }
     group_request_fail(request, KAFKA_NONE);
     for (int32_t i = 0; i < in->topics_count; i++) {
         const struct group_topic *topic = group_offsets_topic(&group->offsets, in->topics[i].name);
@@ -126,13 +135,15 @@ void on_offset_commit(struct group_shard *shard, struct group_request *request)
         return;
     }
     if (request_waits(shard, group, request)) return;
-    enum kafka_error error = check_commit(group, in);
+    enum kafka_error error = check_commit(group, request);
+    /* A staged offset takes memory even if the group has its key already. */
+    if (error == KAFKA_NONE && request->is_transactional && shard_is_exhausted(shard)) error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (error != KAFKA_NONE) {
         request_fail(shard, request, error);
         return;
     }
     struct group_member *member = group_find_member(group, in->member_id);
-    if (member) member_heard(shard, member); /* a commit counts as a heartbeat */
+    if (member && !request->is_transactional) member_heard(shard, member); /* a consumer's commit counts as a heartbeat */
     commit_offset(shard, group, request);
 }
 
@@ -199,6 +210,20 @@ static void fetch_all(const struct group *group, struct group_request *request)
     }
 }
 
+/* A consumer that began at the old offset would process records again whose results a transaction is about to commit (KIP-447). */
+static void withhold_unstable(const struct group *group, struct group_request *request)
+{
+    for (int32_t i = 0; i < request->out.fetch.topics_count; i++) {
+        const struct offset_fetch_response_groups_topics *topic = &request->out.fetch.topics[i];
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            struct offset_fetch_response_groups_topics_partitions *out = &topic->partitions[k];
+            if (!staged_has(group, topic->name, out->partition_index) || MUTANT("staged_offset_is_stable")) continue;
+            fill_fetched(&request->arena, NULL, out->partition_index, out);
+            out->error_code = KAFKA_UNSTABLE_OFFSET_COMMIT;
+        }
+    }
+}
+
 void answer_offset_fetch(struct group_shard *shard, struct group_request *request)
 {
     const struct group *group = group_get(shard, request->group_id);
@@ -207,6 +232,7 @@ void answer_offset_fetch(struct group_shard *shard, struct group_request *reques
         fetch_asked(group, request);
     else
         fetch_all(group, request);
+    if (group && group->staged_count > 0 && request->require_stable) withhold_unstable(group, request);
     request_complete(shard, request);
 }
 
@@ -282,7 +308,7 @@ static void delete_topic(const struct deletion *d, const struct offset_delete_re
         to->partitions[k].partition_index = index;
         to->partitions[k].error_code = *is_subscribed ? KAFKA_GROUP_SUBSCRIBED_TO_TOPIC : KAFKA_NONE;
         if (*is_subscribed || batch_is_too_large(d->batch)) continue;
-        if (group_offsets_has(topic, index) || is_being_written(d, from->name, index))
+        if (group_offsets_has(topic, index) || staged_has(d->group, from->name, index) || is_being_written(d, from->name, index))
             batch_add_offset_tombstone(d->batch, from->name, index);
     }
 }
@@ -325,6 +351,11 @@ static struct group_batch *add_all_tombstones(struct group_shard *shard, struct 
             batch = batch_with_room(shard, batch);
             batch_add_offset_tombstone(batch, group_topic_name(topic), group_topic_at(topic, i).partition);
         }
+    }
+    MAP_FOR_EACH (&group->staged, const struct staged_key, key) {
+        if (group_offsets_has(group_offsets_topic(&group->offsets, key->topic), key->partition)) continue;
+        batch = batch_with_room(shard, batch);
+        batch_add_offset_tombstone(batch, key->topic, key->partition);
     }
     batch->kind = BATCH_DELETE;
     batch->lacks_group_tombstone = shard->last_token != token_before || batch_is_full(batch);

@@ -1,12 +1,13 @@
 /* Deletes offsets that have expired, and those of deleted topics. See group_internal.h.
  *
  * An offset is forgotten after its tombstone is committed (G-EXP). A group with commits on their way to the log is left for the next round:
- * a tombstone behind a new commit would delete the new offset. */
+ * a tombstone behind a new commit would delete the new offset. For the same reason a key with a staged offset does not expire. */
 #include "broker/coordinator/group_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #define EXPIRY_RECORDS_PER_STEP 20000 /* bounds the memory of one round; the rest follows soon */
 #define EXPIRY_GO_ON_MS         100
@@ -28,6 +29,7 @@ static bool is_expired(const struct group_shard *shard, const struct group *grou
     int64_t since_ms = 0;
     struct committed_offset offset = group_topic_at(topic, i);
     if (!unused_since(group, &offset, &since_ms)) return false;
+    if (staged_has(group, group_topic_name(topic), offset.partition) && !MUTANT("staged_offset_expires")) return false;
     if (offset.expire_ms >= 0) { /* the client chose how long the offset lives: the difference to its commit */
         int64_t lasts_ms = saturating_add_i64(offset.expire_ms, -max_i64(offset.commit_ms, -INT64_MAX));
         return stamp_age_ms(&shard->clock, offset.commit_ms) >= lasts_ms;
@@ -110,7 +112,8 @@ static size_t expire_group(struct group_shard *shard, struct group *group)
     if (group->batch_count > 0 || group->is_deleting) return 0;
     struct expired expired;
     find_expired(shard, group, &expired);
-    bool is_over = group->state == GROUP_EMPTY && map_count(&group->pending) == 0 && expired.offsets == group->offsets.count;
+    bool is_over = group->state == GROUP_EMPTY && map_count(&group->pending) == 0 && expired.offsets == group->offsets.count &&
+                   group->staged_count == 0;
     if (is_over && !group->is_committed)
         group_destroy(shard, group);
     else if (expired.offsets > 0 || is_over)
@@ -157,6 +160,11 @@ static void drop_topic(struct group_shard *shard, struct group *group, struct sl
         batch = batch_with_room(shard, batch);
         batch_add_offset_tombstone(batch, name, offset.partition);
     }
+    MAP_FOR_EACH (&group->staged, const struct staged_key, key) {
+        if (!slice_equal(key->topic, name) || !staged_is_of_topic(key, id)) continue;
+        batch = batch_with_room(shard, batch);
+        batch_add_offset_tombstone(batch, name, key->partition);
+    }
     submit_or_destroy(shard, batch);
 }
 
@@ -164,6 +172,7 @@ void on_topic_deleted(struct group_shard *shard, struct slice topic, struct uuid
 {
     MAP_FOR_EACH (&shard->groups, struct group, group) {
         if (group->is_deleting) continue;
-        if (group->batch_count > 0 || group_offsets_topic(&group->offsets, topic)) drop_topic(shard, group, topic, id);
+        if (group->batch_count > 0 || group->staged_count > 0 || group_offsets_topic(&group->offsets, topic))
+            drop_topic(shard, group, topic, id);
     }
 }

@@ -3,6 +3,7 @@
 #define SKIFF_BROKER_COORDINATOR_GROUP_INTERNAL_H
 
 #include "broker/coordinator/group_shard.h"
+#include "broker/coordinator/group_staged.h"
 
 /* ---- memory ---- */
 
@@ -56,6 +57,7 @@ struct group_batch {
     struct list_node node; /* in shard->batches */
     enum batch_kind kind;
     struct group *group;
+    int64_t producer_id;           /* OFFSETS: of the transaction that commits them; -1: none */
     int32_t generation;            /* ASSIGNMENT */
     struct static_swap swap;       /* STATIC */
     bool lacks_group_tombstone;    /* DELETE: it follows when this batch is committed */
@@ -100,6 +102,9 @@ enum kafka_error append_error_to_client(enum kafka_error error);
 /* ---- records (group_replay.c): the only code that changes committed offsets, live and while loading ---- */
 
 void apply_record(struct group_shard *shard, const struct group_record *record);
+/* A record of a transaction, or of none (-1). */
+void apply_txn_record(struct group_shard *shard, const struct group_record *record, int64_t producer_id);
+void group_put_offset(struct group_shard *shard, struct group *group, struct slice topic, const struct committed_offset *offset);
 
 /* ---- group.c ---- */
 

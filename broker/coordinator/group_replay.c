@@ -17,16 +17,25 @@ static void skip_malformed(struct group_shard *shard) { shard->counters.records_
 static void drop_offset(struct group_shard *shard, const struct group_record_key *key)
 {
     struct group *group = group_get(shard, key->group);
+    if (group) staged_delete(shard, group, key->topic, key->partition);
     if (!group || !group_offsets_remove(&group->offsets, key->topic, key->partition)) return;
     shard->offset_count--;
     group_account(shard, group);
 }
 
+void group_put_offset(struct group_shard *shard, struct group *group, struct slice topic, const struct committed_offset *offset)
+{
+    uint64_t before = group->offsets.count;
+    group_offsets_put(&group->offsets, topic, offset);
+    shard->offset_count += group->offsets.count - before;
+    group_account(shard, group);
+}
+
 /* An offset of a group that does not exist creates a simple group, which has no members. */
-static void apply_offset(struct group_shard *shard, const struct group_record_key *key, struct slice bytes)
+static void apply_offset(struct group_shard *shard, const struct group_record_key *key, struct slice bytes, int64_t producer_id)
 {
     struct offset_commit_value value;
-    if (group_record_parse_offset(bytes, &value) != ERR_OK) {
+    if (group_record_parse_offset(bytes, &value) != ERR_OK || (producer_id >= 0 && key->topic.n > TOPIC_NAME_MAX)) {
         skip_malformed(shard);
         return;
     }
@@ -41,10 +50,12 @@ static void apply_offset(struct group_shard *shard, const struct group_record_ke
         .topic_id = value.topic_id,
         .metadata = value.metadata,
     };
-    uint64_t before = group->offsets.count;
-    group_offsets_put(&group->offsets, key->topic, &offset);
-    shard->offset_count += group->offsets.count - before;
-    group_account(shard, group);
+    if (producer_id >= 0) {
+        staged_put(shard, group, key->topic, &offset, producer_id);
+        return;
+    }
+    staged_overtake(group, key->topic, key->partition);
+    group_put_offset(shard, group, key->topic, &offset);
 }
 
 static bool is_sane(const struct group_metadata_value *value)
@@ -124,7 +135,9 @@ static void apply_group_tombstone(struct group_shard *shard, struct slice id)
     group_destroy(shard, group);
 }
 
-void apply_record(struct group_shard *shard, const struct group_record *record)
+void apply_record(struct group_shard *shard, const struct group_record *record) { apply_txn_record(shard, record, -1); }
+
+void apply_txn_record(struct group_shard *shard, const struct group_record *record, int64_t producer_id)
 {
     struct group_record_key key;
     if (group_record_parse_key(record->key, &key) != ERR_OK) {
@@ -141,5 +154,5 @@ void apply_record(struct group_shard *shard, const struct group_record *record)
     else if (is_tombstone)
         drop_offset(shard, &key);
     else
-        apply_offset(shard, &key, record->value);
+        apply_offset(shard, &key, record->value, producer_id);
 }

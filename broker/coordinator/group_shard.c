@@ -11,6 +11,8 @@
  *
  *   event           LOADING                  ACTIVE                              UNLOADED            function
  *   RECORD          state                    asserts                             -                   apply_record
+ *   TXN_RECORD      staged offsets           asserts                             -                   apply_txn_record
+ *   MARKER          offsets                  offsets                             -                   staged_end
  *   LOADED          timers, ACTIVE           asserts                             -                   on_loaded
  *   REQUEST         LOAD_IN_PROGRESS;        the group's                         NOT_COORDINATOR     on_request
  *                   Heartbeat: NONE
@@ -139,10 +141,13 @@ void group_shard_init(struct group_shard *shard, const struct group_config *conf
 {
     *shard = (struct group_shard){.config = config, .seed = seed, .expiry.kind = GROUP_TIMER_EXPIRY};
     map_init(&shard->groups, seed);
+    map_init(&shard->transactions, seed);
     topic_names_init(&shard->names, seed);
     heap_init(&shard->timers);
     list_init(&shard->batches);
     list_init(&shard->snapshot.groups);
+    list_init(&shard->snapshot.put_off);
+    list_init(&shard->snapshot.due);
 }
 
 /* The session of each loaded member begins now, because members could not reach their coordinator before. */
@@ -203,6 +208,8 @@ void group_shard_deinit(struct group_shard *shard)
 {
     ASSERT(map_count(&shard->groups) == 0);
     ASSERT(list_is_empty(&shard->batches));
+    ASSERT(map_count(&shard->transactions) == 0);
+    map_deinit(&shard->transactions);
     map_deinit(&shard->groups);
     topic_names_deinit(&shard->names);
     heap_deinit(&shard->timers);
@@ -234,10 +241,18 @@ static void dispatch_shard(struct group_shard *shard, const struct group_event *
     bool is_active = shard->state == GROUP_SHARD_ACTIVE;
     switch (event->type) {
     case GROUP_EVENT_RECORD:
+    case GROUP_EVENT_TXN_RECORD:
         if (shard->state == GROUP_SHARD_UNLOADED) break;
         ASSERT(shard->state == GROUP_SHARD_LOADING);
         shard->counters.records_loaded++;
-        apply_record(shard, &event->record);
+        if (event->type == GROUP_EVENT_TXN_RECORD)
+            apply_txn_record(shard, &event->record, event->producer_id);
+        else
+            apply_record(shard, &event->record);
+        break;
+    case GROUP_EVENT_MARKER:
+        staged_end(shard, event->producer_id, event->is_abort);
+        snapshot_go_on(shard);
         break;
     case GROUP_EVENT_LOADED:
         if (shard->state != GROUP_SHARD_UNLOADED) on_loaded(shard);
@@ -274,7 +289,7 @@ void group_shard_step(struct group_shard *shard, const struct group_event *event
     const struct heap_node *first = heap_first(&shard->timers);
     actions->deadline_ms = first ? first->key : INT64_MAX;
     shard->actions = NULL;
-    if (event->type != GROUP_EVENT_RECORD) group_shard_invariants(shard);
+    if (shard->state != GROUP_SHARD_LOADING) group_shard_invariants(shard);
 }
 
 /* ---- invariants ---- */

@@ -61,6 +61,8 @@ struct group_append {
     const struct group_record *records;
     size_t count;
     size_t bytes; /* of keys and values */
+    /* Not NULL: the records belong to the transaction of this request, and need a record batch of their own. Valid until it is answered. */
+    struct group_request *transactional;
 };
 
 struct group_counters {
@@ -76,9 +78,10 @@ struct group_counters {
 struct group_snapshot {
     enum { GROUP_SNAPSHOT_NONE, GROUP_SNAPSHOT_RUNNING, GROUP_SNAPSHOT_DONE, GROUP_SNAPSHOT_FAILED } state;
     uint32_t serial;
-    uint32_t pending;    /* its batches that are on their way to the log, even after it has failed */
-    uint64_t last_token; /* of the batches that must be committed before it goes on */
-    struct list groups;  /* struct group, by in_snapshot: those that are still to be written */
+    uint32_t pending;         /* its batches that are on their way to the log, even after it has failed */
+    uint64_t last_token;      /* of the batches that must be committed before it goes on */
+    struct list groups;       /* struct group, by in_snapshot: those that are still to be written */
+    struct list put_off, due; /* struct staged_key: keys that wait for the end of a transaction, and those that have seen it */
     uint64_t records, bytes;
 };
 
@@ -88,9 +91,10 @@ struct group_shard {
     uint64_t seed;
     struct map groups; /* id -> struct group, including those whose first record is not committed yet */
     struct topic_names names;
-    uint64_t offset_count; /* of all groups */
-    size_t bytes;          /* heap of all groups, estimated, without `names` */
-    struct heap timers;    /* struct group_timer */
+    struct map transactions; /* producer id -> its staged offsets (group_staged.h) */
+    uint64_t offset_count;   /* of all groups */
+    size_t bytes;            /* heap of all groups, estimated, without `names` */
+    struct heap timers;      /* struct group_timer */
     struct group_timer expiry;
     struct stamp_clock clock; /* for the age of offsets */
     struct list batches;      /* struct group_batch on their way to the log, in its order */
@@ -104,7 +108,9 @@ struct group_shard {
 };
 
 enum group_event_type {
-    GROUP_EVENT_RECORD, /* loading: one committed record, in the order of the log */
+    GROUP_EVENT_RECORD,     /* loading: one committed record, in the order of the log */
+    GROUP_EVENT_TXN_RECORD, /* the same from a transactional batch */
+    GROUP_EVENT_MARKER,     /* a committed marker, in the order of the log: among the records, and later among the APPENDED events */
     GROUP_EVENT_LOADED,
     GROUP_EVENT_REQUEST,
     GROUP_EVENT_APPENDED, /* a batch was committed or refused */
@@ -116,10 +122,12 @@ enum group_event_type {
 
 struct group_event {
     enum group_event_type type;
-    int64_t now_ms;     /* monotonic */
-    int64_t wall_ms;    /* goes into records */
-    uint64_t random[2]; /* REQUEST: for the id of a new member */
+    int64_t now_ms;      /* monotonic */
+    int64_t wall_ms;     /* goes into records */
+    uint64_t random[2];  /* REQUEST: for the id of a new member */
+    int64_t producer_id; /* TXN_RECORD, MARKER */
     union {
+        bool is_abort;
         struct group_record record;
         struct group_request *request;
         struct {

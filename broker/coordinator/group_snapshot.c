@@ -8,6 +8,9 @@
  * value would come after it. The snapshot is done only when that batch is committed. If it is refused, the snapshot has failed, because the
  * only record of that key lies before its beginning.
  *
+ * A key that a transaction holds is put off until that has ended (group_staged.h). Written now, the old value would overtake the staged
+ * one. Left out, it would be lost if the transaction aborts, and so would a staged offset from before the snapshot if it commits.
+ *
  * A lot is what is written at a time. The next lot begins when it is committed, so commits of clients wait behind one lot at most. */
 #include "broker/coordinator/group_internal.h"
 
@@ -59,15 +62,15 @@ static bool has_metadata_key(const struct map *keys, struct slice group)
     return is_there;
 }
 
-static bool has_offset_key(const struct map *keys, struct slice group, struct slice topic, int32_t partition)
+static const struct group_batch *writer_of_offset(const struct map *keys, struct slice group, struct slice topic, int32_t partition)
 {
     struct writer w;
-    if (map_count(keys) == 0) return false;
+    if (map_count(keys) == 0) return NULL;
     writer_init(&w, 128);
     group_record_write_offset_key(&w, group, topic, partition);
-    bool is_there = map_get(keys, writer_slice(&w)) != NULL;
+    const struct group_batch *batch = map_get(keys, writer_slice(&w));
     writer_deinit(&w);
-    return is_there;
+    return batch;
 }
 
 /* ---- writing ---- */
@@ -99,10 +102,22 @@ static struct group_batch *batch_of(struct lot *lot)
     return lot->batch;
 }
 
+static void put_off_key(struct group_shard *shard, struct staged_key *key)
+{
+    if (!list_is_linked(&key->in_snapshot) && !MUTANT("snapshot_forgets_staged"))
+        list_push_back(&shard->snapshot.put_off, &key->in_snapshot);
+}
+
 static void write_offset(struct lot *lot, const struct group_topic *topic, const struct committed_offset *offset)
 {
     struct slice name = group_topic_name(topic);
-    if (has_offset_key(&lot->under_way, lot->group->id, name, offset->partition) && !MUTANT("snapshot_undoes_commit")) return;
+    const struct group_batch *other = writer_of_offset(&lot->under_way, lot->group->id, name, offset->partition);
+    bool is_held = (other && other->producer_id >= 0) || staged_has(lot->group, name, offset->partition);
+    if (is_held && !MUTANT("snapshot_overtakes_staged")) {
+        put_off_key(lot->shard, staged_key_for(lot->shard, lot->group, name, offset->partition));
+        return;
+    }
+    if (other && !MUTANT("snapshot_undoes_commit")) return;
     struct offset_commit_value value = {
         .offset = offset->offset,
         .leader_epoch = offset->leader_epoch,
@@ -140,10 +155,15 @@ static bool write_topics(struct lot *lot)
     return true;
 }
 
-/* Skips a group whose own tombstone is under way: that lies behind the beginning of the snapshot. */
+/* A group whose own tombstone is under way is skipped: that lies behind the beginning of the snapshot. */
+static bool is_group_ending(struct group_shard *shard, const struct group *group)
+{
+    return group->is_deleting && !batch_newest(shard, group)->lacks_group_tombstone;
+}
+
 static bool write_group(struct lot *lot, struct group *group)
 {
-    if (group->is_deleting && !batch_newest(lot->shard, group)->lacks_group_tombstone) return true;
+    if (is_group_ending(lot->shard, group)) return true;
     lot->group = group;
     collect_under_way(lot->shard, group, &lot->under_way);
     write_metadata(lot);
@@ -153,6 +173,33 @@ static bool write_group(struct lot *lot, struct group *group)
     return is_whole;
 }
 
+static struct staged_key *first_due_key(const struct group_shard *shard)
+{
+    struct list_node *node = list_first(&shard->snapshot.due);
+    return node ? CONTAINER_OF(node, struct staged_key, in_snapshot) : NULL;
+}
+
+/* The next transaction may hold the key by now. Then write_offset() puts it off again. */
+static void write_due_key(struct lot *lot, struct staged_key *key)
+{
+    const struct group_topic *topic = group_offsets_topic(&key->group->offsets, key->topic);
+    struct committed_offset offset;
+    bool has_value = group_offsets_find(topic, key->partition, &offset);
+    list_remove(&key->in_snapshot);
+    staged_key_release(lot->shard, key);
+    if (has_value && !is_group_ending(lot->shard, lot->group)) write_offset(lot, topic, &offset);
+}
+
+/* Writes the next keys that are due, as long as they are of this group. */
+static void write_due_keys(struct lot *lot, struct group *group)
+{
+    lot->group = group;
+    collect_under_way(lot->shard, group, &lot->under_way);
+    for (struct staged_key *key; !is_lot_full(lot) && (key = first_due_key(lot->shard)) && key->group == group;) write_due_key(lot, key);
+    submit(lot);
+    map_deinit(&lot->under_way);
+}
+
 static void write_lot(struct group_shard *shard)
 {
     struct group_snapshot *snapshot = &shard->snapshot;
@@ -160,6 +207,7 @@ static void write_lot(struct group_shard *shard)
     struct list_node *node = NULL;
     while (!is_lot_full(&lot) && (node = list_first(&snapshot->groups)) != NULL)
         if (write_group(&lot, CONTAINER_OF(node, struct group, in_snapshot))) list_remove(node);
+    for (const struct staged_key *key; !is_lot_full(&lot) && (key = first_due_key(shard));) write_due_keys(&lot, key->group);
     snapshot->last_token = shard->last_token;
 }
 
@@ -180,8 +228,10 @@ void on_snapshot(struct group_shard *shard)
     snapshot->state = GROUP_SNAPSHOT_RUNNING;
     snapshot->serial++;
     snapshot->records = snapshot->bytes = 0;
-    MAP_FOR_EACH (&shard->groups, struct group, group)
+    MAP_FOR_EACH (&shard->groups, struct group, group) {
         if (group->is_committed) list_push_back(&snapshot->groups, &group->in_snapshot);
+        MAP_FOR_EACH (&group->staged, struct staged_key, key) put_off_key(shard, key);
+    }
     snapshot->last_token = 0;
     snapshot_go_on(shard);
 }
@@ -203,15 +253,19 @@ void snapshot_on_refused(struct group_shard *shard, const struct group_batch *ba
     if (snapshot->state != GROUP_SNAPSHOT_RUNNING) return;
     snapshot->state = GROUP_SNAPSHOT_FAILED;
     while (list_pop_front(&snapshot->groups)) continue;
+    for (struct list_node *node; (node = list_pop_front(&snapshot->put_off)) || (node = list_pop_front(&snapshot->due));)
+        staged_key_release(shard, CONTAINER_OF(node, struct staged_key, in_snapshot));
 }
 
 void snapshot_go_on(struct group_shard *shard)
 {
     struct group_snapshot *snapshot = &shard->snapshot;
     while (snapshot->state == GROUP_SNAPSHOT_RUNNING && is_group_settled(shard)) {
-        if (list_is_empty(&snapshot->groups))
+        if (!list_is_empty(&snapshot->groups) || !list_is_empty(&snapshot->due))
+            write_lot(shard);
+        else if (list_is_empty(&snapshot->put_off))
             snapshot->state = GROUP_SNAPSHOT_DONE;
         else
-            write_lot(shard);
+            break;
     }
 }
