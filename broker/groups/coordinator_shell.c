@@ -43,7 +43,7 @@ static void leave_coordinator_office(struct office *office, int64_t now_us)
     shell->binding->close(office, now_us);
     env_timer_clear(shell->env, &office->deadline);
     office_end_loading(office);
-    office_end_storing(office);
+    office_end_storing(office, now_us);
     mem_free(office->core);
     mem_free(office);
 }

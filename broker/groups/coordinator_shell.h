@@ -25,7 +25,7 @@
 #define SKIFF_BROKER_GROUPS_COORDINATOR_SHELL_H
 
 #include "broker/control/controller_channel.h"
-#include "broker/partitions/replica_manager.h"
+#include "broker/partitions/replica_txn.h"
 #include "proto/records/record_batch.h"
 
 struct office {
@@ -114,6 +114,17 @@ enum kafka_error shell_check_all(const struct coordinator_shell *shell);
  * split: it is committed as a whole or not at all. Those of one loop turn share record batches, which are written with acks=all. */
 void office_append(struct office *office, uint64_t token, size_t bytes);
 void office_add_record(struct office *office, struct slice key, struct slice value);
+/* Begins an append that is a part of a producer's transaction. */
+struct office_txn {
+    int64_t producer_id;
+    int16_t producer_epoch;
+    int8_t transaction_version;
+    struct txn_guard guard;
+};
+void office_append_in_txn(struct office *office, uint64_t token, const struct office_txn *txn);
+/* replica_manager_write_marker() behind the appends so far. replay_marker() comes before a done() without an error. It also comes for a
+ * marker that was in doubt, and so got an error, when that is committed after all. */
+void office_write_marker(struct office *office, struct replica_marker *marker);
 /* Replaces the time of the next tick(), on the monotonic clock. INT64_MAX: none. */
 void office_wake_at(struct office *office, int64_t deadline_ms);
 

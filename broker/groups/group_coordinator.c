@@ -40,7 +40,10 @@ static void doubt_join(const struct group_coordinator *c, struct group_request *
 
 static void append_group_records(struct office *office, const struct group_append *append)
 {
-    office_append(office, append->token, append->bytes);
+    if (append->transactional)
+        office_append_in_txn(office, append->token, &CONTAINER_OF(append->transactional, struct group_call, request)->txn);
+    else
+        office_append(office, append->token, append->bytes);
     for (size_t i = 0; i < append->count; i++) office_add_record(office, append->records[i].key, append->records[i].value);
 }
 
@@ -74,8 +77,15 @@ static void open_groups(struct office *office)
 
 static void replay_group_record(struct office *office, const struct record_batch *batch, const struct record *record, int64_t now_us)
 {
-    (void)batch;
-    step(office, &(struct group_event){.type = GROUP_EVENT_RECORD, .record = {.key = record->key, .value = record->value}}, now_us);
+    struct group_event event = {.type = record_batch_is_transactional(batch) ? GROUP_EVENT_TXN_RECORD : GROUP_EVENT_RECORD,
+                                .producer_id = batch->producer_id,
+                                .record = {.key = record->key, .value = record->value}};
+    step(office, &event, now_us);
+}
+
+static void replay_group_marker(struct office *office, int64_t producer_id, bool is_abort, int64_t now_us)
+{
+    step(office, &(struct group_event){.type = GROUP_EVENT_MARKER, .producer_id = producer_id, .is_abort = is_abort}, now_us);
 }
 
 static void on_groups_loaded(struct office *office, int64_t now_us)
@@ -143,6 +153,7 @@ static const struct shell_binding group_binding = {
     .core_size = sizeof(struct group_core),
     .open = open_groups,
     .replay = replay_group_record,
+    .replay_marker = replay_group_marker,
     .loaded = on_groups_loaded,
     .appended = on_groups_appended,
     .grown = on_group_log_grown,
@@ -237,6 +248,34 @@ void group_coordinator_send(struct group_coordinator *c, struct group_call *call
         controller_channel_renew_lease(c->shell.controller);
     }
     step(office, &event, now_us);
+}
+
+enum kafka_error group_coordinator_guard(const struct group_coordinator *c, struct slice group_id, struct office_txn *txn,
+                                         int32_t *partition)
+{
+    enum kafka_error error;
+    const struct office *office = shell_office_of(&c->shell, group_id, &error);
+    if (!office) return error;
+    *partition = office->partition;
+    error =
+        replica_manager_guard(c->shell.replicas, office->topic_id, office->partition, txn->producer_id, txn->producer_epoch, &txn->guard);
+    return error == KAFKA_NONE || error == KAFKA_INVALID_PRODUCER_EPOCH ? error : KAFKA_NOT_COORDINATOR;
+}
+
+enum kafka_error group_coordinator_write_marker(struct group_coordinator *c, struct replica_marker *marker)
+{
+    const struct image_topic *topic = image_topic_by_id(c->shell.image, marker->topic_id);
+    enum kafka_error error;
+    if (c->shell.is_stopped) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (!topic || strcmp(topic->name, OFFSETS_TOPIC) != 0 || marker->partition < 0 || marker->partition >= topic->partition_count) {
+        replica_manager_write_marker(c->shell.replicas, marker);
+        return KAFKA_NONE;
+    }
+    struct office *office = shell_office_at(&c->shell, marker->partition, &error);
+    if (!office) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (marker->producer_id < 0 || marker->producer_epoch < 0) return KAFKA_INVALID_PRODUCER_EPOCH;
+    office_write_marker(office, marker);
+    return KAFKA_NONE;
 }
 
 const struct group_shard *group_coordinator_shard(const struct group_coordinator *c, struct slice group_id, enum kafka_error *error)

@@ -16,6 +16,7 @@ struct group_coordinator;
  * group_coordinator_send(). */
 struct group_call {
     struct group_request request;
+    struct office_txn txn; /* if the request is transactional */
     void (*done)(struct group_call *call, int64_t now_us);
     void *user;
 };
@@ -37,9 +38,12 @@ void group_coordinator_destroy(struct group_coordinator *coordinator);
 enum kafka_error group_coordinator_partition(const struct group_coordinator *coordinator, struct slice group_id, int32_t *partition);
 /* Sends the request to the group's shard. Errors such as NOT_COORDINATOR and COORDINATOR_LOAD_IN_PROGRESS come as answers, too. */
 void group_coordinator_send(struct group_coordinator *coordinator, struct group_call *call, int64_t now_us);
+/* Takes txn->guard for the partition that has the group (replica_txn.h). The errors are those that a client of the coordinator expects. */
+enum kafka_error group_coordinator_guard(const struct group_coordinator *coordinator, struct slice group_id, struct office_txn *txn,
+                                         int32_t *partition);
 /* replica_manager_write_marker() for any partition. A marker for __consumer_offsets also ends the transaction's offsets, so no marker may
  * bypass this function. Returns NONE if done() will come. Otherwise nothing was written: NOT_LEADER_OR_FOLLOWER while that partition has
- * no coordinator here that serves. */
+ * no coordinator here that serves. done() may also come from inside group_coordinator_apply() and group_coordinator_stop(). */
 NODISCARD enum kafka_error group_coordinator_write_marker(struct group_coordinator *coordinator, struct replica_marker *marker);
 /* The shard that has the group, or NULL if this broker must not answer for it; then *error says why. */
 const struct group_shard *group_coordinator_shard(const struct group_coordinator *coordinator, struct slice group_id,

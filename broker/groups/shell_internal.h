@@ -12,7 +12,7 @@ void office_end_loading(struct office *office);
 
 /* shell_store.c */
 void office_begin_storing(struct office *office);
-void office_end_storing(struct office *office);
+void office_end_storing(struct office *office, int64_t now_us);
 void shell_init_stores(struct coordinator_shell *shell);
 void shell_deinit_stores(struct coordinator_shell *shell);
 

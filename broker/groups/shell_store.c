@@ -13,8 +13,9 @@
 /* One record batch on its way into the log. */
 struct store {
     struct list_node node;
-    struct office *office;               /* NULL: it was closed meanwhile, and nothing waits for the outcome */
-    struct record_batch_builder builder; /* until the end of the turn */
+    struct office *office; /* NULL: it was closed meanwhile, and nothing waits for the outcome */
+    enum { STORE_PLAIN, STORE_IN_TXN, STORE_MARKER } kind;
+    struct record_batch_builder builder; /* until the end of the turn; not for a marker */
     struct buf *records;                 /* from then on */
     size_t bytes;                        /* of keys and values */
     int64_t wall_ms;
@@ -23,6 +24,10 @@ struct store {
     int64_t doubt_end; /* in doubt: committed when the high watermark has reached this offset; NO_OFFSET: not in doubt */
     uint64_t *tokens;
     size_t count, capacity;
+    /* A marker. */
+    struct replica_marker *asker; /* NULL: it has its answer */
+    int64_t producer_id;
+    bool is_abort;
 };
 
 static struct store *store_of(struct list_node *node) { return node ? CONTAINER_OF(node, struct store, node) : NULL; }
@@ -40,12 +45,24 @@ static void store_destroy(struct store *store)
 
 /* ---- the outcome ---- */
 
+static void answer_marker_asker(struct store *store, enum kafka_error error, int64_t now_us)
+{
+    struct replica_marker *asker = store->asker;
+    if (!asker) return;
+    store->asker = NULL;
+    asker->error = error;
+    asker->offset = error ? NO_OFFSET : store->partition.base_offset;
+    asker->done(asker, now_us);
+}
+
 static void tell_binding(struct store *store, enum kafka_error error, int64_t now_us)
 {
     struct office *office = store->office;
     const struct shell_binding *binding = office->shell->binding;
     int64_t end = store->doubt_end == NO_OFFSET ? store->partition.base_offset + store->partition.last_offset_delta + 1 : NO_OFFSET;
     for (size_t i = 0; i < store->count; i++) binding->appended(office, store->tokens[i], error, now_us);
+    if (!error && store->kind == STORE_MARKER) binding->replay_marker(office, store->producer_id, store->is_abort, now_us);
+    answer_marker_asker(store, error, now_us);
     if (!error && binding->grown) binding->grown(office, (int64_t)store->records->size, end, now_us);
     store_destroy(store);
 }
@@ -81,6 +98,7 @@ static void on_stored(struct replica_produce *produce, int64_t now_us)
     bool is_here = replica_manager_info(office->shell->replicas, office->topic_id, office->partition, &info);
     store->doubt_end = is_here ? info.log_end : INT64_MAX;
     env_timer_set(office->shell->env, &office->doubt_poll, now_us + DOUBT_POLL_US);
+    answer_marker_asker(store, store->partition.error, now_us);
 }
 
 /* Tells the binding of the batches in doubt that the high watermark has passed, but of none before an earlier batch. */
@@ -102,7 +120,7 @@ static void on_doubt_poll(struct env_timer *timer, int64_t now_us)
 
 /* ---- appending ---- */
 
-static struct store *store_create(struct office *office, const struct record_batch_spec *spec)
+static struct store *store_create(struct office *office)
 {
     struct coordinator_shell *shell = office->shell;
     struct store *store = mem_alloc(sizeof *store);
@@ -117,7 +135,6 @@ static struct store *store_create(struct office *office, const struct record_bat
                                               .partitions = &store->partition,
                                               .partition_count = 1,
                                               .done = on_stored};
-    record_batch_builder_init(&store->builder, spec);
     list_push_back(&office->unsent, &store->node);
     if (!list_is_linked(&office->to_store)) list_push_back(&shell->to_store, &office->to_store);
     env_at_turn_end(shell->env, &shell->turn_end);
@@ -136,12 +153,42 @@ static void store_add_token(struct store *store, uint64_t token)
 void office_append(struct office *office, uint64_t token, size_t bytes)
 {
     struct store *store = store_of(list_last(&office->unsent));
-    if (!store || store->bytes + bytes > STORE_BYTES_MAX) {
+    if (!store || store->kind != STORE_PLAIN || store->bytes + bytes > STORE_BYTES_MAX) {
         struct record_batch_spec spec;
         record_batch_spec_init(&spec);
-        store = store_create(office, &spec);
+        store = store_create(office);
+        record_batch_builder_init(&store->builder, &spec);
     }
     store_add_token(store, token);
+}
+
+void office_append_in_txn(struct office *office, uint64_t token, const struct office_txn *txn)
+{
+    struct store *store = store_create(office);
+    struct record_batch_spec spec;
+    record_batch_spec_init(&spec);
+    spec.is_transactional = true;
+    spec.producer_id = txn->producer_id;
+    spec.producer_epoch = txn->producer_epoch;
+    spec.base_sequence = 0;
+    record_batch_builder_init(&store->builder, &spec);
+    store->kind = STORE_IN_TXN;
+    store->produce.transaction_version = txn->transaction_version;
+    store->partition.guard = txn->guard;
+    store_add_token(store, token);
+}
+
+void office_write_marker(struct office *office, struct replica_marker *marker)
+{
+    struct store *store = store_create(office);
+    struct txn_marker content = {.is_abort = marker->is_abort, .coordinator_epoch = marker->coordinator_epoch};
+    store->kind = STORE_MARKER;
+    store->records = record_batch_make_marker(marker->producer_id, marker->producer_epoch, content, store->wall_ms);
+    store->produce.transaction_version = marker->transaction_version;
+    store->produce.timeout_ms = marker->timeout_ms;
+    store->asker = marker;
+    store->producer_id = marker->producer_id;
+    store->is_abort = marker->is_abort;
 }
 
 void office_add_record(struct office *office, struct slice key, struct slice value)
@@ -155,7 +202,8 @@ void office_add_record(struct office *office, struct slice key, struct slice val
 static void store_send(struct store *store)
 {
     list_push_back(&store->office->sent, &store->node);
-    store->records = record_batch_builder_finish(&store->builder);
+    if (store->kind != STORE_MARKER) store->records = record_batch_builder_finish(&store->builder);
+    store->produce.is_from_coordinator = store->kind != STORE_PLAIN;
     store->produce.buf = store->records;
     store->partition.records = buf_slice(store->records);
     replica_manager_produce(store->office->shell->replicas, &store->produce);
@@ -180,12 +228,16 @@ void office_begin_storing(struct office *office)
     list_init(&office->sent);
 }
 
-void office_end_storing(struct office *office)
+void office_end_storing(struct office *office, int64_t now_us)
 {
     env_timer_clear(office->shell->env, &office->doubt_poll);
     if (list_is_linked(&office->to_store)) list_remove(&office->to_store);
-    LIST_FOR_EACH (&office->unsent, node) store_destroy(store_of(node));
+    LIST_FOR_EACH (&office->unsent, node) {
+        answer_marker_asker(store_of(node), KAFKA_NOT_LEADER_OR_FOLLOWER, now_us);
+        store_destroy(store_of(node));
+    }
     for (struct store *store; (store = store_of(list_pop_front(&office->sent)));) {
+        answer_marker_asker(store, KAFKA_NOT_LEADER_OR_FOLLOWER, now_us);
         store->office = NULL;
         list_push_back(&office->shell->orphans, &store->node);
         if (store->doubt_end != NO_OFFSET) store_destroy(store); /* its produce has ended: no callback will come */
