@@ -26,6 +26,15 @@ struct pattern *pattern_create(struct slice expression, char reason[static PATTE
     return pattern;
 }
 
+const char *pattern_syntax_error(struct slice expression)
+{
+    struct pattern *pattern = mem_alloc(sizeof *pattern);
+    pattern->is_only_checked = true;
+    const char *error = pattern_parse(pattern, expression);
+    pattern_destroy(pattern);
+    return error;
+}
+
 void pattern_destroy(struct pattern *pattern)
 {
     if (!pattern) return;

@@ -15,6 +15,8 @@ struct pattern;
 
 /* Returns NULL if the expression is wrong or too large. `reason` then says why, as RE2/J does: "missing closing ]". */
 struct pattern *pattern_create(struct slice expression, char reason[static PATTERN_REASON_MAX]);
+/* What is wrong with the expression, or NULL. Its time depends only on the length, since it writes no repetition out. */
+const char *pattern_syntax_error(struct slice expression);
 /* `pattern` may be NULL. */
 void pattern_destroy(struct pattern *pattern);
 /* Whether the whole text matches. Allocates nothing: the pattern has its working memory. */

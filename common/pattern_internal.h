@@ -38,6 +38,7 @@ struct pattern {
     struct pattern_class *classes;
     struct pattern_range *ranges;
     uint32_t size, class_count, range_count;
+    bool is_only_checked;
     /* The working memory, with one item for each instruction. */
     uint32_t *pending, *waiting;
     uint64_t *seen; /* the last round that came to the instruction */

@@ -116,7 +116,7 @@ static bool take_repetition(struct pattern_parser *parser, struct pattern_range 
 static void repeat_atom(struct pattern_parser *parser, int32_t atom, struct pattern_range times)
 {
     int32_t size = program_end(parser) - atom, copies = max_i32(times.low, times.high);
-    if (times.high == 0 || size == 0) {
+    if (times.high == 0 || size == 0 || parser->pattern->is_only_checked) {
         parser->pattern->size = (uint32_t)atom;
         return;
     }

@@ -2,9 +2,10 @@
 #include "broker/cli/cli.h"
 #include "broker/dashboard/page_order.h"
 #include "broker/handlers/dispatch.h"
-#include "broker/settings/dynamic_config.h"
-#include "common/config/config.h"
+#include "common/config/client_metrics_config.h"
+#include "common/config/group_config.h"
 #include "common/metrics.h"
+#include "controller/metadata/dynamic_rules.h"
 #include "proto/api.h"
 
 #include <stdio.h>
@@ -48,6 +49,16 @@ static void print_config_table(void)
     }
 }
 
+static void print_resource_table(const struct setting *table, size_t count)
+{
+    (void)printf("| setting | type | default | values | |\n|---|---|---|---|---|\n");
+    for (const struct setting *setting = table; setting < table + count; setting++) {
+        (void)printf("| %s | %s | %s | ", setting->name, setting_type_name(setting->type), setting->default_text);
+        print_cell(setting->range);
+        (void)printf(" | %s%s |\n", setting->use == SETTING_WITHOUT_EFFECT ? "*without effect:* " : "", setting->doc);
+    }
+}
+
 static void print_metrics_table(void)
 {
     (void)printf("| metric | type | labels | in Kafka's dashboards | |\n|---|---|---|---|---|\n");
@@ -66,9 +77,13 @@ int command_internal(int argc, char **argv)
         print_api_table();
     else if (strcmp(what, "config-table") == 0)
         print_config_table();
+    else if (strcmp(what, "group-table") == 0)
+        print_resource_table(group_config_table, GROUP_CONFIG_COUNT);
+    else if (strcmp(what, "subscription-table") == 0)
+        print_resource_table(client_metrics_config_table, CLIENT_METRICS_CONFIG_COUNT);
     else if (strcmp(what, "metrics-table") == 0)
         print_metrics_table();
     else
-        return fprintf(stderr, "skiff internal: api-table, config-table or metrics-table\n"), 1;
+        return fprintf(stderr, "skiff internal: api-table, config-table, group-table, subscription-table or metrics-table\n"), 1;
     return 0;
 }

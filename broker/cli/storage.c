@@ -137,7 +137,8 @@ int command_storage(int argc, char **argv)
         {"--standalone", NULL, "no effect: the config says which nodes found the cluster", .letter = 's'},
         {"--no-initial-controllers", NULL, "the same", .letter = 'N'},
         {"--initial-controllers", "LIST", "the same", .letter = 'I'},
-        {"--release-version", "VERSION", "no effect: a new cluster has the newest features", .letter = 'r'},
+        {"--release-version", "VERSION", "no effect: a new cluster has the newest features, or those of the setting initial.features",
+         .letter = 'r'},
         {"--feature", "NAME=LEVEL", "the same", .letter = 'f'},
     };
     struct cli_command command = {.name = "storage",

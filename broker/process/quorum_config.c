@@ -3,6 +3,7 @@
 #include "broker/process/own_address.h"
 #include "broker/process/refuse.h"
 #include "common/str.h"
+#include "controller/metadata/feature_control.h"
 #include "controller/node/raft_addresses.h"
 
 #include <dirent.h>
@@ -66,6 +67,7 @@ bool quorum_config_check(const struct config *config, const struct listeners *li
                          const struct logger *logger)
 {
     char reason[CONFIG_LINE_MAX];
+    if (!feature_check_initial(config->values[CONFIG_INITIAL_FEATURES].text, reason)) return refuse_start("initial.features: %s", reason);
     if (slice_is_null(find_other_seed(config, listeners)) || can_use_seeds(config, listeners, reason)) return true;
     if (!quorum_has_metadata(controller_directory)) return refuse_start("%s", reason);
     log_line(logger, LOG_WARN, "config", "%s. Until then that setting has no effect", reason);

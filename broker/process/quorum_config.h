@@ -15,7 +15,8 @@
 #include "controller/node/raft_node.h"
 
 /* False: the node names other controllers but could never be in one cluster with them, and stderr says what to write. A node that has
- * founded a cluster with such settings already goes on alone, with a warning, because its records are there. */
+ * founded a cluster with such settings already goes on alone, with a warning, because its records are there. Also false for a wrong
+ * initial.features. */
 NODISCARD bool quorum_config_check(const struct config *config, const struct listeners *listeners, const char *controller_directory,
                                    const struct logger *logger);
 /* Whether the node is in a cluster already. */

@@ -1,8 +1,7 @@
 #include "broker/tools/config_edit.h"
 
-#include "common/config/config.h"
-#include "common/config/topic_config.h"
 #include "common/str.h"
+#include "controller/metadata/config_control.h"
 #include "proto/codec.h"
 
 #include <stdlib.h>
@@ -37,10 +36,10 @@ bool config_edit_parse(struct config_edit *edit, const char *assignment)
 
 void config_edit_suggest(struct tool *tool, enum config_owner owner, const struct config_edit *edit)
 {
-    for (size_t i = 0; i < edit->keys.count && (owner == OWNER_TOPIC || owner == OWNER_BROKER); i++) {
+    struct setting_table table = config_resource_table((int8_t)owner);
+    for (size_t i = 0; i < edit->keys.count; i++) {
         struct slice key = slice_str(edit->keys.at[i]);
-        const struct setting *nearest = owner == OWNER_TOPIC ? setting_nearest(topic_config_table, TOPIC_CONFIG_COUNT, key)
-                                                             : setting_nearest(config_table, CONFIG_COUNT, key);
+        const struct setting *nearest = setting_nearest(table.settings, table.count, key);
         if (nearest && !slice_equal_str(key, nearest->name))
             cli_note(&tool->command, "there is no setting %s; did you mean %s?", edit->keys.at[i], nearest->name);
     }
@@ -57,7 +56,7 @@ bool config_edit_apply(struct tool *tool, enum config_owner owner, const char *n
 {
     struct incremental_alter_configs_request_resources resource = {.resource_type = (int8_t)owner, .resource_name = slice_str(name)};
     struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1};
-    int32_t node = node_for_config_owner(owner, name);
+    int32_t node = tool->bootstrap.controllers ? -1 : node_for_config_owner(owner, name); /* only the active controller changes */
     resource.configs = CODEC_NEW(tool->arena, incremental_alter_configs_request_configs, edit->keys.count);
     for (size_t i = 0; i < edit->keys.count; i++)
         resource.configs[resource.configs_count++] =

@@ -210,7 +210,7 @@ static bool list_entities(struct tool *tool, const struct entity_type *type, str
     if (!answer || !tool_check(tool, answer->error_code, SLICE_NULL)) return false;
     for (int32_t i = 0; i < answer->config_resources_count; i++)
         NAMES_ADD(names, "%.*s", SLICE_ARG(answer->config_resources[i].resource_name));
-    if (type->owner == OWNER_GROUP && !group_list(tool->client, &groups, &group_count))
+    if (type->owner == OWNER_GROUP && !tool->bootstrap.controllers && !group_list(tool->client, &groups, &group_count))
         return TOOL_FAIL(tool, "%s", client_reason(tool->client));
     for (size_t i = 0; i < group_count; i++) NAMES_ADD(names, "%.*s", SLICE_ARG(groups[i].group));
     names_sort(names);
@@ -222,6 +222,8 @@ static bool describe_entities(struct tool *tool, const struct entity_type *type,
 {
     struct names all = {.arena = tool->arena};
     if (!tool_connect(tool) || !list_entities(tool, type, &all)) return false;
+    if (name && tool->bootstrap.controllers && is_broker_entity(type) && !names_contain(&all, name))
+        return TOOL_FAIL(tool, "node %s is no controller: ask it with --bootstrap-server", name);
     if (name && (tool_has(tool, "--all") || names_contain(&all, name))) return describe_entity(tool, type, name);
     if (name) {
         const char *nearest = is_broker_entity(type) ? NULL : names_nearest(&all, name);

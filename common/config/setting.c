@@ -1,6 +1,8 @@
 #include "common/config/setting.h"
 
 #include "common/config/drain_order.h"
+#include "common/map.h"
+#include "common/pattern.h"
 #include "common/str.h"
 
 #include <math.h>
@@ -189,6 +191,32 @@ static bool check_drain_orders(struct slice list, char reason[static SETTING_REA
     return true;
 }
 
+static bool check_offset_reset(struct slice text, char reason[static SETTING_REASON_MAX])
+{
+    static const char grammar[] = "earliest|latest|by_duration:(?i)\\+?P\\B(\\d+D)?(T\\B(\\d+H)?(\\d+M)?(\\d+([.,]\\d{0,9})?S)?)?";
+    struct pattern *pattern = pattern_create(slice_str(grammar), reason);
+    bool is_valid = pattern && pattern_matches(pattern, text);
+    pattern_destroy(pattern);
+    (void)snprintf(reason, SETTING_REASON_MAX, "must be one of " SETTING_OFFSET_RESET);
+    return is_valid;
+}
+
+static bool check_client_match(struct slice list, char reason[static SETTING_REASON_MAX])
+{
+    static const char properties[] =
+        "client_instance_id|client_id|client_software_name|client_software_version|client_source_address|client_source_port";
+    for (struct slice item, property; list.n > 0 && str_split(&list, ',', &item);) {
+        (void)snprintf(reason, SETTING_REASON_MAX, "must be a list of " SETTING_CLIENT_MATCH ", with the properties %s", properties);
+        if (!str_split(&item, '=', &property) || !is_choice(properties, str_trim(property)) || item.n == 0 || memchr(item.p, '=', item.n))
+            return false;
+        const char *error = pattern_syntax_error(str_trim(item));
+        if (!error) continue;
+        (void)snprintf(reason, SETTING_REASON_MAX, "has a wrong regular expression: %s", error);
+        return false;
+    }
+    return true;
+}
+
 bool setting_parse(const struct setting *setting, struct slice text, int64_t *number, char reason[static SETTING_REASON_MAX])
 {
     *number = 0;
@@ -205,6 +233,8 @@ bool setting_parse(const struct setting *setting, struct slice text, int64_t *nu
     case SETTING_CLASS:
     case SETTING_PASSWORD: break;
     }
+    if (strcmp(setting->range, SETTING_OFFSET_RESET) == 0) return check_offset_reset(text, reason);
+    if (strcmp(setting->range, SETTING_CLIENT_MATCH) == 0) return check_client_match(text, reason);
     if (strcmp(setting->range, SETTING_DRAIN_ORDERS) == 0) return check_drain_orders(text, reason);
     return strcmp(setting->range, SETTING_REPLICAS) == 0 ? check_replicas(setting, text, reason) : check_words(setting, text, reason);
 }
@@ -236,27 +266,23 @@ static struct slice canonical_double(struct slice text, struct arena *arena)
     return arena_printf(arena, "%s%sE%d", digits, strchr(digits, '.') ? "" : ".0", exponent);
 }
 
-static bool has_item(struct slice list, struct slice item)
-{
-    struct slice other;
-    while (list.n > 0 && str_split(&list, ',', &other))
-        if (slice_equal(other, item)) return true;
-    return false;
-}
-
 static struct slice canonical_list(const struct setting *setting, struct slice text, struct arena *arena)
 {
     bool is_set = strcmp(setting->range, SETTING_REPLICAS) != 0; /* there may be thousands of pairs: do not look for doubles */
     uint8_t *out = arena_alloc(arena, text.n + 1);
     struct slice item;
+    struct map seen;
     size_t n = 0;
+    map_init(&seen, map_hash(0, text));
     while (text.n > 0 && str_split(&text, ',', &item)) {
         item = str_trim(item);
-        if (item.n == 0 || (is_set && has_item(slice_make(out, n), item))) continue;
+        if (item.n == 0 || map_get(&seen, item)) continue;
+        if (is_set) map_put(&seen, item, out);
         if (n) out[n++] = ',';
         memcpy(out + n, item.p, item.n);
         n += item.n;
     }
+    map_deinit(&seen);
     out[n] = '\0';
     return slice_make(out, n);
 }

@@ -2,9 +2,13 @@
 
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/config/client_metrics_config.h"
 #include "common/config/config_rules.h"
+#include "common/config/group_config.h"
 #include "common/limits.h"
 #include "common/str.h"
+#include "controller/metadata/cordon.h"
+#include "controller/metadata/dynamic_rules.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/notes.h"
 #include "controller/metadata/replication_control.h"
@@ -16,16 +20,21 @@
 
 #define CONFIG_VALUE_MAX INT16_MAX /* Kafka's longest string; CONFIG_APPEND could make a list longer */
 
+#define NAMED_MAX 100000 /* groups, or subscriptions, with configs: they stay until somebody removes them */
+
+_Static_assert((int)GROUP_CONFIG_COUNT <= (int)TOPIC_CONFIG_COUNT, "config_edit.own holds the values of a group, too");
+
 /* One resource of a request, with the values that it would have. */
 struct config_edit {
     struct control *control;
-    Skiff__ConfigResource kind;
+    int8_t type; /* enum config_resource; records have the same numbers */
+    struct setting_table table;
     const char *resource_name;
-    const struct image_topic *topic; /* NULL: of a broker */
+    const struct image_topic *topic; /* NULL: of another resource */
     const struct image_configs *now;
     bool is_min_isr_changed;
     int64_t min_isr;
-    struct slice own[TOPIC_CONFIG_COUNT]; /* the topic's own values after the changes so far; null: not set */
+    struct slice own[TOPIC_CONFIG_COUNT]; /* its own values after the changes so far, but not of a broker; null: not set */
     struct alteration *alteration;
 };
 
@@ -33,6 +42,7 @@ struct config_edit {
 struct alteration {
     bool changes_brokers, changes_topics; /* whether min.insync.replicas has changed for them so far */
     const struct topic_default *defaults; /* NULL until they are needed */
+    uint32_t named_added;                 /* at most so many groups and subscriptions get their first config */
 };
 
 static const char *config_text_of(struct control *control, struct slice s)
@@ -42,11 +52,28 @@ static const char *config_text_of(struct control *control, struct slice s)
 
 /* ---- the resource ---------------------------------------------------------------------------------------------------- */
 
-static void read_stored(const struct image_configs *stored, struct slice own[static TOPIC_CONFIG_COUNT])
+struct setting_table config_resource_table(int8_t type)
 {
-    for (uint32_t i = 0; i < stored->count; i++) {
-        const struct setting *setting = setting_find(topic_config_table, TOPIC_CONFIG_COUNT, slice_str(stored->items[i].name));
-        if (setting) own[setting - topic_config_table] = slice_str(stored->items[i].value);
+    switch (type) {
+    case CONFIG_RESOURCE_TOPIC: return (struct setting_table){topic_config_table, TOPIC_CONFIG_COUNT};
+    case CONFIG_RESOURCE_BROKER: return (struct setting_table){config_table, CONFIG_COUNT};
+    case CONFIG_RESOURCE_CLIENT_METRICS: return (struct setting_table){client_metrics_config_table, CLIENT_METRICS_CONFIG_COUNT};
+    case CONFIG_RESOURCE_GROUP: return (struct setting_table){group_config_table, GROUP_CONFIG_COUNT};
+    default: return (struct setting_table){NULL, 0};
+    }
+}
+
+/* NULL: unknown. */
+static const struct setting *setting_of(const struct config_edit *edit, struct slice name)
+{
+    return setting_find(edit->table.settings, edit->table.count, name);
+}
+
+static void read_stored(const struct config_edit *edit, struct slice own[static TOPIC_CONFIG_COUNT])
+{
+    for (uint32_t i = 0; i < edit->now->count; i++) {
+        const struct setting *setting = setting_of(edit, slice_str(edit->now->items[i].name));
+        if (setting) own[setting - edit->table.settings] = slice_str(edit->now->items[i].value);
     }
 }
 
@@ -57,10 +84,9 @@ static struct refusal begin_topic(struct config_edit *edit, struct slice name)
     if (is_refused(refusal)) return refusal;
     edit->topic = image_topic_by_name(edit->control->image, name);
     if (!edit->topic) return REFUSE(edit->control, UNKNOWN_TOPIC_OR_PARTITION, "The topic '%.*s' does not exist.", SLICE_ARG(name));
-    edit->kind = SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC;
     edit->resource_name = edit->topic->name;
     edit->now = &edit->topic->configs;
-    read_stored(edit->now, edit->own);
+    read_stored(edit, edit->own);
     return NOT_REFUSED;
 }
 
@@ -69,12 +95,26 @@ static struct refusal begin_broker(struct config_edit *edit, struct slice name)
     int64_t id = NO_BROKER;
     if (name.n > 0 && (!str_parse_i64(name, &id) || id < 0 || id > INT32_MAX))
         return REFUSE(edit->control, INVALID_REQUEST, "Unable to parse broker name '%.*s' as a base 10 number.", SLICE_ARG(name));
-    if (id != NO_BROKER && !image_broker_get(edit->control->image, (int32_t)id))
+    bool is_controller = edit->control->asked && node_ids_contain(edit->control->asked->controllers, (int32_t)id);
+    if (id != NO_BROKER && !is_controller && !image_broker_get(edit->control->image, (int32_t)id))
         return REFUSE(edit->control, BROKER_ID_NOT_REGISTERED, "No node with id %lld found.", (long long)id);
-    edit->kind = SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_BROKER;
     edit->resource_name = id == NO_BROKER ? "" : (const char *)arena_printf(edit->control->arena, "%lld", (long long)id).p;
     edit->now = image_broker_configs(edit->control->image, (int32_t)id);
     return NOT_REFUSED;
+}
+
+static struct refusal begin_named(struct config_edit *edit, enum named_kind kind, struct slice name)
+{
+    struct control *control = edit->control;
+    const char *what = kind == NAMED_GROUP ? "Settings of groups" : "Settings of client metrics";
+    if (name.n == 0) return REFUSE(control, INVALID_REQUEST, "%s need a name: there is no default resource.", what);
+    if (memchr(name.p, 0, name.n)) return REFUSE(control, INVALID_REQUEST, "%s cannot be stored under a name with a zero byte.", what);
+    edit->resource_name = config_text_of(control, name);
+    edit->now = image_named_configs(control->image, kind, name);
+    read_stored(edit, edit->own);
+    if (edit->now->count == 0 && map_count(&control->image->named[kind]) + ++edit->alteration->named_added > NAMED_MAX)
+        return REFUSE(control, POLICY_VIOLATION, "%s are kept for at most %d names: remove those that are not used.", what, NAMED_MAX);
+    return feature_check_level(control, SKIFF_LEVEL_TRANSACTIONS, what);
 }
 
 /* A request may name each resource only once, because each is decided on the state before the request. A resource that it names twice is
@@ -101,18 +141,16 @@ static struct refusal begin_config(struct config_edit *edit, int8_t type, struct
 {
     struct control *control = edit->control;
     if (count > CONFIGS_MAX) return REFUSE(control, INVALID_REQUEST, "More than %d configs for one resource.", CONFIGS_MAX);
+    edit->type = type;
+    edit->table = config_resource_table(type);
     if (type == CONFIG_RESOURCE_TOPIC) return begin_topic(edit, name);
     if (type == CONFIG_RESOURCE_BROKER) return begin_broker(edit, name);
+    if (type == CONFIG_RESOURCE_GROUP) return begin_named(edit, NAMED_GROUP, name);
+    if (type == CONFIG_RESOURCE_CLIENT_METRICS) return begin_named(edit, NAMED_CLIENT_METRICS, name);
     return REFUSE(control, INVALID_REQUEST, "Unsupported config resource type %d.", type);
 }
 
 /* ---- one value ------------------------------------------------------------------------------------------------------- */
-
-/* NULL: unknown. */
-static const struct setting *setting_of(const struct config_edit *edit, struct slice name)
-{
-    return edit->topic ? setting_find(topic_config_table, TOPIC_CONFIG_COUNT, name) : setting_find(config_table, CONFIG_COUNT, name);
-}
 
 /* "a, b" for an error text, which is cut at EXPLANATION_MAX anyway. */
 static struct slice shown_list(struct control *control, struct slice list)
@@ -156,12 +194,38 @@ static struct refusal check_topic_value(struct control *control, struct slice na
     return check_value(control, setting, value);
 }
 
+/* Kafka has another code for an unknown name and for a number out of range here. */
+static struct refusal check_client_metrics_value(const struct config_edit *edit, struct slice name, struct slice value)
+{
+    const struct setting *setting = setting_of(edit, name);
+    int64_t number = 0;
+    if (!setting) return REFUSE(edit->control, INVALID_REQUEST, "Unknown client metrics configuration: %.*s", SLICE_ARG(name));
+    struct refusal refusal = check_value(edit->control, setting, value);
+    if (is_refused(refusal) && setting->type == SETTING_INT && str_parse_i64(value, &number)) refusal.error = KAFKA_INVALID_REQUEST;
+    return refusal;
+}
+
+/* Only a broker knows its directories. A controller can lift cordons, also those of a broker that is down. */
+static bool adds_unchecked_cordon(const struct config_edit *edit, const struct setting *setting, struct slice value)
+{
+    if (!edit->control->asked || setting != &config_table[CONFIG_CORDONED_LOG_DIRS]) return false;
+    struct slice now = slice_str(image_configs_get(edit->now, setting->name));
+    return !slice_equal(value, now) && (slice_equal_str(value, "*") || !slice_is_null(cordon_find_unknown(value, now)));
+}
+
 /* The broker that forwards the request has checked broker configs with its own table. That of an older version allows more. */
 static struct refusal check_named(const struct config_edit *edit, struct slice name, struct slice value)
 {
     if (edit->topic) return check_topic_value(edit->control, name, value);
+    if (edit->type == CONFIG_RESOURCE_CLIENT_METRICS) return check_client_metrics_value(edit, name, value);
     const struct setting *setting = setting_of(edit, name);
-    return setting ? check_value(edit->control, setting, value) : NOT_REFUSED;
+    if (!setting && edit->type == CONFIG_RESOURCE_GROUP)
+        return REFUSE(edit->control, INVALID_CONFIG, "Unknown group config name: %.*s", SLICE_ARG(name));
+    if (!setting) return NOT_REFUSED;
+    if (adds_unchecked_cordon(edit, setting, value))
+        return REFUSE(edit->control, INVALID_CONFIG,
+                      "A controller can only take directories out of cordoned.log.dirs: ask the broker itself, with --bootstrap-server.");
+    return check_value(edit->control, setting, value);
 }
 
 static void note_min_isr(struct config_edit *edit, struct slice name, struct slice value)
@@ -179,7 +243,7 @@ static void note_min_isr(struct config_edit *edit, struct slice name, struct sli
 /* Elections use only the value for all brokers (image_min_isr()). A value for one broker would have no effect. */
 static bool is_min_isr_of_one_broker(const struct config_edit *edit, struct slice name)
 {
-    return !edit->topic && edit->resource_name[0] && slice_equal_str(name, "min.insync.replicas");
+    return edit->type == CONFIG_RESOURCE_BROKER && edit->resource_name[0] && slice_equal_str(name, "min.insync.replicas");
 }
 
 /* One request must not change this setting both for a topic and for all brokers. Each change also changes partitions, and would be decided
@@ -214,7 +278,7 @@ static struct refusal check_change(const struct config_edit *edit, struct slice 
         return REFUSE(control, INVALID_CONFIG, "%.*s has %zu bytes; at most %d can be stored.", SLICE_ARG(name), value.n, CONFIG_VALUE_MAX);
     if (is_min_isr_of_one_broker(edit, name))
         return REFUSE(control, INVALID_CONFIG, "min.insync.replicas cannot be set for one broker: set it for a topic, or for all brokers.");
-    if (!edit->topic && slice_is_null(value) && slice_equal_str(name, "min.insync.replicas"))
+    if (edit->type == CONFIG_RESOURCE_BROKER && slice_is_null(value) && slice_equal_str(name, "min.insync.replicas"))
         return REFUSE(control, INVALID_CONFIG,
                       "min.insync.replicas of all brokers cannot be removed: the controllers elect leaders by it. Set it to 1 instead.");
     return slice_is_null(value) ? NOT_REFUSED : check_named(edit, name, str_trim(value));
@@ -226,21 +290,21 @@ static struct refusal put_config(struct config_edit *edit, struct slice name, st
     struct refusal refusal = check_change(edit, name, value);
     if (is_refused(refusal)) return refusal;
     if (!slice_is_null(value)) value = stored_form(edit, name, value);
-    const struct setting *setting = edit->topic ? setting_of(edit, name) : NULL;
-    if (setting) edit->own[setting - topic_config_table] = value;
+    const struct setting *setting = edit->type == CONFIG_RESOURCE_BROKER ? NULL : setting_of(edit, name);
+    if (setting) edit->own[setting - edit->table.settings] = value;
     const char *key = config_text_of(edit->control, name);
     const char *now = image_configs_get(edit->now, key);
     bool is_same = now ? slice_equal_str(value, now) : slice_is_null(value);
     if (is_same) return NOT_REFUSED;
     refusal = check_min_isr_alone(edit, name);
     if (is_refused(refusal)) return refusal;
-    records_add_config(edit->control->records, edit->kind, edit->resource_name, key,
+    records_add_config(edit->control->records, (Skiff__ConfigResource)edit->type, edit->resource_name, key,
                        slice_is_null(value) ? NULL : config_text_of(edit->control, value));
     note_min_isr(edit, name, value);
     return NOT_REFUSED;
 }
 
-/* ---- a topic's settings together ------------------------------------------------------------------------------------- */
+/* ---- a resource's settings together ---------------------------------------------------------------------------------- */
 
 static bool go_together(const struct slice own[static TOPIC_CONFIG_COUNT], const struct topic_default *defaults,
                         char reason[static CONFIG_LINE_MAX])
@@ -255,9 +319,11 @@ static struct refusal check_config_changes(struct config_edit *edit)
 {
     struct slice before[TOPIC_CONFIG_COUNT] = {{0}};
     char now[CONFIG_LINE_MAX], after[CONFIG_LINE_MAX];
+    if (edit->type == CONFIG_RESOURCE_GROUP && !group_config_check(edit->control->settings->file, edit->own, after))
+        return REFUSE(edit->control, INVALID_CONFIG, "%s", after);
     if (!edit->topic) return NOT_REFUSED;
     if (!edit->alteration->defaults) edit->alteration->defaults = topic_defaults_find(edit->control);
-    read_stored(edit->now, before);
+    read_stored(edit, before);
     if (go_together(edit->own, edit->alteration->defaults, after)) return NOT_REFUSED;
     if (!go_together(before, edit->alteration->defaults, now) && strcmp(now, after) == 0) return NOT_REFUSED;
     return REFUSE(edit->control, INVALID_CONFIG, "%s", after);
@@ -334,6 +400,11 @@ static bool has_key_before(const struct slice *keys, int32_t at, int32_t stride,
     return false;
 }
 
+static struct refusal refusal_by_rules(struct slice reason)
+{
+    return (struct refusal){reason.p ? KAFKA_INVALID_REQUEST : KAFKA_NONE, reason};
+}
+
 static struct refusal alter_one_config(struct config_edit *edit, const struct incremental_alter_configs_request_configs *change)
 {
     struct control *control = edit->control;
@@ -353,6 +424,8 @@ static struct refusal alter_one_config(struct config_edit *edit, const struct in
 static struct refusal alter_incrementally(struct config_edit *edit, const struct incremental_alter_configs_request_resources *resource)
 {
     struct refusal refusal = begin_config(edit, resource->resource_type, resource->resource_name, resource->configs_count);
+    if (!is_refused(refusal) && edit->control->asked)
+        refusal = refusal_by_rules(dynamic_rules_check_incremental(edit->control->asked, resource));
     for (int32_t i = 0; !is_refused(refusal) && i < resource->configs_count; i++) {
         if (has_key_before(&resource->configs->name, i, sizeof *resource->configs, resource->configs[i].name))
             refusal = REFUSE(edit->control, INVALID_REQUEST, "Error due to duplicate config keys");
@@ -390,6 +463,7 @@ void config_incremental_alter(struct control *control, const struct incremental_
 static struct refusal alter_whole(struct config_edit *edit, const struct alter_configs_request_resources *resource)
 {
     struct refusal refusal = begin_config(edit, resource->resource_type, resource->resource_name, resource->configs_count);
+    if (!is_refused(refusal) && edit->control->asked) refusal = refusal_by_rules(dynamic_rules_check_whole(edit->control->asked, resource));
     for (int32_t i = 0; !is_refused(refusal) && i < resource->configs_count; i++) {
         const struct alter_configs_request_configs *config = &resource->configs[i];
         if (has_key_before(&resource->configs->name, i, sizeof *resource->configs, config->name))

@@ -1,7 +1,7 @@
-/* Dynamic configs of topics and brokers: validation and records.
+/* Dynamic configs of topics, brokers, groups and client metrics: validation and records.
  *
- * Topic configs are checked here, with common/config/topic_config.def. The keys of broker configs were checked by the broker that forwards
- * the request, with common/config/config.def. */
+ * Configs are checked here, with the tables of common/config. Those of brokers must also pass dynamic_rules.h: on the broker that forwards
+ * the request, or here if there is none. */
 #ifndef SKIFF_CONTROLLER_METADATA_CONFIG_CONTROL_H
 #define SKIFF_CONTROLLER_METADATA_CONFIG_CONTROL_H
 
@@ -12,11 +12,19 @@
 enum config_resource {
     CONFIG_RESOURCE_TOPIC = 2,
     CONFIG_RESOURCE_BROKER = 4,
+    CONFIG_RESOURCE_LOGGER = 8,
     CONFIG_RESOURCE_CLIENT_METRICS = 16,
     CONFIG_RESOURCE_GROUP = 32
 };
 /* Those of the operations of IncrementalAlterConfigs. */
 enum config_operation { CONFIG_SET = 0, CONFIG_DELETE = 1, CONFIG_APPEND = 2, CONFIG_SUBTRACT = 3 };
+
+struct setting_table {
+    const struct setting *settings;
+    size_t count;
+};
+/* What can be set on a resource of that type. */
+struct setting_table config_resource_table(int8_t type);
 
 void config_incremental_alter(struct control *control, const struct incremental_alter_configs_request *request,
                               struct incremental_alter_configs_response *response);

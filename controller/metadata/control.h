@@ -28,6 +28,7 @@ struct controllers_level {
     int32_t node_id;
 };
 
+struct asked_node;
 struct told_replicas;
 struct reach;
 
@@ -43,6 +44,7 @@ struct control {
     const struct reach *reach;            /* brokers that are cut off; may be NULL */
     struct refusal_log refusals;          /* out */
     struct controllers_level controllers; /* only for decisions about features */
+    const struct asked_node *asked;       /* this controller, if a client has sent it changes of configs itself; otherwise NULL */
 };
 
 /* Why one item of a request is refused: a code and a text (in the arena, or static). KAFKA_NONE: it is not refused. */

@@ -1,7 +1,11 @@
 #include "controller/metadata/feature_control.h"
 
+#include "common/str.h"
+
+#include <stdio.h>
+
 /* metadata.version 30 is Kafka's 4.3-IV0: the newest level that both 4.3's and 4.4's tools have a name for. skiff.version is the level
- * of our own records and requests. */
+ * of our own records and requests, and stands before the features that need it. */
 const struct feature FEATURES[] = {
     {FEATURE_METADATA, 7, 30, 30, 0},
     {"eligible.leader.replicas.version", 0, 1, 1, 0},
@@ -32,7 +36,7 @@ struct refusal feature_check_broker(struct control *control, Skiff__FeatureRange
 
 struct refusal feature_check_level(struct control *control, uint32_t level, const char *what)
 {
-    uint32_t now = image_feature_level(control->image, "skiff.version");
+    uint32_t now = image_feature_level(control->image, FEATURE_SKIFF);
     if (now >= level) return NOT_REFUSED;
     return REFUSE(control, UNSUPPORTED_VERSION,
                   "%s need skiff.version %u, and the cluster runs %u: when all nodes are of this version, run `skiff features upgrade` or "
@@ -45,7 +49,7 @@ struct refusal feature_check_level(struct control *control, uint32_t level, cons
 
 enum upgrade_type { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 
-static const struct feature *find_feature(struct slice name)
+const struct feature *feature_find(struct slice name)
 {
     for (size_t i = 0; i < FEATURE_COUNT; i++)
         if (slice_equal_str(name, FEATURES[i].name)) return &FEATURES[i];
@@ -55,7 +59,7 @@ static const struct feature *find_feature(struct slice name)
 /* Our other features change no record, so every controller can follow them. */
 static uint32_t limit_of_controllers(const struct control *control, const struct feature *feature)
 {
-    return strcmp(feature->name, "skiff.version") == 0 && control->controllers.level ? control->controllers.level : feature->level_max;
+    return strcmp(feature->name, FEATURE_SKIFF) == 0 && control->controllers.level ? control->controllers.level : feature->level_max;
 }
 
 /* NULL: all support it. */
@@ -73,10 +77,41 @@ static const struct image_broker *find_broker_without(const struct control *cont
     return NULL;
 }
 
+/* Kafka lowers metadata.version only past levels that changed none of its records. Nothing here depends on the level. */
+static struct refusal check_metadata_downgrade(struct control *control, uint32_t now, uint32_t wanted, enum upgrade_type type)
+{
+    static const uint32_t changed_records[] = {8, 11, 13, 14, 15, 17, 23, 30};
+    for (size_t i = 0; i < sizeof changed_records / sizeof *changed_records; i++)
+        if (wanted < changed_records[i] && changed_records[i] <= now)
+            return REFUSE(control, INVALID_UPDATE_VERSION, "Unsupported metadata.version downgrade from %u to %u. %s", now, wanted,
+                          type == UNSAFE_DOWNGRADE
+                              ? "Unsafe metadata downgrade is not supported in this version."
+                              : "Refusing to perform the requested downgrade because it might delete metadata information.");
+    return NOT_REFUSED;
+}
+
+static struct refusal check_feature_direction(struct control *control, const struct feature *feature, uint32_t now, uint32_t wanted,
+                                              enum upgrade_type type)
+{
+    if (wanted < now && type == UPGRADE)
+        return REFUSE(control, INVALID_UPDATE_VERSION,
+                      "Invalid update version %u for feature %s. Can't downgrade the version of this feature without setting the upgrade "
+                      "type to either safe or unsafe downgrade.",
+                      wanted, feature->name);
+    /* The lower level would not understand what higher levels wrote. */
+    if (wanted < now && strcmp(feature->name, FEATURE_SKIFF) == 0)
+        return REFUSE(control, INVALID_UPDATE_VERSION, "Invalid update version %u for feature %s. It cannot be downgraded.", wanted,
+                      feature->name);
+    if (wanted > now && type != UPGRADE)
+        return REFUSE(control, INVALID_UPDATE_VERSION, "Invalid update version %u for feature %s. Can't downgrade to a newer version.",
+                      wanted, feature->name);
+    return strcmp(feature->name, FEATURE_METADATA) == 0 ? check_metadata_downgrade(control, now, wanted, type) : NOT_REFUSED;
+}
+
 /* Level 0 removes a feature, if its lowest level is 0. */
 static struct refusal update_one(struct control *control, struct slice name, int16_t level, enum upgrade_type type)
 {
-    const struct feature *feature = find_feature(name);
+    const struct feature *feature = feature_find(name);
     if (!feature)
         return REFUSE(control, INVALID_UPDATE_VERSION,
                       "Invalid update version %d for feature %.*s. The controller does not support this feature.", level, SLICE_ARG(name));
@@ -103,19 +138,38 @@ static struct refusal update_one(struct control *control, struct slice name, int
                       "Invalid update version %d for feature %s. Controller %d supports no more than %u, or has not answered: upgrade it, "
                       "or start it.",
                       level, feature->name, control->controllers.node_id, control->controllers.level);
-    if (wanted < now && type == UPGRADE)
-        return REFUSE(control, INVALID_UPDATE_VERSION,
-                      "Invalid update version %d for feature %s. Can't downgrade the version of this feature without setting the upgrade "
-                      "type to either safe or unsafe downgrade.",
-                      level, feature->name);
-    /* The lower level would not understand what higher levels wrote. */
-    if (wanted < now && feature->level_min > 0)
-        return REFUSE(control, INVALID_UPDATE_VERSION, "Invalid update version %d for feature %s. It cannot be downgraded.", level,
-                      feature->name);
-    if (wanted > now && type != UPGRADE)
-        return REFUSE(control, INVALID_UPDATE_VERSION, "Invalid update version %d for feature %s. Can't downgrade to a newer version.",
-                      level, feature->name);
-    if (wanted != now) records_add_feature(control->records, feature->name, wanted);
+    struct refusal refusal = check_feature_direction(control, feature, now, wanted, type);
+    if (!is_refused(refusal) && wanted != now) records_add_feature(control->records, feature->name, wanted);
+    return refusal;
+}
+
+/* The last level that changes the feature, if the request names it more than once; -1: it does not name it. */
+static int32_t level_in_request(const struct control *control, const struct update_features_request *request, const char *name)
+{
+    int32_t level = -1, now = (int32_t)image_feature_level(control->image, name);
+    for (int32_t i = 0; i < request->feature_updates_count; i++) {
+        const struct update_features_request_feature_updates *asked = &request->feature_updates[i];
+        if (slice_equal_str(asked->feature, name) && (level < 0 || asked->max_version_level != now)) level = asked->max_version_level;
+    }
+    return level;
+}
+
+/* A feature that needs a higher skiff.version comes with that level, and cannot come before it. Every node that has the level has the
+ * feature, too. */
+static struct refusal update_dependent_features(struct control *control, const struct update_features_request *request)
+{
+    uint32_t before = image_feature_level(control->image, FEATURE_SKIFF);
+    for (const struct feature *feature = FEATURES; feature < FEATURES + FEATURE_COUNT; feature++) {
+        if (feature->skiff_level <= before) continue;
+        int32_t asked = level_in_request(control, request, feature->name);
+        bool is_brought = level_in_request(control, request, FEATURE_SKIFF) >= (int32_t)feature->skiff_level;
+        if (is_brought && asked < 0) records_add_feature(control->records, feature->name, feature->level_first);
+        if (!is_brought && asked > 0)
+            return REFUSE(control, INVALID_UPDATE_VERSION,
+                          "Invalid update version %d for feature %s. It needs skiff.version %u, and the cluster runs %u: run `skiff "
+                          "features upgrade`.",
+                          asked, feature->name, feature->skiff_level, before);
+    }
     return NOT_REFUSED;
 }
 
@@ -132,6 +186,7 @@ void feature_update(struct control *control, int16_t version, const struct updat
         response->results[i].feature = asked->feature;
         if (is_refused(refusal) && !is_refused(first)) first = refusal;
     }
+    if (!is_refused(first)) first = update_dependent_features(control, request);
     /* All or nothing (KIP-584). */
     if (is_refused(first) || request->validate_only) records_rollback(control->records);
     response->error_message = SLICE_NULL;
@@ -142,11 +197,51 @@ void feature_update(struct control *control, int16_t version, const struct updat
         control->arena, "The update failed for all features since the following feature had an error: %.*s", SLICE_ARG(first.message));
 }
 
+/* ---- a new cluster --------------------------------------------------------------------------------------------------- */
+
+/* Reads one NAME=LEVEL. Returns NULL if it is not that. */
+static const struct feature *parse_initial_level(struct slice item, int64_t *level)
+{
+    struct slice name;
+    return str_split(&item, '=', &name) && item.n > 0 && str_parse_i64(str_trim(item), level) ? feature_find(str_trim(name)) : NULL;
+}
+
+static uint32_t initial_level(struct slice list, const struct feature *feature, uint32_t otherwise)
+{
+    int64_t level = 0;
+    for (struct slice item; list.n > 0 && str_split(&list, ',', &item);)
+        if (parse_initial_level(item, &level) == feature) return (uint32_t)level;
+    return otherwise;
+}
+
+bool feature_check_initial(struct slice list, char reason[static SETTING_REASON_MAX])
+{
+    const struct feature *skiff = feature_find(SLICE_LITERAL(FEATURE_SKIFF));
+    for (struct slice rest = list, item; rest.n > 0 && str_split(&rest, ',', &item);) {
+        int64_t level = 0;
+        const struct feature *feature = parse_initial_level(item, &level);
+        (void)snprintf(reason, SETTING_REASON_MAX, "'%.*s' is not NAME=LEVEL with a name that `skiff features describe` lists",
+                       SLICE_ARG(item));
+        if (!feature) return false;
+        /* The levels below are only for clusters with nodes of 0.1.0. */
+        uint32_t least = feature == skiff ? SKIFF_LEVEL_STORAGE : feature->level_min;
+        (void)snprintf(reason, SETTING_REASON_MAX, "%s must be from %u to %u", feature->name, least, feature->level_max);
+        if (level < least || level > feature->level_max) return false;
+        (void)snprintf(reason, SETTING_REASON_MAX, "%s above 0 needs skiff.version %u", feature->name, feature->skiff_level);
+        if (level > 0 && feature->skiff_level > initial_level(list, skiff, SKIFF_LEVEL_MAX)) return false;
+    }
+    return true;
+}
+
 void feature_bootstrap(struct control *control)
 {
-    for (size_t i = 0; i < FEATURE_COUNT; i++) {
-        uint32_t level = FEATURES[i].level_first, limit = limit_of_controllers(control, &FEATURES[i]);
-        if (control->controllers.level && control->controllers.level < FEATURES[i].skiff_level) continue;
-        if (level) records_add_feature(control->records, FEATURES[i].name, level < limit ? level : limit);
+    const struct config *file = control->settings->file;
+    struct slice list = file ? file->values[CONFIG_INITIAL_FEATURES].text : SLICE_NULL;
+    uint32_t skiff_level = 0;
+    for (const struct feature *feature = FEATURES; feature < FEATURES + FEATURE_COUNT; feature++) {
+        uint32_t level = initial_level(list, feature, feature->level_first), limit = limit_of_controllers(control, feature);
+        if (level > limit) level = limit;
+        if (strcmp(feature->name, FEATURE_SKIFF) == 0) skiff_level = level;
+        if (level && feature->skiff_level <= skiff_level) records_add_feature(control->records, feature->name, level);
     }
 }

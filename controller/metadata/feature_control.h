@@ -28,13 +28,17 @@ struct feature {
 extern const struct feature FEATURES[];
 extern const size_t FEATURE_COUNT;
 
+/* NULL: this build has no such feature. */
+const struct feature *feature_find(struct slice name);
 /* Refuses a broker that does not support one of the image's finalized levels, and says which. */
 struct refusal feature_check_broker(struct control *control, Skiff__FeatureRange *const *ranges, size_t count);
 /* Refuses `what` with UNSUPPORTED_VERSION while the finalized skiff.version is below `level`: it cannot be written yet. */
 struct refusal feature_check_level(struct control *control, uint32_t level, const char *what);
-/* UpdateFeatures. */
+/* UpdateFeatures. Raising skiff.version also switches on the features that it brings, unless the request names them. */
 void feature_update(struct control *control, int16_t version, const struct update_features_request *request,
                     struct update_features_response *response);
+/* Checks a value of initial.features. */
+NODISCARD bool feature_check_initial(struct slice list, char reason[static SETTING_REASON_MAX]);
 /* Finalizes the levels of a new cluster. */
 void feature_bootstrap(struct control *control);
 

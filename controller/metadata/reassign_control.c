@@ -189,6 +189,13 @@ static bool grow_partition(struct control *control, const struct image_topic *to
     return true;
 }
 
+static uint32_t internal_topic_factor(const struct control *control, const struct image_topic *topic, uint32_t otherwise)
+{
+    if (!control->settings->file || strcmp(topic->name, "__transaction_state") != 0) return otherwise;
+    int64_t factor = config_number(control->settings->file, CONFIG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR);
+    return factor < REPLICAS_MAX ? (uint32_t)factor : REPLICAS_MAX;
+}
+
 uint32_t reassign_grow_internal_topics(struct control *control, uint32_t factor, uint32_t count_max)
 {
     static const char *const NAMES[] = {"__consumer_offsets", "__transaction_state", "__share_group_state"};
@@ -199,7 +206,8 @@ uint32_t reassign_grow_internal_topics(struct control *control, uint32_t factor,
         const struct image_topic *topic = image_topic_by_name(control->image, slice_str(NAMES[n]));
         if (!topic) continue;
         struct hosts hosts = active_hosts(control, topic);
-        for (int32_t i = 0; i < topic->partition_count && done < count_max; i++) done += grow_partition(control, topic, i, &hosts, factor);
+        uint32_t wanted = internal_topic_factor(control, topic, factor);
+        for (int32_t i = 0; i < topic->partition_count && done < count_max; i++) done += grow_partition(control, topic, i, &hosts, wanted);
     }
     return done;
 }

@@ -13,6 +13,9 @@ enum config_source {
     CONFIG_SOURCE_BROKER_DEFAULT = 3, /* dynamic, of all brokers */
     CONFIG_SOURCE_STATIC = 4,         /* the node's file */
     CONFIG_SOURCE_DEFAULT = 5,
+    CONFIG_SOURCE_LOGGER = 6,
+    CONFIG_SOURCE_CLIENT_METRICS = 7,
+    CONFIG_SOURCE_GROUP = 8,
 };
 
 struct topic_default {

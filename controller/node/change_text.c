@@ -77,19 +77,26 @@ struct slice change_partitions(struct arena *arena, const struct create_partitio
 
 /* ---- settings -------------------------------------------------------------------------------------------------------- */
 
-/* Topics have no secret settings. Of other settings only known ones are shown, and no passwords. */
+/* Only brokers have secret settings. Of theirs only known ones are shown, and no passwords. */
 static bool may_show(int8_t resource_type, struct slice name)
 {
-    if (resource_type == CONFIG_RESOURCE_TOPIC) return true;
+    if (resource_type != CONFIG_RESOURCE_BROKER) return true;
     const struct setting *setting = setting_find(config_table, CONFIG_COUNT, name);
     return setting && setting->type != SETTING_PASSWORD;
+}
+
+/* The words before the resource's name. */
+static const char *resource_words(int8_t type, struct slice name)
+{
+    if (type == CONFIG_RESOURCE_BROKER) return name.n ? "broker " : "all brokers";
+    return type == CONFIG_RESOURCE_TOPIC ? "topic " : type == CONFIG_RESOURCE_GROUP ? "group " : "client metrics ";
 }
 
 static void add_setting(struct change_list *list, int8_t type, struct slice resource, struct slice name, int8_t operation,
                         struct slice value)
 {
     static const struct slice HIDDEN = {(const uint8_t *)"(hidden)", 8};
-    const char *whose = type == CONFIG_RESOURCE_TOPIC ? "topic " : resource.n ? "broker " : "all brokers";
+    const char *whose = resource_words(type, resource);
     if (operation == OPERATION_DELETE) {
         add_item(list, "%s%.*s: %.*s removed", whose, SLICE_ARG(resource), SLICE_ARG(name));
         return;
@@ -125,7 +132,7 @@ struct slice change_all_settings(struct arena *arena, const struct alter_configs
             add_setting(&list, resource->resource_type, resource->resource_name, resource->configs[c].name, OPERATION_SET,
                         resource->configs[c].value);
         if (resource->configs_count == 0)
-            add_item(&list, "%s%.*s: all removed", resource->resource_type == CONFIG_RESOURCE_TOPIC ? "topic " : "broker ",
+            add_item(&list, "%s%.*s: all removed", resource_words(resource->resource_type, resource->resource_name),
                      SLICE_ARG(resource->resource_name));
     }
     return finish_list(arena, &list, "replaced", "setting", "settings");

@@ -202,8 +202,18 @@ static void lock_resource(struct operation *operation, int8_t type, struct slice
 {
     if (type == CONFIG_RESOURCE_TOPIC)
         operation_lock_topic(operation, name);
-    else
+    else if (type == CONFIG_RESOURCE_BROKER)
         operation_lock_brokers(operation, LOCK_EXCLUSIVE);
+    else
+        operation_lock_name(operation, "configs of groups and client metrics");
+}
+
+static struct control control_for_configs(struct operation *operation)
+{
+    const struct forwarded *forwarded = operation->message;
+    struct control control = operation_control(operation);
+    if (forwarded->is_direct) control.asked = controller_as_asked(operation->controller, &operation->arena);
+    return control;
 }
 
 static void lock_incremental(struct operation *operation)
@@ -212,14 +222,14 @@ static void lock_incremental(struct operation *operation)
     bool is_of_brokers = false;
     for (int32_t i = 0; i < request->resources_count; i++) {
         lock_resource(operation, request->resources[i].resource_type, request->resources[i].resource_name);
-        is_of_brokers |= request->resources[i].resource_type != CONFIG_RESOURCE_TOPIC;
+        is_of_brokers |= request->resources[i].resource_type == CONFIG_RESOURCE_BROKER;
     }
     if (!is_of_brokers) operation_lock_brokers(operation, LOCK_SHARED);
 }
 
 static void decide_incremental(struct operation *operation)
 {
-    struct control control = operation_control(operation);
+    struct control control = control_for_configs(operation);
     struct incremental_alter_configs_response response;
     codec_set_defaults(KMSG_INCREMENTAL_ALTER_CONFIGS_RESPONSE, &response);
     config_incremental_alter(&control, kafka_request(operation), &response);
@@ -233,14 +243,14 @@ static void lock_altered_configs(struct operation *operation)
     bool is_of_brokers = false;
     for (int32_t i = 0; i < request->resources_count; i++) {
         lock_resource(operation, request->resources[i].resource_type, request->resources[i].resource_name);
-        is_of_brokers |= request->resources[i].resource_type != CONFIG_RESOURCE_TOPIC;
+        is_of_brokers |= request->resources[i].resource_type == CONFIG_RESOURCE_BROKER;
     }
     if (!is_of_brokers) operation_lock_brokers(operation, LOCK_SHARED);
 }
 
 static void decide_alter_configs(struct operation *operation)
 {
-    struct control control = operation_control(operation);
+    struct control control = control_for_configs(operation);
     struct alter_configs_response response;
     codec_set_defaults(KMSG_ALTER_CONFIGS_RESPONSE, &response);
     config_alter(&control, kafka_request(operation), &response);

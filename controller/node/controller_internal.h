@@ -179,6 +179,8 @@ void controller_on_tool_request(struct controller_node *node, struct request *re
 struct buf *controller_encode_answer(int16_t api_key, int16_t api_version, const void *response);
 /* Sends the error in the form of the request's API and version. Closes the connection if the request cannot be read. */
 void controller_refuse_tool(struct request *request, enum kafka_error error, const char *message);
+/* For a request about settings that no broker has checked. The result lives in the arena. */
+const struct asked_node *controller_as_asked(const struct controller_node *node, struct arena *arena);
 /* The response borrows from the request, and has the rest in the arena. */
 void controller_describe_quorum(const struct controller_node *node, const struct describe_quorum_request *request, int16_t api_version,
                                 struct arena *arena, struct describe_quorum_response *response);

@@ -1,10 +1,12 @@
 /* Kafka's own APIs on the controller's port, for tools with --bootstrap-controller. Every controller answers ApiVersions and
- * DescribeCluster (of controllers), which names the active one. Only the active one answers the rest. The others answer DescribeQuorum with
- * NOT_LEADER_OR_FOLLOWER, as Kafka's do, and requests that change something with NOT_CONTROLLER. Changes are operations, like those that
- * brokers forward (controller_forward.c). */
+ * DescribeCluster (of controllers), which names the active one, and describes settings and quotas. Only the active one answers the rest.
+ * The others answer DescribeQuorum with NOT_LEADER_OR_FOLLOWER, as Kafka's do, and requests that change something with NOT_CONTROLLER.
+ * Changes are operations, like those that brokers forward (controller_forward.c). */
 #include "common/assert.h"
 #include "common/version.h"
+#include "controller/metadata/config_describe.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/quota_control.h"
 #include "controller/metadata/reassign_control.h"
 #include "controller/node/controller_internal.h"
 #include "proto/api.h"
@@ -36,12 +38,21 @@ static void serve_api_versions(struct tool_call *call, const void *message);
 static void serve_describe_quorum(struct tool_call *call, const void *message);
 static void serve_describe_cluster(struct tool_call *call, const void *message);
 static void serve_list_reassignments(struct tool_call *call, const void *message);
+static void serve_describe_configs(struct tool_call *call, const void *message);
+static void serve_list_config_resources(struct tool_call *call, const void *message);
+static void serve_describe_quotas(struct tool_call *call, const void *message);
 
 static const struct tool_api APIS[] = {
     {API_API_VERSIONS, 0, 4, serve_api_versions},
     {API_DESCRIBE_QUORUM, 0, 2, serve_describe_quorum},
     {API_DESCRIBE_CLUSTER, 0, 2, serve_describe_cluster},
     {API_LIST_PARTITION_REASSIGNMENTS, 0, 0, serve_list_reassignments},
+    {API_DESCRIBE_CONFIGS, 1, 4, serve_describe_configs},
+    {API_LIST_CONFIG_RESOURCES, 0, 1, serve_list_config_resources},
+    {API_DESCRIBE_CLIENT_QUOTAS, 0, 1, serve_describe_quotas},
+    {API_ALTER_CONFIGS, 0, 2, NULL},
+    {API_INCREMENTAL_ALTER_CONFIGS, 0, 1, NULL},
+    {API_ALTER_CLIENT_QUOTAS, 0, 1, NULL},
     {API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, NULL},
     {API_UPDATE_FEATURES, 0, 2, NULL},
     {API_UNREGISTER_BROKER, 0, 0, NULL},
@@ -337,6 +348,53 @@ static void serve_list_reassignments(struct tool_call *call, const void *message
         reassign_list(&call->node->image, message, &call->arena, &response);
     else
         response.error_code = KAFKA_NOT_CONTROLLER;
+    answer_tool(call, &response);
+}
+
+/* ---- settings and quotas --------------------------------------------------------------------------------------------- */
+
+const struct asked_node *controller_as_asked(const struct controller_node *node, struct arena *arena)
+{
+    struct controller_list list = list_controllers(node, arena);
+    int32_t *ids = arena_calloc(arena, list.count, sizeof *ids);
+    struct asked_node *asked = arena_alloc(arena, sizeof *asked);
+    for (uint32_t i = 0; i < list.count; i++) ids[i] = list.items[i]->id;
+    *asked = (struct asked_node){.id = node->config.raft.node_id,
+                                 .image = &node->image,
+                                 .file = node->config.settings.file,
+                                 .env = node->env,
+                                 .arena = arena,
+                                 .check_addresses = address_limits_check,
+                                 .is_controller = true,
+                                 .controllers = {ids, list.count}};
+    if (asked->file) return asked;
+    struct config *defaults = arena_alloc(arena, sizeof *defaults);
+    config_init(defaults, NULL, NULL); /* takes no memory while nothing is loaded */
+    asked->file = defaults;
+    return asked;
+}
+
+static void serve_describe_configs(struct tool_call *call, const void *message)
+{
+    struct describe_configs_response response;
+    if (config_describe(controller_as_asked(call->node, &call->arena), message, &response))
+        answer_tool(call, &response);
+    else
+        request_close(call->request, "the answer to DescribeConfigs takes more than %u MB: ask for less at a time", ANSWER_BYTES_MAX >> 20);
+}
+
+static void serve_list_config_resources(struct tool_call *call, const void *message)
+{
+    struct list_config_resources_response response;
+    config_list_resources(&call->node->image, call->api_version, message, &call->arena, &response);
+    answer_tool(call, &response);
+}
+
+static void serve_describe_quotas(struct tool_call *call, const void *message)
+{
+    struct describe_client_quotas_response response;
+    codec_set_defaults(KMSG_DESCRIBE_CLIENT_QUOTAS_RESPONSE, &response);
+    quota_describe(&call->node->image, message, &call->arena, &response);
     answer_tool(call, &response);
 }
 

@@ -2,6 +2,7 @@
  * harm. */
 #include "broker/settings/dynamic_config.h"
 #include "broker/settings/topic_settings.h"
+#include "controller/metadata/dynamic_rules.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 
@@ -88,7 +89,7 @@ END_TEST
 static bool goes(bool is_of_all, bool replaces, const char *name, const char *value, char reason[static CONFIG_LINE_MAX])
 {
     struct dynamic_config_change change = {slice_str(name), slice_str(value)};
-    return dynamic_config_check(&meta.image, &config, is_of_all, replaces, &change, 1, reason);
+    return dynamic_config_check(&meta.image, &config, is_of_all ? NO_BROKER : config_node_id(&config), replaces, &change, 1, reason);
 }
 
 START_TEST(rules_between_settings_hold_for_changes)
