@@ -91,7 +91,7 @@ endif
 
 # ---- layers: name, folder, what it may include -----------------------------------------------------------------------
 # From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
-LAYERS := common io config proto records net raft metadata cnode compaction log replica coordinator security \
+LAYERS := common io config proto records net raft metadata cnode compaction log replica coordinator transactions security \
           settings control partitions groups handlers server client command survey dashboard admin tools dump console doctor backup process cli
 DIR_common      := common
 DIR_io          := common/io
@@ -106,6 +106,7 @@ DIR_compaction  := broker/compaction
 DIR_log         := broker/log
 DIR_replica     := broker/replica
 DIR_coordinator := broker/coordinator
+DIR_transactions := broker/transactions
 DIR_security    := broker/security
 DIR_settings    := broker/settings
 DIR_control     := broker/control
@@ -138,11 +139,12 @@ SEES_compaction  := common proto proto/records
 SEES_log         := common proto proto/records broker/compaction
 SEES_replica     := common proto
 SEES_coordinator := common proto
+SEES_transactions := common proto
 SEES_security    := common
 SEES_settings    := common common/config proto proto/records controller/metadata broker/log
 SEES_control     := common common/config proto proto/net controller/metadata broker/replica
 SEES_partitions  := $(SEES_control) proto/records broker/log broker/settings broker/control
-SEES_groups      := $(SEES_partitions) broker/coordinator broker/partitions
+SEES_groups      := $(SEES_partitions) broker/coordinator broker/transactions broker/partitions
 SEES_handlers    := $(SEES_groups) broker/groups broker/security
 SEES_server      := $(SEES_handlers) broker/handlers
 SEES_client      := common common/io proto proto/net

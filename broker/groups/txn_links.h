@@ -30,7 +30,8 @@ struct txn_link_call {
 struct txn_links *txn_links_create(struct env *env, const struct replica_manager *replicas, int32_t node_id, const char *purpose);
 /* All calls must have ended. Not from inside a done(). */
 void txn_links_destroy(struct txn_links *links);
-/* Encodes `request`, the API's request struct, at once. False: nothing was sent, because that broker is not registered. */
+/* Encodes `request`, the API's request struct, at once. False: nothing was sent, because that broker is not registered or the request is
+ * too large. */
 NODISCARD bool txn_link_send(struct txn_links *links, struct txn_link_call *call, int32_t broker_id, const void *request);
 /* Does nothing if the call is not under way. */
 void txn_link_cancel(struct txn_link_call *call);

@@ -1,6 +1,6 @@
-/* FindCoordinator: the coordinator of a group is the leader of the partition of __consumer_offsets that has the group. The first request
- * creates that topic. */
-#include "broker/groups/group_coordinator.h"
+/* FindCoordinator: the coordinator of a group is the leader of the partition of __consumer_offsets that has the group. For a transactional
+ * id the topic is __transaction_state. The first request creates the topic. */
+#include "broker/groups/txn_coordinator.h"
 #include "broker/handlers/leader_hold.h"
 #include "broker/handlers/topic_creation.h"
 
@@ -17,21 +17,42 @@ static void refuse_coordinator(struct find_coordinator_response_coordinators *to
     to->error_message = text ? slice_str(text) : error_text(error);
 }
 
-static void find_group(struct call *call, struct find_coordinator_response_coordinators *to)
+static bool has_coordinators(const struct call *call, int8_t type)
 {
-    struct dispatch *dispatch = call->dispatch;
-    const struct image *image = call_image(call);
+    return type == COORDINATOR_OF_GROUP || (type == COORDINATOR_OF_TRANSACTION && txn_coordinator_is_enabled(call->dispatch->transactions));
+}
+
+/* The topic that has keys of this type, if it is still to be created; otherwise null. */
+static struct slice missing_coordinator_topic(const struct call *call, int8_t type)
+{
+    struct slice name = slice_str(type == COORDINATOR_OF_GROUP ? OFFSETS_TOPIC : TRANSACTIONS_TOPIC);
+    return has_coordinators(call, type) && !image_topic_by_name(call_image(call), name) ? name : SLICE_NULL;
+}
+
+static int32_t leader_of(const struct call *call, int8_t type, struct slice key)
+{
     int32_t partition = 0;
-    if (group_coordinator_partition(dispatch->groups, to->key, &partition) != KAFKA_NONE) {
-        topic_creation_start(dispatch, SLICE_LITERAL(OFFSETS_TOPIC));
-        refuse_coordinator(to, KAFKA_COORDINATOR_NOT_AVAILABLE, "The offsets topic is being created.");
+    if (type == COORDINATOR_OF_TRANSACTION) return txn_coordinator_leader(call->dispatch->transactions, key);
+    if (group_coordinator_partition(call->dispatch->groups, key, &partition) != KAFKA_NONE) return NO_LEADER;
+    return image_topic_by_name(call_image(call), SLICE_LITERAL(OFFSETS_TOPIC))->partitions[partition].leader;
+}
+
+static void name_coordinator(struct call *call, int8_t type, struct find_coordinator_response_coordinators *to)
+{
+    bool is_group = type == COORDINATOR_OF_GROUP;
+    struct slice missing = missing_coordinator_topic(call, type);
+    if (!slice_is_null(missing)) {
+        topic_creation_start(call->dispatch, missing);
+        refuse_coordinator(to, KAFKA_COORDINATOR_NOT_AVAILABLE,
+                           is_group ? "The offsets topic is being created." : TRANSACTIONS_TOPIC " is being created.");
         return;
     }
-    const struct image_topic *topic = image_topic_by_name(image, SLICE_LITERAL(OFFSETS_TOPIC));
-    const struct image_broker *leader = image_broker_get(image, topic->partitions[partition].leader);
+    const struct image_broker *leader = image_broker_get(call_image(call), leader_of(call, type, to->key));
     const struct image_listener *listener = leader && !leader->fenced ? call_endpoint(call, leader) : NULL;
     if (!listener) {
-        refuse_coordinator(to, KAFKA_COORDINATOR_NOT_AVAILABLE, "The partition of the offsets topic that has this group has no leader.");
+        refuse_coordinator(to, KAFKA_COORDINATOR_NOT_AVAILABLE,
+                           is_group ? "The partition of the offsets topic that has this group has no leader."
+                                    : "The partition of " TRANSACTIONS_TOPIC " that has this id has no leader.");
         return;
     }
     to->node_id = leader->id;
@@ -43,15 +64,15 @@ static void find_group(struct call *call, struct find_coordinator_response_coord
 static void find_coordinator_of(struct call *call, int8_t type, struct slice key, struct find_coordinator_response_coordinators *to)
 {
     *to = (struct find_coordinator_response_coordinators){.key = key};
-    switch (type) {
-    case COORDINATOR_OF_GROUP: find_group(call, to); break;
-    case COORDINATOR_OF_TRANSACTION:
+    if (has_coordinators(call, type))
+        name_coordinator(call, type, to);
+    else if (type == COORDINATOR_OF_TRANSACTION)
         /* Clients give up at once only with this error. They retry all others that would fit until they run out of time; librdkafka retries
          * even UNSUPPORTED_VERSION. */
-        refuse_coordinator(to, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "Transactions are not served yet.");
-        break;
-    default: refuse_coordinator(to, KAFKA_INVALID_REQUEST, "Only groups (0) and transactions (1) have coordinators here.");
-    }
+        refuse_coordinator(to, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+                           "Transactions need skiff.version 5: upgrade all nodes, then run `skiff features upgrade`.");
+    else
+        refuse_coordinator(to, KAFKA_INVALID_REQUEST, "Only groups (0) and transactions (1) have coordinators here.");
 }
 
 static int8_t coordinator_type_of(const struct call *call, const struct find_coordinator_request *request)
@@ -91,38 +112,32 @@ static void answer_coordinator(struct call *call, const void *message)
 
 /* ---- holding the request (leader_hold.h) ------------------------------------------------------------------------- */
 
-static int32_t leader_of(const struct call *call, struct slice group)
-{
-    int32_t partition = 0;
-    if (group_coordinator_partition(call->dispatch->groups, group, &partition) != KAFKA_NONE) return NO_LEADER;
-    return image_topic_by_name(call_image(call), SLICE_LITERAL(OFFSETS_TOPIC))->partitions[partition].leader;
-}
-
 /* Visits no leader if the request has many groups, so that it is not held: it comes from a tool, which can ask again. */
 static void each_coordinator_leader(const struct call *call, const void *message, leader_visit_fn *visit, void *context)
 {
     const struct find_coordinator_request *request = message;
-    if (coordinator_type_of(call, request) != COORDINATOR_OF_GROUP || request->coordinator_keys_count > GROUPS_AWAITED_MAX) return;
+    int8_t type = coordinator_type_of(call, request);
+    if (!has_coordinators(call, type) || request->coordinator_keys_count > GROUPS_AWAITED_MAX) return;
     if (call->api_version < BATCHES_FROM) {
-        (void)visit(context, leader_of(call, request->key));
+        (void)visit(context, leader_of(call, type, request->key));
         return;
     }
     for (int32_t i = 0; i < request->coordinator_keys_count; i++)
-        if (visit(context, leader_of(call, request->coordinator_keys[i]))) return;
+        if (visit(context, leader_of(call, type, request->coordinator_keys[i]))) return;
 }
 
-/* Whether the request must wait until the offsets topic exists. If it were refused instead, the client would ask again only after its own
+/* Whether the request must wait until the topic exists. If it were refused instead, the client would ask again only after its own
  * backoff, and a new group would get its first message that much later. */
-static bool awaits_offsets_topic(const struct call *call, const void *message)
+static bool awaits_coordinator_topic(const struct call *call, const void *message)
 {
-    return coordinator_type_of(call, message) == COORDINATOR_OF_GROUP &&
-           !image_topic_by_name(call_image(call), SLICE_LITERAL(OFFSETS_TOPIC));
+    return !slice_is_null(missing_coordinator_topic(call, coordinator_type_of(call, message)));
 }
 
 static const struct leader_question WHO_COORDINATES = {each_coordinator_leader, answer_coordinator};
 
 enum request_progress handle_find_coordinator(struct call *call, const void *message)
 {
-    if (awaits_offsets_topic(call, message)) topic_creation_start(call->dispatch, SLICE_LITERAL(OFFSETS_TOPIC));
-    return leader_hold_ask_early(&call->dispatch->hold, call, &WHO_COORDINATES, awaits_offsets_topic, message);
+    struct slice missing = missing_coordinator_topic(call, coordinator_type_of(call, message));
+    if (!slice_is_null(missing)) topic_creation_start(call->dispatch, missing);
+    return leader_hold_ask_early(&call->dispatch->hold, call, &WHO_COORDINATES, awaits_coordinator_topic, message);
 }

@@ -1,5 +1,5 @@
 /* InitProducerId for idempotent producers: always returns a new id from this node's block of ids, with epoch 0. */
-#include "broker/handlers/handler.h"
+#include "broker/handlers/transactions.h"
 
 struct init_producer_id_call {
     struct producer_id_request request;
@@ -43,11 +43,7 @@ enum request_progress handle_init_producer_id(struct call *call, const void *mes
         answer_producer_id(call, KAFKA_INVALID_REQUEST, -1);
         return REQUEST_DONE;
     }
-    if (!slice_is_null(request->transactional_id)) {
-        /* Transactions are not served. FindCoordinator answers with the same error. */
-        answer_producer_id(call, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, -1);
-        return REQUEST_DONE;
-    }
+    if (!slice_is_null(request->transactional_id)) return init_transactional_producer(call, request);
     struct init_producer_id_call *i = arena_alloc(&call->arena, sizeof *i);
     bool is_answered = false; /* mostly true after the next call: the node holds a block of ids */
     i->call = call;

@@ -1,12 +1,13 @@
 #include "broker/handlers/topic_creation.h"
 
-#include "broker/groups/group_coordinator.h"
+#include "broker/groups/txn_coordinator.h"
 #include "common/checked.h"
 #include "controller/metadata/cordon.h"
 
 #define CREATE_TOPICS_VERSION 5       /* in this version -1 partitions or replicas ask for the cluster's default */
 #define BROKERS_WAIT_US       5000000 /* see count_nodes() */
 #define CREATIONS_MAX         1000    /* at once; clients that ask for another topic get "unknown" until some are done */
+#define CREATION_CONFIGS_MAX  5
 #define CREATION_TIMEOUT_MS   10000
 
 struct topic_creation {
@@ -56,19 +57,35 @@ static int32_t count_nodes(const struct dispatch *dispatch)
     return max_i32(nodes - (int32_t)cordon_count_closed(dispatch->image), 1);
 }
 
+static void add_creation_config(struct create_topics_request_topics *topic, const char *name, const char *value)
+{
+    ASSERT(topic->configs_count < CREATION_CONFIGS_MAX);
+    topic->configs[topic->configs_count++] = (struct create_topics_request_configs){.name = slice_str(name), .value = slice_str(value)};
+}
+
 /* Kafka's settings for this topic, but with no more replicas than there are nodes: otherwise a cluster of one node could not create it. */
-static void describe_offsets_topic(const struct dispatch *dispatch, struct create_topics_request_topics *topic,
-                                   struct create_topics_request_configs configs[static 3])
+static void describe_offsets_topic(const struct dispatch *dispatch, struct create_topics_request_topics *topic)
 {
     const struct config *config = dispatch->config;
-    const char *segment_bytes = config_text(config, CONFIG_OFFSETS_TOPIC_SEGMENT_BYTES);
-    configs[0] = (struct create_topics_request_configs){.name = SLICE_LITERAL("cleanup.policy"), .value = SLICE_LITERAL("compact")};
-    configs[1] = (struct create_topics_request_configs){.name = SLICE_LITERAL("compression.type"), .value = SLICE_LITERAL("producer")};
-    configs[2] = (struct create_topics_request_configs){.name = SLICE_LITERAL("segment.bytes"), .value = slice_str(segment_bytes)};
+    add_creation_config(topic, "cleanup.policy", "compact");
+    add_creation_config(topic, "compression.type", "producer");
+    add_creation_config(topic, "segment.bytes", config_text(config, CONFIG_OFFSETS_TOPIC_SEGMENT_BYTES));
     topic->num_partitions = (int32_t)config_number(config, CONFIG_OFFSETS_TOPIC_NUM_PARTITIONS);
     topic->replication_factor = (int16_t)min_i64(config_number(config, CONFIG_OFFSETS_TOPIC_REPLICATION_FACTOR), count_nodes(dispatch));
-    topic->configs = configs;
-    topic->configs_count = 3;
+}
+
+/* The same. min.insync.replicas counts only up to the number of replicas, so it holds in full once the topic has grown. */
+static void describe_transactions_topic(const struct dispatch *dispatch, struct create_topics_request_topics *topic)
+{
+    const struct config *config = dispatch->config;
+    add_creation_config(topic, "cleanup.policy", "compact");
+    add_creation_config(topic, "compression.type", "uncompressed");
+    add_creation_config(topic, "min.insync.replicas", config_text(config, CONFIG_TRANSACTION_STATE_LOG_MIN_ISR));
+    add_creation_config(topic, "segment.bytes", config_text(config, CONFIG_TRANSACTION_STATE_LOG_SEGMENT_BYTES));
+    add_creation_config(topic, "unclean.leader.election.enable", "false");
+    topic->num_partitions = (int32_t)config_number(config, CONFIG_TRANSACTION_STATE_LOG_NUM_PARTITIONS);
+    topic->replication_factor =
+        (int16_t)min_i64(config_number(config, CONFIG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR), count_nodes(dispatch));
 }
 
 /* Takes num.partitions and default.replication.factor from this broker's server.properties. If they are not set there, the controller
@@ -82,12 +99,14 @@ static void describe_topic(const struct config *config, struct create_topics_req
 
 static struct buf *encode_request(const struct dispatch *dispatch, struct slice name)
 {
-    struct create_topics_request_topics topic = {.name = name, .num_partitions = -1, .replication_factor = -1};
-    struct create_topics_request_configs configs[3];
+    struct create_topics_request_configs configs[CREATION_CONFIGS_MAX];
+    struct create_topics_request_topics topic = {.name = name, .num_partitions = -1, .replication_factor = -1, .configs = configs};
     struct create_topics_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = CREATION_TIMEOUT_MS};
     struct writer w;
     if (slice_equal_str(name, OFFSETS_TOPIC))
-        describe_offsets_topic(dispatch, &topic, configs);
+        describe_offsets_topic(dispatch, &topic);
+    else if (slice_equal_str(name, TRANSACTIONS_TOPIC))
+        describe_transactions_topic(dispatch, &topic);
     else
         describe_topic(dispatch->config, &topic);
     writer_init(&w, 256);

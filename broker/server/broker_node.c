@@ -2,6 +2,7 @@
 
 #include "broker/control/controller_channel.h"
 #include "broker/groups/group_coordinator.h"
+#include "broker/groups/txn_coordinator.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/partitions/recovery_progress.h"
 #include "broker/partitions/replica_manager.h"
@@ -43,6 +44,7 @@ struct broker_node {
     struct replica_manager *replicas;
     struct controller_channel *controller;
     struct group_coordinator *groups;
+    struct txn_coordinator *transactions;
     struct dispatch dispatch;
     struct server server;
     struct fence_check fence;
@@ -214,6 +216,7 @@ static void apply_broker(struct broker_node *node, const struct metadata_update 
     replica_manager_apply(node->replicas, &node->delta);
     if (node->delta.partition_count >= MANY_PARTITIONS) env_timer_set(node->env, &node->calm, now_us + CALM_US);
     group_coordinator_apply(node->groups, &node->delta, now_us);
+    txn_coordinator_apply(node->transactions, &node->delta, now_us);
     image_delta_clear(&node->delta, &node->image);
     controller_channel_on_applied(node->controller, announce);
     leader_hold_on_image(&node->dispatch.hold, now_us);
@@ -390,8 +393,11 @@ enum err broker_node_open(struct broker_node *node, char reason[static CONFIG_LI
     open_controller_channel(node);
     node->groups =
         group_coordinator_create(node->env, node->config, &node->image, node->replicas, node->controller, config_node_id(node->config));
+    node->transactions = txn_coordinator_create(node->env, node->config, &node->image, node->replicas, node->controller, node->groups,
+                                                node->options.first_producer_epoch);
     dispatch_init(&node->dispatch, node->env, node->config, &node->image, node->replicas, node->controller, node->groups,
                   config_node_id(node->config));
+    node->dispatch.transactions = node->transactions;
     node->dispatch.descriptors.count = node->options.count_descriptors;
     return ERR_OK;
 }
@@ -422,6 +428,7 @@ static void on_moved(void *user, bool is_moved)
     node->state = BROKER_STOPPED;
     node->dispatch.is_stopping = true;
     server_stop_listening(&node->server);
+    txn_coordinator_stop(node->transactions, env_now_us(node->env));
     group_coordinator_stop(node->groups, env_now_us(node->env));
     replica_manager_stop(node->replicas, on_replicas_stopped, node);
 }
@@ -449,12 +456,14 @@ void broker_node_destroy(struct broker_node *node)
     fence_check_stop(&node->fence);
     server_deinit(&node->server);
     if (node->controller) {
+        txn_coordinator_stop(node->transactions, env_now_us(node->env));
         group_coordinator_stop(node->groups, env_now_us(node->env));
         dispatch_deinit(&node->dispatch);
         controller_channel_destroy(node->controller);
     }
     if (node->replicas) replica_manager_destroy(node->replicas);
     group_coordinator_destroy(node->groups);
+    txn_coordinator_destroy(node->transactions);
     image_delta_deinit(&node->delta);
     image_deinit(&node->image);
     mem_free(node);
@@ -512,5 +521,6 @@ void broker_node_measure(const struct broker_node *node, struct metrics *metrics
     if (!node->controller) return; /* not open yet */
     dispatch_measure(&node->dispatch, metrics);
     replica_manager_measure(node->replicas, metrics);
+    txn_coordinator_measure(node->transactions, metrics);
     measure_groups(node->groups, &node->image, node->replicas, metrics);
 }

@@ -71,14 +71,17 @@ int32_t topic_settings_compression_level(const struct topic_settings *settings)
     return 0;
 }
 
-static bool holds_offsets(const struct image_topic *topic) { return strcmp(topic->name, "__consumer_offsets") == 0; }
+static bool is_of_coordinators(const struct image_topic *topic)
+{
+    return strcmp(topic->name, "__consumer_offsets") == 0 || strcmp(topic->name, "__transaction_state") == 0;
+}
 
 /* Only the topic's own value counts, so that no default of a broker can make records expendable. The oldest segments of a topic that is
- * only compacted hold live keys, and all consumers depend on the offsets topic. */
+ * only compacted hold live keys, and all clients depend on the coordinators' topics. */
 static enum disk_priority disk_priority_of(const struct image_topic *topic, bool is_deleted_by_age)
 {
     const char *own = image_configs_get(&topic->configs, topic_config_table[TOPIC_CONFIG_DISK_PRIORITY].name);
-    if (!own || holds_offsets(topic)) return DISK_PRIORITY_NORMAL;
+    if (!own || is_of_coordinators(topic)) return DISK_PRIORITY_NORMAL;
     if (strcmp(own, "expendable") == 0) return is_deleted_by_age ? DISK_PRIORITY_EXPENDABLE : DISK_PRIORITY_LOW;
     return strcmp(own, "low") == 0 ? DISK_PRIORITY_LOW : DISK_PRIORITY_NORMAL;
 }
@@ -127,6 +130,6 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
         out->log.is_compacted = topic_list_has(policy, "compact");
         out->is_deleted_by_age = topic_list_has(policy, "delete");
     }
-    if (holds_offsets(topic)) out->cleaning.active_bytes_max = node->offsets_active_bytes;
+    if (is_of_coordinators(topic)) out->cleaning.active_bytes_max = node->offsets_active_bytes;
     out->disk_priority = disk_priority_of(topic, out->is_deleted_by_age);
 }

@@ -15,7 +15,7 @@ struct topic_settings {
     int64_t retention_bytes; /* -1: no limit */
     int64_t min_insync;      /* min.insync.replicas */
     int64_t max_message_bytes;
-    int64_t offsets_active_bytes; /* cleaning.active_bytes_max of __consumer_offsets: a new coordinator reads all that is not compacted */
+    int64_t offsets_active_bytes; /* cleaning.active_bytes_max of the coordinators' topics: a load reads all that is not compacted */
     int64_t timestamp_before_max_ms, timestamp_after_max_ms;
     bool is_deleted_by_age; /* cleanup.policy has delete */
     bool is_recompressed;   /* compression.type is not "producer" */

@@ -245,6 +245,8 @@ static void raise_legacy_replicas(struct config *config)
 {
     if (config_number(config, CONFIG_OFFSETS_TOPIC_REPLICATION_FACTOR) < 3)
         set_derived(config, CONFIG_OFFSETS_TOPIC_REPLICATION_FACTOR, slice_str("3"));
+    if (config_number(config, CONFIG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR) < 3)
+        set_derived(config, CONFIG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR, slice_str("3"));
 }
 
 static void finish_zookeeper(struct config *config)
