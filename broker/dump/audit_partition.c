@@ -1,6 +1,7 @@
 /* Checks the directory of one partition: what the names of its files say, the small files, and the segments in their order. */
 #include "broker/dump/audit_internal.h"
 #include "broker/dump/dump_internal.h"
+#include "broker/log/abort_index.h"
 #include "broker/log/log_clean.h"
 #include "broker/log/producer_state.h"
 #include "common/checked.h"
@@ -103,6 +104,24 @@ static void audit_small_file(struct audit_partition *partition, const char *name
     arena_deinit(&arena);
 }
 
+/* A running node, or a crash, may leave the two files of the last segment apart for a moment, and so may a cleaning. */
+static void audit_seal(struct audit_partition *partition, const char *name)
+{
+    struct arena arena;
+    struct slice seal, entries;
+    int64_t base_offset = offset_in_name(name, SEAL_SUFFIX);
+    if (base_offset < 0) return;
+    arena_init(&arena, SIZE_MAX);
+    const char *path = (const char *)arena_printf(&arena, "%s/%020lld" ABORTS_SUFFIX, partition->path, (long long)base_offset).p;
+    int error = audit_read(&arena, audit_join(&arena, partition->path, name), &seal);
+    if (!error) error = audit_read(&arena, path, &entries);
+    if (error || abort_seal_end(seal, entries, base_offset) < 0)
+        audit_report(partition->audit, partition->is_clean ? AUDIT_DAMAGE : AUDIT_UNSETTLED, audit_whole(path),
+                     "%s; the node makes it again from the batches before it uses it",
+                     error ? strerror(error) : "it does not fit its seal");
+    arena_deinit(&arena);
+}
+
 static void audit_small_files(struct audit_partition *partition, const char **names)
 {
     audit_small_file(partition, LEADER_EPOCH_FILE, 0, fault_of_epochs);
@@ -110,6 +129,7 @@ static void audit_small_files(struct audit_partition *partition, const char **na
     for (; *names; names++) {
         audit_small_file(partition, *names, offset_in_name(*names, ".snapshot"), fault_of_snapshot);
         audit_small_file(partition, *names, offset_in_name(*names, ".txnindex"), fault_of_transactions);
+        audit_seal(partition, *names);
     }
 }
 

@@ -44,7 +44,8 @@ struct segment_pass {
     struct buf *piece;
     /* Only for COMPACTION_FILTER. */
     struct segment *target;
-    struct env_file *file; /* counted */
+    struct producer_state *kept_txns; /* follows the kept batches from the first segment on, for the index of aborted transactions */
+    struct env_file *file;            /* counted */
     int64_t bytes_max;
     struct writer out;
     bool is_changed;      /* the target differs from the first source */

@@ -57,6 +57,10 @@ NODISCARD enum err plog_scrub(struct plog *log, int64_t segment, int64_t bytes_p
  * Below plog_purged_end(), that replica must be cleaned up to there.
  * ERR_CORRUPT: they are damaged themselves, or belong to another history. */
 NODISCARD enum err plog_patch(struct plog *log, int64_t offset, struct slice batches, struct plog_care *care);
+/* The base offset of the first segment at or above `offset` whose index of aborted transactions is doubted (abort_index.h), or -1. */
+int64_t plog_next_doubted(const struct plog *log, int64_t offset);
+/* Makes that index again. ERR_CORRUPT: a flaw must be patched first. */
+NODISCARD enum err plog_rebuild_aborts(struct plog *log, int64_t segment, struct plog_care *care);
 /* Whether plog_delete_old_segments() has stopped at a segment whose age must be read from the disk. plog_confirm_age() does that. */
 bool plog_awaits_age(const struct plog *log);
 NODISCARD enum err plog_confirm_age(struct plog *log, struct plog_care *care);

@@ -41,6 +41,8 @@ struct care_job {
 /* The caller has set `destroy`. Ends another job of the segment. After an error the job is destroyed. */
 NODISCARD enum err care_job_begin(struct care_job *job, struct plog *log, struct segment *segment, unsigned open_flags,
                                   struct plog_care *care);
+/* Goes on at another segment, which is opened for direct reads. Ends another job of that segment. */
+NODISCARD enum err care_job_move(struct care_job *job, struct segment *segment);
 /* Returns the operation to start. `step` follows if it succeeds. */
 struct env_op *care_job_then(struct care_job *job, void (*step)(struct care_job *job));
 void care_job_pause(struct care_job *job, int64_t duration_us, void (*step)(struct care_job *job));

@@ -110,6 +110,7 @@ void plog_unref(struct plog *log)
     mem_free(log->segments);
     mem_free(log->snapshots);
     plog_free_journal(log);
+    plog_free_txns(log);
     tail_deinit(&log->tail);
     epoch_cache_deinit(&log->epochs);
     producer_state_deinit(&log->producers);
@@ -193,8 +194,6 @@ void plog_expire_producers(struct plog *log)
 {
     producer_state_expire(&log->producers, plog_producer_time_us(log), log->config.producer_id_expiration_ms);
 }
-
-int64_t plog_first_unstable(const struct plog *log) { return producer_state_first_unstable(&log->producers); }
 
 /* ---- directory, segments ------------------------------------------------------------------------------------------- */
 

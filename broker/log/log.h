@@ -1,6 +1,6 @@
 /* One partition's log, in Apache Kafka's on-disk format: a directory TOPIC-PARTITION with segments (%020d.log and its .index,
- * .timeindex), producer snapshots, leader-epoch-checkpoint and partition.metadata. The log knows nothing of replication: the caller passes
- * the high watermark where a rule needs it.
+ * .timeindex, .txnindex), producer snapshots, leader-epoch-checkpoint and partition.metadata. The log knows nothing of replication: the
+ * caller passes the high watermark where a rule needs it.
  *
  * Offsets: log_start <= flushed_end <= end, and recovery_point <= flushed_end. `end` is the offset of the next record.
  *   - Appended batches get offsets without gaps (L-ORDER), and their epochs never decrease (L-EPOCH).
@@ -347,8 +347,26 @@ const struct producer *plog_next_producer(const struct plog *log, uint32_t *at);
 bool plog_knows_producer(const struct plog *log, int64_t producer_id);
 /* Out of date while a truncation is under way. */
 const struct producer_state *plog_producers(const struct plog *log);
-/* First offset of the oldest open transaction, or -1. The last stable offset is this, or the high watermark if no transaction is open. */
-int64_t plog_first_unstable(const struct plog *log);
+
+/* ---- transactions -------------------------------------------------------------------------------------------------- */
+
+/* The last stable offset: the first offset of the oldest transaction that has no marker below the high watermark, or else the high
+ * watermark. It is never below the log start. */
+int64_t plog_stable_end(const struct plog *log, int64_t high_watermark);
+/* False while a truncation below the high watermark is under way. plog_stable_end() is the log start then. */
+bool plog_knows_stable_end(const struct plog *log, int64_t high_watermark);
+/* Lets the log forget the transactions that have become stable. */
+void plog_note_watermark(struct plog *log, int64_t high_watermark);
+
+struct plog_aborted {
+    struct plog_aborted_txn {
+        int64_t producer_id, first_offset;
+    } * txns; /* by first offset; the caller frees them */
+    size_t count;
+};
+/* The aborted transactions that overlap the batches of a read below the last stable offset. ERR_AGAIN as in plog_read(). ERR_CORRUPT: an
+ * index is doubted (damage.h). */
+NODISCARD enum err plog_find_aborted(struct plog *log, struct plog_read *read, struct plog_aborted *found);
 
 /* Asserts the rules above, as far as that is cheap. SKIFF_VERIFY builds also check each segment. */
 void plog_invariants(const struct plog *log);

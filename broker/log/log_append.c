@@ -10,7 +10,7 @@
 
 #define GROUP_BATCHES_MAX 32
 
-/* The release build zeroes all local variables. A group has 9 KB, of which a small append fills and reads one thirty-second. */
+/* The release build zeroes all local variables. A group has 12 KB, of which a small append fills and reads one thirty-second. */
 #if defined(__GNUC__) && __GNUC__ >= 12
 #define NOT_ZEROED __attribute__((uninitialized))
 #else
@@ -23,7 +23,8 @@ struct group {
     struct buf *bufs[GROUP_BATCHES_MAX];           /* for the tail; NULL on a follower */
     struct plog_batch *batches[GROUP_BATCHES_MAX]; /* of the caller; NULL on a follower */
     struct producer_undo undos[GROUP_BATCHES_MAX];
-    uint32_t count, undo_count;
+    struct ended_txn ended[GROUP_BATCHES_MAX];
+    uint32_t count, ended_count, undo_count;
     int64_t bytes;
     int64_t next_offset;
     int64_t wall_ms; /* when the call began */
@@ -31,7 +32,7 @@ struct group {
 
 static void group_begin(struct plog *log, struct group *group)
 {
-    group->count = group->undo_count = 0;
+    group->count = group->ended_count = group->undo_count = 0;
     group->bytes = 0;
     group->next_offset = plog_end(log);
 }
@@ -50,7 +51,8 @@ static void group_add(struct plog *log, struct group *group, const struct record
     if (plog_producer_event(head, &event)) {
         if (batch) event.origin = batch->origin;
         producer_state_prepare_undo(&log->producers, event.producer_id, &group->undos[group->undo_count++]);
-        producer_state_append(&log->producers, &event, plog_producer_time_us(log));
+        struct ended_txn ended = producer_state_append(&log->producers, &event, plog_producer_time_us(log));
+        if (ended.first_offset >= 0) group->ended[group->ended_count++] = ended;
     }
     group->slices[group->count] = head->bytes;
     group->heads[group->count] = *head;
@@ -113,6 +115,7 @@ static enum err group_write(struct plog *log, struct group *group)
         count_in(log, active, &group->heads[i], group->bufs[i]);
         if (group->batches[i]) group->batches[i]->verdict = PLOG_APPENDED;
     }
+    for (uint32_t i = 0; i < group->ended_count; i++) plog_note_ended_txn(log, group->ended[i]);
     note_age(active, group, env_now_us(log->shared->env));
     segment_mark_dirty(active, true);
     group_begin(log, group);
@@ -123,6 +126,7 @@ static enum err group_write(struct plog *log, struct group *group)
 
 static bool is_index_full(const struct plog *log, const struct segment *active)
 {
+    if (abort_entries_count(segment_aborts(active)) >= ABORTS_A_SEGMENT_MAX) return true;
     int64_t room = log->config.segment_index_bytes / OFFSET_INDEX_ENTRY_BYTES;
     return (int64_t)active->index.offset_count + GROUP_BATCHES_MAX >= max_i64(room, 2LL * GROUP_BATCHES_MAX);
 }

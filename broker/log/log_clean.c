@@ -21,6 +21,7 @@ struct cleaning_job {
     struct plog_cleaning *cleaning;
     struct compaction *compaction;
     struct segment_pass pass;
+    struct producer_state kept_txns;
     int64_t from, to; /* the offsets of the segments in `pass` */
     bool has_new_files;
     int64_t uncommitted_bytes;
@@ -63,6 +64,7 @@ void plog_abandon_cleaning(struct plog_cleaning *cleaning)
     drop_cleaning_target(job);
     cleaning->job = job->log->cleaning = NULL;
     plog_unref(job->log);
+    producer_state_deinit(&job->kept_txns);
     mem_free(job);
 }
 
@@ -251,6 +253,7 @@ static void begin_pass(struct cleaning_job *job, int64_t end)
     job->from = log->segments[plog_segment_at(log, job->from)]->base_offset;
     job->pass = (struct segment_pass){.env = log->shared->env,
                                       .compaction = job->compaction,
+                                      .kept_txns = &job->kept_txns,
                                       .gaps_end = plog_gaps_end(log),
                                       .index_interval_bytes = log->config.index_interval_bytes,
                                       .piece_bytes = min_size(max_size(job->cleaning->io_bytes, PASS_PIECE_MIN), PASS_PIECE_MAX),
@@ -328,6 +331,7 @@ void plog_clean(struct plog *log, struct plog_cleaning *cleaning)
     struct cleaning_job *job = mem_alloc(sizeof *job);
     *job = (struct cleaning_job){.log = log, .cleaning = cleaning, .from = plog_cleaned_end(log), .op.done = on_cleaning_op};
     job->compaction = create_log_compaction(log, cleaning);
+    producer_state_init(&job->kept_txns, log->producers.producers.seed);
     env_timer_init(&job->pause, on_cleaning_pause);
     cleaning->job = log->cleaning = job;
     plog_ref(log);

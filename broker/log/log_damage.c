@@ -213,6 +213,17 @@ enum err care_job_begin(struct care_job *job, struct plog *log, struct segment *
     return err;
 }
 
+enum err care_job_move(struct care_job *job, struct segment *segment)
+{
+    job->segment->health.job = NULL;
+    if (segment->health.job) segment->health.job->segment = NULL;
+    segment->health.job = job;
+    job->segment = segment;
+    env_file_unref(job->file);
+    job->file = NULL;
+    return care_job_open(job, ".log", ENV_OPEN_READ | ENV_OPEN_DIRECT, &job->file);
+}
+
 struct env_op *care_job_then(struct care_job *job, void (*step)(struct care_job *job))
 {
     job->step = step;

@@ -107,7 +107,7 @@ static void install_new_index(struct inspection *in)
     segment_index_init(&good->index);
     segment_index_truncate(&segment->index, (uint32_t)max_i64(0, segment->max_timestamp_last - segment->base_offset + 1), UINT32_MAX);
     if (segment->is_closed) segment_finish_index(segment);
-    segment_mark_dirty(segment, segment->is_dirty); /* tells the file cache */
+    segment_update_cache(segment);
 }
 
 /* Whether a closed segment or its time index lacks the largest timestamp, which decides about retention. */

@@ -11,6 +11,7 @@
 #ifndef SKIFF_BROKER_LOG_LOG_INTERNAL_H
 #define SKIFF_BROKER_LOG_LOG_INTERNAL_H
 
+#include "broker/log/abort_index.h"
 #include "broker/log/checkpoint.h"
 #include "broker/log/epoch_cache.h"
 #include "broker/log/log_clean.h"
@@ -76,6 +77,7 @@ struct plog {
     struct tail tail;
     struct epoch_cache epochs;
     struct producer_state producers;
+    struct log_txns *txns; /* log_txn.c; NULL: no sign of transactions */
 
     /* -- durability -- */
     struct file_set unsynced, flushing;
@@ -170,10 +172,32 @@ NODISCARD enum err plog_remove_snapshot(struct plog *log, uint32_t i);
 NODISCARD enum err plog_replace_lost_snapshot(struct plog *log);
 void plog_note_snapshot(struct plog *log, int64_t offset);
 
+/* ---- log_txn.c ----------------------------------------------------------------------------------------------------- */
+
+void plog_use_txns(struct plog *log);
+void plog_free_txns(struct plog *log);
+/* To be called for a marker that was appended and has ended a transaction. */
+void plog_note_ended_txn(struct plog *log, struct ended_txn ended);
+/* Keeps the last stable offset at or below first_offset until the high watermark is at `end`, which must rise from call to call. */
+void plog_hold_stable(struct plog *log, int64_t first_offset, int64_t end);
+/* For the end of a truncation, when the state of the producers knows which transactions are open again. */
+void plog_cut_unstable(struct plog *log);
+/* segment_write_aborts() for all segments. */
+NODISCARD enum err plog_write_aborts(struct plog *log, struct file_set *set);
+void plog_doubt_aborts(struct plog *log, struct segment *segment);
+
 /* ---- log_replay.c -------------------------------------------------------------------------------------------------- */
 
-/* Makes the state at the log end from the newest good snapshot and the headers of the batches after it. Waits for the disk. */
-NODISCARD enum err plog_rebuild_producers_wait(struct plog *log);
+/* The transactions that end after the snapshot. */
+struct replayed_txns {
+    int64_t from;            /* offset of the snapshot */
+    int64_t sure_end;        /* from here on the list may be wrong: batches are damaged, or it got too long */
+    struct ended_txn *ended; /* the caller frees them */
+    size_t count;
+};
+/* Makes the state at the log end from the newest good snapshot and the headers of the batches after it. Waits for the disk. `txns` may be
+ * NULL. */
+NODISCARD enum err plog_rebuild_producers_wait(struct plog *log, struct replayed_txns *txns);
 /* The same as a step of a truncation, without waiting. */
 void plog_rebuild_producers(struct plog *log, int64_t now_us);
 /* Lets the scan of a recovery do that work, if the newest good snapshot is not below `offset`. The scan must then pass every batch from

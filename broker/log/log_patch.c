@@ -11,6 +11,7 @@
 
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #define SPLICE_SUFFIX ".log.tmp"
 
@@ -23,6 +24,7 @@ struct patch {
     int64_t replaced;    /* bytes of the flaw */
     int64_t padding;     /* zeros that are added to the rest of the flaw, so that the next parts fit without a splice each */
     bool is_compacted;   /* the batches lack records */
+    bool has_transactions;
     struct buf *scratch;
     /* For a splice. */
     char *copy_path; /* NULL: there is no copy to clean up */
@@ -198,6 +200,7 @@ static enum err choose_patch_batches(struct patch *patch, const struct plog *log
         patch->next_offset = min_i64(record_batch_next_offset(&batch), end);
         if (batch.base_offset >= end) return end == segment->next_offset ? write_patch_ending(log, end - 1, out) : ERR_OK;
         if (record_batch_next_offset(&batch) > end) return ERR_CORRUPT;
+        patch->has_transactions |= record_batch_is_transactional(&batch);
         writer_bytes(out, batch.bytes);
         offered = slice_make(offered.p + batch.bytes.n, offered.n - batch.bytes.n);
     }
@@ -217,6 +220,18 @@ static enum err mark_patched_range(const struct patch *patch, struct plog *log, 
     if (patch_growth(patch) < 0) marks.purged_end = max_i64(marks.purged_end, min_i64(marks.cleaned_end, patch->next_offset));
     marks.cleaned_end = min_i64(marks.cleaned_end, max_i64(patch->flaw.offset, plog_purged_end(log)));
     return plog_set_marks(log, marks);
+}
+
+/* Unless the batches are those that were there, the index of aborted transactions may not fit them. In a compacted log aborted records may
+ * come back whose marker lies in any later segment. */
+static enum err doubt_patched_aborts(const struct patch *patch, struct plog *log, const struct segment *segment)
+{
+    bool is_same = patch->next_offset == patch->flaw.next_offset && patch_growth(patch) == 0 && !log->marks;
+    if (is_same || !(patch->has_transactions || (log->marks && log->txns)) || MUTANT("patch_keeps_aborts")) return ERR_OK;
+    uint32_t first = plog_segment_at(log, segment->base_offset), end = log->marks ? log->segment_count : first + 1;
+    for (uint32_t i = first; i < end; i++)
+        if (log->segments[i]->size > 0) plog_doubt_aborts(log, log->segments[i]);
+    return plog_write_aborts(log, &log->unsynced);
 }
 
 /* A splice moves batches, so nothing may be appended to the segment any more, and the journal must not be needed for it. */
@@ -240,7 +255,8 @@ static enum err prepare_patch(struct patch *patch, struct plog *log, const struc
     if (patch->next_offset < flaw->next_offset && patch->replaced == 0)
         patch->padding = max_i64(0, min_i64(segment->size / 2, SEGMENT_POSITION_MAX - segment->size - size));
     if (!err && patch_growth(patch) != 0) err = prepare_splice(patch, log, segment);
-    return err ? err : mark_patched_range(patch, log, segment);
+    if (!err) err = mark_patched_range(patch, log, segment);
+    return err ? err : doubt_patched_aborts(patch, log, segment);
 }
 
 enum err plog_patch(struct plog *log, int64_t offset, struct slice batches, struct plog_care *care)

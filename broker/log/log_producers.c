@@ -71,9 +71,11 @@ enum err plog_write_snapshot(struct plog *log) { return plog_write_snapshot_to(l
 enum err plog_write_snapshot_to(struct plog *log, struct file_set *set)
 {
     int64_t end = plog_end(log);
+    enum err err = MUTANT("snapshot_before_aborts") ? ERR_OK : plog_write_aborts(log, set);
+    if (err) return err == ERR_NO_SPACE ? ERR_OK : err;
     if (log->snapshot_count > 0 && log->snapshots[log->snapshot_count - 1] == end) return ERR_OK;
     char *path = segment_path(log->directory, end, ".snapshot");
-    enum err err = write_snapshot_file(log, path, set);
+    err = write_snapshot_file(log, path, set);
     if (!err) plog_note_snapshot(log, end);
     if (err == ERR_NO_SPACE) {
         /* Without this snapshot, recovery begins with an older one. */

@@ -79,6 +79,8 @@ static void on_file(void *context, const char *name, bool is_directory)
         (void)plog_push_segment(log, offset);
     else if (strcmp(suffix, ".snapshot") == 0)
         plog_note_snapshot(log, offset);
+    else if (!recovery_note_aborts(recovery, offset, suffix))
+        add_junk(recovery, name);
 }
 
 static enum err read_small(struct recovery *recovery, const char *name, struct buf **out)
@@ -322,7 +324,11 @@ static enum err apply_derived(struct recovery *recovery)
         enum err err = unlink_named(log, name);
         if (err) return err;
     }
-    return plog_rebuild_producers_wait(log);
+    struct replayed_txns txns = {0};
+    enum err err = plog_rebuild_producers_wait(log, &txns);
+    if (!err) err = recovery_apply_txns(recovery, &txns);
+    mem_free(txns.ended);
+    return err;
 }
 
 /* Makes the cut durable before anything is appended. Otherwise another power cut could mix the bytes that were cut off with new ones. */
@@ -344,7 +350,8 @@ static enum err commit_cut(struct plog *log)
 
 static enum err apply_damage(struct recovery *recovery, const struct damage *damage)
 {
-    enum err err = apply_cut(recovery, damage);
+    enum err err = recovery_write_doubts(recovery);
+    if (!err) err = apply_cut(recovery, damage);
     if (!err) err = apply_segments(recovery);
     /* A snapshot above the log end must not come back either, when the log has grown again. */
     uint32_t snapshot_count = recovery->log->snapshot_count;

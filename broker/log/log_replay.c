@@ -7,17 +7,19 @@
 #include "common/checked.h"
 #include "common/mem.h"
 
-#define SNAPSHOT_BYTES_MAX ((int64_t)256 * 1024 * 1024)
-#define PIECE_BYTES        ((size_t)64 * 1024) /* each log that is being truncated has one in memory */
+#define REPLAYED_TXNS_MAX ((size_t)1 << 19)   /* 20 MiB */
+#define PIECE_BYTES       ((size_t)64 * 1024) /* each log that is being truncated has one in memory */
 
 struct producer_replay {
     struct plog *log;
     struct producer_state producers; /* replaces the log's when all is read */
     uint32_t snapshots;              /* number of snapshots that were not tried yet; the newest of them is the last */
+    bool is_unsure;                  /* of `txns` */
     bool has_begun;                  /* the snapshot was read, and the batches follow */
     int64_t end;                     /* snapshots above it are not used */
     int64_t scanned_end;             /* of the batches that a scan has passed on */
     int64_t from;                    /* offset of the snapshot */
+    struct replayed_txns txns;       /* only at a start */
     uint32_t segment;
     int64_t position;
     /* The file from which the next piece is read. NULL: everything was read. */
@@ -42,7 +44,7 @@ static void begin_batches(struct producer_replay *replay, int64_t from)
 {
     struct plog *log = replay->log;
     replay->has_begun = true;
-    replay->from = from;
+    replay->from = replay->txns.from = replay->txns.sure_end = from;
     replay->segment = plog_segment_at(log, from);
     const struct segment *segment = log->segments[replay->segment];
     int64_t relative = min_i64(from - segment->base_offset, SEGMENT_POSITION_MAX);
@@ -67,7 +69,7 @@ static enum err open_snapshot(struct producer_replay *replay, int64_t offset)
     mem_free(path);
     if (err) return err == ERR_IO || err == ERR_LIMIT ? err : ERR_OK;
     err = env_file_size(file, &size);
-    if (!err && size > 0 && size <= SNAPSHOT_BYTES_MAX)
+    if (!err && size > 0 && size <= PRODUCER_SNAPSHOT_BYTES_MAX)
         want(replay, file, (size_t)size);
     else
         env_file_unref(file);
@@ -114,6 +116,21 @@ static enum err find_batches(struct producer_replay *replay)
     return err;
 }
 
+/* After a missing batch or a rotten marker sure_end stays where it is. */
+static void note_replayed_txn(struct producer_replay *replay, const struct record_batch *head, struct ended_txn ended)
+{
+    struct replayed_txns *txns = &replay->txns;
+    bool is_whole_marker = record_batch_is_control(head) && head->bytes.n > RECORD_BATCH_HEADER;
+    replay->is_unsure |= head->base_offset > max_i64(txns->sure_end, plog_tolerated_gaps_end(replay->log)) ||
+                         (is_whole_marker && !record_batch_is_crc_valid(head)) || txns->count == REPLAYED_TXNS_MAX;
+    if (replay->is_unsure) return;
+    txns->sure_end = record_batch_next_offset(head);
+    if (ended.first_offset < 0) return;
+    bool is_full = (txns->count & (txns->count - 1)) == 0; /* the capacity is a power of two */
+    if (is_full) txns->ended = mem_realloc(txns->ended, max_size(2 * txns->count, 1), sizeof ended);
+    txns->ended[txns->count++] = ended;
+}
+
 /* Returns false if the batch is a marker whose record is not wholly in this piece. The next piece then begins with it. */
 static bool replay_log_batch(struct producer_replay *replay, struct record_batch *head, struct slice bytes, size_t size)
 {
@@ -122,8 +139,10 @@ static bool replay_log_batch(struct producer_replay *replay, struct record_batch
         if (bytes.n < size) return false;
         if (record_batch_parse(slice_make(bytes.p, size), head)) return true;
     }
-    if (head->base_offset >= replay->from && plog_producer_event(head, &event))
-        producer_state_append(&replay->producers, &event, plog_producer_time_us(replay->log));
+    if (head->base_offset < replay->from) return true;
+    struct ended_txn ended = {.first_offset = -1};
+    if (plog_producer_event(head, &event)) ended = producer_state_append(&replay->producers, &event, plog_producer_time_us(replay->log));
+    if (replay->log->truncation == TRUNCATION_NONE) note_replayed_txn(replay, head, ended);
     return true;
 }
 
@@ -135,6 +154,7 @@ static enum err skip_bad_header(struct producer_replay *replay)
     const struct segment_index *index = &segment->index;
     if (log->truncation == TRUNCATION_NONE && !segment->health.is_suspect) return ERR_CORRUPT;
     plog_suspect(log, segment->base_offset);
+    replay->is_unsure = true;
     uint32_t i = 0;
     while (i < index->offset_count && index->offsets[i].position <= replay->position) i++;
     replay->position = i < index->offset_count ? index->offsets[i].position : segment->size;
@@ -186,14 +206,18 @@ static void replay_destroy(struct producer_replay *replay)
     producer_state_deinit(&replay->producers);
     env_file_unref(replay->file);
     buf_unref(replay->piece);
+    mem_free(replay->txns.ended);
     mem_free(replay);
 }
 
-static void take_producers(struct plog *log, struct producer_replay *replay)
+static void take_producers(struct plog *log, struct producer_replay *replay, struct replayed_txns *txns)
 {
     struct producer_state old = log->producers;
     log->producers = replay->producers;
     replay->producers = old;
+    if (!txns) return;
+    *txns = replay->txns;
+    replay->txns.ended = NULL;
 }
 
 static enum err read_piece_wait(struct producer_replay *replay)
@@ -229,11 +253,11 @@ enum err plog_replay_scanned(struct plog *log, struct segment_cursor *cursor, in
     return err;
 }
 
-enum err plog_rebuild_producers_wait(struct plog *log)
+enum err plog_rebuild_producers_wait(struct plog *log, struct replayed_txns *txns)
 {
     /* The scan may have found that the log ends below the snapshot. */
     bool is_done = log->replay && log->replay->from <= plog_end(log) && log->replay->scanned_end == plog_end(log);
-    if (is_done) take_producers(log, log->replay);
+    if (is_done) take_producers(log, log->replay, txns);
     plog_abandon_replay(log);
     if (is_done) return ERR_OK;
     struct producer_replay *replay = replay_create(log);
@@ -242,7 +266,7 @@ enum err plog_rebuild_producers_wait(struct plog *log)
         err = read_piece_wait(replay);
         if (!err) err = find_piece(replay);
     }
-    if (!err) take_producers(log, replay);
+    if (!err) take_producers(log, replay, txns);
     replay_destroy(replay);
     return err;
 }
@@ -255,7 +279,7 @@ static void read_on(struct producer_replay *replay, enum err err, int64_t now_us
         env_pread(log->shared->env, &replay->op, replay->file, replay->piece->data, replay->wanted, replay->position, &replay->piece->size);
         return;
     }
-    if (!err && !log->is_deleted) take_producers(log, replay);
+    if (!err && !log->is_deleted) take_producers(log, replay, NULL);
     if (!err && !log->is_deleted) err = plog_replace_lost_snapshot(log);
     plog_abandon_replay(log);
     plog_continue_truncation(log, err, now_us);

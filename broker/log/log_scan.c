@@ -132,6 +132,8 @@ static enum err scan_batches(struct recovery *recovery, struct segment *segment,
         if (err || !is_good || !has_order(recovery, &cursor, &head, size, file_size)) break;
         if (follows_epochs && head.partition_leader_epoch < epoch_cache_last(&log->epochs)) break;
         err = plog_replay_scanned(log, &cursor, segment->size, head, size);
+        /* Whatever has taken the other indexes of this trusted segment may have taken that of its aborted transactions, too. */
+        if (!follows_epochs && record_batch_is_control(&head) && !segment->aborts) plog_doubt_aborts(log, segment);
         segment_add(segment, &head, size, log->config.index_interval_bytes);
         if (follows_epochs) (void)epoch_cache_assign(&log->epochs, head.partition_leader_epoch, head.base_offset);
         tell_scanned(recovery, &told, segment->size, SEGMENT_CHUNK_SCAN);

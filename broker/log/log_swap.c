@@ -69,7 +69,8 @@ enum err plog_swap_prepare(struct plog *log, struct segment *target, struct file
     enum err err = plog_set_marks(log, marks);
     segment_finish_index(target);
     for (size_t i = 0; !err && i < SWAPPED_INDEXES; i++) err = write_swapped_index(log, target, &swapped_indexes[i], set);
-    return err;
+    if (target->aborts) plog_use_txns(log);
+    return err ? err : segment_write_cleaned_aborts(target, set);
 }
 
 enum err plog_swap_decide(struct plog *log, const struct segment *target)
@@ -84,6 +85,8 @@ void plog_swap_cancel(struct plog *log, int64_t base_offset)
     enum err err = plog_unlink_file(log, base_offset, SWAP_SUFFIX);
     if (!err) err = plog_unlink_file(log, base_offset, CLEANED_LOG);
     for (size_t i = 0; !err && i < SWAPPED_INDEXES; i++) err = plog_unlink_file(log, base_offset, swapped_indexes[i].cleaned);
+    if (!err) err = plog_unlink_file(log, base_offset, CLEANED_ABORTS);
+    if (!err) err = plog_unlink_file(log, base_offset, CLEANED_SEAL);
     if (err) plog_fail(log, err);
 }
 
@@ -105,6 +108,23 @@ static enum err unlink_inner_snapshots(struct plog *log, int64_t from, int64_t t
     return err;
 }
 
+static enum err swap_aborts(struct plog *log, const struct segment *target)
+{
+    int64_t base = target->base_offset;
+    enum err err = target->aborts ? rename_swap_file(log, base, CLEANED_ABORTS, ABORTS_SUFFIX) : plog_unlink_file(log, base, ABORTS_SUFFIX);
+    if (err) return err;
+    return target->aborts ? rename_swap_file(log, base, CLEANED_SEAL, SEAL_SUFFIX) : plog_unlink_file(log, base, SEAL_SUFFIX);
+}
+
+/* After a crash the index under the final name may be the old or the new one. */
+static enum err doubt_swapped_aborts(struct plog *log, struct segment *target, const struct segment *old)
+{
+    enum err err = rename_swap_file(log, target->base_offset, CLEANED_ABORTS, ABORTS_SUFFIX);
+    if (err && err != ERR_NOT_FOUND) return err;
+    if (!err || old->aborts) plog_doubt_aborts(log, target);
+    return plog_unlink_file(log, target->base_offset, SEAL_SUFFIX);
+}
+
 /* Replaces the files, and puts `target` in the place of the segments that it covers. */
 static enum err replace_segments(struct plog *log, struct segment *target, int64_t end, bool has_indexes)
 {
@@ -115,6 +135,7 @@ static enum err replace_segments(struct plog *log, struct segment *target, int64
     for (uint32_t i = last; !err && i > first; i--) err = plog_unlink_segment(log, log->segments[i]->base_offset);
     for (const struct swapped_index *kind = swapped_indexes; !err && kind < swapped_indexes + SWAPPED_INDEXES; kind++)
         err = has_indexes ? rename_swap_file(log, base, kind->cleaned, kind->final) : plog_unlink_file(log, base, kind->final);
+    if (!err) err = has_indexes ? swap_aborts(log, target) : doubt_swapped_aborts(log, target, log->segments[first]);
     if (!err) err = rename_swap_file(log, base, SWAP_SUFFIX, ".log");
     if (err) return err;
     for (uint32_t i = first; i <= last; i++) segment_destroy(log->segments[i]);
@@ -144,6 +165,7 @@ enum err plog_swap_finish(struct plog *log, struct segment *target)
     segment_index_deinit(&target->index);
     target->is_index_loaded = false;
     target->is_closed = true;
+    segment_unload_aborts(target);
     enum err err = replace_segments(log, target, target->next_offset, true);
     if (err) {
         plog_fail(log, err);

@@ -31,7 +31,7 @@
 #define DELETED_SUFFIX     ".deleted"
 #define FULL_DISK_AGAIN_US ((int64_t)500 * 1000)
 
-static const char *const segment_suffixes[] = {".log", ".index", ".timeindex", ".txnindex"};
+static const char *const segment_suffixes[] = {".log", ".index", ".timeindex", ABORTS_SUFFIX, SEAL_SUFFIX};
 #define SUFFIX_COUNT (sizeof segment_suffixes / sizeof segment_suffixes[0])
 
 /* ---- removal of segments ------------------------------------------------------------------------------------------- */
@@ -143,6 +143,7 @@ static void end_truncation(struct plog *log, enum err err, int64_t now_us)
     log->truncation = TRUNCATION_NONE;
     log->truncation_done = NULL;
     log->must_replay = false;
+    if (!log->is_deleted) plog_cut_unstable(log);
     plog_abandon_copy(log);
     done->done(done, err ? ERR_IO : ERR_OK, now_us);
     plog_unref(log);
@@ -242,6 +243,13 @@ static void write_limit_step(struct plog *log)
     env_file_unref(limit);
 }
 
+/* The old seal goes even on a full disk, and the cut must not wait for the space that it frees itself. */
+static enum err write_cut_aborts(struct plog *log)
+{
+    enum err err = log->must_replay ? segment_write_aborts(plog_active(log), &log->unsynced) : ERR_OK;
+    return err == ERR_NO_SPACE ? ERR_OK : err;
+}
+
 /* Cuts the file of the last segment. Its index files are deleted, because they have entries for batches above the cut. */
 static void cut_file(struct plog *log, int64_t now_us)
 {
@@ -250,6 +258,7 @@ static void cut_file(struct plog *log, int64_t now_us)
     bool is_created = false;
     segment_forget_index_files(segment);
     enum err err = plog_unlink_indexes(log, segment->base_offset);
+    if (!err) err = write_cut_aborts(log);
     if (!err) err = plog_cut_marks(log, log->truncation_kept);
     if (!err && segment->published > segment->size) {
         log->truncation = TRUNCATION_COPY;
@@ -395,12 +404,14 @@ static enum err forget_above(struct plog *log)
 {
     int64_t end = plog_end(log);
     tail_truncate(&log->tail, end);
+    if (!MUTANT("truncation_keeps_aborts")) segment_cut_aborts(plog_active(log), end);
+    if (segment_doubts_aborts(plog_active(log))) plog_tell_damage(log);
     if (epoch_cache_cut_end(&log->epochs, end)) plog_epochs_changed(log, end);
     log->flushed_end = min_i64(log->flushed_end, end);
     log->start = min_i64(log->start, end);
     log->must_replay = true;
     enum err err = drop_snapshots_above(log, end);
-    return !err && MUTANT("truncation_reads_on_loop") ? plog_rebuild_producers_wait(log) : err;
+    return !err && MUTANT("truncation_reads_on_loop") ? plog_rebuild_producers_wait(log, NULL) : err;
 }
 
 void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op)
@@ -421,6 +432,7 @@ void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op)
             plog_truncate_fully(log, log->start, op);
             return;
         }
+        if (!err) err = segment_load_aborts(log->segments[at], end, NULL);
         if (!err) {
             drop_segments_above(log, at + 1);
             err = segment_cut_wait(log->segments[at], position, end);

@@ -13,7 +13,8 @@
 #include "common/map.h"
 #include "common/writer.h"
 
-#define PRODUCER_NO_SEQUENCE (-1)
+#define PRODUCER_NO_SEQUENCE        (-1)
+#define PRODUCER_SNAPSHOT_BYTES_MAX ((int64_t)256 * 1024 * 1024)
 
 struct producer_batch {
     int32_t last_sequence;

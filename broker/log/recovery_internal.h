@@ -50,4 +50,10 @@ NODISCARD enum err recovery_check_crc(struct segment_cursor *cursor, int64_t pos
 /* Whether a power cut can have caused the damage, if no flush had covered these bytes. The caller must know whether one had. */
 NODISCARD enum err recovery_is_torn(struct recovery *recovery, const struct damage *damage, bool *is_torn);
 
+/* log_txn_recovery.c. For each file whose name begins with an offset. False: it is the index or the seal of a segment that is gone. */
+bool recovery_note_aborts(struct recovery *recovery, int64_t base_offset, const char *suffix);
+/* To be called before any file is removed that was a reason to doubt an index. */
+NODISCARD enum err recovery_write_doubts(struct recovery *recovery);
+NODISCARD enum err recovery_apply_txns(struct recovery *recovery, const struct replayed_txns *replayed);
+
 #endif

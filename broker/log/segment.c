@@ -1,5 +1,6 @@
 #include "broker/log/segment.h"
 
+#include "broker/log/abort_index.h"
 #include "broker/log/checkpoint.h"
 #include "common/assert.h"
 #include "common/checked.h"
@@ -31,6 +32,7 @@ static void unload_index(struct segment *segment)
 {
     segment_index_deinit(&segment->index);
     segment->is_index_loaded = false;
+    segment_unload_aborts(segment);
 }
 
 static void on_evict(struct file_cache_entry *entry)
@@ -71,15 +73,16 @@ void segment_destroy(struct segment *segment)
     file_cache_remove(&segment->shared->files, &segment->cached);
     close_file(segment);
     segment_index_deinit(&segment->index);
+    segment_free_aborts(segment);
     mem_free(segment);
 }
 
 /* Tells the cache what the segment can give back. A dirty segment keeps its descriptor, because the kernel reports a failed write only to
  * descriptors that were open at that time. */
-static void update_cache(struct segment *segment)
+void segment_update_cache(struct segment *segment)
 {
     struct file_cache *cache = &segment->shared->files;
-    size_t index_bytes = segment->is_closed ? segment_index_bytes(&segment->index) : 0;
+    size_t index_bytes = segment->is_closed ? segment_index_bytes(&segment->index) + segment_aborts(segment).n : 0;
     if (segment->is_dirty || (!segment->file && index_bytes == 0))
         file_cache_remove(cache, &segment->cached);
     else
@@ -105,7 +108,7 @@ enum err segment_open(struct segment *segment, bool may_create, bool *is_created
         enum err err = open_log_file(segment, may_create, is_created);
         if (err) return err;
     }
-    update_cache(segment);
+    segment_update_cache(segment);
     *file = segment->file;
     return ERR_OK;
 }
@@ -113,7 +116,7 @@ enum err segment_open(struct segment *segment, bool may_create, bool *is_created
 void segment_close_file(struct segment *segment)
 {
     close_file(segment);
-    update_cache(segment);
+    segment_update_cache(segment);
 }
 
 void segment_hand_over(struct segment *segment, struct plog_shared *shared)
@@ -127,7 +130,7 @@ void segment_hand_over(struct segment *segment, struct plog_shared *shared)
 void segment_mark_dirty(struct segment *segment, bool is_dirty)
 {
     segment->is_dirty = is_dirty;
-    update_cache(segment);
+    segment_update_cache(segment);
 }
 
 void segment_replace_file(struct segment *segment, struct env_file *file)
@@ -137,7 +140,7 @@ void segment_replace_file(struct segment *segment, struct env_file *file)
     segment->published = 0;
     segment->edition = 0;
     segment->allocated = 0;
-    update_cache(segment);
+    segment_update_cache(segment);
 }
 
 enum err segment_reserve(struct segment *segment, int64_t size, int64_t segment_bytes)
@@ -260,7 +263,7 @@ enum err segment_cut_wait(struct segment *segment, int64_t position, int64_t nex
     if (position > 0) segment->index.offset_count = segment_index_count_up_to(&segment->index, relative_of(segment, next_offset) - 1);
     segment_forget_index_files(segment);
     if (position == 0) segment->first_timestamp_ms = -1;
-    update_cache(segment);
+    segment_update_cache(segment);
     int64_t end_of_batches = 0;
     enum err err = segment_read_rest_wait(segment, &end_of_batches);
     if (!err && end_of_batches > next_offset) err = ERR_CORRUPT;
@@ -340,9 +343,10 @@ enum err segment_close(struct segment *segment, struct file_set *unsynced)
     if (err) return err;
     segment_finish_index(segment);
     err = segment_write_index(segment, unsynced);
-    if (err) return err;
+    if (!err) err = segment_write_aborts(segment, unsynced);
+    if (err && err != ERR_NO_SPACE) return err;
     segment->is_closed = true;
-    update_cache(segment);
+    segment_update_cache(segment);
     return ERR_OK;
 }
 
@@ -409,7 +413,7 @@ enum err segment_read_index_wait(struct segment *segment, bool *is_good)
     if (segment->index.time_count) segment_take_last_time(segment);
     buf_unref(offsets);
     buf_unref(times);
-    update_cache(segment);
+    segment_update_cache(segment);
     return err == ERR_IO ? ERR_IO : ERR_OK;
 }
 
@@ -433,7 +437,7 @@ void segment_take_window(struct segment *segment, struct segment_index *window)
     segment_index_deinit(&segment->index);
     segment->index = *window;
     segment_index_init(window);
-    update_cache(segment);
+    segment_update_cache(segment);
 }
 
 static enum err read_file_now(struct segment *segment, const char *suffix, struct plog_want *want, struct buf **out)
@@ -460,6 +464,11 @@ static enum err read_file_now(struct segment *segment, const char *suffix, struc
     return err;
 }
 
+enum err segment_read_file(struct segment *segment, const char *suffix, struct plog_want *want, struct buf **out)
+{
+    return want ? read_file_now(segment, suffix, want, out) : read_file_wait(segment, suffix, out);
+}
+
 enum err segment_load_index(struct segment *segment, struct plog_want *want)
 {
     if (segment->is_index_loaded) return ERR_OK;
@@ -475,6 +484,6 @@ enum err segment_load_index(struct segment *segment, struct plog_want *want)
     if (!is_good) segment_index_deinit(&segment->index);
     if (!is_good) env_mark(segment->shared->env, "log: a closed segment has no index");
     segment->is_index_loaded = true;
-    update_cache(segment);
+    segment_update_cache(segment);
     return ERR_OK;
 }

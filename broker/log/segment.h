@@ -39,6 +39,7 @@ struct segment {
     int64_t allocated;          /* position up to which space is reserved on the disk */
     struct env_file *file;      /* NULL while no descriptor is open */
     struct segment_index index; /* whole if is_index_loaded, which is always true for an open segment; otherwise a window */
+    struct abort_index *aborts; /* NULL: no transaction was aborted in it */
     struct file_cache_entry cached;
     uint64_t edition; /* of log_mirror.c; to be set to 0 when bytes below `size` change, or the index files of a closed segment */
     struct segment_health health;
@@ -111,6 +112,11 @@ void segment_close_file(struct segment *segment);
 void segment_mark_dirty(struct segment *segment, bool is_dirty);
 /* Reserves space on the disk for `size` more bytes. This is done in large steps, up to `segment_bytes`. */
 NODISCARD enum err segment_reserve(struct segment *segment, int64_t size, int64_t segment_bytes);
+
+/* To be called when the segment has loaded an index, or uses one. */
+void segment_update_cache(struct segment *segment);
+/* Reads one of its small files. With `want` NULL this waits for the disk. Otherwise ERR_AGAIN: read *want from the disk first. */
+NODISCARD enum err segment_read_file(struct segment *segment, const char *suffix, struct plog_want *want, struct buf **out);
 
 /* DIRECTORY/%020d.SUFFIX; the caller frees it. */
 char *segment_path(const char *directory, int64_t base_offset, const char *suffix);

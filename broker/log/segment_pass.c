@@ -6,6 +6,7 @@
 
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 
 static enum err read_pass_piece(struct segment_pass *pass, struct env_file *file, int64_t position, size_t size)
 {
@@ -41,6 +42,7 @@ static bool is_pass_batch_good(const struct segment_pass *pass, const struct rec
 static enum err filter_pass_batch(struct segment_pass *pass, const struct record_batch *batch)
 {
     struct record_batch head;
+    struct producer_event event;
     size_t before = writer_size(&pass->out);
     bool is_last = record_batch_next_offset(batch) == pass->sources[pass->source_count - 1].next_offset;
     enum err err = compaction_filter(pass->compaction, batch, is_last, &pass->out);
@@ -50,8 +52,11 @@ static enum err filter_pass_batch(struct segment_pass *pass, const struct record
     if (kept.n == 0) return ERR_OK;
     if (pass->target->size + (int64_t)kept.n > SEGMENT_POSITION_MAX) return ERR_LIMIT;
     err = record_batch_parse(kept, &head);
-    if (!err) segment_add(pass->target, &head, kept.n, pass->index_interval_bytes);
-    return err;
+    if (err) return err;
+    segment_add(pass->target, &head, kept.n, pass->index_interval_bytes);
+    if (plog_producer_event(&head, &event) && !MUTANT("cleaner_forgets_aborts"))
+        segment_add_abort(pass->target, producer_state_follow_txn(pass->kept_txns, &event));
+    return ERR_OK;
 }
 
 static enum err take_pass_batch(struct segment_pass *pass, const struct record_batch *batch)

@@ -4,8 +4,8 @@
  * error or a divergence, or when its time is up. Otherwise it is parked. A change of one of its partitions wakes it, and it looks again at
  * the end of that turn.
  *
- * Q-REPEAT: a consumer gets nothing at or above the high watermark. Only bytes below the high watermark are sent as file ranges, which
- * never change. */
+ * Q-REPEAT: a consumer gets nothing at or above the high watermark, nor with read_committed the last stable offset. Only bytes below the
+ * high watermark are sent as file ranges, which never change. */
 #include "broker/partitions/replica_damage.h"
 #include "common/assert.h"
 #include "common/checked.h"
@@ -352,6 +352,7 @@ static enum finding read_records(struct replica_fetch *request, const struct rep
     read.is_first_whole = is_first;
     bool wants_all = is_follower(request) || request->replica_id == DEBUGGING_CONSUMER;
     enum err err = wants_all ? plog_read(replica->log, &read) : plog_read_records(replica->log, &read);
+    if (!err && request->is_read_committed && !is_follower(request)) err = plog_find_aborted(replica->log, &read, &draft->result.aborted);
     if (err == ERR_AGAIN) {
         start_cold_read(request, replica, &read.want);
         plog_read_release(&read);
@@ -366,7 +367,7 @@ static enum finding read_records(struct replica_fetch *request, const struct rep
         return FINDING_GIVEN;
     }
     take_pieces(&draft->result, &read);
-    *left -= read.bytes;
+    *left -= read.bytes + (int64_t)(draft->result.aborted.count * sizeof(struct plog_aborted_txn));
     return read.bytes > 0 ? FINDING_GIVEN : FINDING_LATER;
 }
 
@@ -398,6 +399,7 @@ static void release_fetch_pieces(struct fetch_result *result)
         if (result->pieces[i].file) env_file_unref(result->pieces[i].file);
     }
     mem_free(result->pieces);
+    mem_free(result->aborted.txns);
 }
 
 /* Updates the entry for an answer with this draft. Returns false if the answer can do without it. */

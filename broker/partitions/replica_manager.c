@@ -105,8 +105,8 @@ void replica_leader_hint(const struct replica_manager *m, struct uuid topic_id, 
 
 int64_t replica_visible_end(const struct replica *replica, bool is_read_committed)
 {
-    int64_t unstable = is_read_committed ? plog_first_unstable(replica->log) : -1;
-    return unstable < 0 ? replica->partition.high_watermark : min_i64(unstable, replica->partition.high_watermark);
+    int64_t high_watermark = replica->partition.high_watermark;
+    return is_read_committed ? plog_stable_end(replica->log, high_watermark) : high_watermark;
 }
 
 /* ---- effects of a step ---- */
@@ -177,6 +177,7 @@ void replica_feed(const struct replica *replica, const struct partition_event *e
 {
     struct partition_actions actions;
     bool could_fetch = partition_can_fetch(&replica->partition);
+    bool was_truncating = !replica->partition.is_truncation_durable; /* its end may raise the last stable offset */
     int in_sync = isr_count(replica->partition.isr);
     partition_step(&writable(replica)->partition, event, &actions);
     LIST_FOR_EACH (&actions.completed, node) {
@@ -186,7 +187,8 @@ void replica_feed(const struct replica *replica, const struct partition_event *e
     log_changes(replica, actions.changed);
     if (actions.changed & PARTITION_ISR_CHANGED) replica_count_isr(replica, in_sync);
     if (actions.propose) send_proposal(replica, &actions.proposal);
-    if (actions.changed) replica_fetch_wake(replica);
+    if (actions.changed) plog_note_watermark(replica->log, replica->partition.high_watermark);
+    if (actions.changed || (was_truncating && replica->partition.is_truncation_durable)) replica_fetch_wake(replica);
     if (actions.changed & PARTITION_START_MOVED) replica_retain_soon(replica);
     /* DeleteRecords waits at the leader until the start is durable on every replica. */
     if ((actions.changed & PARTITION_START_MOVED) && replica->partition.role == PARTITION_FOLLOWER)
@@ -525,6 +527,7 @@ static struct replica_info info_of(const struct replica *replica)
         .log_end = p->log_end,
         .durable_end = p->durable_end,
         .high_watermark = p->high_watermark,
+        .last_stable_offset = replica_visible_end(replica, true),
         .size_bytes = plog_size(replica->log),
         .replica_count = p->replica_count,
         .isr_count = (size_t)isr_count(p->isr),

@@ -187,6 +187,7 @@ struct fetch_result {
     struct env_piece *pieces;  /* whole batches, `bytes` in all */
     size_t piece_count;
     int64_t bytes;
+    struct plog_aborted aborted; /* for read_committed */
 };
 struct replica_fetch {
     /* In. `partitions` and `forgotten` are only read during the call. */
@@ -352,7 +353,7 @@ void replica_manager_on_refused(struct replica_manager *m);
 struct replica_info {
     enum partition_role role;
     int32_t leader_id, leader_epoch, partition_epoch;
-    int64_t log_start, log_end, durable_end, high_watermark;
+    int64_t log_start, log_end, durable_end, high_watermark, last_stable_offset;
     int64_t size_bytes;
     size_t replica_count, isr_count;
     bool is_under_min_isr;

@@ -91,7 +91,7 @@ void replica_count_isr(const struct replica *replica, int32_t before)
 
 struct replica_totals {
     int64_t leaders, under_replicated, under_min_isr, at_min_isr, offline;
-    int64_t log_bytes;
+    int64_t log_bytes, stable_lag;
 };
 
 /* As in Kafka, a replica that a reassignment is adding does not count as missing. */
@@ -102,6 +102,7 @@ static void count_leader(const struct replica *replica, struct replica_totals *t
     uint32_t adding = image_adding(image_reassignment_get(replica->manager->image, target->topic_id, target->partition)).count;
     int32_t in_sync = isr_count(p->isr), least = isr_effective_minimum(p->min_insync, p->replica_count);
     totals->leaders++;
+    totals->stable_lag += p->high_watermark - replica_visible_end(replica, true);
     totals->under_replicated += (size_t)in_sync + adding < p->replica_count;
     totals->under_min_isr += in_sync < least;
     totals->at_min_isr += in_sync == least;
@@ -139,6 +140,7 @@ static void put_totals(struct metrics *metrics, const struct replica_manager *m)
     metrics_put(metrics, METRIC_UNDER_MIN_ISR, (double)totals.under_min_isr);
     metrics_put(metrics, METRIC_AT_MIN_ISR, (double)totals.at_min_isr);
     metrics_put(metrics, METRIC_OFFLINE_REPLICAS, (double)totals.offline);
+    metrics_put(metrics, METRIC_STABLE_OFFSET_LAG, (double)totals.stable_lag);
     metrics_put(metrics, METRIC_LOG_BYTES, (double)totals.log_bytes);
 }
 

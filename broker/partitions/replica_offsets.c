@@ -79,7 +79,8 @@ static int64_t search_limit(const struct replica_list_offset *request, const str
  * record that was there before, clients would believe that records are lost. */
 static bool is_end_hidden(const struct replica_list_offset *request, const struct replica *replica)
 {
-    return !request->is_replica && !partition_is_end_known(&replica->partition);
+    bool lacks_stable_end = request->is_read_committed && !plog_knows_stable_end(replica->log, replica->partition.high_watermark);
+    return !request->is_replica && (lacks_stable_end || !partition_is_end_known(&replica->partition));
 }
 
 static void search_time(struct replica_list_offset *request, const struct replica *replica)

@@ -2,8 +2,9 @@
  *
  *   ticket   Stands for a replica that may be damaged, until a round finds it whole.
  *
- *   round    Inspects the suspect segments of one replica, and then asks the other replicas, one by one, for the records of each flaw. A
- *            node runs one round at a time. The pause between the rounds of a ticket grows.
+ *   round    Inspects the suspect segments of one replica, and then asks the other replicas, one by one, for the records of each flaw. Then
+ *            it makes doubted indexes of aborted transactions again. A node runs one round at a time. The pause between the rounds of a
+ * ticket grows.
  *
  * The records are fetched as by a consumer. Leaders and followers of every release answer that, and only with committed records.
  *
@@ -50,7 +51,7 @@ struct repairs {
     uint64_t repaired, failed_inspections;
     /* The round. */
     struct repair_ticket *ticket; /* NULL: none is under way */
-    int64_t inspected_end, patched_end;
+    int64_t inspected_end, patched_end, rebuilt_end;
     struct plog_flaw flaw;
     size_t next_peer; /* for that flaw, in partition.replicas */
     int32_t peer_id;
@@ -67,6 +68,8 @@ static const struct replica *replica_of_ticket(const struct repairs *r, const st
     const struct replica *replica = replica_find(r->manager, ticket->target.topic_id, ticket->target.partition);
     return replica && replica->partition.role != PARTITION_OFFLINE && !plog_is_failed(replica->log) ? replica : NULL;
 }
+
+static bool needs_repair(const struct plog *log) { return plog_next_damaged(log, 0) >= 0 || plog_next_doubted(log, 0) >= 0; }
 
 static struct repair_ticket *earliest_ticket(const struct repairs *r)
 {
@@ -143,7 +146,7 @@ static void end_repair_round(struct repairs *r, const struct replica *replica, i
     ticket->due_us = now_us + (ROUND_PAUSE_US << (ticket->has_news ? 0 : ticket->rounds));
     if (ticket->rounds < ROUND_DOUBLINGS_MAX) ticket->rounds++;
     r->ticket = NULL;
-    if (!replica || plog_next_damaged(replica->log, 0) < 0) {
+    if (!replica || !needs_repair(replica->log)) {
         map_remove(&r->tickets, MAP_KEY(&ticket->target));
         mem_free(ticket);
         scrubber_save(r->manager->scrubber);
@@ -320,6 +323,30 @@ static void on_suspect_inspected(struct plog_care *care, enum err err, int64_t n
     if (err != ERR_IO || !replica_of_ticket(r, r->ticket)) replica_on_read_error(r->manager, r->ticket->target, err);
 }
 
+static void on_aborts_rebuilt(struct plog_care *care, enum err err, int64_t now_us)
+{
+    (void)now_us;
+    struct repairs *r = CONTAINER_OF(care, struct repairs, care);
+    const struct replica *replica = replica_of_ticket(r, r->ticket);
+    continue_round_soon(r);
+    if (!replica || !err || err == ERR_AGAIN || r->ticket->rounds != FAILED_ROUNDS_MAX) return;
+    log_line(env_logger(r->manager->env), LOG_ERROR, "replica",
+             "%s: %020lld.txnindex cannot be made again: %s. Consumers with read_committed that need it wait until the log is repaired, or "
+             "the damaged records are deleted",
+             plog_name(replica->log), (long long)r->rebuilt_end - 1, err_text(err));
+}
+
+static bool rebuild_next_doubted(struct repairs *r, const struct replica *replica, int64_t now_us)
+{
+    int64_t doubted = plog_next_doubted(replica->log, r->rebuilt_end);
+    if (doubted < 0) return false;
+    r->rebuilt_end = doubted + 1;
+    r->care.done = on_aborts_rebuilt;
+    enum err err = plog_rebuild_aborts(replica->log, doubted, &r->care);
+    if (err) on_aborts_rebuilt(&r->care, err, now_us);
+    return true;
+}
+
 /* False: the round has nothing more to do. */
 static bool begin_repair_step(struct repairs *r, const struct replica *replica, int64_t now_us)
 {
@@ -333,7 +360,7 @@ static bool begin_repair_step(struct repairs *r, const struct replica *replica, 
     r->inspected_end = INT64_MAX;
     for (; plog_next_flaw(replica->log, r->patched_end, &r->flaw); r->patched_end = r->flaw.next_offset, r->next_peer = 0)
         if (ask_next_peer_for_flaw(r, replica)) return true;
-    return false;
+    return rebuild_next_doubted(r, replica, now_us);
 }
 
 static void on_repair_timer(struct env_timer *timer, int64_t now_us)
@@ -342,7 +369,7 @@ static void on_repair_timer(struct env_timer *timer, int64_t now_us)
     if (!r->ticket) {
         r->ticket = earliest_ticket(r);
         ASSERT(r->ticket != NULL);
-        r->inspected_end = r->patched_end = 0;
+        r->inspected_end = r->patched_end = r->rebuilt_end = 0;
         r->next_peer = 0;
         if (r->ticket->has_news) scrubber_save(r->manager->scrubber);
         r->has_hope = r->has_successor = r->ticket->has_news = false;
@@ -355,8 +382,7 @@ static void on_repair_timer(struct env_timer *timer, int64_t now_us)
 
 void replica_repair_init(const struct replica *replica)
 {
-    if (plog_next_damaged(replica->log, 0) >= 0)
-        on_log_suspect(replica->manager->repairs, replica->target.topic_id, replica->target.partition);
+    if (needs_repair(replica->log)) on_log_suspect(replica->manager->repairs, replica->target.topic_id, replica->target.partition);
 }
 
 /* Clients try again by themselves after KAFKA_STORAGE_ERROR. They hand CORRUPT_MESSAGE to the application. */
