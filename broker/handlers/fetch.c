@@ -42,6 +42,15 @@ struct named_topic {
 
 /* ---- the answer ---------------------------------------------------------------------------------------------------- */
 
+static void fill_aborted_txns(struct call *call, const struct plog_aborted *from, struct fetch_response_partitions *to)
+{
+    to->aborted_transactions_count = (int32_t)from->count;
+    to->aborted_transactions = arena_calloc(&call->arena, from->count, sizeof *to->aborted_transactions);
+    for (size_t i = 0; i < from->count; i++)
+        to->aborted_transactions[i] = (struct fetch_response_aborted_transactions){.producer_id = from->txns[i].producer_id,
+                                                                                   .first_offset = from->txns[i].first_offset};
+}
+
 static void fill_fetch_partition(struct fetch_call *f, const struct fetch_result *from, struct fetch_response_partitions *to)
 {
     *to = (struct fetch_response_partitions){.partition_index = from->partition,
@@ -55,6 +64,7 @@ static void fill_fetch_partition(struct fetch_call *f, const struct fetch_result
                                              .aborted_transactions_count = -1,
                                              .preferred_read_replica = f->call->api_version >= RACK_FROM ? from->preferred_replica : -1,
                                              .records = SLICE_LITERAL("")};
+    if (f->fetch.is_read_committed && !from->error) fill_aborted_txns(f->call, &from->aborted, to);
     if (from->is_diverging)
         to->diverging_epoch =
             (struct fetch_response_diverging_epoch){.epoch = from->diverging_epoch, .end_offset = from->diverging_end_offset};

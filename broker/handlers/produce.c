@@ -8,9 +8,11 @@
  * The answer keeps the request's order of topics and partitions. With acks=0 there is no answer: the broker can report an error only by
  * closing the connection. */
 #include "broker/handlers/handler.h"
+#include "broker/handlers/produce_txn.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/replica/producer_gaps.h"
 #include "common/assert.h"
+#include "controller/metadata/feature_control.h"
 #include "proto/records/record_batch.h"
 
 #define HINTS_FROM      10 /* KIP-951 */
@@ -107,7 +109,9 @@ static void answer_produce(struct produce_call *p)
  * of every producer. */
 static void on_batches_dequeued(struct replica_produce *produce)
 {
-    call_release_frame(CONTAINER_OF(produce, struct produce_call, produce)->call);
+    struct call *call = CONTAINER_OF(produce, struct produce_call, produce)->call;
+    if (produce->has_transactional_id) request_unblock(call->request);
+    call_release_frame(call);
 }
 
 static void on_produced(struct replica_produce *produce, int64_t now_us)
@@ -129,8 +133,9 @@ struct produce_refusal {
 static struct produce_refusal check_produce_request(const struct call *call, const struct produce_request *request)
 {
     if (request->acks < -1 || request->acks > 1) return (struct produce_refusal){KAFKA_INVALID_REQUIRED_ACKS, NULL};
-    if (!slice_is_null(request->transactional_id))
-        return (struct produce_refusal){KAFKA_INVALID_TXN_STATE, "Transactions are not served yet."};
+    if (!slice_is_null(request->transactional_id) && image_feature_level(call_image(call), FEATURE_SKIFF) < SKIFF_LEVEL_TRANSACTIONS)
+        return (struct produce_refusal){KAFKA_INVALID_TXN_STATE,
+                                        "Transactions need skiff.version 5: run `skiff features upgrade --feature skiff.version=5`."};
     if (request->is_restore && !call_is_allowed(call, ACL_ALTER))
         return (struct produce_refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, "A restore needs the permission to alter the topic."};
     return (struct produce_refusal){KAFKA_NONE, NULL};
@@ -232,6 +237,7 @@ enum request_progress handle_produce(struct call *call, const void *message)
         answer_produce(p);
         return REQUEST_DONE;
     }
+    if (!slice_is_null(request->transactional_id)) return produce_in_txn(call, request->transactional_id, &p->produce);
     replica_manager_produce(call->dispatch->replicas, &p->produce);
     return REQUEST_PARKED;
 }
