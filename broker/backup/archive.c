@@ -86,7 +86,8 @@ bool archive_file_init(struct job *job, struct archive_file *out, const Skiff__B
     return ok && create_archive_file(job, out);
 }
 
-bool archive_can_hold(const struct record_batch *batch)
+/* Whether a backup can hold this batch: it has records, and is no part of a transaction. */
+static bool archive_can_hold(const struct record_batch *batch)
 {
     return batch->count > 0 && batch->last_offset_delta >= batch->count - 1 &&
            !(batch->attributes & (RECORD_BATCH_TRANSACTIONAL | RECORD_BATCH_CONTROL));

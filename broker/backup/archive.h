@@ -31,8 +31,6 @@ bool archive_file_init(struct job *job, struct archive_file *out, const Skiff__B
 bool archive_file_add(struct job *job, struct archive_file *out, const struct record_batch *batch);
 bool archive_file_sync(struct job *job, struct archive_file *out);
 void archive_file_deinit(struct archive_file *out);
-/* Whether a backup can hold this batch: it has records, and is no part of a transaction. */
-bool archive_can_hold(const struct record_batch *batch);
 
 Skiff__Backup *archive_read_manifest(struct job *job);
 /* Checks the file of a partition against the manifest, and hands each checked batch to `take`, which may be NULL. */

@@ -1,5 +1,7 @@
 /* Copies partitions from their leaders into the files of a backup.
  *
+ * It reads as a consumer with read_committed does, but up to the high watermark. So it waits for the transactions that are open below that.
+ *
  * The cleaner may work on a partition meanwhile. A hole is an offset without a record. Two rules keep the map of the copy right:
  *
  * 1. The record of a hole may have gone for a newer one beyond the noted end. So a fetch with a hole moves the end to the log's present
@@ -7,6 +9,7 @@
  *
  * 2. A hole may have been the tombstone of a value that is copied already, if the copy takes about delete.retention.ms. Such a copy is
  *    doubtful, and is made again. The value would be gone by then, so a copy that comes out the same is right. */
+#include "broker/backup/aborted.h"
 #include "broker/backup/backup_internal.h"
 #include "broker/backup/repack.h"
 #include "common/checked.h"
@@ -14,6 +17,7 @@
 
 #define FETCH_BYTES     (1 << 20)
 #define FETCH_WAIT_MS   500
+#define READ_COMMITTED  1
 #define COPIES_MAX      4
 #define OFFSET_LATEST   (-1)
 #define OFFSET_EARLIEST (-2)
@@ -23,6 +27,7 @@ struct download {
     struct topic_route *route;
     int32_t partition;
     struct archive_file out;
+    struct aborted_filter aborted; /* of the answer that is being saved */
     int64_t next_offset;
     int32_t last_epoch; /* of the last batch that was read; -1: none */
     int64_t began_us;
@@ -139,18 +144,28 @@ static void end_if_copied_alike(struct download *d)
 
 static bool save_trimmed(struct job *job, void *out, const struct record_batch *batch) { return archive_file_add(job, out, batch); }
 
+static bool save_without_txn(struct job *job, struct download *d, const struct record_batch *batch)
+{
+    struct record_batch plain;
+    struct buf *bytes = buf_copy(batch->bytes);
+    record_batch_clear_transactional(bytes->data, bytes->size);
+    bool ok = record_batch_parse(buf_slice(bytes), &plain) == ERR_OK && archive_file_add(job, &d->out, &plain);
+    buf_unref(bytes);
+    return ok;
+}
+
 /* The log may start inside this batch. The records before the start are deleted, and must not come back with a restore. */
 static bool save_live_records(struct job *job, struct download *d, const struct record_batch *batch)
 {
-    if (batch->count == 0) return true;
+    if (!aborted_filter_passes(&d->aborted, batch) || batch->count == 0) return true;
     if (batch->base_offset < d->next_offset) return repack_split(job, batch, d->next_offset, save_trimmed, &d->out);
-    return archive_file_add(job, &d->out, batch);
+    return record_batch_is_transactional(batch) ? save_without_txn(job, d, batch) : archive_file_add(job, &d->out, batch);
 }
 
 static enum attempt save_batch(struct job *job, struct download *d, const struct record_batch *batch)
 {
-    if (batch->count != 0 && !archive_can_hold(batch))
-        return JOB_GIVE_UP(job, "a backup cannot hold the transaction at offset %lld", (long long)batch->base_offset);
+    if (batch->count < 0 || batch->count - 1 > batch->last_offset_delta)
+        return JOB_GIVE_UP(job, "the batch at offset %lld has an impossible number of records", (long long)batch->base_offset);
     int64_t next = record_batch_next_offset(batch);
     if (next <= d->next_offset) return job_misfit(job, API_FETCH);
     /* The end was between two batches when it was noted, and only an unclean leader writes below it later. */
@@ -197,6 +212,7 @@ static enum attempt step_download(struct job *job, void *context)
     CODEC_INIT(fetch_request, &request);
     request.max_wait_ms = FETCH_WAIT_MS;
     request.min_bytes = 1;
+    request.isolation_level = READ_COMMITTED;
     request.topics = &topic;
     request.topics_count = 1;
     const struct fetch_response *answer = job_ask(job, leader.id, API_FETCH, &request);
@@ -207,8 +223,13 @@ static enum attempt step_download(struct job *job, void *context)
     const struct fetch_response_partitions *got = answer->responses->partitions;
     if (got->error_code == KAFKA_OFFSET_OUT_OF_RANGE || got->diverging_epoch.end_offset >= 0) return follow_log_start(job, d);
     if (got->error_code) return job_judge(job, got->error_code, SLICE_NULL);
+    if (got->records.n == 0 && got->last_stable_offset <= d->next_offset && got->high_watermark > d->next_offset)
+        return JOB_AGAIN(job, "the transaction at offset %lld is still open", (long long)got->last_stable_offset);
     enum attempt attempt = has_hole(got->records, d->next_offset) ? follow_cleaner(job, d) : ATTEMPT_DONE;
-    return attempt == ATTEMPT_DONE ? save_batches(job, d, got->records) : attempt;
+    aborted_filter_init(&d->aborted, got);
+    if (attempt == ATTEMPT_DONE) attempt = save_batches(job, d, got->records);
+    aborted_filter_deinit(&d->aborted);
+    return attempt;
 }
 
 static bool download_partition(struct job *job, struct download *d)

@@ -120,6 +120,12 @@ void record_batch_set_log_append_time(uint8_t *batch, size_t size, int64_t times
     change_header(batch, size, batch[ATTRIBUTES_AT + 1] | RECORD_BATCH_LOG_APPEND_TIME, timestamp);
 }
 
+void record_batch_clear_transactional(uint8_t *batch, size_t size)
+{
+    batch[RECORD_BATCH_CRC_FROM + 1] &= (uint8_t)~RECORD_BATCH_TRANSACTIONAL; /* the low byte of the attributes */
+    record_batch_set_crc(batch, size);
+}
+
 void record_batch_set_producer(uint8_t *batch, size_t size, int64_t producer_id, int16_t producer_epoch, int32_t base_sequence)
 {
     put_batch_big_endian(batch + PRODUCER_ID_AT, (uint64_t)producer_id, 8);

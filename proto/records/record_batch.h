@@ -92,7 +92,8 @@ void record_batch_stamp(uint8_t *batch, int64_t base_offset, int32_t partition_l
 /* The next two also adjust the CRC, without reading the records. `size` is the size of the batch. */
 void record_batch_set_max_timestamp(uint8_t *batch, size_t size, int64_t max_timestamp);
 void record_batch_set_log_append_time(uint8_t *batch, size_t size, int64_t timestamp);
-/* Computes the CRC anew: check it first. */
+/* These two compute the CRC anew: check it first. */
+void record_batch_clear_transactional(uint8_t *batch, size_t size);
 void record_batch_set_producer(uint8_t *batch, size_t size, int64_t producer_id, int16_t producer_epoch, int32_t base_sequence);
 /* Computes the CRC anew, after other changes. */
 void record_batch_set_crc(uint8_t *batch, size_t size);
