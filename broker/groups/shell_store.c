@@ -129,6 +129,8 @@ static struct store *store_create(struct office *office)
     store->doubt_end = NO_OFFSET;
     store->wall_ms = env_wall_ms(shell->env);
     store->partition = (struct produce_partition){.topic_id = office->topic_id, .partition = office->partition};
+    /* The batch may wait for its check. Appended in a later epoch, it would lie behind what the next office loads (G-RACE). */
+    store->partition.guard = (struct txn_guard){.is_taken = true, .leader_epoch = office->leader_epoch, .log_end = INT64_MAX};
     store->produce = (struct replica_produce){.acks = -1,
                                               .api_version = STORE_API_VERSION,
                                               .timeout_ms = STORE_TIMEOUT_MS,
@@ -174,7 +176,7 @@ void office_append_in_txn(struct office *office, uint64_t token, const struct of
     record_batch_builder_init(&store->builder, &spec);
     store->kind = STORE_IN_TXN;
     store->produce.transaction_version = txn->transaction_version;
-    store->partition.guard = txn->guard;
+    if (txn->guard.is_taken) store->partition.guard = txn->guard;
     store_add_token(store, token);
 }
 

@@ -31,4 +31,11 @@ enum request_progress group_fan_send(struct group_fan *fan);
 /* Returns the coordinator request of one item, for the caller to fill. Items without this call are not sent. */
 struct group_request *group_fan_ask(struct group_fan *fan, size_t item, enum group_request_type type, struct slice group_id);
 
+/* Which parts of a topic in a request about offsets exist. */
+struct offset_place {
+    int32_t known;   /* index of the topic in the request to the coordinator; -1: none of its named partitions exists */
+    bool *exists;    /* for each partition that the request names */
+    bool is_unknown; /* the topic itself does not exist */
+};
+
 #endif

@@ -1,115 +1,17 @@
-/* OffsetCommit, OffsetFetch and OffsetDelete. The handlers look the topics up, send the coordinator one request for each group, and answer
+/* OffsetFetch and OffsetDelete. The handlers look the topics up, send the coordinator one request for each group, and answer
  * in the order of the client's request.
  *
- * Offsets of a partition that does not exist can be neither committed nor deleted. If its topic was deleted, they can still be fetched by
+ * Offsets of a partition that does not exist cannot be deleted. If its topic was deleted, they can still be fetched by
  * name until the group forgets them or a new topic has the name. */
 #include "broker/handlers/group_call.h"
 
 #include "common/assert.h"
 #include "common/map.h"
 
-#define TOPIC_IDS_FROM   10 /* OffsetCommit and OffsetFetch */
+#define TOPIC_IDS_FROM   10 /* OffsetFetch */
 #define GROUPS_FROM      8  /* OffsetFetch: the request has several groups */
 #define GROUP_ERROR_FROM 2  /* OffsetFetch: earlier versions repeat an error of the group at each partition */
 #define NO_OFFSET        (-1)
-
-/* Which parts of a topic in the request exist. */
-struct offset_place {
-    int32_t known;   /* index of the topic in the request to the coordinator; -1: none of its named partitions exists */
-    bool *exists;    /* for each partition that the request names */
-    bool is_unknown; /* the topic itself does not exist */
-};
-
-/* ---- OffsetCommit -------------------------------------------------------------------------------------------------- */
-
-struct commit_context {
-    const struct offset_commit_request *request;
-    struct offset_commit_request known; /* topics and partitions that exist */
-    struct offset_place *places;        /* of each topic of the request */
-};
-
-static enum kafka_error unknown_error(const struct call *call, const struct offset_place *place)
-{
-    return place->is_unknown && call->api_version >= TOPIC_IDS_FROM ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-}
-
-/* Merges the coordinator's results with errors for the partitions that it was not asked about. */
-static struct offset_commit_response_topics answer_topic(struct call *call, const struct offset_commit_request_topics *from,
-                                                         const struct offset_place *place, const struct offset_commit_response *answer)
-{
-    struct offset_commit_response_topics to = {.name = from->name, .topic_id = from->topic_id, .partitions_count = from->partitions_count};
-    const struct offset_commit_response_partitions *next = place->known >= 0 ? answer->topics[place->known].partitions : NULL;
-    to.partitions = arena_calloc(&call->arena, (size_t)from->partitions_count, sizeof *to.partitions);
-    for (int32_t i = 0; i < from->partitions_count; i++) {
-        if (place->exists[i]) {
-            ASSERT(next != NULL);
-            to.partitions[i] = *next++;
-            continue;
-        }
-        to.partitions[i] = (struct offset_commit_response_partitions){.partition_index = from->partitions[i].partition_index,
-                                                                      .error_code = (int16_t)unknown_error(call, place)};
-    }
-    return to;
-}
-
-static void answer_commit(struct group_fan *fan)
-{
-    struct call *call = fan->call;
-    const struct commit_context *context = fan->context;
-    const struct offset_commit_request *request = context->request;
-    const struct offset_commit_response *answer = &fan->items[0].group.request.out.commit;
-    struct offset_commit_response response = {.topics_count = request->topics_count};
-    response.topics = arena_calloc(&call->arena, (size_t)request->topics_count, sizeof *response.topics);
-    for (int32_t i = 0; i < request->topics_count; i++)
-        response.topics[i] = answer_topic(call, &request->topics[i], &context->places[i], answer);
-    call_respond(call, &response);
-}
-
-static void find_known_partitions(struct call *call, struct commit_context *context, const struct offset_commit_request_topics *from,
-                                  struct offset_place *place)
-{
-    const struct image_topic *topic = call->api_version >= TOPIC_IDS_FROM ? image_topic_by_id(call_image(call), from->topic_id)
-                                                                          : image_topic_by_name(call_image(call), from->name);
-    size_t count = (size_t)from->partitions_count;
-    struct offset_commit_request_topics to = *from;
-    *place = (struct offset_place){.known = -1, .exists = arena_calloc(&call->arena, count, sizeof(bool)), .is_unknown = !topic};
-    if (!topic) return;
-    to.name = arena_copy(&call->arena, slice_make(topic->name, topic->name_size)); /* the image may change before the answer */
-    to.topic_id = topic->id;
-    to.partitions = arena_calloc(&call->arena, count, sizeof *to.partitions);
-    to.partitions_count = 0;
-    for (size_t i = 0; i < count; i++) {
-        int32_t index = from->partitions[i].partition_index;
-        place->exists[i] = index >= 0 && index < topic->partition_count;
-        if (place->exists[i]) to.partitions[to.partitions_count++] = from->partitions[i];
-    }
-    if (to.partitions_count == 0) return;
-    place->known = context->known.topics_count++;
-    context->known.topics[place->known] = to;
-}
-
-static struct commit_context *find_known_topics(struct call *call, const struct offset_commit_request *request)
-{
-    struct commit_context *context = arena_alloc(&call->arena, sizeof *context);
-    size_t count = (size_t)request->topics_count;
-    context->request = request;
-    context->known = *request;
-    context->known.topics = arena_calloc(&call->arena, count, sizeof *context->known.topics);
-    context->known.topics_count = 0;
-    context->places = arena_calloc(&call->arena, count, sizeof *context->places);
-    for (size_t i = 0; i < count; i++) find_known_partitions(call, context, &request->topics[i], &context->places[i]);
-    return context;
-}
-
-enum request_progress handle_offset_commit(struct call *call, const void *message)
-{
-    struct commit_context *context = find_known_topics(call, message);
-    struct group_fan *fan = group_fan_create(call, 1, answer_commit);
-    fan->context = context;
-    if (context->known.topics_count > 0 || context->request->topics_count == 0)
-        group_fan_ask(fan, 0, GROUP_OFFSET_COMMIT, context->request->group_id)->in.commit = &context->known;
-    return group_fan_send(fan);
-}
 
 /* ---- OffsetFetch --------------------------------------------------------------------------------------------------- */
 

@@ -317,6 +317,7 @@ struct committer {
     const char *metadata;
     struct uuid topic_id;
     int64_t retention_ms; /* 0: by the broker's setting */
+    int64_t producer_id;  /* 0: not in a transaction */
 };
 
 static inline struct ask *commit(struct fixture *f, struct committer c)
@@ -336,6 +337,8 @@ static inline struct ask *commit(struct fixture *f, struct committer c)
         .topics_count = 1,
     };
     ask->request.in.commit = &ask->commit;
+    ask->request.is_transactional = c.producer_id != 0;
+    ask->request.producer_id = c.producer_id;
     send(f, ask);
     return ask;
 }
