@@ -293,6 +293,8 @@ const struct txn_value *txn_coordinator_find(const struct txn_coordinator *c, st
     return *error ? NULL : value;
 }
 
+const struct coordinator_shell *txn_coordinator_shell(const struct txn_coordinator *c) { return &c->shell; }
+
 enum kafka_error txn_coordinator_check_all(const struct txn_coordinator *c) { return shell_check_all(&c->shell); }
 
 const struct txn_shard *txn_coordinator_next(const struct txn_coordinator *c, uint32_t *position)

@@ -46,6 +46,7 @@ const struct txn_value *txn_coordinator_find(const struct txn_coordinator *coord
 enum kafka_error txn_coordinator_check_all(const struct txn_coordinator *coordinator);
 /* The shards that serve, one after the other: start with *position = 0; NULL at the end. */
 const struct txn_shard *txn_coordinator_next(const struct txn_coordinator *coordinator, uint32_t *position);
+const struct coordinator_shell *txn_coordinator_shell(const struct txn_coordinator *coordinator);
 /* False: the sender has given this request up, and none of its markers may be written (txn_markers.h). */
 bool txn_coordinator_admit_markers(struct txn_coordinator *coordinator, const struct write_txn_markers_request *request);
 void txn_coordinator_measure(const struct txn_coordinator *coordinator, struct metrics *metrics);

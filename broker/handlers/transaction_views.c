@@ -1,4 +1,5 @@
 /* DescribeTransactions and ListTransactions: the committed state of the ids that this broker coordinates. */
+#include "broker/groups/producer_search.h"
 #include "broker/groups/txn_coordinator.h"
 #include "broker/handlers/handler.h"
 #include "common/checked.h"
@@ -136,6 +137,8 @@ enum request_progress handle_list_transactions(struct call *call, const void *me
         error = list_txn_shard(&listing, shard);
     listing.response.error_code = (int16_t)error;
     if (error) listing.response.transaction_states_count = 0;
+    if (!error && listing.request->skiff_include_offices)
+        producer_search_name_offices(txn_coordinator_shell(coordinator), &call->arena, &listing.response);
     call_respond(call, &listing.response);
     mem_free(listing.response.transaction_states);
     pattern_destroy(listing.pattern);

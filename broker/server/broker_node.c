@@ -2,6 +2,7 @@
 
 #include "broker/control/controller_channel.h"
 #include "broker/groups/group_coordinator.h"
+#include "broker/groups/hanging_watch.h"
 #include "broker/groups/txn_coordinator.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/partitions/recovery_progress.h"
@@ -45,6 +46,7 @@ struct broker_node {
     struct controller_channel *controller;
     struct group_coordinator *groups;
     struct txn_coordinator *transactions;
+    struct hanging_watch *hanging;
     struct dispatch dispatch;
     struct server server;
     struct fence_check fence;
@@ -395,6 +397,7 @@ enum err broker_node_open(struct broker_node *node, char reason[static CONFIG_LI
         group_coordinator_create(node->env, node->config, &node->image, node->replicas, node->controller, config_node_id(node->config));
     node->transactions = txn_coordinator_create(node->env, node->config, &node->image, node->replicas, node->controller, node->groups,
                                                 node->options.first_producer_epoch);
+    node->hanging = hanging_watch_create(node->env, node->config, &node->image, node->replicas, node->groups);
     dispatch_init(&node->dispatch, node->env, node->config, &node->image, node->replicas, node->controller, node->groups,
                   config_node_id(node->config));
     node->dispatch.transactions = node->transactions;
@@ -428,6 +431,7 @@ static void on_moved(void *user, bool is_moved)
     node->state = BROKER_STOPPED;
     node->dispatch.is_stopping = true;
     server_stop_listening(&node->server);
+    hanging_watch_stop(node->hanging);
     txn_coordinator_stop(node->transactions, env_now_us(node->env));
     group_coordinator_stop(node->groups, env_now_us(node->env));
     replica_manager_stop(node->replicas, on_replicas_stopped, node);
@@ -456,6 +460,7 @@ void broker_node_destroy(struct broker_node *node)
     fence_check_stop(&node->fence);
     server_deinit(&node->server);
     if (node->controller) {
+        hanging_watch_stop(node->hanging);
         txn_coordinator_stop(node->transactions, env_now_us(node->env));
         group_coordinator_stop(node->groups, env_now_us(node->env));
         dispatch_deinit(&node->dispatch);
@@ -463,6 +468,7 @@ void broker_node_destroy(struct broker_node *node)
     }
     if (node->replicas) replica_manager_destroy(node->replicas);
     group_coordinator_destroy(node->groups);
+    hanging_watch_destroy(node->hanging);
     txn_coordinator_destroy(node->transactions);
     image_delta_deinit(&node->delta);
     image_deinit(&node->image);
@@ -521,6 +527,7 @@ void broker_node_measure(const struct broker_node *node, struct metrics *metrics
     if (!node->controller) return; /* not open yet */
     dispatch_measure(&node->dispatch, metrics);
     replica_manager_measure(node->replicas, metrics);
+    hanging_watch_measure(node->hanging, metrics);
     txn_coordinator_measure(node->transactions, metrics);
     measure_groups(node->groups, &node->image, node->replicas, metrics);
 }
