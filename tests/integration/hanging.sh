@@ -9,7 +9,11 @@ records() { kcat -q -b "$bootstrap" -C -e -t "$1" -X "isolation.level=read_$2" -
 has_records() { [[ -n $(records "$@") ]]; }
 all_logs() { for node in 0 1 2; do node_log "$node"; done; }
 total() { # METRIC
-  for node in 0 1 2; do curl -s "http://$(http_of "$node")/metrics"; done | awk -v name="$1" '$1 == name { n += $2 } END { print n }'
+  local node address
+  for node in 0 1 2; do
+    address=$(http_of "$node")
+    curl -s "http://${address:?node $node serves no HTTP}/metrics"
+  done | awk -v name="$1" '$1 == name { n += $2 } END { print n }'
 }
 # kcat commits when its input ends, which is descriptor 8. Sets `producer`.
 open_transaction() { # TOPIC
@@ -22,7 +26,7 @@ open_transaction() { # TOPIC
   must "a transaction is open in $1" await 60 has_records "$1" uncommitted
 }
 
-start_cluster 3 --set transaction.state.log.num.partitions=6 --set transaction.hanging.grace.ms=2000
+start_cluster 3 --set admin.http.listener=127.0.0.1:0 --set transaction.state.log.num.partitions=6 --set transaction.hanging.grace.ms=2000
 open_transaction lost
 { kill -9 "$producer" && wait "$producer"; } 2>/dev/null
 exec 8>&-
