@@ -8,7 +8,7 @@
  *  G5  A JoinGroup is parked only in PreparingRebalance, or in Stable while a static member is being replaced; a SyncGroup only in
  *      CompletingRebalance. joining_count is the number of parked JoinGroups, pending_sync_count that of members with is_pending_sync.
  *  G6  A pending id is not the id of a member.
- *  G7  The generation never decreases (G-GEN). Except while the log is loaded, only group_become() changes the state.
+ *  G7  The generation never decreases (G-GEN). Except for loading and migration, only group_become() changes the state.
  *  G8  Requests wait for the group only while it is being deleted.
  *
  *                        a member joins                      all joined, or timeout
@@ -37,7 +37,7 @@
  *   tombstone committed      destroy           -                   -                      -                    apply_record
  *
  * Clients that ask for a group which does not exist are told that it is DEAD. */
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/consumer_internal.h"
 #include "broker/coordinator/subscription.h"
 
 #include "common/assert.h"
@@ -106,6 +106,11 @@ struct slice group_member_metadata(const struct group_member *member, struct sli
 void group_mark_subscribed(const struct group *group, const struct map *topics)
 {
     bool is_clear = true;
+    if (group->consumer)
+        MAP_FOR_EACH (&group->consumer->topics.keys, const struct counted_key, name) {
+            bool *is_subscribed = map_get(topics, counted_key_text(name));
+            if (is_subscribed) *is_subscribed = true;
+        }
     if (!group_is_consumer(group) || map_count(topics) == 0) return;
     MAP_FOR_EACH (&group->members, const struct group_member, member) {
         struct slice metadata = group_member_metadata(member, group->protocol_name);
@@ -392,11 +397,22 @@ void group_forget_members(struct group_shard *shard, struct group *group)
     ASSERT(group->pending_sync_count == 0);
 }
 
+void group_forget_classic(struct group_shard *shard, struct group *group)
+{
+    group_forget_members(shard, group);
+    group_set_protocol_type(group, SLICE_NULL);
+    group_set_protocol_name(group, SLICE_NULL);
+    group->state = group->previous_state = GROUP_EMPTY;
+    group->generation = 0;
+    group->is_delaying = group->must_rebalance = false;
+}
+
 void group_destroy(struct group_shard *shard, struct group *group)
 {
     ASSERT(group->batch_count == 0);
     ASSERT(list_is_empty(&group->waiting));
     group_forget_members(shard, group);
+    consumer_destroy(shard, group);
     staged_deinit(shard, group);
     shard->bytes -= group->accounted;
     map_remove(&shard->groups, group->id);
@@ -443,9 +459,14 @@ void group_remember(struct group_shard *shard, struct group *group, enum rebalan
         .wall_ms = shard->wall_ms,
         .gap_ms = member && member->heard_ms > 0 ? shard->now_ms - member->heard_ms : -1,
     };
+    group_add_reason(group, &reason, member ? member->id : SLICE_NULL, told);
+}
+
+void group_add_reason(struct group *group, const struct rebalance_reason *reason, struct slice member_id, struct slice told)
+{
     size_t before = group->reasons.capacity;
-    group_reasons_add(&group->reasons, &reason, member ? member->id : SLICE_NULL, told);
-    group->bytes += (group->reasons.capacity - before) * sizeof reason;
+    group_reasons_add(&group->reasons, reason, member_id, told);
+    group->bytes += (group->reasons.capacity - before) * sizeof *reason;
 }
 
 /* ---- invariants ---- */
@@ -503,6 +524,7 @@ void group_invariants(const struct group *group)
     if (!FULL_SCAN) return;
     check_members(group);
     check_votes(group);
+    if (group->consumer) consumer_invariants(group);
     group_offsets_invariants(&group->offsets);
     staged_invariants(group);
 }

@@ -3,6 +3,8 @@
  * The group is a part of its shard (group_shard.h), which has the clock, the timers and the log. Code outside this folder only reads it.
  * Invariants, states and the table of transitions stand at the top of group.c.
  *
+ * A group of the consumer protocol is an EMPTY one of these, which keeps its offsets, with a struct consumer_group (consumer_group.h).
+ *
  * Terms
  *
  *   protocol       A way to assign partitions that a member supports (Kafka's name for it), with metadata. Both are opaque bytes here.
@@ -44,6 +46,7 @@
 
 struct group_request;
 struct group_batch;
+struct consumer_group;
 
 enum group_state {
     GROUP_EMPTY, /* no members; offsets may be committed by anyone */
@@ -56,12 +59,15 @@ enum group_state {
 const char *group_state_name(enum group_state state);
 
 enum group_timer_kind {
-    GROUP_TIMER_SESSION, /* of a member: its session timeout */
-    GROUP_TIMER_PENDING, /* of a pending member id */
-    GROUP_TIMER_JOIN,    /* of a group: initial delay, or rebalance timeout */
-    GROUP_TIMER_SYNC,    /* of a group: members that joined must sync by then */
-    GROUP_TIMER_COMMIT,  /* of a batch: offsets.commit.timeout.ms */
-    GROUP_TIMER_EXPIRY,  /* of the shard: offsets.retention.check.interval.ms */
+    GROUP_TIMER_SESSION,           /* of a member: its session timeout */
+    GROUP_TIMER_PENDING,           /* of a pending member id */
+    GROUP_TIMER_JOIN,              /* of a group: initial delay, or rebalance timeout */
+    GROUP_TIMER_SYNC,              /* of a group: members that joined must sync by then */
+    GROUP_TIMER_COMMIT,            /* of a batch: offsets.commit.timeout.ms */
+    GROUP_TIMER_EXPIRY,            /* of the shard: offsets.retention.check.interval.ms */
+    GROUP_TIMER_CONSUMER_SESSION,  /* of a member of a consumer group */
+    GROUP_TIMER_CONSUMER_DEADLINE, /* of the same: its rebalance timeout */
+    GROUP_TIMER_REGEX,             /* of the shard: the next share of its scans */
 };
 struct group_timer {
     struct heap_node node;
@@ -122,6 +128,8 @@ struct group {
     bool is_delaying, is_member_added;
     int32_t delay_ms, delay_left_ms; /* the delay that is running, and how much may still be added to it */
     struct group_timer join_timer, sync_timer;
+    bool must_rebalance;             /* the record that was loaded has members but no leader: a downgrade wrote it */
+    struct consumer_group *consumer; /* NULL: a classic group */
 
     struct slice logged;          /* the value of its newest committed metadata record; SLICE_NULL: none */
     struct list_node in_snapshot; /* in shard->snapshot.groups until the snapshot has this group */

@@ -1,5 +1,5 @@
 /* Records on their way to the log, and what happens when they are committed or refused. See group_internal.h, group_shard.h. */
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/consumer_internal.h"
 
 #include "common/assert.h"
 #include "common/mem.h"
@@ -69,8 +69,23 @@ void batch_add_offset_tombstone(struct group_batch *batch, struct slice topic, i
     end_span(batch, span, true);
 }
 
+void batch_add_record(struct group_batch *batch, struct slice key, struct slice value)
+{
+    struct record_span *span = new_span(batch);
+    writer_bytes(&batch->bytes, key);
+    span->value_at = writer_size(&batch->bytes);
+    if (value.n > 0) writer_bytes(&batch->bytes, value);
+    end_span(batch, span, slice_is_null(value));
+}
+
+static void add_key_tombstone(void *batch, struct slice key) { batch_add_record(batch, key, SLICE_NULL); }
+
 void batch_add_group_tombstone(struct group_batch *batch)
 {
+    if (batch->group->consumer) {
+        consumer_each_key(batch->group, add_key_tombstone, batch);
+        return;
+    }
     struct record_span *span = new_span(batch);
     group_record_write_metadata_key(&batch->bytes, batch->group->id);
     span->value_at = writer_size(&batch->bytes);
@@ -206,6 +221,24 @@ struct group_batch *batch_newest(struct group_shard *shard, const struct group *
     return NULL;
 }
 
+struct group_batch *batch_with_classic_record(const struct group_shard *shard, const struct group *group)
+{
+    if (group->batch_count == 0) return NULL;
+    LIST_FOR_EACH (&shard->batches, node) {
+        struct group_batch *batch = CONTAINER_OF(node, struct group_batch, node);
+        if (batch->group == group && batch->kind != BATCH_SNAPSHOT && batch->kind != BATCH_OFFSETS) return batch;
+    }
+    return NULL;
+}
+
+void request_waits_for_batch(struct group_shard *shard, struct group_batch *batch, struct group_request *request)
+{
+    if (batch->is_given_up)
+        request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    else
+        list_push_back(&batch->readers, &request->node);
+}
+
 static void note_offsets_of(const struct group_batch *batch, struct map *keys)
 {
     for (size_t i = 0; i < batch->append.count; i++) {
@@ -271,8 +304,10 @@ static void answer_readers(struct group_shard *shard, struct group_batch *batch,
     struct list_node *node = NULL;
     while ((node = list_pop_front(&batch->readers))) {
         struct group_request *request = CONTAINER_OF(node, struct group_request, node);
-        if (error == KAFKA_NONE)
+        if (error == KAFKA_NONE && request->type == GROUP_OFFSET_FETCH)
             answer_offset_fetch(shard, request);
+        else if (error == KAFKA_NONE)
+            request_route(shard, request);
         else
             request_fail(shard, request, error);
     }
@@ -282,8 +317,13 @@ static void answer_readers(struct group_shard *shard, struct group_batch *batch,
 static void pass_readers_on(struct group_shard *shard, struct group_batch *refused)
 {
     if (MUTANT("refusal_frees_readers")) answer_readers(shard, refused, KAFKA_NONE);
-    for (struct list_node *node; (node = list_pop_front(&refused->readers));)
-        on_offset_fetch(shard, CONTAINER_OF(node, struct group_request, node));
+    for (struct list_node *node; (node = list_pop_front(&refused->readers));) {
+        struct group_request *request = CONTAINER_OF(node, struct group_request, node);
+        if (request->type == GROUP_OFFSET_FETCH)
+            on_offset_fetch(shard, request);
+        else
+            request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    }
 }
 
 static void answer_request(struct group_shard *shard, struct group_batch *batch, enum kafka_error error)
@@ -325,6 +365,8 @@ static void apply_committed(struct group_shard *shard, struct group_batch *batch
     if (batch->kind == BATCH_SNAPSHOT) return;
     if (batch->kind == BATCH_OFFSETS || batch->kind == BATCH_DELETE)
         for (size_t i = 0; i < batch->append.count; i++) apply_txn_record(shard, &batch->append.records[i], batch->producer_id);
+    else if (batch->kind == BATCH_CONSUMER)
+        consumer_on_committed(shard, batch);
     else {
         batch->group->is_committed = true;
         note_logged(batch);
@@ -340,14 +382,7 @@ static void release_waiting(struct group_shard *shard, struct list *waiting)
     while ((node = list_pop_front(waiting))) {
         struct group_request *request = CONTAINER_OF(node, struct group_request, node);
         shard->waiting_count--;
-        if (request->type == GROUP_JOIN)
-            on_join(shard, request);
-        else if (request->type == GROUP_OFFSET_COMMIT)
-            on_offset_commit(shard, request);
-        else if (request->type == GROUP_OFFSET_DELETE)
-            on_offset_delete(shard, request);
-        else
-            on_delete(shard, request);
+        request_route(shard, request);
     }
 }
 
@@ -405,6 +440,7 @@ static void on_group_refused(struct group_shard *shard, struct group_batch *batc
         group->is_deleting = false;
     }
     if (batch->kind == BATCH_CREATE) on_create_failed(shard, group, error);
+    if (batch->kind == BATCH_CONSUMER) consumer_on_refused(shard, batch, error);
     run_continuation(shard, batch, error);
     answer_request(shard, batch, error);
     pass_readers_on(shard, batch);
@@ -449,6 +485,7 @@ void on_batch_timeout(struct group_shard *shard, struct group_batch *batch)
     enum kafka_error error = append_error_to_client(KAFKA_REQUEST_TIMED_OUT);
     run_continuation(shard, batch, error);
     batch->is_given_up = true;
+    if (batch->kind == BATCH_CONSUMER) consumer_fail_answers(shard, batch->group, error);
     answer_request(shard, batch, error);
     answer_readers(shard, batch, error);
     struct list_node *node = NULL;

@@ -2,7 +2,7 @@
  *
  * An OffsetCommit takes effect when its record is committed in the log (G-OFFMON). Several commits of a group may be on their way, and take
  * effect in the order of the log. Requests that delete offsets also delete those that are still on their way or staged. */
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/consumer_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -135,7 +135,7 @@ void on_offset_commit(struct group_shard *shard, struct group_request *request)
         return;
     }
     if (request_waits(shard, group, request)) return;
-    enum kafka_error error = check_commit(group, request);
+    enum kafka_error error = group->consumer ? consumer_check_commit(shard, group, request) : check_commit(group, request);
     /* A staged offset takes memory even if the group has its key already. */
     if (error == KAFKA_NONE && request->is_transactional && shard_is_exhausted(shard)) error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (error != KAFKA_NONE) {
@@ -240,10 +240,11 @@ void on_offset_fetch(struct group_shard *shard, struct group_request *request)
 {
     const struct group *group = group_get(shard, request->group_id);
     struct group_batch *batch = group && group->batch_count > 0 && request->require_stable ? batch_newest(shard, group) : NULL;
-    if (batch && !batch->is_given_up)
-        list_push_back(&batch->readers, &request->node);
+    enum kafka_error error = group && group->consumer ? consumer_check_fetch(group, request->in.fetch) : KAFKA_NONE;
+    if (error != KAFKA_NONE)
+        request_fail(shard, request, error);
     else if (batch)
-        request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        request_waits_for_batch(shard, batch, request);
     else
         answer_offset_fetch(shard, request);
 }
@@ -371,8 +372,12 @@ void on_delete(struct group_shard *shard, struct group_request *request)
         return;
     }
     if (request_waits(shard, group, request)) return;
-    if (group->state != GROUP_EMPTY) {
+    if (group->state != GROUP_EMPTY || group_size(group) > 0) {
         request_fail(shard, request, KAFKA_NON_EMPTY_GROUP);
+        return;
+    }
+    if (group->consumer && group->consumer->batch) { /* the log may refuse that its last member has gone */
+        request_waits_for_batch(shard, group->consumer->batch, request);
         return;
     }
     shard->counters.groups_deleted++;

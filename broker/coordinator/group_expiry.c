@@ -16,6 +16,10 @@
 static bool unused_since(const struct group *group, const struct committed_offset *offset, int64_t *since_ms)
 {
     *since_ms = offset->commit_ms;
+    if (group->consumer) {
+        if (group_size(group) == 0) *since_ms = max_i64(*since_ms, group->consumer->assigned_wall_ms);
+        return true;
+    }
     if (slice_is_null(group->protocol_type)) return true; /* a simple group: since its commit */
     if (group->state == GROUP_EMPTY) {
         if (group->state_ms != -1) *since_ms = group->state_ms;
@@ -112,8 +116,8 @@ static size_t expire_group(struct group_shard *shard, struct group *group)
     if (group->batch_count > 0 || group->is_deleting) return 0;
     struct expired expired;
     find_expired(shard, group, &expired);
-    bool is_over = group->state == GROUP_EMPTY && map_count(&group->pending) == 0 && expired.offsets == group->offsets.count &&
-                   group->staged_count == 0;
+    bool is_over = group->state == GROUP_EMPTY && group_size(group) == 0 && map_count(&group->pending) == 0 &&
+                   expired.offsets == group->offsets.count && group->staged_count == 0;
     if (is_over && !group->is_committed)
         group_destroy(shard, group);
     else if (expired.offsets > 0 || is_over)

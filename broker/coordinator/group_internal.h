@@ -36,6 +36,7 @@ enum batch_kind {
     BATCH_ASSIGNMENT, /* the new generation with the assignments that the leader sent */
     BATCH_STATIC,     /* a static member has a new member id */
     BATCH_SNAPSHOT,   /* a part of a snapshot: records that are committed already */
+    BATCH_CONSUMER,   /* records of a consumer group (consumer_log.c) */
 };
 
 struct record_span {
@@ -63,7 +64,7 @@ struct group_batch {
     bool lacks_group_tombstone;    /* DELETE: it follows when this batch is committed */
     bool is_given_up;              /* it timed out: whatever waited for it has got an error */
     struct group_request *request; /* its answer waits for this batch; may be NULL */
-    struct list readers;           /* struct group_request: offset fetches that wait for the commits in this batch (require_stable) */
+    struct list readers;           /* struct group_request: offset fetches with require_stable, and others that wait for its outcome */
     struct group_timer timer;
     /* While it is built. */
     struct writer bytes;
@@ -77,7 +78,10 @@ void batch_add_offset(struct group_batch *batch, struct slice topic, int32_t par
 void batch_add_offset_tombstone(struct group_batch *batch, struct slice topic, int32_t partition);
 /* Adds the group as it is, with these assignments; count 0: with those that the members have. */
 void batch_add_metadata(struct group_batch *batch, const struct sync_group_request_assignments *assignments, int32_t count);
+/* For a consumer group these are several. */
 void batch_add_group_tombstone(struct group_batch *batch);
+/* A null value is a tombstone. */
+void batch_add_record(struct group_batch *batch, struct slice key, struct slice value);
 /* Adds the metadata record that is committed already, unchanged. */
 void batch_add_logged_metadata(struct group_batch *batch);
 /* Whether the batch has as many tombstones as one append should have. */
@@ -93,6 +97,10 @@ void on_appended(struct group_shard *shard, uint64_t token, enum kafka_error err
 void on_batch_timeout(struct group_shard *shard, struct group_batch *batch);
 /* The newest batch of the group on its way to the log, not counting those of a snapshot; or NULL. */
 struct group_batch *batch_newest(struct group_shard *shard, const struct group *group);
+/* One that is on its way with a new metadata record of the classic group; or NULL. */
+struct group_batch *batch_with_classic_record(const struct group_shard *shard, const struct group *group);
+/* The request is handled again when the batch is committed. Otherwise it fails. */
+void request_waits_for_batch(struct group_shard *shard, struct group_batch *batch, struct group_request *request);
 /* Collects the keys of the group's offsets that are on their way to the log. The keys live as long as their batches. */
 void batch_note_offsets_under_way(const struct group_shard *shard, const struct group *group, struct map *keys);
 /* Adds tombstones for the group's offsets that are on their way to the log: those of one topic, or all (null). */
@@ -105,6 +113,10 @@ void apply_record(struct group_shard *shard, const struct group_record *record);
 /* A record of a transaction, or of none (-1). */
 void apply_txn_record(struct group_shard *shard, const struct group_record *record, int64_t producer_id);
 void group_put_offset(struct group_shard *shard, struct group *group, struct slice topic, const struct committed_offset *offset);
+/* Starts the sessions of a group that was loaded, and the rebalance that it may need. */
+void group_resume(struct group_shard *shard, struct group *group);
+/* Makes the group what its committed classic record says, as the next coordinator would. */
+void group_reload_classic(struct group_shard *shard, struct group *group);
 
 /* ---- group.c ---- */
 
@@ -113,10 +125,13 @@ struct group *group_create(struct group_shard *shard, struct slice id);
 void group_destroy(struct group_shard *shard, struct group *group);
 /* Removes all members and pending ids without answering anything. */
 void group_forget_members(struct group_shard *shard, struct group *group);
+/* The same, and leaves a simple group. */
+void group_forget_classic(struct group_shard *shard, struct group *group);
 struct group *group_get(const struct group_shard *shard, struct slice id);
 void group_become(struct group_shard *shard, struct group *group, enum group_state state);
 void group_remember(struct group_shard *shard, struct group *group, enum rebalance_cause cause, const struct group_member *member,
                     struct slice told);
+void group_add_reason(struct group *group, const struct rebalance_reason *reason, struct slice member_id, struct slice told);
 
 struct group_member *group_find_member(const struct group *group, struct slice id);
 struct group_member *group_find_instance(const struct group *group, struct slice instance_id);
@@ -183,6 +198,8 @@ void on_group_timer(struct group_shard *shard, struct group_timer *timer);
 
 /* ---- requests ---- */
 
+/* Hands a request that has passed the checks of the shard to one of the following. */
+void request_route(struct group_shard *shard, struct group_request *request);
 void on_join(struct group_shard *shard, struct group_request *request);
 void on_static_stored(struct group_shard *shard, struct group_batch *batch, enum kafka_error error);
 void on_create_failed(struct group_shard *shard, struct group *group, enum kafka_error error);
@@ -205,7 +222,7 @@ void snapshot_on_committed(struct group_shard *shard, const struct group_batch *
 void snapshot_on_refused(struct group_shard *shard, const struct group_batch *batch);
 /* Writes the next lot if the last one is committed. */
 void snapshot_go_on(struct group_shard *shard);
-/* Remembers the group's newest committed metadata record; `value` is copied. */
+/* Remembers the group's newest committed metadata record; `value` is copied, and null for a tombstone. */
 void group_note_logged(struct group *group, struct slice value);
 
 /* ---- expiry (group_expiry.c) ---- */

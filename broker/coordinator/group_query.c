@@ -39,12 +39,13 @@ static void describe_members(const struct group *group, struct arena *arena, str
     }
 }
 
-static void describe_missing(struct slice group_id, int16_t version, struct arena *arena, struct describe_groups_response_groups *out)
+static void describe_missing(struct slice group_id, const char *why, int16_t version, struct arena *arena,
+                             struct describe_groups_response_groups *out)
 {
     out->group_state = slice_str(group_state_name(GROUP_DEAD));
     if (version < 6) return;
     out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
-    out->error_message = arena_explain(arena, "Group %.*s not found.", SLICE_ARG(group_id));
+    out->error_message = arena_explain(arena, "Group %.*s %s.", SLICE_ARG(group_id), why);
 }
 
 void group_shard_describe(const struct group_shard *shard, struct slice group_id, int16_t version, struct arena *arena,
@@ -57,8 +58,8 @@ void group_shard_describe(const struct group_shard *shard, struct slice group_id
         return;
     }
     const struct group *group = group_shard_find(shard, group_id);
-    if (!group) {
-        describe_missing(group_id, version, arena, out);
+    if (!group || group->consumer) {
+        describe_missing(group_id, group ? "is not a classic group" : "not found", version, arena, out);
         return;
     }
     out->group_state = slice_str(group_state_name(group->state));
@@ -86,17 +87,24 @@ static bool names_any(const struct slice *words, int32_t count, const char *name
     return false;
 }
 
+static const char *listed_state(const struct group *group)
+{
+    return group->consumer ? consumer_group_state_name(consumer_group_state(group->consumer)) : group_state_name(group->state);
+}
+
+static const char *listed_type(const struct group *group) { return group->consumer ? "consumer" : "classic"; }
+
 bool group_matches_filters(const struct group *group, const struct slice *states, int32_t states_count, const struct slice *types,
                            int32_t types_count)
 {
-    return names_any(states, states_count, group_state_name(group->state)) && names_any(types, types_count, "classic");
+    return names_any(states, states_count, listed_state(group)) && names_any(types, types_count, listed_type(group));
 }
 
 void group_list_entry(const struct group *group, struct list_groups_response_groups *out)
 {
     CODEC_INIT(list_groups_response_groups, out);
     out->group_id = group->id;
-    out->protocol_type = or_empty(group->protocol_type);
-    out->group_state = slice_str(group_state_name(group->state));
-    out->group_type = SLICE_LITERAL("classic");
+    out->protocol_type = group->consumer ? SLICE_LITERAL("consumer") : or_empty(group->protocol_type);
+    out->group_state = slice_str(listed_state(group));
+    out->group_type = slice_str(listed_type(group));
 }

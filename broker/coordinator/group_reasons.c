@@ -18,6 +18,10 @@ const char *rebalance_cause_text(enum rebalance_cause cause)
         [REBALANCE_STATIC_REPLACED] = "another process took over a group instance id",
         [REBALANCE_STORE_FAILED] = "the assignment could not be written",
         [REBALANCE_OVER_CAPACITY] = "the group has more members than group.max.size",
+        [REBALANCE_DOWNGRADED] = "the group went back to the classic protocol",
+        [REBALANCE_RESUBSCRIBED] = "a member changed its subscription, rack or assignor",
+        [REBALANCE_TOPICS_CHANGED] = "the subscribed topics or their partitions changed",
+        [REBALANCE_NOT_REVOKED] = "a member did not give up partitions within the rebalance timeout",
     };
     ASSERT((size_t)cause < sizeof texts / sizeof *texts);
     return texts[cause];

@@ -18,6 +18,11 @@ enum rebalance_cause {
     REBALANCE_STATIC_REPLACED,   /* another process took over an instance id while the group could not go on with it */
     REBALANCE_STORE_FAILED,      /* the assignment could not be written */
     REBALANCE_OVER_CAPACITY,     /* loaded with more members than group.max.size */
+    REBALANCE_DOWNGRADED,        /* a consumer group has become a classic one */
+    /* Only in consumer groups. */
+    REBALANCE_RESUBSCRIBED,
+    REBALANCE_TOPICS_CHANGED,
+    REBALANCE_NOT_REVOKED,
 };
 const char *rebalance_cause_text(enum rebalance_cause cause);
 

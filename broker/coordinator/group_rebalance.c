@@ -254,6 +254,9 @@ void on_group_timer(struct group_shard *shard, struct group_timer *timer)
         on_sync_timeout(shard, group);
         break;
     case GROUP_TIMER_COMMIT:
+    case GROUP_TIMER_CONSUMER_SESSION:
+    case GROUP_TIMER_CONSUMER_DEADLINE:
+    case GROUP_TIMER_REGEX:
     case GROUP_TIMER_EXPIRY: UNREACHABLE();
     }
     group_account(shard, group);

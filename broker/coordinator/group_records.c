@@ -12,6 +12,20 @@ enum {
 #define OFFSET_VERSION_WITH_EXPIRY 1
 #define METADATA_VERSION           3
 
+/* Their keys have one of two layouts: a group, or a group and a name. */
+static const struct {
+    bool is_known, has_name;
+    enum kmsg value;
+} consumer_records[] = {
+    [CONSUMER_RECORD_EPOCH] = {true, false, KMSG_CONSUMER_GROUP_METADATA_VALUE},
+    [CONSUMER_RECORD_OLD_TOPICS] = {true, false, KMSG_CONSUMER_GROUP_PARTITION_METADATA_VALUE},
+    [CONSUMER_RECORD_PROFILE] = {true, true, KMSG_CONSUMER_GROUP_MEMBER_METADATA_VALUE},
+    [CONSUMER_RECORD_ASSIGNMENT_EPOCH] = {true, false, KMSG_CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA_VALUE},
+    [CONSUMER_RECORD_TARGET] = {true, true, KMSG_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER_VALUE},
+    [CONSUMER_RECORD_HOLDING] = {true, true, KMSG_CONSUMER_GROUP_CURRENT_MEMBER_ASSIGNMENT_VALUE},
+    [CONSUMER_RECORD_REGEX] = {true, true, KMSG_CONSUMER_GROUP_REGULAR_EXPRESSION_VALUE},
+};
+
 static enum err decode_key(enum kmsg kmsg, struct reader *r, void *out)
 {
     struct arena none;
@@ -20,16 +34,31 @@ static enum err decode_key(enum kmsg kmsg, struct reader *r, void *out)
     return ERR_OK;
 }
 
+static enum err parse_consumer_key(enum consumer_record kind, struct reader *r, struct group_record_key *out)
+{
+    struct consumer_group_member_metadata_key named = {0};
+    struct consumer_group_metadata_key plain = {0};
+    bool has_name = consumer_records[kind].has_name;
+    enum err err =
+        has_name ? decode_key(KMSG_CONSUMER_GROUP_MEMBER_METADATA_KEY, r, &named) : decode_key(KMSG_CONSUMER_GROUP_METADATA_KEY, r, &plain);
+    *out = (struct group_record_key){
+        .type = GROUP_RECORD_CONSUMER, .group = has_name ? named.group_id : plain.group_id, .kind = kind, .name = named.member_id};
+    return err;
+}
+
 enum err group_record_parse_key(struct slice key, struct group_record_key *out)
 {
     *out = (struct group_record_key){.type = GROUP_RECORD_OTHER};
     struct reader r = reader_make(key);
     int16_t type = reader_i16(&r);
     if (!reader_ok(&r)) return ERR_CORRUPT;
+    if (type >= 0 && type <= CONSUMER_RECORD_REGEX && consumer_records[type].is_known)
+        return parse_consumer_key((enum consumer_record)type, &r, out);
     if (type == TYPE_OFFSET || type == TYPE_LEGACY_OFFSET) {
         struct offset_commit_key offset;
         if (decode_key(KMSG_OFFSET_COMMIT_KEY, &r, &offset) != ERR_OK) return ERR_CORRUPT;
-        *out = (struct group_record_key){GROUP_RECORD_OFFSET, offset.group, offset.topic, offset.partition};
+        *out = (struct group_record_key){
+            .type = GROUP_RECORD_OFFSET, .group = offset.group, .topic = offset.topic, .partition = offset.partition};
     } else if (type == TYPE_METADATA) {
         struct group_metadata_key metadata;
         if (decode_key(KMSG_GROUP_METADATA_KEY, &r, &metadata) != ERR_OK) return ERR_CORRUPT;
@@ -60,6 +89,11 @@ enum err group_record_parse_metadata(struct slice value, struct arena *arena, st
     return parse_value(KMSG_GROUP_METADATA_VALUE, value, arena, out);
 }
 
+enum err group_record_parse_consumer(enum consumer_record kind, struct slice value, struct arena *arena, union consumer_value *out)
+{
+    return parse_value(consumer_records[kind].value, value, arena, out);
+}
+
 static void write_message(enum kmsg kmsg, int16_t prefix, int16_t version, const void *message, struct writer *w)
 {
     writer_i16(w, prefix);
@@ -88,4 +122,19 @@ void group_record_write_offset(struct writer *w, const struct offset_commit_valu
 void group_record_write_metadata(struct writer *w, const struct group_metadata_value *value)
 {
     write_message(KMSG_GROUP_METADATA_VALUE, METADATA_VERSION, METADATA_VERSION, value, w);
+}
+
+void group_record_write_consumer_key(struct writer *w, enum consumer_record kind, struct slice group, struct slice name)
+{
+    if (consumer_records[kind].has_name)
+        write_message(KMSG_CONSUMER_GROUP_MEMBER_METADATA_KEY, (int16_t)kind, 0, &(struct consumer_group_member_metadata_key){group, name},
+                      w);
+    else
+        write_message(KMSG_CONSUMER_GROUP_METADATA_KEY, (int16_t)kind, 0, &(struct consumer_group_metadata_key){group}, w);
+}
+
+enum err group_record_write_consumer(struct writer *w, enum consumer_record kind, const union consumer_value *value)
+{
+    writer_i16(w, 0);
+    return codec_encode(consumer_records[kind].value, 0, value, w);
 }

@@ -3,7 +3,9 @@
  *   key     int16 type, then the message of that type at version 0; 0 and 1 are offsets, 2 is a classic group's metadata
  *   value   int16 version, then the message at that version; a null value is a tombstone
  *
- * Kafka's newer coordinators keep records in the same log (KIP-848, share and streams groups: types 3 and up). Here they are
+ * Consumer groups have the types of enum consumer_record.
+ *
+ * Kafka's other coordinators keep records in the same log (share and streams groups). Here they are
  * GROUP_RECORD_OTHER: a replay counts and skips them, and they stay in the log. Parsed slices point into the input. No state: any thread.
  */
 #ifndef SKIFF_BROKER_COORDINATOR_GROUP_RECORDS_H
@@ -14,14 +16,37 @@
 enum group_record_type {
     GROUP_RECORD_OFFSET,
     GROUP_RECORD_METADATA,
+    GROUP_RECORD_CONSUMER,
     GROUP_RECORD_OTHER,
+};
+
+/* Kafka's numbers; the terms are those of consumer_group.h. */
+enum consumer_record {
+    CONSUMER_RECORD_EPOCH = 3,
+    CONSUMER_RECORD_OLD_TOPICS = 4, /* written by Kafka before 4.1; it has no effect, and is deleted with its group */
+    CONSUMER_RECORD_PROFILE = 5,
+    CONSUMER_RECORD_ASSIGNMENT_EPOCH = 6,
+    CONSUMER_RECORD_TARGET = 7,
+    CONSUMER_RECORD_HOLDING = 8,
+    CONSUMER_RECORD_REGEX = 16,
+};
+union consumer_value {
+    struct consumer_group_metadata_value epoch;
+    struct consumer_group_partition_metadata_value old_topics;
+    struct consumer_group_member_metadata_value profile;
+    struct consumer_group_target_assignment_metadata_value assignment_epoch;
+    struct consumer_group_target_assignment_member_value target;
+    struct consumer_group_current_member_assignment_value holding;
+    struct consumer_group_regular_expression_value regex;
 };
 
 struct group_record_key {
     enum group_record_type type;
     struct slice group;
-    struct slice topic; /* OFFSET */
-    int32_t partition;  /* OFFSET */
+    struct slice topic;        /* OFFSET */
+    int32_t partition;         /* OFFSET */
+    enum consumer_record kind; /* CONSUMER */
+    struct slice name;         /* CONSUMER: a member's id, a regex, or SLICE_NULL */
 };
 
 /* One record of a batch to append. `value` is SLICE_NULL for a tombstone. */
@@ -35,6 +60,8 @@ NODISCARD enum err group_record_parse_key(struct slice key, struct group_record_
 NODISCARD enum err group_record_parse_offset(struct slice value, struct offset_commit_value *out);
 /* The members come from the arena, whose cap the caller sets with codec_decode_budget(). */
 NODISCARD enum err group_record_parse_metadata(struct slice value, struct arena *arena, struct group_metadata_value *out);
+NODISCARD enum err group_record_parse_consumer(enum consumer_record kind, struct slice value, struct arena *arena,
+                                               union consumer_value *out);
 
 void group_record_write_offset_key(struct writer *w, struct slice group, struct slice topic, int32_t partition);
 void group_record_write_metadata_key(struct writer *w, struct slice group);
@@ -43,5 +70,8 @@ void group_record_write_metadata_key(struct writer *w, struct slice group);
 void group_record_write_offset(struct writer *w, const struct offset_commit_value *value);
 /* Version 3. */
 void group_record_write_metadata(struct writer *w, const struct group_metadata_value *value);
+void group_record_write_consumer_key(struct writer *w, enum consumer_record kind, struct slice group, struct slice name);
+/* ERR_LIMIT: a string or the whole is too long. */
+NODISCARD enum err group_record_write_consumer(struct writer *w, enum consumer_record kind, const union consumer_value *value);
 
 #endif

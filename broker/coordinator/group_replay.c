@@ -1,6 +1,6 @@
 /* Turns committed records into state: all of them while the log is loaded, later those of offsets and deletions. Since the same code does
  * both, a coordinator knows exactly what the next one will read (A-REPLAY). See group_internal.h. */
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/consumer_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -99,6 +99,7 @@ static void load_group(struct group_shard *shard, struct slice id, const struct 
 {
     struct group *group = group_for(shard, id);
     group_forget_members(shard, group);
+    consumer_destroy(shard, group);
     group->is_committed = true;
     group->generation = value->generation;
     group->state_ms = value->current_state_timestamp;
@@ -107,6 +108,7 @@ static void load_group(struct group_shard *shard, struct slice id, const struct 
     for (int32_t i = 0; i < value->members_count; i++) load_member(group, &value->members[i]);
     struct group_member *leader = slice_is_null(value->leader) ? NULL : group_find_member(group, value->leader);
     if (leader) group->leader = leader;
+    group->must_rebalance = value->members_count > 0 && slice_is_null(value->leader);
     group->state = value->members_count ? GROUP_STABLE : GROUP_EMPTY;
     group->previous_state = group->state;
     group_account(shard, group);
@@ -114,7 +116,6 @@ static void load_group(struct group_shard *shard, struct slice id, const struct 
 
 static void apply_metadata(struct group_shard *shard, struct slice id, struct slice bytes)
 {
-    ASSERT(shard->state == GROUP_SHARD_LOADING);
     struct arena arena;
     arena_init(&arena, codec_decode_budget(bytes.n));
     struct group_metadata_value value;
@@ -127,12 +128,55 @@ static void apply_metadata(struct group_shard *shard, struct slice id, struct sl
     arena_deinit(&arena);
 }
 
+void group_resume(struct group_shard *shard, struct group *group)
+{
+    if (group->consumer) consumer_start_timers(shard, group);
+    MAP_FOR_EACH (&group->members, struct group_member, member) member_heard(shard, member);
+    if (group->must_rebalance || group_member_count(group) > (uint32_t)max_i32(shard->config->group_max_size, 0)) {
+        group_remember(shard, group, group->must_rebalance ? REBALANCE_DOWNGRADED : REBALANCE_OVER_CAPACITY, NULL, SLICE_NULL);
+        rebalance_prepare(shard, group);
+    }
+    group_account(shard, group);
+}
+
+void group_reload_classic(struct group_shard *shard, struct group *group)
+{
+    if (!slice_is_null(group->logged)) apply_metadata(shard, group->id, group->logged);
+    group_resume(shard, group);
+}
+
+/* A group that changes its kind gets tombstones, too, and keeps its offsets. A deletion has written a tombstone for each of them. */
+static void drop_group_if_void(struct group_shard *shard, struct group *group)
+{
+    if (group->consumer || !slice_is_null(group->logged) || group->offsets.count > 0 || group->staged_count > 0)
+        group_account(shard, group);
+    else
+        group_destroy(shard, group);
+}
+
+static void forget_classic_record(struct group_shard *shard, struct group *group)
+{
+    group_forget_classic(shard, group);
+    group_note_logged(group, SLICE_NULL);
+}
+
 static void apply_group_tombstone(struct group_shard *shard, struct slice id)
 {
     struct group *group = group_get(shard, id);
     if (!group) return;
-    shard->offset_count -= group->offsets.count;
-    group_destroy(shard, group);
+    forget_classic_record(shard, group);
+    drop_group_if_void(shard, group);
+}
+
+static void apply_consumer_record(struct group_shard *shard, const struct group_record_key *key, const struct group_record *record)
+{
+    struct group *group = group_for(shard, key->group);
+    if (!consumer_replay(shard, group, key, record)) skip_malformed(shard);
+    if (group->consumer) {
+        group->is_committed = true;
+        forget_classic_record(shard, group);
+    }
+    drop_group_if_void(shard, group);
 }
 
 void apply_record(struct group_shard *shard, const struct group_record *record) { apply_txn_record(shard, record, -1); }
@@ -147,6 +191,8 @@ void apply_txn_record(struct group_shard *shard, const struct group_record *reco
     bool is_tombstone = slice_is_null(record->value);
     if (key.type == GROUP_RECORD_OTHER)
         shard->counters.records_skipped++;
+    else if (key.type == GROUP_RECORD_CONSUMER)
+        apply_consumer_record(shard, &key, record);
     else if (key.type == GROUP_RECORD_METADATA && is_tombstone)
         apply_group_tombstone(shard, key.group);
     else if (key.type == GROUP_RECORD_METADATA)

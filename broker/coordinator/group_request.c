@@ -9,7 +9,12 @@ void group_request_init(struct group_request *request, enum group_request_type t
 {
     *request = (struct group_request){.type = type, .version = version, .group_id = group_id, .is_input_needed = true};
     arena_init(&request->arena, SIZE_MAX); /* no limit of its own: the answer is as large as the group, which has limits */
-    switch (type) {
+    group_request_clear_answer(request);
+}
+
+void group_request_clear_answer(struct group_request *request)
+{
+    switch (request->type) {
     case GROUP_JOIN: CODEC_INIT(join_group_response, &request->out.join); break;
     case GROUP_SYNC: CODEC_INIT(sync_group_response, &request->out.sync); break;
     case GROUP_HEARTBEAT: CODEC_INIT(heartbeat_response, &request->out.heartbeat); break;
@@ -18,6 +23,7 @@ void group_request_init(struct group_request *request, enum group_request_type t
     case GROUP_OFFSET_FETCH: CODEC_INIT(offset_fetch_response_groups, &request->out.fetch); break;
     case GROUP_OFFSET_DELETE: CODEC_INIT(offset_delete_response, &request->out.offset_delete); break;
     case GROUP_DELETE: request->out.deleted = KAFKA_NONE; break;
+    case GROUP_CONSUMER_HEARTBEAT: CODEC_INIT(consumer_group_heartbeat_response, &request->out.consumer_heartbeat); break;
     }
 }
 
@@ -97,5 +103,6 @@ void group_request_fail(struct group_request *request, enum kafka_error error)
     case GROUP_OFFSET_FETCH: fail_fetch(request, error); break;
     case GROUP_OFFSET_DELETE: request->out.offset_delete = (struct offset_delete_response){.error_code = (int16_t)error}; break;
     case GROUP_DELETE: request->out.deleted = error; break;
+    case GROUP_CONSUMER_HEARTBEAT: request->out.consumer_heartbeat.error_code = (int16_t)error; break;
     }
 }

@@ -19,6 +19,7 @@ enum group_request_type {
     GROUP_OFFSET_FETCH,
     GROUP_OFFSET_DELETE,
     GROUP_DELETE,
+    GROUP_CONSUMER_HEARTBEAT,
 };
 
 struct group_request {
@@ -30,7 +31,7 @@ struct group_request {
      * record in the log go on, since the log of a replaced coordinator commits nothing. */
     bool is_unsure;
     struct slice group_id;
-    /* JOIN: the client as tools show it. The host is an address as text in Kafka's form: "/10.0.0.7". */
+    /* JOIN, CONSUMER_HEARTBEAT: the client as tools show it. The host is an address as text in Kafka's form: "/10.0.0.7". */
     struct slice client_id, client_host;
     uint64_t random[2];    /* of the event; kept because the request may wait, and each new member id needs its own */
     bool require_stable;   /* OFFSET_FETCH: wait for what is being committed */
@@ -45,6 +46,7 @@ struct group_request {
         const struct offset_commit_request *commit;
         const struct offset_fetch_request_groups *fetch; /* topics_count -1: all; with names */
         const struct offset_delete_request *offset_delete;
+        const struct consumer_group_heartbeat_request *consumer_heartbeat;
     } in;
     union {
         struct join_group_response join;
@@ -55,6 +57,7 @@ struct group_request {
         struct offset_fetch_response_groups fetch; /* error_code: of the group */
         struct offset_delete_response offset_delete;
         enum kafka_error deleted; /* DELETE: one group of a DeleteGroups */
+        struct consumer_group_heartbeat_response consumer_heartbeat;
     } out;
     /* OFFSET_FETCH of all topics: the topic id with which each offset of out.fetch was committed, in the same order; zero: without one. */
     const struct uuid *fetched_ids;
@@ -64,6 +67,8 @@ struct group_request {
 /* Sets the out message to its defaults; the caller then fills the inputs. */
 void group_request_init(struct group_request *request, enum group_request_type type, int16_t version, struct slice group_id);
 void group_request_deinit(struct group_request *request);
+/* Sets the out message to its defaults again. */
+void group_request_clear_answer(struct group_request *request);
 /* Fills the answer of any request with one error, in the form that its API has for it. */
 void group_request_fail(struct group_request *request, enum kafka_error error);
 

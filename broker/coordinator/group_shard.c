@@ -21,7 +21,7 @@
  *   TOPIC_DELETED   -                        tombstones                          -                   on_topic_deleted
  *   SNAPSHOT        asserts                  its state again, in batches         asserts             on_snapshot
  *   UNLOADED        UNLOADED                 all who wait: NOT_COORDINATOR       -                   on_unloaded */
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/consumer_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -62,7 +62,7 @@ bool shard_is_exhausted(const struct group_shard *shard)
 
 void group_account(struct group_shard *shard, struct group *group)
 {
-    size_t bytes = group->bytes + group->offsets.bytes;
+    size_t bytes = group->bytes + group->offsets.bytes + consumer_bytes(group->consumer);
     shard->bytes += bytes;
     shard->bytes -= group->accounted;
     group->accounted = bytes;
@@ -100,7 +100,7 @@ static enum kafka_error check_shard_request(const struct group_shard *shard, con
 }
 
 /* Whether the answer comes from memory, and so needs the broker's lease (is_unsure). Other answers wait for a record to be committed.
- * on_heartbeat() looks at the lease itself: it refuses, but renews the member's session first. */
+ * Heartbeats look at the lease themselves: they are refused, but renew the member's session. */
 static bool is_from_memory(enum group_request_type type)
 {
     return type == GROUP_JOIN || type == GROUP_SYNC || type == GROUP_LEAVE || type == GROUP_OFFSET_FETCH;
@@ -123,7 +123,19 @@ static void on_shard_request(struct group_shard *shard, struct group_request *re
         request_fail(shard, request, error);
         return;
     }
-    switch (request->type) {
+    request_route(shard, request);
+}
+
+void request_route(struct group_shard *shard, struct group_request *request)
+{
+    enum group_request_type type = request->type;
+    bool is_classic = type == GROUP_JOIN || type == GROUP_SYNC || type == GROUP_HEARTBEAT || type == GROUP_LEAVE;
+    struct group *group = is_classic ? group_get(shard, request->group_id) : NULL;
+    if (group && group->consumer) {
+        on_classic_member(shard, group, request);
+        return;
+    }
+    switch (type) {
     case GROUP_JOIN: on_join(shard, request); break;
     case GROUP_SYNC: on_sync(shard, request); break;
     case GROUP_HEARTBEAT: on_heartbeat(shard, request); break;
@@ -132,6 +144,7 @@ static void on_shard_request(struct group_shard *shard, struct group_request *re
     case GROUP_OFFSET_FETCH: on_offset_fetch(shard, request); break;
     case GROUP_OFFSET_DELETE: on_offset_delete(shard, request); break;
     case GROUP_DELETE: on_delete(shard, request); break;
+    case GROUP_CONSUMER_HEARTBEAT: on_consumer_heartbeat(shard, request); break;
     }
 }
 
@@ -139,12 +152,13 @@ static void on_shard_request(struct group_shard *shard, struct group_request *re
 
 void group_shard_init(struct group_shard *shard, const struct group_config *config, uint64_t seed)
 {
-    *shard = (struct group_shard){.config = config, .seed = seed, .expiry.kind = GROUP_TIMER_EXPIRY};
+    *shard = (struct group_shard){.config = config, .seed = seed, .expiry.kind = GROUP_TIMER_EXPIRY, .scans.timer.kind = GROUP_TIMER_REGEX};
     map_init(&shard->groups, seed);
     map_init(&shard->transactions, seed);
     topic_names_init(&shard->names, seed);
     heap_init(&shard->timers);
     list_init(&shard->batches);
+    list_init(&shard->scans.line);
     list_init(&shard->snapshot.groups);
     list_init(&shard->snapshot.put_off);
     list_init(&shard->snapshot.due);
@@ -156,13 +170,7 @@ static void on_loaded(struct group_shard *shard)
     ASSERT(shard->state == GROUP_SHARD_LOADING);
     shard->state = GROUP_SHARD_ACTIVE;
     timer_set(shard, &shard->expiry, shard->config->offsets_retention_check_interval_ms);
-    MAP_FOR_EACH (&shard->groups, struct group, group) {
-        MAP_FOR_EACH (&group->members, struct group_member, member) member_heard(shard, member);
-        if (group_member_count(group) <= (uint32_t)max_i32(shard->config->group_max_size, 0)) continue;
-        group_remember(shard, group, REBALANCE_OVER_CAPACITY, NULL, SLICE_NULL);
-        rebalance_prepare(shard, group);
-        group_account(shard, group);
-    }
+    MAP_FOR_EACH (&shard->groups, struct group, group) group_resume(shard, group);
 }
 
 static void fail_waiting(struct group_shard *shard, struct list *waiting, enum kafka_error error)
@@ -187,6 +195,7 @@ static void unload_group(struct group_shard *shard, struct group *group)
         member_fail_join(shard, member, member->id, KAFKA_NOT_COORDINATOR);
         member_fail_sync(shard, member, KAFKA_NOT_COORDINATOR);
     }
+    if (group->consumer) consumer_fail_answers(shard, group, KAFKA_NOT_COORDINATOR);
     fail_waiting(shard, &group->waiting, KAFKA_NOT_COORDINATOR);
     shard->offset_count -= group->offsets.count;
     group_destroy(shard, group);
@@ -223,6 +232,10 @@ static void on_shard_timer(struct group_shard *shard, struct group_timer *timer)
         on_expiry(shard);
     else if (timer->kind == GROUP_TIMER_COMMIT)
         on_batch_timeout(shard, CONTAINER_OF(timer, struct group_batch, timer));
+    else if (timer->kind == GROUP_TIMER_REGEX)
+        on_regex_timer(shard);
+    else if (timer->kind == GROUP_TIMER_CONSUMER_SESSION || timer->kind == GROUP_TIMER_CONSUMER_DEADLINE)
+        on_consumer_timer(shard, timer);
     else
         on_group_timer(shard, timer);
 }
@@ -319,7 +332,7 @@ static void check_shard_groups(const struct group_shard *shard)
         LIST_FOR_EACH (&group->waiting, node) waiting++;
         ASSERT(batches == group->batch_count);
         ASSERT_IMPLIES(group->is_deleting, batches > 0);
-        ASSERT(group->accounted == group->bytes + group->offsets.bytes);
+        ASSERT(group->accounted == group->bytes + group->offsets.bytes + consumer_bytes(group->consumer));
         offsets += group->offsets.count;
         bytes += group->accounted;
     }

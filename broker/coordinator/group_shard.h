@@ -1,4 +1,4 @@
-/* The group coordinator of one partition of __consumer_offsets, as a state machine: classic groups, their members, their offsets.
+/* The group coordinator of one partition of __consumer_offsets, as a state machine: groups of both protocols, their members, their offsets.
  *
  * It knows the log as records that it asks to append and that come back as committed. The caller (broker/groups/group_coordinator.h) turns
  * what happens into events, and carries out the actions of each step, in this order:
@@ -29,7 +29,9 @@
 #ifndef SKIFF_BROKER_COORDINATOR_GROUP_SHARD_H
 #define SKIFF_BROKER_COORDINATOR_GROUP_SHARD_H
 
-#include "broker/coordinator/group.h"
+#include "broker/coordinator/assignor.h"
+#include "broker/coordinator/consumer_group.h"
+#include "broker/coordinator/group_cluster.h"
 #include "broker/coordinator/group_records.h"
 #include "broker/coordinator/group_request.h"
 #include "broker/coordinator/stamp_age.h"
@@ -46,6 +48,12 @@ struct group_config {
     int64_t offsets_retention_ms;
     int64_t offsets_retention_check_interval_ms;
     size_t bytes_max; /* memory of one shard: GROUP_SHARD_BYTES_MAX, less in tests */
+    /* For groups of the consumer protocol. */
+    const struct group_cluster *cluster;
+    int32_t group_consumer_max_size;
+    bool may_upgrade, may_downgrade;         /* group.consumer.migration.policy */
+    enum assignor assignors[ASSIGNOR_COUNT]; /* the first one is the default */
+    uint32_t assignor_count;
 };
 
 enum group_shard_state {
@@ -68,6 +76,7 @@ struct group_append {
 struct group_counters {
     uint64_t records_loaded, records_skipped, records_malformed;
     uint64_t rebalances_started, rebalances_completed;
+    uint64_t consumer_epochs; /* how often a consumer group has raised its epoch */
     uint64_t offset_commits, offsets_expired, offsets_deleted, groups_deleted;
 };
 
@@ -83,6 +92,15 @@ struct group_snapshot {
     struct list groups;       /* struct group, by in_snapshot: those that are still to be written */
     struct list put_off, due; /* struct staged_key: keys that wait for the end of a transaction, and those that have seen it */
     uint64_t records, bytes;
+};
+
+/* Regular expressions whose topics are being looked for (consumer_regex.c). */
+struct regex_scans {
+    struct list line;           /* struct consumer_regex */
+    struct regex_scan *running; /* NULL: the first one has not begun */
+    struct group_timer timer;
+    int64_t period_end_ms;
+    uint64_t steps; /* in this period */
 };
 
 struct group_shard {
@@ -101,6 +119,7 @@ struct group_shard {
     uint64_t last_token;
     uint32_t waiting_count; /* requests that wait for the deletion of their group */
     struct group_snapshot snapshot;
+    struct regex_scans scans;
     struct group_counters counters;
     /* Of the step under way. */
     int64_t now_ms, wall_ms;
@@ -165,6 +184,11 @@ const struct group *group_shard_next(const struct group_shard *shard, uint32_t *
  * why not. Slices point into the group: encode before the next step. */
 void group_shard_describe(const struct group_shard *shard, struct slice group_id, int16_t version, struct arena *arena,
                           struct describe_groups_response_groups *out);
+/* The same for ConsumerGroupDescribe, of an ACTIVE shard. */
+void group_shard_describe_consumer(const struct group_shard *shard, struct slice group_id, struct arena *arena,
+                                   struct consumer_group_describe_response_groups *out);
+/* Checks a GROUP_CONSUMER_HEARTBEAT by itself, and gives a bad one its error message. Only a good one may go to a shard. */
+enum kafka_error group_check_consumer_heartbeat(const struct group_config *config, struct group_request *request);
 /* Does ListGroups with these filters name the group? Case does not count, as in Kafka. */
 bool group_matches_filters(const struct group *group, const struct slice *states, int32_t states_count, const struct slice *types,
                            int32_t types_count);

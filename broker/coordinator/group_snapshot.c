@@ -1,7 +1,7 @@
 /* Writes the whole state of a shard to the end of its log again, so that everything before it can be deleted. This keeps the log of a
  * coordinator small without compaction. See struct group_snapshot (group_shard.h).
  *
- * A snapshot has the newest committed metadata record of each group, byte for byte, and its committed offsets. Reading it again changes
+ * A snapshot has the newest committed records of each group and its members, byte for byte, and its offsets. Reading it again changes
  * nothing, so the log may begin anywhere in it.
  *
  * A key that another batch is just writing is left out. That batch lies behind the beginning of the snapshot, and the snapshot's older
@@ -28,7 +28,6 @@ bool group_shard_can_snapshot(const struct group_shard *shard)
 
 void group_note_logged(struct group *group, struct slice value)
 {
-    ASSERT(!slice_is_null(value));
     struct slice before = group->logged;
     group->logged = text_copy(value);
     group->bytes += value.n;
@@ -139,6 +138,20 @@ static void write_metadata(struct lot *lot)
 
 static bool is_lot_full(const struct lot *lot) { return lot->bytes + (lot->batch ? writer_size(&lot->batch->bytes) : 0) >= LOT_BYTES; }
 
+/* Returns false if the lot is full. A large record gets a batch of its own, as it had the first time. */
+static bool write_consumer_records(struct lot *lot)
+{
+    if (!lot->group->consumer) return true;
+    MAP_FOR_EACH (&lot->group->consumer->logged, struct consumer_logged, logged) {
+        if (logged->snapshot_serial == lot->shard->snapshot.serial) continue;
+        if (is_lot_full(lot)) return false;
+        logged->snapshot_serial = lot->shard->snapshot.serial;
+        if (logged->value.n > LOT_BYTES) submit(lot);
+        if (!map_get(&lot->under_way, logged->key)) batch_add_record(batch_of(lot), logged->key, logged->value);
+    }
+    return true;
+}
+
 /* Returns false if the lot is full: then the rest of the group comes with the next one. Topics that are written are marked by the
  * snapshot's serial, not counted, because topics may come and go between two lots. */
 static bool write_topics(struct lot *lot)
@@ -167,7 +180,7 @@ static bool write_group(struct lot *lot, struct group *group)
     lot->group = group;
     collect_under_way(lot->shard, group, &lot->under_way);
     write_metadata(lot);
-    bool is_whole = write_topics(lot);
+    bool is_whole = write_consumer_records(lot) && write_topics(lot);
     submit(lot);
     map_deinit(&lot->under_way);
     return is_whole;

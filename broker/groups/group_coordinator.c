@@ -1,5 +1,6 @@
 #include "broker/groups/group_coordinator.h"
 
+#include "broker/groups/group_image.h"
 #include "broker/groups/group_log.h"
 
 #include "common/assert.h"
@@ -11,6 +12,8 @@
 struct group_coordinator {
     struct coordinator_shell shell;
     struct group_config config;
+    struct group_image image;
+    uint64_t closed_consumer_epochs; /* what shards have counted that are gone */
     int64_t snapshot_bytes_min;
 };
 
@@ -145,6 +148,7 @@ static void tick_groups(struct office *office, int64_t now_us) { step(office, &(
 static void close_groups(struct office *office, int64_t now_us)
 {
     step(office, &(struct group_event){.type = GROUP_EVENT_UNLOADED}, now_us);
+    groups_of(office)->closed_consumer_epochs += shard_in(office)->counters.consumer_epochs;
     group_shard_deinit(shard_in(office));
 }
 
@@ -186,6 +190,7 @@ struct group_coordinator *group_coordinator_create(struct env *env, const struct
         .binding = &group_binding, .env = env, .image = image, .replicas = replicas, .controller = controller, .node_id = node_id};
     shell_init(&c->shell);
     c->config = config_of(config);
+    group_image_init(&c->image, image, config, &c->config);
     c->snapshot_bytes_min = config_number(config, CONFIG_OFFSETS_TOPIC_SNAPSHOT_MIN_BYTES);
     return c;
 }
@@ -200,6 +205,7 @@ static void tell_topic_deleted(struct group_coordinator *c, const struct image_t
 
 void group_coordinator_apply(struct group_coordinator *c, const struct image_delta *delta, int64_t now_us)
 {
+    group_image_apply(&c->image, delta);
     shell_apply(&c->shell, delta, now_us);
     for (uint32_t i = 0; i < delta->topics_removed.count; i++) tell_topic_deleted(c, delta->topics_removed.items[i], now_us);
 }
@@ -231,8 +237,9 @@ static enum kafka_error soften(enum group_request_type type, enum kafka_error er
 
 void group_coordinator_send(struct group_coordinator *c, struct group_call *call, int64_t now_us)
 {
-    enum kafka_error error;
-    struct office *office = shell_office_of(&c->shell, call->request.group_id, &error);
+    bool is_consumer = call->request.type == GROUP_CONSUMER_HEARTBEAT;
+    enum kafka_error error = is_consumer ? group_check_consumer_heartbeat(&c->config, &call->request) : KAFKA_NONE;
+    struct office *office = error ? NULL : shell_office_of(&c->shell, call->request.group_id, &error);
     if (!office) {
         error = soften(call->request.type, error);
         if (error) group_request_fail(&call->request, error); /* without an error the answer is a success already */
@@ -289,6 +296,16 @@ const struct group_shard *group_coordinator_next(const struct group_coordinator 
 {
     const struct office *office = shell_next_office(&c->shell, position);
     return office ? shard_in(office) : NULL;
+}
+
+bool group_coordinator_serves_consumers(const struct group_coordinator *c) { return group_image_has_consumer_protocol(&c->image); }
+
+uint64_t group_coordinator_consumer_epochs(const struct group_coordinator *c)
+{
+    uint64_t count = c->closed_consumer_epochs;
+    uint32_t at = 0;
+    for (const struct group_shard *shard; (shard = group_coordinator_next(c, &at));) count += shard->counters.consumer_epochs;
+    return count;
 }
 
 enum kafka_error group_coordinator_check_all(const struct group_coordinator *c) { return shell_check_all(&c->shell); }

@@ -21,7 +21,7 @@ struct group_call {
     void *user;
 };
 
-/* The image and the replicas must outlive it; the channel, until it is stopped. */
+/* The config, the image and the replicas must outlive it; the channel, until it is stopped. */
 struct group_coordinator *group_coordinator_create(struct env *env, const struct config *config, const struct image *image,
                                                    struct replica_manager *replicas, struct controller_channel *controller,
                                                    int32_t node_id);
@@ -50,6 +50,10 @@ const struct group_shard *group_coordinator_shard(const struct group_coordinator
                                                   enum kafka_error *error);
 /* The shards that serve, one after the other: start with *position = 0; NULL at the end. */
 const struct group_shard *group_coordinator_next(const struct group_coordinator *coordinator, uint32_t *position);
+/* Whether group.version and group.coordinator.rebalance.protocols allow the consumer protocol. */
+bool group_coordinator_serves_consumers(const struct group_coordinator *coordinator);
+/* How often consumer groups have raised their epochs on this broker. */
+uint64_t group_coordinator_consumer_epochs(const struct group_coordinator *coordinator);
 /* NONE if all partitions of __consumer_offsets that this broker leads are loaded, and no other broker can have taken them over. */
 enum kafka_error group_coordinator_check_all(const struct group_coordinator *coordinator);
 

@@ -1,9 +1,10 @@
-/* Requests of group members (JoinGroup, SyncGroup, Heartbeat, LeaveGroup) and of tools (DescribeGroups, ListGroups, DeleteGroups). The
- * coordinator's decisions are made in broker/coordinator. */
+/* Requests of group members (JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat) and of tools (DescribeGroups,
+ * ConsumerGroupDescribe, ListGroups, DeleteGroups). The coordinator's decisions are made in broker/coordinator. */
 #include "broker/handlers/group_call.h"
 
 #include "common/charset.h"
 #include "common/map.h"
+#include "controller/metadata/feature_control.h"
 
 #define AUTHORIZED_OPERATIONS_UNKNOWN INT32_MIN
 #define ERROR_TEXT_FROM               6 /* DescribeGroups */
@@ -59,6 +60,24 @@ enum request_progress handle_leave_group(struct call *call, const void *message)
     return send_one(call, GROUP_LEAVE, request->group_id, request);
 }
 
+/* Where the protocol is switched off as in Kafka, the answer has no message, as Kafka's has none. */
+static struct slice why_no_consumer_protocol(const struct call *call)
+{
+    if (image_feature_level(call_image(call), FEATURE_SKIFF) >= SKIFF_LEVEL_TRANSACTIONS) return SLICE_NULL;
+    return SLICE_LITERAL("The consumer protocol needs skiff.version 5: upgrade all nodes, then run `skiff features upgrade`.");
+}
+
+enum request_progress handle_consumer_group_heartbeat(struct call *call, const void *message)
+{
+    const struct consumer_group_heartbeat_request *request = message;
+    if (group_coordinator_serves_consumers(call->dispatch->groups))
+        return send_one(call, GROUP_CONSUMER_HEARTBEAT, request->group_id, request);
+    struct consumer_group_heartbeat_response response = {.error_code = KAFKA_UNSUPPORTED_VERSION,
+                                                         .error_message = why_no_consumer_protocol(call)};
+    call_respond(call, &response);
+    return REQUEST_DONE;
+}
+
 /* ---- describing and listing -------------------------------------------------------------------------------------- */
 
 /* The slices point into the group. That is safe because the answer is encoded before the group can change. */
@@ -105,6 +124,36 @@ enum request_progress handle_describe_groups(struct call *call, const void *mess
     response.groups = arena_calloc(&call->arena, (size_t)request->groups_count, sizeof *response.groups);
     for (int32_t i = 0; i < request->groups_count; i++) {
         describe_one_group(call, request, request->groups[i], &response.groups[i]);
+        if (call_is_too_much(call)) return call_refuse_too_much(call);
+    }
+    call_respond(call, &response);
+    return REQUEST_DONE;
+}
+
+static void describe_consumer_group(struct call *call, struct slice group_id, struct consumer_group_describe_response_groups *out)
+{
+    enum kafka_error error = KAFKA_INVALID_GROUP_ID;
+    const struct group_shard *shard = group_id.n ? group_coordinator_shard(call->dispatch->groups, group_id, &error) : NULL;
+    out->group_id = group_id;
+    if (!group_coordinator_serves_consumers(call->dispatch->groups)) {
+        out->error_code = KAFKA_UNSUPPORTED_VERSION;
+        out->error_message = why_no_consumer_protocol(call);
+    } else if (shard)
+        group_shard_describe_consumer(shard, group_id, &call->arena, out);
+    else
+        out->error_code = (int16_t)error;
+}
+
+enum request_progress handle_consumer_group_describe(struct call *call, const void *message)
+{
+    const struct consumer_group_describe_request *request = message;
+    if (request->group_ids_count > GROUPS_PER_REQUEST_MAX) return group_fan_refuse(call, request->group_ids_count);
+    struct consumer_group_describe_response response = {.groups_count = request->group_ids_count};
+    response.groups = CODEC_NEW(&call->arena, consumer_group_describe_response_groups, (size_t)response.groups_count);
+    for (int32_t i = 0; i < response.groups_count; i++) {
+        describe_consumer_group(call, request->group_ids[i], &response.groups[i]);
+        if (!response.groups[i].error_code && request->include_authorized_operations)
+            response.groups[i].authorized_operations = GROUP_OPERATIONS;
         if (call_is_too_much(call)) return call_refuse_too_much(call);
     }
     call_respond(call, &response);

@@ -24,6 +24,7 @@ struct group_page {
     const struct image *image;
     const struct replica_manager *replicas;
     struct slice group;
+    uint32_t consumer_groups[CONSUMER_GROUP_STATES];
 };
 
 static void put_offset(const struct group_page *page, struct slice topic, const struct image_topic *known,
@@ -51,12 +52,13 @@ static void put_topic(const struct group_page *page, const struct group_topic *t
 
 static void put_group(struct group_page *page, const struct group *group)
 {
+    if (group->consumer) page->consumer_groups[consumer_group_state(group->consumer)]++;
     if (metrics_is_full(page->metrics, METRIC_GROUP_MEMBERS)) {
         metrics_leave_out(page->metrics, 1 + group->offsets.count);
         return;
     }
     page->group = group->id;
-    metrics_put_labelled(page->metrics, METRIC_GROUP_MEMBERS, &group->id, group_member_count(group));
+    metrics_put_labelled(page->metrics, METRIC_GROUP_MEMBERS, &group->id, group_size(group));
     if (metrics_is_full(page->metrics, METRIC_GROUP_OFFSET)) {
         metrics_leave_out(page->metrics, group->offsets.count);
         return;
@@ -77,4 +79,9 @@ void measure_groups(const struct group_coordinator *groups, const struct image *
     }
     metrics_put(metrics, METRIC_GROUPS, (double)group_count);
     metrics_put(metrics, METRIC_GROUP_OFFSETS, (double)offset_count);
+    metrics_put(metrics, METRIC_CONSUMER_GROUP_REBALANCES, (double)group_coordinator_consumer_epochs(groups));
+    for (enum consumer_group_state state = 0; state < CONSUMER_GROUP_STATES; state++) {
+        struct slice name = slice_str(consumer_group_state_name(state));
+        metrics_put_labelled(metrics, METRIC_CONSUMER_GROUPS, &name, page.consumer_groups[state]);
+    }
 }

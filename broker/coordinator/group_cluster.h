@@ -1,0 +1,34 @@
+/* What a shard may ask about the cluster: its topics, and the settings of a group. The answers do not change during a step, and their
+ * slices are valid until it ends. One owner thread: the shard's. */
+#ifndef SKIFF_BROKER_COORDINATOR_GROUP_CLUSTER_H
+#define SKIFF_BROKER_COORDINATOR_GROUP_CLUSTER_H
+
+#include "common/uuid.h"
+
+struct known_topic {
+    struct slice name;
+    struct uuid id;
+    int32_t partition_count;
+    const void *source; /* for replica_rack() */
+};
+
+enum consumer_setting {
+    CONSUMER_SESSION_TIMEOUT_MS,
+    CONSUMER_HEARTBEAT_INTERVAL_MS,
+    CONSUMER_ASSIGNMENT_INTERVAL_MS,
+};
+
+struct group_cluster {
+    int64_t version;       /* not negative; rises when a topic, its partitions or their racks may have changed */
+    int64_t names_version; /* the same when a topic has come or gone */
+    /* These three return false if there is no such topic. */
+    bool (*topic_by_name)(const struct group_cluster *cluster, struct slice name, struct known_topic *out);
+    bool (*topic_by_id)(const struct group_cluster *cluster, struct uuid id, struct known_topic *out);
+    /* Start with *position = 0. A walk during which names_version changes may miss topics, or see them twice. */
+    bool (*next_topic)(const struct group_cluster *cluster, uint32_t *position, struct known_topic *out);
+    /* Empty for a broker without a rack; SLICE_NULL behind the last replica. */
+    struct slice (*replica_rack)(const struct group_cluster *cluster, const struct known_topic *topic, int32_t partition, uint32_t replica);
+    int32_t (*setting)(const struct group_cluster *cluster, struct slice group_id, enum consumer_setting setting);
+};
+
+#endif

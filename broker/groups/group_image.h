@@ -1,0 +1,23 @@
+/* Answers what shards ask about the cluster (broker/coordinator/group_cluster.h) from the broker's image and settings.
+ * One owner thread: the broker's. */
+#ifndef SKIFF_BROKER_GROUPS_GROUP_IMAGE_H
+#define SKIFF_BROKER_GROUPS_GROUP_IMAGE_H
+
+#include "broker/coordinator/group_shard.h"
+#include "common/config/config.h"
+#include "controller/metadata/delta.h"
+
+struct group_image {
+    struct group_cluster cluster;
+    const struct image *image;
+    const struct config *config;
+    bool is_consumer_listed; /* in group.coordinator.rebalance.protocols */
+};
+
+/* Also fills what `shards` has for consumer groups. The image and the config must outlive it. */
+void group_image_init(struct group_image *view, const struct image *image, const struct config *config, struct group_config *shards);
+/* To be called when the image has changed by `delta`. */
+void group_image_apply(struct group_image *view, const struct image_delta *delta);
+bool group_image_has_consumer_protocol(const struct group_image *view);
+
+#endif
