@@ -157,6 +157,18 @@ struct group_to_restore {
     size_t done; /* offsets that are committed */
 };
 
+/* DescribeGroups calls a group of the consumer protocol Dead. ListGroups knows its state, and every broker serves that. */
+static enum attempt check_no_new_members(struct job *job, struct slice name)
+{
+    struct slice states[] = {SLICE_LITERAL("Assigning"), SLICE_LITERAL("Reconciling"), SLICE_LITERAL("Stable")};
+    struct list_groups_request request = {.states_filter = states, .states_filter_count = sizeof states / sizeof *states};
+    const struct list_groups_response *answer = job_ask_coordinator(job, name, API_LIST_GROUPS, &request);
+    if (!answer) return ATTEMPT_AGAIN;
+    for (int32_t i = 0; i < answer->groups_count; i++)
+        if (slice_equal(answer->groups[i].group_id, name)) return JOB_GIVE_UP(job, "it has members: stop them, or use --no-offsets");
+    return job_judge(job, answer->error_code, SLICE_NULL);
+}
+
 static enum attempt step_check_group(struct job *job, void *context)
 {
     const struct group_to_restore *group = context;
@@ -168,7 +180,8 @@ static enum attempt step_check_group(struct job *job, void *context)
     if (described->groups->error_code) return job_judge(job, described->groups->error_code, SLICE_NULL);
     if (described->groups->members_count > 0)
         return JOB_GIVE_UP(job, "it has members (%d): stop them, or use --no-offsets", described->groups->members_count);
-    enum attempt attempt;
+    enum attempt attempt = slice_equal_str(described->groups->group_state, "Dead") ? check_no_new_members(job, name) : ATTEMPT_DONE;
+    if (attempt != ATTEMPT_DONE) return attempt;
     const struct offset_fetch_response_groups *committed = ask_committed(job, name, &attempt);
     for (int32_t t = 0; committed && t < committed->topics_count; t++)
         if (slice_equal_str(committed->topics[t].name, group->topic))

@@ -20,6 +20,7 @@ static void take_members(struct client *client, struct group_report *report)
         to->member = &group->members[i];
         if (slice_equal_str(group->protocol_type, "consumer"))
             to->assignment = group_parse_assignment(client, to->member->member_assignment);
+        if (report->consumer) to->target = group_convert_assignment(report->arena, &report->consumer->members[i].target_assignment);
     }
 }
 
@@ -82,16 +83,18 @@ static int describe_group(struct client *client, const struct group_options *opt
     struct arena *arena = client_arena(client);
     struct group_report report = {.arena = arena, .style = options->style, .rows = {.arena = arena}};
     bool is_verbose = options->has[GROUP_OPTION_VERBOSE];
-    int32_t coordinator = -1;
+    struct group_description described;
     struct progress *progress = progress_begin("waiting for the coordinator");
-    int16_t error = group_describe(client, group, &report.group, &coordinator);
+    int16_t error = group_describe(client, group, &described);
     progress_end(progress);
     if (error == KAFKA_GROUP_ID_NOT_FOUND && options->style == GROUP_STYLE_KAFKA) {
         (void)printf("\nError: Consumer group '%.*s' does not exist.\n", SLICE_ARG(table_printable(arena, group)));
         return 0;
     }
     if (error) return group_command_complain_of(client, group, error);
-    report.coordinator = find_group_node(client, coordinator);
+    report.group = described.group;
+    report.consumer = described.consumer;
+    report.coordinator = find_group_node(client, described.coordinator);
     take_members(client, &report);
     if (options->has[GROUP_OPTION_STATE])
         group_report_print_state(&report, is_verbose);

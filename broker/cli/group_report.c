@@ -110,16 +110,29 @@ static bool has_instances(const struct group_report *report)
     return false;
 }
 
+/* Whether members of both protocols are there. */
+static bool is_group_migrating(const struct consumer_group_describe_response_groups *consumer)
+{
+    for (int32_t i = 1; consumer && i < consumer->members_count; i++)
+        if (consumer->members[i].member_type != consumer->members[0].member_type) return true;
+    return false;
+}
+
+static struct slice epoch_text(const struct group_report *report, int32_t epoch) { return arena_printf(report->arena, "%d", epoch); }
+
 /* A classic group has no epochs and no target. Kafka shows them as unknown, too. */
 static void print_members(const struct group_report *report, bool is_verbose)
 {
-    static const char *const with_instance[] = {"GROUP",       "CONSUMER-ID",   "GROUP-INSTANCE-ID",  "HOST",         "CLIENT-ID",
-                                                "#PARTITIONS", "CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT"};
-    static const char *const without[] = {"GROUP",         "CONSUMER-ID",        "HOST",         "CLIENT-ID",        "#PARTITIONS",
-                                          "CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT"};
-    bool has_instance = has_instances(report);
+    static const char *const with_instance[] = {"GROUP",        "CONSUMER-ID",       "GROUP-INSTANCE-ID", "HOST",
+                                                "CLIENT-ID",    "#PARTITIONS",       "CURRENT-EPOCH",     "CURRENT-ASSIGNMENT",
+                                                "TARGET-EPOCH", "TARGET-ASSIGNMENT", "UPGRADED"};
+    static const char *const without[] = {"GROUP",         "CONSUMER-ID",        "HOST",         "CLIENT-ID",         "#PARTITIONS",
+                                          "CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT", "UPGRADED"};
+    const struct consumer_group_describe_response_groups *consumer = report->consumer;
+    bool has_instance = has_instances(report), is_migrating = is_group_migrating(consumer);
     struct table table;
-    table_begin(&table, report->arena, has_instance ? with_instance : without, (has_instance ? 6 : 5) + (is_verbose ? 4u : 0u));
+    table_begin(&table, report->arena, has_instance ? with_instance : without,
+                (has_instance ? 6 : 5) + (is_verbose ? 4u + is_migrating : 0u));
     for (size_t i = 0; i < report->member_count; i++) {
         const struct describe_groups_response_members *member = report->members[i].member;
         table_put(&table, report->group->group_id);
@@ -129,10 +142,11 @@ static void print_members(const struct group_report *report, bool is_verbose)
         table_put(&table, or_dash(member->client_id));
         table_put(&table, arena_printf(report->arena, "%lld", (long long)partition_count(report->members[i].assignment)));
         if (!is_verbose) continue;
-        table_put(&table, UNKNOWN);
+        table_put(&table, consumer ? epoch_text(report, consumer->members[i].member_epoch) : UNKNOWN);
         table_put(&table, assignment_of(report->arena, report->members[i].assignment));
-        table_put(&table, UNKNOWN);
-        table_put(&table, UNKNOWN);
+        table_put(&table, consumer ? epoch_text(report, consumer->assignment_epoch) : UNKNOWN);
+        table_put(&table, assignment_of(report->arena, report->members[i].target));
+        if (consumer && is_migrating) table_put(&table, slice_str(consumer->members[i].member_type ? "true" : "false"));
     }
     group_table_print(&table, GROUP_TABLE_MEMBERS, report->style);
 }
@@ -163,12 +177,10 @@ static void print_reasons(const struct group_report *report)
 /* Remarks for people go to stderr, so that programs can read the tables. */
 static void remark(const struct describe_groups_response_groups *group)
 {
-    bool is_rebalancing =
-        slice_equal_str(group->group_state, "PreparingRebalance") || slice_equal_str(group->group_state, "CompletingRebalance");
     (void)fflush(stdout);
     if (group->members_count == 0)
         (void)fprintf(stderr, "Consumer group '%.*s' has no active members.\n", SLICE_ARG(group->group_id));
-    else if (is_rebalancing)
+    else if (!slice_equal_str(group->group_state, "Stable"))
         (void)fprintf(stderr, "Consumer group '%.*s' is rebalancing.\n", SLICE_ARG(group->group_id));
 }
 
@@ -205,7 +217,7 @@ void group_report_print_state(const struct group_report *report, bool is_verbose
     static const char *const titles[] = {"GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE", "#MEMBERS"};
     static const char *const with_epochs[] = {
         "GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH", "#MEMBERS"};
-    bool is_kafkas = report->style == GROUP_STYLE_KAFKA, has_epochs = is_kafkas && is_verbose;
+    bool is_kafkas = report->style == GROUP_STYLE_KAFKA, has_epochs = (is_kafkas || report->consumer) && is_verbose;
     const struct describe_groups_response_groups *group = report->group;
     const struct client_node *node = report->coordinator;
     struct table table;
@@ -216,8 +228,8 @@ void group_report_print_state(const struct group_report *report, bool is_verbose
     table_put(&table, or_dash(group->protocol_data));
     table_put(&table, group->group_state);
     if (has_epochs) {
-        table_put(&table, UNKNOWN);
-        table_put(&table, UNKNOWN);
+        table_put(&table, report->consumer ? epoch_text(report, report->consumer->group_epoch) : UNKNOWN);
+        table_put(&table, report->consumer ? epoch_text(report, report->consumer->assignment_epoch) : UNKNOWN);
     }
     table_put(&table, arena_printf(report->arena, "%d", group->members_count));
     group_table_print(&table, GROUP_TABLE_STATE, report->style);

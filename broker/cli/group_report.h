@@ -9,11 +9,13 @@
 struct group_report_member {
     const struct describe_groups_response_members *member;
     const struct consumer_protocol_assignment *assignment; /* NULL: none, or not a consumer's */
+    const struct consumer_protocol_assignment *target;     /* NULL in a classic group */
 };
 struct group_report {
     struct arena *arena;
     enum group_style style; /* only Skiff's has more than one table */
     const struct describe_groups_response_groups *group;
+    const struct consumer_group_describe_response_groups *consumer; /* NULL: a classic group */
     const struct client_node *coordinator;
     struct group_rows rows; /* sorted */
     struct group_report_member *members;

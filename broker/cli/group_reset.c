@@ -243,10 +243,10 @@ static bool aim(struct reset *reset)
 /* A group that does not exist counts as one without members: the first commit creates it. */
 static bool is_inactive(struct reset *reset)
 {
-    const struct describe_groups_response_groups *group = NULL;
-    int32_t coordinator = -1;
+    struct group_description described;
     struct progress *progress = progress_begin("waiting for the coordinator");
-    int16_t error = group_describe(reset->client, reset->group, &group, &coordinator);
+    int16_t error = group_describe(reset->client, reset->group, &described);
+    const struct describe_groups_response_groups *group = described.group;
     progress_end(progress);
     if (error == KAFKA_GROUP_ID_NOT_FOUND) return true;
     if (error) return !group_command_complain_of(reset->client, reset->group, error);

@@ -35,6 +35,10 @@ static const struct group_column {
     {"NEW-OFFSET", 0, CELL_NUMBER},
     {"#PARTITIONS", 15, CELL_NUMBER},
     {"#MEMBERS", 0, CELL_NUMBER},
+    {"CURRENT-EPOCH", 15, CELL_NUMBER},
+    {"TARGET-EPOCH", 15, CELL_NUMBER},
+    {"GROUP-EPOCH", 15, CELL_NUMBER},
+    {"UPGRADED", 0, CELL_WORD},
     {"TARGET-ASSIGNMENT-EPOCH", 25, CELL_NUMBER},
     {NULL, 15, CELL_NAME}, /* all others */
 };

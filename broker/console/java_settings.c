@@ -36,7 +36,7 @@ static const struct unused_setting {
     {"ssl.*", "security.protocol is PLAINTEXT"},
     {"sasl.*", "security.protocol is PLAINTEXT"},
     {"*.class*", "Java classes cannot be loaded"},
-    {"group.protocol", "groups use the classic protocol"},
+    {"group.protocol", "this tool speaks the classic protocol"},
 };
 
 /* librdkafka cannot offer eager and cooperative assignors together, so the first of the list decides the kind. */

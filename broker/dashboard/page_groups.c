@@ -71,10 +71,9 @@ static int64_t measure_row_age(struct page_job *job, struct group_row row, struc
 static struct page_group measure_page_group(struct page_job *job, const struct group_listing *listing, struct group_budget *budget)
 {
     struct page_group group = {.listing = listing, .rows = {.arena = job->arena}, .lag = ROW_UNKNOWN, .lag_ms = ROW_UNKNOWN};
-    const struct describe_groups_response_groups *described = NULL;
-    int32_t coordinator = -1;
-    if (page_now_ms(job) > budget->until_ms || group_describe(job->client, listing->group, &described, &coordinator)) return group;
-    group.described = described;
+    struct group_description described;
+    if (page_now_ms(job) > budget->until_ms || group_describe(job->client, listing->group, &described)) return group;
+    group.described = described.group;
     group.lag = measure_group_lag(job, &group);
     bool is_known = group.lag != ROW_UNKNOWN;
     for (size_t i = 0; i < group.rows.count; i++) {

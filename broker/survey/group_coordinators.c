@@ -10,6 +10,7 @@
 #define FIND_VERSION           3
 #define LIST_VERSION           5
 #define DESCRIBE_VERSION       6
+#define CONSUMER_VERSION       1 /* ConsumerGroupDescribe */
 #define FETCH_OFFSETS_VERSION  9
 #define COMMIT_VERSION         9
 #define DELETE_VERSION         2
@@ -114,19 +115,94 @@ static int16_t take_description(void *context, const void *response)
     return described->groups[0].error_code;
 }
 
-int16_t group_describe(struct client *client, struct slice group, const struct describe_groups_response_groups **answer,
-                       int32_t *coordinator)
+static int16_t take_consumer_description(void *context, const void *response)
+{
+    const struct consumer_group_describe_response *described = response;
+    if (described->groups_count != 1) return KAFKA_UNKNOWN_SERVER_ERROR;
+    *(const struct consumer_group_describe_response_groups **)context = &described->groups[0];
+    return described->groups[0].error_code;
+}
+
+static int compare_assigned_topics(const void *left, const void *right)
+{
+    const struct consumer_protocol_assignment_assigned_partitions *a = left, *b = right;
+    return slice_compare(a->topic, b->topic);
+}
+
+const struct consumer_protocol_assignment *group_convert_assignment(struct arena *arena,
+                                                                    const struct consumer_group_describe_response_assignment *from)
+{
+    struct consumer_protocol_assignment *to = arena_alloc(arena, sizeof *to);
+    size_t count = (size_t)from->topic_partitions_count;
+    to->assigned_partitions = arena_calloc(arena, count, sizeof *to->assigned_partitions);
+    to->assigned_partitions_count = from->topic_partitions_count;
+    for (size_t i = 0; i < count; i++) {
+        const struct consumer_group_describe_response_topic_partitions *of = &from->topic_partitions[i];
+        to->assigned_partitions[i] =
+            (struct consumer_protocol_assignment_assigned_partitions){of->topic_name, of->partitions, of->partitions_count};
+    }
+    qsort(to->assigned_partitions, count, sizeof *to->assigned_partitions, compare_assigned_topics);
+    return to;
+}
+
+static struct describe_groups_response_members as_classic_member(struct arena *arena,
+                                                                 const struct consumer_group_describe_response_members *from)
+{
+    struct describe_groups_response_members to = {.member_id = from->member_id,
+                                                  .group_instance_id = from->instance_id,
+                                                  .client_id = from->client_id,
+                                                  .client_host = from->client_host};
+    struct writer w;
+    writer_init(&w, 128);
+    writer_i16(&w, 0);
+    if (codec_encode(KMSG_CONSUMER_PROTOCOL_ASSIGNMENT, 0, group_convert_assignment(arena, &from->assignment), &w) == ERR_OK)
+        to.member_assignment = arena_copy(arena, writer_slice(&w));
+    writer_deinit(&w);
+    return to;
+}
+
+/* The answer to DescribeGroups has brought the reasons of the group's rebalances, which stay. */
+static int16_t describe_as_consumer_group(struct client *client, struct slice name, struct group_description *out)
+{
+    struct arena *arena = client_arena(client);
+    struct consumer_group_describe_request request = {.group_ids = &name, .group_ids_count = 1};
+    struct group_question question = {API_CONSUMER_GROUP_DESCRIBE, CONSUMER_VERSION, &request, take_consumer_description, &out->consumer};
+    int16_t error = ask_coordinator(client, name, &question, &out->coordinator);
+    if (error) return error;
+    ASSERT(out->consumer != NULL);
+    struct describe_groups_response_groups *group = arena_alloc(arena, sizeof *group);
+    *group = *out->group;
+    group->group_state = out->consumer->group_state;
+    group->protocol_type = SLICE_LITERAL("consumer");
+    group->protocol_data = out->consumer->assignor_name;
+    group->members_count = out->consumer->members_count;
+    group->members = arena_calloc(arena, (size_t)group->members_count, sizeof *group->members);
+    for (int32_t i = 0; i < group->members_count; i++) group->members[i] = as_classic_member(arena, &out->consumer->members[i]);
+    out->group = group;
+    return KAFKA_NONE;
+}
+
+/* Only the message tells such a group from a missing one. A broker that says this also serves ConsumerGroupDescribe. */
+static bool is_of_other_kind(const struct describe_groups_response_groups *group)
+{
+    struct slice end = SLICE_LITERAL("is not a classic group."), message = group->error_message;
+    return message.n >= end.n && slice_equal(slice_make(message.p + message.n - end.n, end.n), end);
+}
+
+int16_t group_describe(struct client *client, struct slice group, struct group_description *out)
 {
     struct describe_groups_request request;
-    struct group_question question = {API_DESCRIBE_GROUPS, DESCRIBE_VERSION, &request, take_description, answer};
+    struct group_question question = {API_DESCRIBE_GROUPS, DESCRIBE_VERSION, &request, take_description, &out->group};
     codec_set_defaults(KMSG_DESCRIBE_GROUPS_REQUEST, &request);
     request.groups = &group;
     request.groups_count = 1;
     request.include_rebalance_reasons = true;
-    int16_t error = ask_coordinator(client, group, &question, coordinator);
-    if (error) return error;
-    ASSERT(*answer != NULL);
-    return slice_equal_str((*answer)->group_state, "Dead") ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_NONE;
+    *out = (struct group_description){.coordinator = -1};
+    int16_t error = ask_coordinator(client, group, &question, &out->coordinator);
+    if (error && error != KAFKA_GROUP_ID_NOT_FOUND) return error;
+    ASSERT(out->group != NULL);
+    if (error && is_of_other_kind(out->group)) return describe_as_consumer_group(client, group, out);
+    return error || slice_equal_str(out->group->group_state, "Dead") ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_NONE;
 }
 
 static int16_t take_offsets(void *context, const void *response)
@@ -211,11 +287,10 @@ int16_t group_delete(struct client *client, struct slice group)
 {
     struct delete_groups_request request = {.groups_names = &group, .groups_names_count = 1};
     struct group_question question = {API_DELETE_GROUPS, DELETE_VERSION, &request, take_deletion, NULL};
-    const struct describe_groups_response_groups *before = NULL;
-    int32_t coordinator = -1;
-    int16_t error = group_describe(client, group, &before, &coordinator);
+    struct group_description before;
+    int16_t error = group_describe(client, group, &before);
     if (error) return error;
-    error = ask_coordinator(client, group, &question, &coordinator);
+    error = ask_coordinator(client, group, &question, &before.coordinator);
     /* A coordinator that is moving reports an error even if the deletion was committed. The next one then finds nothing to delete. */
     if (error == KAFKA_GROUP_ID_NOT_FOUND) return KAFKA_NONE;
     return error;

@@ -17,9 +17,17 @@ struct group_listing {
 /* Every group of every coordinator, sorted by name. False: a coordinator did not answer, and its groups are missing. */
 bool group_list(struct client *client, struct group_listing **listings, size_t *count);
 
-/* Also sets *coordinator. KAFKA_GROUP_ID_NOT_FOUND: there is no such group. */
-int16_t group_describe(struct client *client, struct slice group, const struct describe_groups_response_groups **answer,
-                       int32_t *coordinator);
+struct group_description {
+    /* A group of the consumer protocol is put in these terms, too: its assignor is the protocol. */
+    const struct describe_groups_response_groups *group;
+    const struct consumer_group_describe_response_groups *consumer; /* NULL: a classic group. The members are in the same order. */
+    int32_t coordinator;
+};
+/* KAFKA_GROUP_ID_NOT_FOUND: there is no such group. */
+int16_t group_describe(struct client *client, struct slice group, struct group_description *out);
+/* The same partitions in the form of a classic member's assignment. */
+const struct consumer_protocol_assignment *group_convert_assignment(struct arena *arena,
+                                                                    const struct consumer_group_describe_response_assignment *from);
 /* Adds a row for each partition with an offset. */
 int16_t group_fetch_offsets(struct client *client, struct slice group, struct group_rows *rows);
 /* Commits the targets of sorted rows. Each row gets the error of its partition. Returns the error of the group, or the first of a

@@ -101,7 +101,7 @@ export function topicPage(name) {
 
 function groupState({ state }) {
   if (state === 'Stable') return badge('good', 'stable');
-  return state.endsWith('Rebalance') ? badge('warning', 'rebalancing') : badge('plain', state.toLowerCase());
+  return /Rebalance|Assigning|Reconciling/.test(state) ? badge('warning', 'rebalancing') : badge('plain', state.toLowerCase());
 }
 
 const LAG_COLUMNS = [
