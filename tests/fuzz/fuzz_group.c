@@ -9,6 +9,7 @@
 #include "common/mem.h"
 #include "common/reader.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/unit/topics_fixture.h"
 
 #define RECORDS_MAX  200
 #define REQUESTS_MAX 200
@@ -25,7 +26,11 @@ struct ask {
         struct offset_commit_request commit;
         struct offset_fetch_request_groups fetch;
         struct offset_delete_request offset_delete;
+        struct consumer_group_heartbeat_request consumer_heartbeat;
     } in;
+    struct consumer_group_heartbeat_request_topic_partitions owned_topic;
+    int32_t owned[2];
+    struct slice subscribed[2];
     struct join_group_request_protocols protocols[2];
     struct sync_group_request_assignments assignment;
     struct leave_group_request_members leaver;
@@ -52,8 +57,9 @@ struct run {
 
 static void note_member(struct run *run, const struct ask *ask)
 {
-    if (ask->request.type != GROUP_JOIN || ask->request.out.join.member_id.n == 0) return;
-    run->members[run->member_count++ % 8] = ask->request.out.join.member_id;
+    struct slice id = ask->request.type == GROUP_JOIN ? ask->request.out.join.member_id : SLICE_NULL;
+    if (ask->request.type == GROUP_CONSUMER_HEARTBEAT) id = ask->request.out.consumer_heartbeat.member_id;
+    if (id.n > 0) run->members[run->member_count++ % 8] = id;
 }
 
 static void step(struct run *run, struct group_event event)
@@ -124,11 +130,42 @@ static struct slice some_member(struct run *run)
 }
 
 static const char *const groups[] = {"g", "h", ""}, *const types[] = {"consumer", "connect", ""}, *const names[] = {"range", "sticky", "x"},
-                         *const instances[] = {NULL, NULL, "one", "two"}, *const topics[] = {"t", "u"};
+                         *const instances[] = {NULL, NULL, "one", "two"}, *const topics[] = {"t0", "t1"};
+
+/* No bytes stand for a subscription to t0 that owns partition 1, so that groups can migrate. */
+static struct slice some_subscription(struct run *run)
+{
+    struct slice bytes = opaque(run);
+    return bytes.n ? bytes : SLICE_LITERAL("\0\1\0\0\0\1\0\2t0\0\0\0\0\0\0\0\1\0\2t0\0\0\0\1\0\0\0\1");
+}
+
+static void fill_consumer_heartbeat(struct run *run, struct ask *ask, int32_t epoch)
+{
+    static const char *const regexes[] = {NULL, "", "t.", ".0"}, *const racks[] = {NULL, "a"}, *const assignors[] = {NULL, "range"};
+    struct consumer_group_heartbeat_request *in = &ask->in.consumer_heartbeat;
+    uint8_t shape = reader_u8(&run->input);
+    ask->subscribed[0] = one_of(run, topics, 2);
+    ask->subscribed[1] = one_of(run, topics, 2);
+    ask->owned[1] = reader_i8(&run->input) % 4;
+    ask->owned_topic = (struct consumer_group_heartbeat_request_topic_partitions){topic_id(0), ask->owned, 2};
+    *in = (struct consumer_group_heartbeat_request){.group_id = ask->request.group_id,
+                                                    .member_epoch = epoch < 0 ? epoch % 3 : epoch % 8,
+                                                    .subscribed_topic_names = ask->subscribed,
+                                                    .subscribed_topic_names_count = shape % 4 - 1,
+                                                    .topic_partitions = &ask->owned_topic};
+    in->topic_partitions_count = in->member_epoch ? shape % 3 - 1 : 0;
+    in->member_id = some_member(run);
+    in->instance_id = one_of(run, instances, 4);
+    in->rack_id = one_of(run, racks, 2);
+    in->server_assignor = one_of(run, assignors, 2);
+    in->subscribed_topic_regex = shape >= 240 ? opaque(run) : one_of(run, regexes, 4);
+    in->rebalance_timeout_ms = reader_i16(&run->input);
+    ask->request.version %= 2;
+}
 
 static void fill_join(struct run *run, struct ask *ask)
 {
-    ask->protocols[0] = (struct join_group_request_protocols){one_of(run, names, 3), opaque(run)};
+    ask->protocols[0] = (struct join_group_request_protocols){one_of(run, names, 3), some_subscription(run)};
     ask->protocols[1] = (struct join_group_request_protocols){one_of(run, names, 3), opaque(run)};
     ask->in.join = (struct join_group_request){.session_timeout_ms = 6000 + reader_u8(&run->input) * 10,
                                                .rebalance_timeout_ms = reader_i16(&run->input),
@@ -196,6 +233,7 @@ static void fill(struct run *run, struct ask *ask)
         ask->in.offset_delete = (struct offset_delete_request){.topics = &ask->delete_topic, .topics_count = 1};
         break;
     case GROUP_DELETE: break;
+    case GROUP_CONSUMER_HEARTBEAT: fill_consumer_heartbeat(run, ask, generation); break;
     }
     ask->request.in.join = &ask->in.join; /* the first member of each union is where all begin */
 }
@@ -210,14 +248,17 @@ static void request(struct run *run, uint8_t type)
     ask->request.client_host = SLICE_LITERAL("/h");
     fill(run, ask);
     run->asks[run->ask_count++] = ask;
-    step(run, (struct group_event){.type = GROUP_EVENT_REQUEST, .request = &ask->request});
+    ask->is_done = type == GROUP_CONSUMER_HEARTBEAT && group_check_consumer_heartbeat(&run->config, &ask->request) != KAFKA_NONE;
+    if (!ask->is_done) step(run, (struct group_event){.type = GROUP_EVENT_REQUEST, .request = &ask->request});
 }
 
 static void operate(struct run *run)
 {
     uint8_t operation = reader_u8(&run->input);
-    if (operation < 160)
-        request(run, operation % 8);
+    if (operation < 156)
+        request(run, operation < 120 ? operation % 8 : GROUP_CONSUMER_HEARTBEAT);
+    else if (operation < 160)
+        set_topic(operation % 2, reader_u8(&run->input) % 5);
     else if (operation < 210)
         append(run, KAFKA_NONE);
     else if (operation < 220)
@@ -240,6 +281,8 @@ static void compare(const struct run *run)
         const struct group *other = group_shard_find(&run->successor, group->id);
         ASSERT(other != NULL);
         ASSERT(group->offsets.count == other->offsets.count);
+        ASSERT(!group->consumer == !other->consumer);
+        if (group->consumer) ASSERT(group->consumer->epoch == other->consumer->epoch && group->consumer->bytes == other->consumer->bytes);
     }
 }
 
@@ -283,6 +326,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         .offsets_retention_check_interval_ms = 5000,
         .bytes_max = 1u << 20,
     };
+    world_init(&run.config);
+    world.settings[CONSUMER_SESSION_TIMEOUT_MS] = 8000;
+    world.settings[CONSUMER_ASSIGNMENT_INTERVAL_MS] = size % 2 ? 1000 : 0;
+    set_topic(0, 3);
     group_shard_init(&run.shard, &run.config, 1);
     group_shard_init(&run.successor, &run.config, 2);
     load(&run);
