@@ -24,14 +24,22 @@ static void visit_array(const struct codec_visitor *visitor, const char *name, c
     visitor->step(visitor->user, CODEC_END, NULL, (enum schema_type)op->type, at);
 }
 
+/* A layout has its tagged fields last. Kafka's tools print them where the schema declares them. */
+static const struct schema_op *next_declared_op(const struct schema_layout *layout, const struct schema_op *last)
+{
+    const struct schema_op *next = NULL, *first = &schema_ops[layout->op_first];
+    for (const struct schema_op *op = first; op < first + layout->present + layout->tagged; op++)
+        if ((!last || op->field > last->field) && (!next || op->field < next->field)) next = op;
+    return next;
+}
+
 static void visit_struct(const struct codec_visitor *visitor, const char *name, uint16_t index, const uint8_t *base)
 {
     const struct schema_layout *layout = &schema_layouts[index];
     visitor->step(visitor->user, CODEC_STRUCT, name, SCHEMA_STRUCT, base);
-    for (uint32_t i = 0; i < (uint32_t)layout->present + layout->tagged; i++) {
-        const struct schema_op *op = &schema_ops[layout->op_first + i];
+    for (const struct schema_op *op = NULL; (op = next_declared_op(layout, op));) {
         const struct schema_field *field = &schema_fields[op->field];
-        if (i >= layout->present && field_is_default(field, base + op->offset)) continue;
+        if (op >= &schema_ops[layout->op_first + layout->present] && field_is_default(field, base + op->offset)) continue;
         (op->flags & SCHEMA_ARRAY ? visit_array : visit_scalar)(visitor, schema_text + field->name, op, base + op->offset);
     }
     visitor->step(visitor->user, CODEC_END, NULL, SCHEMA_STRUCT, base);

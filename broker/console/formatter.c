@@ -1,6 +1,6 @@
 #include "broker/console/formatter.h"
 
-#include "broker/dump/offsets_record.h"
+#include "broker/dump/coordinator_record.h"
 
 static struct slice key_of_message(const rd_kafka_message_t *message) { return slice_make(message->key, message->key_len); }
 static struct slice value_of_message(const rd_kafka_message_t *message) { return slice_make(message->payload, message->len); }
@@ -145,18 +145,18 @@ static bool format_as_json(const struct formatter *formatter, const rd_kafka_mes
     return true;
 }
 
-static void print_offsets_record(struct offsets_record *record)
+static void print_coordinator_record(struct coordinator_record *record)
 {
     struct json json = {.out = stdout};
     json_begin_object(&json, NULL);
     json_begin_object(&json, "key");
     json_put_number(&json, "type", record->type);
-    offsets_record_put_key(record, &json);
+    coordinator_record_put_key(record, &json);
     json_end(&json);
     if (record->value.fields) {
         json_begin_object(&json, "value");
         json_put_number(&json, "version", record->value.version);
-        offsets_record_put_value(record, &json, false);
+        coordinator_record_put_value(record, &json, false);
         json_end(&json);
     } else {
         json_put_text(&json, "value", SLICE_NULL);
@@ -164,26 +164,33 @@ static void print_offsets_record(struct offsets_record *record)
     json_end(&json);
 }
 
-static bool format_offsets_record(const struct formatter *formatter, const rd_kafka_message_t *message, bool wants_groups)
+/* Prints only records with the key `wanted`. */
+static bool format_coordinator_record(const struct formatter *formatter, const rd_kafka_message_t *message, enum coordinator_topic topic,
+                                      enum kmsg wanted)
 {
-    struct offsets_record record;
+    struct coordinator_record record;
     if (!message->key) return true;
-    enum err err = offsets_record_init(&record, key_of_message(message), value_of_message(message));
-    if (!err && (record.key.kmsg == KMSG_GROUP_METADATA_KEY) == wants_groups) print_offsets_record(&record);
-    offsets_record_deinit(&record);
+    enum err err = coordinator_record_init(&record, topic, key_of_message(message), value_of_message(message));
+    enum kmsg key = record.key.kmsg == KMSG_LEGACY_OFFSET_COMMIT_KEY ? KMSG_OFFSET_COMMIT_KEY : record.key.kmsg;
+    if (!err && key == wanted) print_coordinator_record(&record);
+    coordinator_record_deinit(&record);
     if (!err || err == ERR_NOT_FOUND) return true;
-    cli_note(formatter->console->command, "the record at offset %lld is none of __consumer_offsets: %s", (long long)message->offset,
-             err_text(err));
+    cli_note(formatter->console->command, "the record at offset %lld is none of %s: %s", (long long)message->offset,
+             coordinator_topic_name(topic), err_text(err));
     return false;
 }
 
 static bool format_as_commit(const struct formatter *formatter, const rd_kafka_message_t *message)
 {
-    return format_offsets_record(formatter, message, false);
+    return format_coordinator_record(formatter, message, TOPIC_OF_GROUPS, KMSG_OFFSET_COMMIT_KEY);
 }
 static bool format_as_group(const struct formatter *formatter, const rd_kafka_message_t *message)
 {
-    return format_offsets_record(formatter, message, true);
+    return format_coordinator_record(formatter, message, TOPIC_OF_GROUPS, KMSG_GROUP_METADATA_KEY);
+}
+static bool format_as_transaction(const struct formatter *formatter, const rd_kafka_message_t *message)
+{
+    return format_coordinator_record(formatter, message, TOPIC_OF_TRANSACTIONS, KMSG_TRANSACTION_LOG_KEY);
 }
 
 /* ---- choosing ---- */
@@ -195,13 +202,16 @@ static bool choose_formatter_class(struct formatter *formatter, const char *clas
         formatter->print = format_as_commit;
     } else if (strcmp(name, "GroupMetadataMessageFormatter") == 0) {
         formatter->print = format_as_group;
+    } else if (strcmp(name, "TransactionLogMessageFormatter") == 0) {
+        formatter->print = format_as_transaction;
     } else if (strcmp(name, "NoOpMessageFormatter") == 0) {
         formatter->columns = 0;
     } else if (strcmp(name, "DefaultMessageFormatter") != 0 && strcmp(name, "LoggingMessageFormatter") != 0) {
-        cli_note(formatter->console->command,
-                 "%s is not built in, and Java classes cannot be loaded: take DefaultMessageFormatter, "
-                 "OffsetsMessageFormatter or GroupMetadataMessageFormatter (a name with $ needs single quotes)",
-                 class_name);
+        cli_note(
+            formatter->console->command,
+            "%s is not built in, and Java classes cannot be loaded: take DefaultMessageFormatter, "
+            "OffsetsMessageFormatter, GroupMetadataMessageFormatter or TransactionLogMessageFormatter (a name with $ needs single quotes)",
+            class_name);
         return false;
     }
     return true;

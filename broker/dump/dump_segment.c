@@ -1,6 +1,6 @@
 /* Dumps a .log file: its batches, and their records. */
+#include "broker/dump/coordinator_record.h"
 #include "broker/dump/dump_internal.h"
-#include "broker/dump/offsets_record.h"
 #include "common/checked.h"
 
 #define CONTROL_ABORT  0
@@ -87,30 +87,32 @@ static void begin_decoded_part(struct dump *dump, const char *name, const char *
     json_put_text(&dump->json, label, slice_str(text));
 }
 
-static void dump_decoded_parts(struct dump *dump, struct offsets_record *decoded)
+static void dump_decoded_parts(struct dump *dump, struct coordinator_record *decoded)
 {
     begin_decoded_part(dump, "key", "type", decoded->type);
-    offsets_record_put_key(decoded, &dump->json);
+    coordinator_record_put_key(decoded, &dump->json);
     json_end(&dump->json);
     if (!decoded->value.fields) {
         dump_text(dump, "payload", "<DELETE>");
         return;
     }
     begin_decoded_part(dump, "payload", "version", decoded->value.version);
-    offsets_record_put_value(decoded, &dump->json, true);
+    coordinator_record_put_value(decoded, &dump->json, true);
     json_end(&dump->json);
 }
 
-static bool dump_offsets_record(struct dump *dump, const struct record *record)
+static bool dump_coordinator_record(struct dump *dump, const struct record *record)
 {
-    struct offsets_record decoded;
+    struct coordinator_record decoded;
+    enum coordinator_topic topic = dump->decodes_offsets ? TOPIC_OF_GROUPS : TOPIC_OF_TRANSACTIONS;
     char why[128];
     long long offset = record->offset;
     if (slice_is_null(record->key)) {
-        cli_note(dump->command, "the record at offset %lld has no key: --offsets-decoder is for the files of __consumer_offsets", offset);
+        cli_note(dump->command, "the record at offset %lld has no key: this decoder is for the files of %s", offset,
+                 coordinator_topic_name(topic));
         return false;
     }
-    enum err err = offsets_record_init(&decoded, record->key, record->value);
+    enum err err = coordinator_record_init(&decoded, topic, record->key, record->value);
     if (err == ERR_NOT_FOUND)
         (void)snprintf(why, sizeof why, "Unknown record type %d at offset %lld, skipping.", decoded.type, offset);
     else if (err)
@@ -118,7 +120,7 @@ static bool dump_offsets_record(struct dump *dump, const struct record *record)
     else
         dump_decoded_parts(dump, &decoded);
     if (err) dump_text(dump, "key", why);
-    offsets_record_deinit(&decoded);
+    coordinator_record_deinit(&decoded);
     return true;
 }
 
@@ -134,7 +136,7 @@ static void dump_value(struct dump *dump, const char *name, const struct value_t
 
 static bool dump_record_data(struct dump *dump, const struct record *record)
 {
-    if (dump->decodes_offsets) return dump_offsets_record(dump, record);
+    if (dump->decodes_offsets || dump->decodes_transactions) return dump_coordinator_record(dump, record);
     if (!value_check(dump->command, dump->key_type, record->key, "key", record->offset)) return false;
     if (!value_check(dump->command, dump->value_type, record->value, "value", record->offset)) return false;
     dump_value(dump, "key", dump->key_type, record->key);

@@ -1,10 +1,28 @@
-#include "broker/dump/offsets_record.h"
+#include "broker/dump/coordinator_record.h"
 
 #include "proto/codec_visit.h"
 
 #include <ctype.h>
 
 #define FIELD_NAME_MAX 64
+
+static const struct stored_type {
+    enum coordinator_topic topic;
+    int16_t type;
+    enum kmsg key, value;
+} STORED_TYPES[] = {
+    {TOPIC_OF_GROUPS, 0, KMSG_LEGACY_OFFSET_COMMIT_KEY, KMSG_LEGACY_OFFSET_COMMIT_VALUE},
+    {TOPIC_OF_GROUPS, 1, KMSG_OFFSET_COMMIT_KEY, KMSG_OFFSET_COMMIT_VALUE},
+    {TOPIC_OF_GROUPS, 2, KMSG_GROUP_METADATA_KEY, KMSG_GROUP_METADATA_VALUE},
+    {TOPIC_OF_GROUPS, 3, KMSG_CONSUMER_GROUP_METADATA_KEY, KMSG_CONSUMER_GROUP_METADATA_VALUE},
+    {TOPIC_OF_GROUPS, 4, KMSG_CONSUMER_GROUP_PARTITION_METADATA_KEY, KMSG_CONSUMER_GROUP_PARTITION_METADATA_VALUE},
+    {TOPIC_OF_GROUPS, 5, KMSG_CONSUMER_GROUP_MEMBER_METADATA_KEY, KMSG_CONSUMER_GROUP_MEMBER_METADATA_VALUE},
+    {TOPIC_OF_GROUPS, 6, KMSG_CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA_KEY, KMSG_CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA_VALUE},
+    {TOPIC_OF_GROUPS, 7, KMSG_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER_KEY, KMSG_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER_VALUE},
+    {TOPIC_OF_GROUPS, 8, KMSG_CONSUMER_GROUP_CURRENT_MEMBER_ASSIGNMENT_KEY, KMSG_CONSUMER_GROUP_CURRENT_MEMBER_ASSIGNMENT_VALUE},
+    {TOPIC_OF_GROUPS, 16, KMSG_CONSUMER_GROUP_REGULAR_EXPRESSION_KEY, KMSG_CONSUMER_GROUP_REGULAR_EXPRESSION_VALUE},
+    {TOPIC_OF_TRANSACTIONS, 0, KMSG_TRANSACTION_LOG_KEY, KMSG_TRANSACTION_LOG_VALUE},
+};
 
 struct message_printer {
     struct json *json;
@@ -25,24 +43,27 @@ static enum err decode_versioned_message(struct stored_message *message, enum km
     return decode_stored_message(message, &r, arena);
 }
 
-enum err offsets_record_init(struct offsets_record *record, struct slice key, struct slice value)
+const char *coordinator_topic_name(enum coordinator_topic topic)
 {
-    static const struct {
-        enum kmsg key, value;
-    } TYPES[] = {{KMSG_LEGACY_OFFSET_COMMIT_KEY, KMSG_LEGACY_OFFSET_COMMIT_VALUE},
-                 {KMSG_OFFSET_COMMIT_KEY, KMSG_OFFSET_COMMIT_VALUE},
-                 {KMSG_GROUP_METADATA_KEY, KMSG_GROUP_METADATA_VALUE}};
-    struct reader r = reader_make(key);
-    *record = (struct offsets_record){.type = reader_i16(&r)};
-    arena_init(&record->arena, codec_decode_budget(key.n + value.n));
-    if (record->type < 0 || (size_t)record->type >= sizeof TYPES / sizeof *TYPES) return ERR_NOT_FOUND;
-    record->key.kmsg = TYPES[record->type].key;
-    enum err err = decode_stored_message(&record->key, &r, &record->arena);
-    if (err || slice_is_null(value)) return err;
-    return decode_versioned_message(&record->value, TYPES[record->type].value, value, &record->arena);
+    return topic == TOPIC_OF_GROUPS ? "__consumer_offsets" : "__transaction_state";
 }
 
-void offsets_record_deinit(struct offsets_record *record) { arena_deinit(&record->arena); }
+enum err coordinator_record_init(struct coordinator_record *record, enum coordinator_topic topic, struct slice key, struct slice value)
+{
+    struct reader r = reader_make(key);
+    *record = (struct coordinator_record){.type = reader_i16(&r)};
+    arena_init(&record->arena, codec_decode_budget(key.n + value.n));
+    for (size_t i = 0; i < sizeof STORED_TYPES / sizeof *STORED_TYPES; i++) {
+        const struct stored_type *known = &STORED_TYPES[i];
+        if (known->topic != topic || known->type != record->type) continue;
+        record->key.kmsg = known->key;
+        enum err err = decode_stored_message(&record->key, &r, &record->arena);
+        return err || slice_is_null(value) ? err : decode_versioned_message(&record->value, known->value, value, &record->arena);
+    }
+    return ERR_NOT_FOUND;
+}
+
+void coordinator_record_deinit(struct coordinator_record *record) { arena_deinit(&record->arena); }
 
 static void put_stored_message(struct message_printer printer, const char *name, const struct stored_message *message);
 
@@ -101,12 +122,12 @@ static void put_stored_message(struct message_printer printer, const char *name,
     codec_visit(message->kmsg, message->version, message->fields, name, &(struct codec_visitor){on_message_step, &printer});
 }
 
-void offsets_record_put_key(const struct offsets_record *record, struct json *json)
+void coordinator_record_put_key(const struct coordinator_record *record, struct json *json)
 {
     put_stored_message((struct message_printer){.json = json}, "data", &record->key);
 }
 
-void offsets_record_put_value(struct offsets_record *record, struct json *json, bool opens_members)
+void coordinator_record_put_value(struct coordinator_record *record, struct json *json, bool opens_members)
 {
     const struct group_metadata_value *group = record->value.kmsg == KMSG_GROUP_METADATA_VALUE ? record->value.fields : NULL;
     bool has_consumers = group && slice_equal_str(group->protocol_type, "consumer");
