@@ -2,6 +2,7 @@
 #include "broker/command/json.h"
 #include "broker/console/commands.h"
 #include "broker/console/line_format.h"
+#include "broker/console/send_transactions.h"
 #include "common/checked.h"
 #include "common/prng.h"
 #include "proto/records/compression.h"
@@ -26,6 +27,7 @@ struct tally {
 struct load_test {
     struct console console;
     struct sender sender;
+    struct send_transactions transactions;
     int64_t count, warmup_count, record_bytes, interval_ms;
     double per_second; /* not above 0: no limit */
     struct prng prng;
@@ -187,9 +189,19 @@ static void send_load(struct load_test *test)
         if (sender->sent == test->warmup_count) test->steady.began_us = console_now_us();
         if (early_ms >= 1)
             sender_poll(sender, early_ms < CONSOLE_POLL_MS ? (int)early_ms : CONSOLE_POLL_MS);
-        else
+        else if (send_transactions_enter(&test->transactions))
             sender_send(sender, SLICE_NULL, next_payload(test, sender->sent), NULL);
+        send_transactions_settle(&test->transactions, false);
     }
+    send_transactions_settle(&test->transactions, true);
+}
+
+static void choose_transactional_id(struct load_test *test)
+{
+    struct console *console = &test->console;
+    if (cli_has(console->command, "--transaction-duration-ms"))
+        pairs_default(&console->settings, "transactional.id", CONSOLE_TEXT(console, "performance-producer-%08x", console_random()));
+    test->sender.is_transactional = pairs_get(&console->settings, "transactional.id", NULL) != NULL;
 }
 
 static int check_load_options(struct load_test *test)
@@ -216,10 +228,12 @@ static int run_producer_perf_test(struct console *console)
     if (codec && strlen(codec) == 1) codec = compression_name((enum compression)(*codec - '0'));
     pairs_set(&console->settings, "compression.type", codec);
     pairs_default(&console->settings, "client.id", "perf-producer-client");
+    choose_transactional_id(test);
     if (check_load_options(test) != CLI_OK || !prepare_payloads(test) || !sender_open(&test->sender)) return CLI_FAILED;
     if (test->warmup_count && !console->is_json)
         (void)printf("Warmup first %lld records. Steady state results will print after the complete test summary.\n",
                      (long long)test->warmup_count);
+    send_transactions_start(&test->transactions);
     send_load(test);
     bool is_written = sender_finish(&test->sender);
     print_tally(test, &test->total);
@@ -231,8 +245,10 @@ static int run_producer_perf_test(struct console *console)
 
 int command_producer_perf_test(int argc, char **argv)
 {
-    struct load_test test = {
-        .sender = {&test.console, .unit = "record", .on_outcome = on_load_outcome}, .record_bytes = OLD_RECORD_BYTES, .interval_ms = 5000};
+    struct load_test test = {.sender = {&test.console, .unit = "record", .on_outcome = on_load_outcome},
+                             .record_bytes = OLD_RECORD_BYTES,
+                             .interval_ms = 5000,
+                             .transactions = {.sender = &test.sender, .duration_ms = 3000}};
     const struct cli_option options[] = {
         {"--topic", "TOPIC", "where the records go", .text = &test.sender.topic},
         {"--num-records", "N", "how many", .integer = &test.count, .min = 1, .max = INT64_MAX},
@@ -245,8 +261,9 @@ int command_producer_perf_test(int argc, char **argv)
         {"--reporting-interval", "MS", "time between reports (5000)", .number = &test.interval_ms},
         {"--print-metrics", NULL, "add librdkafka's statistics, as JSON", .flag = &test.console.prints_metrics},
         CONSOLE_OPTIONS(&test.console, "producer"),
-        {"--transactional-id", "ID", .help = "refused: Skiff has no transactions"},
-        {"--transaction-duration-ms", "MS", .help = "refused likewise"},
+        {"--transactional-id", "ID", .help = HELP_SETS "transactional.id"},
+        {"--transaction-duration-ms", "MS", "send in transactions of this length (3000 with an id)",
+         .number = &test.transactions.duration_ms},
         {"--producer-props", "KEY=VALUE", HELP_OLD_NAME "--command-property", .texts = &test.console.client_properties},
         {"--topics", "TOPIC", HELP_OLD_NAME "--topic", .text = &test.sender.topic},
         {"--messages", "N", HELP_OLD_NAME "--num-records", .integer = &test.count, .min = 1, .max = INT64_MAX},

@@ -95,7 +95,9 @@ static void set_java_producer_defaults(struct pairs *settings)
                              pairs_number(settings, "max.in.flight.requests.per.connection", 1) <= IDEMPOTENT_IN_FLIGHT;
     pairs_default(settings, "enable.idempotence", can_be_idempotent ? "true" : "false");
     if (!pairs_get(settings, "message.max.bytes", NULL)) pairs_default(settings, "max.request.size", "1048576");
-    if (!pairs_get(settings, "message.timeout.ms", NULL)) pairs_default(settings, "delivery.timeout.ms", "120000");
+    /* A transaction's records have its timeout: librdkafka refuses a longer one. */
+    if (!pairs_get(settings, "message.timeout.ms", NULL) && !pairs_get(settings, "transactional.id", NULL))
+        pairs_default(settings, "delivery.timeout.ms", "120000");
     if (!pairs_get(settings, "queue.buffering.max.kbytes", NULL)) pairs_default(settings, "buffer.memory", "33554432");
 }
 
@@ -143,9 +145,9 @@ bool sender_open(struct sender *sender)
 {
     struct console *console = sender->console;
     const struct rdkafka *rd = &console->rd;
-    if (pairs_get(&console->settings, "transactional.id", NULL) ||
-        cli_count(console->command, "--transactional-id --transaction-duration-ms")) {
-        cli_note(console->command, "Skiff has no transactions: leave out the transactional id and duration; nothing was sent");
+    if (!sender->is_transactional && pairs_get(&console->settings, "transactional.id", NULL)) {
+        cli_note(console->command,
+                 "this command begins no transactions: leave out transactional.id, or take producer-perf-test; nothing was sent");
         return false;
     }
     set_java_producer_defaults(&console->settings);

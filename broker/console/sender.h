@@ -19,6 +19,7 @@ struct sender {
     const char *unit; /* "line" or "record", for messages */
     void (*on_outcome)(struct sender *sender, const struct ticket *ticket, const rd_kafka_message_t *message); /* optional */
     struct progress *progress; /* optional; sender_finish() ends it */
+    bool is_transactional;     /* the owner uses send_transactions.h */
     rd_kafka_t *handle;
     rd_kafka_topic_t *topic_handle;
     int64_t sent, written, failed;
