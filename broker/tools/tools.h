@@ -13,5 +13,6 @@ int command_metadata_quorum(int argc, char **argv);
 int command_cluster(int argc, char **argv);
 int command_broker_api_versions(int argc, char **argv);
 int command_features(int argc, char **argv);
+int command_transactions(int argc, char **argv);
 
 #endif

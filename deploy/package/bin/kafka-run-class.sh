@@ -43,6 +43,7 @@ name_successor() { # TOOL ITS-USUAL-ARGUMENTS FIRST-GIVEN-ARGUMENT
 # Older tutorials start these tools by their class. Skiff has them itself.
 case $class in
   kafka.Kafka) exec "$bin/kafka-server-start.sh" $($is_daemon && echo -daemon) "$@" ;;
+  *kafka.tools.TransactionsCommand) exec "$bin/kafka-transactions.sh" "$@" ;;
   *kafka.tools.GetOffsetShell) exec "$bin/kafka-get-offsets.sh" "$@" ;;
   *kafka.tools.DumpLogSegments) exec "$bin/kafka-dump-log.sh" "$@" ;;
   *kafka.tools.ProducerPerformance) exec "$bin/kafka-producer-perf-test.sh" "$@" ;;

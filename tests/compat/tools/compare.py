@@ -17,7 +17,7 @@ CLASSES = dict(re.findall(r"kafka-([a-z-]+)\) echo (\S+)", KAFKA_TOOL.read_text(
 # What each difference that docs/TOOLS.md lists leaves to compare.
 DIFFERENCES = {
     "order": lambda text: "\n".join(sorted(" ".join(sorted(re.split(r"[ ,{}\[\]()]", line))) for line in text.split("\n"))),
-    "moment": lambda text: re.sub(r"\b\d{13}\b|\d+ ms ago *|(?<=LagTimeMs:) +-?\d+", "TIME", text),
+    "moment": lambda text: re.sub(r"\b\d{13} {16}\t\d+ *|\b\d{13}\b|\d+ ms ago *|(?<=LagTimeMs:) +-?\d+", "TIME", text),
     "reason": lambda text: re.sub(r"(?i)(error: |due to:? |command : |is invalid: ).*", r"\1", text),
     "failure": lambda text: "",
     "help": lambda text: "",
