@@ -92,7 +92,9 @@ static void fit_range_to_log(struct scan_range *range)
 /* Leaves the end of what was asked for in `target` of each row. */
 static bool plan_record_scan(struct page_job *job, struct group_rows *rows, struct record_scan *scan)
 {
-    int64_t back = 0;
+    int64_t back = 0, markers = 0;
+    if (!page_number(job, "markers", 0, 1, &markers)) return false;
+    scan->wants_markers = markers && slice_is_null(scan->key);
     scan->wants_newest = str_parse_i64(page_parameter(job, "from"), &back) && back < 0 && back >= -LIMIT_MAX;
     int64_t limit = scan->wants_newest ? -back : LIMIT_DEFAULT;
     if (!page_number(job, "limit", 1, LIMIT_MAX, &limit) || !find_page_place(job, rows, "to", "latest")) return false;
@@ -137,7 +139,7 @@ static void put_scan_answer(struct page_job *job, const struct record_scan *scan
     struct json *json = &job->json;
     json_begin_object(json, NULL);
     json_begin_array(json, "records");
-    for (size_t i = 0; i < scan->pick_count; i++) page_put_record(json, scan->picks[i].range->row->partition, scan->picks[i].record);
+    for (size_t i = 0; i < scan->pick_count; i++) page_put_record(json, &scan->picks[i]);
     json_end(json);
     put_scan_cursors(job, scan);
     json_put_number(json, "scanned", scan->scanned_records);

@@ -43,14 +43,16 @@ static void put_key_and_value(struct json *json, struct slice key, struct slice 
     put_record_bytes(json, "value", value, room);
 }
 
-void page_put_record(struct json *json, int32_t partition, struct record record)
+void page_put_record(struct json *json, const struct scan_pick *pick)
 {
+    struct record record = pick->record;
     struct record_room room = {RECORD_BYTES_MAX, record.header_count > HEADERS_MAX};
     struct record_header header;
     json_begin_object(json, NULL);
-    json_put_number(json, "partition", partition);
+    json_put_number(json, "partition", pick->range->row->partition);
     json_put_number(json, "offset", record.offset);
     json_put_known(json, "timestamp", record.timestamp);
+    if (pick->transaction.is_marker) record.key = record.value = SLICE_NULL;
     put_key_and_value(json, record.key, record.value, &room);
     json_begin_array(json, "headers");
     for (size_t i = 0; i < HEADERS_MAX && record_next_header(&record, &header); i++) {
@@ -59,6 +61,11 @@ void page_put_record(struct json *json, int32_t partition, struct record record)
         json_end(json);
     }
     json_end(json);
+    if (pick->transaction.state) {
+        json_put_text(json, "transaction", slice_str(pick->transaction.state));
+        json_put_number(json, "producer_id", pick->transaction.producer_id);
+    }
+    if (pick->transaction.is_marker) json_put_flag(json, "marker", true);
     if (room.is_truncated) json_put_flag(json, "truncated", true);
     json_end(json);
 }

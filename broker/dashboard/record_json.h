@@ -3,9 +3,9 @@
 #define SKIFF_BROKER_DASHBOARD_RECORD_JSON_H
 
 #include "broker/command/json.h"
-#include "proto/records/record_batch.h"
+#include "broker/dashboard/record_scan.h"
 
 /* Writes an element of an array. A very large record is cut, and has "truncated". */
-void page_put_record(struct json *json, int32_t partition, struct record record);
+void page_put_record(struct json *json, const struct scan_pick *pick);
 
 #endif

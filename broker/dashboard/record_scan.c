@@ -43,9 +43,10 @@ static void drop_worst_pick(struct record_scan *scan)
     mem_free(worst.bytes);
 }
 
-static void pick_record(struct record_scan *scan, struct scan_range *range, const struct record *record)
+static void pick_record(struct record_scan *scan, struct scan_range *range, const struct record *record,
+                        struct scan_transaction transaction)
 {
-    struct scan_pick pick = {range, range->rank, *record, mem_alloc(record->key.n + record->value.n + record->headers.n)};
+    struct scan_pick pick = {range, range->rank, *record, transaction, mem_alloc(record->key.n + record->value.n + record->headers.n)};
     move_into_pick(move_into_pick(move_into_pick(pick.bytes, &pick.record.key), &pick.record.value), &pick.record.headers);
     size_t at = scan->pick_count++;
     for (; at > 0 && scan->picks[at - 1].rank > pick.rank; at--) scan->picks[at] = scan->picks[at - 1];
@@ -60,6 +61,37 @@ static void pick_record(struct record_scan *scan, struct scan_range *range, cons
     while (scan->pick_count > scan->limit || (scan->pick_count > 1 && scan->picked_bytes > PICKED_BYTES_MAX)) drop_worst_pick(scan);
 }
 
+/* ---- transactions -------------------------------------------------------------------------------------------------- */
+
+/* Only a read_committed fetch names the aborted transactions, and it ends at the last stable offset. */
+static struct fetch_response_partitions fetch_with_outcomes(struct client *client, const struct group_row *row, int64_t at, int32_t bytes)
+{
+    struct fetch_response_partitions stable = group_fetch_batches(client, row, at, bytes, true);
+    if (stable.error_code || at < stable.last_stable_offset) return stable;
+    struct fetch_response_partitions all = group_fetch_batches(client, row, at, bytes, false);
+    all.last_stable_offset = stable.last_stable_offset;
+    return all;
+}
+
+/* To be called for each batch of the fetch in turn, since a marker takes its transaction off the list of aborted ones. */
+static struct scan_transaction transaction_of_batch(struct fetch_response_partitions *fetched, const struct record_batch *batch)
+{
+    struct txn_marker marker = {0};
+    struct scan_transaction found = {.producer_id = batch->producer_id};
+    if (!record_batch_is_transactional(batch)) return found;
+    found.is_marker = record_batch_read_marker(batch, &marker);
+    found.state = record_batch_last_offset(batch) < fetched->last_stable_offset ? "committed" : "pending";
+    for (int32_t i = 0; i < fetched->aborted_transactions_count; i++) {
+        struct fetch_response_aborted_transactions *aborted = &fetched->aborted_transactions[i];
+        if (aborted->producer_id != batch->producer_id || aborted->first_offset > record_batch_last_offset(batch)) continue;
+        found.state = "aborted";
+        if (record_batch_is_control(batch)) *aborted = fetched->aborted_transactions[--fetched->aborted_transactions_count];
+        break;
+    }
+    if (found.is_marker) found.state = marker.is_abort ? "aborted" : "committed";
+    return found;
+}
+
 /* ---- reading ------------------------------------------------------------------------------------------------------- */
 
 static bool may_scan_on(const struct record_scan *scan, const struct scan_range *range, int64_t at)
@@ -70,7 +102,8 @@ static bool may_scan_on(const struct record_scan *scan, const struct scan_range 
 }
 
 /* Reads the records from `at` on. A batch that cannot be read is reported and stepped over, so that the next request gets past it. */
-static void scan_page_batch(struct record_scan *scan, struct scan_range *range, const struct record_batch *batch, int64_t at)
+static void scan_page_batch(struct record_scan *scan, struct scan_range *range, const struct record_batch *batch, int64_t at,
+                            struct scan_transaction transaction)
 {
     struct record_iterator it;
     struct record record;
@@ -84,7 +117,7 @@ static void scan_page_batch(struct record_scan *scan, struct scan_range *range, 
         scan->scanned_records++;
         if (scan->counted_max > 0 || (!slice_is_null(scan->key) && !slice_equal(record.key, scan->key))) continue;
         range->rank = max_i64(range->rank, record.timestamp);
-        pick_record(scan, range, &record);
+        pick_record(scan, range, &record, transaction);
     }
     if (!err && !is_enough && !record_iterator_is_whole(&it)) err = ERR_CORRUPT;
     record_iterator_deinit(&it);
@@ -99,14 +132,17 @@ static void scan_page_batch(struct record_scan *scan, struct scan_range *range, 
 /* Returns the offset behind what was read. */
 static int64_t scan_one_fetch(struct record_scan *scan, struct scan_range *range, int64_t at, int32_t bytes)
 {
-    struct slice rest = SLICE_NULL;
+    struct fetch_response_partitions fetched = fetch_with_outcomes(scan->client, range->row, at, bytes);
+    struct slice rest = fetched.records;
     struct record_batch batch;
-    int16_t error = group_fetch_batches(scan->client, range->row, at, bytes, &rest);
+    int16_t error = fetched.error_code;
     if (error || record_batch_parse(rest, &batch))
         (void)snprintf(range->trouble, sizeof range->trouble, "node %d sends no records at offset %lld: %s", range->row->leader,
                        (long long)at, error ? kafka_error_message(error) : "try again");
     while (may_scan_on(scan, range, at) && !record_batch_parse(rest, &batch)) {
-        if (!record_batch_is_control(&batch)) scan_page_batch(scan, range, &batch, at);
+        struct scan_transaction transaction = transaction_of_batch(&fetched, &batch);
+        if (!record_batch_is_control(&batch) || (transaction.is_marker && scan->wants_markers))
+            scan_page_batch(scan, range, &batch, at, transaction);
         at = max_i64(at, record_batch_next_offset(&batch));
         rest = slice_make(rest.p + batch.bytes.n, rest.n - batch.bytes.n);
     }
@@ -134,7 +170,7 @@ static void scan_whole_range(struct record_scan *scan, struct scan_range *range)
  * cross a gap, and halve once one of them has met too many records. */
 static int64_t step_back_over_gaps(struct record_scan *scan, const struct scan_range *range, int64_t missing)
 {
-    struct record_scan count = {.client = scan->client, .counted_max = STEP_RECORDS_MAX};
+    struct record_scan count = {.client = scan->client, .wants_markers = scan->wants_markers, .counted_max = STEP_RECORDS_MAX};
     size_t held_back = (SCANNED_BYTES_MAX - min_size(scan->scanned_bytes, SCANNED_BYTES_MAX)) / 2;
     count.scanned_bytes = scan->scanned_bytes + held_back;
     count.until_ns = scan->until_ns / 2 + env_clock_ns(client_env(scan->client)) / 2;

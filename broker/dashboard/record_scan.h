@@ -15,10 +15,17 @@ struct scan_range {
     int64_t rank;
     char trouble[160]; /* why it was not read; empty: it was */
 };
+/* A batch's part in a transaction. */
+struct scan_transaction {
+    const char *state; /* "committed", "aborted", or "pending" from the last stable offset on; NULL: it is in none */
+    int64_t producer_id;
+    bool is_marker;
+};
 struct scan_pick {
     struct scan_range *range;
     int64_t rank;
     struct record record;
+    struct scan_transaction transaction;
     uint8_t *bytes; /* owns what the record points to */
 };
 struct record_scan {
@@ -27,7 +34,7 @@ struct record_scan {
     size_t range_count;
     struct slice key; /* null: any */
     size_t limit;
-    bool wants_newest;
+    bool wants_newest, wants_markers;
     /* Results: */
     struct scan_pick *picks; /* by rank */
     size_t pick_count;

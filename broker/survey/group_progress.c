@@ -44,7 +44,8 @@ static bool find_first_timestamp(struct slice batches, int64_t *offset, int64_t 
     return false;
 }
 
-int16_t group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes, struct slice *batches)
+struct fetch_response_partitions group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes,
+                                                     bool is_read_committed)
 {
     struct fetch_request_topics topic = {.topic = row->topic, .partitions_count = 1};
     struct fetch_request request;
@@ -53,22 +54,23 @@ int16_t group_fetch_batches(struct client *client, const struct group_row *row, 
     topic.partitions->partition = row->partition;
     topic.partitions->fetch_offset = offset;
     topic.partitions->partition_max_bytes = bytes;
+    request.isolation_level = (int8_t)is_read_committed;
     request.max_bytes = bytes;
     request.topics = &topic;
     request.topics_count = 1;
     const struct fetch_response *response = client_ask(client, row->leader, API_FETCH, FETCH_VERSION, &request);
-    if (!response || response->responses_count != 1 || response->responses[0].partitions_count != 1) return KAFKA_REQUEST_TIMED_OUT;
-    *batches = response->responses[0].partitions[0].records;
-    return response->responses[0].partitions[0].error_code;
+    if (!response || response->responses_count != 1 || response->responses[0].partitions_count != 1)
+        return (struct fetch_response_partitions){.error_code = KAFKA_REQUEST_TIMED_OUT};
+    return response->responses[0].partitions[0];
 }
 
 int64_t group_ask_lag_ms(struct client *client, const struct group_row *row)
 {
     int64_t offset = row->committed, timestamp = ROW_UNKNOWN;
     for (int i = 0; i < LAG_FETCHES_MAX; i++) {
-        struct slice batches = SLICE_NULL;
-        if (group_fetch_batches(client, row, offset, i == 0 ? 1 : LAG_FETCH_BYTES, &batches)) return ROW_UNKNOWN;
-        if (find_first_timestamp(batches, &offset, &timestamp)) break;
+        struct fetch_response_partitions fetched = group_fetch_batches(client, row, offset, i == 0 ? 1 : LAG_FETCH_BYTES, false);
+        if (fetched.error_code) return ROW_UNKNOWN;
+        if (find_first_timestamp(fetched.records, &offset, &timestamp)) break;
         if (offset >= row->end) return 0;
     }
     int64_t now_ms = env_wall_ms(client_env(client));

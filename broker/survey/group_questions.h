@@ -50,7 +50,8 @@ int16_t group_ask_offsets(struct client *client, struct group_rows *rows, int64_
 /* NULL: the bytes are not the assignment of a consumer. */
 const struct consumer_protocol_assignment *group_parse_assignment(struct client *client, struct slice bytes);
 /* Fetches about `bytes` from the row's leader, but at least one whole batch. The last batch may be cut. Asks only once. */
-int16_t group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes, struct slice *batches);
+struct fetch_response_partitions group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes,
+                                                     bool is_read_committed);
 /* The age of the first record that the group has not committed, or ROW_UNKNOWN. Fetches one batch, or more if that was emptied. */
 int64_t group_ask_lag_ms(struct client *client, const struct group_row *row);
 

@@ -12,7 +12,8 @@ import threading
 from urllib.parse import quote
 
 from chromium import Chromium
-from rig import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, address, append, ask, cluster, commit, create, run_cases, same, until
+from rig import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, PEERS, address, append, ask, cluster, commit, create, run_cases, same, until
+from wire_transact import transact
 
 SCREENS = {"phone": (360, 740, "dark"), "desktop": (1280, 800, "light")}
 LONG_NAME = "averylongname" * 19
@@ -108,6 +109,13 @@ def case_a_record_is_sent():
     sees("Written to partition 0 at offset 52")
     sees_orders([3, 23, 43, 99])
     check_screens("send")
+
+
+def case_markers_and_aborted_records_are_labelled():
+    create("ledger")
+    transact(PEERS, "ledger", "clerk", "commit", "abort", "open")
+    visit("topics/ledger", "3 records and 2 markers", "committed", "aborted", "an open transaction", "Consumers skip this offset")
+    check_screens("transactions")
 
 
 def case_groups_show_their_lag_and_their_names_stay_text():

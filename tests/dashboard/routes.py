@@ -14,7 +14,8 @@ import sys
 import time
 from urllib.parse import quote, urlencode
 
-from rig import DIR, HOUR_AGO_MS, MARKUP, ROOT, address, append, ask, begin, cluster, commit, create, kcat, problems, run, run_cases, same, tell, until
+from rig import DIR, HOUR_AGO_MS, MARKUP, PEERS, ROOT, address, append, ask, begin, cluster, commit, create, kcat, problems, run, run_cases, same, tell, until
+from wire_transact import transact
 
 
 def read(topic, start="earliest", **query):
@@ -138,6 +139,22 @@ def case_compressed_null_and_empty_records():
     assert ask("/topics/packed")["bytes"] < 3000
     same(values("packed"), [codec * 1000 for codec in codecs] + [None, ""])
     same(values("packed", key=""), [None])
+
+
+def case_records_of_transactions_say_what_became_of_them():
+    def states(*arguments, **query):
+        return [("marker" if r.get("marker") else r["value"], r.get("transaction")) for r in read("ledger", *arguments, **query)["records"]]
+
+    create("ledger")
+    transact(PEERS, "ledger", "clerk", "abort", "commit", "abort", "open")
+    append("ledger", 0, [(0, None, b"plain")])
+    expected = [("abort", "aborted"), ("marker", "aborted"), ("commit", "committed"), ("marker", "committed"),
+                ("abort", "aborted"), ("marker", "aborted"), ("open", "pending"), ("plain", None)]
+    for start in range(-len(expected), len(expected)):
+        same(states(start, markers=1), expected[start:])
+    same(states(-4), [state for state in expected if state[0] != "marker"][-4:])
+    transact(PEERS, "ledger", "clerk")
+    same(states(6), [("open", "aborted"), ("plain", None)])
 
 
 def case_a_long_search_ends_with_a_cursor_and_costs_the_node_no_memory():

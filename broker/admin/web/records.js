@@ -1,8 +1,13 @@
 // Browses the records of a topic by offset, time or key, and sends one.
-import { ask, counted, el, field, fill, notice, sentence, set, size } from './parts.js';
+import { ask, badge, counted, el, field, fill, notice, sentence, set, size } from './parts.js';
 
 const PAGE_RECORDS = 20;
 const SHORT_CHARACTERS = 400;
+const TRANSACTION_STATES = {
+  committed: ['good', 'committed'],
+  aborted: ['critical', 'aborted'],
+  pending: ['warning', 'in or behind an open transaction'],
+};
 
 // ---- one record ----
 
@@ -23,9 +28,16 @@ function recordView(record) {
   const time = record.timestamp == null ? 'no time' : new Date(record.timestamp).toLocaleString('sv'); // 2026-01-31 12:00:00
   const headerView = ({ key, value }) =>
     typeof key === 'string' && typeof value === 'string' ? folded(`${key}: ${value}`) : [bytesView(key), bytesView(value)];
+  const head = el(
+    'p.soft',
+    `partition ${record.partition} · offset ${record.offset} · ${time}`,
+    record.truncated && ' · too large to be shown whole',
+    record.transaction && [` · producer ${record.producer_id} · `, badge(...TRANSACTION_STATES[record.transaction])],
+  );
+  if (record.marker) return el('article.record', head, el('em.soft', 'Marker: the end of a transaction. Consumers skip this offset.'));
   return el(
     'article.record',
-    el('p.soft', `partition ${record.partition} · offset ${record.offset} · ${time}`, record.truncated && ' · too large to be shown whole'),
+    head,
     el(
       'dl',
       record.key != null && entry('key', bytesView(record.key)),
@@ -112,7 +124,8 @@ function resultView(query, answer, turnTo) {
 }
 
 function resultWords(query, answer) {
-  const found = counted(answer.records.length, 'record');
+  const markers = answer.records.filter((record) => record.marker).length;
+  const found = counted(answer.records.length - markers, 'record') + (markers ? ` and ${counted(markers, 'marker')}` : '');
   if (query.key) return `${found} with this key among ${counted(answer.scanned, 'record')} searched.`;
   return answer.records.length > 0 ? `${found}, the ${query.from < 0 ? 'newest' : 'oldest'} first.` : 'No records here.';
 }
@@ -130,7 +143,7 @@ export function recordBrowser(topic, path) {
   async function load(query) {
     latest = query;
     status.textContent = 'Reading…';
-    const answer = await ask(`${path}?${queryOf({ ...query, limit: PAGE_RECORDS })}`).catch((error) => error);
+    const answer = await ask(`${path}?${queryOf({ ...query, limit: PAGE_RECORDS, markers: 1 })}`).catch((error) => error);
     if (query !== latest) return;
     const hasFailed = answer instanceof Error;
     status.textContent = hasFailed ? 'Nothing was read.' : resultWords(query, answer);
