@@ -373,10 +373,17 @@ table("DescribeConfigs", {
     "no key": describe(2, "t", []), "no such topic": describe(2, "absent"), "bad name": describe(2, "a b"), "no name": describe(2, ""),
     "broker": describe(4, "0", IncludeSynonyms=True, IncludeDocumentation=True), "another broker": describe(4, "99"), "every broker": describe(4, "", IncludeSynonyms=True),
     "broker by name": describe(4, "zero"), "type 0": describe(0, "x"), "type 99": describe(99, "x"), "type -1": describe(-1, "x"), "nothing": {},
+    "group": describe(32, "plain", IncludeSynonyms=True), "group, no name": describe(32, ""),
+    "client metrics": describe(16, "plain", IncludeSynonyms=True), "client metrics, no name": describe(16, ""),
     "one broker key": describe(4, "0", ["log.retention.ms", "log.segment.bytes"], IncludeSynonyms=True),
     "twice": {"Resources": describe(2, "t", ["retention.ms"])["Resources"] * 2},
 })
 ALTERED = {
+    **{f"type {kind}, {name!r}, {key}={value}": alter(kind, name, (key, value)) for kind, name, key, value in (
+        (32, "set", "consumer.session.timeout.ms", "50000"), (32, "set", "consumer.session.timeout.ms", "1"), (32, "set", "consumer.session.timeout.ms", "soon"),
+        (32, "set", "no.such.key", "1"), (32, "", "consumer.session.timeout.ms", "50000"), (32, "set", "share.auto.offset.reset", "by_duration:PT1H"),
+        (32, "set", "share.auto.offset.reset", "none"), (16, "set", "interval.ms", "100"), (16, "set", "interval.ms", "99"), (16, "set", "interval.ms", "soon"),
+        (16, "set", "no.such.key", "1"), (16, "", "metrics", "*"), (16, "set", "match", "client_id=a.*"), (16, "set", "match", "client_id=("))},
     "set": alter(2, "u", ("retention.ms", "777")), "no such key": alter(2, "u", ("no.such.key", "1")), "wrong value": alter(2, "u", ("retention.ms", "soon")),
     "check only": alter(2, "u", ("retention.ms", "5"), only_check=True), "check only, wrong": alter(2, "u", ("retention.ms", "soon"), only_check=True),
     "null": alter(2, "u", ("retention.ms", None)), "no such topic": alter(2, "absent", ("retention.ms", "5")), "bad name": alter(2, "a b", ("retention.ms", "5")),
