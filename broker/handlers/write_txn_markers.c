@@ -1,6 +1,6 @@
 /* WriteTxnMarkers, from transaction coordinators and from `kafka-transactions abort`. The answer has the order of the request, and leaves
  * when each marker is committed or has failed. */
-#include "broker/groups/group_coordinator.h"
+#include "broker/groups/txn_coordinator.h"
 #include "broker/handlers/handler.h"
 #include "broker/partitions/replica_txn.h"
 #include "controller/metadata/feature_control.h"
@@ -11,6 +11,7 @@ struct markers_call {
     struct call *call;
     struct write_txn_markers_response response;
     size_t pending;
+    bool is_late;
 };
 
 struct requested_marker {
@@ -31,6 +32,7 @@ static enum kafka_error begin_requested_marker(struct markers_call *m, const str
                                                const struct image_topic *topic, struct write_txn_markers_response_partitions *answer)
 {
     if (image_feature_level(call_image(m->call), FEATURE_SKIFF) < SKIFF_LEVEL_TRANSACTIONS) return KAFKA_UNSUPPORTED_VERSION;
+    if (m->is_late) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (!topic) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     struct requested_marker *requested = arena_alloc(&m->call->arena, sizeof *requested);
     requested->answer = answer;
@@ -78,6 +80,7 @@ enum request_progress handle_write_txn_markers(struct call *call, const void *me
     if (!call_has_room(call, count_requested_markers(request), sizeof(struct requested_marker))) return call_refuse_too_much(call);
     struct markers_call *m = arena_alloc(&call->arena, sizeof *m);
     m->call = call;
+    m->is_late = !txn_coordinator_admit_markers(call->dispatch->transactions, request);
     m->response.markers_count = request->markers_count;
     m->response.markers = arena_calloc(&call->arena, (size_t)request->markers_count, sizeof *m->response.markers);
     for (int32_t i = 0; i < request->markers_count; i++) {
