@@ -38,7 +38,7 @@ MAY_DIFFER = [
     ("Metadata", r"1[01] (by .*|Topics.TopicId .*)", "", "ids are served from the version that has them; by Kafka from 12 on"),
     ("CreatePartitions", r"\d+ 20,000", "", "Kafka: UNKNOWN_SERVER_ERROR"),
     ("Metadata", r"\d+ by nothing", "", "an error of the topic, not of the request"),
-    ("FindCoordinator", r"\d+ (type 1.*|KeyType 1)", "", "there are no transactions yet"),
+    ("FindCoordinator", r"\d+ (type 1.*|KeyType 1)", "", "the first request waits for __transaction_state, which one node can hold"),
     ("InitProducerId", r"\d+ TransactionalId .*", r"ErrorCode: Kafka 16, Skiff \d+", "the same"),
     ("DescribeAcls", r"\d+ (ResourceTypeFilter|PatternTypeFilter|Operation|PermissionType) 0", "", "Kafka takes it for malformed"),
     ("DescribeLogDirs", ".*", r"PartitionSize: Kafka 1, Skiff 0", "records that were deleted leave the disk at once"),
