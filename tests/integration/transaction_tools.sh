@@ -41,6 +41,16 @@ check "dump-log decodes the transaction log" shows '"transactionalId":"busy".*"t
   "$tools/skiff" dump-log --transaction-log-decoder --files "$(find "$work/cluster" -path '*/__transaction_state-*.log' | paste -sd,)"
 matches "so does the console consumer" '^\{"key":\{"type":0,"data":\{"transactionalId":' \
   "$(first 1 --topic __transaction_state --formatter TransactionLogMessageFormatter)"
+must "a member of the consumer protocol" env PYTHONPATH="$root/tests/compat" python3 -B - "$bootstrap" <<'END'
+import sys
+from wire_peer import Peer, ask_any
+peers = [Peer(address) for address in sys.argv[1].split(",")]
+ask_any(peers, "FindCoordinator", 3, {"Key": "g"})
+ask_any(peers, "ConsumerGroupHeartbeat", 1, {"GroupId": "g", "MemberId": "m", "RebalanceTimeoutMs": 60000, "SubscribedTopicNames": ["t"], "TopicPartitions": []})
+END
+groups=$("$tools/skiff" dump-log --offsets-decoder --files "$work"/cluster/0/data/__consumer_offsets-0/*.log)
+matches "dump-log decodes its records" '"type":"5".*"subscribedTopicNames":\["t"\].*"type":"8".*"assignedPartitions"' "$groups"
+check "all of them" lacks skipping echo "$groups"
 
 load=(producer-perf-test --topic load --num-records 5)
 must "a topic for load" tool topics --create --topic load --config max.message.bytes=1000
