@@ -3,11 +3,13 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/group_commands.h"
 #include "broker/client/client.h"
+#include "broker/command/json.h"
 #include "broker/command/progress.h"
 #include "broker/command/table.h"
 #include "broker/survey/group_questions.h"
 #include "broker/survey/group_text.h"
-#include "broker/tools/topic_lookup.h"
+#include "broker/tools/names.h"
+#include "common/pattern.h"
 #include "common/str.h"
 #include "proto/errors.h"
 
@@ -232,11 +234,13 @@ int group_command_delete_offsets(struct client *client, const struct group_optio
 
 /* ---- the command --------------------------------------------------------------------------------------------------- */
 
-static int validate_topic_pattern(struct arena *arena, const struct group_options *options)
+static int validate_topic_pattern(const struct group_options *options)
 {
-    regex_t pattern;
-    const char *text = options->value[GROUP_OPTION_VALIDATE_REGEX], *problem = pattern_compile(arena, text, &pattern);
-    if (!problem) regfree(&pattern);
+    char reason[PATTERN_REASON_MAX];
+    const char *text = options->value[GROUP_OPTION_VALIDATE_REGEX];
+    struct pattern *pattern = pattern_create(slice_str(text), reason);
+    const char *problem = pattern ? NULL : reason;
+    pattern_destroy(pattern);
     if (options->style == GROUP_STYLE_JSON)
         put_group_result("regex", slice_str(text), problem ? problem : "valid");
     else
@@ -267,7 +271,7 @@ int command_consumer_groups(int argc, char **argv)
     int status = CLI_OK;
     arena_init(&arena, OPTIONS_BYTES_MAX);
     if (group_options_parse(argc, argv, &arena, &options, &status))
-        status = options.action == GROUP_OPTION_VALIDATE_REGEX ? validate_topic_pattern(&arena, &options) : run_groups(&options);
+        status = options.action == GROUP_OPTION_VALIDATE_REGEX ? validate_topic_pattern(&options) : run_groups(&options);
     arena_deinit(&arena);
     return status;
 }

@@ -1,6 +1,7 @@
 #include "broker/tools/topic_lookup.h"
 
 #include <ctype.h>
+#include <regex.h>
 #include <stdlib.h>
 
 #define METADATA_VERSION 12
@@ -99,8 +100,9 @@ static const char *translate_pattern_escape(struct arena *arena, char escaped, b
     return TEXT_OF(arena, is_in_class ? "[.%c.]" : "[[.%c.]]", escaped);
 }
 
-/* What POSIX would read differently is refused: a pattern may choose the topics to delete. */
-const char *pattern_compile(struct arena *arena, const char *text, regex_t *pattern)
+/* What POSIX would read differently is refused: a pattern may choose the topics to delete.
+ * Returns NULL, and then regfree() is due, or what is wrong with it. */
+static const char *compile_java_pattern(struct arena *arena, const char *text, regex_t *pattern)
 {
     struct names parts = {.arena = arena};
     bool is_in_class = false;
@@ -138,7 +140,7 @@ bool topic_lookup_match(struct tool *tool, const struct metadata_response *metad
     char *plain = arena_alloc(tool->arena, strlen(text) + 1), *end = plain;
     for (const char *at = text; *at; at++)
         if (!strchr(" \"'", *at)) *end++ = (char)(*at == ',' ? '|' : *at);
-    const char *problem = pattern_compile(tool->arena, plain, &pattern);
+    const char *problem = compile_java_pattern(tool->arena, plain, &pattern);
     if (problem) {
         tool_report_failure(tool, "%s is an invalid regex.", plain);
         cli_note(&tool->command, "%s; '.*' stands for any text", problem);

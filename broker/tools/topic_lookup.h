@@ -4,8 +4,6 @@
 
 #include "broker/tools/tool.h"
 
-#include <regex.h>
-
 /* Brokers, topics and partitions, each sorted. */
 struct metadata_response *topic_lookup_all(struct tool *tool);
 /* These return NULL, and say nothing, if there is none. */
@@ -23,8 +21,6 @@ const struct list_partition_reassignments_response *topic_lookup_moves(struct to
 const struct list_partition_reassignments_response_partitions *topic_lookup_move(const struct list_partition_reassignments_response *moves,
                                                                                  struct slice name, int32_t index);
 
-/* Compiles a regular expression in Java's syntax. Returns NULL, and then regfree() is due, or what is wrong with it. */
-const char *pattern_compile(struct arena *arena, const char *text, regex_t *pattern);
 /* Sets `chosen[i]` for each topic whose whole name matches. As in Kafka, a comma means "or". NULL matches all. */
 NODISCARD bool topic_lookup_match(struct tool *tool, const struct metadata_response *metadata, const char *text, bool **chosen);
 
