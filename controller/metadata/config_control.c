@@ -6,6 +6,7 @@
 #include "common/config/config_rules.h"
 #include "common/config/group_config.h"
 #include "common/limits.h"
+#include "common/mutant.h"
 #include "common/str.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/dynamic_rules.h"
@@ -114,7 +115,7 @@ static struct refusal begin_named(struct config_edit *edit, enum named_kind kind
     read_stored(edit, edit->own);
     if (edit->now->count == 0 && map_count(&control->image->named[kind]) + ++edit->alteration->named_added > NAMED_MAX)
         return REFUSE(control, POLICY_VIOLATION, "%s are kept for at most %d names: remove those that are not used.", what, NAMED_MAX);
-    return feature_check_level(control, SKIFF_LEVEL_TRANSACTIONS, what);
+    return MUTANT("group_config_before_its_level") ? NOT_REFUSED : feature_check_level(control, SKIFF_LEVEL_TRANSACTIONS, what);
 }
 
 /* A request may name each resource only once, because each is decided on the state before the request. A resource that it names twice is

@@ -1,5 +1,6 @@
 #include "controller/metadata/feature_control.h"
 
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <stdio.h>
@@ -164,7 +165,7 @@ static struct refusal update_dependent_features(struct control *control, const s
         int32_t asked = level_in_request(control, request, feature->name);
         bool is_brought = level_in_request(control, request, FEATURE_SKIFF) >= (int32_t)feature->skiff_level;
         if (is_brought && asked < 0) records_add_feature(control->records, feature->name, feature->level_first);
-        if (!is_brought && asked > 0)
+        if (!is_brought && asked > 0 && !MUTANT("feature_before_its_level"))
             return REFUSE(control, INVALID_UPDATE_VERSION,
                           "Invalid update version %d for feature %s. It needs skiff.version %u, and the cluster runs %u: run `skiff "
                           "features upgrade`.",
