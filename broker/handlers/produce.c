@@ -135,7 +135,7 @@ static struct produce_refusal check_produce_request(const struct call *call, con
     if (request->acks < -1 || request->acks > 1) return (struct produce_refusal){KAFKA_INVALID_REQUIRED_ACKS, NULL};
     if (!slice_is_null(request->transactional_id) && image_feature_level(call_image(call), FEATURE_SKIFF) < SKIFF_LEVEL_TRANSACTIONS)
         return (struct produce_refusal){KAFKA_INVALID_TXN_STATE,
-                                        "Transactions need skiff.version 5: run `skiff features upgrade --feature skiff.version=5`."};
+                                        "Transactions need skiff.version 5: upgrade all nodes, then run `skiff features upgrade`."};
     if (request->is_restore && !call_is_allowed(call, ACL_ALTER))
         return (struct produce_refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, "A restore needs the permission to alter the topic."};
     return (struct produce_refusal){KAFKA_NONE, NULL};

@@ -31,6 +31,16 @@ def skip_billions(topic, count):
         produce(topic, batch((), last_delta=10**9 - 1), IsRestore=True)
 
 
+def fence():
+    return ask("InitProducerId", 4, {"TransactionalId": "open", "TransactionTimeoutMs": 900000})
+
+
+def begin(topic):
+    """Opens a transaction, which the next fence() aborts."""
+    producer = fence()
+    produce(topic, batch(attributes=0x10, pid=producer["ProducerId"], epoch=producer["ProducerEpoch"], sequence=0), TransactionalId="open")
+
+
 def trim(topic, offset):
     ask("DeleteRecords", 2, {"TimeoutMs": 9000, "Topics": [{"Name": topic, "Partitions": [{"PartitionIndex": 0, "Offset": int(offset)}]}]})
 

@@ -9,3 +9,4 @@ CHECK_NEEDS += $(B)/write-log
 check-dump-log: $(B)/write-log ## let Apache Kafka's DumpLogSegments judge our files (needs Java and Maven)
 	tests/run.sh -t 300 $(COMPAT_LOG)
 .PHONY: check-dump-log
+CHECK_RUN += tests/compat/partition_txn.sh

@@ -1,4 +1,5 @@
 /* Transactions in one log: its last stable offset and its aborted transactions, against the full history. */
+#include "broker/log/abort_index.h"
 #include "broker/log/damage.h"
 #include "common/mutant.h"
 #include "tests/node/fixture/keyed.h"
@@ -363,6 +364,31 @@ START_TEST(a_follower_makes_its_own_index)
 }
 END_TEST
 
+static void append_unrecorded(struct buf *bytes)
+{
+    struct plog_batch batch = {.buf = bytes, .size = bytes->size};
+    CHECK(plog_append_leader(k->bench.log, &batch, 1, 0) == ERR_OK && batch.verdict == PLOG_APPENDED);
+    buf_unref(bytes);
+}
+
+START_TEST(many_aborts_close_the_segment_and_share_the_last_unstable_span)
+{
+    begin_txn_log(1, false);
+    plog_configure(k->bench.log, &plog_config_default);
+    for (int32_t i = 0; i <= ABORTS_A_SEGMENT_MAX; i++) {
+        CHECK_EQ(plog_oldest_bytes(k->bench.log, INT64_MAX), 0);
+        append_unrecorded(batch_make(&(struct batch_wish){.records = 1, .producer_id = 3, .sequence = i, .is_transactional = true}));
+        append_unrecorded(record_batch_make_marker(3, 0, (struct txn_marker){.is_abort = true}, 0));
+        if (i % 100 == 0) CHECK(bench_flush(&k->bench));
+    }
+    int64_t end = plog_end(k->bench.log);
+    CHECK(plog_oldest_bytes(k->bench.log, INT64_MAX) > 0);
+    CHECK_EQ(plog_stable_end(k->bench.log, end - 1), 2046);
+    CHECK_EQ(plog_stable_end(k->bench.log, end), end);
+    keyed_destroy(k);
+}
+END_TEST
+
 /* The first cleaning stops at the open transaction of producer 5, with an aborted one behind it. The cut turns an abort into a commit. */
 START_TEST(t_g1a_the_power_fails_at_every_operation)
 {
@@ -415,6 +441,7 @@ int main(void)
         TEST(t_lso_after_a_clean_stop_a_deletion_and_an_unclean_cut),
         TEST(a_follower_makes_its_own_index),
         TEST_LOOP(t_g1a_the_power_fails_at_every_operation, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST(many_aborts_close_the_segment_and_share_the_last_unstable_span),
         TEST(random_transactions_against_the_full_history),
     };
     return check_main("log_txn", tests, COUNT_OF(tests), NULL, NULL);

@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# A backup holds what read_committed sees, at the same offsets.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+
+contents() { offset_of t -1 && read_all t -f '%o %s\n' -X "isolation.level=$1"; }
+data=$work/cluster/0/data
+
+new_cluster 1 --set transaction.state.log.num.partitions=1
+must "transactions commit and abort" python3 -B "$root/tests/compat/partition_txn.py" "$bootstrap"
+must "the node stops" cluster stop
+check "check-log finds its files sound" "$program" check-log "$data"
+truncate -s 34 "$data"/t-0/*.txnindex
+refuses "but not an index that has lost an entry" "does not fit its seal" "$program" check-log "$data"
+must "the node starts" cluster start
+
+must "a transaction stays open" raw begin t
+send t <<<behind
+refuses "the backup waits for it" "the transaction at offset 11 is still open" backup "$work/early" --timeout 3
+must "it is aborted" raw fence
+must "then the topic is saved" backup "$work/saved"
+expected=$'14\n0 one-0-0\n6 two-1-0\n12 behind'
+same "a consumer sees the committed records" "$expected" "$(contents read_committed)"
+
+cluster clean
+new_cluster 1
+must "it is restored" restore "$work/saved"
+same "with only those" "$expected" "$(contents read_uncommitted)"
