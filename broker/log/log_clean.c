@@ -238,6 +238,9 @@ static enum err open_pass_target(struct cleaning_job *job)
     struct plog *log = job->log;
     struct segment_pass *pass = &job->pass;
     int64_t free_bytes = 0, total_bytes = 0;
+    /* A crash would bring back the segments that retention has yet to remove, and the new index would not name their aborted records. */
+    if (log->txns && job->from == log->segments[0]->base_offset && !list_is_empty(&log->removals) && !MUTANT("cleaner_overtakes_retention"))
+        return ERR_AGAIN;
     bool knows_space = env_space(pass->env, log->directory, &free_bytes, &total_bytes) == ERR_OK && total_bytes > 0;
     pass->bytes_max = knows_space ? free_bytes / 2 / (job->cleaning->others_max + 1) : INT64_MAX;
     pass->is_changed = pass->source_count > 1;

@@ -364,6 +364,20 @@ START_TEST(a_follower_makes_its_own_index)
 }
 END_TEST
 
+START_TEST(t_g1a_a_crash_brings_back_what_retention_was_removing_beside_a_cleaning)
+{
+    begin_txn_log(1, true);
+    for (int i = 0; i < 60; i++) play_txns("3a |");
+    play_txns("3- 0b 0b |");
+    CHECK_EQ(plog_delete_old_segments(k->bench.log, -1, 0, 0, 60), 60);
+    play_txns("c");
+    restart_txn_log(SIM_CRASH_PROCESS);
+    CHECK(plog_start(k->bench.log) < 60);
+    check_committed_view();
+    keyed_destroy(k);
+}
+END_TEST
+
 static void append_unrecorded(struct buf *bytes)
 {
     struct plog_batch batch = {.buf = bytes, .size = bytes->size};
@@ -441,6 +455,7 @@ int main(void)
         TEST(t_lso_after_a_clean_stop_a_deletion_and_an_unclean_cut),
         TEST(a_follower_makes_its_own_index),
         TEST_LOOP(t_g1a_the_power_fails_at_every_operation, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST(t_g1a_a_crash_brings_back_what_retention_was_removing_beside_a_cleaning),
         TEST(many_aborts_close_the_segment_and_share_the_last_unstable_span),
         TEST(random_transactions_against_the_full_history),
     };
