@@ -144,6 +144,8 @@ static const char *read_migrants(const struct group_shard *shard, const struct g
     if (group_member_count(group) == 0) return NULL;
     if (!shard->config->may_upgrade) return "online upgrade is disabled";
     if (!group_is_consumer(group)) return "the group does not use the consumer embedded protocol";
+    if (group_member_count(group) * group->id.n > GROUP_BATCH_BYTES_MAX)
+        return "its id, which each record repeats, is too long for so many members";
     MAP_FOR_EACH (&group->members, const struct group_member, member) {
         const char *obstacle = read_migrant(shard, member, arena, out++);
         if (obstacle) return obstacle;

@@ -87,8 +87,10 @@ void group_shard_describe_consumer(const struct group_shard *shard, struct slice
     out->assignment_epoch = consumer->assignment_epoch;
     out->assignor_name = slice_str(assignor_name(consumer_assignor(shard, consumer)));
     out->members = arena_calloc(arena, group_size(group), sizeof *out->members);
+    out->members_count = (int32_t)group_size(group);
+    int32_t at = out->members_count; /* the newest member comes first */
     MAP_FOR_EACH (&consumer->members, const struct consumer_member, member)
-        describe_consumer_member(shard->config->cluster, member, arena, &out->members[out->members_count++]);
+        describe_consumer_member(shard->config->cluster, member, arena, &out->members[--at]);
 }
 
 /* ---- offsets ---- */

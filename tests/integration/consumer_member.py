@@ -1,0 +1,43 @@
+"""Members of the consumer protocol, one heartbeat at a time: consumer_member.py BOOTSTRAP FUNCTION ARGUMENT..."""
+import os
+import sys
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
+from wire_peer import Peer, ask_any, until
+
+PEERS = [Peer(address) for address in sys.argv[1].split(",")]
+
+
+def request(epoch, owned=()):
+    return {"GroupId": "readers", "MemberId": "modern", "MemberEpoch": int(epoch), "RebalanceTimeoutMs": 300000,
+            "SubscribedTopicRegex": "ev.*s", "TopicPartitions": list(owned)}
+
+
+def settle(epoch, count):
+    """Sends heartbeats until the member has `count` partitions. Prints its epoch and its heartbeat interval."""
+    last = {"MemberEpoch": epoch, "Assignment": {"TopicPartitions": []}}
+
+    def has_them():
+        last.update(ask_any(PEERS, "ConsumerGroupHeartbeat", 1, request(last["MemberEpoch"], last["Assignment"]["TopicPartitions"])))
+        return sum(len(topic["Partitions"]) for topic in last["Assignment"]["TopicPartitions"]) == int(count)
+
+    until(has_them)
+    print(last["MemberEpoch"], last["HeartbeatIntervalMs"])
+
+
+def commit(epoch):
+    topics = [{"Name": "events", "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 0}]}]
+    ask_any(PEERS, "OffsetCommit", 9, {"GroupId": "readers", "MemberId": "modern", "GenerationIdOrMemberEpoch": int(epoch), "Topics": topics})
+
+
+def leave():
+    ask_any(PEERS, "ConsumerGroupHeartbeat", 1, request(-1))
+
+
+def refusal():
+    answer = PEERS[0].must("ConsumerGroupHeartbeat", 1, request(0))
+    print(answer["ErrorCode"], answer["ErrorMessage"])
+
+
+globals()[sys.argv[2]](*sys.argv[3:])
