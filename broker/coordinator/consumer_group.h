@@ -68,6 +68,7 @@ struct consumer_member {
     bool has_target, has_holding;
     /* In memory only. */
     bool knows_assignment; /* it has reported exactly the assigned partitions as its own */
+    int64_t tell_again_ms; /* until it has, answers from this time on have them again */
     int64_t heard_ms;
     struct group_timer session;
     struct group_timer deadline; /* its rebalance timeout: for a revocation, or for a classic member's JoinGroup or SyncGroup */

@@ -6,7 +6,8 @@
  *  1. One with the member's previous epoch is a repeat. It is told the member's state, and does not move the member: what it says about
  *     partitions is older than what the member may have been given.
  *
- *  2. Each answer has the assignment until the member has reported it as its own, in case the answer with the change went to a double.
+ *  2. The assignment is told again after each heartbeat interval until the member reports it as its own, in case the answer with the
+ *     change went to a double.
  *
  *  3. A static member that joins again under its own member id does not find its instance id taken. */
 #include "broker/coordinator/consumer_internal.h"
@@ -225,7 +226,10 @@ static void fill_beat_answer(const struct beat *beat, struct consumer_member *me
     out->member_id = beat->member_id;
     out->member_epoch = member->holding.epoch;
     out->heartbeat_interval_ms = cluster->setting(cluster, beat->group->id, CONSUMER_HEARTBEAT_INTERVAL_MS);
-    if (is_full || !member->knows_assignment) fill_beat_assignment(beat->request, &member->holding.assigned);
+    bool is_due = in->member_epoch != out->member_epoch || beat->shard->now_ms >= member->tell_again_ms;
+    if (!is_full && (member->knows_assignment || !is_due)) return;
+    member->tell_again_ms = beat->shard->now_ms + out->heartbeat_interval_ms;
+    fill_beat_assignment(beat->request, &member->holding.assigned);
 }
 
 static enum kafka_error move_beat_member(struct beat *beat)

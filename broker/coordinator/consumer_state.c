@@ -215,7 +215,10 @@ static void apply_holding_record(struct consumer_member *member, const struct co
         bool is_known = value->state == CONSUMER_SETTLED || value->state == CONSUMER_AWAITING;
         after.progress = is_known && after.revoking.count == 0 ? (enum consumer_progress)value->state : CONSUMER_REVOKING;
     }
-    if (!held_set_equal(&member->holding.assigned, &after.assigned)) member->knows_assignment = false;
+    if (!held_set_equal(&member->holding.assigned, &after.assigned)) {
+        member->knows_assignment = false;
+        member->tell_again_ms = 0;
+    }
     recount_held(member->group->consumer, &member->holding.assigned, &after.assigned);
     recount_held(member->group->consumer, &member->holding.revoking, &after.revoking);
     member->holding = after;

@@ -77,7 +77,7 @@ START_TEST(a_partition_moves_after_its_owner_gave_it_up)
 {
     begin_handover();
     ck_assert_str_eq(listed(), "consumer Reconciling");
-    GETS(BEAT("a", 2, OWNS(0x7)), 2, 0x3);
+    GETS(BEAT("a", 2, OWNS(0x7)), 2, NOT_TOLD);
     fail_over(&f);
     GETS(BEAT("b", 3, .is_full = true), 3, 0);
     GETS(BEAT("a", 2, OWNS(0x3)), 3, NOT_TOLD);
@@ -99,6 +99,20 @@ START_TEST(a_late_double_releases_nothing)
     GETS(BEAT("a", 3, OWNS(0x3)), 4, 0xf);
     GETS(BEAT("a", 3), 4, 0xf);
     GETS(BEAT("c", 5), 5, NOT_TOLD);
+}
+END_TEST
+
+START_TEST(an_assignment_is_told_again_until_the_member_reports_it)
+{
+    GETS(BEAT("b", 0, .assignor = "uniform"), 2, 0xf);
+    GETS(BEAT("b", 2), 2, NOT_TOLD);
+    GETS(BEAT("a", 0), 3, 0);
+    GETS(BEAT("b", 2), 2, 0x3);
+    pass_ms(&f, 5000);
+    GETS(BEAT("b", 2), 2, 0x3);
+    GETS(BEAT("b", 2, OWNS(0x3)), 3, NOT_TOLD);
+    pass_ms(&f, 5000);
+    GETS(BEAT("b", 3), 3, NOT_TOLD);
 }
 END_TEST
 
@@ -491,6 +505,7 @@ int main(void)
     const struct test tests[] = {
         TEST(a_partition_moves_after_its_owner_gave_it_up),
         TEST(a_late_double_releases_nothing),
+        TEST(an_assignment_is_told_again_until_the_member_reports_it),
         TEST(bad_requests_leave_nothing_behind),
         TEST(members_that_are_silent_or_do_not_revoke_are_removed),
         TEST(a_static_member_keeps_its_partitions_over_a_restart),

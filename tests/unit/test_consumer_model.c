@@ -1,8 +1,8 @@
 /* Clients of the consumer protocol, and eager and cooperative classic ones, share a group at random. They start, stop and crash; answers
  * are lost and heartbeats doubled; the log refuses, stalls and is cleaned; coordinators change.
  *
- * At all times no two clients read a partition, and no running client of the consumer protocol is fenced. When the faults have ended,
- * each partition with a subscriber is read. */
+ * At all times no two clients read a partition (G-OWN), and no running client of the consumer protocol is fenced. When the faults have
+ * ended, each partition with a subscriber is read. */
 #include "tests/unit/consumer_fixture.h"
 #include "tests/unit/suite.h"
 
