@@ -90,7 +90,7 @@ static void report_suspect(const struct suspect *suspect, const char *finding, i
     const struct replica_open_txn *txn = &suspect->txn;
     log_line_limited(env_logger(suspect->watch->env), &suspect->watch->reports, now_us, "open transactions", "transactions",
                      "%s-%d: the transaction of producer %lld at offset %lld, open for %lld s, %s. read_committed consumers wait for it. "
-                     "To end it now: kafka-transactions.sh abort --topic %s --partition %d --start-offset %lld",
+                     "To end it now: skiff transactions abort --topic %s --partition %d --start-offset %lld",
                      topic_of_suspect(suspect), txn->partition, (long long)txn->producer_id, (long long)txn->first_offset,
                      (long long)txn->age_ms / 1000, finding, topic_of_suspect(suspect), txn->partition, (long long)txn->first_offset);
 }
@@ -111,7 +111,7 @@ static void declare_late(struct suspect *suspect, enum producer_finding finding,
     suspect->state = SUSPECT_LATE;
     report_suspect(suspect,
                    finding == PRODUCER_COORDINATED
-                       ? "is late, but a coordinator knows the producer and may still commit it (see kafka-transactions.sh find-hanging)"
+                       ? "is late, but a coordinator knows the producer and may still commit it (see skiff transactions find-hanging)"
                        : "is late, but __transaction_state is missing or not all of its coordinators answer, so it may still commit",
                    now_us);
 }
