@@ -134,8 +134,10 @@ static bool copy_some(void)
         rd_kafka_message_t *message = rd_kafka_consumer_poll(consumer, count > 0 ? 0 : 100);
         if (!message && count > 0) break;
         if (!message) continue;
-        if (!message->err) is_sound = copy_record(message, offsets);
-        count += !message->err;
+        /* After NOT_COORDINATOR to its OffsetFetch librdkafka stands still until it is assigned again, which follows the abort. */
+        if (message->err) (void)fprintf(stderr, "%s.%d: %s\n", run, number, rd_kafka_message_errstr(message));
+        is_sound = !message->err && copy_record(message, offsets);
+        count++;
         rd_kafka_message_destroy(message);
     }
     is_sound = is_sound && flush_records() && succeeds(rd_kafka_send_offsets_to_transaction(producer, offsets, group, WAIT_MS));
