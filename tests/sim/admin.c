@@ -4,6 +4,7 @@
 #include "tests/sim/client.h"
 
 #include "common/checked.h"
+#include "tests/sim/txn_history.h"
 
 #include <stdio.h>
 
@@ -125,6 +126,14 @@ static void move_replicas(struct client *client, const struct workload_topic *to
     client_send(&client->move_call, -1, API_ALTER_PARTITION_REASSIGNMENTS, 1, &request, REQUEST_TIMEOUT_US);
 }
 
+const struct workload_topic *admin_draw_internal_topic(struct client *client)
+{
+    static const struct workload_topic topics[] = {
+        {.name = "__consumer_offsets", .is_created = true, .partition_count = 2, .min_insync = 3},
+        {.name = "__transaction_state", .is_created = true, .partition_count = 2, .min_insync = 3}};
+    return &topics[prng_below(&client->prng, 2)];
+}
+
 static void maybe_move(struct client *client)
 {
     const struct workload *workload = client->workload;
@@ -134,6 +143,7 @@ static void maybe_move(struct client *client)
     bool is_first = client->move_at_us == 0;
     client->move_at_us = now_us + client_pause_us(client, workload->move_us);
     const struct workload_topic *topic = &workload->topics[prng_below(&client->prng, workload->topic_count)];
+    if (workload->txns && prng_chance(&client->prng, 1, 2)) topic = admin_draw_internal_topic(client);
     if (!is_first && topic->is_created && !topic->is_deleted) move_replicas(client, topic);
 }
 
@@ -206,6 +216,7 @@ static void maybe_trim(struct client *client)
  * acknowledged with all before it. Whoever waits for nothing may be forgotten, and begins as at first. */
 static int64_t trim_bound(const struct workload *workload, uint32_t partition)
 {
+    if (workload->txns) return txn_history_end(workload->txns, partition); /* also into open transactions */
     int64_t bound = workload->history.partitions[partition].count;
     for (uint32_t i = 0; i < workload->client_count && !workload_topic_of(workload, partition)->is_unclean; i++) {
         if (workload->clients[i]->producers[partition].batch_count > 0)
@@ -222,7 +233,7 @@ bool workload_trim(struct workload *workload, uint32_t partition, struct prng *p
     known->has_expired = false;
     known->trim_asked = prng_chance(prng, 1, 2) ? bound : prng_range(prng, known->trim_asked + 1, bound);
     for (uint32_t i = 0; i < workload->client_count; i++) {
-        struct producer *producer = &workload->clients[i]->producers[partition];
+        struct model_producer *producer = &workload->clients[i]->producers[partition];
         if (producer->batch_count == 0) producer->has_acked = false;
     }
     return true;

@@ -26,13 +26,18 @@ static void on_channel_closed(void *user, struct channel *channel, enum err err,
     client_refresh(broker->client);
 }
 
+struct channel *client_connect(struct client *client, int32_t broker, const struct channel_handler *handler)
+{
+    const struct workload *workload = client->workload;
+    return channel_open(client->env, workload->hosts[broker], workload->port, "model", CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, handler);
+}
+
 static struct channel *channel_to(struct client *client, int32_t id)
 {
     struct client_broker *broker = &client->brokers[id];
     if (broker->channel) return broker->channel;
     const struct channel_handler handler = {.on_closed = on_channel_closed, .user = broker};
-    broker->channel = channel_open(client->env, client->workload->hosts[id], client->workload->port, "model", CONNECT_TIMEOUT_US,
-                                   FRAME_BYTES_MAX, &handler);
+    broker->channel = client_connect(client, id, &handler);
     return broker->channel;
 }
 
@@ -64,19 +69,24 @@ static int32_t draw_broker(struct client *client)
     return (int32_t)(workload->first_broker + prng_below(&client->prng, workload->node_count - workload->first_broker));
 }
 
-void client_send(struct client_call *call, int32_t broker, int16_t api_key, int16_t version, const void *request, int64_t timeout_us)
+struct env_piece client_encode(struct channel_call *call, int16_t api_key, int16_t version, const void *request)
 {
-    struct client *client = call->client;
     struct writer w;
-    ASSERT(!client_call_is_pending(call));
-    if (broker < 0) broker = draw_broker(client);
     writer_init(&w, 256);
     enum err err = codec_encode(api_request(api_key), version, request, &w);
     ASSERT(err == ERR_OK);
-    struct env_piece piece = env_piece_buf(writer_take(&w));
-    call->call.api_key = api_key;
-    call->call.api_version = version;
-    call->call.is_flexible = version >= api_flexible_min(api_key);
+    call->api_key = api_key;
+    call->api_version = version;
+    call->is_flexible = version >= api_flexible_min(api_key);
+    return env_piece_buf(writer_take(&w));
+}
+
+void client_send(struct client_call *call, int32_t broker, int16_t api_key, int16_t version, const void *request, int64_t timeout_us)
+{
+    struct client *client = call->client;
+    ASSERT(!client_call_is_pending(call));
+    if (broker < 0) broker = draw_broker(client);
+    struct env_piece piece = client_encode(&call->call, api_key, version, request);
     call->call.done = on_answer;
     channel_send(channel_to(client, broker), &call->call, &piece, 1, timeout_us);
 }
@@ -86,11 +96,11 @@ void client_send(struct client_call *call, int32_t broker, int16_t api_key, int1
 static void begin_topic(struct client *client, uint32_t t)
 {
     const struct workload_topic *topic = &client->workload->topics[t];
-    if (client->has_begun[t] || !client->is_set_up) return;
+    if (client->has_begun[t] || !client->is_set_up || client->workload->txns) return;
     client->has_begun[t] = true;
     for (uint32_t p = topic->first; p < topic->first + (uint32_t)topic->partition_count; p++) {
         producer_begin(&client->producers[p]);
-        consumer_begin(&client->consumers[p]);
+        if (!client->workload->reads_only_at_end) consumer_begin(&client->consumers[p]);
     }
 }
 
@@ -183,6 +193,7 @@ static void on_setup_timer(struct env_timer *timer, int64_t now_us)
     if (!client->is_set_up) {
         client_refresh(client);
         if (client->workload->groups) member_begin(&client->member);
+        if (client->workload->txns) txn_client_begin(client);
     }
     client->is_set_up = true;
     if (client->index == 0) again_soon(client, now_us);

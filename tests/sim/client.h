@@ -26,7 +26,7 @@ struct client_call {
 
 struct batch {
     struct list_node node;
-    struct producer *producer;
+    struct model_producer *producer;
     struct client_call call;
     struct buf *records;
     uint32_t first_number, count;
@@ -34,7 +34,7 @@ struct batch {
     struct client_partition asked; /* the leader that it was sent to */
     bool is_sent, is_acked;
 };
-struct producer {
+struct model_producer {
     struct client *client;
     uint32_t partition;
     struct list batches; /* not acknowledged, oldest first */
@@ -74,6 +74,13 @@ struct member {
     int64_t asked_us;       /* when the question left ... */
     int32_t stored_before;  /* ... and the newest generation that was stored then */
     bool is_asking_anybody; /* not the coordinator that it knows */
+    /* The consumer protocol. `generation` is the member epoch. */
+    bool is_consumer;
+    uint32_t lives;              /* how many ids it has had */
+    uint32_t assigned, reported; /* sets of partitions: in the last answer, and in the last heartbeat */
+    uint32_t unanswered;         /* heartbeats since the last answer without an error */
+    bool is_ack_due;             /* for a new assignment */
+    bool may_linger;             /* a request under this id had no answer, and may arrive late */
 };
 
 struct client {
@@ -97,11 +104,15 @@ struct client {
     int64_t trim_offset;
     int64_t producer_id; /* -1: none yet */
     int16_t producer_epoch;
-    struct producer producers[WORKLOAD_PARTITIONS_MAX];
+    struct model_producer producers[WORKLOAD_PARTITIONS_MAX];
     struct consumer consumers[WORKLOAD_PARTITIONS_MAX];
     struct member member;
+    struct txn_client *txns; /* NULL: none, or not yet */
 };
 
+struct channel *client_connect(struct client *client, int32_t broker, const struct channel_handler *handler);
+/* Returns the body of the request, and sets what `call` needs for its header. */
+struct env_piece client_encode(struct channel_call *call, int16_t api_key, int16_t version, const void *request);
 /* `broker` -1: any. The call must not be under way. */
 void client_send(struct client_call *call, int32_t broker, int16_t api_key, int16_t version, const void *request, int64_t timeout_us);
 static inline bool client_call_is_pending(const struct client_call *call) { return channel_call_is_pending(&call->call); }
@@ -114,18 +125,35 @@ void admin_init(struct client *client);
 /* The next thing to do; false: nothing now. */
 bool admin_step(struct client *client);
 bool admin_is_done(const struct workload *workload);
+/* One of the coordinators' topics, with as much of it as a move needs. */
+const struct workload_topic *admin_draw_internal_topic(struct client *client);
 /* admin_dirs.c */
 void admin_move_between_dirs(struct client *client);
 /* admin_changes.c */
 void admin_changes_init(struct client *client);
 void admin_make_changes(struct client *client);
 
-void producer_init(struct producer *producer, struct client *client, uint32_t partition);
-void producer_begin(struct producer *producer);
+void producer_init(struct model_producer *producer, struct client *client, uint32_t partition);
+void producer_begin(struct model_producer *producer);
 void member_init(struct member *member, struct client *client);
 void member_begin(struct member *member);
 void consumer_init(struct consumer *consumer, struct client *client, uint32_t partition);
 void consumer_begin(struct consumer *consumer);
 void consumer_begin_final(struct consumer *consumer);
+void txn_client_begin(struct client *client);
+
+/* member.c, for both protocols */
+void member_ask(struct member *member, int16_t api_key, int16_t version, const void *request);
+/* Does what the error asks for. True: there is none. */
+bool member_is_fine(struct member *member, int16_t error);
+/* From now on the member works on this set of partitions. */
+void member_hold(struct member *member, uint32_t partitions);
+/* From a set of partitions to a list, whose length is returned, and back. */
+int32_t member_list_partitions(uint32_t set, int32_t indexes[static GROUP_PARTITIONS]);
+uint32_t member_set_of(const int32_t *indexes, int32_t count);
+/* member_heartbeat.c */
+void member_send_heartbeat(struct member *member);
+void member_send_last_heartbeat(struct member *member);
+void member_on_heartbeat(struct member *member, const struct consumer_group_heartbeat_response *answer);
 
 #endif

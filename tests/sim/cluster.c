@@ -15,6 +15,7 @@
 #define CLIENT_PORT       9092
 #define STANDSTILL_MAX_US (100 * SIM_MS) /* a small part of a session */
 #define ACKED_MIN         20             /* with fewer acknowledged records a run has shown nothing */
+#define COMMITS_MIN       5              /* so it is with fewer transactions */
 
 #define BIT(name) FAULT_BIT(FAULT_##name)
 const uint64_t group_faults = BIT(KILL) | BIT(POWER) | BIT(POWER_ALL) | BIT(STOP) | BIT(PAUSE) | BIT(ISOLATE) | BIT(SPLIT) | BIT(CUT) |
@@ -174,10 +175,13 @@ static enum outcome run_phases(struct cluster *cluster, const struct cluster_opt
     cluster->workload.is_stopping = true;
     if (!sim_wait(sim, is_settled, cluster, CONVERGE_US)) return OUTCOME_NO_PROGRESS;
     if (has_failed(cluster)) return OUTCOME_FAIL;
-    if (!workload_final_read(&cluster->workload, FINAL_READ_US)) return has_failed(cluster) ? OUTCOME_FAIL : OUTCOME_NO_PROGRESS;
+    bool is_read = options->has_transactions ? cluster_finish_txns(cluster) : workload_final_read(&cluster->workload, FINAL_READ_US);
+    if (!is_read) return has_failed(cluster) ? OUTCOME_FAIL : OUTCOME_NO_PROGRESS;
     if (!sim_wait(sim, is_settled, cluster, CONVERGE_US)) return OUTCOME_NO_PROGRESS;
     if (!has_failed(cluster)) cluster_check_logs(cluster);
     if (has_failed(cluster)) return OUTCOME_FAIL;
+    if (options->has_transactions)
+        return cluster->txns.counts.commits < COMMITS_MIN || !cluster->txns.counts.aborts ? OUTCOME_VACUOUS : OUTCOME_PASS;
     return cluster->workload.history.acked < ACKED_MIN ? OUTCOME_VACUOUS : OUTCOME_PASS;
 }
 
@@ -234,7 +238,7 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
     if (options->has_groups) {
         cluster->rebalance_interval_ms = prng_range(&prng, 100, 2000);
         cluster->workload.move_us /= 10; /* often there and back before the broker knows of it */
-        group_history_init(&cluster->groups, &cluster->verdict);
+        group_history_init(&cluster->groups, &cluster->verdict, options->protocols);
         cluster->workload.groups = &cluster->groups;
         cluster->workload.client_count = 3;
         cluster->workload.topic_count = cluster->workload.first_life_count = 1;
@@ -242,6 +246,11 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
         cluster->workload.topics[0].partition_count = GROUP_PARTITIONS;
         cluster->workload.topics[0].is_unclean = false;
     }
+    if (options->protocols != MEMBERS_CLASSIC) {
+        cluster->workload.reads_only_at_end = true;
+        cluster->workload.records_max = ACKED_MIN;
+    }
+    if (options->has_transactions) cluster_draw_txns(cluster);
     draw_compaction(cluster);
     if (!options->has_groups) draw_retention(cluster);
     cluster->workload.directories = cluster_directories;
@@ -305,6 +314,8 @@ void cluster_run(const struct cluster_options *options, struct cluster_result *r
     result->group_reads = cluster->groups.read;
     result->offsets_cleanings = cluster->workload.topics[0].is_compacted ? 0 : sim_mark_count(cluster->sim, "a log was compacted");
     result->rebalances = cluster->groups.rebalances;
+    result->consumer_heartbeats = cluster->groups.heartbeats;
+    result->txns = cluster->txns.counts;
     result->standstill = cluster->standstill;
     memcpy(result->faults, cluster->fault_counts, sizeof result->faults);
     sim_after_each_event(cluster->sim, NULL, NULL);

@@ -7,6 +7,7 @@
 
 #include "tests/sim/checker.h"
 #include "tests/sim/member.h"
+#include "tests/sim/txn_history.h"
 #include "tests/sim/workload.h"
 
 struct controller_node;
@@ -42,7 +43,8 @@ enum fault {
     FAULT_SETTING,    /* a topic's setting is changed */
     FAULT_UNREGISTER, /* a broker's registration is removed while it lives; a loss as that of a disk */
     FAULT_ROT,        /* a bit flips in a closed segment: faults_rot.c */
-    FAULT_USURP,      /* with groups only */
+    FAULT_USURP,      /* with groups or transactions only */
+    FAULT_AMBUSH,     /* with transactions only */
     FAULT_COUNT
 };
 #define FAULT_BIT(fault) (UINT64_C(1) << (fault))
@@ -60,6 +62,8 @@ struct cluster_options {
     struct cluster_shape shape;
     bool is_calm;    /* no faults */
     bool has_groups; /* the clients are members of a group, too; with faults of group_faults only */
+    enum member_protocols protocols;
+    bool has_transactions;
     uint64_t faults; /* the kinds to choose from, as bits; 0: drawn from the seed */
 };
 /* Those under which a group must go on: all but failing disks and topics that go; and of these, those that make coordinators change while
@@ -70,7 +74,8 @@ struct cluster_result {
     struct verdict verdict;
     uint64_t events, hash, acked, read, elections, leader_changes, unclean_elections;
     uint64_t faults[FAULT_COUNT];
-    uint64_t group_commits, group_reads, rebalances, offsets_cleanings;
+    uint64_t group_commits, group_reads, rebalances, consumer_heartbeats, offsets_cleanings;
+    struct txn_counts txns;
     int64_t virtual_us;
     struct sim_standstill standstill;
 };
@@ -109,6 +114,7 @@ struct cluster {
     struct verdict verdict;
     struct workload workload;
     struct group_history groups;
+    struct txn_history txns;
     struct checker checker;
     int32_t members_epoch[WORKLOAD_PARTITIONS_MAX]; /* the partition epoch whose members' logs were read */
     uint32_t node_count;                            /* workload has the other two of its shape */
@@ -119,6 +125,7 @@ struct cluster {
     int64_t quiet_until;                     /* a plot wants to be alone */
     uint32_t left_behind, unclean_partition; /* of the plot */
     int64_t usurped_epoch;                   /* of the last handover that was seen coming */
+    int64_t next_ambush_at;
     bool injects, has_lost_disk, is_plotting_amnesia;
     uint64_t fault_counts[FAULT_COUNT];
     struct rot rots[WORKLOAD_PARTITIONS_MAX];
@@ -158,6 +165,11 @@ void cluster_check_members(struct cluster *cluster);
 bool cluster_has_twins(const struct cluster *cluster);
 /* L-MATCH: the replicas of each partition hold the same bytes. All nodes must run, and the clients be quiet. */
 void cluster_check_logs(struct cluster *cluster);
+
+/* cluster_txns.c */
+void cluster_draw_txns(struct cluster *cluster);
+/* Waits until no transaction is open, reads everything and checks it. Drives the simulation; false: it did not get that far. */
+bool cluster_finish_txns(struct cluster *cluster);
 
 #define TICK_MS 10 /* between two faults_tick() */
 

@@ -191,7 +191,7 @@ static void compare_logs(struct cluster *cluster, const struct workload_topic *t
 {
     struct node_ids replicas = image_replicas(state);
     if (topic->is_compacted) {
-        for (uint32_t i = 0; i < replicas.count && topic_is_idempotent(topic); i++)
+        for (uint32_t i = 0; i < replicas.count && topic_is_idempotent(topic) && !cluster->workload.txns; i++)
             check_compacted(cluster, topic, index, (uint32_t)replicas.ids[i]);
         return;
     }

@@ -79,6 +79,23 @@ static void print_config(const struct cluster_node *node, char *text, size_t siz
     }
 }
 
+/* Times of seconds, so that they pass within a run. */
+static void configure_coordinators(struct config *config, const struct cluster *cluster)
+{
+    const struct txn_history *txns = cluster->workload.txns;
+    config->values[CONFIG_GROUP_CONSUMER_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
+    config->values[CONFIG_GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
+    config->values[CONFIG_GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS].number = 100;
+    if (!txns) return;
+    config->values[CONFIG_MIN_INSYNC_REPLICAS].number = 2; /* so that the offsets outlast a lost disk */
+    config->values[CONFIG_TRANSACTION_STATE_LOG_NUM_PARTITIONS].number = 2;
+    config->values[CONFIG_TRANSACTION_MAX_TIMEOUT_MS].number = txns->timeout_ms;
+    config->values[CONFIG_TRANSACTION_ABORT_TIMED_OUT_TRANSACTION_CLEANUP_INTERVAL_MS].number = 200;
+    config->values[CONFIG_TRANSACTION_REMOVE_EXPIRED_TRANSACTION_CLEANUP_INTERVAL_MS].number = 300;
+    if (txns->id_expiration_ms) config->values[CONFIG_TRANSACTIONAL_ID_EXPIRATION_MS].number = txns->id_expiration_ms;
+    if (txns->hanging_grace_ms) config->values[CONFIG_TRANSACTION_HANGING_GRACE_MS].number = txns->hanging_grace_ms;
+}
+
 static void load_config(struct process *process)
 {
     char text[2048], reason[CONFIG_LINE_MAX];
@@ -96,6 +113,7 @@ static void load_config(struct process *process)
     process->config.values[CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE].number = node->cluster->cleaner_bytes;
     process->config.values[CONFIG_LOG_CLEANER_ENABLE].number = !(node->cluster->without_cleaner >> node->index & 1);
     if (node->cluster->is_enabled[FAULT_ROT]) process->config.values[CONFIG_LOG_SCRUB_INTERVAL_MS].number = 3000;
+    configure_coordinators(&process->config, node->cluster);
     err = listeners_parse(&process->listeners, &process->config, sim_node_host(node->node), reason);
     ASSERT(err == ERR_OK);
 }
@@ -117,6 +135,7 @@ static void start_broker(struct process *process)
     struct broker_node_options options = {.config = &process->config,
                                           .listeners = &process->listeners,
                                           .open_files_max = OPEN_FILES_MAX,
+                                          .first_producer_epoch = node->cluster->txns.first_epoch,
                                           .on_failed = on_failed,
                                           .user = node};
     enum err err = broker_node_create(node->broker_env, &options, &node->broker, reason);
@@ -142,7 +161,7 @@ static void start_controller(struct process *process)
         .session_timeout_ms = node->cluster->session_timeout_ms,
         .rebalance_interval_ms = node->cluster->rebalance_interval_ms,
         .settings = {.default_partitions = 1, .default_replication_factor = 1, .is_topic_deletion_enabled = true},
-        .defaults = {.min_insync_replicas = 1, .is_flushing = true},
+        .defaults = {.min_insync_replicas = node->cluster->workload.txns ? 2 : 1, .is_flushing = true},
         .broker_env = cluster_is_broker(node) ? node->broker_env : NULL,
         .on_update = broker_node_on_update,
         .receiver = node->broker,

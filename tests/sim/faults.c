@@ -15,7 +15,7 @@ const char *fault_name(enum fault fault)
     static const char *const names[] = {"kill",  "power",   "power-all",  "stop",     "pause",     "isolate", "split",   "cut",
                                         "slow",  "stall",   "eio",        "eio-read", "eio-write", "full",    "clock",   "calendar",
                                         "drift", "wipe",    "recreate",   "vote",     "amnesia",   "depose",  "restore", "unclean",
-                                        "trim",  "setting", "unregister", "rot",      "usurp"};
+                                        "trim",  "setting", "unregister", "rot",      "usurp",     "ambush"};
     _Static_assert(sizeof names / sizeof *names == FAULT_COUNT, "a name for each");
     ASSERT((size_t)fault < FAULT_COUNT);
     return names[fault];
@@ -32,7 +32,10 @@ static const uint64_t faults_of_media = FAULT_BIT(FAULT_POWER) | FAULT_BIT(FAULT
                                         FAULT_BIT(FAULT_EIO_READ) | FAULT_BIT(FAULT_EIO_WRITE) | FAULT_BIT(FAULT_WIPE) |
                                         FAULT_BIT(FAULT_VOTE) | FAULT_BIT(FAULT_AMNESIA) | FAULT_BIT(FAULT_DEPOSE);
 
-static uint64_t count_kinds(const struct cluster *cluster) { return cluster->workload.groups ? FAULT_COUNT : FAULT_USURP; }
+static uint64_t count_kinds(const struct cluster *cluster)
+{
+    return cluster->workload.txns ? FAULT_COUNT : cluster->workload.groups ? FAULT_AMBUSH : FAULT_USURP;
+}
 
 void faults_init(struct cluster *cluster, uint64_t wanted)
 {
@@ -258,6 +261,7 @@ static bool inject(struct cluster *cluster, enum fault fault)
     case FAULT_UNCLEAN: return plot_unclean(cluster);
     case FAULT_RESTORE: return plot_restore(node);
     case FAULT_USURP: return plot_usurp(node);
+    case FAULT_AMBUSH: return false; /* plot_on_request() sees its moment */
     case FAULT_TRIM:
         return workload_trim(&cluster->workload, (uint32_t)prng_below(&cluster->faults, cluster->workload.partition_count),
                              &cluster->faults);
@@ -338,6 +342,7 @@ void faults_tick(struct cluster *cluster)
     enum fault fault = (enum fault)prng_below(&cluster->faults, count_kinds(cluster));
     while (!cluster->is_enabled[fault]) fault = (enum fault)prng_below(&cluster->faults, count_kinds(cluster));
     if (fault == FAULT_POWER_ALL && !prng_chance(&cluster->faults, 1, 4)) return;
+    cluster->txns.has_clock_jumped |= fault == FAULT_CLOCK || fault == FAULT_CALENDAR;
     cluster->fault_counts[fault] += inject(cluster, fault);
     int64_t next_us = now + prng_range(&cluster->faults, 0, 2 * cluster->fault_mean_us);
     cluster->next_fault_at = max_i64(cluster->next_fault_at, next_us); /* a plot may want to be alone */

@@ -10,12 +10,16 @@
  *   unclean  of a topic whose leaders may have lost records one replica is away for a while; its records are deleted, perhaps all; then the
  *            others die, and the late one leads until they are back
  *   usurp    a node that clients still reach is cut off from its peers, in peace, for so long that others take its place: as the leader of
- * the quorum it believes in itself, as a coordinator it hears of no successor. Best when it is about to hand over anyway */
+ * the quorum it believes in itself, as a coordinator it hears of no successor. Best when it is about to hand over anyway
+ *
+ *   ambush   a node fails within milliseconds of a transactional request: before or after the coordinator stores a state, between
+ *            verification and append, among the markers, or before their answers arrive */
 #include "tests/sim/faults_internal.h"
 
 #include "broker/server/broker_node.h"
 #include "common/assert.h"
 #include "controller/raft/raft.h"
+#include "proto/codec.h"
 
 /* ---- a node's appointments ----------------------------------------------------------------------------------------- */
 
@@ -226,6 +230,8 @@ static struct cluster_node *choose_victim(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
     const struct image_topic *topic = offsets_topic(cluster);
+    if (topic && cluster->workload.txns && prng_chance(&cluster->faults, 2, 3))
+        topic = image_topic_by_name(cluster_newest_image(cluster), SLICE_LITERAL("__transaction_state"));
     if (!topic || prng_chance(&cluster->faults, 1, 3)) return node;
     int32_t leader = topic->partitions[prng_below(&cluster->faults, (uint64_t)topic->partition_count)].leader;
     return leader == NO_LEADER ? node : &cluster->nodes[leader];
@@ -273,4 +279,56 @@ void plot_handover(struct cluster *cluster)
     if (!leaving || leaving->leader_epoch == cluster->usurped_epoch) return;
     cluster->usurped_epoch = leaving->leader_epoch;
     if (prng_chance(&cluster->faults, 1, 2)) cluster->fault_counts[FAULT_USURP] += usurp(&cluster->nodes[leaving->leader]);
+}
+
+/* ---- ambush -------------------------------------------------------------------------------------------------------- */
+
+static void spring_ambush(void *context)
+{
+    struct cluster_node *node = context;
+    struct cluster *cluster = node->cluster;
+    if (!cluster->injects || sim_now_us(cluster->sim) < cluster->quiet_until || !sim_node_is_running(node->node) || is_sleeping(node))
+        return;
+    cluster->fault_counts[FAULT_AMBUSH]++;
+    uint64_t how = prng_below(&cluster->faults, 12);
+    if (how < 5) {
+        faults_crash(node, how == 0 && !cluster->is_flushed_later ? SIM_CRASH_POWER : SIM_CRASH_PROCESS);
+        node->restart_at = faults_later(cluster, 20, 500);
+    } else if (how < 8) {
+        sim_net_cut(cluster->sim, node->node, NULL);
+    } else if (how < 10) {
+        sim_node_pause(node->node);
+        node->undo_pause_at = faults_later(cluster, 10, how == 8 ? 200 : 2 * cluster->session_timeout_ms);
+    } else if (how == 10 || prng_chance(&cluster->faults, 1, 2)) {
+        sim_disk_stall_commits(node->node, faults_later(cluster, 10, 1000));
+    } else {
+        (void)usurp(node);
+    }
+}
+
+/* What is on its way from one broker to another arrives late, all at once: markers, verifications, or their answers. */
+static void hold_link(struct cluster *cluster, int32_t from, int32_t to)
+{
+    cluster->fault_counts[FAULT_AMBUSH]++;
+    sim_net_block(cluster->sim, cluster->nodes[from].node, cluster->nodes[to].node);
+    cluster->undo_network_at = faults_later(cluster, 10, prng_chance(&cluster->faults, 1, 4) ? 2 * cluster->session_timeout_ms : 200);
+}
+
+/* The victim is the coordinator, the node that was asked, or any node, which may be about to get a marker. */
+void plot_on_request(void *context, int16_t api_key, int32_t node, int32_t coordinator)
+{
+    struct cluster *cluster = context;
+    struct prng *prng = &cluster->faults;
+    int64_t now_us = sim_now_us(cluster->sim);
+    bool is_due =
+        cluster->injects && cluster->is_enabled[FAULT_AMBUSH] && now_us >= cluster->next_ambush_at && now_us >= cluster->quiet_until;
+    if (!is_due || coordinator < 0 || !prng_chance(prng, 1, api_key == API_END_TXN ? 4 : 20)) return;
+    cluster->next_ambush_at = now_us + prng_range(prng, 0, cluster->fault_mean_us);
+    if (node == coordinator) node = (int32_t)prng_below(prng, cluster->node_count);
+    int32_t victim = prng_chance(prng, 1, 2) ? coordinator : node;
+    int64_t within_us = INT64_C(1000) << prng_below(prng, 5);
+    if (node != coordinator && !cluster->undo_network_at && prng_chance(prng, 1, 3))
+        hold_link(cluster, victim, victim == node ? coordinator : node);
+    else
+        sim_at(cluster->sim, now_us + prng_range(prng, 0, within_us), spring_ambush, &cluster->nodes[victim]);
 }

@@ -95,6 +95,18 @@ static bool may_rot(struct cluster_node *node, uint32_t partition)
            (!cluster->rots[partition].node || cluster_is_converged(cluster));
 }
 
+/* Such a flip loses no record, and may stay until a consumer needs the file. */
+static bool flip_in_aborts(struct cluster_node *node, const char *directory, int64_t base_offset)
+{
+    struct prng *prng = &node->cluster->faults;
+    char path[192];
+    (void)snprintf(path, sizeof path, "%s/%020lld%s", directory, (long long)base_offset, prng_chance(prng, 3, 4) ? ".txnindex" : ".seal");
+    const struct inode *file = disk_find(&node->node->disk, path);
+    if (!file || file->live.size == 0 || !list_is_empty(&file->changes)) return false;
+    int64_t at = (int64_t)prng_below(prng, file->live.size);
+    return sim_disk_flip_bit(node->node, path, at, (unsigned)prng_below(prng, 8));
+}
+
 bool rot_inject(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
@@ -107,7 +119,9 @@ bool rot_inject(struct cluster_node *node)
     for (uint32_t i = 0; info.isr_count == info.replica_count && i < cluster->directory_count; i++) {
         (void)snprintf(directory, sizeof directory, "%s/%s-%d", cluster_directories[i], topic->name, index);
         int64_t base = draw_closed_segment(&cluster->faults, disk_find(&node->node->disk, directory), info.high_watermark);
-        if (base < 0 || !flip_in_segment(node, &cluster->rots[partition], directory, base, topic->is_compacted)) continue;
+        if (base < 0) continue;
+        bool is_in_aborts = cluster->workload.txns && prng_chance(&cluster->faults, 1, 2) && flip_in_aborts(node, directory, base);
+        if (!is_in_aborts && !flip_in_segment(node, &cluster->rots[partition], directory, base, topic->is_compacted)) continue;
         cluster->has_lost_disk = cluster->checker.nodes[node->index].has_rot = true;
         faults_crash(node, SIM_CRASH_PROCESS);
         return true;

@@ -1,8 +1,9 @@
 #include "common/assert.h"
 #include "tests/sim/member.h"
 
-void group_history_init(struct group_history *history, struct verdict *verdict)
+void group_history_init(struct group_history *history, struct verdict *verdict, enum member_protocols protocols)
 {
+    history->protocols = protocols;
     history->verdict = verdict;
     history->stored_generation = -1;
 }
@@ -62,6 +63,7 @@ void group_history_synced(struct group_history *history, uint32_t client, int32_
         history->stored_generation = generation;
         history->rebalances++;
     }
+    if (history->protocols == MEMBERS_MIXED) return; /* an empty group that changes its protocol counts from 0 again */
     for (uint32_t p = 0; p < GROUP_PARTITIONS; p++) {
         uint8_t *owner = &history->owners[generation][p];
         if (!(owned >> p & 1)) continue;
@@ -69,5 +71,26 @@ void group_history_synced(struct group_history *history, uint32_t client, int32_
             verdict_fail(history->verdict, "G-OWN", "partition %u belongs to clients %d and %u in generation %d", p, *owner - 1, client,
                          generation);
         *owner = (uint8_t)(client + 1);
+    }
+}
+
+void group_history_taken(struct group_history *history, uint32_t client, uint32_t taken, int64_t now_us)
+{
+    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++)
+        if (taken >> p & 1) history->tenures[client][p] = (struct group_tenure){.from_us = now_us};
+}
+
+void group_history_confirmed(struct group_history *history, uint32_t client, uint32_t owned, int64_t asked_us)
+{
+    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++) {
+        struct group_tenure *own = &history->tenures[client][p];
+        if (!(owned >> p & 1)) continue;
+        own->until_us = asked_us;
+        for (uint32_t i = 0; i < WORKLOAD_CLIENTS_MAX; i++) {
+            const struct group_tenure *other = &history->tenures[i][p];
+            if (i != client && other->from_us < own->until_us && own->from_us < other->until_us)
+                verdict_fail(history->verdict, "G-OWN", "clients %u and %u both hold partition %u, since %lld and %lld ms", client, i, p,
+                             (long long)own->from_us / SIM_MS, (long long)other->from_us / SIM_MS);
+        }
     }
 }

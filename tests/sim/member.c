@@ -1,11 +1,10 @@
 /* The life of one model member. See member.h. */
 #include "tests/sim/client.h"
 
+#include "proto/api.h"
+
 #include <stdio.h>
 
-#define GROUP              "group"
-#define SESSION_MS         4000
-#define REBALANCE_MS       4000
 #define REQUEST_TIMEOUT_US (3 * (int64_t)SIM_SECOND)
 #define ROUND_TIMEOUT_US   (10 * (int64_t)SIM_SECOND) /* of what waits for others */
 #define PAUSE_US           (30 * SIM_MS)
@@ -31,49 +30,119 @@ static void ask_node(struct member *member, int32_t node, int16_t api_key, int16
 {
     bool waits_for_others = api_key == API_JOIN_GROUP || api_key == API_SYNC_GROUP;
     member->asked_us = sim_now_us(member->client->workload->sim);
-    member->stored_before = history_of(member)->stored_generation;
+    member->stored_before = history_of(member)->protocols == MEMBERS_CLASSIC ? history_of(member)->stored_generation : -1;
     member->is_asking_anybody = node != member->coordinator;
     client_send(&member->call, node, api_key, version, request, waits_for_others ? ROUND_TIMEOUT_US : REQUEST_TIMEOUT_US);
 }
 
-static void ask(struct member *member, int16_t api_key, int16_t version, const void *request)
+void member_ask(struct member *member, int16_t api_key, int16_t version, const void *request)
 {
     ask_node(member, member->coordinator, api_key, version, request);
+}
+
+static void forget_id(struct member *member)
+{
+    enum member_protocols protocols = history_of(member)->protocols;
+    member->id[0] = 0;
+    member->step = MEMBER_JOINING;
+    member->may_linger = false;
+    member->is_consumer = protocols == MEMBERS_CONSUMER || (protocols == MEMBERS_MIXED && prng_chance(&member->client->prng, 1, 3));
+}
+
+/* ---- sets of partitions -------------------------------------------------------------------------------------------- */
+
+void member_hold(struct member *member, uint32_t partitions)
+{
+    group_history_taken(history_of(member), member->client->index, partitions & ~member->owned, sim_now_us(member->client->workload->sim));
+    member->owned = partitions;
+}
+
+int32_t member_list_partitions(uint32_t set, int32_t indexes[static GROUP_PARTITIONS])
+{
+    int32_t count = 0;
+    for (int32_t p = 0; p < GROUP_PARTITIONS; p++)
+        if (set >> p & 1) indexes[count++] = p;
+    return count;
+}
+
+uint32_t member_set_of(const int32_t *indexes, int32_t count)
+{
+    uint32_t set = 0;
+    for (int32_t i = 0; i < count; i++) set |= 1u << indexes[i];
+    return set;
+}
+
+/* Subscriptions and assignments are real ones, of version 0: the coordinator reads them when the group migrates. */
+static struct slice encode_embedded(struct writer *w, enum kmsg kmsg, const void *message)
+{
+    writer_init(w, 64);
+    writer_i16(w, 0);
+    enum err err = codec_encode(kmsg, 0, message, w);
+    ASSERT(err == ERR_OK);
+    return writer_slice(w);
+}
+
+static struct slice encode_assignment(struct writer *w, const char *topic, uint32_t set)
+{
+    int32_t indexes[GROUP_PARTITIONS];
+    struct consumer_protocol_assignment_assigned_partitions assigned = {slice_str(topic), indexes, member_list_partitions(set, indexes)};
+    return encode_embedded(w, KMSG_CONSUMER_PROTOCOL_ASSIGNMENT, &(struct consumer_protocol_assignment){&assigned, 1, SLICE_NULL});
+}
+
+static uint32_t decode_assignment(struct slice bytes)
+{
+    struct consumer_protocol_assignment assignment;
+    struct arena arena;
+    if (bytes.n == 0) return 0;
+    arena_init(&arena, codec_decode_budget(bytes.n));
+    enum err err = codec_decode_exact(KMSG_CONSUMER_PROTOCOL_ASSIGNMENT, 0, slice_make(bytes.p + 2, bytes.n - 2), &arena, &assignment);
+    ASSERT(err == ERR_OK && assignment.assigned_partitions_count <= 1);
+    const struct consumer_protocol_assignment_assigned_partitions *topic = assignment.assigned_partitions;
+    uint32_t set = assignment.assigned_partitions_count ? member_set_of(topic->partitions, topic->partitions_count) : 0;
+    arena_deinit(&arena);
+    return set;
 }
 
 /* ---- questions ----------------------------------------------------------------------------------------------------- */
 
 static void find(struct member *member)
 {
-    struct find_coordinator_request request = {.key = SLICE_LITERAL(GROUP)};
-    ask(member, API_FIND_COORDINATOR, 3, &request);
+    struct find_coordinator_request request = {.key = SLICE_LITERAL(MEMBER_GROUP)};
+    member_ask(member, API_FIND_COORDINATOR, 3, &request);
 }
 
 static void join(struct member *member)
 {
-    struct join_group_request_protocols protocol = {.name = SLICE_LITERAL("model"), .metadata = SLICE_LITERAL("all")};
-    struct join_group_request request = {.group_id = SLICE_LITERAL(GROUP),
-                                         .session_timeout_ms = SESSION_MS,
-                                         .rebalance_timeout_ms = REBALANCE_MS,
+    struct slice topic = slice_str(member->client->workload->topics[0].name);
+    struct consumer_protocol_subscription subscription = {.topics = &topic, .topics_count = 1, .generation_id = -1, .rack_id = SLICE_NULL};
+    struct writer w;
+    member_hold(member, 0);
+    struct join_group_request_protocols protocol = {.name = SLICE_LITERAL("model"),
+                                                    .metadata = encode_embedded(&w, KMSG_CONSUMER_PROTOCOL_SUBSCRIPTION, &subscription)};
+    struct join_group_request request = {.group_id = SLICE_LITERAL(MEMBER_GROUP),
+                                         .session_timeout_ms = MEMBER_SESSION_MS,
+                                         .rebalance_timeout_ms = MEMBER_REBALANCE_MS,
                                          .member_id = id_of(member),
                                          .group_instance_id = SLICE_NULL,
                                          .protocol_type = SLICE_LITERAL("consumer"),
                                          .protocols = &protocol,
                                          .protocols_count = 1,
                                          .reason = SLICE_NULL};
-    ask(member, API_JOIN_GROUP, 9, &request);
+    member_ask(member, API_JOIN_GROUP, 9, &request);
+    writer_deinit(&w);
 }
 
-/* An assignment is one byte: a set of partitions. */
 static void sync(struct member *member)
 {
     struct sync_group_request_assignments assignments[WORKLOAD_CLIENTS_MAX];
+    struct writer writers[WORKLOAD_CLIENTS_MAX];
     uint8_t owned[WORKLOAD_CLIENTS_MAX] = {0};
     for (uint32_t p = 0; p < GROUP_PARTITIONS && member->other_count; p++) owned[p % member->other_count] |= (uint8_t)(1u << p);
     for (uint32_t i = 0; i < member->other_count; i++)
-        assignments[i] =
-            (struct sync_group_request_assignments){.member_id = slice_str(member->others[i]), .assignment = slice_make(&owned[i], 1)};
-    struct sync_group_request request = {.group_id = SLICE_LITERAL(GROUP),
+        assignments[i] = (struct sync_group_request_assignments){
+            .member_id = slice_str(member->others[i]),
+            .assignment = encode_assignment(&writers[i], member->client->workload->topics[0].name, owned[i])};
+    struct sync_group_request request = {.group_id = SLICE_LITERAL(MEMBER_GROUP),
                                          .generation_id = member->generation,
                                          .member_id = id_of(member),
                                          .group_instance_id = SLICE_NULL,
@@ -81,7 +150,8 @@ static void sync(struct member *member)
                                          .protocol_name = SLICE_LITERAL("model"),
                                          .assignments = assignments,
                                          .assignments_count = (int32_t)member->other_count};
-    ask(member, API_SYNC_GROUP, 5, &request);
+    member_ask(member, API_SYNC_GROUP, 5, &request);
+    for (uint32_t i = 0; i < member->other_count; i++) writer_deinit(&writers[i]);
 }
 
 static void read_offsets(struct member *member, int32_t node)
@@ -91,25 +161,29 @@ static void read_offsets(struct member *member, int32_t node)
     struct offset_fetch_request_topics topic = {.name = slice_str(member->client->workload->topics[0].name),
                                                 .partition_indexes = indexes,
                                                 .partition_indexes_count = GROUP_PARTITIONS};
-    struct offset_fetch_request request = {.group_id = SLICE_LITERAL(GROUP), .topics = &topic, .topics_count = 1};
+    struct offset_fetch_request request = {.group_id = SLICE_LITERAL(MEMBER_GROUP), .topics = &topic, .topics_count = 1};
     ask_node(member, node, API_OFFSET_FETCH, 6, &request);
 }
 
 static void heartbeat(struct member *member)
 {
-    struct heartbeat_request request = {
-        .group_id = SLICE_LITERAL(GROUP), .generation_id = member->generation, .member_id = id_of(member), .group_instance_id = SLICE_NULL};
-    ask(member, API_HEARTBEAT, 4, &request);
+    struct heartbeat_request request = {.group_id = SLICE_LITERAL(MEMBER_GROUP),
+                                        .generation_id = member->generation,
+                                        .member_id = id_of(member),
+                                        .group_instance_id = SLICE_NULL};
+    member_ask(member, API_HEARTBEAT, 4, &request);
 }
 
 static void leave(struct member *member)
 {
     struct leave_group_request_members one = {.member_id = id_of(member), .group_instance_id = SLICE_NULL, .reason = SLICE_NULL};
     struct leave_group_request request = {
-        .group_id = SLICE_LITERAL(GROUP), .member_id = SLICE_LITERAL(""), .members = &one, .members_count = 1};
-    ask(member, API_LEAVE_GROUP, 5, &request);
-    member->id[0] = 0;
-    member->step = MEMBER_JOINING;
+        .group_id = SLICE_LITERAL(MEMBER_GROUP), .member_id = SLICE_LITERAL(""), .members = &one, .members_count = 1};
+    if (member->is_consumer)
+        member_send_last_heartbeat(member);
+    else
+        member_ask(member, API_LEAVE_GROUP, 5, &request);
+    forget_id(member);
 }
 
 /* One of its partitions; false: it has none, or has committed enough. */
@@ -123,7 +197,7 @@ static bool commit(struct member *member)
         .partition_index = (int32_t)p, .committed_offset = offset, .committed_leader_epoch = -1, .committed_metadata = SLICE_LITERAL("")};
     struct offset_commit_request_topics topic = {
         .name = slice_str(member->client->workload->topics[0].name), .partitions = &partition, .partitions_count = 1};
-    struct offset_commit_request request = {.group_id = SLICE_LITERAL(GROUP),
+    struct offset_commit_request request = {.group_id = SLICE_LITERAL(MEMBER_GROUP),
                                             .generation_id_or_member_epoch = member->generation,
                                             .member_id = id_of(member),
                                             .group_instance_id = SLICE_NULL,
@@ -132,7 +206,7 @@ static bool commit(struct member *member)
                                             .topics_count = 1};
     member->commit_partition = p;
     member->commit_offset = offset;
-    ask(member, API_OFFSET_COMMIT, 8, &request);
+    member_ask(member, API_OFFSET_COMMIT, member->is_consumer ? 9 : 8, &request);
     return true;
 }
 
@@ -140,14 +214,14 @@ static void be_stable(struct member *member)
 {
     struct client *client = member->client;
     uint64_t what = prng_below(&client->prng, 100);
-    if (what < 2 && !client->workload->is_stopping)
+    if (what < (history_of(member)->protocols == MEMBERS_CLASSIC ? 2 : 4) && !client->workload->is_stopping)
         leave(member);
     else if (what < 20)
         read_offsets(member, member->coordinator);
     else if (what < 35)
         read_offsets(member, ANYBODY); /* who is no coordinator any more must not answer */
     else if (what < 60 || !commit(member))
-        heartbeat(member);
+        (member->is_consumer ? member_send_heartbeat : heartbeat)(member);
 }
 
 static void on_timer(struct env_timer *timer, int64_t now_us)
@@ -160,7 +234,7 @@ static void on_timer(struct env_timer *timer, int64_t now_us)
         return;
     }
     switch (member->step) {
-    case MEMBER_JOINING: join(member); break;
+    case MEMBER_JOINING: (member->is_consumer ? member_send_heartbeat : join)(member); break;
     case MEMBER_SYNCING: sync(member); break;
     case MEMBER_READING: read_offsets(member, member->coordinator); break;
     case MEMBER_STABLE: be_stable(member); break;
@@ -169,21 +243,22 @@ static void on_timer(struct env_timer *timer, int64_t now_us)
 
 /* ---- answers ------------------------------------------------------------------------------------------------------- */
 
-/* True: none. */
-static bool is_fine(struct member *member, int16_t error)
+bool member_is_fine(struct member *member, int16_t error)
 {
+    log_line(env_logger(member->client->env), LOG_INFO, "member", "%s in generation %d, holding %#x: %s: %s", member->id,
+             member->generation, member->owned, api_name(member->call.call.api_key), kafka_error_name(error));
     switch (error) {
     case KAFKA_NONE: return true;
     case KAFKA_NOT_COORDINATOR:
     case KAFKA_COORDINATOR_NOT_AVAILABLE:
         if (!member->is_asking_anybody) member->coordinator = NO_COORDINATOR;
         break;
-    case KAFKA_UNKNOWN_MEMBER_ID:
-        member->id[0] = 0;
-        member->step = MEMBER_JOINING;
-        break;
+    case KAFKA_GROUP_ID_NOT_FOUND:
+    case KAFKA_UNKNOWN_MEMBER_ID: forget_id(member); break;
+    case KAFKA_FENCED_MEMBER_EPOCH:
     case KAFKA_REBALANCE_IN_PROGRESS:
     case KAFKA_ILLEGAL_GENERATION: member->step = MEMBER_JOINING; break;
+    case KAFKA_STALE_MEMBER_EPOCH:         /* the next heartbeat brings the new one */
     case KAFKA_UNKNOWN_TOPIC_OR_PARTITION: /* it is about to be created */
     case KAFKA_COORDINATOR_LOAD_IN_PROGRESS: break;
     case KAFKA_MEMBER_ID_REQUIRED: break; /* the answer has it */
@@ -200,7 +275,7 @@ static void on_found(struct member *member, const struct find_coordinator_respon
 static void on_joined(struct member *member, const struct join_group_response *answer)
 {
     if (answer->error_code == KAFKA_MEMBER_ID_REQUIRED) set_id(member, answer->member_id);
-    if (!is_fine(member, answer->error_code)) return;
+    if (!member_is_fine(member, answer->error_code)) return;
     if (answer->generation_id < member->stored_before)
         verdict_fail(member->client->workload->verdict, "G-GEN", "generation %d after %d was stored", answer->generation_id,
                      member->stored_before);
@@ -218,18 +293,24 @@ static void on_joined(struct member *member, const struct join_group_response *a
 
 static void on_synced(struct member *member, const struct sync_group_response *answer)
 {
-    if (!is_fine(member, answer->error_code)) return;
+    if (!member_is_fine(member, answer->error_code)) return;
     if (member->generation < member->stored_before)
         verdict_fail(member->client->workload->verdict, "G-GEN", "generation %d is served after %d was stored", member->generation,
                      member->stored_before);
-    member->owned = answer->assignment.n ? answer->assignment.p[0] : 0;
+    member_hold(member, decode_assignment(answer->assignment));
     group_history_synced(history_of(member), member->client->index, member->generation, member->owned);
     member->step = MEMBER_READING;
 }
 
+static void on_classic_heartbeat(struct member *member, const struct heartbeat_response *answer)
+{
+    if (member_is_fine(member, answer->error_code))
+        group_history_confirmed(history_of(member), member->client->index, member->owned, member->asked_us);
+}
+
 static void on_read(struct member *member, const struct offset_fetch_response *answer)
 {
-    if (!is_fine(member, answer->error_code)) return;
+    if (!member_is_fine(member, answer->error_code)) return;
     ASSERT(answer->topics_count == 1 && answer->topics[0].partitions_count == GROUP_PARTITIONS);
     for (uint32_t p = 0; p < GROUP_PARTITIONS; p++)
         group_history_read(history_of(member), p, answer->topics[0].partitions[p].committed_offset, member->asked_us);
@@ -239,7 +320,7 @@ static void on_read(struct member *member, const struct offset_fetch_response *a
 static void on_committed(struct member *member, const struct offset_commit_response *answer)
 {
     ASSERT(answer->topics_count == 1);
-    if (is_fine(member, answer->topics[0].partitions[0].error_code))
+    if (member_is_fine(member, answer->topics[0].partitions[0].error_code))
         group_history_acked(history_of(member), member->commit_partition, member->commit_offset, sim_now_us(member->client->workload->sim));
 }
 
@@ -249,6 +330,7 @@ static void on_answer(struct client_call *call, enum err err, const void *messag
     (void)now_us;
     rest(member);
     if (err) {
+        member->may_linger |= call->call.api_key == API_CONSUMER_GROUP_HEARTBEAT;
         if (!member->is_asking_anybody) member->coordinator = NO_COORDINATOR;
         return;
     }
@@ -256,7 +338,8 @@ static void on_answer(struct client_call *call, enum err err, const void *messag
     case API_FIND_COORDINATOR: on_found(member, message); break;
     case API_JOIN_GROUP: on_joined(member, message); break;
     case API_SYNC_GROUP: on_synced(member, message); break;
-    case API_HEARTBEAT: (void)is_fine(member, ((const struct heartbeat_response *)message)->error_code); break;
+    case API_HEARTBEAT: on_classic_heartbeat(member, message); break;
+    case API_CONSUMER_GROUP_HEARTBEAT: member_on_heartbeat(member, message); break;
     case API_OFFSET_FETCH: on_read(member, message); break;
     case API_OFFSET_COMMIT: on_committed(member, message); break;
     case API_LEAVE_GROUP: break; /* whatever it says: the id is not used again */
@@ -275,7 +358,11 @@ void member_init(struct member *member, struct client *client)
     env_timer_init(&member->timer, on_timer);
 }
 
-void member_begin(struct member *member) { rest(member); }
+void member_begin(struct member *member)
+{
+    forget_id(member);
+    rest(member);
+}
 
 bool members_are_stable(const struct workload *workload)
 {
@@ -283,6 +370,7 @@ bool members_are_stable(const struct workload *workload)
     for (uint32_t i = 0; i < workload->client_count; i++) {
         const struct member *member = &workload->clients[i]->member;
         if (member->step != MEMBER_STABLE || member->generation != workload->clients[0]->member.generation) return false;
+        if (owned & member->owned) return false;
         owned |= member->owned;
     }
     return owned == (1u << GROUP_PARTITIONS) - 1;

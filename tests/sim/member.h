@@ -1,10 +1,11 @@
 /* A model member of the one consumer group of a simulated cluster, and what all of them were told.
  *
  * It joins, assigns when it leads, syncs, reads the group's offsets, and then sends heartbeats, commits, reads and sometimes leaves.
+ * With the consumer protocol (KIP-848) heartbeats do the joining, and its member epoch is its generation.
  * Nothing is consumed: an offset is a number that says which commit it was. What the coordinators answer must fit together:
  *
  *   G-GEN     no generation is older than one that was stored before the question
- *   G-OWN     in a generation that was stored no partition has two owners
+ *   G-OWN     in a generation that was stored no partition has two owners; and no two members hold a partition at the same time
  *   G-OFFDUR  once a commit was acknowledged, there is an offset
  *   G-OFFMON  the offset that is read is that of a commit, and of none that an acknowledged one has replaced
  *   G-LIVE    when the faults are over, the group is stable in a bound of time (the caller waits for it)
@@ -20,9 +21,19 @@
 #define GROUP_COMMITS_MAX     4096 /* of a partition and run; then no more */
 #define GROUP_GENERATIONS_MAX 4096
 #define MEMBER_ID_MAX         128
+#define MEMBER_GROUP          "group"
+#define MEMBER_SESSION_MS     4000
+#define MEMBER_REBALANCE_MS   4000
 
 struct client;
 
+/* In a mixed group a member draws its protocol whenever it joins under a new id. So the group migrates, both ways. */
+enum member_protocols { MEMBERS_CLASSIC, MEMBERS_CONSUMER, MEMBERS_MIXED };
+
+/* A member held a partition from when it got the assignment until it sent a heartbeat that the coordinator accepted. */
+struct group_tenure {
+    int64_t from_us, until_us;
+};
 struct group_commit {
     int64_t began_us, acked_us; /* -1: not acknowledged */
 };
@@ -31,16 +42,22 @@ struct group_history {
     int32_t stored_generation; /* the newest that a member was told after it had been stored; -1 */
     struct group_commit commits[GROUP_PARTITIONS][GROUP_COMMITS_MAX];
     int64_t counts[GROUP_PARTITIONS];
-    uint8_t owners[GROUP_GENERATIONS_MAX][GROUP_PARTITIONS]; /* client + 1 */
-    uint64_t acked, read, rebalances;
+    uint8_t owners[GROUP_GENERATIONS_MAX][GROUP_PARTITIONS];             /* client + 1 */
+    struct group_tenure tenures[WORKLOAD_CLIENTS_MAX][GROUP_PARTITIONS]; /* the last of each */
+    enum member_protocols protocols;
+    uint64_t acked, read, rebalances, heartbeats;
 };
-void group_history_init(struct group_history *history, struct verdict *verdict);
+void group_history_init(struct group_history *history, struct verdict *verdict, enum member_protocols protocols);
 /* The offset to commit; -1: enough. */
 int64_t group_history_begin(struct group_history *history, uint32_t partition, int64_t now_us);
 void group_history_acked(struct group_history *history, uint32_t partition, int64_t offset, int64_t now_us);
 /* `asked_us`: when the question left. */
 void group_history_read(struct group_history *history, uint32_t partition, int64_t offset, int64_t asked_us);
 void group_history_synced(struct group_history *history, uint32_t client, int32_t generation, uint32_t owned);
+/* The client begins to hold this set of partitions. */
+void group_history_taken(struct group_history *history, uint32_t client, uint32_t taken, int64_t now_us);
+/* The coordinator accepted a heartbeat that left at `asked_us`, when the client held `owned`. */
+void group_history_confirmed(struct group_history *history, uint32_t client, uint32_t owned, int64_t asked_us);
 
 /* All members are in one generation and have all partitions. */
 bool members_are_stable(const struct workload *workload);

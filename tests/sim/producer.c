@@ -11,7 +11,7 @@
 
 static void on_produced(struct client_call *call, enum err err, const void *message, int64_t now_us);
 
-static struct buf *build_records(struct producer *producer, const struct batch *batch)
+static struct buf *build_records(struct model_producer *producer, const struct batch *batch)
 {
     struct client *client = producer->client;
     struct record_batch_spec spec;
@@ -39,7 +39,7 @@ static struct buf *build_records(struct producer *producer, const struct batch *
     return record_batch_builder_finish(&builder);
 }
 
-static void add_batch(struct producer *producer)
+static void add_batch(struct model_producer *producer)
 {
     struct client *client = producer->client;
     struct batch *batch = mem_alloc(sizeof *batch);
@@ -57,7 +57,7 @@ static void add_batch(struct producer *producer)
 
 static void send_batch(struct batch *batch)
 {
-    struct producer *producer = batch->producer;
+    struct model_producer *producer = batch->producer;
     struct client *client = producer->client;
     const struct workload *workload = client->workload;
     const struct workload_topic *topic = workload_topic_of(workload, producer->partition);
@@ -79,20 +79,20 @@ static void send_batch(struct batch *batch)
     client_send(&batch->call, batch->asked.leader, API_PRODUCE, workload->produce_version, &request, REQUEST_TIMEOUT_US);
 }
 
-static void schedule(struct producer *producer, int64_t mean_us)
+static void schedule(struct model_producer *producer, int64_t mean_us)
 {
     struct client *client = producer->client;
     env_timer_set(client->env, &producer->timer, env_now_us(client->env) + client_pause_us(client, mean_us));
 }
 
-static bool is_over(const struct producer *producer)
+static bool is_over(const struct model_producer *producer)
 {
     return workload_topic_of(producer->client->workload, producer->partition)->is_deleted;
 }
 
 /* A broker without state of a producer takes any first sequence, as Kafka's does: until the first batch is acknowledged all go the same
  * way, or a later one could reach a new leader before it. */
-static bool may_send(const struct producer *producer)
+static bool may_send(const struct model_producer *producer)
 {
     int32_t leader = producer->client->partitions[producer->partition].leader;
     LIST_FOR_EACH (&producer->batches, node) {
@@ -102,7 +102,7 @@ static bool may_send(const struct producer *producer)
     return true;
 }
 
-static void pump(struct producer *producer)
+static void pump(struct model_producer *producer)
 {
     struct client *client = producer->client;
     const struct workload *workload = client->workload;
@@ -129,10 +129,10 @@ static void pump(struct producer *producer)
 static void on_timer(struct env_timer *timer, int64_t now_us)
 {
     (void)now_us;
-    pump(CONTAINER_OF(timer, struct producer, timer));
+    pump(CONTAINER_OF(timer, struct model_producer, timer));
 }
 
-static void drop_acked(struct producer *producer)
+static void drop_acked(struct model_producer *producer)
 {
     LIST_FOR_EACH (&producer->batches, node) {
         struct batch *batch = CONTAINER_OF(node, struct batch, node);
@@ -153,7 +153,7 @@ static void try_again(struct batch *batch)
 
 static void on_acked(struct batch *batch, int64_t base_offset, int64_t now_us)
 {
-    struct producer *producer = batch->producer;
+    struct model_producer *producer = batch->producer;
     struct workload *workload = producer->client->workload;
     batch->is_acked = producer->has_acked = true;
     bool counts = history_counts(&workload->history, producer->partition, batch->asked.leader_epoch);
@@ -174,7 +174,7 @@ static bool is_answer_of_leader(const struct batch *batch)
 /* An error that the protocol does not allow here. */
 static void on_bad_error(struct batch *batch, int16_t error)
 {
-    const struct producer *producer = batch->producer;
+    const struct model_producer *producer = batch->producer;
     verdict_fail(producer->client->workload->verdict, error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER ? "I-GAP" : "I-ERROR",
                  "partition %u: batch with sequence %d of client %u got %s though all before it are acknowledged", producer->partition,
                  batch->base_sequence, producer->client->index, kafka_error_name(error));
@@ -184,7 +184,7 @@ static void on_produced(struct client_call *call, enum err err, const void *mess
 {
     struct batch *batch = CONTAINER_OF(call, struct batch, call);
     const struct produce_response *response = message;
-    struct producer *producer = batch->producer;
+    struct model_producer *producer = batch->producer;
     if (is_over(producer)) return;
     if (err != ERR_OK) {
         log_line(env_logger(producer->client->env), LOG_DEBUG, "producer", "partition %u sequence %d: %s", producer->partition,
@@ -205,7 +205,7 @@ static void on_produced(struct client_call *call, enum err err, const void *mess
         on_bad_error(batch, answer->error_code);
 }
 
-void producer_init(struct producer *producer, struct client *client, uint32_t partition)
+void producer_init(struct model_producer *producer, struct client *client, uint32_t partition)
 {
     producer->client = client;
     producer->partition = partition;
@@ -213,4 +213,4 @@ void producer_init(struct producer *producer, struct client *client, uint32_t pa
     env_timer_init(&producer->timer, on_timer);
 }
 
-void producer_begin(struct producer *producer) { schedule(producer, producer->client->workload->think_us); }
+void producer_begin(struct model_producer *producer) { schedule(producer, producer->client->workload->think_us); }

@@ -30,7 +30,7 @@ JOURNAL_MUTANTS := journal_released_before_write_back journal_reuses_before_rele
 # One make builds them all: with -j, several would write the same archives at once.
 MUTANT_PROGRAMS := sim tests/sim/programs/raft_sim tests/sim/programs/group_sim tests/node/test_raft_voters \
                    tests/node/test_raft_store tests/node/test_journal_crash tests/node/test_log_clean tests/unit/test_partition \
-                   tests/unit/test_group_snapshot
+                   tests/unit/test_group_snapshot tests/sim/programs/txn_sim
 mutant-programs:
 	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS $(MUTANT_PROGRAMS:%=build/mutants/%)
 # $(call HUNT_IN_TEST,PROGRAM,MUTANTS): the test program passes as it is, and fails with each mutant.
@@ -48,15 +48,31 @@ nightly-sim:
 	@$(MAKE) --no-print-directory MODE=asan check-sim SIM_SEEDS=2000 TEST_TIMEOUT=10800
 NIGHTLY_COMPUTING += check-mutants nightly-sim
 .PHONY: nightly-sim sim check-sim check-mutants check-mutants-journal mutant-programs
-$(B)/tests/sim/programs/group_sim: $(B)/tests/sim/programs/group_sim.o $(B)/libsim.a $(ARCHIVES)
+WORKLOAD_SIMS := $(B)/tests/sim/programs/group_sim $(B)/tests/sim/programs/txn_sim
+$(WORKLOAD_SIMS): %: %.o $(B)/libsim.a $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a) $(LIBS)
-CHECK_C += $(B)/tests/sim/programs/group_sim
-GROUP_MUTANTS := coordinator_without_lease removal_without_leader_epoch
+CHECK_C += $(WORKLOAD_SIMS)
+GROUP_MUTANTS := coordinator_without_lease removal_without_leader_epoch consumer_takes_held consumer_answers_early
 check-mutants-groups: mutant-programs ## planted bugs that only groups or quick moves of replicas bring to light: they must be found
-	for m in $(GROUP_MUTANTS); do build/mutants/tests/sim/programs/group_sim --seeds 1-1000 --mutant $$m || exit 1; done
+	for m in $(GROUP_MUTANTS); do build/mutants/tests/sim/programs/group_sim --seeds 1-3000 --mutant $$m || exit 1; done
 	$(call HUNT_IN_TEST,tests/unit/test_group_snapshot,snapshot_undoes_commit)
 check-mutants: check-mutants-groups
 check-sim-groups: $(B)/tests/sim/programs/group_sim ## consumer groups under faults, 40 seeds
 	tests/run.sh $<
-.PHONY: check-sim-groups check-mutants-groups
+# Those that take many seeds here are hunted only in the tests of their rooms (tests/unit/*.mk).
+TXN_MUTANTS := txn_answer_before_commit txn_end_keeps_epoch txn_fence_keeps_epoch txn_load_forgets_markers txn_marker_not_repeated \
+               txn_no_timeout txn_retry_is_fenced txn_verify_always produce_skips_verification offsets_unverified \
+               aborted_offsets_count staged_offset_is_stable snapshot_forgets_staged hanging_despite_coordinator hanging_without_proof \
+               stable_ignores_open_txn abort_is_not_indexed recovery_forgets_aborts cleaner_forgets_aborts snapshot_before_aborts \
+               aborts_without_checksum
+check-mutants-txn-sim: mutant-programs ## planted bugs in transactions, in whole clusters: each must be found
+	for m in $(TXN_MUTANTS); do build/mutants/tests/sim/programs/txn_sim --seeds 1-1000 --mutant $$m || exit 1; done
+check-mutants: check-mutants-txn-sim
+check-sim-txn: $(B)/tests/sim/programs/txn_sim ## transactions under faults, 40 seeds
+	tests/run.sh $<
+nightly-sim-coordinators: mutant-programs
+	build/mutants/tests/sim/programs/txn_sim --seeds 1-3000 --seconds 1200
+	build/mutants/tests/sim/programs/group_sim --seeds 1-1000 --seconds 600
+NIGHTLY_COMPUTING += nightly-sim-coordinators
+.PHONY: check-sim-groups check-mutants-groups check-sim-txn check-mutants-txn-sim nightly-sim-coordinators

@@ -1,0 +1,91 @@
+/* A model member while it speaks the consumer protocol (KIP-848). See member.h.
+ *
+ * It takes new partitions at once, and gives partitions up a few heartbeats later. It loses some answers, so the coordinator gets those
+ * heartbeats twice. Like the Java client it sends all fields after a failure, and otherwise only what has changed. */
+#include "tests/sim/client.h"
+
+#include <stdio.h>
+
+#define LEAVE_EPOCH (-1)
+
+static struct consumer_group_heartbeat_request bare_heartbeat(const struct member *member, int32_t epoch)
+{
+    struct consumer_group_heartbeat_request request;
+    codec_set_defaults(KMSG_CONSUMER_GROUP_HEARTBEAT_REQUEST, &request);
+    request.group_id = SLICE_LITERAL(MEMBER_GROUP);
+    request.member_id = slice_str(member->id);
+    request.member_epoch = epoch;
+    return request;
+}
+
+static void prepare_join(struct member *member)
+{
+    member->generation = 0;
+    member->assigned = 0;
+    member_hold(member, 0);
+    if (!member->id[0]) (void)snprintf(member->id, sizeof member->id, "client%u-%u", member->client->index, ++member->lives);
+}
+
+void member_send_heartbeat(struct member *member)
+{
+    const struct workload_topic *topic = &member->client->workload->topics[0];
+    if (member->step == MEMBER_JOINING) prepare_join(member);
+    if (prng_chance(&member->client->prng, 1, 2)) member_hold(member, member->assigned);
+    struct consumer_group_heartbeat_request request = bare_heartbeat(member, member->generation);
+    bool is_full = member->generation == 0 || member->unanswered > 0, has_regex = member->lives % 3 == 0;
+    int32_t indexes[GROUP_PARTITIONS];
+    struct consumer_group_heartbeat_request_topic_partitions owned = {topic->id, indexes, member_list_partitions(member->owned, indexes)};
+    struct slice name = slice_str(topic->name);
+    if (is_full) {
+        request.rebalance_timeout_ms = MEMBER_REBALANCE_MS;
+        request.subscribed_topic_names = &name;
+        request.subscribed_topic_names_count = !has_regex;
+        if (has_regex) request.subscribed_topic_regex = SLICE_LITERAL("topic[0-9]+");
+        if (member->lives % 4 == 0) request.server_assignor = SLICE_LITERAL("range");
+    }
+    if (is_full || member->owned != member->reported || member->is_ack_due) {
+        request.topic_partitions = &owned;
+        request.topic_partitions_count = member->owned != 0;
+    }
+    member->reported = member->owned;
+    member->is_ack_due = false;
+    member->unanswered++;
+    member_ask(member, API_CONSUMER_GROUP_HEARTBEAT, 1, &request);
+}
+
+void member_send_last_heartbeat(struct member *member)
+{
+    struct consumer_group_heartbeat_request request = bare_heartbeat(member, LEAVE_EPOCH);
+    member_ask(member, API_CONSUMER_GROUP_HEARTBEAT, 1, &request);
+}
+
+static void take_assignment(struct member *member, const struct consumer_group_heartbeat_response_assignment *assignment)
+{
+    const struct consumer_group_heartbeat_response_topic_partitions *topic = assignment->topic_partitions;
+    ASSERT(assignment->topic_partitions_count <= 1);
+    member->assigned = assignment->topic_partitions_count ? member_set_of(topic->partitions, topic->partitions_count) : 0;
+    member->is_ack_due = true;
+    member_hold(member, member->owned | member->assigned);
+}
+
+void member_on_heartbeat(struct member *member, const struct consumer_group_heartbeat_response *answer)
+{
+    struct workload *workload = member->client->workload;
+    bool has_left = !member->id[0];
+    if (has_left || (!workload->is_stopping && prng_chance(&member->client->prng, 1, 10))) return;
+    /* The coordinator accepts the previous epoch, so one lost answer must do no harm. */
+    if (answer->error_code == KAFKA_FENCED_MEMBER_EPOCH && member->unanswered <= 2 && !member->may_linger)
+        verdict_fail(workload->verdict, "G-ERROR", "member %s is fenced in epoch %d after %u lost answers", member->id, member->generation,
+                     member->unanswered - 1);
+    if (!member_is_fine(member, answer->error_code)) return;
+    if (answer->member_epoch < member->generation)
+        verdict_fail(workload->verdict, "G-GEN", "member %s goes from epoch %d to %d", member->id, member->generation,
+                     answer->member_epoch);
+    group_history_confirmed(workload->groups, member->client->index, member->owned, member->asked_us);
+    member->unanswered = 0;
+    member->generation = answer->member_epoch;
+    if (answer->assignment) take_assignment(member, answer->assignment);
+    group_history_synced(workload->groups, member->client->index, member->generation, member->assigned);
+    workload->groups->heartbeats++;
+    if (member->step == MEMBER_JOINING) member->step = MEMBER_READING;
+}
