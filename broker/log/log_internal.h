@@ -20,6 +20,7 @@
 
 #define GENERATION_PREFIX "journal-generation-"
 #define SWAP_SUFFIX       ".log.swap"
+#define ABORT_LIST_FILE   "segments-with-aborts"
 #define SAVED_INDEX_FILE  "saved-index" /* see log_save.c; Kafka has no such file */
 
 /* A segment whose files are to be removed. */
@@ -77,7 +78,8 @@ struct plog {
     struct tail tail;
     struct epoch_cache epochs;
     struct producer_state producers;
-    struct log_txns *txns; /* log_txn.c; NULL: no sign of transactions */
+    struct log_txns *txns;   /* log_txn.c; NULL: no sign of transactions */
+    uint32_t abort_list_crc; /* in ABORT_LIST_FILE; 0: it lists nothing */
 
     /* -- durability -- */
     struct file_set unsynced, flushing;
@@ -185,6 +187,8 @@ void plog_cut_unstable(struct plog *log);
 /* segment_write_aborts() for all segments. */
 NODISCARD enum err plog_write_aborts(struct plog *log, struct file_set *set);
 void plog_doubt_aborts(struct plog *log, struct segment *segment);
+/* log_abort_list.c. To be called when a segment may have got or lost its index files. */
+void plog_update_abort_list(struct plog *log);
 
 /* ---- log_replay.c -------------------------------------------------------------------------------------------------- */
 

@@ -63,6 +63,7 @@ static void on_file(void *context, const char *name, bool is_directory)
     if (is_directory) return;
     if (strcmp(name, RECOVERY_LIMIT_FILE) == 0) log->has_limit = true;
     if (strcmp(name, SAVED_INDEX_FILE) == 0) recovery->has_notes = true;
+    if (strcmp(name, ABORT_LIST_FILE) == 0) recovery->has_abort_list = true;
     plog_note_generation(log, name);
     plog_note_marks(log, name);
     for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++)
@@ -350,6 +351,7 @@ static enum err commit_cut(struct plog *log)
 
 static enum err apply_damage(struct recovery *recovery, const struct damage *damage)
 {
+    if (!MUTANT("recovery_ignores_abort_list")) recovery_check_abort_list(recovery);
     enum err err = recovery_write_doubts(recovery);
     if (!err) err = apply_cut(recovery, damage);
     if (!err) err = apply_segments(recovery);

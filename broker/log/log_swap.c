@@ -172,6 +172,7 @@ enum err plog_swap_finish(struct plog *log, struct segment *target)
         return ERR_IO;
     }
     if (tail_find(&log->tail, target->next_offset - 1)) tail_truncate(&log->tail, INT64_MIN);
+    plog_update_abort_list(log);
     plog_count_segments(log);
     plog_invariants(log);
     return ERR_OK;

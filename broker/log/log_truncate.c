@@ -247,6 +247,7 @@ static void write_limit_step(struct plog *log)
 static enum err write_cut_aborts(struct plog *log)
 {
     enum err err = log->must_replay ? segment_write_aborts(plog_active(log), &log->unsynced) : ERR_OK;
+    if (!err) plog_update_abort_list(log);
     return err == ERR_NO_SPACE ? ERR_OK : err;
 }
 

@@ -8,8 +8,8 @@
  *   1. The indexes of all segments are written before each producer snapshot, and the file system keeps the order of names. If they cannot
  *      be written, neither is the snapshot.
  *
- *   2. So a segment without the two files has no aborted transaction below any snapshot. Otherwise the seal tells whether the index is
- * whole.
+ *   2. So a segment without the two files has no aborted transaction below any snapshot. If it has them, the seal tells whether the
+ *      index is whole. log_abort_list.c notices when both were lost.
  *
  *   3. A start finds the transactions after the snapshot in the batches (log_txn_recovery.c).
  *
@@ -114,6 +114,7 @@ enum err plog_write_aborts(struct plog *log, struct file_set *set)
 {
     enum err err = ERR_OK;
     for (uint32_t i = 0; log->txns && !err && i < log->segment_count; i++) err = segment_write_aborts(log->segments[i], set);
+    if (!err) plog_update_abort_list(log);
     return err;
 }
 

@@ -91,6 +91,7 @@ static void install_rebuilt_aborts(struct care_job *job)
     segment_replace_aborts(job->segment, &r->entries, r->walk.next_offset);
     file_set_init(&set);
     enum err err = segment_write_aborts(job->segment, &set);
+    if (!err) plog_update_abort_list(job->log);
     segment_update_cache(job->segment);
     if (err && err != ERR_NO_SPACE)
         care_job_end(job, err);

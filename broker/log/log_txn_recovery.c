@@ -76,6 +76,7 @@ static enum err recover_replayed_aborts(struct plog *log, const struct replayed_
         err = recover_segment_aborts(segment, replayed, first, end);
         if (segment->is_closed) segment_unload_aborts(segment);
     }
+    if (!err) plog_update_abort_list(log);
     return err;
 }
 

@@ -14,6 +14,7 @@ struct recovery {
     int64_t durable_end; /* everything below it was durable once: damage there cannot come from a power cut */
     bool are_epochs_known;
     bool is_older_than_journal;
+    bool has_abort_list;
     bool has_swap;
     int64_t swap_base;      /* of the file BASE.log.swap */
     int64_t gaps_end;       /* the scan has accepted a gap up to here that the marks of the log do not allow */
@@ -55,5 +56,7 @@ bool recovery_note_aborts(struct recovery *recovery, int64_t base_offset, const 
 /* To be called before any file is removed that was a reason to doubt an index. */
 NODISCARD enum err recovery_write_doubts(struct recovery *recovery);
 NODISCARD enum err recovery_apply_txns(struct recovery *recovery, const struct replayed_txns *replayed);
+/* log_abort_list.c. Doubts the index of each listed segment that has neither file. */
+void recovery_check_abort_list(const struct recovery *recovery);
 
 #endif

@@ -212,17 +212,18 @@ START_TEST(t_g1a_a_bit_flips_in_every_byte_of_the_index_and_its_seal)
 }
 END_TEST
 
-static const char *const lost_files[][3] = {
+static const char *const lost_files[][4] = {
     {FILE_OF("04", ".txnindex")},
     {FILE_OF("04", ".seal")},
     {FILE_OF("04", ".txnindex"), FILE_OF("04", ".snapshot")},
-    {FILE_OF("04", ".txnindex"), FILE_OF("04", ".seal"), FILE_OF("04", ".index")},
+    {FILE_OF("04", ".txnindex"), FILE_OF("04", ".seal"), FILE_OF("04", ".index"), BENCH_DIR "/" BENCH_NAME "/segments-with-aborts"},
+    {FILE_OF("04", ".txnindex"), FILE_OF("04", ".seal")},
 };
 
 START_TEST(t_g1a_files_are_lost)
 {
     begin_three_segments();
-    for (size_t i = 0; i < 3 && lost_files[_i][i]; i++) CHECK_EQ(env_unlink(k->bench.host.env, lost_files[_i][i]), ERR_OK);
+    for (size_t i = 0; i < 4 && lost_files[_i][i]; i++) CHECK_EQ(env_unlink(k->bench.host.env, lost_files[_i][i]), ERR_OK);
     check_second_is_rebuilt();
     keyed_destroy(k);
 }
