@@ -61,6 +61,10 @@ NODISCARD enum err plog_patch(struct plog *log, int64_t offset, struct slice bat
 int64_t plog_next_doubted(const struct plog *log, int64_t offset);
 /* Makes that index again. ERR_CORRUPT: a flaw must be patched first. */
 NODISCARD enum err plog_rebuild_aborts(struct plog *log, int64_t segment, struct plog_care *care);
+/* Whether the state of the producers was made from damaged segments. */
+bool plog_doubts_producers(const struct plog *log);
+/* Makes it again, beside appends. Indexes of aborted transactions become doubted. ERR_CORRUPT: a flaw must be patched first. */
+NODISCARD enum err plog_remake_producers(struct plog *log, struct plog_care *care);
 /* Whether plog_delete_old_segments() has stopped at a segment whose age must be read from the disk. plog_confirm_age() does that. */
 bool plog_awaits_age(const struct plog *log);
 NODISCARD enum err plog_confirm_age(struct plog *log, struct plog_care *care);

@@ -71,7 +71,7 @@ struct plog *plog_alloc(struct plog_shared *shared, const char *log_dir, const c
     log->topic = mem_strndup((const char *)topic.p, topic.n);
     log->config = *config;
     log->references = 1;
-    log->epochs_missing = INT64_MAX;
+    log->epochs_missing = log->skipped_from = INT64_MAX;
     tail_init(&log->tail, &shared->tails);
     epoch_cache_init(&log->epochs);
     producer_state_init(&log->producers, env_random64(shared->env));

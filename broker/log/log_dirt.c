@@ -51,6 +51,7 @@ struct plog_dirt plog_look_for_dirt(struct plog *log, const struct plog_clean_po
     struct env *env = log->shared->env;
     struct plog_dirt dirt = {.dirty_end = plog_cleaned_end(log)};
     if (log->is_failed || plog_is_busy(log) || log->cleaning || log->clean_holds > 0 || plog_next_damaged(log, 0) >= 0) return dirt;
+    if (plog_doubts_producers(log)) return dirt; /* they decide which batches must stay */
     clock_trust_look(&log->shared->clock, env_wall_ms(env), env_now_us(env));
     /* After a truncation or a start, a cleaned segment may be the active one. Its tombstones go only when it is closed again. */
     bool is_cleaned = plog_active(log)->base_offset < max_i64(dirt.dirty_end, min_i64(policy->wanted_end, plog_end(log)));

@@ -19,6 +19,7 @@
 #include "broker/log/segment.h"
 
 #define GENERATION_PREFIX "journal-generation-"
+#define SKIPPED_SUFFIX    ".skipped"
 #define SWAP_SUFFIX       ".log.swap"
 #define ABORT_LIST_FILE   "segments-with-aborts"
 #define SAVED_INDEX_FILE  "saved-index" /* see log_save.c; Kafka has no such file */
@@ -78,6 +79,7 @@ struct plog {
     struct tail tail;
     struct epoch_cache epochs;
     struct producer_state producers;
+    int64_t skipped_from;    /* plog_doubt_producers(); INT64_MAX: no doubt */
     struct log_txns *txns;   /* log_txn.c; NULL: no sign of transactions */
     uint32_t abort_list_crc; /* in ABORT_LIST_FILE; 0: it lists nothing */
 
@@ -173,6 +175,12 @@ NODISCARD enum err plog_remove_snapshot(struct plog *log, uint32_t i);
 /* For the end of a replay. If that has removed a torn snapshot, writes a new one: retention will remove those before it. */
 NODISCARD enum err plog_replace_lost_snapshot(struct plog *log);
 void plog_note_snapshot(struct plog *log, int64_t offset);
+/* For a replay that may miss batches of the segment at `base_offset`. The state of the producers, later snapshots and later entries of
+ * aborted transactions may then be wrong, until plog_remake_producers(). The empty file BASE.skipped tells that to the next start. */
+NODISCARD enum err plog_doubt_producers(struct plog *log, int64_t base_offset);
+NODISCARD enum err plog_trust_producers(struct plog *log);
+/* Ends the doubt with the right state at the log end, and discards what was derived from the old one. `producers` gets the old one. */
+NODISCARD enum err plog_replace_producers(struct plog *log, struct producer_state *producers);
 
 /* ---- log_txn.c ----------------------------------------------------------------------------------------------------- */
 

@@ -1,5 +1,5 @@
 /* The state of a log's producers: takes it from batch headers, and writes its snapshot files. log_replay.c reads both after a start. */
-#include "broker/log/log_internal.h"
+#include "broker/log/damage_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -121,6 +121,49 @@ enum err plog_thin_snapshots(struct plog *log)
     }
     return ERR_OK;
 }
+
+/* ---- after damage -------------------------------------------------------------------------------------------------- */
+
+bool plog_doubts_producers(const struct plog *log) { return log->skipped_from != INT64_MAX; }
+
+enum err plog_trust_producers(struct plog *log)
+{
+    enum err err = plog_doubts_producers(log) ? plog_unlink_file(log, log->skipped_from, SKIPPED_SUFFIX) : ERR_OK;
+    if (!err) log->skipped_from = INT64_MAX;
+    return err;
+}
+
+/* The file needs no commit, because its name is made before that of any wrong snapshot. Without room for it, only this process knows. */
+enum err plog_doubt_producers(struct plog *log, int64_t base_offset)
+{
+    struct env_file *file = NULL;
+    if (base_offset >= log->skipped_from || MUTANT("skipped_batches_are_forgotten")) return ERR_OK;
+    char *path = segment_path(log->directory, base_offset, SKIPPED_SUFFIX);
+    enum err err = env_open(log->shared->env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
+    env_file_unref(file);
+    mem_free(path);
+    if (!err) err = plog_trust_producers(log);
+    log->skipped_from = base_offset;
+    return err == ERR_NO_SPACE ? ERR_OK : err;
+}
+
+enum err plog_replace_producers(struct plog *log, struct producer_state *producers)
+{
+    struct producer_state old = log->producers;
+    enum err err = ERR_OK;
+    log->producers = *producers;
+    log->producers.forgotten_marker_end = old.forgotten_marker_end;
+    *producers = old;
+    for (uint32_t i = plog_segment_at(log, log->skipped_from); log->txns && i < log->segment_count; i++)
+        if (log->segments[i]->size > 0) segment_doubt_aborts(log->segments[i]);
+    while (!err && log->snapshot_count > 0 && log->snapshots[log->snapshot_count - 1] > log->skipped_from)
+        err = plog_remove_snapshot(log, log->snapshot_count - 1);
+    if (!err) err = plog_write_aborts(log, &log->unsynced);
+    if (!err) err = plog_write_snapshot(log);
+    return err ? err : plog_trust_producers(log);
+}
+
+/* ---- views --------------------------------------------------------------------------------------------------------- */
 
 const struct producer *plog_next_producer(const struct plog *log, uint32_t *at) { return map_next(&log->producers.producers, at); }
 

@@ -80,6 +80,8 @@ static void on_file(void *context, const char *name, bool is_directory)
         (void)plog_push_segment(log, offset);
     else if (strcmp(suffix, ".snapshot") == 0)
         plog_note_snapshot(log, offset);
+    else if (strcmp(suffix, SKIPPED_SUFFIX) == 0)
+        log->skipped_from = min_i64(log->skipped_from, offset);
     else if (!recovery_note_aborts(recovery, offset, suffix))
         add_junk(recovery, name);
 }

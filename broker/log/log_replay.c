@@ -112,6 +112,7 @@ static enum err find_batches(struct producer_replay *replay)
     if (replay->segment == log->segment_count) return ERR_OK;
     struct segment *segment = log->segments[replay->segment];
     enum err err = segment_open(segment, false, &is_created, &file);
+    if (!err && segment_health_is_damaged(&segment->health)) err = plog_doubt_producers(log, segment->base_offset);
     if (!err) want(replay, env_file_ref(file), (size_t)min_i64(segment->size - replay->position, (int64_t)PIECE_BYTES));
     return err;
 }
@@ -158,7 +159,7 @@ static enum err skip_bad_header(struct producer_replay *replay)
     uint32_t i = 0;
     while (i < index->offset_count && index->offsets[i].position <= replay->position) i++;
     replay->position = i < index->offset_count ? index->offsets[i].position : segment->size;
-    return ERR_OK;
+    return plog_doubt_producers(log, segment->base_offset);
 }
 
 static enum err take_batches(struct producer_replay *replay)

@@ -3,8 +3,8 @@
  *   ticket   Stands for a replica that may be damaged, until a round finds it whole.
  *
  *   round    Inspects the suspect segments of one replica, and then asks the other replicas, one by one, for the records of each flaw. Then
- *            it makes doubted indexes of aborted transactions again. A node runs one round at a time. The pause between the rounds of a
- * ticket grows.
+ *            it makes again what is doubted: the state of the producers, and indexes of aborted transactions. A node runs one round at a
+ *            time. The pause between the rounds of a ticket grows.
  *
  * The records are fetched as by a consumer. Leaders and followers of every release answer that, and only with committed records.
  *
@@ -55,7 +55,7 @@ struct repairs {
     struct plog_flaw flaw;
     size_t next_peer; /* for that flaw, in partition.replicas */
     int32_t peer_id;
-    bool has_hope;
+    bool has_hope, has_tried_producers;
     bool has_successor; /* an in-sync replica has answered with records */
     struct peer_call question;
     struct channel *channel;
@@ -69,7 +69,10 @@ static const struct replica *replica_of_ticket(const struct repairs *r, const st
     return replica && replica->partition.role != PARTITION_OFFLINE && !plog_is_failed(replica->log) ? replica : NULL;
 }
 
-static bool needs_repair(const struct plog *log) { return plog_next_damaged(log, 0) >= 0 || plog_next_doubted(log, 0) >= 0; }
+static bool needs_repair(const struct plog *log)
+{
+    return plog_next_damaged(log, 0) >= 0 || plog_next_doubted(log, 0) >= 0 || plog_doubts_producers(log);
+}
 
 static struct repair_ticket *earliest_ticket(const struct repairs *r)
 {
@@ -323,6 +326,28 @@ static void on_suspect_inspected(struct plog_care *care, enum err err, int64_t n
     if (err != ERR_IO || !replica_of_ticket(r, r->ticket)) replica_on_read_error(r->manager, r->ticket->target, err);
 }
 
+static void on_producers_remade(struct plog_care *care, enum err err, int64_t now_us)
+{
+    (void)now_us;
+    struct repairs *r = CONTAINER_OF(care, struct repairs, care);
+    const struct replica *replica = replica_of_ticket(r, r->ticket);
+    continue_round_soon(r);
+    if (!replica || err == ERR_AGAIN) return;
+    replica_fetch_wake(replica); /* the last stable offset may have risen */
+    if (!err || r->ticket->rounds == FAILED_ROUNDS_MAX)
+        log_line(env_logger(r->manager->env), err ? LOG_ERROR : LOG_INFO, "replica",
+                 "%s: the state of the producers came from a damaged segment, and %s%s", plog_name(replica->log),
+                 err ? "cannot be made again yet: " : "is made again", err ? err_text(err) : "");
+}
+
+static bool remake_doubted_producers(struct repairs *r, const struct replica *replica)
+{
+    if (r->has_tried_producers || !plog_doubts_producers(replica->log)) return false;
+    r->has_tried_producers = true;
+    r->care.done = on_producers_remade;
+    return plog_remake_producers(replica->log, &r->care) == ERR_OK;
+}
+
 static void on_aborts_rebuilt(struct plog_care *care, enum err err, int64_t now_us)
 {
     (void)now_us;
@@ -360,7 +385,7 @@ static bool begin_repair_step(struct repairs *r, const struct replica *replica, 
     r->inspected_end = INT64_MAX;
     for (; plog_next_flaw(replica->log, r->patched_end, &r->flaw); r->patched_end = r->flaw.next_offset, r->next_peer = 0)
         if (ask_next_peer_for_flaw(r, replica)) return true;
-    return rebuild_next_doubted(r, replica, now_us);
+    return remake_doubted_producers(r, replica) || rebuild_next_doubted(r, replica, now_us);
 }
 
 static void on_repair_timer(struct env_timer *timer, int64_t now_us)
@@ -372,7 +397,7 @@ static void on_repair_timer(struct env_timer *timer, int64_t now_us)
         r->inspected_end = r->patched_end = r->rebuilt_end = 0;
         r->next_peer = 0;
         if (r->ticket->has_news) scrubber_save(r->manager->scrubber);
-        r->has_hope = r->has_successor = r->ticket->has_news = false;
+        r->has_hope = r->has_tried_producers = r->has_successor = r->ticket->has_news = false;
     }
     const struct replica *replica = replica_of_ticket(r, r->ticket);
     if (!replica || !begin_repair_step(r, replica, now_us)) end_repair_round(r, replica, now_us);

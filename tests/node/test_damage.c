@@ -190,6 +190,21 @@ START_TEST(a_repair_that_a_crash_has_ended_goes_on_without_a_reader)
 END_TEST
 
 /* A small segment costs 64 KiB of the budget, so 16 s here. No process lives long enough for a whole pass. */
+START_TEST(a_start_that_finds_batches_skipped_repairs_them_and_ends_the_doubt)
+{
+    struct fixture *f = start_with_segments(SMALL, 3, 3);
+    const char *note = "/data/events-0/00000000000000000000.skipped";
+    rot_batch(f, 1, 3, 16);
+    sim_disk_write(f->nodes[1].host.node, note, "", 0);
+    restart_rotten_node(f, 1);
+    CHECK(sim_wait(f->sim, are_files_whole, f, 10 * SIM_SECOND));
+    sim_run_for(f->sim, 5 * SIM_SECOND);
+    CHECK_EQ(damage_metric(f, 1, "damaged_replicas"), 0);
+    CHECK(!sim_disk_read(f->nodes[1].host.node, note, (uint8_t[1]){0}, 1, &(size_t){0}));
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(the_scrubber_keeps_its_budget_and_its_place_across_restarts)
 {
     struct fixture *f = start_with_segments(SMALL "log.scrub.interval.ms=1000\nlog.scrub.bytes.per.second=4096\n", 1, 1);
@@ -308,6 +323,7 @@ int main(void)
         TEST_LOOP(without_a_good_copy_all_other_records_are_served_and_nobody_resigns, 0, 2),
         TEST(a_leader_that_cannot_repair_itself_resigns_and_no_log_is_cut),
         TEST(a_repair_that_a_crash_has_ended_goes_on_without_a_reader),
+        TEST(a_start_that_finds_batches_skipped_repairs_them_and_ends_the_doubt),
         TEST(the_scrubber_keeps_its_budget_and_its_place_across_restarts),
         TEST(the_scrubber_rests_for_its_interval_which_restarts_do_not_prolong),
         TEST(a_batch_without_records_is_repaired_too),

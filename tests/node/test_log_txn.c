@@ -1,6 +1,5 @@
 /* Transactions in one log: its last stable offset and its aborted transactions, against the full history. */
-#include "broker/log/abort_index.h"
-#include "broker/log/damage.h"
+#include "broker/log/damage_internal.h"
 #include "common/mutant.h"
 #include "tests/node/fixture/keyed.h"
 #include "tests/unit/suite.h"
@@ -298,6 +297,69 @@ START_TEST(t_g1a_a_patch_brings_back_aborted_records_that_were_cleaned)
 }
 END_TEST
 
+/* The cut skips the first batch of producer 5, the only one of producer 1, and the marker of producer 3. */
+static void skip_batches_and_patch(uint64_t seed)
+{
+    begin_txn_log(seed, false);
+    k->bench.config.index_interval_bytes = 4096;
+    plog_configure(k->bench.log, &k->bench.config);
+    play_txns("3a");
+    int64_t position = plog_size(k->bench.log);
+    play_txns("5b 1c 3- | 0d 0e 0f");
+    struct buf *copy = copy_of_segment_at(1);
+    CHECK(sim_disk_flip_bit(k->bench.host.node, FILE_OF("00", ".log"), position + RECORD_BATCH_MAGIC_AT, 0));
+    CHECK_EQ(env_unlink(k->bench.host.env, FILE_OF("04", ".snapshot")), ERR_OK);
+    play_txns("< 5g 5-");
+    CHECK_EQ(plog_roll(k->bench.log), ERR_OK); /* writes a wrong snapshot and a wrong index */
+    play_txns("0h |");
+    CHECK(!plog_knows_producer(k->bench.log, 1) && plog_stable_end(k->bench.log, k->end) == 0);
+    if (seed % 2) restart_txn_log(SIM_CRASH_POWER);
+    CHECK_EQ(await_txn_care(plog_remake_producers(k->bench.log, &care)), ERR_CORRUPT);
+    patch_first_segment(1, copy);
+}
+
+static void check_remade_producers(void)
+{
+    CHECK(!plog_doubts_producers(k->bench.log) && plog_knows_producer(k->bench.log, 1));
+    CHECK_EQ(plog_stable_end(k->bench.log, k->end), model_stable_end(0, k->end));
+    restarted_end = k->end;
+    check_committed_view();
+    keyed_check_copy(k);
+}
+
+START_TEST(i_repl_skipped_batches_count_after_their_repair_beside_appends)
+{
+    skip_batches_and_patch((uint64_t)_i);
+    CHECK_EQ(plog_remake_producers(k->bench.log, &care), ERR_OK);
+    for (int i = 0; care.job; i++) {
+        CHECK(i < 900);
+        play_txns(i % 2 ? "4-" : "4x");
+        bench_pass(&k->bench, 100 << _i);
+    }
+    check_remade_producers();
+    restart_txn_log(SIM_CRASH_PROCESS);
+    check_remade_producers();
+    keyed_destroy(k);
+}
+END_TEST
+
+START_TEST(i_repl_the_power_fails_while_the_producers_are_made_again)
+{
+    for (uint64_t operation = 1, is_over = false; !is_over; operation++) {
+        skip_batches_and_patch(1);
+        sim_disk_set_outcome(k->bench.host.node, (enum sim_disk_outcome)_i);
+        sim_disk_crash_at(k->bench.host.node, sim_disk_operations(k->bench.host.node) + operation);
+        if (plog_remake_producers(k->bench.log, &care) == ERR_OK) bench_pass(&k->bench, SIM_SECOND);
+        is_over = keyed_is_alive(k);
+        sim_disk_crash_at(k->bench.host.node, 0);
+        restart_txn_log(SIM_CRASH_POWER);
+        if (plog_doubts_producers(k->bench.log)) CHECK_EQ(await_txn_care(plog_remake_producers(k->bench.log, &care)), ERR_OK);
+        check_remade_producers();
+        keyed_destroy(k);
+    }
+}
+END_TEST
+
 START_TEST(a_flaw_blocks_the_new_index_until_its_records_are_deleted)
 {
     begin_three_segments();
@@ -451,6 +513,8 @@ int main(void)
         TEST_LOOP(t_g1a_aborts_come_while_the_active_index_is_made_again, 0, 5),
         TEST_LOOP(t_g1a_the_segment_with_the_marker_is_lost_and_repaired, 0, 2),
         TEST(t_g1a_a_patch_brings_back_aborted_records_that_were_cleaned),
+        TEST_LOOP(i_repl_skipped_batches_count_after_their_repair_beside_appends, 0, 6),
+        TEST_LOOP(i_repl_the_power_fails_while_the_producers_are_made_again, 0, SIM_DISK_OUTCOME_COUNT),
         TEST(a_flaw_blocks_the_new_index_until_its_records_are_deleted),
         TEST_LOOP(t_g1a_the_disk_is_full_when_the_segment_is_closed, 0, 2),
         TEST(t_lso_after_a_clean_stop_a_deletion_and_an_unclean_cut),

@@ -9,7 +9,7 @@ check-mutants: check-mutants-partition
 # The same for the transactions of a log and of a partition.
 MUTANTS_LOG_TXN := stable_ignores_open_txn stable_before_marker_commits abort_is_not_indexed aborts_without_checksum snapshot_before_aborts \
   recovery_forgets_aborts recovery_forgets_unstable truncation_keeps_aborts cleaner_forgets_aborts patch_keeps_aborts \
-  cleaner_overtakes_retention recovery_ignores_abort_list
+  cleaner_overtakes_retention recovery_ignores_abort_list skipped_batches_are_forgotten
 MUTANTS_PARTITION_TXN := append_ignores_guard late_marker_ends_next_txn marker_of_old_coordinator
 MUTANT_PROGRAMS += tests/node/test_log_txn tests/node/test_partition_txn tests/node/test_produce_txn
 check-mutants-partition-txn: mutant-programs ## planted bugs in markers, stable offsets and aborted transactions: each must be found
