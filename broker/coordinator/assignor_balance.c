@@ -13,6 +13,11 @@
 /* Bounds the search for chains to some tens of milliseconds. The group's next assignment goes on from where this one stopped. */
 #define CHAIN_STEPS_MAX 10000000
 
+/* A giver compares all its stakes for each partition, which takes seconds with thousands of pools. So after this many looks in all it
+ * chooses among a few. The loads get as even, but more partitions may move. */
+#define THOROUGH_LOOKS_MAX 2000000
+#define HASTY_CHOICES      4
+
 /* The search number of what can reach no light member. Givers only get lighter, so no later search needs to go there. */
 #define DEAD_END UINT32_MAX
 
@@ -20,6 +25,7 @@ struct member_load {
     struct heap_node node;
     struct stake **stakes;
     uint32_t stake_count;
+    uint32_t last_given; /* the stake at which a hasty choice begins */
     int32_t load;
     bool needs_chain;     /* at this load it has found no taker in its own pools */
     uint32_t search;      /* the last one that came here */
@@ -37,7 +43,7 @@ struct balancing {
     struct member_load *members, **queue;
     struct pool_load *pools;
     uint32_t search;
-    uint64_t steps;
+    uint64_t steps, looks;
 };
 
 static void gather_stakes(struct balancing *b)
@@ -99,16 +105,23 @@ static void share_out_unowned(struct balancing *b)
 
 /* The member's stake in the pool with the lightest subscriber, if that one's load is at most `limit`; otherwise NULL. Partitions that the
  * member did not hold come first: they move anyway. */
-static struct stake *best_stake_to_give(struct balancing *b, const struct member_load *member, int32_t limit)
+static struct stake *best_stake_to_give(struct balancing *b, struct member_load *member, int32_t limit)
 {
     struct stake *best = NULL;
     int64_t best_rank = INT64_MAX;
-    for (uint32_t i = 0; i < member->stake_count; i++) {
-        struct stake *stake = member->stakes[i];
+    bool is_hasty = b->looks > THOROUGH_LOOKS_MAX;
+    uint32_t first = is_hasty ? member->last_given : 0, end = member->stake_count;
+    for (uint32_t i = 0; i < end; i++, b->looks++) {
+        uint32_t at = (first + i) % member->stake_count;
+        struct stake *stake = member->stakes[at];
         int64_t penalty = stake->share > stake->held ? 0 : INT32_MAX;
         if (stake->share == 0 || penalty + b->pools[stake->pool].least >= best_rank) continue;
         int32_t load = load_at_stake(b, lightest_stake(b, stake->pool));
-        if (load <= limit && penalty + load < best_rank) best = stake, best_rank = penalty + load;
+        if (load > limit || penalty + load >= best_rank) continue;
+        if (is_hasty && i + HASTY_CHOICES < end) end = i + HASTY_CHOICES;
+        best = stake;
+        best_rank = penalty + load;
+        member->last_given = at;
     }
     return best;
 }

@@ -5,7 +5,7 @@
 #include "tests/unit/suite.h"
 
 #define MEMBERS    1001
-#define TOPICS     100
+#define TOPICS     2000
 #define PARTITIONS 10000
 #define SEEDS      2000
 
@@ -159,7 +159,7 @@ START_TEST(one_member_more_or_less_in_a_thousand_moves_little)
         uint64_t percent = seed & 1 ? 30 : 100;
         int64_t moves_max = seed == 0 ? 10 : 40;
         begin_group();
-        for (int i = 0; i < TOPICS; i++) add_topic(PARTITIONS / TOPICS, seed & 2);
+        for (int i = 0; i < 100; i++) add_topic(PARTITIONS / 100, seed & 2);
         add_member(100, random_rack());
         assign(ASSIGNOR_UNIFORM);
         while (spec.member_count < 1000) add_member(percent, random_rack());
@@ -170,6 +170,18 @@ START_TEST(one_member_more_or_less_in_a_thousand_moves_little)
         spec.member_count--;
         EXPECT(assign(ASSIGNOR_UNIFORM).moves <= moves_max);
     }
+}
+END_TEST
+
+START_TEST(hasty_choices_among_thousands_of_pools_end_even)
+{
+    begin_group();
+    for (int i = 0; i < TOPICS; i++) add_topic(PARTITIONS / TOPICS, false);
+    add_member(100, 0);
+    assign(ASSIGNOR_UNIFORM);
+    while (spec.member_count < 20) add_member(50, 0);
+    struct score score = assign(ASSIGNOR_UNIFORM);
+    EXPECT(score.squares == 5000000 && score.moves == 9500);
 }
 END_TEST
 
@@ -221,6 +233,7 @@ int main(void)
         TEST(uniform_gives_as_many_local_partitions_as_possible), TEST(uniform_stays_even_while_members_come_and_go),
         TEST(one_member_more_or_less_in_a_thousand_moves_little), TEST(range_cuts_each_topic_in_the_order_of_its_subscribers),
         TEST(range_with_racks_keeps_equal_topics_together),       TEST(assignors_are_found_by_name_and_by_class),
+        TEST(hasty_choices_among_thousands_of_pools_end_even),
     };
     return check_main("assignor", tests, COUNT_OF(tests), NULL, NULL);
 }
