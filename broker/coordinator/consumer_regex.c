@@ -110,8 +110,10 @@ static void end_regex_scan(struct group_shard *shard, struct consumer_regex *reg
 static bool scan_first_regex(struct group_shard *shard, struct consumer_regex *regex)
 {
     if (shard->now_ms >= shard->scans.period_end_ms) {
+        /* One name can cost fifty shares. The next periods pay for it. */
+        uint64_t paid = SCAN_STEPS * (uint64_t)(1 + (shard->now_ms - shard->scans.period_end_ms) / SCAN_PERIOD_MS);
         shard->scans.period_end_ms = shard->now_ms + SCAN_PERIOD_MS;
-        shard->scans.steps = 0;
+        shard->scans.steps = shard->scans.steps > paid ? shard->scans.steps - paid : 0;
     }
     if (shard->scans.steps >= SCAN_STEPS) return false;
     if (!shard->scans.running) begin_regex_scan(shard, regex);

@@ -236,6 +236,17 @@ START_TEST(a_long_scan_takes_many_steps)
 }
 END_TEST
 
+START_TEST(a_costly_name_uses_up_later_periods)
+{
+    for (uint32_t t = 2; t < 4; t++) set_wide_topic(t, 1, 200);
+    GETS(BEAT("a", 0, .regex = "t0|(.*.*.*.*){1000}x"), 1, 0);
+    pass_ms(&f, 40);
+    GETS(BEAT("a", 1), 1, NOT_TOLD);
+    pass_ms(&f, 200);
+    GETS(BEAT("a", 1), 2, 0xf);
+}
+END_TEST
+
 /* ---- the log ---- */
 
 START_TEST(a_refused_batch_is_taken_back_with_all_behind_it)
@@ -513,6 +524,7 @@ int main(void)
         TEST(members_get_the_partitions_of_their_racks),
         TEST_LOOP(topics_come_grow_and_go, 0, 2),
         TEST(a_long_scan_takes_many_steps),
+        TEST(a_costly_name_uses_up_later_periods),
         TEST(a_refused_batch_is_taken_back_with_all_behind_it),
         TEST(a_batch_in_doubt_stops_the_group_until_it_is_committed),
         TEST(a_thousand_members_settle_in_three_heartbeats),
