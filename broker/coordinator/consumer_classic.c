@@ -58,6 +58,7 @@ static enum kafka_error take_join_profile(struct group_shard *shard, struct grou
     const struct consumer_member *known = consumer_find_member(group, id);
     struct consumer_member *holder = consumer_find_instance(group, request->in.join->group_instance_id);
     enum kafka_error error = slice_is_null(bytes) ? KAFKA_INVALID_REQUEST : KAFKA_NONE;
+    if (!error && !consumer_has_room_for_topics(group, &profile.topics)) error = KAFKA_GROUP_MAX_SIZE_REACHED;
     if (!error && shard_is_exhausted(shard) && (!known || bytes.n > known->profile_bytes.n)) error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (!error && holder && !known) consumer_replace_member(shard, holder, id);
     if (!error) (void)consumer_set_profile(shard, group, id, &profile, bytes);

@@ -189,6 +189,10 @@ static enum kafka_error take_beat_profile(struct beat *beat, bool *is_resubscrib
         error = EXPLAINED(beat->request, KAFKA_INVALID_REQUEST,
                           "The subscription to %d topics takes more than %u bytes. Subscribe to fewer topics.", profile.topics.count,
                           CONSUMER_RECORD_BYTES_MAX);
+    if (!error && !consumer_has_room_for_topics(beat->group, &profile.topics))
+        error = EXPLAINED(beat->request, KAFKA_GROUP_MAX_SIZE_REACHED,
+                          "A group of %u members has no room for these %d topics. Subscribe to fewer, or split the group.",
+                          group_size(beat->group), profile.topics.count);
     if (!error && shard_is_exhausted(beat->shard) && (!member || bytes.n > member->profile_bytes.n))
         error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (!error && beat->in->member_epoch == CONSUMER_EPOCH_JOIN) error = make_place_for_member(beat);
@@ -244,8 +248,9 @@ static enum kafka_error move_beat_member(struct beat *beat)
     if (regex) consumer_regex_refresh(beat->shard, regex);
     if (regex && regex->is_too_wide)
         return EXPLAINED(beat->request, KAFKA_INVALID_REGULAR_EXPRESSION,
-                         "The names of the topics that match take more than %u bytes. Use a narrower expression than `%.*s`.",
-                         CONSUMER_RECORD_BYTES_MAX, SLICE_ARG(regex->text));
+                         "The names of the topics that match take more than %u bytes, or are too many for %u members. Use a narrower "
+                         "expression than `%.*s`.",
+                         CONSUMER_RECORD_BYTES_MAX, group_size(beat->group), SLICE_ARG(regex->text));
     consumer_update_targets(beat->shard, beat->group);
     bool is_repeat = beat->in->member_epoch != CONSUMER_EPOCH_JOIN && beat->in->member_epoch != member->holding.epoch;
     if (!is_repeat || MUTANT("consumer_trusts_repeat")) {

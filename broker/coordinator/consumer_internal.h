@@ -96,6 +96,8 @@ struct consumer_member *consumer_find_instance(const struct group *group, struct
 enum kafka_error consumer_check_member(const struct group *group, struct slice id, struct slice instance_id);
 /* Whether the group, which may be NULL or classic, has room for another member. */
 enum kafka_error consumer_check_room(const struct group_shard *shard, const struct group *group);
+/* The same for a subscription to these names. */
+bool consumer_has_room_for_topics(const struct group *group, const struct name_set *names);
 struct slice consumer_new_member_id(struct group_request *request);
 /* Gives a static member's partitions to its next process, whose id is new to the group. */
 void consumer_replace_member(struct group_shard *shard, struct consumer_member *old, struct slice id);

@@ -46,6 +46,14 @@ enum kafka_error consumer_check_room(const struct group_shard *shard, const stru
     return shard_is_full(shard) ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE;
 }
 
+bool consumer_has_room_for_topics(const struct group *group, const struct name_set *names)
+{
+    int64_t added = 0;
+    if (!group || !group->consumer) return true;
+    for (int32_t i = 0; i < names->count; i++) added += !counted_set_has(&group->consumer->topics, names->items[i]);
+    return added == 0 || group_size(group) * (map_count(&group->consumer->topics.keys) + added) <= MEMBERS_TIMES_TOPICS_MAX;
+}
+
 struct slice consumer_new_member_id(struct group_request *request)
 {
     struct uuid id;

@@ -96,7 +96,8 @@ static void end_regex_scan(struct group_shard *shard, struct consumer_regex *reg
     keep_earlier_matches(shard->config->cluster, regex, scan);
     struct name_set topics = name_set_make(scan->names, scan->count);
     bool is_changed = !name_set_equal(&topics, &regex->topics);
-    regex->is_too_wide = (is_changed || slice_is_null(regex->bytes)) && !consumer_write_regex(shard, regex, &topics);
+    regex->is_too_wide = (is_changed || slice_is_null(regex->bytes)) &&
+                         (!consumer_has_room_for_topics(regex->group, &topics) || !consumer_write_regex(shard, regex, &topics));
     if (is_changed && !regex->is_too_wide) {
         consumer_remember(shard, regex->group, REBALANCE_TOPICS_CHANGED, NULL);
         consumer_raise_epoch(shard, regex->group);

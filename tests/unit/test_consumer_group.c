@@ -236,6 +236,31 @@ START_TEST(a_long_scan_takes_many_steps)
 }
 END_TEST
 
+static struct ask *join_with_names(const char *member, int32_t count)
+{
+    struct consumer_group_heartbeat_request *in = NULL;
+    struct ask *ask = prepare_beat(&f, (struct beater){.member = member}, &in);
+    in->subscribed_topic_names = arena_calloc(&ask->request.arena, (size_t)count, sizeof(struct slice));
+    in->subscribed_topic_names_count = count;
+    for (int32_t i = 0; i < count; i++) in->subscribed_topic_names[i] = arena_printf(&ask->request.arena, "%d", i);
+    send(&f, ask);
+    return ask;
+}
+
+START_TEST(members_times_topics_is_bounded_when_the_topics_come_last)
+{
+    char id[16];
+    for (int i = 0; i < 500; i++) {
+        (void)snprintf(id, sizeof id, "%d", i);
+        BEAT(id, 0);
+    }
+    REFUSED(join_with_names("0", 64000), KAFKA_GROUP_MAX_SIZE_REACHED);
+    ck_assert_int_eq(answer_of(join_with_names("0", 63999))->error_code, KAFKA_NONE);
+    set_topic(1, 1);
+    REFUSED(BEAT("1", 0, .regex = "t."), KAFKA_INVALID_REGULAR_EXPRESSION);
+}
+END_TEST
+
 START_TEST(a_costly_name_uses_up_later_periods)
 {
     for (uint32_t t = 2; t < 4; t++) set_wide_topic(t, 1, 200);
@@ -524,6 +549,7 @@ int main(void)
         TEST(members_get_the_partitions_of_their_racks),
         TEST_LOOP(topics_come_grow_and_go, 0, 2),
         TEST(a_long_scan_takes_many_steps),
+        TEST(members_times_topics_is_bounded_when_the_topics_come_last),
         TEST(a_costly_name_uses_up_later_periods),
         TEST(a_refused_batch_is_taken_back_with_all_behind_it),
         TEST(a_batch_in_doubt_stops_the_group_until_it_is_committed),
