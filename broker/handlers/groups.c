@@ -117,14 +117,28 @@ static void describe_one_group(struct call *call, const struct describe_groups_r
     if (!out->error_code && request->include_authorized_operations) out->authorized_operations = GROUP_OPERATIONS;
 }
 
+/* These bytes stay in the group until the answer is encoded, so the call's arena does not count them. */
+static size_t borrowed_classic_bytes(const struct describe_groups_response_groups *group)
+{
+    size_t bytes = group->protocol_type.n + group->protocol_data.n;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct describe_groups_response_members *member = &group->members[i];
+        bytes += member->member_id.n + member->group_instance_id.n + member->client_id.n;
+        bytes += member->member_metadata.n + member->member_assignment.n;
+    }
+    return bytes;
+}
+
 enum request_progress handle_describe_groups(struct call *call, const void *message)
 {
     const struct describe_groups_request *request = message;
     struct describe_groups_response response = {.groups_count = request->groups_count};
     response.groups = arena_calloc(&call->arena, (size_t)request->groups_count, sizeof *response.groups);
+    size_t borrowed = 0;
     for (int32_t i = 0; i < request->groups_count; i++) {
         describe_one_group(call, request, request->groups[i], &response.groups[i]);
-        if (call_is_too_much(call)) return call_refuse_too_much(call);
+        borrowed += borrowed_classic_bytes(&response.groups[i]);
+        if (!call_has_room(call, borrowed, 1)) return call_refuse_too_much(call);
     }
     call_respond(call, &response);
     return REQUEST_DONE;
@@ -144,17 +158,30 @@ static void describe_consumer_group(struct call *call, struct slice group_id, st
         out->error_code = (int16_t)error;
 }
 
+static size_t borrowed_member_bytes(const struct consumer_group_describe_response_groups *group)
+{
+    size_t bytes = 0;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct consumer_group_describe_response_members *member = &group->members[i];
+        bytes += member->member_id.n + member->instance_id.n + member->rack_id.n + member->client_id.n + member->subscribed_topic_regex.n;
+        for (int32_t k = 0; k < member->subscribed_topic_names_count; k++) bytes += 1 + member->subscribed_topic_names[k].n;
+    }
+    return bytes;
+}
+
 enum request_progress handle_consumer_group_describe(struct call *call, const void *message)
 {
     const struct consumer_group_describe_request *request = message;
     if (request->group_ids_count > GROUPS_PER_REQUEST_MAX) return group_fan_refuse(call, request->group_ids_count);
     struct consumer_group_describe_response response = {.groups_count = request->group_ids_count};
     response.groups = CODEC_NEW(&call->arena, consumer_group_describe_response_groups, (size_t)response.groups_count);
+    size_t borrowed = 0;
     for (int32_t i = 0; i < response.groups_count; i++) {
         describe_consumer_group(call, request->group_ids[i], &response.groups[i]);
         if (!response.groups[i].error_code && request->include_authorized_operations)
             response.groups[i].authorized_operations = GROUP_OPERATIONS;
-        if (call_is_too_much(call)) return call_refuse_too_much(call);
+        borrowed += borrowed_member_bytes(&response.groups[i]);
+        if (!call_has_room(call, borrowed, 1)) return call_refuse_too_much(call);
     }
     call_respond(call, &response);
     return REQUEST_DONE;

@@ -41,6 +41,7 @@ showing() {
   check "the metrics have the group" shows 'skiff_consumer_groups.state="Stable". 1' page metrics
   matches "its offsets are not reset" 'is Stable .members: 2' "$(groups --reset-offsets --group readers --topic events --to-latest --execute)"
   must "a backup is made" run backup "$work/saved"
+  same "descriptions of 160 MB are refused" 2 "$(member describe_too_much)"
 }
 
 failing_over() {
