@@ -117,7 +117,8 @@ static const char *read_migrant(const struct group_shard *shard, const struct gr
     if (!consumer_parse_subscription(member->protocols[0].metadata, arena, &subscription)) return MALFORMED_PROTOCOL;
     if (member->assignment.n && !parse_embedded(KMSG_CONSUMER_PROTOCOL_ASSIGNMENT, member->assignment, arena, &out->assignment))
         return MALFORMED_PROTOCOL;
-    if (out->assignment.user_data.n > 0)
+    /* librdkafka's own sticky assignor leaves user data in assignments, which its members can do without. */
+    if (out->assignment.user_data.n > 0 && !slice_equal_str(member->group->protocol_name, "cooperative-sticky"))
         return "an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before "
                "re-attempting the upgrade";
     struct consumer_profile profile = {

@@ -466,6 +466,25 @@ START_TEST(an_upgrade_waits_for_a_cooperative_revocation)
 }
 END_TEST
 
+START_TEST(user_data_stops_the_upgrade_only_with_a_custom_assignor)
+{
+    struct ask *joined = prepare_join(&f, CLASSIC(""));
+    struct arena *arena = &joined->request.arena;
+    joined->protocols[0].name = T(_i ? "custom" : "cooperative-sticky");
+    joined->protocols[0].metadata = embed(arena, KMSG_CONSUMER_PROTOCOL_SUBSCRIPTION, &(struct consumer_protocol_subscription){0});
+    send(&f, joined);
+    pass_ms(&f, 3000);
+    struct ask *ask = new_ask(&f, GROUP_SYNC, 3, "g");
+    struct sync_group_request_assignments own = {
+        T(member_of(joined)),
+        embed(arena, KMSG_CONSUMER_PROTOCOL_ASSIGNMENT, &(struct consumer_protocol_assignment){.user_data = T("state")})};
+    ask->sync = (struct sync_group_request){.generation_id = 1, .member_id = own.member_id, .assignments = &own, .assignments_count = 1};
+    ask->request.in.sync = &ask->sync;
+    send(&f, ask);
+    ck_assert_int_eq(answer_of(BEAT("new", 0))->error_code, _i ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_NONE);
+}
+END_TEST
+
 START_TEST(a_refused_migration_leaves_the_group_as_it_was)
 {
     const char *old = classic_alone(0, 0xf);
@@ -559,6 +578,7 @@ int main(void)
         TEST(offsets_expire_when_the_group_has_been_empty_for_long),
         TEST(a_group_goes_up_and_down_with_its_offsets),
         TEST(an_upgrade_waits_for_a_cooperative_revocation),
+        TEST_LOOP(user_data_stops_the_upgrade_only_with_a_custom_assignor, 0, 2),
         TEST(a_refused_migration_leaves_the_group_as_it_was),
         TEST(half_an_upgrade_gives_no_partition_away),
         TEST(the_policy_binds_only_groups_with_members),
