@@ -19,11 +19,11 @@ struct txn_verify_partition {
      *
      *  - INVALID_PRODUCER_EPOCH or INVALID_PRODUCER_ID_MAPPING: this is not the producer that has the id now.
      *
-     *  - CONCURRENT_TRANSACTIONS: the transaction before has not ended, though the coordinator has waited for that.
+     *  - CONCURRENT_TRANSACTIONS: the transaction before is slow to end. The client should try again.
      *
      *  - COORDINATOR_NOT_AVAILABLE: no coordinator could answer, for whatever reason. The client should try again.
      *
-     *  - INVALID_REQUEST: the id is null or empty. */
+     *  - INVALID_REQUEST: the id is null or empty, or the transaction would have too many partitions. */
     enum kafka_error error;
 };
 

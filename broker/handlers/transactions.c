@@ -179,6 +179,7 @@ static bool prepare_added_item(struct txn_fan *fan, size_t item, size_t *room)
                                .transactional_id = asked.transactional_id,
                                .producer = {asked.producer_id, asked.producer_epoch},
                                .is_v2 = fan->call->api_version >= ADD_OF_BROKERS_FROM,
+                               .is_of_broker = fan->call->api_version >= ADD_OF_BROKERS_FROM,
                                .partitions = arena_calloc(&fan->call->arena, count, sizeof *to->partitions)};
     for (int32_t t = 0; t < asked.topics_count; t++)
         for (int32_t p = 0; p < asked.topics[t].partitions_count; p++)

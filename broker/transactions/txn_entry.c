@@ -185,6 +185,21 @@ static bool draft_txn_requests(struct txn_shard *shard, struct txn_draft *draft)
     return true;
 }
 
+/* The answers of a connection leave in order. If brokers waited for the markers of a partition that is down, a few of its producers would
+ * hold up the verifications of all other producers. */
+static void limit_wait_for_markers(struct txn_shard *shard, struct txn_entry *entry)
+{
+    int64_t slow_ms = entry->touched_ms + TXN_MARKERS_SLOW_MS;
+    if (shard->event->now_ms < slow_ms) {
+        heap_insert(&shard->timers, &entry->timer, slow_ms);
+        return;
+    }
+    LIST_FOR_EACH (&entry->requests, node) {
+        struct txn_request *request = CONTAINER_OF(node, struct txn_request, node);
+        if (request->is_of_broker) txn_request_finish(shard, request, KAFKA_CONCURRENT_TRANSACTIONS);
+    }
+}
+
 void txn_entry_advance(struct txn_shard *shard, struct txn_entry *entry)
 {
     unschedule_txn_entry(shard, entry);
@@ -202,6 +217,8 @@ void txn_entry_advance(struct txn_shard *shard, struct txn_entry *entry)
         list_push_back(&shard->starved, &entry->starved);
     else if (entry->value.state == TXN_ONGOING)
         heap_insert(&shard->timers, &entry->timer, txn_times_out_at(entry));
+    else if (txn_is_prepared(entry->value.state))
+        limit_wait_for_markers(shard, entry);
     else if (entry->value.state == TXN_DEAD)
         txn_entry_destroy(shard, entry);
     arena_deinit(&draft.arena);

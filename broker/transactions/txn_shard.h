@@ -13,6 +13,7 @@
 #include "proto/errors.h"
 
 #define TXN_WAIT_MS              5000         /* every request is answered within this time */
+#define TXN_MARKERS_SLOW_MS      1000         /* no request of another broker waits for markers that are older */
 #define TXN_REQUESTS_MAX         10000        /* unanswered in one shard */
 #define TXN_SHARD_BYTES_MAX      (64u << 20)  /* 200,000 ids; then no new ones, and at twice as much no new partitions */
 #define TXN_PARTITIONS_BYTES_MAX (512u << 10) /* in one record: 130,000 partitions, and half of max.message.bytes */
@@ -32,6 +33,7 @@ struct txn_request {
     struct slice transactional_id;
     struct txn_producer producer;     /* TXN_INIT: TXN_NO_PRODUCER from a client that has just started */
     bool is_v2;                       /* KIP-890 */
+    bool is_of_broker;                /* its connection also carries the requests of other ids */
     int32_t timeout_ms;               /* TXN_INIT */
     struct txn_partition *partitions; /* TXN_ADD, TXN_VERIFY */
     size_t partition_count;

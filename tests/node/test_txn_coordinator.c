@@ -262,6 +262,28 @@ START_TEST(a_marker_waits_for_its_partition_and_survives_its_coordinator)
 }
 END_TEST
 
+START_TEST(a_stuck_marker_does_not_occupy_the_connections_between_brokers)
+{
+    start_cluster(3, 1);
+    ck_assert_int_eq(produce(12, 0), KAFKA_NONE);
+    crash(leader, SIM_CRASH_PROCESS);
+    expect_state_after(15, "Ongoing");
+    commit(5);
+    struct add_partitions_to_txn_request_add_partitions_to_txn_topic topic = {SLICE_LITERAL(TOPIC), (int32_t[]){0}, 1};
+    struct add_partitions_to_txn_request_transactions next = {
+        .transactional_id = ID, .producer_id = producer.id, .producer_epoch = producer.epoch, .topics = &topic, .topics_count = 1};
+    const struct add_partitions_to_txn_request request = {
+        .transactions = &next, .transactions_count = 1, .v3_and_below_transactional_id = SLICE_LITERAL("")};
+    int64_t began_us = sim_now_us(f->sim);
+    for (int i = 0; i < 3; i++) { /* only the first one waits */
+        const struct add_partitions_to_txn_response *response = ask_leader_of(TRANSACTIONS_TOPIC, API_ADD_PARTITIONS_TO_TXN, 5, &request);
+        ck_assert_int_eq(response->results_by_transaction->topic_results->results_by_partition->partition_error_code,
+                         KAFKA_CONCURRENT_TRANSACTIONS);
+        ck_assert_int_lt(llabs((sim_now_us(f->sim) - began_us) / SIM_MS - TXN_MARKERS_SLOW_MS), 200);
+    }
+}
+END_TEST
+
 static void delete_topic(void)
 {
     const struct delete_topics_request request = {.topic_names = &SLICE_LITERAL(TOPIC), .topic_names_count = 1, .timeout_ms = 10000};
@@ -335,6 +357,7 @@ int main(void)
         TEST(transactions_are_listed_by_their_filters),
         TEST_LOOP(a_marker_follows_the_leader, 0, 2),
         TEST_LOOP(a_marker_waits_for_its_partition_and_survives_its_coordinator, 0, 2),
+        TEST(a_stuck_marker_does_not_occupy_the_connections_between_brokers),
         TEST(a_deleted_topic_needs_no_marker),
         TEST(a_topic_that_was_created_again_gets_the_marker),
         TEST(a_late_marker_does_not_end_the_next_transaction),
