@@ -330,12 +330,17 @@ void dispatch_init(struct dispatch *dispatch, struct env *env, const struct conf
 
 /* ---- times --------------------------------------------------------------------------------------------------------- */
 
+void call_is_of_broker(struct call *call)
+{
+    call->is_metered = false;
+    call->working_since_ns = 0;
+}
+
 void call_is_of_follower(struct call *call)
 {
     ASSERT(call->api_key == API_FETCH);
     call->timed_as = handler_count;
-    call->is_metered = false;
-    call->working_since_ns = 0;
+    call_is_of_broker(call);
 }
 
 void dispatch_measure(const struct dispatch *dispatch, struct metrics *metrics)

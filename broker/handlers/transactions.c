@@ -204,6 +204,7 @@ enum request_progress handle_add_partitions_to_txn(struct call *call, const void
         call_respond(call, &(struct add_partitions_to_txn_response){.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED});
         return REQUEST_DONE;
     }
+    if (is_of_broker) call_is_of_broker(call);
     if (count > TXN_REQUESTS_MAX) return refuse_huge_addition(call);
     struct txn_fan *fan = txn_fan_create(call, count, answer_add_partitions);
     fan->message = message;

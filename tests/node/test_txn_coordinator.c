@@ -193,6 +193,30 @@ START_TEST(offsets_can_be_added_before_any_group_exists)
 }
 END_TEST
 
+START_TEST(a_default_quota_spares_verifications_and_markers)
+{
+    start_cluster(3, 1);
+    fixture_set_quota(f, NULL, "request_percentage", 0.1);
+    sim_run_for(f->sim, SIM_SECOND);
+    sim_set_work(f->sim, 5 * 1000000);
+    ck_assert_int_eq(produce(12, 0), KAFKA_NONE);
+    commit(5);
+    expect_state_after(1, "CompleteCommit");
+    for (int i = 0; i < 2; i++) {
+        struct metrics metrics;
+        metrics_init(&metrics, 100);
+        broker_node_measure(f->nodes[i ? leader : coordinator].broker, &metrics);
+        double throttled = 0;
+        for (const struct metric_sample *api = metrics.series[METRIC_REQUESTS_THROTTLED].first; api; api = api->next) {
+            ck_assert(!slice_equal_str(api->labels[0], i ? "WriteTxnMarkers" : "AddPartitionsToTxn"));
+            throttled += api->value;
+        }
+        ck_assert(throttled > 0); /* the client's requests */
+        metrics_deinit(&metrics);
+    }
+}
+END_TEST
+
 /* The number of ids, or the error as a negative number. */
 static int listed(const char *state, int64_t producer_id, int64_t duration_ms, const char *pattern)
 {
@@ -354,6 +378,7 @@ int main(void)
         TEST_LOOP(v2_goes_from_one_transaction_to_the_next_without_a_timer, 0, 2),
         TEST_LOOP(a_new_producer_aborts_and_fences_the_old_one, 0, 2),
         TEST(offsets_can_be_added_before_any_group_exists),
+        TEST(a_default_quota_spares_verifications_and_markers),
         TEST(transactions_are_listed_by_their_filters),
         TEST_LOOP(a_marker_follows_the_leader, 0, 2),
         TEST_LOOP(a_marker_waits_for_its_partition_and_survives_its_coordinator, 0, 2),
