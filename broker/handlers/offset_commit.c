@@ -193,8 +193,17 @@ static void pass_txn_commit_on(struct txn_commit *commit, enum kafka_error error
 static void on_txn_commit_verified(struct txn_verify *verify, int64_t now_us)
 {
     struct txn_commit *commit = CONTAINER_OF(verify, struct txn_commit, verify);
+    commit->call->request->on_abandoned = NULL;
     commit->context = find_known_topics(commit->call, &commit->plain); /* a topic may have been deleted meanwhile */
     pass_txn_commit_on(commit, commit->verified.error, now_us);
+}
+
+/* The client repeats the commit on a new connection, and may send a newer offset after it. Written later, this one would replace that. */
+static void on_txn_commit_abandoned(struct request *request)
+{
+    struct txn_commit *commit = request->user;
+    txn_verify_cancel(&commit->verify);
+    call_finish(commit->call);
 }
 
 static void verify_txn_commit(struct txn_commit *commit, const struct txn_offset_commit_request *request)
@@ -207,6 +216,8 @@ static void verify_txn_commit(struct txn_commit *commit, const struct txn_offset
                                          .partitions = &commit->verified,
                                          .partition_count = 1,
                                          .done = on_txn_commit_verified};
+    commit->call->request->user = commit;
+    commit->call->request->on_abandoned = on_txn_commit_abandoned;
     txn_verify_start(commit->call->dispatch->transactions, &commit->verify);
 }
 

@@ -77,6 +77,27 @@ START_TEST(t_890_a_marker_during_the_verification_refuses_the_commit)
 }
 END_TEST
 
+START_TEST(a_commit_is_dropped_if_its_connection_closes_during_the_verification)
+{
+    struct fixture *f = begin_with_group(SETTINGS, 3);
+    struct txn_writer writer = init_writer(f);
+    struct caller gone = {0};
+    int32_t far = agreed_leader(f, TRANSACTIONS_TOPIC), near = (far + 1) % 3;
+    move_to(f, OFFSETS_TOPIC, near);
+    CHECK_EQ(group_offset(f, true), -1);
+    sim_node_pause(f->nodes[far].host.node);
+    caller_connect(&gone, &f->client, &f->nodes[near].host, BROKER_PORT);
+    send_txn_commit(&gone, 5, writer, GROUP, 1);
+    CHECK(!caller_wait(&gone, 50 * SIM_MS));
+    caller_end(&gone);
+    sim_run_for(f->sim, 50 * SIM_MS);
+    sim_node_resume(f->nodes[far].host.node);
+    sim_run_for(f->sim, SIM_SECOND);
+    CHECK_EQ(group_offset(f, true), -1);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(nothing_is_written_below_skiff_version_5)
 {
     struct fixture *f = begin_with_group(SETTINGS UNVERIFIED "initial.features=skiff.version=4\n", 1);
@@ -164,6 +185,7 @@ int main(void)
         TEST_LOOP(t_off_commit_and_abort_at_every_version, 0, 2),
         TEST(t_890_a_commit_outside_a_transaction_is_refused),
         TEST(t_890_a_marker_during_the_verification_refuses_the_commit),
+        TEST(a_commit_is_dropped_if_its_connection_closes_during_the_verification),
         TEST(nothing_is_written_below_skiff_version_5),
         TEST_LOOP(g_offdur_staged_offsets_outlive_the_coordinator, 0, 2),
         TEST(a_marker_in_doubt_takes_effect_when_it_is_committed),
