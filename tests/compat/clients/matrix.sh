@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The client matrix: unmodified clients against three nodes of Skiff and three of Apache Kafka, with the same programs.
 #
-#   matrix.sh [--only CLIENT,...] [--system skiff,kafka] [--case NAME]     COMPAT_CLIENTS=CLIENT,... does the same as --only
+#   matrix.sh [--only CLIENT,...] [--system skiff,kafka] [--case NAME,...]   COMPAT_CLIENTS=CLIENT,... does the same as --only
 #
 # Each folder here that has a `run` is a client:
 #   setup     installs it below build/compat/CLIENT; status 77: it cannot be had here, and why is on stdout
@@ -20,7 +20,7 @@ results=${COMPAT_RESULTS:-$root/build/compat/results}
 cases=$work
 patience=${COMPAT_PATIENCE:-1}    # multiplies time limits, for machines that have other work
 client_limit=$((900 * patience)) # seconds
-systems=(skiff kafka) clients=() only_case=
+systems=(skiff kafka) clients=() only_cases=("")
 for i in "$here"/*/run; do i=${i%/run}; clients+=("${i##*/}"); done
 [ -z "${COMPAT_CLIENTS:-}" ] || IFS=, read -ra clients <<<"$COMPAT_CLIENTS"
 
@@ -29,8 +29,8 @@ parse_arguments() {
     case $1 in
       --only) IFS=, read -ra clients <<<"${2:?client,...}" ;;
       --system) IFS=, read -ra systems <<<"${2:?skiff,kafka}" ;;
-      --case) only_case=${2:?name} results=$results/$2 ;; # apart, or report.py would forget the other cases
-      *) echo "usage: matrix.sh [--only CLIENT,...] [--system skiff,kafka] [--case NAME]" >&2; exit 2 ;;
+      --case) IFS=, read -ra only_cases <<<"${2:?name,...}" ;;
+      *) echo "usage: matrix.sh [--only CLIENT,...] [--system skiff,kafka] [--case NAME,...]" >&2; exit 2 ;;
     esac
     shift 2
   done
@@ -75,12 +75,13 @@ judge() { # SYSTEM CLIENT: the driver's lines on stdin
 }
 
 # In the background, so that a signal to this script is heard while it waits.
-run_client() { # SYSTEM CLIENT
-  local system=$1 client=$2 tap=$results/$1.$2.tap status started=$SECONDS
+run_client() { # SYSTEM CLIENT CASE: all its cases if CASE is empty
+  local system=$1 client=$2 only_case=$3 status started=$SECONDS
+  local tap=$results/$only_case/$1.$2.tap # a single case apart, or report.py would forget the others
+  mkdir -p "$work/$client" "$results/$only_case"
   echo "# version $("$here/$client/version")" >"$tap"
-  mkdir -p "$work/$client"
   BOOTSTRAP=$bootstrap PREFIX=$client-$$ WORK=$work/$client KILL_LEADER=$here/kill-leader.sh COMPAT_CLUSTER=$work/cluster \
-    timeout -k 10 "$client_limit" "$here/$client/run" ${only_case:+"$only_case"} >>"$tap" 2>"$work/$client/stderr" </dev/null &
+    timeout -k 10 "$client_limit" "$here/$client/run" ${only_case:+"$only_case"} >>"$tap" 2>>"$work/$client/stderr" </dev/null &
   background+=("$!")
   wait "$!"
   status=$?
@@ -94,7 +95,8 @@ run_client() { # SYSTEM CLIENT
 
 # ---- systems ---------------------------------------------------------------------------------------------------------
 start_system() { # SYSTEM
-  local settings=(--set offsets.topic.num.partitions=8 --set log.cleaner.backoff.ms=500)
+  local settings=(--set offsets.topic.num.partitions=8 --set transaction.state.log.num.partitions=8 --set log.cleaner.backoff.ms=500
+    --set group.consumer.min.heartbeat.interval.ms=500 --set group.consumer.heartbeat.interval.ms=500)
   work=$cases/$1
   mkdir -p "$work"
   if [[ $1 == kafka ]]; then
@@ -109,7 +111,7 @@ start_system() { # SYSTEM
 }
 
 run_system() { # SYSTEM
-  local client before=$failures reason
+  local client name before=$failures reason
   reason=$([[ $1 != kafka ]] || kafka_missing)
   [[ -z $reason ]] || { skip "$1" "$reason"; return; }
   start_system "$1"
@@ -117,7 +119,7 @@ run_system() { # SYSTEM
   COMPACTED_RECORDS=$(<"$work/output")
   export COMPACTED_RECORDS
   for client in "${clients[@]}"; do
-    run_client "$1" "$client"
+    for name in "${only_cases[@]}"; do run_client "$1" "$client" "$name"; done
     COMPAT_CLUSTER=$work/cluster check "$1: three nodes after $client" "$here/kill-leader.sh"
   done
   cluster stop

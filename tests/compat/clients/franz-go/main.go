@@ -105,7 +105,8 @@ func (l *library) Consume(ctx context.Context, topic string, partitions []int32,
 	for _, p := range partitions {
 		offsets[p] = start
 	}
-	client, err := kgo.NewClient(l.seeds, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}))
+	client, err := kgo.NewClient(l.seeds, kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}))
 	if err != nil {
 		return err
 	}
@@ -168,18 +169,6 @@ func (l *library) Committed(ctx context.Context, group, topic string) (map[int32
 // PartitionOf: franz-go follows the Java client.
 func (l *library) PartitionOf(key []byte, partitions int) int32 {
 	return driver.JavaPartition(key, partitions)
-}
-
-func (l *library) InitTransactions(ctx context.Context, id string) error {
-	client, err := kgo.NewClient(l.seeds, kgo.TransactionalID(id))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	if _, _, err := client.ProducerID(ctx); err != nil {
-		return err
-	}
-	return client.BeginTransaction()
 }
 
 func (l *library) IsTooLarge(err error) bool { return errors.Is(err, kerr.MessageTooLarge) }

@@ -8,13 +8,13 @@ import (
 	"unicode/utf16"
 )
 
-// coordinatorPartition is the partition of __consumer_offsets that has a group: Java's hash of its name decides.
-func coordinatorPartition(group string, partitions int) int32 {
+// coordinatorPartition is the partition that has a group or a transactional id: the absolute value of Java's hash decides.
+func coordinatorPartition(key string, partitions int) int32 {
 	var hash int32
-	for _, unit := range utf16.Encode([]rune(group)) {
+	for _, unit := range utf16.Encode([]rune(key)) {
 		hash = 31*hash + int32(unit)
 	}
-	return (hash & 0x7fffffff) % int32(partitions)
+	return max(hash, -hash, 0) % int32(partitions)
 }
 
 // groupKilled: the coordinator of a group dies while two members read and commit. They may read records again, but none that
@@ -40,7 +40,7 @@ func (r *run) throughDeath(ctx context.Context, c *crew, members ...Member) erro
 	err := errors.Join(c.shared(ctx, map[string]int{"first": 2, "second": 2}), c.readsOn(ctx, 400), commitAll(ctx, members))
 	kept, committed := r.library.Committed(ctx, c.group, c.topic)
 	if err = errors.Join(err, committed); err == nil {
-		err = r.killCoordinator(ctx, c.group)
+		err = r.killCoordinator(ctx, "__consumer_offsets", c.group)
 	}
 	if err == nil {
 		err = c.readsOn(ctx, 1000)
@@ -67,13 +67,12 @@ func commitAll(ctx context.Context, members []Member) error {
 	return err
 }
 
-func (r *run) killCoordinator(ctx context.Context, group string) error {
-	const topic = "__consumer_offsets"
+func (r *run) killCoordinator(ctx context.Context, topic, key string) error {
 	partitions, err := r.library.Partitions(ctx, topic)
 	if err != nil {
 		return err
 	}
-	return r.env.KillLeader(ctx, topic, coordinatorPartition(group, partitions))
+	return r.env.KillLeader(ctx, topic, coordinatorPartition(key, partitions))
 }
 
 const (

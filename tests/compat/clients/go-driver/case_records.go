@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand"
-	"time"
 )
 
 // roundTrip sends records to a new topic, reads them, and gives back what was read.
@@ -157,20 +156,4 @@ func (r *run) partitioner(ctx context.Context) error {
 	}
 	got, err := r.read(ctx, topic, partitions, len(keyed)+len(explicit))
 	return errors.Join(err, sameRecords(append(keyed, explicit...), got))
-}
-
-func (r *run) txnRefused(ctx context.Context) error {
-	const soon = 30 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, soon)
-	defer cancel()
-	start := time.Now()
-	err := r.library.InitTransactions(ctx, r.env.Name("txn"))
-	switch {
-	case err == nil:
-		return Skip("this cluster serves transactions")
-	case ctx.Err() != nil:
-		return fmt.Errorf("no answer within %s, but: %w", soon, err)
-	default:
-		return note(fmt.Sprintf("after %.0f s: %v", time.Since(start).Seconds(), err))
-	}
 }

@@ -95,7 +95,9 @@ var cases = []testCase{
 	{name: "group-cooperative", run: (*run).groupCooperative},
 	{name: "group-static", run: (*run).groupStatic},
 	{name: "admin", run: (*run).admin},
-	{name: "txn-refused", run: (*run).txnRefused},
+	{name: "txn", run: (*run).txn},
+	{name: "txn-fenced", run: (*run).txnFenced},
+	{name: "eos-pipeline", run: (*run).eosPipeline, kills: true},
 	{name: "group-killed", run: (*run).groupKilled, kills: true},
 	{name: "leader-killed", run: (*run).leaderKilled, kills: true},
 }

@@ -41,6 +41,27 @@ type Producer interface {
 	Close() error
 }
 
+type Transactional interface {
+	Producer
+	Begin() error
+	End(ctx context.Context, commit bool) error
+}
+
+// Copier copies a topic. Its group and its transactional id have the name of the output.
+type Copier interface {
+	// Stage writes the next records, and leaves the transaction open.
+	Stage(ctx context.Context, count int) error
+	// Commit commits them together with the offsets behind them.
+	Commit(ctx context.Context) error
+	// Close leaves the group, and ends no transaction.
+	Close()
+}
+
+// CopyingLibrary is a Library that has a Copier.
+type CopyingLibrary interface {
+	NewCopier(ctx context.Context, input, output string) (Copier, error)
+}
+
 type MemberOptions struct {
 	Group, Topic string
 	Cooperative  bool
@@ -63,7 +84,7 @@ type Library interface {
 	CreateTopic(ctx context.Context, topic string, partitions int, configs map[string]string) error
 	Partitions(ctx context.Context, topic string) (int, error)
 	NewProducer(topic string, options ProducerOptions) (Producer, error)
-	// Consume reads partitions, without a group, from an offset (or Latest, Earliest) on, until each says false or ctx ends.
+	// Consume reads committed records, without a group, from an offset (or Latest, Earliest) on, until each says false or ctx ends.
 	Consume(ctx context.Context, topic string, partitions []int32, from int64, each func(Record) bool) error
 	// OffsetAt gives the offset at Earliest or Latest.
 	OffsetAt(ctx context.Context, topic string, partition int32, at int64) (int64, error)
@@ -73,8 +94,9 @@ type Library interface {
 	Committed(ctx context.Context, group, topic string) (map[int32]int64, error)
 	// PartitionOf is where the library's default partitioner is documented to put a key.
 	PartitionOf(key []byte, partitions int) int32
-	// InitTransactions starts a transactional producer and its first transaction.
-	InitTransactions(ctx context.Context, id string) error
+	// NewTransactional starts a producer whose transactional id is the name of its topic.
+	NewTransactional(topic string) (Transactional, error)
+	IsFenced(error) bool
 	IsTooLarge(error) bool
 	// Admin goes through the library's admin calls, and checks what they say.
 	Admin(ctx context.Context, env *Env) error

@@ -12,7 +12,7 @@ const OFFSETS_TOPIC = '__consumer_offsets'
 function coordinatorPartition(group, partitions) {
   let hash = 0
   for (let i = 0; i < group.length; i++) hash = (Math.imul(31, hash) + group.charCodeAt(i)) | 0
-  return (hash & 0x7fffffff) % partitions
+  return Math.abs(hash) % partitions
 }
 
 async function killCoordinator(cluster, group) {

@@ -2,7 +2,6 @@
 
 const assert = require('node:assert/strict')
 const { CompressionTypes, Partitioners } = require('kafkajs')
-const { Skip } = require('./cluster')
 const { useCodecs } = require('./codecs')
 const { read, readWhile } = require('./reading')
 const { STEP_MS, numbered, noise, sameContent, sameRecords } = require('./records')
@@ -137,19 +136,33 @@ async function compacted(cluster) {
   assert.deepEqual(records.map((record) => record.offset), [...new Set(records.map((record) => String(record.value)))])
 }
 
-async function txnRefused(cluster) {
-  const start = Date.now()
-  let error
-  try {
-    const producer = await cluster.producer({ transactionalId: cluster.fresh('txn'), idempotent: true, maxInFlightRequests: 1 })
-    await producer.transaction()
-  } catch (e) {
-    error = e
-  }
-  const ms = Date.now() - start
-  if (!error) throw new Skip('this cluster serves transactions')
-  assert.ok(ms < 30_000, `it took ${ms} ms: ${error.message}`)
-  return `after ${(ms / 1000).toFixed(0)} s: ${error.name}: ${error.message}`
+const transactional = (cluster, transactionalId) => cluster.producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 })
+
+async function begin(producer, topic, messages) {
+  const transaction = await producer.transaction()
+  await transaction.send({ topic, messages })
+  return transaction
+}
+
+// kafkajs reads only committed records by default.
+async function txn(cluster) {
+  const topic = await cluster.topic({ partitions: 3 })
+  const producer = await transactional(cluster, topic)
+  const sent = numbered(200)
+  await (await begin(producer, topic, sent.slice(0, 100))).commit()
+  await (await begin(producer, topic, numbered(100, 200))).abort()
+  await (await begin(producer, topic, sent.slice(100))).commit()
+  sameRecords(sent, await read(cluster, topic, sent.length))
+}
+
+async function txnFenced(cluster) {
+  const topic = await cluster.topic({ partitions: 3 })
+  const sent = numbered(100)
+  const old = await begin(await transactional(cluster, topic), topic, numbered(100, 100))
+  const successor = await begin(await transactional(cluster, topic), topic, sent)
+  await assert.rejects(old.commit(), { type: 'INVALID_PRODUCER_EPOCH' })
+  await successor.commit()
+  sameRecords(sent, await read(cluster, topic, sent.length))
 }
 
 module.exports = {
@@ -165,5 +178,6 @@ module.exports = {
   partitioner,
   offsets,
   compacted,
-  'txn-refused': txnRefused,
+  txn,
+  'txn-fenced': txnFenced,
 }

@@ -1,7 +1,5 @@
-/* A leader dies in mid-stream; a transaction begins. */
+/* A leader dies in mid-stream. */
 #include "tests/compat/clients/librdkafka/kit.h"
-
-#include <stdio.h>
 
 enum { RECORDS = 20000, STEP = 200 };
 
@@ -50,30 +48,4 @@ void cases_leader_killed(void)
     struct kit_messages again = {0};
     kit_read_all(topic, &again);
     kit_expect_numbered(&again, RECORDS);
-}
-
-/* The error's name becomes the note: the report shows what happens. */
-static bool is_refused(rd_kafka_error_t *error, const char *call)
-{
-    if (!error) return false;
-    kit_note("refused: %s: %s", call, rd_kafka_error_name(error));
-    kit_expect(rd_kafka_error_code(error) != RD_KAFKA_RESP_ERR__TIMED_OUT, "%s: no answer within %d s", call, KIT_TIMEOUT_MS / 1000);
-    return true;
-}
-
-void cases_txn_refused(void)
-{
-    char settings[200];
-    struct kit_deliveries deliveries = {0};
-    struct kit_messages messages = {0};
-    const char *topic = kit_topic("txn", 1, "");
-    (void)snprintf(settings, sizeof settings, "transactional.id=%s", topic);
-    rd_kafka_t *producer = kit_producer(settings, &deliveries);
-    if (is_refused(rd_kafka_init_transactions(producer, KIT_TIMEOUT_MS), "init_transactions")) return;
-    if (is_refused(rd_kafka_begin_transaction(producer), "begin_transaction")) return;
-    kit_send_numbered(producer, topic, 1, 10, 0);
-    if (is_refused(rd_kafka_commit_transaction(producer, KIT_TIMEOUT_MS), "commit_transaction")) return;
-    kit_read_all(topic, &messages);
-    kit_expect_numbered(&messages, 10);
-    kit_note("served");
 }

@@ -159,14 +159,6 @@ void cases_group_static(void)
     kit_expect(member_id && member_id_now && strcmp(member_id, member_id_now) == 0, "the other member had to join again");
 }
 
-/* The partition of __consumer_offsets that has a group: Java's hash of its name. */
-static int32_t partition_of(const char *group)
-{
-    uint32_t hash = 0;
-    for (const char *c = group; *c; c++) hash = hash * 31 + (uint8_t)*c;
-    return (int32_t)(hash & INT32_MAX) % kit_partition_count("__consumer_offsets");
-}
-
 static int64_t committed(rd_kafka_t *consumer, const char *topic)
 {
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
@@ -194,7 +186,7 @@ void cases_group_killed(void)
     join(&group, 0, "");
     await_handled(&group, 200);
     await_committed(&group, 200);
-    kit_kill_leader("__consumer_offsets", partition_of(group.name));
+    kit_kill_coordinator("__consumer_offsets", group.name);
     send_to(&group, 201, 400);
     await_handled(&group, 400);
     await_committed(&group, 400);

@@ -91,6 +91,14 @@ void kit_kill_leader(const char *topic, int32_t partition)
     kit_expect(system(command) == 0, "the leader of %s-%d could not be killed", topic, partition);
 }
 
+/* The absolute value of Java's hash of the key decides on its partition. */
+void kit_kill_coordinator(const char *topic, const char *key)
+{
+    uint32_t hash = 0;
+    for (const char *c = key; *c; c++) hash = 31 * hash + (uint8_t)*c;
+    kit_kill_leader(topic, abs((int32_t)hash % kit_partition_count(topic)));
+}
+
 /* ---- cases ------------------------------------------------------------------------------------------------------------ */
 
 /* Its exit status, or -1 when it had to be killed. */

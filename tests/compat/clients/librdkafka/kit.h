@@ -31,6 +31,8 @@ int64_t kit_now_ms(void);
 char *kit_name(const char *suffix);
 /* Kills the leader of a partition (kill-leader.sh). */
 void kit_kill_leader(const char *topic, int32_t partition);
+/* Kills the coordinator of a group or a transactional id, whose state is in `topic`. */
+void kit_kill_coordinator(const char *topic, const char *key);
 
 /* Counts the delivery reports of a producer. */
 struct kit_deliveries {
@@ -95,6 +97,8 @@ void cases_group_static(void);
 void cases_group_killed(void);
 void cases_admin(void);
 void cases_leader_killed(void);
-void cases_txn_refused(void);
+void cases_txn(void);
+void cases_txn_fenced(void);
+void cases_eos_pipeline(void);
 
 #endif

@@ -22,8 +22,10 @@ static const struct kit_case cases[] = {
     {"group-cooperative", cases_group_cooperative, false},
     {"group-static", cases_group_static, false},
     {"admin", cases_admin, false},
-    {"txn-refused", cases_txn_refused, false},
+    {"txn", cases_txn, false},
+    {"txn-fenced", cases_txn_fenced, false},
     /* These leave a node down. */
+    {"eos-pipeline", cases_eos_pipeline, true},
     {"group-killed", cases_group_killed, true},
     {"leader-killed", cases_leader_killed, true},
 };

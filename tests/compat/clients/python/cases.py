@@ -1,6 +1,7 @@
 """The cases, for any library behind an adapter. An adapter is a module with
 
   TOO_LARGE, HAS_COOPERATIVE, HAS_STATIC    the error's name; what the library has
+  FENCED, HAS_CONSUMER_PROTOCOL             the same
   UNSENT_HEADERS, UNSENT_RECORDS            what it refuses to send itself
   version()                                 name and version
   error_name(error)                         Kafka's name of an error, or the library's own
@@ -14,7 +15,11 @@
   partitions_of(topic)
   partitioners()                            {settings of producer(): function(key, count)}
   admin_case()                              the case "admin"
-  transaction(topic, name)                  one record in a transaction; raises what the library raises
+  transactional(name)                       a producer whose `client` has {begin,commit,abort}_transaction()
+  source(group, topic)                      a member that commits nothing itself; has take(most) -> [Message], send_offsets(producer), close()
+  group_type(group)                         with HAS_CONSUMER_PROTOCOL; member() then takes `modern`, too
+
+A reader returns only committed records.
 """
 
 import itertools
@@ -35,9 +40,12 @@ def number(message):
 
 
 def send(lib, topic, records, **options):
+    send_with(lib.producer(**options), topic, records)
+
+
+def send_with(producer, topic, records):
     """All acknowledged, or the first error is raised."""
     errors = []
-    producer = lib.producer(**options)
     for record in records:
         producer.send(topic, record, lambda error: error and errors.append(error))
     producer.flush()
@@ -279,12 +287,42 @@ def group_static(lib):
     same("the other member's identity", identity, group.members["a"].identity())
 
 
-def partition_of_group(lib, group_name):
-    """Java's hash of the group's name."""
+def need_consumer_protocol(lib):
+    if not lib.HAS_CONSUMER_PROTOCOL:
+        raise Skip("the library has no consumer protocol")
+
+
+def group_848(lib):
+    need_consumer_protocol(lib)
+    share(lib, "848", modern=True)
+    same("the group's type", "CONSUMER", lib.group_type(name("848")))
+
+
+def group_migrates(lib):
+    need_consumer_protocol(lib)
+    group = Group(lib, "migrates", 4)
+
+    def read_on(last, group_type, **owned):
+        group.await_owned(**owned)
+        same("the group's type", group_type, lib.group_type(group.name))
+        group.send(last - 99, last)
+        group.await_handled(last)
+
+    group.join("classic")
+    read_on(100, "CLASSIC", classic=4)
+    group.join("modern", modern=True)
+    read_on(200, "CONSUMER", classic=2, modern=2)
+    group.leave("modern")
+    read_on(300, "CLASSIC", classic=4)
+    group.expect_nothing_twice()
+
+
+def kill_coordinator(lib, topic, key):
+    """The absolute value of Java's hash of a group's name or a transactional id decides on its partition."""
     value = 0
-    for byte in group_name.encode():
-        value = (31 * value + byte) & 0xFFFFFFFF
-    return (value & 0x7FFFFFFF) % lib.partitions_of("__consumer_offsets")
+    for byte in key.encode():
+        value = (31 * value + byte) % 2**32
+    kill_leader(topic, min(value, 2**32 - value) % lib.partitions_of(topic))
 
 
 def group_killed(lib):
@@ -293,7 +331,7 @@ def group_killed(lib):
     group.join("a")
     group.await_handled(200)
     wait_for("200 records do not become committed", lambda: group.members["a"].committed() == 200, group.poll)
-    kill_leader("__consumer_offsets", partition_of_group(lib, group.name))
+    kill_coordinator(lib, "__consumer_offsets", group.name)
     group.send(201, 400)
     group.await_handled(400)
     wait_for("400 records do not become committed", lambda: group.members["a"].committed() == 400, group.poll)
@@ -333,16 +371,77 @@ def leader_killed(lib):
     expect_numbered(read_all(lib, topic), count)
 
 
-def txn_refused(lib):
+# ---- transactions --------------------------------------------------------------------------------------------------------
+
+
+def begin(producer, topic, records):
+    producer.client.begin_transaction()
+    send_with(producer, topic, records)
+
+
+def expect_committed(lib, topic, count):
+    """Each partition ends with committed records, so an aborted one would be among the first `count`."""
+    reader, messages = lib.reader(topic, {p: "earliest" for p in range(3)}), []
+    wait_for(lambda: f"{len(messages)} of {count} records are read", lambda: len(messages) >= count, lambda: messages.extend(reader.poll()))
+    expect_numbered(messages, count)
+
+
+def txn(lib):
     topic = name("txn")
-    lib.create_topic(topic, 1, {})
-    begin = time.monotonic()
-    try:
-        lib.transaction(topic, topic)
-    except Exception as error:
-        expect(time.monotonic() - begin < 30, f"an answer only after {time.monotonic() - begin:.0f} s: {error}")
-        return f"refused: {lib.error_name(error)}"
-    return "served"
+    lib.create_topic(topic, 3, {})
+    producer = lib.transactional(topic)
+    begin(producer, topic, numbered(1, 100))
+    producer.client.commit_transaction()
+    begin(producer, topic, numbered(201, 300))
+    producer.client.abort_transaction()
+    begin(producer, topic, numbered(101, 200))
+    producer.client.commit_transaction()
+    expect_committed(lib, topic, 200)
+
+
+def txn_fenced(lib):
+    topic = name("fenced")
+    lib.create_topic(topic, 3, {})
+    old = lib.transactional(topic)
+    begin(old, topic, numbered(101, 200))
+    successor = lib.transactional(topic)
+    begin(successor, topic, numbered(1, 100))
+    expect_error("the old producer's commit", lib.FENCED, old.client.commit_transaction, lib.error_name)
+    successor.client.commit_transaction()
+    expect_committed(lib, topic, 100)
+
+
+class Copier:
+    """Copies a topic. Its group and its transactional id have the name of the output."""
+
+    def __init__(self, lib, topic, output):
+        self.output, self.producer, self.source = output, lib.transactional(output), lib.source(output, topic)
+
+    def stage(self, count):
+        """Writes the next records and their offsets, and leaves the transaction open."""
+        batch = []
+        wait_for("no more input comes", lambda: len(batch) == count, lambda: batch.extend(self.source.take(count - len(batch))))
+        begin(self.producer, self.output, [Record(message.key, message.value) for message in batch])
+        self.source.send_offsets(self.producer)
+
+
+def eos_pipeline(lib):
+    topic, output, count, step = name("eos-input"), name("eos-output"), 1000, 100
+    lib.create_topic(topic, 3, {})
+    lib.create_topic(output, 3, {})
+    send(lib, topic, numbered(1, count), idempotent=True)
+    first = Copier(lib, topic, output)
+    first.stage(step)
+    first.producer.client.commit_transaction()
+    first.stage(step)
+    first.source.close()
+    second = Copier(lib, topic, output)
+    for copied in range(step, count, step):
+        second.stage(step)
+        if copied == step:
+            kill_coordinator(lib, "__transaction_state", output)
+        second.producer.client.commit_transaction()
+    expect_committed(lib, output, count)
 
 
 # Those that leave a node down come last.
@@ -358,8 +457,12 @@ CASES = [
     ("group", group),
     ("group-cooperative", group_cooperative),
     ("group-static", group_static),
+    ("group-848", group_848),
+    ("group-migrates", group_migrates),
     ("admin", admin),
-    ("txn-refused", txn_refused),
+    ("txn", txn),
+    ("txn-fenced", txn_fenced),
+    ("eos-pipeline", eos_pipeline),
     ("group-killed", group_killed),
     ("leader-killed", leader_killed),
 ]

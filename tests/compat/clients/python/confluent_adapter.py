@@ -10,8 +10,10 @@ from kit import Message, bootstrap, expect, expect_error, name, same
 
 HAS_COOPERATIVE = True
 HAS_STATIC = True
+HAS_CONSUMER_PROTOCOL = True
 UNSENT_HEADERS, UNSENT_RECORDS = [], []
 TOO_LARGE = "MSG_SIZE_TOO_LARGE"
+FENCED = "_FENCED"
 WAIT_S = 20
 
 
@@ -111,13 +113,15 @@ def first_and_last(topic, partition):
 
 
 class Member:
-    def __init__(self, group, topic, cooperative=False, instance_id=None):
-        settings = {"group.id": group, "auto.offset.reset": "earliest", "session.timeout.ms": 6000, "heartbeat.interval.ms": 300,
-                    "auto.commit.interval.ms": 200, "partition.assignment.strategy": "cooperative-sticky" if cooperative else "range"}
+    def __init__(self, group, topic, cooperative=False, instance_id=None, modern=False):
+        classic = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 300,
+                   "partition.assignment.strategy": "cooperative-sticky" if cooperative else "range"}
+        settings = {"group.id": group, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 200,
+                    **({"group.protocol": "consumer"} if modern else classic)}
         if instance_id:
             settings["group.instance.id"] = instance_id
         self.topic, self.client = topic, ck.Consumer(conf(**settings))
-        self.client.subscribe([topic])
+        self.client.subscribe([f"^{topic}$" if modern else topic])  # the broker resolves the expression
 
     def poll(self):
         return [message_of(message) for message in self.client.consume(1000, 0.02) if is_news(message)]
@@ -148,12 +152,34 @@ def partitioners():
     return {"consistent": ({"partitioner": "consistent"}, lambda key, count: zlib.crc32(key) % count)}
 
 
-def transaction(topic, transactional_id):
-    client = ck.Producer(conf(**{"transactional.id": transactional_id}))
-    client.init_transactions(WAIT_S)
-    client.begin_transaction()
-    client.produce(topic, value=b"value")
-    client.commit_transaction(WAIT_S)
+def group_type(group):
+    return admin_client().describe_consumer_groups([group])[group].result(WAIT_S).type.name
+
+
+def transactional(transactional_id):
+    made = Producer(idempotent=True, **{"transactional.id": transactional_id})
+    made.client.init_transactions(WAIT_S)
+    return made
+
+
+class Source:
+    def __init__(self, group, topic):
+        settings = {"group.id": group, "group.protocol": "consumer", "auto.offset.reset": "earliest", "enable.auto.commit": False}
+        self.client = ck.Consumer(conf(**settings))
+        self.client.subscribe([topic])
+
+    def take(self, most):
+        return [message_of(message) for message in self.client.consume(most, 0.1) if is_news(message)]
+
+    def send_offsets(self, to):
+        to.client.send_offsets_to_transaction(self.client.position(self.client.assignment()), self.client.consumer_group_metadata())
+
+    def close(self):
+        self.client.close()
+
+
+def source(group, topic):
+    return Source(group, topic)
 
 
 # ---- admin ---------------------------------------------------------------------------------------------------------------

@@ -10,12 +10,14 @@ from kafka.coordinator.assignors.range import RangePartitionAssignor
 from kafka.partitioner.default import murmur2
 from kafka.structs import OffsetAndMetadata, TopicPartition
 
-from kit import Message, bootstrap, expect, expect_error, name, same
+from kit import Message, Skip, bootstrap, expect, expect_error, name, same
 
 HAS_COOPERATIVE = True
 HAS_STATIC = True
+HAS_CONSUMER_PROTOCOL = False
 UNSENT_HEADERS, UNSENT_RECORDS = [("null", None)], [(None, None)]
 TOO_LARGE = "MessageSizeTooLargeError"
+FENCED = "ProducerFencedError"
 WAIT_S = 20
 
 
@@ -69,7 +71,7 @@ def messages_of(polled):
 
 class Reader:
     def __init__(self, topic, offsets):
-        self.client = kafka.KafkaConsumer(**servers(), enable_auto_commit=False)
+        self.client = kafka.KafkaConsumer(**servers(), enable_auto_commit=False, isolation_level="read_committed")
         self.client.assign([TopicPartition(topic, p) for p in offsets])
         for partition, offset in offsets.items():
             special = {"earliest": self.client.seek_to_beginning, "latest": self.client.seek_to_end}
@@ -152,12 +154,14 @@ def partitioners():
     return {"murmur2": ({}, lambda key, count: (murmur2(key) & 0x7FFFFFFF) % count)}
 
 
-def transaction(topic, transactional_id):
-    client = kafka.KafkaProducer(**servers(), transactional_id=transactional_id, max_block_ms=WAIT_S * 1000)
-    client.init_transactions()
-    client.begin_transaction()
-    client.send(topic, value=b"value")
-    client.commit_transaction()
+def transactional(transactional_id):
+    made = Producer(idempotent=True, transactional_id=transactional_id)
+    made.client.init_transactions()
+    return made
+
+
+def source(group, topic):
+    raise Skip("the library drops a commit when it cannot connect to the coordinator, and waits for its answer for ever")
 
 
 # ---- admin ---------------------------------------------------------------------------------------------------------------

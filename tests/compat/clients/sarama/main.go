@@ -93,17 +93,6 @@ func (l *library) PartitionOf(key []byte, partitions int) int32 {
 	return max(partition, -partition)
 }
 
-func (l *library) InitTransactions(_ context.Context, id string) error {
-	c := config()
-	c.Producer.Idempotent = true
-	c.Producer.Transaction.ID = id
-	c.Net.MaxOpenRequests = 1
-	c.Producer.Retry.Max = sarama.NewConfig().Producer.Retry.Max
-	producer, err := sarama.NewAsyncProducer(l.bootstrap, c)
-	if err != nil {
-		return err
-	}
-	return errors.Join(producer.BeginTxn(), producer.Close())
-}
+func (l *library) IsFenced(err error) bool { return errors.Is(err, sarama.ErrProducerFenced) }
 
 func (l *library) IsTooLarge(err error) bool { return errors.Is(err, sarama.ErrMessageSizeTooLarge) }

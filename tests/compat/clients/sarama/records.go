@@ -36,6 +36,18 @@ func (l *library) NewProducer(topic string, options driver.ProducerOptions) (dri
 	if options.BytesMax > 0 {
 		c.Producer.MaxMessageBytes = options.BytesMax
 	}
+	return l.startProducer(topic, c)
+}
+
+func (l *library) NewTransactional(topic string) (driver.Transactional, error) {
+	c := config()
+	c.Producer.Idempotent = true
+	c.Producer.Transaction.ID = topic
+	c.Net.MaxOpenRequests = 1
+	return l.startProducer(topic, c)
+}
+
+func (l *library) startProducer(topic string, c *sarama.Config) (driver.Transactional, error) {
 	async, err := sarama.NewAsyncProducer(l.bootstrap, c)
 	if err != nil {
 		return nil, err
@@ -77,6 +89,15 @@ func (p *producer) Send(record driver.Record, done func(driver.Record, error)) {
 	p.Input() <- m
 }
 
+func (p *producer) Begin() error { return p.BeginTxn() }
+
+func (p *producer) End(_ context.Context, commit bool) error {
+	if commit {
+		return p.CommitTxn()
+	}
+	return p.AbortTxn()
+}
+
 func (p *producer) Close() error {
 	p.AsyncClose()
 	p.answering.Wait()
@@ -92,7 +113,9 @@ func fromSarama(m *sarama.ConsumerMessage) driver.Record {
 }
 
 func (l *library) Consume(ctx context.Context, topic string, partitions []int32, from int64, each func(driver.Record) bool) error {
-	consumer, err := sarama.NewConsumer(l.bootstrap, config())
+	c := config()
+	c.Consumer.IsolationLevel = sarama.ReadCommitted
+	consumer, err := sarama.NewConsumer(l.bootstrap, c)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ final class GroupCases {
     private static final int PARTITIONS = 4;
     private static final String[] COOPERATIVE =
         {"partition.assignment.strategy", "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"};
+    private static final String[] CONSUMER_PROTOCOL = {"group.protocol", "consumer"};
 
     private GroupCases() {}
 
@@ -22,6 +23,8 @@ final class GroupCases {
         cases.put("group", GroupCases::group);
         cases.put("group-cooperative", GroupCases::cooperative);
         cases.put("group-static", GroupCases::staticMembers);
+        cases.put("group-848", GroupCases::consumerProtocol);
+        cases.put("group-migrates", GroupCases::migrates);
     }
 
     /** The numbers from `first` up to `end`, a fourth to each partition. */
@@ -72,14 +75,19 @@ final class GroupCases {
 
     private static void cooperative(Lab lab) throws Exception {
         if (!ClientApi.HAS_COOPERATIVE) throw new Check.Skip("the library is older than the cooperative protocol (2.4)");
-        String topic = lab.topic("cooperative", PARTITIONS, 3);
-        String group = lab.name("cooperative");
+        shareIncrementally(lab, "cooperative", COOPERATIVE);
+    }
+
+    /** The first member gives up only the partitions that the second one gets. */
+    private static void shareIncrementally(Lab lab, String name, String[] settings) throws Exception {
+        String topic = lab.topic(name, PARTITIONS, 3);
+        String group = lab.name(name);
         Map<Integer, Integer> read = new HashMap<>();
         produce(lab, topic, 0, 400);
-        try (Member first = new Member(lab, group, topic, read, COOPERATIVE)) {
+        try (Member first = new Member(lab, group, topic, read, settings)) {
             Member.awaitShares(new int[] {4}, first);
             Set<Integer> before = new HashSet<>(first.owned);
-            try (Member second = new Member(lab, group, topic, read, COOPERATIVE)) {
+            try (Member second = new Member(lab, group, topic, read, settings)) {
                 Member.awaitShares(new int[] {2, 2}, first, second);
                 Check.same("the partitions that the first gave up", 2, first.revoked);
                 Check.that(before.containsAll(first.owned), "the first got partitions that it had not had");
@@ -89,6 +97,46 @@ final class GroupCases {
             produce(lab, topic, 400, 480);
             Member.awaitReadOnce(read, 480, first);
             Check.same("the partitions that the first ever gave up", 2, first.revoked);
+        }
+    }
+
+    private static void needConsumerProtocol() {
+        if (!ClientApi.HAS_CONSUMER_PROTOCOL) throw new Check.Skip("the library is older than the consumer protocol (3.7)");
+    }
+
+    private static void expectType(Lab lab, String group, String type) throws Exception {
+        try (AdminClient admin = lab.admin()) {
+            Check.same("the group's type", type, ClientApi.typeOf(admin.describeConsumerGroups(Set.of(group)).all().get().get(group)));
+        }
+    }
+
+    private static void consumerProtocol(Lab lab) throws Exception {
+        needConsumerProtocol();
+        shareIncrementally(lab, "848", CONSUMER_PROTOCOL);
+        expectType(lab, lab.name("848"), "Consumer");
+        Check.same("the committed offsets, added up", 480L, committedSum(lab, lab.name("848")));
+    }
+
+    /** A classic member reads on while its group changes to the consumer protocol and back. */
+    private static void migrates(Lab lab) throws Exception {
+        needConsumerProtocol();
+        String topic = lab.topic("migrates", PARTITIONS, 3);
+        String group = lab.name("migrates");
+        Map<Integer, Integer> read = new HashMap<>();
+        produce(lab, topic, 0, 100);
+        try (Member classic = new Member(lab, group, topic, read, "group.protocol", "classic", "heartbeat.interval.ms", "500")) {
+            Member.awaitReadOnce(read, 100, classic);
+            expectType(lab, group, "Classic");
+            try (Member modern = new Member(lab, group, topic, read, CONSUMER_PROTOCOL)) {
+                Member.awaitShares(new int[] {2, 2}, classic, modern);
+                expectType(lab, group, "Consumer");
+                produce(lab, topic, 100, 200);
+                Member.awaitReadOnce(read, 200, classic, modern);
+            }
+            Member.awaitShares(new int[] {4}, classic);
+            expectType(lab, group, "Classic");
+            produce(lab, topic, 200, 300);
+            Member.awaitReadOnce(read, 300, classic);
         }
     }
 

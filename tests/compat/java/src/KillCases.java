@@ -18,7 +18,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.utils.Utils;
 
-/** A node is killed under the clients; and what is not served says so. */
+/** A node is killed under the clients. */
 final class KillCases {
     private static final int PARTITIONS = 3;
     private static final int RECORDS = 20_000;
@@ -28,9 +28,9 @@ final class KillCases {
     private KillCases() {}
 
     static void addTo(Map<String, Matrix.Case> cases) {
-        cases.put("txn-refused", KillCases::transactions);
         cases.put("group-killed", KillCases::coordinatorKilled);
         cases.put("leader-killed", KillCases::leaderKilled);
+        cases.put("eos-pipeline", TransactionCases::pipeline);
     }
 
     /** Numbers in order, a key each; at most 500 on their way. The leader is killed while they stream. */
@@ -148,18 +148,5 @@ final class KillCases {
                 return false;
             }
         });
-    }
-
-    /** Where transactions are not served, the producer learns that at once. */
-    private static void transactions(Lab lab) {
-        long start = System.nanoTime();
-        try (KafkaProducer<byte[], byte[]> producer = lab.producer("transactional.id", lab.name("txn"), "max.block.ms", "40000")) {
-            producer.initTransactions();
-            lab.note = "served";
-        } catch (Exception e) {
-            long seconds = (System.nanoTime() - start) / 1_000_000_000L;
-            Check.that(seconds < 10 * Check.PATIENCE, "initTransactions took " + seconds + " s to say " + e);
-            lab.note = "refused: " + e.getClass().getSimpleName();
-        }
     }
 }

@@ -1,3 +1,4 @@
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -80,13 +81,13 @@ final class Lab {
         return all;
     }
 
-    /** Reads a topic from its beginning to its end: for each partition its records in order. */
-    Map<Integer, List<ConsumerRecord<byte[], byte[]>>> readAll(String topic, int partitions) {
-        try (KafkaConsumer<byte[], byte[]> consumer = consumer()) {
+    /** Reads a topic from its beginning to its end: for each partition its records in order. The end lies behind open transactions. */
+    Map<Integer, List<ConsumerRecord<byte[], byte[]>>> readAll(String topic, int partitions, String... pairs) {
+        try (KafkaConsumer<byte[], byte[]> consumer = consumer(pairs); KafkaConsumer<byte[], byte[]> uncommitted = consumer()) {
             Collection<TopicPartition> all = partitions(topic, partitions);
             consumer.assign(all);
             consumer.seekToBeginning(all);
-            Map<TopicPartition, Long> ends = consumer.endOffsets(all);
+            Map<TopicPartition, Long> ends = uncommitted.endOffsets(all);
             List<ConsumerRecord<byte[], byte[]>> records = new ArrayList<>();
             Check.await("the end of " + topic, 30, () -> {
                 consumer.poll(Duration.ofMillis(100)).forEach(records::add);
@@ -97,10 +98,13 @@ final class Lab {
     }
 
     /** Begins to kill, with no warning, the node that leads a partition. */
-    Process killLeader(String topic, int partition) throws Exception {
+    Process killLeader(String topic, int partition) throws IOException { return startKiller(topic, Integer.toString(partition)); }
+
+    void reviveNodes() throws IOException, InterruptedException { startKiller().waitFor(); }
+
+    private static Process startKiller(String... arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(variable("KILL_LEADER").trim().split("\\s+")));
-        command.add(topic);
-        command.add(Integer.toString(partition));
+        command.addAll(List.of(arguments));
         return new ProcessBuilder(command).redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .redirectError(ProcessBuilder.Redirect.INHERIT).start();
     }

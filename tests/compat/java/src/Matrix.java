@@ -1,3 +1,4 @@
+import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
@@ -22,6 +23,8 @@ public final class Matrix {
     }
 
     private final Map<String, Case> cases = new LinkedHashMap<>();
+    /** These begin with all nodes up. */
+    private final Map<String, Case> killing = new LinkedHashMap<>();
     private int failures;
 
     private Matrix() {
@@ -31,7 +34,9 @@ public final class Matrix {
         AdminCases.addTo(cases);
         TutorialCases.addTo(cases);
         DeliveryCases.addTo(cases);
-        KillCases.addTo(cases);
+        TransactionCases.addTo(cases);
+        KillCases.addTo(killing);
+        cases.putAll(killing);
     }
 
     public static void main(String[] arguments) {
@@ -49,8 +54,9 @@ public final class Matrix {
         });
         Thread thread = new Thread(task, name);
         thread.setDaemon(true);
-        thread.start();
         try {
+            if (killing.containsKey(name)) lab.reviveNodes();
+            thread.start();
             task.get(CASE_SECONDS, TimeUnit.SECONDS);
             System.out.println("ok - " + name + (lab.note.isEmpty() ? "" : ": " + onOneLine(lab.note)));
         } catch (TimeoutException e) {
@@ -58,7 +64,7 @@ public final class Matrix {
             thread.interrupt();
         } catch (ExecutionException e) {
             tell(name, e.getCause());
-        } catch (InterruptedException e) {
+        } catch (InterruptedException | IOException e) {
             throw new IllegalStateException(e);
         }
     }
