@@ -39,6 +39,7 @@ struct office {
     int64_t end_offset;        /* where the log ended when the epoch began; -1: not known yet */
     int64_t log_bytes;         /* how large the log was then */
     uint64_t unreadable_count; /* batches that the load could not open */
+    bool has_skipped_records;  /* set by the binding: its core did not understand them */
     /* For the shell. */
     int64_t cleaned_end; /* how far the log was compacted when the load began */
     bool is_fetching;

@@ -150,7 +150,7 @@ void producer_search_name_offices(const struct coordinator_shell *shell, struct 
     if (!shell_holds_lease(shell)) return;
     response->skiff_offices = arena_calloc(arena, (size_t)shell->partition_count, sizeof *response->skiff_offices);
     for (const struct office *office; (office = shell_next_office(shell, &at));) {
-        if (office->unreadable_count > 0) continue; /* the producer may be in one of those batches */
+        if (office->unreadable_count > 0 || office->has_skipped_records) continue; /* the producer may be in one of those */
         response->skiff_offices[response->skiff_offices_count++] = (struct list_transactions_response_skiff_offices){
             .topic_id = office->topic_id, .partition = office->partition, .leader_epoch = office->leader_epoch};
     }

@@ -120,6 +120,7 @@ static void on_txn_office_loaded(struct office *office, int64_t now_us)
                  "coordinator of " TRANSACTIONS_TOPIC "-%d (leader epoch %d) serves: %u transactional ids from %llu records, %lld ms",
                  office->partition, office->leader_epoch, map_count(&shard->entries), (unsigned long long)shard->records_loaded,
                  (long long)(now_us - office->began_us) / 1000);
+    office->has_skipped_records = shard->records_skipped > 0;
     if (shard->records_skipped + office->unreadable_count > 0)
         log_line(logger, LOG_WARN, "transactions",
                  TRANSACTIONS_TOPIC "-%d holds %llu records and %llu batches that cannot be read: they were skipped", office->partition,

@@ -132,6 +132,20 @@ START_TEST(t_hang_a_coordinator_that_is_away_proves_nothing)
 }
 END_TEST
 
+START_TEST(t_hang_a_coordinator_that_skipped_a_record_proves_nothing)
+{
+    struct scene s = set_scene();
+    move_to(s.f, TRANSACTIONS_TOPIC, s.near);
+    s.f->caller.client_id = "__admin_client";
+    fixture_connect_to(s.f, s.near);
+    fixture_fill(s.f, TRANSACTIONS_TOPIC, -1, 1, fixture_batch("of a later version"));
+    move_to(s.f, TRANSACTIONS_TOPIC, s.far);
+    CHECK_EQ(commit_in_txn(s.f, 4, stranger, 8), KAFKA_NONE);
+    check_spared(s.f, s.near, 25 * SIM_SECOND);
+    fixture_end(s.f);
+}
+END_TEST
+
 /* It answers ListTransactions with an empty list and no error. */
 START_TEST(t_hang_a_leader_that_has_not_heard_of_its_election_proves_nothing)
 {
@@ -183,6 +197,7 @@ int main(void)
         TEST(without_a_grace_it_is_only_reported),
         TEST_LOOP(without_a_proof_it_is_late, 0, 2),
         TEST_LOOP(t_hang_a_coordinator_that_is_away_proves_nothing, 0, 2),
+        TEST(t_hang_a_coordinator_that_skipped_a_record_proves_nothing),
         TEST(t_hang_a_leader_that_has_not_heard_of_its_election_proves_nothing),
         TEST(t_hang_a_transaction_that_begins_during_the_search_gets_its_own_grace),
     };
