@@ -26,8 +26,9 @@ static void describe_transaction(struct call *call, struct slice id, struct desc
     to->topics = arena_calloc(&call->arena, value->partition_count, sizeof *to->topics);
     for (size_t at = 0; at < value->partition_count;) {
         size_t count = txn_value_run(value, at);
+        /* The name is copied so that it counts against the limit of an answer. */
         to->topics[to->topics_count++] = (struct describe_transactions_response_topics){
-            value->partitions[at].topic, txn_value_numbers(value, at, count, &call->arena), (int32_t)count};
+            arena_copy(&call->arena, value->partitions[at].topic), txn_value_numbers(value, at, count, &call->arena), (int32_t)count};
         at += count;
     }
 }
