@@ -43,6 +43,7 @@ start_clients() {
   for member in 0 1; do
     kcat -E -u -b "$bootstrap" -G readers -X auto.offset.reset=earliest -X auto.commit.interval.ms=100 -X heartbeat.interval.ms=300 \
       -X reconnect.backoff.max.ms=300 -X fetch.error.backoff.ms=100 -f '%p %o %k %s\n' stream >"$work/read.$member" 2>"$work/said.$member" &
+    members[member]=$!
     background+=("$!")
   done
   must "two members share the partitions" await 60 is_sharing
@@ -66,6 +67,7 @@ finish_clients() {
   same "group: without a rebalance" "$settled" "$(rebalances)"
   same "group: no error, apart from connections to the node that was restarting" "" \
     "$(grep -hvE 'rebalanced|Waiting for group|Reached end|\|FAIL\||Broker transport failure|brokers are down' "$work"/said.[01])"
+  kill -KILL "${members[@]}" # after SIGTERM kcat would wait for ever for a cluster that is gone
   kill "$watcher"
   check "group: no committed offset went back" wait "$watcher" || cat "$work/watch"
 }
