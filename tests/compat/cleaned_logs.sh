@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Apache Kafka judges Skiff's cleaner: it leaves the same records of the same input, its DumpLogSegments finds no fault in Skiff's files, and
-# its broker serves copies of them. Skiff has no transactions yet, so it gets a log with markers from Kafka.
+# its broker serves copies of them. The log with markers is written by Kafka, so that both clean the same bytes.
 . "$(dirname "${BASH_SOURCE[0]}")/beside_kafka.sh"
 . "$root/tests/compaction/keyed.sh"
 
