@@ -12,7 +12,7 @@ static void begin(void)
     verdict = (struct verdict){0};
     history = calloc(1, sizeof *history);
     ck_assert_ptr_nonnull(history);
-    group_history_init(history, &verdict);
+    group_history_init(history, &verdict, MEMBERS_CLASSIC);
 }
 static void end(void) { free(history); }
 
