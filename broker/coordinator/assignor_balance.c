@@ -7,6 +7,7 @@
  * is left, no assignment is more even. */
 #include "broker/coordinator/assignor_internal.h"
 
+#include "common/assert.h"
 #include "common/checked.h"
 #include "common/heap.h"
 
@@ -56,6 +57,7 @@ static void gather_stakes(struct balancing *b)
     for (struct topic_pool *pool = pools; pool < end; pool++) {
         for (struct stake *stake = pool->stakes; stake < pool->stakes + pool->stake_count; stake++) {
             struct member_load *member = &b->members[stake->member];
+            ASSERT(member->stakes != NULL);
             member->stakes[member->stake_count++] = stake;
             stake->share = stake->held;
             member->load += stake->held;

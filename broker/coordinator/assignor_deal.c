@@ -170,7 +170,7 @@ static void hand_out_unowned(struct dealing *d, bool is_placed)
     uint32_t next[NOWHERE + 1] = {0};
     for (int32_t i = 0; i < d->count; i++) {
         uint32_t place = d->places[i], at = next[place];
-        if (holding_hand(d, i) || (place != NOWHERE) != is_placed) continue;
+        if (d->partitions[i].stake != ASSIGNOR_NOBODY || (place != NOWHERE) != is_placed) continue;
         while (at < d->hand_count && (d->hands[at].missing == 0 || (is_placed && d->hands[at].rack != place))) at++;
         ASSERT(at < d->hand_count);
         d->hands[at].missing--;

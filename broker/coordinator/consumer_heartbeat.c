@@ -189,7 +189,7 @@ static enum kafka_error take_beat_profile(struct beat *beat, bool *is_resubscrib
         error = EXPLAINED(beat->request, KAFKA_INVALID_REQUEST,
                           "The subscription to %d topics takes more than %u bytes. Subscribe to fewer topics.", profile.topics.count,
                           CONSUMER_RECORD_BYTES_MAX);
-    if (!error && !consumer_has_room_for_topics(beat->group, &profile.topics))
+    if (!error && beat->group && !consumer_has_room_for_topics(beat->group, &profile.topics))
         error = EXPLAINED(beat->request, KAFKA_GROUP_MAX_SIZE_REACHED,
                           "A group of %u members has no room for these %d topics. Subscribe to fewer, or split the group.",
                           group_size(beat->group), profile.topics.count);
@@ -242,7 +242,7 @@ static enum kafka_error move_beat_member(struct beat *beat)
     enum kafka_error error = take_beat_profile(beat, &is_resubscribed);
     if (error != KAFKA_NONE) return error;
     struct consumer_member *member = consumer_find_member(beat->group, beat->member_id);
-    ASSERT(member != NULL);
+    ASSERT(beat->group != NULL && member != NULL);
     struct consumer_regex *regex = consumer_regex_of(member);
     consumer_member_heard(beat->shard, member);
     if (regex) consumer_regex_refresh(beat->shard, regex);
