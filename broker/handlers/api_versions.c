@@ -102,7 +102,8 @@ enum request_progress handle_api_versions(struct call *call, const void *message
          * for that; the broker refuses them. */
         int16_t version_min = handler->version_min;
         if (handler->api_key == API_PRODUCE) version_min = 0;
-        response.api_keys[i] = (struct api_versions_response_api_keys){handler->api_key, version_min, handler->version_max};
+        response.api_keys[i] =
+            (struct api_versions_response_api_keys){handler->api_key, version_min, handler_version_max(call->dispatch, handler)};
     }
     response.api_keys_count = (int32_t)handler_count;
     if (call->api_version >= 3) add_versions_features(call, &response);

@@ -21,6 +21,12 @@ const struct handler handlers[] = {
 };
 const size_t handler_count = sizeof handlers / sizeof *handlers;
 
+int16_t handler_version_max(const struct dispatch *dispatch, const struct handler *handler)
+{
+    bool has_unstable = handler->api_key == API_INIT_PRODUCER_ID && config_flag(dispatch->config, CONFIG_UNSTABLE_API_VERSIONS_ENABLE);
+    return (int16_t)(handler->version_max + has_unstable);
+}
+
 const struct handler *handler_find(int16_t api_key)
 {
     for (size_t i = 0; i < handler_count; i++)
@@ -293,7 +299,7 @@ enum request_progress dispatch_request(void *user, struct request *request)
     if (!handler) return refuse_unserved(dispatch, request, "an API that is not served");
     /* ApiVersions must be answered at any version (KIP-511). Its handler checks the version. */
     bool is_api_versions = handler->handle == handle_api_versions;
-    bool has_version = request->api_version >= handler->version_min && request->api_version <= handler->version_max;
+    bool has_version = request->api_version >= handler->version_min && request->api_version <= handler_version_max(dispatch, handler);
     if (!has_version && !is_api_versions) return refuse_unserved(dispatch, request, "a version that is not served");
     if (!is_allowed(request, (enum acl_operation)handler->operation)) return refuse_request(dispatch, request, "not authorized");
     if (frame_parse_request(buf_slice(request->frame), &frame)) return refuse_request(dispatch, request, "a malformed header");

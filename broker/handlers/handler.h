@@ -55,6 +55,8 @@ bool call_is_too_much(const struct call *call);
 /* Whether the arena could take `count` more items of `size` bytes without outgrowing that limit. */
 bool call_has_room(const struct call *call, size_t count, size_t size);
 enum request_progress call_refuse_too_much(struct call *call);
+/* With unstable.api.versions.enable, which Kafka's tests set, InitProducerId has one more version than handlers.def says. */
+int16_t handler_version_max(const struct dispatch *dispatch, const struct handler *handler);
 /* Marks the call as another broker's: it has no quota of time. */
 void call_is_of_broker(struct call *call);
 /* Marks the call as a follower's fetch: these have a histogram of their own, and no quota of time. */

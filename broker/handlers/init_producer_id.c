@@ -43,6 +43,10 @@ enum request_progress handle_init_producer_id(struct call *call, const void *mes
         answer_producer_id(call, KAFKA_INVALID_REQUEST, -1);
         return REQUEST_DONE;
     }
+    if (request->enable2_pc || request->keep_prepared_txn) { /* Kafka's answers while two-phase commit is off */
+        answer_producer_id(call, request->enable2_pc ? KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED : KAFKA_UNSUPPORTED_VERSION, -1);
+        return REQUEST_DONE;
+    }
     if (!slice_is_null(request->transactional_id)) return init_transactional_producer(call, request);
     struct init_producer_id_call *i = arena_alloc(&call->arena, sizeof *i);
     bool is_answered = false; /* mostly true after the next call: the node holds a block of ids */

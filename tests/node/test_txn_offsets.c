@@ -11,6 +11,22 @@ static void add_offsets(struct fixture *f, struct txn_writer writer)
     EVENTUALLY(f, !((const struct add_offsets_to_txn_response *)answer_to(f, API_ADD_OFFSETS_TO_TXN, 3, &request))->error_code);
 }
 
+START_TEST(the_unstable_version_needs_its_setting_and_has_no_two_phase_commit)
+{
+    struct fixture *f = begin_with_group(_i ? SETTINGS "unstable.api.versions.enable=true\n" : SETTINGS, 1);
+    struct init_producer_id_request request = {
+        .transactional_id = SLICE_LITERAL("new"), .transaction_timeout_ms = 1000, .producer_id = -1, .producer_epoch = -1};
+    (void)init_writer(f);
+    const struct init_producer_id_response *answer = answer_to(f, API_INIT_PRODUCER_ID, 6, &request);
+    CHECK_EQ(answer->error_code, _i ? KAFKA_NONE : KAFKA_UNSUPPORTED_VERSION);
+    CHECK_EQ(answer->ongoing_txn_producer_id, -1);
+    request.enable2_pc = true;
+    answer = answer_to(f, API_INIT_PRODUCER_ID, 6, &request);
+    CHECK_EQ(answer->error_code, _i ? KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED : KAFKA_UNSUPPORTED_VERSION);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(t_off_commit_and_abort_at_every_version)
 {
     struct fixture *f = begin_with_group(SETTINGS, _i ? 3 : 1);
@@ -182,6 +198,7 @@ bool mutant_is_on(const char *name)
 int main(void)
 {
     const struct test tests[] = {
+        TEST_LOOP(the_unstable_version_needs_its_setting_and_has_no_two_phase_commit, 0, 2),
         TEST_LOOP(t_off_commit_and_abort_at_every_version, 0, 2),
         TEST(t_890_a_commit_outside_a_transaction_is_refused),
         TEST(t_890_a_marker_during_the_verification_refuses_the_commit),
