@@ -108,7 +108,7 @@ static void audit_small_file(struct audit_partition *partition, const char *name
 static void audit_seal(struct audit_partition *partition, const char *name)
 {
     struct arena arena;
-    struct slice seal, entries;
+    struct slice seal = SLICE_NULL, entries = SLICE_NULL;
     int64_t base_offset = offset_in_name(name, SEAL_SUFFIX);
     if (base_offset < 0) return;
     arena_init(&arena, SIZE_MAX);

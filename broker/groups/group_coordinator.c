@@ -289,7 +289,7 @@ const struct group_shard *group_coordinator_shard(const struct group_coordinator
 {
     const struct office *office = shell_office_of(&c->shell, group_id, error);
     if (office && !shell_holds_lease(&c->shell)) *error = KAFKA_NOT_COORDINATOR;
-    return *error ? NULL : shard_in(office);
+    return !office || *error ? NULL : shard_in(office);
 }
 
 const struct group_shard *group_coordinator_next(const struct group_coordinator *c, uint32_t *position)
