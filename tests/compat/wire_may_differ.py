@@ -36,6 +36,8 @@ MAY_DIFFER = [
     ("Metadata", r"1[01] (by .*|Topics.TopicId .*)", "", "ids are served from the version that has them; by Kafka from 12 on"),
     ("CreatePartitions", r"\d+ 20,000", "", "Kafka: UNKNOWN_SERVER_ERROR"),
     ("Metadata", r"\d+ by nothing", "", "an error of the topic, not of the request"),
+    ("Produce", r"\d+ transactional without an id", "ErrorCode: Kafka 53, Skiff 87", "it lacks both ids; we name the producer id first"),
+    ("Fetch", ".*", r"AbortedTransactions: Kafka \[\], Skiff None", "for an unknown partition; empty either way"),
     ("FindCoordinator", r"\d+ (type 1.*|KeyType 1)", "", "the first request waits for __transaction_state, which one node can hold"),
     ("InitProducerId", r"\d+ TransactionalId .*", r"ErrorCode: Kafka 16, Skiff \d+", "the same"),
     ("DescribeAcls", r"\d+ (ResourceTypeFilter|PatternTypeFilter|Operation|PermissionType) 0", "", "Kafka takes it for malformed"),
