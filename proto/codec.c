@@ -288,6 +288,10 @@ static void decode_field(struct decoder *d, const struct schema_op *op, void *at
 static void decode_tagged(struct decoder *d, const struct schema_op *op, struct slice bytes, void *at)
 {
     struct decoder inner = {.r = reader_make(bytes), .arena = d->arena};
+    if ((op->flags & SCHEMA_POINTER) && (op->flags & SCHEMA_NULLABLE) && slice_equal(bytes, SLICE_LITERAL("\0"))) {
+        *(void **)at = NULL; /* under a tag a null struct is 0, elsewhere -1 */
+        return;
+    }
     decode_field(&inner, op, at);
     if (!reader_done(&inner.r)) reader_fail(&d->r);
     d->is_over_budget |= inner.is_over_budget;

@@ -249,7 +249,10 @@ static void encode_tags(struct encoder *e, const struct schema_op *op, const str
         size_field(&z, op, at);
         put_uvarint(e, op->tag);
         put_uvarint(e, z.bytes);
-        encode_field(e, op, at);
+        if ((op->flags & SCHEMA_POINTER) && !*(const void *const *)at)
+            put_uvarint(e, 0); /* under a tag a null struct is 0, elsewhere -1 */
+        else
+            encode_field(e, op, at);
         ++*count;
         ASSERT(*count < 128); /* still a varint of one byte */
     }

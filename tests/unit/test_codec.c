@@ -139,6 +139,22 @@ START_TEST(tagged_fields)
 }
 END_TEST
 
+/* Kafka reads the mark as an unsigned varint here, so the usual -1 would make the record unreadable for it. */
+START_TEST(a_null_struct_under_a_tag_is_zero)
+{
+    const enum kmsg kmsg = KMSG_CONSUMER_GROUP_MEMBER_METADATA_VALUE;
+    const struct slice bytes = SLICE_LITERAL("\0\0\1\1\1\0\0\0\0\0\0\1\0\1\0");
+    struct consumer_group_member_metadata_value member;
+    struct fixture f;
+    begin(&f);
+    ck_assert(codec_decode_exact(kmsg, 0, bytes, &f.arena, &member) == ERR_OK);
+    ck_assert_ptr_null(member.classic_member_metadata);
+    ck_assert(codec_encode(kmsg, 0, &member, &f.writer) == ERR_OK);
+    ck_assert(slice_equal(bytes, writer_slice(&f.writer)));
+    end(&f);
+}
+END_TEST
+
 START_TEST(varints_that_overflow)
 {
     ck_assert(decode_tags(SLICE_LITERAL("\x80\x80\x80\x80\x10")) == ERR_CORRUPT);
@@ -387,6 +403,7 @@ int main(void)
         TEST(array_counts_are_held_against_the_bytes_left),
         TEST(no_array_is_longer_than_kafka_reads),
         TEST(tagged_fields),
+        TEST(a_null_struct_under_a_tag_is_zero),
         TEST(varints_that_overflow),
         TEST(trailing_bytes),
         TEST(honest_messages_fit_the_budget_by_construction),
