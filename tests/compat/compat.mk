@@ -2,4 +2,4 @@
 COMPAT := tests/compat/java_tools.sh tests/compat/java_groups.sh tests/compat/java_admin.sh
 COMPAT_RUN += $(COMPAT)
 # Minutes: every way to reset offsets, with two tools; controllers and brokers apart; Apache Kafka itself runs beside Skiff.
-COMPAT_LONG := tests/compat/cleaned_logs.sh tests/compat/java_console.sh tests/compat/kafka_files.sh tests/compat/tools/beside.sh tests/compat/java_group_tool.sh tests/compat/java_throttle.sh tests/compat/java_log_dirs.sh tests/compat/request_percentage.sh tests/compat/java_roles.sh tests/compat/java_quorum.sh tests/compat/java_storage.sh tests/compat/wire_diff.sh tests/compat/wire_generated.sh tests/compat/wire_three.sh
+COMPAT_LONG := tests/compat/cleaned_logs.sh tests/compat/coordinator_logs.sh tests/compat/java_console.sh tests/compat/kafka_files.sh tests/compat/tools/beside.sh tests/compat/java_group_tool.sh tests/compat/java_throttle.sh tests/compat/java_log_dirs.sh tests/compat/request_percentage.sh tests/compat/java_roles.sh tests/compat/java_quorum.sh tests/compat/java_storage.sh tests/compat/wire_diff.sh tests/compat/wire_generated.sh tests/compat/wire_three.sh
