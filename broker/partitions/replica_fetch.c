@@ -78,18 +78,14 @@ static enum kafka_error check_access(const struct replica_fetch *request, const 
     return position->offset < p->log_start ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NONE;
 }
 
-/* Whether the consumer may have its offset from a newer leader, of which this one has not heard. Its leader epoch would have shown that. */
-static bool may_be_replaced(const struct replica_fetch *request, const struct partition *p, const struct fetch_position *position)
-{
-    return position->current_leader_epoch < 0 && p->replica_count > 1 && !controller_channel_holds_lease(request->manager->channel);
-}
-
 /* A consumer without a rack asks a follower only because it takes it for the leader. That follower may have lost its disk and be catching
- * up. After OFFSET_OUT_OF_RANGE the consumer would jump to the end or to the beginning of the log. */
-static enum kafka_error error_beyond_end(const struct replica_fetch *request, const struct partition *p,
+ * up. After OFFSET_OUT_OF_RANGE the consumer would jump to the end or to the beginning of the log. Likewise, a consumer that names no
+ * leader epoch may have its offset from a newer leader. */
+static enum kafka_error error_beyond_end(const struct replica_fetch *request, const struct replica *replica,
                                          const struct fetch_position *position)
 {
-    bool is_mistaken = partition_is_leader(p) ? may_be_replaced(request, p, position) : request->rack.n == 0;
+    bool is_mistaken = partition_is_leader(&replica->partition) ? position->current_leader_epoch < 0 && replica_may_be_replaced(replica)
+                                                                : request->rack.n == 0;
     return is_mistaken ? KAFKA_NOT_LEADER_OR_FOLLOWER : KAFKA_OFFSET_OUT_OF_RANGE;
 }
 
@@ -155,7 +151,7 @@ static const struct replica *begin_result(struct replica_fetch *request, const s
     ASSERT(replica || (error != KAFKA_NONE && error != KAFKA_OFFSET_OUT_OF_RANGE));
     bool is_diverging = error == KAFKA_NONE && find_divergence(replica, position, result);
     if (error == KAFKA_NONE && !is_diverging && position->offset > replica->partition.log_end)
-        error = error_beyond_end(request, &replica->partition, position);
+        error = error_beyond_end(request, replica, position);
     result->error = error;
     replica_leader_hint(m, result->topic_id, result->partition, result->error, &result->leader_id, &result->leader_epoch);
     /* A follower whose log ends below this offset empties it, and starts again from here. */

@@ -92,6 +92,11 @@ enum kafka_error replica_absent_error(const struct replica_manager *m, struct uu
     return image_partition_get(m->image, topic_id, partition) ? KAFKA_NOT_LEADER_OR_FOLLOWER : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
+bool replica_may_be_replaced(const struct replica *replica)
+{
+    return replica->partition.replica_count > 1 && !controller_channel_holds_lease(replica->manager->channel);
+}
+
 void replica_leader_hint(const struct replica_manager *m, struct uuid topic_id, int32_t partition, enum kafka_error error,
                          int32_t *leader_id, int32_t *leader_epoch)
 {

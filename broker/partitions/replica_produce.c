@@ -389,6 +389,8 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
                         int64_t now_us)
 {
     enum kafka_error error = error_of(batch->verdict, err);
+    /* The missing batches may be at a newer leader. A gap is a fatal error for librdkafka. */
+    if (batch->verdict == PLOG_OUT_OF_ORDER && replica_may_be_replaced(replica)) error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (batch->verdict == PLOG_FAILED) {
         if (err == ERR_NO_SPACE) explain_full_disk(replica, part);
         settle_postponed(part, error);

@@ -46,21 +46,32 @@ static int16_t fetch_error_at(struct fixture *f, int32_t node, int64_t offset)
     return fixture_fetch(f, 11, "idle", offset, 0, "")->responses[0].partitions[0].error_code;
 }
 
-/* A consumer without leader epochs has read on at the new leader. After OFFSET_OUT_OF_RANGE it would start over, or skip records. */
-START_TEST(a_replaced_leader_without_a_lease_lets_a_consumer_keep_its_offset)
+static int16_t produce_error_at(struct fixture *f, int32_t node, int32_t sequence)
+{
+    struct buf *batch = batch_of_producer(1, 7, sequence);
+    fixture_connect_to(f, node);
+    int16_t error = fixture_produce(f, 9, "idle", -1, batch)->responses[0].partition_responses[0].error_code;
+    buf_unref(batch);
+    return error;
+}
+
+/* Clients have gone on at the new leader. Told that they are wrong, a consumer would reset its offset, and a producer would give up. */
+START_TEST(a_replaced_leader_without_a_lease_does_not_judge_offsets_and_sequences)
 {
     struct fixture *f = fixture_create_nodes("", 3);
     int32_t next = (_i + 1) % 3;
     fixture_create_topic_on(f, "idle", (int32_t[]){_i, next, (_i + 2) % 3}, 3);
     sim_run_for(f->sim, 2 * SIM_SECOND);
-    ck_assert_int_eq(fetch_error_at(f, _i, 1), KAFKA_OFFSET_OUT_OF_RANGE);
+    ck_assert_int_eq(produce_error_at(f, _i, 0), KAFKA_NONE);
+    ck_assert_int_eq(produce_error_at(f, _i, 2), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    ck_assert_int_eq(fetch_error_at(f, _i, 2), KAFKA_OFFSET_OUT_OF_RANGE);
     sim_net_partition(f->sim, 1u << _i, 7u & ~(1u << _i));
     sim_run_for(f->sim, 7 * SIM_SECOND);
-    fixture_connect_to(f, next);
-    fixture_fill(f, "idle", -1, 1, batch_of_producer(1, -1, -1));
-    ck_assert_int_eq(fetch_error_at(f, next, 1), KAFKA_NONE);
+    ck_assert_int_eq(produce_error_at(f, next, 1), KAFKA_NONE);
+    ck_assert_int_eq(produce_error_at(f, _i, 2), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(fetch_error_at(f, next, 2), KAFKA_NONE);
     ck_assert_int_eq(fetch_error_at(f, _i, 0), KAFKA_NONE);
-    ck_assert_int_eq(fetch_error_at(f, _i, 1), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(fetch_error_at(f, _i, 2), KAFKA_NOT_LEADER_OR_FOLLOWER);
     sim_net_heal(f->sim);
     ck_assert(sim_wait(f->sim, is_whole, f, 30 * SIM_SECOND));
     fixture_end(f);
@@ -71,7 +82,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(p_isr_an_idle_replica_is_back_in_sync_after_a_gap_in_its_network, 0, 12),
-        TEST_LOOP(a_replaced_leader_without_a_lease_lets_a_consumer_keep_its_offset, 0, 3),
+        TEST_LOOP(a_replaced_leader_without_a_lease_does_not_judge_offsets_and_sequences, 0, 3),
     };
     return check_main("cut_off", tests, COUNT_OF(tests), NULL, NULL);
 }
