@@ -2,61 +2,7 @@
 # Three machines of their own (network namespaces on a bridge that this script makes). One is cut off without a sign: its link stays up and
 # nothing passes any more. Others take its partitions over long before its session ends, also when it was the active controller. Machines whose
 # process stands still keep theirs.
-[[ ${CUT_OFF_INSIDE:-} ]] || {
-  reason=$(unshare --net true 2>&1) || { echo "1..0 # SKIP cut_off: no network namespaces here: $reason"; exit 0; }
-  CUT_OFF_INSIDE=1 exec unshare --net "$0" "$@"
-}
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-command -v kcat >/dev/null || skip_all "kcat is missing"
-
-subnet=10.99.0
-voters=0@$subnet.1:9093,1@$subnet.2:9093,2@$subnet.3:9093
-brokers() { # those but node $1
-  local i list=
-  for i in 0 1 2; do [[ $i == "${1:-}" ]] || list+=,$subnet.$((i + 1)):9092; done
-  echo "${list#,}"
-}
-
-reason=$(ip link add bridge0 type bridge 2>&1 && ip link set bridge0 up && ip addr add $subnet.254/24 dev bridge0 && ip link set lo up) ||
-  skip_all "no bridge between namespaces: $reason"
-
-holders=() servers=()
-end_servers() { # also those that stand still
-  ((${#servers[@]})) || return 0
-  kill -CONT "${servers[@]}" 2>/dev/null
-  kill "${servers[@]}" 2>/dev/null
-  wait "${servers[@]}"
-}
-trap 'status=$?; end_servers; (exit $status); leave' EXIT
-start_machine() {
-  local i=$1 dir=$work/$1
-  mkdir -p "$dir"
-  unshare --net sleep 600 &
-  holders[i]=$!
-  background+=($!)
-  own_namespace() { [[ $(readlink "/proc/${holders[i]}/ns/net") != "$(readlink /proc/self/ns/net)" ]]; }
-  await 10 own_namespace || return 1
-  ip link add "port$i" type veth peer name eth0 netns "${holders[i]}" && ip link set "port$i" master bridge0 up || return 1
-  nsenter --net --target "${holders[i]}" sh -c "ip link set lo up && ip addr add $subnet.$((i + 1))/24 dev eth0 && ip link set eth0 up" || return 1
-  cat >"$dir/server.properties" <<END
-node.id=$i
-process.roles=broker,controller
-controller.quorum.voters=$voters
-listeners=CLIENTS://$subnet.$((i + 1)):9092,CONTROLLER://$subnet.$((i + 1)):9093
-listener.security.protocol.map=CLIENTS:PLAINTEXT,CONTROLLER:PLAINTEXT
-inter.broker.listener.name=CLIENTS
-controller.listener.names=CONTROLLER
-log.dirs=$dir/data
-default.replication.factor=3
-min.insync.replicas=2
-num.partitions=3
-END
-  SKIFF_FAULT=$dir/fault LD_PRELOAD=$tools/disk-fault.so nsenter --net --target "${holders[i]}" "$skiff" server "$dir/server.properties" >"$dir/log" 2>&1 &
-  servers[i]=$!
-  background+=($!)
-}
-cut() { ip link set "port$1" nomaster; }
-mend() { ip link set "port$1" master bridge0; }
+. "$(dirname "${BASH_SOURCE[0]}")/machines.sh"
 
 # One record with acks=all to each partition, by clients that know nothing yet.
 takes_records() { # NODE-TO-LEAVE-OUT
@@ -82,7 +28,7 @@ cut_and_measure() { # NODE WHAT
   local node=$1 what=$2 began moved acked
   sleep 1 # a quiet second between two faults: what is measured is one of them
   began=$(now_ms)
-  cut "$node"
+  cut_off "$node"
   await 20 replaced_by "$node"
   moved=$(($(now_ms) - began))
   await 20 takes_records "$node"

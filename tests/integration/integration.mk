@@ -32,7 +32,7 @@ $(B)/request-limits: $(B)/tests/integration/request_limits.o $(B)/tests/integrat
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $(filter %.o,$^) $(call GROUP,$(ARCHIVES)) $(LIBS)
 INTEGRATION_NEEDS := $(B)/limits $(B)/hostile $(B)/request-limits $(B)/scrape $(B)/group-watch $(B)/probe $(B)/admin $(B)/tear $(B)/bad-input $(B)/failover-client $(B)/disk-fault.so $(B)/write-log $(B)/txn-client
-INTEGRATION := $(filter-out %/lib.sh %/crowd.sh %/cgroup.sh %/voters.sh,$(sort $(wildcard tests/integration/*.sh)))
+INTEGRATION := $(filter-out %/lib.sh %/crowd.sh %/cgroup.sh %/voters.sh %/machines.sh %/bank.sh %/transactions_cut_off.sh,$(sort $(wildcard tests/integration/*.sh)))
 INTEGRATION += tests/integration/nodes/add_and_drain.sh
 CHECK_NEEDS += $(INTEGRATION_NEEDS)
 CHECK_RUN += $(INTEGRATION)
@@ -48,7 +48,7 @@ NIGHTLY += check-amnesia check-nodes
 nightly-limits: all $(INTEGRATION_NEEDS)
 	LIMITS_FRAME_BYTES=1000000 BUDGET_ROUNDS=10 tests/run.sh -t 1800 tests/integration/request_limits.sh tests/integration/request_budget.sh
 nightly-cut-off: all $(INTEGRATION_NEEDS)
-	CUT_OFF_ROUNDS=10 tests/run.sh -t 900 tests/integration/cut_off.sh
+	CUT_OFF_ROUNDS=10 tests/run.sh -t 900 tests/integration/cut_off.sh tests/integration/transactions_cut_off.sh
 NIGHTLY += nightly-limits nightly-cut-off
 .PHONY: check-integration check-amnesia nightly-limits nightly-cut-off
 # sanitized_nodes.sh runs the server with sanitizers, which `make check` builds for the unit tests anyway.

@@ -1,10 +1,10 @@
-/* txn-client bank|copy BOOTSTRAP RUN [PHASE]: the transactional clients of transactions.sh, with librdkafka.
+/* txn-client bank|copy BOOTSTRAP RUN [PHASE]: the transactional clients of bank.sh, with librdkafka.
  *
  * bank writes transfers to `ledger`: a debit and a credit in different partitions, as "RUN.NUMBER AMOUNT". copy consumes `ledger` and
  * writes each record to the same partition of `statement`. Both abort every fourth transaction, and print "committed|aborted RUN.NUMBER".
  *
  * With PHASE (written, offsets, committing, committed) the process kills itself there in its third transaction. SIGTERM ends it after the
- * current one. Exit status 3: it was fenced. */
+ * current one. Exit status 3: it was fenced. With TXN_CLIENT_PATIENCE_MS it gives a silent broker up after that time. */
 #include <librdkafka/rdkafka.h>
 
 #include <signal.h>
@@ -12,13 +12,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #define PARTITIONS 3
 #define WAIT_MS    60000
 #define PACE_MS    10
 #define COPIES_MAX 50 /* in one transaction */
 
-static const char *bootstrap, *run, *last_phase = "";
+static const char *bootstrap, *run, *patience_ms, *last_phase = "";
 static int number;
 static rd_kafka_t *producer, *consumer;
 static volatile sig_atomic_t is_stopping;
@@ -47,6 +49,16 @@ static bool succeeds(rd_kafka_error_t *error)
     return false;
 }
 
+/* Drops what is not delivered yet. Else the kernel would deliver an old EndTxn when the network is back, and before version 2 of
+ * transactions (KIP-890) no broker can tell that it is not meant for the current one. */
+static int reset_connection(int fd, void *unused)
+{
+    (void)unused;
+    const struct linger at_once = {.l_onoff = 1};
+    (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+    return close(fd);
+}
+
 static rd_kafka_t *open_client(rd_kafka_type_t type, const char *role)
 {
     const char *const shared[][2] = {{"bootstrap.servers", bootstrap}, {"reconnect.backoff.max.ms", "200"}, {"log_level", "2"}};
@@ -66,6 +78,10 @@ static rd_kafka_t *open_client(rd_kafka_type_t type, const char *role)
         if (rd_kafka_conf_set(conf, shared[i][0], shared[i][1], reason, sizeof reason)) fail(reason);
     for (size_t i = 0; i < sizeof *own / sizeof **own; i++)
         if (rd_kafka_conf_set(conf, own[type][i][0], own[type][i][1], reason, sizeof reason)) fail(reason);
+    const char *const timers[] = {"socket.timeout.ms", "socket.connection.setup.timeout.ms", "topic.metadata.refresh.interval.ms"};
+    for (size_t i = 0; patience_ms && i < sizeof timers / sizeof *timers; i++)
+        if (rd_kafka_conf_set(conf, timers[i], patience_ms, reason, sizeof reason)) fail(reason);
+    if (patience_ms) rd_kafka_conf_set_closesocket_cb(conf, reset_connection);
     rd_kafka_t *client = rd_kafka_new(type, conf, reason, sizeof reason);
     if (!client) fail(reason);
     return client;
@@ -164,6 +180,7 @@ int main(int argc, char **argv)
     }
     bootstrap = argv[2];
     run = argv[3];
+    patience_ms = getenv("TXN_CLIENT_PATIENCE_MS");
     if (argc > 4) last_phase = argv[4];
     (void)signal(SIGTERM, on_term);
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
