@@ -22,6 +22,17 @@
  *   load hold ADDRESS CONNECTIONS PID                resident KB of the process before and with so many idle connections
  *   load idle ADDRESS TOPIC CLIENTS SECONDS [PID...] so many members of a group that wait for records with Fetch and send heartbeats,
  *                                                    and as many producers that send nothing: CPU of the processes, % of a core
+ *   load txn-latency ADDRESS TOPIC SECONDS           transactions of one record and one offset, one at a time. Three lines as `latency`:
+ *                                                    EndTxn, the whole transaction, and from EndTxn until read_committed has the record
+ *   load txn-rate ADDRESS TOPIC PRODUCERS SECONDS [PID...]
+ *                                                    such transactions without a pause: commits/s, and CPU microseconds for one
+ *   load txn-fill ADDRESS TOPIC MEGABYTES            transactions of 64 KiB from 16 producers; every tenth is aborted
+ *   load txn-read ADDRESS TOPIC committed|uncommitted SECONDS [PID...]
+ *                                                    reads partition 0 again and again: MB/s and CPU milliseconds for a GB
+ *   load txn-failover ADDRESS TOPIC IDS NODE PID     gives the node so many transactional ids, and kills it: milliseconds until its open
+ *                                                    transactions are committed, from the kill and from the naming of a successor
+ *   load consumers ADDRESS TOPIC [PID...]            a KIP-848 group with a member for each partition: milliseconds and CPU milliseconds
+ *                                                    until it has settled. Two lines: all members join, and one joins
  *
  * ADDRESS is any node; leaders and coordinators are looked up. The following commands are for a cluster of one node.
  *
@@ -63,25 +74,13 @@ int load_fail(const char *what)
     return 1;
 }
 
-/* A connection to the leader of partition 0. */
-static bool open_leader(const char *address, const char *topic, struct wire *w)
-{
-    struct raw_topic about;
-    *w = (struct wire){.fd = -1};
-    bool known = raw_describe(address, topic, &about);
-    const char *leader = known ? raw_leader_address(&about, 0) : NULL;
-    bool open = leader && wire_open(w, leader, RAW_TIMEOUT_MS);
-    raw_topic_deinit(&about);
-    return open;
-}
-
 /* One request, one answer: the error. */
 static int produce_once(const char *address, const char *topic, const struct buf *frame)
 {
     struct wire w;
     struct buf *answer = NULL;
     int error = RAW_NO_ANSWER;
-    if (open_leader(address, topic, &w) && wire_send(&w, buf_slice(frame)) && wire_receive(&w, &answer) == WIRE_ANSWERED)
+    if (raw_open_leader(address, topic, 0, &w) && wire_send(&w, buf_slice(frame)) && wire_receive(&w, &answer) == WIRE_ANSWERED)
         error = raw_produce_error(answer);
     buf_unref(answer);
     wire_close(&w);
@@ -134,7 +133,7 @@ static int produce(char **arguments, int count)
     int64_t megabytes = load_number(arguments[3]);
     struct wire w;
     (void)count;
-    if (!open_leader(arguments[0], topic, &w)) return load_fail("no leader");
+    if (!raw_open_leader(arguments[0], topic, 0, &w)) return load_fail("no leader");
     struct buf *frame = raw_produce_frame(topic, (int16_t)load_number(arguments[2]), RECORDS_A_BATCH, RECORD_SIZE);
     int64_t total = megabytes * 1000000 / (int64_t)frame->size, sent = 0, acked = 0, began_us = raw_now_us();
     bool ok = true;
@@ -212,7 +211,7 @@ static int consume(char **arguments, int count)
     struct reader r;
     int64_t offset = 0, end = 1, began_us = raw_now_us();
     size_t bytes = 0;
-    bool ok = open_leader(arguments[0], topic, &w);
+    bool ok = raw_open_leader(arguments[0], topic, 0, &w);
     while (ok && offset < end) {
         struct buf *frame = fetch(&w, version, topic, offset, &r);
         ok = frame && load_read_fetched(&r, version, &offset, &end, &bytes);
@@ -236,7 +235,7 @@ static int latency(char **arguments, int count)
     open_loop_init(&loop, rate, load_number(arguments[3]), raw_produce_error);
     for (int i = 0; i < OPEN_LOOP_LANES; i++) {
         loop.lanes[i].frame = raw_produce_frame(arguments[1], -1, 1, 100);
-        ok = open_leader(arguments[0], arguments[1], &loop.lanes[i].wire) && ok;
+        ok = raw_open_leader(arguments[0], arguments[1], 0, &loop.lanes[i].wire) && ok;
     }
     ok = ok && open_loop_run(&loop, rate);
     open_loop_deinit(&loop);
@@ -298,6 +297,12 @@ static const struct command {
     {"metadata", 2, 2, load_metadata},
     {"hold", 3, 3, load_hold},
     {"idle", 4, 99, load_idle},
+    {"txn-latency", 3, 3, load_txn_latency},
+    {"txn-rate", 4, 99, load_txn_rate},
+    {"txn-fill", 3, 3, load_txn_fill},
+    {"txn-read", 4, 99, load_txn_read},
+    {"txn-failover", 5, 5, load_txn_failover},
+    {"consumers", 2, 99, load_consumers},
     {"fill", 4, 4, load_fill},
     {"seal", 3, 3, load_seal},
     {"compact", 2, 2, load_compact},

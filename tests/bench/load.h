@@ -25,6 +25,14 @@ int load_commit_many(char **arguments, int count);
 int load_await_offset(char **arguments, int count);
 int load_rebalance(char **arguments, int count);
 
+/* ---- load_transactions.c, load_txn_failover.c, load_consumers.c ---- */
+int load_txn_latency(char **arguments, int count);
+int load_txn_rate(char **arguments, int count);
+int load_txn_fill(char **arguments, int count);
+int load_txn_read(char **arguments, int count);
+int load_txn_failover(char **arguments, int count);
+int load_consumers(char **arguments, int count);
+
 /* ---- load_scale.c ---- */
 int load_metadata(char **arguments, int count);
 int load_hold(char **arguments, int count);

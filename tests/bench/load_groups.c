@@ -53,7 +53,7 @@ static bool open_coordinator(const char *address, const char *group, struct wire
 {
     char coordinator[RAW_ADDRESS_MAX];
     w->fd = -1;
-    return raw_await_coordinator(address, group, coordinator) && wire_open(w, coordinator, RAW_TIMEOUT_MS);
+    return raw_await_coordinator(address, RAW_GROUP, group, coordinator) && wire_open(w, coordinator, RAW_TIMEOUT_MS);
 }
 
 static struct buf *commit_frame(const char *group, const char *topic, int32_t partitions)
@@ -168,7 +168,8 @@ int load_await_offset(char **arguments, int count)
     double since_s = strtod(arguments[3], NULL);
     int64_t deadline_us = raw_now_us() + PATIENCE_US;
     (void)count;
-    while (!raw_await_coordinator(arguments[0], arguments[1], coordinator) || fetch_offset(coordinator, arguments[1], arguments[2]) < 0) {
+    while (!raw_await_coordinator(arguments[0], RAW_GROUP, arguments[1], coordinator) ||
+           fetch_offset(coordinator, arguments[1], arguments[2]) < 0) {
         if (raw_now_us() > deadline_us) return load_fail("no offset");
         (void)usleep(RETRY_US);
     }

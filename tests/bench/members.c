@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 enum { API_JOIN = 11, API_HEARTBEAT = 12, API_SYNC = 14, EVENTS_MAX = 256, QUIET_MS = 300 };
-enum { COORDINATOR_LOAD_IN_PROGRESS = 14, COORDINATOR_NOT_AVAILABLE = 15, NOT_COORDINATOR = 16 };
 enum { ILLEGAL_GENERATION = 22, REBALANCE_IN_PROGRESS = 27, SESSION_MS = 45000, REBALANCE_MS = 60000 };
 
 /* ---- requests ------------------------------------------------------------------------------------------------------ */
@@ -98,17 +97,11 @@ static bool join_again(struct members *m, struct member *member)
     return send_join(m, member);
 }
 
-/* Kafka names a coordinator that has not loaded its groups yet. */
-static bool is_coming_up(int16_t error)
-{
-    return error == COORDINATOR_LOAD_IN_PROGRESS || error == COORDINATOR_NOT_AVAILABLE || error == NOT_COORDINATOR;
-}
-
 /* Followers are told of nobody, and so send no assignments. */
 static bool take_join(struct members *m, struct member *member, int16_t error, struct reader *r)
 {
-    if (is_coming_up(error)) (void)usleep(RETRY_US);
-    if (error == REBALANCE_IN_PROGRESS || is_coming_up(error)) return send_join(m, member);
+    if (raw_is_coming_up(error)) (void)usleep(RETRY_US);
+    if (error == REBALANCE_IN_PROGRESS || raw_is_coming_up(error)) return send_join(m, member);
     member->generation = reader_i32(r);
     (void)wire_get_string(r); /* protocol */
     (void)wire_get_string(r); /* leader */
@@ -208,7 +201,7 @@ bool members_open(struct members *m, const char *address, const char *group, int
 {
     char coordinator[RAW_ADDRESS_MAX];
     *m = (struct members){.group = group, .list = mem_calloc((size_t)count, sizeof *m->list), .poller = epoll_create1(0)};
-    if (m->poller < 0 || !raw_await_coordinator(address, group, coordinator)) return false;
+    if (m->poller < 0 || !raw_await_coordinator(address, RAW_GROUP, group, coordinator)) return false;
     for (; m->count < count; m->count++) {
         struct member *member = &m->list[m->count];
         if (!wire_open(&member->wire, coordinator, RAW_TIMEOUT_MS)) return false;

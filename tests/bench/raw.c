@@ -2,12 +2,13 @@
 
 #include "common/assert.h"
 #include "common/mem.h"
+#include "proto/errors.h"
 
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { API_FETCH = 1, API_FIND_COORDINATOR = 10, API_CREATE_TOPICS = 19 };
+enum { API_FETCH = 1, API_FIND_COORDINATOR = 10, API_CREATE_TOPICS = 19, FETCH_ISOLATION_AT = 16 };
 
 int64_t raw_now_us(void)
 {
@@ -115,6 +116,17 @@ const char *raw_leader_address(const struct raw_topic *topic, int32_t partition)
     return NULL;
 }
 
+bool raw_open_leader(const char *address, const char *topic, int32_t partition, struct wire *w)
+{
+    struct raw_topic about;
+    *w = (struct wire){.fd = -1};
+    bool known = raw_describe(address, topic, &about);
+    const char *leader = known ? raw_leader_address(&about, partition) : NULL;
+    bool open = leader && wire_open(w, leader, RAW_TIMEOUT_MS);
+    raw_topic_deinit(&about);
+    return open;
+}
+
 /* CreateTopics v2. */
 int raw_create_topic(const char *address, const char *topic, int32_t partitions, int16_t replicas)
 {
@@ -144,7 +156,7 @@ int raw_create_topic(const char *address, const char *topic, int32_t partitions,
 /* ---- produce ---- */
 
 /* Values that do not repeat from record to record, so that nothing on the way gains from equal bytes. */
-static void write_record(struct writer *w, int32_t delta, size_t size)
+void raw_put_record(struct writer *w, int32_t delta, size_t size)
 {
     struct writer record;
     writer_init(&record, size + 32);
@@ -164,7 +176,7 @@ static void write_record(struct writer *w, int32_t delta, size_t size)
 static void write_batch(struct writer *w, int32_t records, size_t size)
 {
     size_t start = wire_begin_batch(w, records);
-    for (int32_t i = 0; i < records; i++) write_record(w, i, size);
+    for (int32_t i = 0; i < records; i++) raw_put_record(w, i, size);
     wire_end_batch(w, start);
     wire_seal_batch(w, start);
 }
@@ -279,20 +291,30 @@ void raw_put_fetch(struct writer *body, int16_t version, const char *topic, int3
     if (version >= 11) wire_put_string(body, "");
 }
 
+void raw_set_isolation(struct writer *fetch, enum raw_isolation isolation) { fetch->buf->data[FETCH_ISOLATION_AT] = (uint8_t)isolation; }
+
 /* ---- find coordinator ---- */
 
-/* v0. */
-static bool find_coordinator(const char *address, const char *group, char coordinator[RAW_ADDRESS_MAX])
+bool raw_is_coming_up(int error)
+{
+    return error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS || error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_NOT_COORDINATOR;
+}
+
+/* v1. */
+static bool find_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX])
 {
     struct writer body;
     struct reader r;
     writer_init(&body, 64);
-    wire_put_string(&body, group);
-    struct buf *frame = ask(address, API_FIND_COORDINATOR, 0, writer_slice(&body), &r);
+    wire_put_string(&body, key);
+    writer_i8(&body, (int8_t)type);
+    struct buf *frame = ask(address, API_FIND_COORDINATOR, 1, writer_slice(&body), &r);
     writer_deinit(&body);
     if (!frame) return false;
+    (void)reader_i32(&r); /* throttle */
     int16_t error = reader_i16(&r);
-    (void)reader_i32(&r); /* node */
+    (void)wire_get_string(&r); /* message */
+    (void)reader_i32(&r);      /* node */
     struct slice host = wire_get_string(&r);
     int32_t port = reader_i32(&r);
     bool is_known = reader_ok(&r) && error == 0;
@@ -301,10 +323,10 @@ static bool find_coordinator(const char *address, const char *group, char coordi
     return is_known;
 }
 
-bool raw_await_coordinator(const char *address, const char *group, char coordinator[RAW_ADDRESS_MAX])
+bool raw_await_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX])
 {
     int64_t deadline_us = raw_now_us() + (int64_t)RAW_TIMEOUT_MS * 1000;
-    while (!find_coordinator(address, group, coordinator)) {
+    while (!find_coordinator(address, type, key, coordinator)) {
         if (raw_now_us() > deadline_us) return false;
         (void)usleep(1000);
     }

@@ -6,6 +6,8 @@
 #include "tests/integration/wire.h"
 
 enum { RAW_TIMEOUT_MS = 30000, RAW_ADDRESS_MAX = 96, RAW_NO_ANSWER = -1000 };
+enum raw_key_type { RAW_GROUP, RAW_TRANSACTION };
+enum raw_isolation { RAW_UNCOMMITTED, RAW_COMMITTED };
 
 /* Partitions of one topic and who leads them. */
 struct raw_topic {
@@ -27,8 +29,11 @@ struct buf *raw_frame(int16_t key, int16_t version, struct slice body);
 bool raw_describe(const char *address, const char *topic, struct raw_topic *out);
 void raw_topic_deinit(struct raw_topic *topic);
 const char *raw_leader_address(const struct raw_topic *topic, int32_t partition);
+bool raw_open_leader(const char *address, const char *topic, int32_t partition, struct wire *w);
 /* Returns Kafka's error code for the topic, or RAW_NO_ANSWER. */
 int raw_create_topic(const char *address, const char *topic, int32_t partitions, int16_t replicas);
+/* One record of a batch, with a value of `size` bytes. */
+void raw_put_record(struct writer *w, int32_t delta, size_t size);
 /* A whole Produce frame, acks as given: one batch of `records` records of `size` bytes each, to partition 0. */
 struct buf *raw_produce_frame(const char *topic, int16_t acks, int32_t records, size_t size);
 /* The same with such a batch for each of so many partitions from `first` on. */
@@ -37,8 +42,12 @@ struct buf *raw_spread_frame(const char *topic, int16_t acks, int32_t first, int
 int raw_produce_error(const struct buf *answer);
 /* The body of a Fetch of one partition, v4 (before zstd, before sessions) or v11. */
 void raw_put_fetch(struct writer *body, int16_t version, const char *topic, int32_t partition, int64_t offset, int32_t bytes_max);
-/* Asks for the group's coordinator until there is one. Returns false when the time is up. */
-bool raw_await_coordinator(const char *address, const char *group, char coordinator[RAW_ADDRESS_MAX]);
+/* Changes such a body, which is RAW_UNCOMMITTED at first. */
+void raw_set_isolation(struct writer *fetch, enum raw_isolation isolation);
+/* Whether the error is that of a coordinator that is named already, but has not loaded its state yet. */
+bool raw_is_coming_up(int error);
+/* Asks for the key's coordinator until there is one. Returns false when the time is up. */
+bool raw_await_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX]);
 /* How many of the partitions that the broker at `address` leads answer ListOffsets without an error. */
 int32_t raw_count_serving(const char *address, const char *topic, const struct raw_topic *about);
 

@@ -1,0 +1,93 @@
+# Sourced by bench.sh: transactions and the consumer protocol (KIP-848). docs/PERFORMANCE.md explains the method.
+
+# Records the numbers that a command of the load generator prints, in their order. The metric `-` skips one.
+record_load() { # "METRIC..." COMMAND...
+  local output metric values i=0
+  output=$(load "${@:2}")
+  read -ra values <<<"${output//$'\n'/ }"
+  for metric in $1; do
+    [[ $metric == - ]] || record "$metric" "${values[i]}"
+    i=$((i + 1))
+  done
+}
+
+measure_transaction_commits() {
+  load create "$address" orders 16 3 >/dev/null
+  load txn-rate "$address" orders 64 $((warm_s * 4)) >/dev/null
+  record_load "txn-64-per-s txn-64-cpu-us" txn-rate "$address" orders 64 5 "${pids[@]}"
+  record_load txn-1-per-s txn-rate "$address" orders 1 3
+  load closed "$address" worn 1 1 100 2 >/dev/null
+  record_load "- txn-plain-p50-us txn-plain-p99-us" closed "$address" worn 1 1 100 3
+  load txn-latency "$address" orders 1 >/dev/null
+  record_load "$(echo txn-end-p{50,99}-us - - txn-whole-p{50,99}-us - - txn-visible-p{50,99}-us)" txn-latency "$address" orders 10
+}
+
+measure_isolation() {
+  local level
+  load create "$address" mixed 1 3 >/dev/null
+  load txn-fill "$address" mixed 100
+  for level in uncommitted committed; do load txn-read "$address" mixed "$level" 1 >/dev/null; done
+  for level in uncommitted committed; do
+    record_load "read-$level-mb-per-s read-$level-cpu-ms-per-gb" txn-read "$address" mixed "$level" 2 "${pids[@]}"
+  done
+}
+
+# Ends the cluster. The survivors are killed too, because a clean stop would wait for a quorum.
+measure_transaction_failover() {
+  local leader victim
+  leader=$(raft_leader)
+  victim=$(((leader + 1) % 3))
+  record_load "txn-failover-ms txn-failover-named-ms" txn-failover "$address" orders 10000 "$victim" "${pids[victim]}"
+  rm "$work/cluster/$victim/pid"
+  cluster kill $(((victim + 1) % 3))
+  cluster kill $(((victim + 2) % 3))
+}
+
+measure_consumer_protocol() {
+  choose_system "$system" 1
+  settings+=(offsets.topic.num.partitions=1 group.consumer.assignment.interval.ms=0)
+  start_nodes 1
+  load first-ack "$address" first 1 "$started" >/dev/null
+  wear_in 1
+  load create "$address" many 1000 1 >/dev/null
+  record_load "$(echo consumers-{all,one}-join-{ms,cpu-ms})" consumers "$address" many "${pids[@]}"
+  cluster kill 0
+}
+
+measure_transactions() {
+  choose_system "$system" 3
+  start_nodes 3
+  load first-ack "$address" first 3 "$started" >/dev/null
+  "$tools/probe" --timeout-ms 60000 ready 3 "$address"
+  wear_in 3
+  measure_transaction_commits
+  measure_isolation
+  measure_transaction_failover
+  measure_consumer_protocol
+}
+
+transaction_rows() {
+  cat <<'ROWS'
+txn-plain-p50-us|acks=all produce without a transaction, three replicas: p50, µs||
+txn-plain-p99-us|the same: p99, µs||
+txn-end-p50-us|commit of one partition and one group, EndTxn alone: p50, µs||
+txn-end-p99-us|the same: p99, µs||
+txn-whole-p50-us|the whole transaction: p50, µs||
+txn-whole-p99-us|the same: p99, µs||
+txn-visible-p50-us|from EndTxn until read_committed has the record: p50, µs||
+txn-visible-p99-us|the same: p99, µs||
+txn-1-per-s|commits/s, one producer||
+txn-64-per-s|commits/s, 64 producers||
+txn-64-cpu-us|server CPU of one of their transactions, µs||
+read-uncommitted-mb-per-s|read_uncommitted, MB/s||
+read-committed-mb-per-s|read_committed, MB/s||
+read-uncommitted-cpu-ms-per-gb|read_uncommitted, server CPU ms/GB||
+read-committed-cpu-ms-per-gb|read_committed, server CPU ms/GB||
+txn-failover-ms|kill -9 of a coordinator of 10,000 ids until its open transactions are committed, ms||
+txn-failover-named-ms|the part after a successor is named, ms||
+consumers-all-join-ms|KIP-848: 1,000 members join and settle, ms||
+consumers-all-join-cpu-ms|server CPU of that, ms||
+consumers-one-join-ms|KIP-848: one member joins 999, ms||
+consumers-one-join-cpu-ms|server CPU of that, ms||
+ROWS
+}
