@@ -88,7 +88,7 @@ static void nest_txn_partitions(const struct txn_value *value, struct arena *are
 struct buf *txn_record_value(const struct txn_value *value, bool is_flexible)
 {
     if (value->state == TXN_DEAD) return NULL;
-    int16_t version = is_flexible || value->last.epoch >= 0 || value->next_producer_id >= 0 || value->version != 0;
+    int16_t version = (int16_t)(is_flexible || value->last.epoch >= 0 || value->next_producer_id >= 0 || value->version != 0);
     struct transaction_log_value record = {.producer_id = value->producer.id,
                                            .producer_epoch = value->producer.epoch,
                                            .previous_producer_id = version > 0 ? value->last.id : -1,

@@ -38,6 +38,7 @@ static void topic_chain(struct chain *chain, const struct asked_node *node, cons
     chain_add_stored(chain, node, setting, image_configs_get(&topic->configs, setting->name), CONFIG_SOURCE_TOPIC);
     if (broker_key == CONFIG_COUNT) return;
     const struct setting *of_broker = &config_table[broker_key];
+    ASSERT(of_broker->name != NULL);
     const struct image_configs *defaults = image_broker_configs(node->image, NO_BROKER);
     const struct image_configs *own = image_broker_configs(node->image, node->id);
     chain_add_stored(chain, node, of_broker, image_configs_get(own, of_broker->name), CONFIG_SOURCE_BROKER);
