@@ -78,7 +78,7 @@ one.add()
 one.send("first", 0)
 one.send("again", 0)
 one.send("outside its transaction", 1, attributes=0)
-one.send("a control batch", 1, attributes=0x30)
+one.send("a control batch", 1, attributes=0x30)  # I-CLI
 two.send("not from 0", 3)
 two.send_at_once(3)
 look()

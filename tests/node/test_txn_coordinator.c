@@ -275,7 +275,7 @@ static void commit_without_leader(void)
     ck_assert_int_eq(measured(coordinator, METRIC_TXN_MARKERS_PENDING), 1);
 }
 
-START_TEST(a_marker_waits_for_its_partition_and_survives_its_coordinator)
+START_TEST(t_atom_a_marker_waits_for_its_partition_and_survives_its_coordinator)
 {
     commit_without_leader();
     ck_assert_int_eq(add_partitions(3, 1)->partition_error_code, KAFKA_CONCURRENT_TRANSACTIONS);
@@ -349,7 +349,7 @@ static int16_t write_marker(int64_t round, int32_t leader_epoch)
     return response->markers->topics->partitions->error_code;
 }
 
-START_TEST(a_late_marker_does_not_end_the_next_transaction)
+START_TEST(t_late_a_late_marker_does_not_end_the_next_transaction)
 {
     start_cluster(3, 1);
     ck_assert_int_eq(write_marker(2, 0), KAFKA_NONE);
@@ -381,11 +381,11 @@ int main(void)
         TEST(a_default_quota_spares_verifications_and_markers),
         TEST(transactions_are_listed_by_their_filters),
         TEST_LOOP(a_marker_follows_the_leader, 0, 2),
-        TEST_LOOP(a_marker_waits_for_its_partition_and_survives_its_coordinator, 0, 2),
+        TEST_LOOP(t_atom_a_marker_waits_for_its_partition_and_survives_its_coordinator, 0, 2),
         TEST(a_stuck_marker_does_not_occupy_the_connections_between_brokers),
         TEST(a_deleted_topic_needs_no_marker),
         TEST(a_topic_that_was_created_again_gets_the_marker),
-        TEST(a_late_marker_does_not_end_the_next_transaction),
+        TEST(t_late_a_late_marker_does_not_end_the_next_transaction),
         TEST(a_batch_is_refused_while_its_coordinator_is_silent),
     };
     return check_main("txn_coordinator", tests, COUNT_OF(tests), NULL, end_cluster);

@@ -97,7 +97,7 @@ static struct txn_producer reach(enum txn_state state)
     return stored().producer;
 }
 
-START_TEST(each_request_in_each_state)
+START_TEST(t_890_each_request_in_each_state)
 {
     static const int columns[] = {0, 1, 2, 3, 2, 3}, settled[] = {EMPTY, OPEN, DONE, UNDONE};
     static const int shifts[] = {[BEHIND] = -1, [ZOMBIE] = -2, [AHEAD] = 1, [NEWCOMER] = 0};
@@ -134,7 +134,7 @@ END_TEST
 
 /* ---- the order of effects ---- */
 
-START_TEST(the_decision_is_committed_before_the_answer_and_the_markers)
+START_TEST(t_sm_the_decision_is_committed_before_the_answer_and_the_markers)
 {
     const struct txn_request *commit = begin(TXN_COMMIT, open_txn(_i), _i);
     ck_assert(!is_answered(commit) && !t.decided);
@@ -234,7 +234,7 @@ START_TEST(a_commit_in_doubt_is_not_overtaken_by_the_timeout)
 END_TEST
 
 /* The coordinator fails after each number of steps, in the first epoch and in the last. The client hears nothing, and asks again. */
-START_TEST(a_repeated_request_succeeds_after_any_failover)
+START_TEST(t_dupend_a_repeated_request_succeeds_after_any_failover)
 {
     static const enum txn_request_type types[] = {TXN_COMMIT, TXN_ABORT, TXN_INIT};
     const bool is_v2 = _i & 1, is_last = _i & 2;
@@ -257,7 +257,7 @@ START_TEST(a_repeated_request_succeeds_after_any_failover)
 END_TEST
 
 /* Also if its successor has given up before it got an epoch. */
-START_TEST(a_fenced_producer_cannot_come_back)
+START_TEST(t_epoch_a_fenced_producer_cannot_come_back)
 {
     start_epochs_at(_i ? LAST_EPOCH : 0);
     struct txn_producer zombie = open_txn(V2);
@@ -434,17 +434,17 @@ END_TEST
 int main(void)
 {
     const struct test tests[] = {
-        TEST_LOOP(each_request_in_each_state, 0, (int)COUNT_OF(RULES) * TXN_DEAD),
+        TEST_LOOP(t_890_each_request_in_each_state, 0, (int)COUNT_OF(RULES) * TXN_DEAD),
         TEST(an_unknown_id_leaves_nothing_behind),
-        TEST_LOOP(the_decision_is_committed_before_the_answer_and_the_markers, 0, 2),
+        TEST_LOOP(t_sm_the_decision_is_committed_before_the_answer_and_the_markers, 0, 2),
         TEST(the_next_transaction_shares_an_append_with_the_completion),
         TEST(a_verification_does_not_wait_for_other_partitions),
         TEST(waiting_is_bounded),
         TEST(a_long_queue_lets_time_pass),
         TEST(a_refused_append_changes_nothing),
         TEST(a_commit_in_doubt_is_not_overtaken_by_the_timeout),
-        TEST_LOOP(a_repeated_request_succeeds_after_any_failover, 0, 12 * 5),
-        TEST_LOOP(a_fenced_producer_cannot_come_back, 0, 2),
+        TEST_LOOP(t_dupend_a_repeated_request_succeeds_after_any_failover, 0, 12 * 5),
+        TEST_LOOP(t_epoch_a_fenced_producer_cannot_come_back, 0, 2),
         TEST(a_new_producer_id_follows_the_last_epoch),
         TEST(without_producer_ids_a_new_id_waits),
         TEST(without_a_lease_only_the_log_answers),
