@@ -38,7 +38,7 @@ create_topics() {
   done
 }
 
-stop_and_count() { # [A-TRANSFER-THAT-WAS-LEFT-OPEN]
+stop_and_count() { # [PER-TRANSFER-THAT-WAS-LEFT-OPEN]
   kill "${pid[bank]}"
   must "the bank ends without an error" ends_with 0 "${pid[bank]}"
   await 90 is_copied
