@@ -20,7 +20,7 @@ SHELL  := /bin/bash
 
 # Goals that only build use all cores, unless -j says otherwise. Tests run one at a time: they measure time, and share folders in build/.
 # Make 4.3 shows the -j of a parent make only in the environment.
-BUILD_GOALS := all unit sim check-build install dist deb image build/%
+BUILD_GOALS := all analyze unit sim check-build install dist deb image build/%
 ifeq ($(filter-out $(BUILD_GOALS),$(MAKECMDGOALS))$(filter -j%,$(MAKEFLAGS) $(shell echo "$$MAKEFLAGS")),)
 MAKEFLAGS += -j$(shell nproc)
 endif
@@ -317,8 +317,6 @@ check-purity: $(PURE_ARCHIVES) ## no I/O, clock, randomness or thread symbol bel
 	tests/tidy/purity.sh '$(foreach l,$(IMPURE),$(DIR_$(l)))' $(PURE_ARCHIVES)
 check-headers: $(GEN_H) build/inc/.done ## every header compiles alone
 	tests/tidy/headers.sh "$(CC)" "$(BASE) $(WARN)"
-lint: check-headers check-purity ## static analysis: gcc -fanalyzer, clang-tidy, cppcheck; our own rules
-	tests/tidy/lint.sh
 format-check: ## clang-format would change nothing
 	clang-format --dry-run -Werror $(shell git ls-files '*.c' '*.h')
 
@@ -328,6 +326,6 @@ clean: ## remove build/
 	rm -rf build
 help: ## list the targets
 	@grep -hE '^[a-z][a-z-]*:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1\t\2/' | expand -t 18
-.PHONY: nightly nightly-threads all clean help unit demo demo-run check check-run check-build check-unit check-threads check-purity check-headers deps format-check lint
+.PHONY: nightly nightly-threads all clean help unit demo demo-run check check-run check-build check-unit check-threads check-purity check-headers deps format-check
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)
