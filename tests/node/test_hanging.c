@@ -182,14 +182,6 @@ START_TEST(t_hang_a_transaction_that_begins_during_the_search_gets_its_own_grace
 }
 END_TEST
 
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name)
-{
-    const char *wanted = getenv("MUTANT");
-    return wanted && strcmp(wanted, name) == 0;
-}
-#endif
-
 int main(void)
 {
     const struct test tests[] = {

@@ -1,12 +1,7 @@
 /* The journal and the segment files under power cuts: at every operation of a script, and with every subset of the sectors that were under
  * way. Whatever an owner was told is durable must be there (J-ACK, J-GAP, J-REUSE), and nothing that was cut off may come back (J-LIFE). */
-#include "common/mutant.h"
 #include "tests/node/fixture/directory.h"
 #include "tests/unit/suite.h"
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
-#endif
 
 #define SECTOR ((size_t)512)
 

@@ -1,13 +1,8 @@
 /* Compaction of one log. tests/node/fixture/keyed.h explains the letters. */
-#include "common/mutant.h"
 #include "tests/node/fixture/keyed.h"
 #include "tests/unit/suite.h"
 
 #include <stdlib.h>
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
-#endif
 
 #define LOG_PATH      BENCH_DIR "/" BENCH_NAME
 #define FIRST_SEGMENT LOG_PATH "/00000000000000000000.log"

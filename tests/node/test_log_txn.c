@@ -1,14 +1,9 @@
 /* Transactions in one log: its last stable offset and its aborted transactions, against the full history. */
 #include "broker/log/damage_internal.h"
-#include "common/mutant.h"
 #include "tests/node/fixture/keyed.h"
 #include "tests/unit/suite.h"
 
 #include <stdlib.h>
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
-#endif
 
 #define FILE_OF(two_digits, suffix) BENCH_DIR "/" BENCH_NAME "/000000000000000000" two_digits suffix
 #define PRODUCERS                   8

@@ -1,14 +1,9 @@
 /* Guards, markers and read_committed at one replica manager. The test plays the coordinator and the follower. */
 #include "broker/partitions/replica_txn.h"
-#include "common/mutant.h"
 #include "tests/node/fixture/partitions.h"
 #include "tests/unit/suite.h"
 
 #include <stdlib.h>
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
-#endif
 
 #define PRODUCER 7
 

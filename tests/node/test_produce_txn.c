@@ -1,13 +1,8 @@
 /* Transactional Produce and read_committed on whole nodes, when no coordinator answers or none is asked. */
-#include "common/mutant.h"
 #include "tests/node/fixture/nodes.h"
 #include "tests/unit/suite.h"
 
 #include <stdlib.h>
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
-#endif
 
 /* One batch each of the producers 1 to `count`. */
 static void send_txn_batches(struct fixture *f, int32_t count)

@@ -4,7 +4,6 @@
  * The script is played by a real Raft core, a follower that is told what to do: appends, conflicts, a restart behind an installed
  * snapshot, snapshots of its own, compaction. */
 #include "common/mem.h"
-#include "common/mutant.h"
 #include "common/writer.h"
 #include "controller/node/raft_store.h"
 #include "controller/raft/raft_state.h"
@@ -13,10 +12,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
-#endif
 
 #define DIRECTORY   "/data/metadata"
 #define STATES_MAX  64

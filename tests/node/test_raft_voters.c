@@ -1,15 +1,10 @@
 /* Voters come and go, and a lost quorum is made anew: one story for each guard. tests/sim/raft_operator.c draws changes among faults. */
-#include "common/mutant.h"
 #include "controller/node/raft_recovery.h"
 #include "controller/raft/raft_membership.h"
 #include "tests/sim/raft_rig.h"
 #include "tests/unit/suite.h"
 
 #include <stdio.h>
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
-#endif
 
 #define FIRST "node0:9093"
 #define THREE "node0:9093, node1:9093, node2:9093"

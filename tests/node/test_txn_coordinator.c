@@ -4,16 +4,7 @@
 
 #include "broker/groups/txn_coordinator.h"
 #include "common/metrics.h"
-#include "common/mutant.h"
 #include "tests/unit/suite.h"
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name)
-{
-    const char *wanted = getenv("MUTANT");
-    return wanted && strcmp(wanted, name) == 0;
-}
-#endif
 
 #define ID    SLICE_LITERAL("shop")
 #define TOPIC "orders"

@@ -187,14 +187,6 @@ START_TEST(g_offdur_an_offset_outlives_aborts_in_a_log_that_is_kept_small)
 }
 END_TEST
 
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name)
-{
-    const char *wanted = getenv("MUTANT");
-    return wanted && strcmp(wanted, name) == 0;
-}
-#endif
-
 int main(void)
 {
     const struct test tests[] = {

@@ -4,17 +4,12 @@
 #ifndef SKIFF_TESTS_UNIT_CONSUMER_FIXTURE_H
 #define SKIFF_TESTS_UNIT_CONSUMER_FIXTURE_H
 
-#include "common/mutant.h"
 #include "tests/unit/group_fixture.h"
 #include "tests/unit/topics_fixture.h"
 
 #define OWNS(mask) .says_owned = true, .owned = (mask)
 #define NOT_TOLD   UINT32_MAX /* the answer has no assignment */
 enum { T0 = 1, T1 = 2 };      /* a subscription is a mask of these */
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
-#endif
 
 static inline int32_t *partitions_of(struct arena *arena, uint32_t mask, uint32_t topic, int32_t *count)
 {

@@ -4,8 +4,16 @@
 #ifndef SKIFF_TESTS_UNIT_SUITE_H
 #define SKIFF_TESTS_UNIT_SUITE_H
 
+#include "common/mutant.h"
+#include "common/slice.h"
+
 #include <check.h>
 #include <stdlib.h>
+
+/* MUTANT=NAME switches a planted bug on. */
+#ifdef SKIFF_MUTANTS
+bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
+#endif
 
 /* A test runs once for each `_i` from `first` to below `end`. */
 struct test {

@@ -1,5 +1,4 @@
 /* Features that depend on skiff.version, the lowering of metadata.version, and the levels of a new cluster. */
-#include "common/mutant.h"
 #include "controller/metadata/feature_control.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
@@ -10,10 +9,6 @@ enum { UP = 1, DOWN };
         .feature = SLICE_LITERAL(name), .max_version_level = (level), .upgrade_type = (type)                                               \
     }
 #define UPDATE(...) update((struct update_features_request_feature_updates[]){__VA_ARGS__, {.upgrade_type = 0}})
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
-#endif
 
 static struct meta meta;
 static struct config file;

@@ -1,6 +1,5 @@
 /* Settings of groups and of client metrics: what is refused, what is stored, and what a coordinator gets. */
 #include "broker/settings/group_settings.h"
-#include "common/mutant.h"
 #include "controller/metadata/config_control.h"
 #include "controller/metadata/config_describe.h"
 #include "controller/metadata/feature_control.h"
@@ -10,10 +9,6 @@
 #define GROUP    CONFIG_RESOURCE_GROUP
 #define METRICS  CONFIG_RESOURCE_CLIENT_METRICS
 #define INTERVAL "consumer.assignment.interval.ms"
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
-#endif
 
 static struct meta meta;
 static struct config file;

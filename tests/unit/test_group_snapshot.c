@@ -1,7 +1,6 @@
 /* A coordinator writes its whole state to the log again. A successor must load the same state, whichever requests were under way and
  * wherever the log then begins. */
 #include "broker/groups/group_log.h"
-#include "common/mutant.h"
 #include "tests/unit/group_fixture.h"
 #include "tests/unit/suite.h"
 
@@ -227,14 +226,6 @@ START_TEST(g_offdur_at_random)
     ck_assert_uint_gt(failed, 0);
 }
 END_TEST
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name)
-{
-    const char *wanted = getenv("MUTANT");
-    return wanted && strcmp(wanted, name) == 0;
-}
-#endif
 
 int main(void)
 {

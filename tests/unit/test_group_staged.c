@@ -1,6 +1,5 @@
 /* Offsets in transactions (T-OFF), in one shard. The test keeps its own log, with producers and markers. What that log means is worked out
  * here without the coordinator's code, and compared with the shard and with successors that load the log whole, compacted or cut. */
-#include "common/mutant.h"
 #include "tests/unit/group_fixture.h"
 #include "tests/unit/suite.h"
 
@@ -354,14 +353,6 @@ START_TEST(a_replay_at_random)
     check_nothing_overtaken();
 }
 END_TEST
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name)
-{
-    const char *wanted = getenv("MUTANT");
-    return wanted && strcmp(wanted, name) == 0;
-}
-#endif
 
 int main(void)
 {

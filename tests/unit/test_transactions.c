@@ -1,16 +1,6 @@
 /* The transaction coordinator by itself. tests/node/test_txn_coordinator.c has it on whole nodes. */
 #include "tests/unit/txn_fixture.h"
 
-#include "common/mutant.h"
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name)
-{
-    const char *wanted = getenv("MUTANT");
-    return wanted && strcmp(wanted, name) == 0;
-}
-#endif
-
 enum { V1, V2 };
 #define LAST_EPOCH (INT16_MAX - 1)
 
