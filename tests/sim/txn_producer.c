@@ -5,6 +5,7 @@
  * if a request may still be on its way. */
 #include "tests/sim/txn_client.h"
 
+#include "common/assert.h"
 #include "proto/api.h"
 
 #define LINGER_US (20 * (int64_t)SIM_SECOND) /* longer than any pause of a node or a network */
@@ -169,6 +170,7 @@ void txn_producer_abort(struct txn_producer *producer)
 {
     bool is_begun = false;
     stop_writers(producer);
+    ASSERT(producer->txn != NULL);
     for (uint32_t i = 0; i < producer->txn->write_count; i++) is_begun |= producer->writers[i].is_added;
     enter_step(producer, is_begun ? STEP_ENDING : STEP_INITING, 0);
 }
