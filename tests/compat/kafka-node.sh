@@ -2,7 +2,7 @@
 # One node of Apache Kafka behind Skiff's command line, so that deploy/local-cluster.sh can run either:
 #   kafka-node.sh server --config FILE     becomes the java process (same pid), after formatting the storage if need be
 #   kafka-node.sh format --config FILE     formats the storage only
-# The options of the JVM are those of Kafka's own kafka-server-start.sh.
+# The options of the JVM are those of Kafka's own kafka-server-start.sh; KAFKA_NODE_OPTS adds more.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/kafka-env.sh"
 
@@ -15,5 +15,5 @@ if [[ ! -e $data/meta.properties ]]; then
 fi
 [[ $1 == server ]] || exit 0
 exec java -Xmx1G -Xms1G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 \
-  -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15 -Djava.awt.headless=true \
+  -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15 -Djava.awt.headless=true ${KAFKA_NODE_OPTS-} \
   -Dorg.slf4j.simpleLogger.defaultLogLevel="${KAFKA_LOG_LEVEL:-warn}" -cp "$kafka_dir/libs/*" kafka.Kafka "$config"
