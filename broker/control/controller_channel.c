@@ -298,7 +298,7 @@ static void take_promise(struct controller_channel *cc, const Skiff__BrokerHeart
     if (response->is_fenced) drop_lease(cc);
     if (cc->phase != PHASE_STARTED || cc->is_leaving || response->is_fenced) return;
     lease_on_promise(&cc->lease, &promise, cc->heartbeat_sent, cc->image->index);
-    int64_t renew_us = controller_channel_holds_lease(cc) ? LEASE_SHARE(cc->lease.session_timeout_us) / 2 : LEASE_AGAIN_US;
+    int64_t renew_us = controller_channel_is_in_touch(cc) ? LEASE_SHARE(cc->lease.session_timeout_us) / 2 : LEASE_AGAIN_US;
     cc->next_heartbeat_us = min_i64(cc->next_heartbeat_us, now_us + renew_us);
 }
 
@@ -416,6 +416,7 @@ void controller_channel_on_leader(struct controller_channel *cc, int32_t leader_
     cc->reconnect_at_us = 0;
     controller_schedule(cc);
     if (is_same) return;
+    if (cc->leader_id >= 0) controller_channel_on_silence(cc);
     if (cc->leader_id >= 0 && leader_id < 0) cc->leaderless_since_us = env_now_us(cc->env);
     cc->leader_id = leader_id;
     if (leader_id >= 0) {
@@ -526,6 +527,17 @@ bool controller_channel_holds_lease(const struct controller_channel *cc)
     return lease_holds(&cc->lease, (struct lease_time){env_now_us(cc->env), env_wall_ms(cc->env)});
 }
 
+void controller_channel_on_silence(struct controller_channel *cc)
+{
+    cc->silence_us = env_now_us(cc->env);
+    controller_channel_renew_lease(cc);
+}
+
+bool controller_channel_is_in_touch(const struct controller_channel *cc)
+{
+    return controller_channel_holds_lease(cc) && cc->lease.until.now_us >= cc->silence_us + LEASE_SHARE(cc->lease.session_timeout_us);
+}
+
 void controller_channel_renew_lease(struct controller_channel *cc)
 {
     cc->next_heartbeat_us = min_i64(cc->next_heartbeat_us, cc->heartbeat_left_us + LEASE_AGAIN_US);
@@ -571,6 +583,7 @@ struct controller_channel *controller_channel_create(struct env *env, const stru
     cc->leader_id = -1;
     cc->broker_epoch = -1;
     lease_init(&cc->lease);
+    cc->silence_us = INT64_MIN;
     (void)snprintf(cc->cluster_id, sizeof cc->cluster_id, "%s", disks->claims(disks->user).cluster_id);
     struct controller_rpc *all[] = {&cc->registration, &cc->heartbeat, &cc->alteration, &cc->allocation};
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) all[i]->owner = cc;

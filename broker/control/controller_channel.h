@@ -92,8 +92,12 @@ void controller_channel_set_full(struct controller_channel *channel, const struc
 bool controller_channel_is_active(const struct controller_channel *channel);
 /* The broker's lease. It changes with each heartbeat. */
 const struct lease *controller_channel_lease(const struct controller_channel *channel);
-/* Whether the lease holds now: no other broker can lead what this one leads, so it may answer from memory. */
+/* Whether the lease holds now: no other coordinator serves what this broker leads, so it may answer from memory. */
 bool controller_channel_holds_lease(const struct controller_channel *channel);
+/* Takes METADATA_UPDATE_SILENCE. */
+void controller_channel_on_silence(struct controller_channel *channel);
+/* Whether the lease holds, and was confirmed after the last silence. Partitions, unlike coordinators, move before a lease is over. */
+bool controller_channel_is_in_touch(const struct controller_channel *channel);
 /* To be called when a client was refused because there is no lease: the next heartbeat leaves soon, not after its interval. */
 void controller_channel_renew_lease(struct controller_channel *channel);
 /* Sends a heartbeat at once, because something waits for its answer. */

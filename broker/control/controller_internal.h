@@ -55,6 +55,7 @@ struct controller_channel {
     int64_t heartbeat_left_us;        /* when the last heartbeat left */
     struct lease_time heartbeat_sent; /* the same on both clocks; INT64_MIN if its answer must not bring a lease any more */
     struct lease lease;
+    int64_t silence_us; /* when this node last missed the controllers; INT64_MIN: never */
 
     struct fetch_target *offline; /* not yet told to the controller */
     size_t offline_count, offline_told;

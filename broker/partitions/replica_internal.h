@@ -97,7 +97,7 @@ const struct replica *replica_next(const struct replica_manager *manager, const 
 /* The error for a partition without a replica here: NOT_LEADER_OR_FOLLOWER if the image has the partition, otherwise UNKNOWN_TOPIC_ID or
  * UNKNOWN_TOPIC_OR_PARTITION. */
 enum kafka_error replica_absent_error(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
-/* Whether this leader has reason to doubt that its log is the newest: it has no lease, and another replica could have taken over. */
+/* Whether this leader has reason to doubt that its log is the newest: it may be cut off, and another replica could have taken over. */
 bool replica_may_be_replaced(const struct replica *replica);
 /* The current leader, for an answer with NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH; -1 and -1 with other errors. */
 void replica_leader_hint(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, enum kafka_error error,

@@ -94,7 +94,7 @@ enum kafka_error replica_absent_error(const struct replica_manager *m, struct uu
 
 bool replica_may_be_replaced(const struct replica *replica)
 {
-    return replica->partition.replica_count > 1 && !controller_channel_holds_lease(replica->manager->channel);
+    return replica->partition.replica_count > 1 && !controller_channel_is_in_touch(replica->manager->channel);
 }
 
 void replica_leader_hint(const struct replica_manager *m, struct uuid topic_id, int32_t partition, enum kafka_error error,

@@ -236,6 +236,7 @@ void broker_node_on_update(struct env_message *message, int64_t now_us)
     switch (update->type) {
     case METADATA_UPDATE_SNAPSHOT:
     case METADATA_UPDATE_RECORDS: apply_broker(node, update, now_us); break;
+    case METADATA_UPDATE_SILENCE: controller_channel_on_silence(node->controller); break;
     case METADATA_UPDATE_LEADER:
         node->image.controller_id = update->leader_id;
         controller_channel_on_leader(node->controller, update->leader_id, update->host, update->port, update->term);

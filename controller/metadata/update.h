@@ -13,6 +13,7 @@ enum metadata_update_type {
     METADATA_UPDATE_SNAPSHOT, /* `bytes`: a snapshot at `index` */
     METADATA_UPDATE_RECORDS,  /* `bytes`: the batch at `index` */
     METADATA_UPDATE_LEADER,   /* the active controller changed; leader_id -1: not known now */
+    METADATA_UPDATE_SILENCE,  /* this node misses the other controllers: they may have moved what the broker leads */
 };
 
 struct metadata_update {
@@ -27,7 +28,7 @@ struct metadata_update {
     const char *host; /* its host; in this allocation, "" without a known leader */
 };
 
-/* SNAPSHOT or RECORDS. Takes over the reference to `bytes` (may be NULL). */
+/* Any type but LEADER. Takes over the reference to `bytes` (may be NULL). */
 struct metadata_update *metadata_update_create(enum metadata_update_type type, struct buf *bytes, int64_t index);
 struct metadata_update *metadata_update_create_leader(int32_t leader_id, int64_t term, const char *host, uint16_t port);
 void metadata_update_destroy(struct metadata_update *update);

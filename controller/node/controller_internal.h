@@ -117,6 +117,7 @@ struct controller_node {
 
 /* controller_node.c */
 void controller_fail(struct controller_node *node, const char *reason);
+void controller_publish_silence(struct controller_node *node);
 bool controller_is_active(const struct controller_node *node);
 
 /* controller_operation.c */

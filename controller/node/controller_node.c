@@ -24,6 +24,8 @@ static void publish_bytes(struct controller_node *node, enum metadata_update_typ
     if (node->config.broker_env) publish(node, metadata_update_create(type, bytes ? buf_ref(bytes) : NULL, index));
 }
 
+void controller_publish_silence(struct controller_node *node) { publish_bytes(node, METADATA_UPDATE_SILENCE, NULL, 0); }
+
 static void publish_leader(struct controller_node *node)
 {
     if (!node->config.broker_env) return;

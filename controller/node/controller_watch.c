@@ -6,7 +6,9 @@
  *
  * A node that misses the active controller probes the kernel of that machine. For Raft a silent kernel counts as a broken connection, and
  * the node tells the next controller. A controller that does not know the request closes the connection: it is not asked again in its
- * term. */
+ * term.
+ *
+ * A node that misses the others may be the one that is cut off, so it warns its own broker. */
 #include "common/checked.h"
 #include "common/mem.h"
 #include "controller/node/controller_internal.h"
@@ -50,6 +52,7 @@ struct watch {
     /* The active controller's side. */
     struct list watchers; /* struct watcher */
     struct list probes;   /* struct watch_probe: the controller's own */
+    int64_t warned_us;    /* when it last warned its broker, or took office */
     /* A node's side. */
     const struct raft_node_voter *leader;  /* the controller that it watches; NULL: none */
     struct raft_node_voter leader_address; /* `leader` points here */
@@ -339,6 +342,7 @@ static int64_t leader_missed_us(const struct watch *watch)
 
 static void probe_leader(struct watch *watch)
 {
+    controller_publish_silence(watch->controller);
     watch->leader_probe =
         kernel_probe_start(watch->controller->env, watch->leader->host, watch->leader->port, on_leader_probe, watch->controller);
 }
@@ -350,10 +354,17 @@ static bool may_send(const struct watch *watch)
     return watch->leader && watch->refusals < REFUSALS_MAX && !channel_call_is_pending(&watch->call) && !has_open_probes(watch);
 }
 
+/* When the active controller has not heard from a majority for so long that the other voters may replace it. */
+static int64_t majority_missed_us(const struct controller_node *node)
+{
+    if (!controller_is_active(node) || raft_membership_now(raft_node_raft(node->raft))->current.count == 1) return INT64_MAX;
+    return max_i64(raft_node_confirmed_us(node->raft), node->watch->warned_us) + REACH_SILENCE_US;
+}
+
 static void watch_schedule(struct controller_node *node)
 {
     const struct watch *watch = node->watch;
-    int64_t at_us = leader_missed_us(watch);
+    int64_t at_us = min_i64(leader_missed_us(watch), majority_missed_us(node));
     if (may_send(watch)) at_us = min_i64(at_us, watch->next_us);
     if (controller_is_active(node)) at_us = min_i64(at_us, reach_deadline_us(&node->reach));
     LIST_FOR_EACH (&watch->watchers, each) at_us = min_i64(at_us, CONTAINER_OF(each, struct watcher, node)->until_us);
@@ -370,6 +381,10 @@ static void on_watch_timer(struct env_timer *timer, int64_t now_us)
     if (controller_is_active(node)) {
         probe_silent(node, now_us);
         answer_watchers(node, now_us);
+    }
+    if (now_us >= majority_missed_us(node)) {
+        watch->warned_us = now_us;
+        controller_publish_silence(node);
     }
     if (may_send(watch) && now_us >= watch->next_us) send_watch(node, now_us);
     if (now_us >= leader_missed_us(watch)) probe_leader(watch);
@@ -408,7 +423,8 @@ bool watch_is_kept_by_all(const struct controller_node *node)
 
 void watch_begin_office(struct controller_node *node, int64_t now_us)
 {
-    const struct watch *watch = node->watch;
+    struct watch *watch = node->watch;
+    watch->warned_us = now_us;
     reach_clear(&node->reach);
     /* The silent controller that made this node campaign. */
     if (watch->silent_id != RAFT_NOBODY && now_us - watch->silent_us < REACH_EVIDENCE_US)

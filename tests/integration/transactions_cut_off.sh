@@ -24,8 +24,6 @@ must "both commit" both_commit
 for node in 0 1 2; do
   must "node $node is cut off" cut_off $node
   must "both commit without it" both_commit
-  # While it has a lease it would refuse the offsets and sequences that clients bring from its successor (broker/replica/README.md).
-  must "its session ends" await 60 grep -q "broker $node is fenced" "$work"/[012]/log
   mend $node
   must "node $node is back in sync" await 90 is_in_sync "$subnet.$(((node + 1) % 3 + 1)):9092"
   must "both commit with it" both_commit

@@ -56,24 +56,41 @@ static int16_t produce_error_at(struct fixture *f, int32_t node, int32_t sequenc
 }
 
 /* Clients have gone on at the new leader. Told that they are wrong, a consumer would reset its offset, and a producer would give up. */
-START_TEST(a_replaced_leader_without_a_lease_does_not_judge_offsets_and_sequences)
+START_TEST(a_replaced_leader_does_not_judge_offsets_and_sequences)
 {
     struct fixture *f = fixture_create_nodes("", 3);
-    int32_t next = (_i + 1) % 3;
-    fixture_create_topic_on(f, "idle", (int32_t[]){_i, next, (_i + 2) % 3}, 3);
+    absent = _i % 3;
+    int32_t next = (absent + 1) % 3;
+    fixture_create_topic_on(f, "idle", (int32_t[]){absent, next, (absent + 2) % 3}, 3);
     sim_run_for(f->sim, 2 * SIM_SECOND);
-    ck_assert_int_eq(produce_error_at(f, _i, 0), KAFKA_NONE);
-    ck_assert_int_eq(produce_error_at(f, _i, 2), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
-    ck_assert_int_eq(fetch_error_at(f, _i, 2), KAFKA_OFFSET_OUT_OF_RANGE);
-    sim_net_partition(f->sim, 1u << _i, 7u & ~(1u << _i));
-    sim_run_for(f->sim, 7 * SIM_SECOND);
+    ck_assert_int_eq(produce_error_at(f, absent, 0), KAFKA_NONE);
+    ck_assert_int_eq(produce_error_at(f, absent, 2), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    ck_assert_int_eq(fetch_error_at(f, absent, 2), KAFKA_OFFSET_OUT_OF_RANGE);
+    sim_net_partition(f->sim, 1u << absent, 7u & ~(1u << absent));
+    ck_assert(sim_wait(f->sim, is_set_aside, f, 1500 * SIM_MS));
+    sim_run_for(f->sim, _i / 3 * 3 * SIM_SECOND); /* at once, later in its lease, and after it */
     ck_assert_int_eq(produce_error_at(f, next, 1), KAFKA_NONE);
-    ck_assert_int_eq(produce_error_at(f, _i, 2), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(produce_error_at(f, absent, 2), KAFKA_NOT_LEADER_OR_FOLLOWER);
     ck_assert_int_eq(fetch_error_at(f, next, 2), KAFKA_NONE);
-    ck_assert_int_eq(fetch_error_at(f, _i, 0), KAFKA_NONE);
-    ck_assert_int_eq(fetch_error_at(f, _i, 2), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(fetch_error_at(f, absent, 0), KAFKA_NONE);
+    ck_assert_int_eq(fetch_error_at(f, absent, 2), KAFKA_NOT_LEADER_OR_FOLLOWER);
     sim_net_heal(f->sim);
     ck_assert(sim_wait(f->sim, is_whole, f, 30 * SIM_SECOND));
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(a_leader_judges_offsets_again_when_its_controller_only_paused)
+{
+    struct fixture *f = fixture_create_nodes("", 3);
+    int32_t leader = (_i + 1) % 3;
+    fixture_create_topic_on(f, "idle", (int32_t[]){leader, _i}, 2);
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    sim_node_pause(f->nodes[_i].host.node);
+    sim_run_for(f->sim, 800 * SIM_MS);
+    sim_node_resume(f->nodes[_i].host.node);
+    sim_run_for(f->sim, 200 * SIM_MS);
+    ck_assert_int_eq(fetch_error_at(f, leader, 2), KAFKA_OFFSET_OUT_OF_RANGE);
     fixture_end(f);
 }
 END_TEST
@@ -82,7 +99,8 @@ int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(p_isr_an_idle_replica_is_back_in_sync_after_a_gap_in_its_network, 0, 12),
-        TEST_LOOP(a_replaced_leader_without_a_lease_does_not_judge_offsets_and_sequences, 0, 3),
+        TEST_LOOP(a_replaced_leader_does_not_judge_offsets_and_sequences, 0, 9),
+        TEST_LOOP(a_leader_judges_offsets_again_when_its_controller_only_paused, 0, 3),
     };
     return check_main("cut_off", tests, COUNT_OF(tests), NULL, NULL);
 }
