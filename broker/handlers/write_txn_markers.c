@@ -5,12 +5,13 @@
 #include "broker/partitions/replica_txn.h"
 #include "controller/metadata/feature_control.h"
 
-#define MARKER_TIMEOUT_MS 30000 /* the request has none; this is Kafka's request.timeout.ms */
+#define MARKER_TIMEOUT_MS 30000      /* the request has none; this is Kafka's request.timeout.ms */
+#define MARKER_BYTES_MAX  (16 << 20) /* of all requests that wait; further markers are refused, and their coordinators repeat them */
 
 struct markers_call {
     struct call *call;
     struct write_txn_markers_response response;
-    size_t pending;
+    size_t pending, bytes;
     bool is_late;
 };
 
@@ -24,7 +25,9 @@ static void on_requested_marker(struct replica_marker *marker, int64_t now_us)
     (void)now_us;
     struct markers_call *m = marker->user;
     CONTAINER_OF(marker, struct requested_marker, marker)->answer->error_code = (int16_t)marker->error;
-    if (--m->pending == 0) call_respond(m->call, &m->response);
+    if (--m->pending > 0) return;
+    m->call->dispatch->marker_bytes -= m->bytes;
+    call_respond(m->call, &m->response);
 }
 
 /* NONE: the marker is under way. */
@@ -34,6 +37,7 @@ static enum kafka_error begin_requested_marker(struct markers_call *m, const str
     if (image_feature_level(call_image(m->call), FEATURE_SKIFF) < SKIFF_LEVEL_TRANSACTIONS) return KAFKA_UNSUPPORTED_VERSION;
     if (m->is_late) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (!topic) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    if (m->call->dispatch->marker_bytes > MARKER_BYTES_MAX) return KAFKA_NOT_ENOUGH_REPLICAS;
     struct requested_marker *requested = arena_alloc(&m->call->arena, sizeof *requested);
     requested->answer = answer;
     requested->marker = (struct replica_marker){.topic_id = topic->id,
@@ -96,6 +100,8 @@ enum request_progress handle_write_txn_markers(struct call *call, const void *me
         call_respond(call, &m->response);
         return REQUEST_DONE;
     }
+    m->bytes = call->arena.used;
+    call->dispatch->marker_bytes += m->bytes;
     call_release_frame(call);
     return REQUEST_PARKED;
 }

@@ -104,12 +104,36 @@ START_TEST(t_lso_followers_and_the_next_leader_know_the_transaction)
 }
 END_TEST
 
+START_TEST(markers_are_refused_while_too_many_bytes_wait_for_a_follower)
+{
+    static char long_name[30000];
+    static struct write_txn_markers_request_topics topics[600];
+    struct write_txn_markers_request_markers marker = {.producer_id = 1, .topics = topics, .topics_count = COUNT_OF(topics)};
+    struct fixture *f = fixture_create_nodes("", 3);
+    fixture_create_topic_on(f, "t", (int32_t[]){0, 1}, 2);
+    memset(long_name, 'x', sizeof long_name);
+    topics[0] = (struct write_txn_markers_request_topics){
+        .name = SLICE_LITERAL("t"), .partition_indexes = &(int32_t){0}, .partition_indexes_count = 1};
+    for (size_t i = 1; i < COUNT_OF(topics); i++) topics[i].name = slice_make(long_name, sizeof long_name);
+    sim_node_pause(f->nodes[1].host.node);
+    caller_send(&f->caller, API_WRITE_TXN_MARKERS, 1, &(struct write_txn_markers_request){.markers = &marker, .markers_count = 1});
+    CHECK(!caller_wait(&f->caller, 4 * SIM_SECOND));
+    fixture_connect(f);
+    CHECK_EQ(abort_first_producer(f), KAFKA_NOT_ENOUGH_REPLICAS);
+    sim_node_resume(f->nodes[1].host.node);
+    sim_run_for(f->sim, SIM_SECOND);
+    CHECK_EQ(abort_first_producer(f), KAFKA_NONE);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(nothing_is_appended_without_a_coordinator_or_below_skiff_version_5, 0, 2),
         TEST(the_client_leaves_while_the_coordinator_is_asked),
         TEST(t_lso_followers_and_the_next_leader_know_the_transaction),
+        TEST(markers_are_refused_while_too_many_bytes_wait_for_a_follower),
     };
     return check_main("produce_txn", tests, COUNT_OF(tests), NULL, NULL);
 }
