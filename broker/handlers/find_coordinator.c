@@ -1,6 +1,7 @@
 /* FindCoordinator: the coordinator of a group is the leader of the partition of __consumer_offsets that has the group. For a transactional
  * id the topic is __transaction_state. The first request creates the topic. */
 #include "broker/groups/txn_coordinator.h"
+#include "broker/handlers/group_call.h"
 #include "broker/handlers/leader_hold.h"
 #include "broker/handlers/topic_creation.h"
 
@@ -31,10 +32,7 @@ static struct slice missing_coordinator_topic(const struct call *call, int8_t ty
 
 static int32_t leader_of(const struct call *call, int8_t type, struct slice key)
 {
-    int32_t partition = 0;
-    if (type == COORDINATOR_OF_TRANSACTION) return txn_coordinator_leader(call->dispatch->transactions, key);
-    if (group_coordinator_partition(call->dispatch->groups, key, &partition) != KAFKA_NONE) return NO_LEADER;
-    return image_topic_by_name(call_image(call), SLICE_LITERAL(OFFSETS_TOPIC))->partitions[partition].leader;
+    return type == COORDINATOR_OF_GROUP ? coordinator_of_group(call, key) : txn_coordinator_leader(call->dispatch->transactions, key);
 }
 
 static void name_coordinator(struct call *call, int8_t type, struct find_coordinator_response_coordinators *to)
@@ -133,7 +131,7 @@ static bool awaits_coordinator_topic(const struct call *call, const void *messag
     return !slice_is_null(missing_coordinator_topic(call, coordinator_type_of(call, message)));
 }
 
-static const struct leader_question WHO_COORDINATES = {each_coordinator_leader, answer_coordinator};
+static const struct leader_question WHO_COORDINATES = {each_coordinator_leader, answer_coordinator, LEADER_BIRTH_US};
 
 enum request_progress handle_find_coordinator(struct call *call, const void *message)
 {

@@ -71,3 +71,10 @@ enum request_progress group_fan_send(struct group_fan *fan)
     finish_one_group_call(fan);
     return is_done ? REQUEST_DONE : REQUEST_PARKED;
 }
+
+int32_t coordinator_of_group(const struct call *call, struct slice group_id)
+{
+    int32_t partition = 0;
+    if (group_coordinator_partition(call->dispatch->groups, group_id, &partition) != KAFKA_NONE) return NO_LEADER;
+    return image_topic_by_name(call_image(call), SLICE_LITERAL(OFFSETS_TOPIC))->partitions[partition].leader;
+}

@@ -38,4 +38,7 @@ struct offset_place {
     bool is_unknown; /* the topic itself does not exist */
 };
 
+/* The broker that leads the group's partition of the offsets topic, or NO_LEADER. */
+int32_t coordinator_of_group(const struct call *call, struct slice group_id);
+
 #endif

@@ -15,7 +15,7 @@ struct held_call {
     struct leader_hold *hold;
     struct call *call;
     const struct leader_question *question;
-    leader_birth_fn *is_awaited; /* NULL: the request waits for no topic */
+    leader_birth_fn *is_awaited; /* NULL: the request waits for no missing metadata */
     const void *request;
     int64_t asked_us;
     struct leader_set doubted;
@@ -59,7 +59,7 @@ static bool look_for(void *context, int32_t leader)
 static bool names_a_partition_of(const struct held_call *held, const struct leader_set *set)
 {
     struct search search = {.set = set};
-    if (set->count > 0) held->question->each_leader(held->call, held->request, look_for, &search);
+    if (set->count > 0 && held->question->each_leader) held->question->each_leader(held->call, held->request, look_for, &search);
     return search.is_found;
 }
 
@@ -111,17 +111,17 @@ void leader_hold_on_lost(struct leader_hold *hold, int32_t broker_id, int64_t no
 
 /* ---- held requests ----------------------------------------------------------------------------------------------- */
 
-static bool awaits_topic(const struct held_call *held, int64_t now_us)
+static bool awaits_missing_metadata(const struct held_call *held, int64_t now_us)
 {
-    return held->is_awaited && now_us < held->asked_us + LEADER_BIRTH_US && held->is_awaited(held->call, held->request);
+    return held->is_awaited && now_us < held->asked_us + held->question->birth_us && held->is_awaited(held->call, held->request);
 }
 
-/* Whether the request still waits: for the successor of a lost leader, for the probe of a doubted one, or for a topic. */
+/* Whether the request still waits: for the successor of a lost leader, for the probe of a doubted one, or for metadata. */
 static bool must_wait(const struct held_call *held, int64_t now_us)
 {
     const struct leader_hold *hold = held->hold;
     struct leader_set awaited;
-    if (awaits_topic(held, now_us)) return true;
+    if (awaits_missing_metadata(held, now_us)) return true;
     find_lost(hold, now_us, &awaited);
     for (size_t i = 0; now_us < held->asked_us + LEADER_DOUBT_US && i < held->doubted.count; i++)
         if (!peer_probes_is_settled(hold->probes, held->doubted.ids[i], held->asked_us))
@@ -166,7 +166,7 @@ static void set_leader_hold_timer(struct leader_hold *hold, int64_t now_us)
     }
     LIST_FOR_EACH (&hold->held, node) {
         const struct held_call *held = CONTAINER_OF(node, struct held_call, node);
-        int64_t end_us = held->asked_us + (awaits_topic(held, now_us) ? LEADER_BIRTH_US : LEADER_DOUBT_US);
+        int64_t end_us = held->asked_us + (awaits_missing_metadata(held, now_us) ? held->question->birth_us : LEADER_DOUBT_US);
         if (end_us > now_us) at_us = min_i64(at_us, end_us);
     }
     if (hold->held_count > 0 && at_us < INT64_MAX)
@@ -240,7 +240,7 @@ static bool keeps(struct leader_hold *hold, struct call *call, const struct lead
         .hold = hold, .call = call, .question = question, .is_awaited = is_awaited, .request = request, .asked_us = env_now_us(hold->env)};
     if (hold->held_count >= LEADER_HELD_MAX || call->dispatch->is_stopping) return false;
     watch_brokers(hold);
-    if (is_sudden(call, held.asked_us)) doubt_leaders(hold, &held);
+    if (question->each_leader && is_sudden(call, held.asked_us)) doubt_leaders(hold, &held);
     if (!must_wait(&held, held.asked_us)) return false;
     keep_leader_hold(hold, &held);
     return true;

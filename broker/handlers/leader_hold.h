@@ -17,7 +17,7 @@
  *             but not longer than LEADER_DOUBT_US.
  *
  * A new group's first question is held for another reason: the offsets topic may still have to be created. It waits for the topic, but not
- * longer than LEADER_BIRTH_US.
+ * longer than LEADER_BIRTH_US. Likewise an OffsetFetch waits a moment for this broker to become its coordinator (offsets.c).
  *
  * A Metadata request for all topics is never held: it names no topic, and comes from tools. One owner thread: the broker's. */
 #ifndef SKIFF_BROKER_HANDLERS_LEADER_HOLD_H
@@ -40,11 +40,13 @@ struct replica_manager;
 
 typedef bool leader_visit_fn(void *context, int32_t leader_id); /* true: stop */
 struct leader_question {
-    /* Calls `visit` with the leader (or NO_LEADER) of each partition that the request names, in its order, until `visit` returns true. */
+    /* Calls `visit` with the leader (or NO_LEADER) of each partition that the request names, in its order, until `visit` returns true.
+     * NULL: the answer names no leader. */
     void (*each_leader)(const struct call *call, const void *request, leader_visit_fn *visit, void *context);
     void (*answer)(struct call *call, const void *request);
+    int64_t birth_us; /* how long leader_hold_ask_early() waits for missing metadata */
 };
-/* Whether the request needs a topic that does not exist yet. */
+/* Whether the request needs metadata that is not here yet. */
 typedef bool leader_birth_fn(const struct call *call, const void *request);
 
 struct lost_leader {
@@ -77,7 +79,7 @@ void leader_hold_on_image(struct leader_hold *hold, int64_t now_us);
 /* Answers at once, or holds the call and answers later. The request lives in the call's arena and frame. */
 enum request_progress leader_hold_ask(struct leader_hold *hold, struct call *call, const struct leader_question *question,
                                       const void *request);
-/* The same, but also waits while `is_awaited` says that a topic is missing. */
+/* The same, but also waits while `is_awaited` says that metadata is missing. */
 enum request_progress leader_hold_ask_early(struct leader_hold *hold, struct call *call, const struct leader_question *question,
                                             leader_birth_fn *is_awaited, const void *request);
 

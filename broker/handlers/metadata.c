@@ -150,7 +150,7 @@ static void each_metadata_leader(const struct call *call, const void *message, l
     }
 }
 
-static const struct leader_question WHO_LEADS = {each_metadata_leader, answer_metadata};
+static const struct leader_question WHO_LEADS = {each_metadata_leader, answer_metadata, 0};
 
 enum request_progress handle_metadata(struct call *call, const void *message)
 {

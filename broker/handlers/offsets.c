@@ -12,6 +12,7 @@
 #define GROUPS_FROM      8  /* OffsetFetch: the request has several groups */
 #define GROUP_ERROR_FROM 2  /* OffsetFetch: earlier versions repeat an error of the group at each partition */
 #define NO_OFFSET        (-1)
+#define METADATA_LAG_US  100000 /* far more than one healthy broker is behind another */
 
 /* ---- OffsetFetch --------------------------------------------------------------------------------------------------- */
 
@@ -194,9 +195,8 @@ static void note_ids(struct call *call, struct offset_fetch_request_groups *aske
     }
 }
 
-enum request_progress handle_offset_fetch(struct call *call, const void *message)
+static enum request_progress send_offset_fetch(struct call *call, const struct offset_fetch_request *request)
 {
-    const struct offset_fetch_request *request = message;
     bool is_single = call->api_version < GROUPS_FROM;
     if (!is_single && request->groups_count > GROUPS_PER_REQUEST_MAX) return group_fan_refuse(call, request->groups_count);
     size_t count = is_single ? 1 : (size_t)request->groups_count;
@@ -222,6 +222,26 @@ enum request_progress handle_offset_fetch(struct call *call, const void *message
     }
     map_deinit(&told);
     return group_fan_send(fan);
+}
+
+/* False for a request about several groups, which comes from a tool. */
+static bool is_coordinated_elsewhere(const struct call *call, const void *message)
+{
+    const struct offset_fetch_request *request = message;
+    if (call->api_version >= GROUPS_FROM && request->groups_count != 1) return false;
+    struct slice group_id = call->api_version < GROUPS_FROM ? request->group_id : request->groups[0].group_id;
+    return coordinator_of_group(call, group_id) != call->dispatch->node_id;
+}
+
+static void send_held_offset_fetch(struct call *call, const void *message) { (void)send_offset_fetch(call, message); }
+
+/* Another broker may name this one as the coordinator before the same metadata has arrived here. After NOT_COORDINATOR a librdkafka
+ * consumer that has used assign() never asks again, so the request waits a moment. */
+enum request_progress handle_offset_fetch(struct call *call, const void *message)
+{
+    static const struct leader_question question = {.answer = send_held_offset_fetch, .birth_us = METADATA_LAG_US};
+    if (!is_coordinated_elsewhere(call, message)) return send_offset_fetch(call, message);
+    return leader_hold_ask_early(&call->dispatch->hold, call, &question, is_coordinated_elsewhere, message);
 }
 
 /* ---- OffsetDelete -------------------------------------------------------------------------------------------------- */

@@ -961,6 +961,26 @@ START_TEST(g_offmon_a_commit_in_doubt_counts_when_it_is_committed)
 }
 END_TEST
 
+/* The client has heard of the new topic from a node whose metadata is ahead. */
+START_TEST(an_offset_fetch_that_overtakes_the_metadata_waits_for_it)
+{
+    struct fixture *f = fixture_create(SETTINGS);
+    struct offset_fetch_request fetch = {.group_id = SLICE_LITERAL(GROUP), .topics_count = -1};
+    struct caller early = {0};
+    int16_t error = 0;
+    (void)fetch_offset(f, &error);
+    ck_assert_int_eq(error, KAFKA_NOT_COORDINATOR);
+    caller_connect(&early, &f->client, &f->nodes[0].host, BROKER_PORT);
+    caller_send(&early, API_OFFSET_FETCH, 7, &fetch);
+    ck_assert(!caller_wait(&early, 10 * SIM_MS));
+    (void)find(f, 0);
+    error = ((const struct offset_fetch_response *)caller_answer(&early))->error_code;
+    ck_assert_msg(!error || error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS, "%s", kafka_error_name(error));
+    caller_end(&early);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -988,6 +1008,7 @@ int main(void)
         TEST(offsets_at_every_version),
         TEST(offsets_of_partitions_that_are_not_there_are_not_deleted),
         TEST(a_sync_says_of_what_protocol),
+        TEST(an_offset_fetch_that_overtakes_the_metadata_waits_for_it),
     };
     return check_main("group_coordinator", tests, COUNT_OF(tests), NULL, NULL);
 }
