@@ -16,7 +16,7 @@
 #include "common/checked.h"
 #include "common/mutant.h"
 
-#define MEMBERS_TIMES_TOPICS_MAX 32000000 /* bounds the lists that an assignor gets */
+#define MEMBERS_TIMES_TOPICS_MAX 8000000 /* keeps one run of an assignor far below a broker's session timeout */
 #define DOWNGRADE_WAIT_MS        100
 
 /* ---- questions ---- */

@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#define ASSIGNED_PAIRS_PER_MS 1000 /* of member and topic: the assignor pauses about five times as long as its worst run takes */
+
 /* ---- the group epoch ---- */
 
 static uint64_t hash_topic_racks(const struct group_cluster *cluster, const struct known_topic *topic)
@@ -254,8 +256,9 @@ static bool are_targets_due(const struct group_shard *shard, const struct group 
     const struct group_cluster *cluster = shard->config->cluster;
     if (consumer->assignment_epoch == consumer->epoch) return false;
     if (consumer->assigned_ms < 0) return true;
+    int64_t members = map_count(&consumer->members), pairs = members * map_count(&consumer->topics.keys);
     int64_t pause_ms = max_i64(cluster->setting(cluster, group->id, CONSUMER_ASSIGNMENT_INTERVAL_MS),
-                               map_count(&consumer->members) / CONSUMER_MEMBERS_PER_MS);
+                               max_i64(members / CONSUMER_MEMBERS_PER_MS, pairs / ASSIGNED_PAIRS_PER_MS));
     return shard->now_ms >= consumer->assigned_ms + pause_ms && !shard_is_exhausted(shard);
 }
 

@@ -254,10 +254,21 @@ START_TEST(members_times_topics_is_bounded_when_the_topics_come_last)
         (void)snprintf(id, sizeof id, "%d", i);
         BEAT(id, 0);
     }
-    REFUSED(join_with_names("0", 64000), KAFKA_GROUP_MAX_SIZE_REACHED);
-    ck_assert_int_eq(answer_of(join_with_names("0", 63999))->error_code, KAFKA_NONE);
+    REFUSED(join_with_names("0", 16000), KAFKA_GROUP_MAX_SIZE_REACHED);
+    ck_assert_int_eq(answer_of(join_with_names("0", 15999))->error_code, KAFKA_NONE);
     set_topic(1, 1);
     REFUSED(BEAT("1", 0, .regex = "t."), KAFKA_INVALID_REGULAR_EXPRESSION);
+}
+END_TEST
+
+START_TEST(a_group_with_many_topics_pauses_between_assignments)
+{
+    ck_assert_int_eq(answer_of(join_with_names("a", 20000))->error_code, KAFKA_NONE);
+    GETS(BEAT("b", 0), 2, 0);
+    pass_ms(&f, 39);
+    GETS(BEAT("b", 2), 2, NOT_TOLD);
+    pass_ms(&f, 1);
+    GETS(BEAT("b", 2), 3, 0xf);
 }
 END_TEST
 
@@ -569,6 +580,7 @@ int main(void)
         TEST_LOOP(topics_come_grow_and_go, 0, 2),
         TEST(a_long_scan_takes_many_steps),
         TEST(members_times_topics_is_bounded_when_the_topics_come_last),
+        TEST(a_group_with_many_topics_pauses_between_assignments),
         TEST(a_costly_name_uses_up_later_periods),
         TEST(a_refused_batch_is_taken_back_with_all_behind_it),
         TEST(a_batch_in_doubt_stops_the_group_until_it_is_committed),
