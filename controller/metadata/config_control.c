@@ -21,7 +21,11 @@
 
 #define CONFIG_VALUE_MAX INT16_MAX /* Kafka's longest string; CONFIG_APPEND could make a list longer */
 
-#define NAMED_MAX 100000 /* groups, or subscriptions, with configs: they stay until somebody removes them */
+/* Settings of groups and of client metrics stay in the memory of every node until somebody removes them. */
+#define CONFIGURED_GROUPS_MAX 100000
+#define SUBSCRIPTIONS_MAX     1000
+#define CONFIGURED_NAME_MAX   1000
+#define GROUP_VALUE_MAX       100
 
 _Static_assert((int)GROUP_CONFIG_COUNT <= (int)TOPIC_CONFIG_COUNT, "config_edit.own holds the values of a group, too");
 
@@ -110,11 +114,14 @@ static struct refusal begin_named(struct config_edit *edit, enum named_kind kind
     const char *what = kind == NAMED_GROUP ? "Settings of groups" : "Settings of client metrics";
     if (name.n == 0) return REFUSE(control, INVALID_REQUEST, "%s need a name: there is no default resource.", what);
     if (memchr(name.p, 0, name.n)) return REFUSE(control, INVALID_REQUEST, "%s cannot be stored under a name with a zero byte.", what);
+    if (name.n > CONFIGURED_NAME_MAX)
+        return REFUSE(control, POLICY_VIOLATION, "%s need a name of at most %d bytes, not %zu.", what, CONFIGURED_NAME_MAX, name.n);
+    uint32_t count_max = kind == NAMED_GROUP ? CONFIGURED_GROUPS_MAX : SUBSCRIPTIONS_MAX;
     edit->resource_name = config_text_of(control, name);
     edit->now = image_named_configs(control->image, kind, name);
     read_stored(edit, edit->own);
-    if (edit->now->count == 0 && map_count(&control->image->named[kind]) + ++edit->alteration->named_added > NAMED_MAX)
-        return REFUSE(control, POLICY_VIOLATION, "%s are kept for at most %d names: remove those that are not used.", what, NAMED_MAX);
+    if (edit->now->count == 0 && map_count(&control->image->named[kind]) + ++edit->alteration->named_added > count_max)
+        return REFUSE(control, POLICY_VIOLATION, "%s are kept for at most %u names: remove those that are not used.", what, count_max);
     return MUTANT("group_config_before_its_level") ? NOT_REFUSED : feature_check_level(control, SKIFF_LEVEL_TRANSACTIONS, what);
 }
 
@@ -275,8 +282,9 @@ static struct refusal check_change(const struct config_edit *edit, struct slice 
     if ((name.n && memchr(name.p, 0, name.n)) || (value.n && memchr(value.p, 0, value.n)))
         return REFUSE(control, INVALID_CONFIG, "A config contains a zero byte.");
     if (note_is_name(config_text_of(control, name))) return REFUSE(control, INVALID_CONFIG, "Unknown config name: %.*s", SLICE_ARG(name));
-    if (value.n > CONFIG_VALUE_MAX)
-        return REFUSE(control, INVALID_CONFIG, "%.*s has %zu bytes; at most %d can be stored.", SLICE_ARG(name), value.n, CONFIG_VALUE_MAX);
+    size_t value_max = edit->type == CONFIG_RESOURCE_GROUP ? GROUP_VALUE_MAX : CONFIG_VALUE_MAX;
+    if (value.n > value_max)
+        return REFUSE(control, INVALID_CONFIG, "%.*s has %zu bytes; at most %zu can be stored.", SLICE_ARG(name), value.n, value_max);
     if (is_min_isr_of_one_broker(edit, name))
         return REFUSE(control, INVALID_CONFIG, "min.insync.replicas cannot be set for one broker: set it for a topic, or for all brokers.");
     if (edit->type == CONFIG_RESOURCE_BROKER && slice_is_null(value) && slice_equal_str(name, "min.insync.replicas"))

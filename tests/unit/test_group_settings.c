@@ -6,6 +6,8 @@
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 
+#include <stdio.h>
+
 #define GROUP    CONFIG_RESOURCE_GROUP
 #define METRICS  CONFIG_RESOURCE_CLIENT_METRICS
 #define INTERVAL "consumer.assignment.interval.ms"
@@ -100,6 +102,21 @@ START_TEST(values_are_checked_alone_and_together)
 }
 END_TEST
 
+START_TEST(names_values_and_subscriptions_are_bounded)
+{
+    char text[1002];
+    (void)snprintf(text, sizeof text, "%01001d", 1);
+    ck_assert_int_eq(set(GROUP, text, INTERVAL, "1"), KAFKA_POLICY_VIOLATION);
+    ck_assert_int_eq(set(GROUP, text + 1, INTERVAL, "1"), KAFKA_NONE);
+    (void)snprintf(text, sizeof text, "by_duration:PT%0100dS", 1);
+    ck_assert_int_eq(set(GROUP, "g", "share.auto.offset.reset", text), KAFKA_INVALID_CONFIG);
+    for (int i = 0; i <= 1000; i++) {
+        (void)snprintf(text, sizeof text, "%d", i);
+        ck_assert_int_eq(set(METRICS, text, "metrics", "*"), i < 1000 ? KAFKA_NONE : KAFKA_POLICY_VIOLATION);
+    }
+}
+END_TEST
+
 /* An older node would stop at the record. */
 START_TEST(nothing_is_stored_below_the_level)
 {
@@ -128,6 +145,7 @@ int main(void)
     const struct test tests[] = {
         TEST(a_group_has_its_own_value_within_the_bounds_of_the_node),
         TEST(values_are_checked_alone_and_together),
+        TEST(names_values_and_subscriptions_are_bounded),
         TEST(nothing_is_stored_below_the_level),
         TEST(a_snapshot_keeps_both_kinds_apart),
     };
