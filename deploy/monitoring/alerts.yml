@@ -49,6 +49,22 @@ groups:
           summary: "A log directory of {{ $labels.instance }} is full and takes no records."
           runbook: docs/RUNBOOK.md#skiffdiskfull
 
+      - alert: SkiffReplicaDamaged
+        expr: skiff_damaged_replicas > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Replicas on {{ $labels.instance }} with damaged records that no other replica has repaired: {{ $value }}."
+          runbook: docs/RUNBOOK.md#skiffreplicadamaged
+
+      - alert: SkiffTransactionHangs
+        expr: skiff_transactions_hanging + skiff_transactions_late > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A transaction on {{ $labels.instance }} does not end. Consumers with read_committed stand still."
+          runbook: docs/RUNBOOK.md#skifftransactionhangs
+
       - alert: SkiffNodeDown
         expr: up{job=~"skiff.*"} == 0
         for: 2m

@@ -127,6 +127,35 @@ page_skiffdiskfull() {
   relieve_volume 1
 }
 
+create_topic_here() { export TOPIC=$1 && given admin topics --create --topic "$1" --replica-assignment "$NODE"; } # NAME
+page_skiffreplicadamaged() {
+  create_topic_here rotten
+  for i in 1 2; do given produce rotten 1; done
+  given cluster stop 1
+  given dd of="$(find "$TEST_VOLUMES/1" -path '*/rotten-0/*.log')" bs=1 seek=62 conv=notrunc <<<rot
+  given cluster restart 1 --wait
+  consume rotten >"$work/output" 2>&1
+  fires "$HTTP .*: 1\."
+  step 1 "rotten-0/.*offsets 0 to 0"
+  PARTITION=0 OFFSET=1 step 3
+  same "$page: the later record can be read" 1 "$(consume rotten)"
+}
+
+page_skifftransactionhangs() {
+  set_setting 1 transaction.hanging.grace.ms 40000 && given cluster restart 1 --wait
+  create_topic_here ledger
+  coproc producer { exec kcat -q -b "$bootstrap" -P -t ledger -X transactional.id=lost; }
+  seq 2000 >&"${producer[1]}"
+  given await 60 shows . kcat -q -b "$bootstrap" -C -e -t ledger -X isolation.level=read_uncommitted
+  kill -9 "$producer_PID"
+  given "$tools/admin" "$bootstrap" delete __transaction_state
+  given produce ledger 1 -X transactional.id=other
+  fires "$HTTP does not end"
+  step 1 "ledger-0: .* at offset 0, .* hangs"
+  PARTITION=0 OFFSET=0 step 2
+  same "$page: consumers get the later transaction" 1 "$(consume ledger)"
+}
+
 page_skiffnodedown() {
   given cluster kill 1
   fires "$HTTP of skiff"
