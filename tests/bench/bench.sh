@@ -14,7 +14,8 @@
 #
 # Before the first round the free memory is filled with pages of a file: a virtual machine pays its host for memory that it touches
 # for the first time, a server that has run for a while does not. --cold leaves that out.
-set -euo pipefail
+set -Eeuo pipefail
+trap 'echo "bench: status $? in line $LINENO: $BASH_COMMAND" >&2' ERR
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/build/release

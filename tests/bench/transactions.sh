@@ -11,9 +11,26 @@ record_load() { # "METRIC..." COMMAND...
   done
 }
 
+compiler_ticks() { # of the JVMs' threads that compile
+  local pid
+  for pid in "${pids[@]}"; do cat "/proc/$pid"/task/*/stat 2>/dev/null || true; done | awk '$3 ~ /^CompilerThre/ { n += $15 + $16 } END { print n + 0 }'
+}
+
+# Three JVMs on few cores compile for minutes. Runs the loads until that takes less than a tenth of a core, or for ten minutes.
+warm_transactions() {
+  local before since began=$SECONDS
+  while before=$(compiler_ticks) since=$SECONDS; do
+    load txn-rate "$address" orders 64 $((warm_s * 2)) >/dev/null
+    load txn-latency "$address" orders 2 >/dev/null
+    load closed "$address" worn 1 1 100 2 >/dev/null
+    ((($(compiler_ticks) - before) * 10 > (SECONDS - since) * $(getconf CLK_TCK) && SECONDS - began < 600)) || break
+  done
+  record txn-warm-up-s $((SECONDS - began))
+}
+
 measure_transaction_commits() {
   load create "$address" orders 16 3 >/dev/null
-  load txn-rate "$address" orders 64 $((warm_s * 4)) >/dev/null
+  warm_transactions
   record_load "txn-64-per-s txn-64-cpu-us" txn-rate "$address" orders 64 5 "${pids[@]}"
   record_load txn-1-per-s txn-rate "$address" orders 1 3
   load closed "$address" worn 1 1 100 2 >/dev/null
@@ -68,6 +85,7 @@ measure_transactions() {
 
 transaction_rows() {
   cat <<'ROWS'
+txn-warm-up-s|warm-up for transactions, s||
 txn-plain-p50-us|acks=all produce without a transaction, three replicas: p50, µs||
 txn-plain-p99-us|the same: p99, µs||
 txn-end-p50-us|commit of one partition and one group, EndTxn alone: p50, µs||
