@@ -110,6 +110,7 @@ free_port() {
 background=()
 leave() {
   local status=$? i
+  ((BASHPID == $$)) || exit "$status" # a background job that is killed before it has run its program inherits this trap
   client_abort
   for i in ${background[@]+"${background[@]}"}; do kill "$i" 2>/dev/null; done
   if ((failures > 0 || status != 0)); then

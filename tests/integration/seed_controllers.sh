@@ -25,7 +25,8 @@ log.dirs=$work/broker
 $common
 CONFIG
 start_node() { # NAME; sets `pid`
-  "$skiff" server --config "$work/$1.properties" </dev/null >"$work/$1.log" 2>&1 &
+  : >"$work/$1.log" # here, not in the background: the caller must not find the lines of an earlier start
+  "$skiff" server --config "$work/$1.properties" </dev/null >>"$work/$1.log" 2>&1 &
   pid=$!
   background+=("$pid")
 }
