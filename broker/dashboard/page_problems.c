@@ -37,6 +37,12 @@ static const struct problem_kind FENCED = {
 static const struct problem_kind UNDER_REPLICATED = {
     "SkiffUnderReplicated", "warning",
     "Start the missing broker if it is down, and let it catch up. Do not restart another node meanwhile."};
+static const struct problem_kind DAMAGED = {
+    "SkiffReplicaDamaged", "critical",
+    "The node's log names the partition. If a broker with another replica is down, start it: the repair follows."};
+static const struct problem_kind TRANSACTION_HANGS = {
+    "SkiffTransactionHangs", "critical",
+    "The node's log names the partition. Bring back the replicas of `__transaction_state`, or see `skiff transactions find-hanging`."};
 static const struct problem_kind DISK_FULL_SOON = {
     "SkiffDiskFullSoon", "warning",
     "Find what grows. Enlarge the file system, or set `disk.priority=low` on a topic whose producers may be refused first."};
@@ -143,6 +149,10 @@ static void put_shortages(struct json *json, const struct view_node *node, const
     if (flush_us > SLOW_FLUSH_US) put_problem(json, &DISK_SLOW, "A flush on node %d takes %lld ms.", node->id, flush_us / 1000);
     if (files_max > 0 && files * 100 / files_max >= FILES_USED_PERCENT)
         put_problem(json, &OUT_OF_FILES, "Node %d uses %lld of its %lld file descriptors.", node->id, files, files_max);
+    if (vitals->skiff_damaged_replicas > 0)
+        put_problem(json, &DAMAGED, "Replicas on node %d with damaged records: %d.", node->id, vitals->skiff_damaged_replicas);
+    if (vitals->skiff_stuck_transactions > 0)
+        put_problem(json, &TRANSACTION_HANGS, "Transactions on node %d that do not end: %d.", node->id, vitals->skiff_stuck_transactions);
 }
 
 static void put_absence(struct json *json, const struct view_node *node)

@@ -235,11 +235,21 @@ void hanging_watch_destroy(struct hanging_watch *watch)
     mem_free(watch);
 }
 
+static uint32_t count_suspects(const struct hanging_watch *watch, enum suspect_state state)
+{
+    uint32_t count = 0;
+    MAP_FOR_EACH (&watch->suspects, const struct suspect, suspect) count += suspect->state == state;
+    return count;
+}
+
+uint32_t hanging_watch_count(const struct hanging_watch *watch)
+{
+    return count_suspects(watch, SUSPECT_HANGING) + count_suspects(watch, SUSPECT_LATE);
+}
+
 void hanging_watch_measure(const struct hanging_watch *watch, struct metrics *metrics)
 {
-    uint32_t counts[SUSPECT_HANGING + 1] = {0};
-    MAP_FOR_EACH (&watch->suspects, const struct suspect, suspect) counts[suspect->state]++;
-    metrics_put(metrics, METRIC_TRANSACTIONS_HANGING, counts[SUSPECT_HANGING]);
+    metrics_put(metrics, METRIC_TRANSACTIONS_HANGING, count_suspects(watch, SUSPECT_HANGING));
     metrics_put(metrics, METRIC_TRANSACTIONS_HANGING_ABORTED, (double)watch->aborted_count);
-    metrics_put(metrics, METRIC_TRANSACTIONS_LATE, counts[SUSPECT_LATE]);
+    metrics_put(metrics, METRIC_TRANSACTIONS_LATE, count_suspects(watch, SUSPECT_LATE));
 }

@@ -29,6 +29,8 @@ struct hanging_watch *hanging_watch_create(struct env *env, const struct config 
 void hanging_watch_stop(struct hanging_watch *watch);
 /* To be called when the groups are stopped and the replica manager is gone. Does nothing with NULL. */
 void hanging_watch_destroy(struct hanging_watch *watch);
+/* The transactions that hang or are late. */
+uint32_t hanging_watch_count(const struct hanging_watch *watch);
 void hanging_watch_measure(const struct hanging_watch *watch, struct metrics *metrics);
 
 #endif

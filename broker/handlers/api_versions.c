@@ -1,4 +1,5 @@
 /* ApiVersions: the first request of every client (docs/PROTOCOL.md; KIP-511, KIP-584). */
+#include "broker/groups/hanging_watch.h"
 #include "broker/handlers/handler.h"
 #include "common/version.h"
 #include "proto/private_api.h"
@@ -72,6 +73,8 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     response->skiff_bytes_in = activity.bytes_in;
     response->skiff_bytes_out = activity.bytes_out;
     response->skiff_flush_us = activity.median_flush_us;
+    response->skiff_damaged_replicas = (int32_t)activity.damaged_replicas;
+    response->skiff_stuck_transactions = (int32_t)hanging_watch_count(call->dispatch->hanging);
 
     struct replica_dir_info dirs[LOG_DIRS_MAX];
     size_t count = replica_manager_dir_infos(call->dispatch->replicas, dirs);

@@ -15,6 +15,7 @@ struct replica_manager;
 struct controller_channel;
 struct group_coordinator;
 struct txn_coordinator;
+struct hanging_watch;
 
 struct handler {
     int16_t api_key, version_min, version_max;
@@ -41,6 +42,7 @@ struct dispatch {
     struct controller_channel *controller;
     struct group_coordinator *groups;
     struct txn_coordinator *transactions;
+    const struct hanging_watch *hanging;
     int32_t node_id;
     bool is_stopping;      /* no request may begin to wait any more */
     struct list creations; /* struct topic_creation: topics that are being created because a client asked for them */

@@ -20,6 +20,8 @@ bool replica_is_resigning(const struct replica *replica);
 /* Iterates over the replicas that may be damaged. *at begins at 0. */
 const struct replica *replica_next_damaged(const struct replica_manager *manager, uint32_t *at);
 /* `scrubbed` has the sums of the scrubber. */
+/* The replicas that have damage now. */
+uint32_t repairs_count(const struct repairs *repairs);
 void repairs_measure(const struct repairs *repairs, const struct plog_care *scrubbed, uint64_t scrub_errors, struct metrics *metrics);
 
 /* ---- replica_scrub.c ---- */

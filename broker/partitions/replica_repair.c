@@ -432,10 +432,12 @@ const struct replica *replica_next_damaged(const struct replica_manager *m, uint
     return replica;
 }
 
+uint32_t repairs_count(const struct repairs *r) { return map_count(&r->tickets); }
+
 void repairs_measure(const struct repairs *r, const struct plog_care *scrubbed, uint64_t scrub_errors, struct metrics *metrics)
 {
     metrics_put(metrics, METRIC_SCRUB_ERRORS, (double)(r->failed_inspections + scrub_errors));
-    metrics_put(metrics, METRIC_DAMAGED_REPLICAS, (double)map_count(&r->tickets));
+    metrics_put(metrics, METRIC_DAMAGED_REPLICAS, repairs_count(r));
     metrics_put(metrics, METRIC_DAMAGE_FOUND, (double)(r->care.found_flaws + scrubbed->found_flaws));
     metrics_put(metrics, METRIC_DAMAGE_REPAIRED, (double)r->repaired);
     metrics_put(metrics, METRIC_INDEXES_REBUILT, (double)(r->care.rebuilt_indexes + scrubbed->rebuilt_indexes));

@@ -402,6 +402,7 @@ enum err broker_node_open(struct broker_node *node, char reason[static CONFIG_LI
     dispatch_init(&node->dispatch, node->env, node->config, &node->image, node->replicas, node->controller, node->groups,
                   config_node_id(node->config));
     node->dispatch.transactions = node->transactions;
+    node->dispatch.hanging = node->hanging;
     node->dispatch.descriptors.count = node->options.count_descriptors;
     return ERR_OK;
 }
