@@ -75,15 +75,15 @@ endif
 # Generated and third-party-shaped code is compiled without our warning set.
 CFLAGS_ALL = $(BASE) $(CFLAGS_MODE) $(WARN) $(CFLAGS)
 CFLAGS_GEN = $(BASE) $(CFLAGS_MODE) -w $(CFLAGS)
-LIBS := -luv -lssl -lcrypto -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
+LIBS := -luv -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 
 # ---- what must be installed --------------------------------------------------------------------------------------------
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
-NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h
+NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h
 ifneq ($(filter-out clean help version deps check demo nightly,$(or $(MAKECMDGOALS),all)),)
 ifeq ($(wildcard build/tools-found),)
 MISSING := $(strip $(foreach t,$(firstword $(CC)) protoc-c,$(if $(shell command -v $(t)),,$(t))) \
-  $(if $(shell command -v $(firstword $(CC))),$(foreach h,$(NEEDED_HEADERS),$(shell echo '#include <$(h)>' | $(CC) -E - >/dev/null 2>&1 || echo '<$(h)>'))))
+  $(if $(shell command -v $(firstword $(CC))),$(foreach h,$(NEEDED_HEADERS),$(shell echo '#include <$(h)>' | $(CC) -DPCRE2_CODE_UNIT_WIDTH=8 -E - >/dev/null 2>&1 || echo '<$(h)>'))))
 $(if $(MISSING),$(error Not installed: $(MISSING). 'make deps' installs what Debian and Ubuntu have, and says what to install elsewhere))
 $(shell mkdir -p build && touch build/tools-found)
 endif
@@ -91,23 +91,25 @@ endif
 
 # ---- layers: name, folder, what it may include -----------------------------------------------------------------------
 # From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
-LAYERS := common io config proto records net raft metadata cnode compaction log replica coordinator transactions security \
+LAYERS := common crypto io config proto records auth net raft metadata security cnode compaction log replica coordinator transactions \
           settings control partitions groups handlers server client command survey dashboard admin tools dump console doctor backup process cli
 DIR_common      := common
+DIR_crypto      := common/crypto
 DIR_io          := common/io
 DIR_config      := common/config
 DIR_proto       := proto
 DIR_records     := proto/records
+DIR_auth        := proto/auth
 DIR_net         := proto/net
 DIR_raft        := controller/raft
 DIR_metadata    := controller/metadata
+DIR_security    := controller/security
 DIR_cnode       := controller/node
 DIR_compaction  := broker/compaction
 DIR_log         := broker/log
 DIR_replica     := broker/replica
 DIR_coordinator := broker/coordinator
 DIR_transactions := broker/transactions
-DIR_security    := broker/security
 DIR_settings    := broker/settings
 DIR_control     := broker/control
 DIR_partitions  := broker/partitions
@@ -127,40 +129,42 @@ DIR_backup      := broker/backup
 DIR_process     := broker/process
 DIR_cli         := broker/cli
 SEES_common      :=
-SEES_io          := common
+SEES_crypto      := common
+SEES_io          := common common/crypto
 SEES_config      := common
 SEES_proto       := common
 SEES_records     := common proto
-SEES_net         := common common/config
+SEES_auth        := common common/crypto common/config
+SEES_net         := $(SEES_auth) proto proto/auth
 SEES_raft        := common
-SEES_metadata    := common common/config proto
-SEES_cnode       := common common/config proto proto/net controller/raft controller/metadata
+SEES_metadata    := $(SEES_net)
+SEES_security    := $(SEES_net) proto/net controller/metadata
+SEES_cnode       := $(SEES_security) controller/raft controller/security
 SEES_compaction  := common proto proto/records
 SEES_log         := common proto proto/records broker/compaction
 SEES_replica     := common proto
 SEES_coordinator := common proto
 SEES_transactions := common proto
-SEES_security    := common
 SEES_settings    := common common/config proto proto/records controller/metadata broker/log
 SEES_control     := common common/config proto proto/net controller/metadata broker/replica
 SEES_partitions  := $(SEES_control) proto/records broker/log broker/settings broker/control
-SEES_groups      := $(SEES_partitions) broker/coordinator broker/transactions broker/partitions
-SEES_handlers    := $(SEES_groups) broker/groups broker/security
+SEES_groups      := $(SEES_partitions) controller/security broker/coordinator broker/transactions broker/partitions
+SEES_handlers    := $(SEES_groups) broker/groups
 SEES_server      := $(SEES_handlers) broker/handlers
-SEES_client      := common common/io proto proto/net
-SEES_command     := common common/config proto broker/client
+SEES_client      := $(SEES_net) common/io proto/net
+SEES_command     := $(SEES_net) proto/net broker/client
 SEES_survey      := common common/config proto proto/records controller/metadata broker/client broker/command
-SEES_dashboard   := common common/config proto proto/records controller/metadata broker/client broker/command broker/survey
-SEES_admin       := common common/config proto proto/net controller/raft controller/metadata controller/node broker/dashboard
-SEES_tools       := common common/config proto controller/metadata broker/client broker/command broker/survey
+SEES_dashboard   := $(SEES_command) proto/records controller/metadata broker/command broker/survey
+SEES_admin       := $(SEES_net) proto/net controller/raft controller/metadata controller/security controller/node common/io broker/dashboard
+SEES_tools       := $(SEES_net) controller/metadata broker/client broker/command broker/survey
 SEES_dump        := common proto proto/records broker/log broker/command
-SEES_console     := $(SEES_command) proto/records broker/command broker/dump
+SEES_console     := $(SEES_command) common/io proto/records broker/command broker/dump
 SEES_doctor      := $(SEES_survey) broker/survey
 SEES_backup      := common proto proto/records broker/client
 SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/dashboard broker/admin broker/client
-SEES_cli         := common common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process
+SEES_cli         := common common/crypto proto/auth common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata controller/security broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process
 # Headers that only their own folder sees.
-PRIVATE := *_internal.h batch_check.h disks.h fill_forecast.h replica_cleaner.h replica_damage.h replica_fetcher.h replica_metrics.h replica_peers.h
+PRIVATE := *_internal.h login.h batch_check.h disks.h fill_forecast.h replica_cleaner.h replica_damage.h replica_fetcher.h replica_metrics.h replica_peers.h
 # Layers that may touch the system; the others are linked into the simulator, too.
 IMPURE := io dashboard admin client command survey tools dump console doctor backup process cli
 PURE := $(filter-out $(IMPURE),$(LAYERS))

@@ -5,6 +5,7 @@
 #include "common/limits.h"
 #include "common/mutant.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define TURN_END_ROUNDS_MAX 1000
@@ -273,3 +274,39 @@ void env_post(struct env *target, struct env_message *message)
     target->ops->post(target, message);
 }
 void env_mark(struct env *env, const char *name) { env->ops->mark(env, name); }
+
+/* ---- TLS and downloads --------------------------------------------------------------------------------------------- */
+
+enum err env_tls_create(struct env *env, const struct tls_options *options, struct env_tls **out, char reason[static TLS_REASON_MAX])
+{
+    *out = NULL;
+    if (env->ops->tls) return env->ops->tls->create(env, options, out, reason);
+    (void)snprintf(reason, TLS_REASON_MAX, "the simulator has no TLS");
+    return ERR_TLS;
+}
+
+enum err env_tls_update(struct env *env, struct env_tls *tls, const struct tls_options *options, bool is_trial,
+                        char reason[static TLS_REASON_MAX])
+{
+    return env->ops->tls->update(tls, options, is_trial, reason);
+}
+
+int64_t env_tls_expiry_s(struct env *env, const struct env_tls *tls) { return env->ops->tls->expiry_s(tls); }
+
+void env_tls_destroy(struct env *env, struct env_tls *tls)
+{
+    if (tls) env->ops->tls->destroy(tls);
+}
+
+void env_stream_start_tls(struct env_stream *stream, struct env_tls *tls, const char *host, bool is_optional)
+{
+    stream->ops->tls->start(stream, tls, host, is_optional);
+}
+
+bool env_stream_is_encrypted(const struct env_stream *stream) { return stream->ops->tls && stream->ops->tls->is_encrypted(stream); }
+const char *env_stream_subject(const struct env_stream *stream) { return stream->ops->tls ? stream->ops->tls->subject(stream) : NULL; }
+
+void env_download(struct env *env, struct env_download *download)
+{
+    if (env->ops->tls) env->ops->tls->download(env, download);
+}

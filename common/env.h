@@ -18,6 +18,7 @@
 #include "common/heap.h"
 #include "common/list.h"
 #include "common/logger.h"
+#include "common/tls_options.h"
 
 #define ENV_ADDRESS_MAX 64 /* an address as text, with its end */
 
@@ -25,6 +26,7 @@ struct env;
 struct env_file;
 struct env_stream;
 struct env_listener;
+struct env_tls;
 
 /* ---- time and randomness ------------------------------------------------------------------------------------------- */
 
@@ -155,7 +157,7 @@ void env_rewrite(struct env *env, struct env_op *op, struct env_file *file, stru
 /* ---- byte streams -------------------------------------------------------------------------------------------------- */
 
 enum env_stream_event_type {
-    ENV_STREAM_CONNECTED, /* env_connect() has succeeded */
+    ENV_STREAM_CONNECTED, /* env_connect() has succeeded; after env_stream_start_tls(): the handshake has */
     ENV_STREAM_BYTES,     /* some bytes came; the slice lives during the callback only */
     ENV_STREAM_DRAINED,   /* all that was written has been handed to the kernel */
     ENV_STREAM_CLOSED,    /* the peer closed, there was an error, or connecting failed. The last event: afterwards the stream is gone */
@@ -163,7 +165,7 @@ enum env_stream_event_type {
 struct env_stream_event {
     enum env_stream_event_type type;
     int64_t now_us;
-    struct slice bytes; /* BYTES */
+    struct slice bytes; /* BYTES; with CLOSED and ERR_TLS the reason in words */
     enum err err;       /* CLOSED: ERR_RESET, ERR_REFUSED (nobody listens there: that process is dead), ERR_TIMEOUT, ERR_UNRESOLVED, ... */
 };
 typedef void (*env_stream_fn)(void *user, struct env_stream *stream, const struct env_stream_event *event);
@@ -215,6 +217,35 @@ void env_stream_read_into(struct env_stream *stream, uint8_t *room, size_t size)
 /* The peer's address without port, e.g. "127.0.0.1"; lives as long as the stream. */
 const char *env_stream_peer(const struct env_stream *stream);
 
+/* ---- TLS and downloads: not in the simulator, where they fail ------------------------------------------------------- */
+
+/* Reads the keys and certificates, which waits for the disk. From then on their files are read again when they change. */
+NODISCARD enum err env_tls_create(struct env *env, const struct tls_options *options, struct env_tls **out,
+                                  char reason[static TLS_REASON_MAX]);
+/* New connections get these options; open ones go on. After an error, and with `is_trial`, nothing has changed. */
+NODISCARD enum err env_tls_update(struct env *env, struct env_tls *tls, const struct tls_options *options, bool is_trial,
+                                  char reason[static TLS_REASON_MAX]);
+/* When the own certificate expires, in seconds since 1970; 0: there is none. */
+int64_t env_tls_expiry_s(struct env *env, const struct env_tls *tls);
+void env_tls_destroy(struct env *env, struct env_tls *tls);
+
+/* Call it on a new stream, before any event. CONNECTED comes when the handshake is done, CLOSED if that takes more than 10 s. A client
+ * gives the `host` that it has dialed. A server gives NULL; with `is_optional` it lets a peer go on that does not begin with TLS. */
+void env_stream_start_tls(struct env_stream *stream, struct env_tls *tls, const char *host, bool is_optional);
+bool env_stream_is_encrypted(const struct env_stream *stream);
+/* The subject of the client's verified certificate as Java writes it (RFC 2253), or NULL. Lives as long as the stream. */
+const char *env_stream_subject(const struct env_stream *stream);
+
+/* Gets a small document from an http:, https: or file: URL. The struct must live until done(), or until the env drops its operations. */
+struct env_download {
+    const char *url;
+    struct tls_options trust; /* only its truststore counts; without one, the system's certificates do */
+    size_t bytes_max;
+    /* `body` lives during the call. Null: `reason` says what went wrong. */
+    void (*done)(struct env_download *download, struct slice body, const char *reason, int64_t now_us);
+};
+void env_download(struct env *env, struct env_download *download);
+
 /* ---- work and messages --------------------------------------------------------------------------------------------- */
 
 /* Runs fn(arg) on another thread (the simulator: later, on this one), then op->done(OK). fn shares nothing with the loop but
@@ -247,6 +278,16 @@ void env_mark(struct env *env, const char *name);
 
 /* ---- for the implementations ----------------------------------------------------------------------------------------
  * env.c forwards each call above to this table; an implementation embeds struct env first in its own struct. */
+struct env_tls_ops {
+    enum err (*create)(struct env *env, const struct tls_options *options, struct env_tls **out, char *reason);
+    enum err (*update)(struct env_tls *tls, const struct tls_options *options, bool is_trial, char *reason);
+    int64_t (*expiry_s)(const struct env_tls *tls);
+    void (*destroy)(struct env_tls *tls);
+    void (*start)(struct env_stream *stream, struct env_tls *tls, const char *host, bool is_optional);
+    bool (*is_encrypted)(const struct env_stream *stream);
+    const char *(*subject)(const struct env_stream *stream);
+    void (*download)(struct env *env, struct env_download *download);
+};
 struct env_ops {
     int64_t (*wall_ms)(struct env *env);
     uint64_t (*random64)(struct env *env);
@@ -286,6 +327,7 @@ struct env_ops {
     void (*pause)(struct env *env, struct env_stream *stream, bool paused);
     void (*stream_close)(struct env *env, struct env_stream *stream, bool after_drain);
     const char *(*peer)(const struct env_stream *stream);
+    const struct env_tls_ops *tls; /* NULL: there is no TLS */
     void (*work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*chore)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*parallel)(size_t count, void (*fn)(void *arg, size_t number), void *arg); /* NULL: there are no threads */

@@ -31,25 +31,31 @@ size_t codec_struct_size(enum kmsg kmsg)
 /* ---- a field by its name ------------------------------------------------------------------------------------------- */
 
 /* Finds an int32 that is neither tagged nor in an inner struct. NULL: there is none of that name. */
-static const struct schema_op *find_op(enum kmsg kmsg, int16_t version, const char *name)
+static const struct schema_op *find_op(enum kmsg kmsg, int16_t version, const char *name, enum schema_type type)
 {
     const struct schema_layout *layout = &schema_layouts[message_layout(kmsg, version)];
     const struct schema_op *op = &schema_ops[layout->op_first];
     for (uint8_t i = 0; i < layout->present; i++, op++)
-        if (op->type == SCHEMA_INT32 && !(op->flags & SCHEMA_ARRAY) && strcmp(schema_text + schema_fields[op->field].name, name) == 0)
-            return op;
+        if (op->type == type && !(op->flags & SCHEMA_ARRAY) && strcmp(schema_text + schema_fields[op->field].name, name) == 0) return op;
     return NULL;
+}
+
+struct slice codec_find_string(enum kmsg kmsg, int16_t version, const void *message, const char *name)
+{
+    const struct schema_op *op = find_op(kmsg, version, name, SCHEMA_STRING);
+    ASSERT(op != NULL);
+    return *(const struct slice *)(const void *)((const uint8_t *)message + op->offset);
 }
 
 int32_t *codec_find_i32(enum kmsg kmsg, int16_t version, void *message, const char *name)
 {
-    const struct schema_op *op = find_op(kmsg, version, name);
+    const struct schema_op *op = find_op(kmsg, version, name, SCHEMA_INT32);
     return op ? (int32_t *)(void *)((uint8_t *)message + op->offset) : NULL;
 }
 
 bool codec_begins_with(enum kmsg kmsg, int16_t version, const char *name)
 {
-    const struct schema_op *op = find_op(kmsg, version, name);
+    const struct schema_op *op = find_op(kmsg, version, name, SCHEMA_INT32);
     return op && op == &schema_ops[schema_layouts[message_layout(kmsg, version)].op_first];
 }
 

@@ -43,6 +43,8 @@ NODISCARD enum err codec_decode_request(enum kmsg kmsg, int16_t version, struct 
 
 /* Finds an int32 field by its name, only in the message itself, not in inner structs. NULL: the version has no such field. */
 int32_t *codec_find_i32(enum kmsg kmsg, int16_t version, void *message, const char *name);
+/* The same for a string, which the version must have. */
+struct slice codec_find_string(enum kmsg kmsg, int16_t version, const void *message, const char *name);
 /* Whether the message has a field of that name, also in inner structs and arrays. */
 bool codec_has_field(enum kmsg kmsg, int16_t version, const char *name);
 /* Whether the encoded message begins with the int32 field of that name. */

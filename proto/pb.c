@@ -1,6 +1,7 @@
 #include "proto/pb.h"
 
 #include "common/assert.h"
+#include "common/mem.h"
 
 #define UNPACK_FACTOR 48 /* a one-byte varint may become a submessage struct of that size */
 #define UNPACK_BASE   4096
@@ -64,4 +65,31 @@ bool pb_uuid(ProtobufCBinaryData data, struct uuid *out)
     if (data.len != sizeof out->bytes) return false;
     memcpy(out->bytes, data.data, sizeof out->bytes);
     return true;
+}
+
+static void *heap_allocate(void *user, size_t size)
+{
+    (void)user;
+    return mem_alloc(size);
+}
+
+static void heap_release(void *user, void *pointer)
+{
+    (void)user;
+    mem_free(pointer);
+}
+
+void *pb_clone(const ProtobufCMessage *message)
+{
+    struct buf *bytes = pb_pack(message);
+    void *copy =
+        protobuf_c_message_unpack(message->descriptor, &(ProtobufCAllocator){heap_allocate, heap_release, NULL}, bytes->size, bytes->data);
+    ASSERT(copy != NULL);
+    buf_unref(bytes);
+    return copy;
+}
+
+void pb_free(void *message)
+{
+    if (message) protobuf_c_message_free_unpacked(message, &(ProtobufCAllocator){heap_allocate, heap_release, NULL});
 }

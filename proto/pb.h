@@ -14,6 +14,9 @@ size_t pb_unpack_budget(size_t size);
 void *pb_unpack(const ProtobufCMessageDescriptor *descriptor, struct slice bytes, struct arena *arena);
 /* Whether the message, or one inside it, has a field that this build does not know. */
 bool pb_has_unknown(const ProtobufCMessage *message);
+/* A copy on the heap, for pb_free(), which also takes NULL. */
+void *pb_clone(const ProtobufCMessage *message);
+void pb_free(void *message);
 /* Returns one reference. */
 struct buf *pb_pack(const ProtobufCMessage *message);
 

@@ -2,11 +2,13 @@
 
 #include "broker/admin/http_library.h"
 #include "broker/admin/http_listen.h"
+#include "broker/admin/https_relay.h"
 #include "broker/admin/process_metrics.h"
 #include "broker/admin/site.h"
 #include "common/assert.h"
 #include "common/mem.h"
 
+#include <arpa/inet.h>
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -47,8 +49,9 @@ struct admin {
     char version[32];
     struct http_library library;
     struct MHD_Daemon *daemon;
+    struct https_relay *relay; /* NULL: no TLS */
     uint16_t port;
-    struct gate *gate;
+    struct question_gate *gate;
     struct site *site;
     atomic_bool runs[ADMIN_LOOPS_MAX];
     struct answer answers[PAGE_COUNT]; /* libmicrohttpd's thread */
@@ -231,14 +234,26 @@ static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connec
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
+static void serve_decrypted(void *user, int socket, const char *peer)
+{
+    struct admin *admin = user;
+    struct sockaddr_in v4 = {.sin_family = AF_INET};
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
+    bool is_v4 = inet_pton(AF_INET, peer, &v4.sin_addr) == 1 || inet_pton(AF_INET6, peer, &v6.sin6_addr) != 1;
+    /* The library closes the socket also when it refuses it. */
+    (void)admin->library.add_connection(admin->daemon, socket, is_v4 ? (struct sockaddr *)&v4 : (struct sockaddr *)&v6,
+                                        is_v4 ? sizeof v4 : sizeof v6);
+}
+
+/* Without a socket the connections come from the relay. */
 static enum err start_http_daemon(struct admin *admin, int socket, char *reason)
 {
-    unsigned flags = MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME;
-    admin->daemon = admin->library.start_daemon(flags, 0, NULL, NULL, on_http_request, admin, MHD_OPTION_LISTEN_SOCKET, socket,
-                                                MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX, MHD_OPTION_PER_IP_CONNECTION_LIMIT,
-                                                (unsigned)CONNECTIONS_PER_IP_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
-                                                MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S, MHD_OPTION_THREAD_STACK_SIZE,
-                                                STACK_BYTES, MHD_OPTION_NOTIFY_COMPLETED, site_on_completed, NULL, MHD_OPTION_END);
+    unsigned flags = MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME | (socket < 0 ? MHD_USE_NO_LISTEN_SOCKET : 0);
+    admin->daemon = admin->library.start_daemon(
+        flags, 0, NULL, NULL, on_http_request, admin, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX,
+        MHD_OPTION_PER_IP_CONNECTION_LIMIT, (unsigned)CONNECTIONS_PER_IP_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
+        MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S, MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, MHD_OPTION_NOTIFY_COMPLETED,
+        site_on_completed, NULL, socket < 0 ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, socket, MHD_OPTION_END);
     if (admin->daemon) return ERR_OK; /* the library owns the socket, also when this fails */
     (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: libmicrohttpd does not start; set it to nothing to go without");
     return ERR_IO;
@@ -248,9 +263,12 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
 {
     ASSERT(options->loop_count > 0 && options->loop_count <= ADMIN_LOOPS_MAX);
     int socket = -1;
+    bool has_tls = options->config && config_flag(options->config, CONFIG_ADMIN_HTTP_TLS);
+    struct https_relay_options https = {options->config, options->listener, CONNECTIONS_MAX, serve_decrypted, NULL};
     struct admin *admin = mem_alloc(sizeof *admin);
     *out = NULL;
     admin->options = *options;
+    https.user = admin;
     (void)snprintf(admin->version, sizeof admin->version, "%s", options->version);
     admin->gate = gate_create();
     admin->site = site_create(&(struct site_options){.http = &admin->library,
@@ -266,8 +284,9 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
         (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener needs %s: install libmicrohttpd12, or set it to nothing",
                        HTTP_LIBRARY_FILE);
     else
-        err = http_listen(options->listener, &socket, &admin->port, reason);
+        err = has_tls ? ERR_OK : http_listen(options->listener, &socket, &admin->port, reason);
     if (!err) err = start_http_daemon(admin, socket, reason);
+    if (!err && has_tls) err = https_relay_open(&https, &admin->relay, &admin->port, reason);
     if (err) {
         admin_close(admin);
         return err;
@@ -287,6 +306,7 @@ void admin_loop_runs(struct admin *admin, size_t loop)
 void admin_close(struct admin *admin)
 {
     if (!admin) return;
+    https_relay_close(admin->relay);
     gate_close(admin->gate);
     if (admin->site) site_stop(admin->site);
     if (admin->daemon) admin->library.stop_daemon(admin->daemon); /* closes the socket, ends the thread */

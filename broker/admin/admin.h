@@ -8,7 +8,8 @@
  * Requests are served one after the other, and all requests within ADMIN_FRESH_MS get the same answer. So even a client that asks all the
  * time does not keep the loops from their work. A loop that does not answer costs ADMIN_PATIENCE_MS.
  *
- * There is no authentication: the listener belongs on the loopback interface or in a network of operators.
+ * There is no authentication but that of TLS certificates (https_relay.h). Without them the listener belongs on the loopback interface or
+ * in a network of operators.
  *
  * Owned by the thread that starts the node; close it before the loops are destroyed. */
 #ifndef SKIFF_BROKER_ADMIN_ADMIN_H

@@ -21,7 +21,8 @@ bool http_library_load(struct http_library *library)
         find_http(file, "MHD_create_response_from_fd", &library->create_file_response) &&
         find_http(file, "MHD_lookup_connection_value", &library->find_value) &&
         find_http(file, "MHD_get_connection_values_n", &library->each_value) &&
-        find_http(file, "MHD_suspend_connection", &library->suspend) && find_http(file, "MHD_resume_connection", &library->resume);
+        find_http(file, "MHD_add_connection", &library->add_connection) && find_http(file, "MHD_suspend_connection", &library->suspend) &&
+        find_http(file, "MHD_resume_connection", &library->resume);
     dlclose(file);
     return is_whole;
 }

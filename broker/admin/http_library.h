@@ -23,6 +23,7 @@ struct http_library {
     int (*each_value)(struct MHD_Connection *connection, enum MHD_ValueKind kind, MHD_KeyValueIteratorN visit, void *user);
     void (*suspend)(struct MHD_Connection *connection);
     void (*resume)(struct MHD_Connection *connection);
+    enum MHD_Result (*add_connection)(struct MHD_Daemon *daemon, MHD_socket socket, const struct sockaddr *address, socklen_t size);
 };
 
 /* False: the library is not installed, or lacks a function. */

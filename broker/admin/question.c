@@ -7,7 +7,7 @@
 #include <pthread.h>
 #include <time.h>
 
-struct gate {
+struct question_gate {
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     uint32_t references; /* under the mutex */
@@ -16,7 +16,7 @@ struct gate {
 
 struct question {
     struct env_message message;
-    struct gate *gate;
+    struct question_gate *gate;
     report_fn *fill;
     void *user;
     struct report report;
@@ -37,9 +37,9 @@ int64_t admin_now_ms(void)
 
 static void must(int failed) { ASSERT(!failed); }
 
-struct gate *gate_create(void)
+struct question_gate *gate_create(void)
 {
-    struct gate *gate = mem_alloc(sizeof *gate);
+    struct question_gate *gate = mem_alloc(sizeof *gate);
     pthread_condattr_t monotonic;
     must(pthread_mutex_init(&gate->mutex, NULL));
     must(pthread_condattr_init(&monotonic));
@@ -50,10 +50,10 @@ struct gate *gate_create(void)
     return gate;
 }
 
-static void lock_question(struct gate *gate) { must(pthread_mutex_lock(&gate->mutex)); }
-static void unlock_question(struct gate *gate) { must(pthread_mutex_unlock(&gate->mutex)); }
+static void lock_question(struct question_gate *gate) { must(pthread_mutex_lock(&gate->mutex)); }
+static void unlock_question(struct question_gate *gate) { must(pthread_mutex_unlock(&gate->mutex)); }
 
-void gate_close(struct gate *gate)
+void gate_close(struct question_gate *gate)
 {
     lock_question(gate);
     gate->is_closed = true;
@@ -61,7 +61,7 @@ void gate_close(struct gate *gate)
     unlock_question(gate);
 }
 
-void gate_unref(struct gate *gate)
+void gate_unref(struct question_gate *gate)
 {
     lock_question(gate);
     ASSERT(gate->references > 0);
@@ -77,7 +77,7 @@ void gate_unref(struct gate *gate)
 
 static void free_question(struct question *question)
 {
-    struct gate *gate = question->gate;
+    struct question_gate *gate = question->gate;
     metrics_deinit(&question->report.metrics);
     writer_deinit(&question->report.quorum);
     mem_free(question);
@@ -86,7 +86,7 @@ static void free_question(struct question *question)
 
 static void stop_question(struct question *question, bool is_answered)
 {
-    struct gate *gate = question->gate;
+    struct question_gate *gate = question->gate;
     lock_question(gate);
     bool is_given_up = question->is_given_up;
     question->is_answered = is_answered;
@@ -117,7 +117,8 @@ static void drop_question(struct env_message *message) { stop_question(CONTAINER
 
 /* ---- who asks ------------------------------------------------------------------------------------------------------ */
 
-struct question *question_ask(struct gate *gate, struct env *loop, report_fn *fill, void *user, bool wants_metrics, uint32_t series_max)
+struct question *question_ask(struct question_gate *gate, struct env *loop, report_fn *fill, void *user, bool wants_metrics,
+                              uint32_t series_max)
 {
     struct question *question = mem_alloc(sizeof *question);
     question->message = (struct env_message){.deliver = deliver_question, .dropped = drop_question};
@@ -140,7 +141,7 @@ static bool are_over(struct question *const *questions, size_t count)
     return true;
 }
 
-void questions_await(struct gate *gate, struct question **questions, size_t count, int64_t timeout_ms)
+void questions_await(struct question_gate *gate, struct question **questions, size_t count, int64_t timeout_ms)
 {
     struct list dropped; /* questions whose loop has ended: freed here */
     struct timespec until;

@@ -28,16 +28,17 @@ typedef void report_fn(void *user, struct report *report);
 /* The monotonic clock, for threads without a loop. */
 int64_t admin_now_ms(void);
 
-struct gate;
-struct gate *gate_create(void);
+struct question_gate;
+struct question_gate *gate_create(void);
 /* Ends all waiting, now and later. */
-void gate_close(struct gate *gate);
-void gate_unref(struct gate *gate);
+void gate_close(struct question_gate *gate);
+void gate_unref(struct question_gate *gate);
 
 struct question;
-struct question *question_ask(struct gate *gate, struct env *loop, report_fn *fill, void *user, bool wants_metrics, uint32_t series_max);
+struct question *question_ask(struct question_gate *gate, struct env *loop, report_fn *fill, void *user, bool wants_metrics,
+                              uint32_t series_max);
 /* Waits for all answers, at most timeout_ms. Gives up questions without an answer by then: they become NULL in `questions`. */
-void questions_await(struct gate *gate, struct question **questions, size_t count, int64_t timeout_ms);
+void questions_await(struct question_gate *gate, struct question **questions, size_t count, int64_t timeout_ms);
 /* After questions_await(). */
 const struct report *question_report(const struct question *question);
 /* Frees it; NULL is a no-op. */

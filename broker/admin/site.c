@@ -320,6 +320,8 @@ static void fill_common_order(struct page_order *order, const struct site_option
     order->port = options->broker_port;
     order->node_id = config_node_id(options->config);
     order->outlook.controller = -1;
+    (void)snprintf(order->client_config, sizeof order->client_config, "%.*s",
+                   SLICE_ARG(options->config->values[CONFIG_ADMIN_HTTP_COMMAND_CONFIG].text));
     for (enum page_access access = PAGE_ACCESS_OFF; access <= PAGE_ACCESS_WRITE; access++)
         if (strcmp(config_text(options->config, CONFIG_ADMIN_HTTP_RECORDS), page_access_name(access)) == 0) order->access = access;
 }

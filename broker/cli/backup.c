@@ -1,12 +1,13 @@
 /* `skiff backup` and `skiff restore`: the command lines (docs/BACKUP.md). */
 #include "broker/backup/backup.h"
 #include "broker/cli/cli.h"
+#include "broker/command/client_config.h"
 #include "broker/command/options.h"
 #include "common/mem.h"
 #include "common/str.h"
 
 #define DEFAULT_TIMEOUT_S 60
-#define SHARED_OPTIONS    4 /* the first of the list; the others are only for a restore */
+#define SHARED_OPTIONS    5 /* the first of the list; the others are only for a restore */
 
 static const char BACKUP_USAGE[] =
     "usage: skiff backup DIR\n\n"
@@ -45,8 +46,10 @@ static int complete_backup_options(const struct cli_command *command, struct bac
 
 static int run_backup_line(struct backup_line *line, bool is_restore, int argc, char **argv)
 {
+    const char *client_config = NULL;
     const struct cli_option options[] = {
         CLI_OPTION_BOOTSTRAP(&line->options.bootstrap),
+        CLI_OPTION_CLIENT_CONFIG(&client_config),
         {"--topic", "NAME", "only this topic, or those that a pattern such as 'orders-*' matches; may be repeated", .texts = &line->topics},
         {"--no-offsets", NULL, "leave out what groups have committed", .flag = &line->options.is_without_offsets},
         {"--timeout", "SECONDS", "give up after this long without progress (60)", .number = &line->timeout_s},
@@ -61,6 +64,7 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
                                   .option_count = is_restore ? sizeof options / sizeof *options : SHARED_OPTIONS};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
+    if (!client_config_use(&command, client_config)) return CLI_FAILED;
     status = complete_backup_options(&command, line);
     if (status != CLI_OK) return status;
     if (line->only_verifies) return backup_verify(&line->options) ? CLI_OK : CLI_FAILED;

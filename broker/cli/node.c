@@ -2,6 +2,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/node_job.h"
 #include "broker/cli/node_list.h"
+#include "broker/command/client_config.h"
 
 static const char USAGE[] = "usage: skiff node list             the nodes, their states, versions and loads\n"
                             "       skiff node drain ID         move all replicas off a broker, and give it no new ones\n"
@@ -46,8 +47,10 @@ static int run_node_verb(const struct cli_command *command, struct node_job *job
 int command_node(int argc, char **argv)
 {
     struct node_job job = {.bootstrap = CLI_DEFAULT_BOOTSTRAP, .successor = NO_BROKER};
+    const char *client_config = NULL;
     const struct cli_option options[] = {
         CLI_OPTION_BOOTSTRAP(&job.bootstrap),
+        CLI_OPTION_CLIENT_CONFIG(&client_config),
         CLI_OPTION_JSON(&job.is_json),
         {"--throttle", "BYTES", "what each receiving broker copies in a second (50M; a refill: no limit)", .bytes = &job.throttle},
         {"--timeout", "SECONDS", "stop waiting after so long; the cluster goes on", .number = &job.timeout_s},
@@ -61,6 +64,7 @@ int command_node(int argc, char **argv)
                                   .option_count = sizeof options / sizeof *options};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
+    if (!client_config_use(&command, client_config)) return CLI_FAILED;
     const char *verb = command.word_count ? command.words[0] : "";
     for (size_t i = 0; i < sizeof VERBS / sizeof *VERBS; i++) {
         job.action = VERBS[i].action;
@@ -68,6 +72,6 @@ int command_node(int argc, char **argv)
     }
     if (strcmp(verb, "list") != 0) return cli_misused(&command, "say what to do: list, drain, undrain, remove or replace");
     if (command.word_count > 1 || job.throttle || job.timeout_s || job.is_dry_run || job.allows_fewer_racks)
-        return cli_misused(&command, "list takes only --bootstrap-server and --json");
+        return cli_misused(&command, "list takes only --bootstrap-server, --command-config and --json");
     return run_node_list(&command, job.bootstrap, job.is_json);
 }

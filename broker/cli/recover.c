@@ -2,6 +2,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/recover_report.h"
 #include "broker/client/client.h"
+#include "broker/command/client_config.h"
 #include "broker/command/options.h"
 #include "broker/process/config_file.h"
 #include "broker/process/quorum_config.h"
@@ -230,15 +231,18 @@ int command_recover(int argc, char **argv)
 {
     const char *file = NULL, *lost = NULL;
     bool is_dry = false, is_confirmed = false;
+    const char *client_config = NULL;
     const struct cli_option options[] = {
         {"--config", "FILE", "the server.properties of this node", .text = &file},
         {"--lost", "ID,...", "nodes whose records are gone (all other voters)", .text = &lost},
         {"--dry-run", NULL, "only show what would be kept and lost", .flag = &is_dry},
         {"--yes", NULL, "do not ask", .flag = &is_confirmed},
+        CLI_OPTION_CLIENT_CONFIG(&client_config),
     };
     struct cli_command command = {.name = "recover", .usage = USAGE, .options = options, .option_count = sizeof options / sizeof *options};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
+    if (!client_config_use(&command, client_config)) return CLI_FAILED;
     if (!file || command.word_count > 0) return cli_misused(&command, "name the config of this node with --config FILE");
     struct logger logger = io_stderr_logger(LOG_WARN);
     struct io *io = io_create(&logger);

@@ -4,11 +4,15 @@
 #include "broker/command/options.h"
 #include "broker/process/config_file.h"
 #include "broker/process/node_dirs.h"
+#include "broker/process/secrets.h"
+#include "common/base64.h"
 #include "common/io/io.h"
 #include "common/mem.h"
 #include "common/str.h"
+#include "proto/auth/scram.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
 
 static const char USAGE[] = "usage: skiff storage random-uuid | format -t ID -c FILE | info -c FILE\n\n"
                             "A node needs no formatting. format only chooses the id of a new cluster; info shows whose data is there.\n";
@@ -16,6 +20,7 @@ static const char USAGE[] = "usage: skiff storage random-uuid | format -t ID -c 
 struct storage_run {
     const struct cli_command *command;
     const char *file, *given_id;
+    struct cli_texts users; /* --add-scram */
     char cluster_id[UUID_TEXT_SIZE];
     struct env *env;
     struct config *config;
@@ -108,6 +113,44 @@ static void warn_unless_standalone(const struct storage_run *run)
              count);
 }
 
+/* Returns NULL, or what is wrong. */
+static const char *salt_first_users(const struct storage_run *run, struct writer *text)
+{
+    struct arena *arena = &run->config->arena;
+    if (!crypto_load()) return CRYPTO_MISSING;
+    for (size_t i = 0; i < run->users.count; i++) {
+        struct slice rest = slice_str(run->users.at[i]);
+        struct scram_user user;
+        uint64_t random[] = {env_random64(run->env), env_random64(run->env), env_random64(run->env)};
+        const char *wrong = scram_take_user(&rest, arena, &user);
+        if (wrong || rest.n) return wrong ? wrong : "give the option once for each user";
+        scram_salt_user(&user, (const uint8_t *)random, arena);
+        writer_bytes(text, arena_printf(arena, "%s%s=[name=\"%.*s\",iterations=%d,salt=\"%s\",saltedpassword=\"%s\"]", i ? "," : "",
+                                        scram_name(user.mechanism), SLICE_ARG(user.name), user.iterations,
+                                        base64_encode(arena, BASE64_PADDED, user.salt).p,
+                                        base64_encode(arena, BASE64_PADDED, user.salted_password).p));
+    }
+    return NULL;
+}
+
+static int store_first_users(const struct storage_run *run)
+{
+    struct slice dirs = config_log_dirs(run->config), first = SLICE_NULL;
+    struct writer text;
+    (void)str_split(&dirs, ',', &first);
+    const char *path = (const char *)arena_printf(&run->config->arena, "%.*s", SLICE_ARG(str_trim(first))).p;
+    writer_init(&text, 256);
+    const char *wrong = salt_first_users(run, &text);
+    enum err err = wrong ? ERR_OK : env_mkdir(run->env, path);
+    mode_t before = umask(077);
+    if (!wrong && !err) err = file_replace_wait(run->env, path, FIRST_USERS_FILE, writer_slice(&text));
+    (void)umask(before);
+    writer_deinit(&text);
+    if (wrong) return cli_failed(run->command, "--add-scram: %s", wrong);
+    return err ? cli_failed(run->command, "cannot write to %s: %s: change its owner, or choose other log.dirs", path, err_text(err))
+               : CLI_OK;
+}
+
 static int run_storage_verb(struct storage_run *run, const char *verb)
 {
     bool is_format = strcmp(verb, "format") == 0;
@@ -120,19 +163,35 @@ static int run_storage_verb(struct storage_run *run, const char *verb)
     if (config_finish(run->config)) return cli_failed(run->command, "%s", run->config->error);
     if (!is_format) return visit_storage(run, describe_storage);
     if (cli_has(run->command, "--standalone")) warn_unless_standalone(run);
+    if (run->users.count && store_first_users(run)) return CLI_FAILED;
     if (!run->given_id) return puts("Formatting: not needed, ok.") < 0 ? CLI_FAILED : CLI_OK;
     if (!take_storage_id(run))
         return cli_failed(run->command, "the cluster id '%s' is not 22 letters, digits, - and _: random-uuid prints one", run->given_id);
     return visit_storage(run, check_storage_id) ? CLI_FAILED : visit_storage(run, format_storage);
 }
 
+static int run_storage_command(struct storage_run *run)
+{
+    struct logger logger = io_stderr_logger(LOG_WARN);
+    struct io *io = io_create(&logger);
+    run->env = io_env(io);
+    run->config = mem_alloc(sizeof *run->config);
+    config_init(run->config, NULL, NULL);
+    int status = run_storage_verb(run, run->command->words[0]);
+    config_deinit(run->config);
+    mem_free(run->config);
+    io_destroy(io);
+    return status;
+}
+
 int command_storage(int argc, char **argv)
 {
-    struct storage_run run = {0};
+    struct storage_run run = {.users.at = mem_calloc((size_t)argc, sizeof(char *))};
     int status = CLI_OK;
     const struct cli_option options[] = {
         {"--config", "FILE", "the server.properties of the node", .text = &run.file, .letter = 'c'},
         {"--cluster-id", "ID", "the id that a new cluster gets", .text = &run.given_id, .letter = 't'},
+        {"--add-scram", "USER", "a user of a new cluster: SCRAM-SHA-512=[name=admin,password=secret]", .texts = &run.users, .letter = 'S'},
         {"--ignore-formatted", NULL, "no effect: a directory of the same cluster is always accepted", .letter = 'g'},
         {"--standalone", NULL, "no effect: the config says which nodes found the cluster", .letter = 's'},
         {"--no-initial-controllers", NULL, "the same", .letter = 'N'},
@@ -148,16 +207,8 @@ int command_storage(int argc, char **argv)
                                   .dialect = CLI_KAFKA_ARGPARSE,
                                   .verbs = "random-uuid format info",
                                   .example = "format -t \"$(kafka-storage.sh random-uuid)\" -c config/server.properties"};
-    if (!cli_parse(&command, argc, argv, &status)) return status;
-    struct logger logger = io_stderr_logger(LOG_WARN);
-    struct io *io = io_create(&logger);
     run.command = &command;
-    run.env = io_env(io);
-    run.config = mem_alloc(sizeof *run.config);
-    config_init(run.config, NULL, NULL);
-    status = run_storage_verb(&run, command.words[0]);
-    config_deinit(run.config);
-    mem_free(run.config);
-    io_destroy(io);
+    if (cli_parse(&command, argc, argv, &status)) status = run_storage_command(&run);
+    mem_free(run.users.at);
     return status;
 }

@@ -1,6 +1,7 @@
 /* `skiff topic apply`: makes a topic what the command line says, and prints a line for each change. For configuration management. */
 #include "broker/cli/cli.h"
 #include "broker/client/client.h"
+#include "broker/command/client_config.h"
 #include "broker/command/options.h"
 #include "controller/metadata/config_control.h"
 #include "proto/api.h"
@@ -175,8 +176,10 @@ int command_topic(int argc, char **argv)
 {
     const char *bootstrap = CLI_DEFAULT_BOOTSTRAP, *reason = NULL;
     struct wanted_topic topic = {.partitions = BROKER_DEFAULT, .replication_factor = BROKER_DEFAULT};
+    const char *client_config = NULL;
     const struct cli_option options[] = {
         CLI_OPTION_BOOTSTRAP(&bootstrap),
+        CLI_OPTION_CLIENT_CONFIG(&client_config),
         {"--partitions", "N", "the number of partitions; it can only grow", .number = &topic.partitions},
         {"--replication-factor", "N", "replicas of a new topic; an existing one must have at least N", .number = &topic.replication_factor},
         {"--dry-run", NULL, "check and print the changes, but do not make them", .flag = &topic.is_dry_run}};
@@ -184,6 +187,7 @@ int command_topic(int argc, char **argv)
         .name = "topic", .usage = USAGE, .verbs = "apply", .options = options, .option_count = sizeof options / sizeof *options};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
+    if (!client_config_use(&command, client_config)) return CLI_FAILED;
     status = read_wanted_topic(&topic, &command);
     if (status != CLI_OK) return status;
     topic.client = client_create(bootstrap, APPLY_TIMEOUT_MS, &reason);

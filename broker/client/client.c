@@ -1,5 +1,6 @@
 #include "broker/client/client.h"
 
+#include "broker/client/credentials.h"
 #include "common/assert.h"
 #include "common/io/io.h"
 #include "common/mem.h"
@@ -17,13 +18,14 @@
 #define TRY_PAUSE_US             100000
 #define FRAME_BYTES_MAX          (100 << 20)
 #define ARENA_BYTES_MAX          (1ull << 30)
-#define REASON_BYTES             512
+#define REASON_BYTES             1024
 #define DESCRIBE_CLUSTER_VERSION 1
 #define METADATA_VERSION         9
 
 struct client {
     struct logger logger;
     struct io *io;
+    struct dialer dialer;
     struct arena arena;
     struct client_node *nodes;
     size_t node_count, seed_index;
@@ -84,9 +86,18 @@ static enum err exchange(struct client *client, struct client_node *node, struct
 {
     struct channel_handler handler = {.on_closed = on_client_closed, .user = node};
     struct env_piece piece = env_piece_buf(body);
+    const struct credentials *credentials = credentials_get();
+    struct dialer *dialer = &client->dialer;
+    *dialer->failure = '\0';
+    if (credentials && !dialer->login.user) dialer->login = credentials->login;
+    if (credentials && credentials->has_tls && !dialer->tls &&
+        env_tls_create(dialer->env, &credentials->tls, &dialer->tls, dialer->failure)) {
+        buf_unref(body);
+        return ERR_TLS;
+    }
     if (!node->channel)
-        node->channel =
-            channel_open(client_env(client), node->host, node->port, CLIENT_NAME, client->timeout_us, FRAME_BYTES_MAX, &handler);
+        node->channel = channel_open(client_env(client), credentials ? dialer : NULL, node->host, node->port, CLIENT_NAME,
+                                     client->timeout_us, FRAME_BYTES_MAX, &handler);
     channel_send(node->channel, &question->call, &piece, 1, client->timeout_us);
     io_run(client->io);
     return question->err;
@@ -115,7 +126,12 @@ static void *ask(struct client *client, struct client_node *node, int16_t api_ke
     if (!err) err = codec_decode_exact(api_response(api_key), version, question.body, &client->arena, response);
     client->failure = err;
     if (!err) return response;
-    if (err == ERR_REFUSED || err == ERR_UNRESOLVED || err == ERR_TIMEOUT)
+    if ((err == ERR_TLS || err == ERR_LOGIN) && *client->dialer.failure)
+        client_complain(client, "%s", client->dialer.failure);
+    else if (err == ERR_RESET && !credentials_get() && client->node_count == 0)
+        client_complain(client, "%s:%u has closed the connection: if it demands TLS or SASL, give the settings with --command-config",
+                        node->host, node->port);
+    else if (err == ERR_REFUSED || err == ERR_UNRESOLVED || err == ERR_TIMEOUT)
         client_complain(client, "nobody answers at %s:%u: %s: is the node running, and is that its address?", node->host, node->port,
                         err_text(err));
     else
@@ -253,6 +269,7 @@ struct client *client_create_unconnected(int64_t timeout_ms)
     client->timeout_us = timeout_ms * 1000;
     client->logger = io_stderr_logger(LOG_ERROR);
     client->io = io_create(&client->logger);
+    client->dialer.env = client_env(client);
     arena_init(&client->arena, ARENA_BYTES_MAX);
     return client;
 }
@@ -271,6 +288,8 @@ struct client *client_create(const char *bootstrap, int64_t timeout_ms, const ch
 void client_destroy(struct client *client)
 {
     forget_client_nodes(client);
+    io_drop_operations(client->io);
+    if (client->dialer.tls) env_tls_destroy(client_env(client), client->dialer.tls);
     io_destroy(client->io);
     arena_deinit(&client->arena);
     mem_free(client);

@@ -7,8 +7,6 @@
 #include "gen/kmsg.h"
 #include "proto/api.h"
 
-#include <strings.h>
-
 #define TIMEOUT_MS               30000
 #define FIRST_ROUND_MS           2000 /* for each address, so that a silent host does not hide those behind it */
 #define BROKER_PORT              9092
@@ -44,15 +42,9 @@ static const char *normalize_addresses(const struct cli_command *command, struct
 
 static bool read_client_config(const struct cli_command *command, struct bootstrap *bootstrap, struct arena *arena)
 {
-    if (!text_file_read_properties(command, bootstrap->config_path, arena, &bootstrap->config)) return false;
-    const char *protocol = property_list_find(&bootstrap->config, arena, "security.protocol");
+    if (!client_config_read(command, bootstrap->config_path, arena, &bootstrap->config)) return false;
     const char *timeout = property_list_find(&bootstrap->config, arena, "default.api.timeout.ms");
     if (!timeout) timeout = property_list_find(&bootstrap->config, arena, "request.timeout.ms");
-    if (protocol && strcasecmp(protocol, "PLAINTEXT") != 0) {
-        cli_note(command, "%s asks for security.protocol=%s, and this tool speaks only PLAINTEXT; nothing was sent", bootstrap->config_path,
-                 protocol);
-        return false;
-    }
     if (!timeout || bootstrap->timeout_ms) return true;
     if (str_parse_i64(slice_str(timeout), &bootstrap->timeout_ms) && bootstrap->timeout_ms > 0 && bootstrap->timeout_ms <= INT32_MAX)
         return true;
@@ -152,7 +144,9 @@ static void explain_unreached(const struct cli_command *command, const struct bo
     const char *local = local_brokers_list(client_arena(client));
     const char *waiting = local_brokers_list_waiting(client_arena(client));
     const char *why = client_failure(client) == ERR_REFUSED ? "" : TEXT(client, " (%s)", client_reason(client));
-    if (bootstrap->controllers)
+    if (client_failure(client) == ERR_TLS || client_failure(client) == ERR_LOGIN)
+        cli_note(command, "%s", client_reason(client));
+    else if (bootstrap->controllers)
         cli_note(command, "no controller at %s: %s", bootstrap->addresses, client_reason(client));
     else if (*waiting)
         cli_note(command, "no broker at %s%s; the Skiff node for %s runs, but waits for its cluster: its log says why%s%s",
@@ -165,7 +159,9 @@ static void explain_unreached(const struct cli_command *command, const struct bo
 
 static bool connect_bootstrap_client(const struct cli_command *command, struct bootstrap *bootstrap, struct client *client)
 {
-    if (bootstrap->config_path && !read_client_config(command, bootstrap, client_arena(client))) return false;
+    if (!bootstrap->has_read_config) bootstrap->config_path = client_config_path(bootstrap->config_path);
+    if (!bootstrap->has_read_config && bootstrap->config_path && !read_client_config(command, bootstrap, client_arena(client)))
+        return false;
     if (!bootstrap->timeout_ms) bootstrap->timeout_ms = TIMEOUT_MS;
     bootstrap->addresses = choose_addresses(command, bootstrap, client);
     if (!bootstrap->addresses) return false;

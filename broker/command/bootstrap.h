@@ -3,12 +3,13 @@
 #define SKIFF_BROKER_COMMAND_BOOTSTRAP_H
 
 #include "broker/client/client.h"
-#include "broker/command/text_file.h"
+#include "broker/command/client_config.h"
 
 /* Zero at the start. */
 struct bootstrap {
     const char *servers, *broker_list, *zookeeper, *controllers, *config_path; /* from the options */
     int64_t timeout_ms;                                                        /* 0: from the file, or 30 s */
+    bool has_read_config;                                                      /* the caller has done that itself */
     /* Set by bootstrap_connect(); they live as long as the client. */
     const char *addresses;       /* "HOST:PORT,...", of which one has answered */
     struct property_list config; /* what the file at `config_path` says */
@@ -22,7 +23,7 @@ struct bootstrap {
 #define BOOTSTRAP_OPTIONS_BUT_BROKER_LIST(to) \
     CLI_OPTION_BOOTSTRAP(&(to)->servers), \
     {"--zookeeper", "HOST:PORT,...", "for old scripts: the cluster with this zookeeper.connect", .text = &(to)->zookeeper}, \
-    {"--command-config", "FILE", "client settings, as KEY=VALUE lines", .text = &(to)->config_path, .letter = 'c'}
+    CLI_OPTION_CLIENT_CONFIG(&(to)->config_path)
 #define BOOTSTRAP_OPTION_CONTROLLER(to) \
     {"--bootstrap-controller", "HOST:PORT,...", "ask the controllers, not the brokers", .text = &(to)->controllers, \
      .not_with = "--bootstrap-server --broker-list --zookeeper", .letter = 'C'}

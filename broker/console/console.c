@@ -1,11 +1,11 @@
 #include "broker/console/console.h"
 
+#include "broker/client/credentials.h"
 #include "broker/console/java_settings.h"
 #include "common/checked.h"
 #include "common/prng.h"
 
 #include <signal.h>
-#include <strings.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -57,18 +57,20 @@ static void act_on_option(struct console *console, const struct cli_option *opti
     if (setting) pairs_set(&console->settings, setting, value);
 }
 
+static const char *find_console_setting(void *settings, const char *name) { return pairs_get(settings, name, NULL); }
+
 static bool load_console_settings(struct console *console)
 {
     const struct cli_command *command = console->command;
     for (size_t i = 0; i < command->word_count; i++) console->client_properties.at[console->client_properties.count++] = command->words[i];
-    if (!pairs_load(&console->settings, command, console->bootstrap.config_path, console->client_properties)) return false;
-    console->bootstrap.config_path = NULL; /* it may be a pipe, which can be read only once */
+    if (!pairs_load(&console->settings, command, client_config_path(console->bootstrap.config_path), console->client_properties))
+        return false;
+    console->bootstrap.has_read_config = true; /* it may be a pipe, which can be read only once */
     for (size_t i = 0; i < command->option_count; i++)
         if (command->values[i]) act_on_option(console, &command->options[i], command->values[i]);
-    const char *protocol = pairs_get(&console->settings, "security.protocol", "PLAINTEXT");
-    if (strcasecmp(protocol, "PLAINTEXT") == 0) return true;
-    cli_note(command, "security.protocol is %s, and this tool speaks only PLAINTEXT; nothing was sent", protocol);
-    return false;
+    const char *wrong = credentials_set(find_console_setting, &console->settings);
+    if (wrong) cli_note(command, "%s; nothing was sent", wrong);
+    return !wrong;
 }
 
 int console_run(struct console *console, struct cli_command *command, int argc, char **argv, int (*run)(struct console *console))

@@ -1,7 +1,9 @@
 #include "broker/console/java_settings.h"
 
+#include "broker/client/credentials.h"
 #include "broker/dump/value_type.h"
 #include "common/checked.h"
+#include "common/io/io.h"
 #include "common/str.h"
 
 #include <fnmatch.h>
@@ -33,6 +35,7 @@ static const struct unused_setting {
     {"metadata.broker.list", NULL}, /* console_connect() has found the brokers */
     {"max.poll.records", NULL},
     {"zookeeper.*", "there is no ZooKeeper"},
+    {"security.protocol", NULL}, /* apply_credentials() translates it, and with it ssl.* and sasl.* */
     {"ssl.*", "security.protocol is PLAINTEXT"},
     {"sasl.*", "security.protocol is PLAINTEXT"},
     {"*.class*", "Java classes cannot be loaded"},
@@ -84,7 +87,8 @@ static bool apply_java_setting(struct console *console, rd_kafka_conf_t *conf, c
     char why[CONSOLE_ERROR_MAX] = "it takes a whole number";
     for (size_t i = 0; i < sizeof UNUSED_SETTINGS / sizeof *UNUSED_SETTINGS; i++) {
         if (fnmatch(UNUSED_SETTINGS[i].pattern, given->key, 0) != 0) continue;
-        note_unused_setting(console, given->key, UNUSED_SETTINGS[i].why);
+        bool is_credential = credentials_get() && (fnmatch("ssl.*", given->key, 0) == 0 || fnmatch("sasl.*", given->key, 0) == 0);
+        if (!is_credential) note_unused_setting(console, given->key, UNUSED_SETTINGS[i].why);
         return true;
     }
     struct pair pair = translate_setting(console, *given);
@@ -95,9 +99,32 @@ static bool apply_java_setting(struct console *console, rd_kafka_conf_t *conf, c
     return result != RD_KAFKA_CONF_INVALID;
 }
 
+/* Goes around apply_java_setting(), which would quote a value in its complaint. */
+static bool apply_credentials(struct console *console, rd_kafka_conf_t *conf, const struct credentials *credentials)
+{
+    char why[TLS_REASON_MAX] = "";
+    struct tls_pem pem = {0};
+    const struct sasl_login *login = &credentials->login;
+    if (login->is_token) (void)snprintf(why, sizeof why, "librdkafka, this tool's client, cannot log in with a delegation token");
+    bool is_good = !login->is_token && (!credentials->has_tls || io_tls_export(&credentials->tls, &pem, why));
+    const char *settings[][2] = {{"security.protocol", credentials->protocol},
+                                 {"ssl.key.pem", pem.key},
+                                 {"ssl.certificate.pem", pem.chain},
+                                 {"ssl.ca.pem", pem.trusted},
+                                 {"ssl.endpoint.identification.algorithm", credentials->tls.checks_host ? "https" : "none"},
+                                 {"sasl.mechanism", login->user ? sasl_mechanism_name(login->mechanism) : NULL},
+                                 {"sasl.username", login->user},
+                                 {"sasl.password", login->password}};
+    for (size_t i = 0; is_good && i < sizeof settings / sizeof *settings; i++)
+        is_good = !settings[i][1] || console->rd.conf_set(conf, settings[i][0], settings[i][1], why, sizeof why) == RD_KAFKA_CONF_OK;
+    tls_pem_deinit(&pem);
+    if (!is_good) cli_note(console->command, "%s", why);
+    return is_good;
+}
+
 bool java_settings_apply(struct console *console, rd_kafka_conf_t *conf)
 {
     for (const struct pair *pair = console->settings.first; pair; pair = pair->next)
         if (!apply_java_setting(console, conf, pair)) return false;
-    return true;
+    return !credentials_get() || apply_credentials(console, conf, credentials_get());
 }

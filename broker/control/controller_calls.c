@@ -254,14 +254,6 @@ static void on_forward_answer(struct channel_call *call, enum err err, struct bu
     arena_deinit(&arena);
 }
 
-static char *copy_call_text(struct arena *arena, const char *text)
-{
-    size_t size = strlen(text) + 1;
-    char *copy = arena_alloc(arena, size);
-    memcpy(copy, text, size);
-    return copy;
-}
-
 static Skiff__ResolvedTopic **list_resolved(const struct forward *forward, struct arena *arena)
 {
     Skiff__ResolvedTopic **pointers = arena_calloc(arena, forward->resolved_count, sizeof *pointers);
@@ -276,6 +268,18 @@ static Skiff__ResolvedTopic **list_resolved(const struct forward *forward, struc
     return pointers;
 }
 
+static void name_forwarded_client(const struct access *client, struct arena *arena, Skiff__ForwardRequest *request)
+{
+    request->principal = pb_lend(client ? client->principal : "User:ANONYMOUS");
+    if (!client) return;
+    request->client_address = pb_lend(client->address);
+    request->client_id = pb_lend((const char *)arena_printf(arena, "%.*s", SLICE_ARG(client->client_id)).p);
+    request->has_credential = client->has_credential;
+    request->has_authorizer = client->has_authorizer;
+    request->is_super_user = client->is_super_user;
+    request->allows_without_acl = client->allows_without_acl;
+}
+
 static struct buf *encode_forward(struct controller_channel *cc, const struct forward *forward)
 {
     struct arena arena;
@@ -286,9 +290,7 @@ static struct buf *encode_forward(struct controller_channel *cc, const struct fo
     uint8_t *body = arena_alloc(&arena, forward->body.n);
     if (forward->body.n) memcpy(body, forward->body.p, forward->body.n);
     request.sender = &sender;
-    request.principal = copy_call_text(&arena, forward->principal);
-    request.client_address = copy_call_text(&arena, forward->client_address);
-    if (forward->client_id) request.client_id = copy_call_text(&arena, forward->client_id);
+    name_forwarded_client(forward->client, &arena, &request);
     request.api_key = forward->api_key;
     request.api_version = forward->api_version;
     request.body = (ProtobufCBinaryData){forward->body.n, body};

@@ -403,7 +403,7 @@ struct channel *controller_connect(struct controller_channel *cc, const char *pu
 {
     char client_id[64];
     (void)snprintf(client_id, sizeof client_id, "broker-%d-%s", cc->options.node_id, purpose);
-    return channel_open(cc->env, cc->host, cc->port, client_id, CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, handler);
+    return channel_open(cc->env, cc->options.dialer, cc->host, cc->port, client_id, CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, handler);
 }
 
 void controller_channel_on_leader(struct controller_channel *cc, int32_t leader_id, const char *host, uint16_t port, int64_t term)

@@ -16,6 +16,7 @@
 #include "broker/replica/isr.h"
 #include "broker/replica/partition.h"
 #include "common/env.h"
+#include "controller/metadata/access.h"
 #include "controller/metadata/image.h"
 #include "proto/net/channel.h"
 
@@ -57,6 +58,7 @@ struct controller_channel_disks {
     void *user;
 };
 struct controller_channel_options {
+    struct dialer *dialer; /* towards the controllers; NULL: neither TLS nor SASL */
     int32_t node_id;
     struct uuid incarnation;                             /* a new one for each process */
     const struct controller_channel_listener *listeners; /* the first one is for other brokers; copied */
@@ -149,8 +151,7 @@ struct forward_topic {
 };
 struct forward {
     /* In; the texts and the body are copied. */
-    const char *principal, *client_address;
-    const char *client_id; /* NULL: the request does not depend on it */
+    const struct access *client; /* NULL: the request is this broker's own */
     int16_t api_key, api_version;
     struct slice body; /* a request body without header */
     /* The topics that the request means, by name and id. So a repeated request does not meet a new topic of the same name. Copied. */

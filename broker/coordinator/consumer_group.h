@@ -84,6 +84,7 @@ struct consumer_regex {
     uint32_t member_count;
     /* In memory only. */
     int64_t names_version;    /* of the cluster when the last scan began; -1: none has */
+    struct slice subscriber;  /* owned: whose heartbeat asked for that scan. As in Kafka, its rights count for all members. */
     bool is_too_wide;         /* the topics that match do not fit into a record, or into the group */
     struct list_node in_line; /* in shard->scans.line */
 };

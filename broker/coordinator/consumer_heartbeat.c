@@ -245,7 +245,7 @@ static enum kafka_error move_beat_member(struct beat *beat)
     ASSERT(beat->group != NULL && member != NULL);
     struct consumer_regex *regex = consumer_regex_of(member);
     consumer_member_heard(beat->shard, member);
-    if (regex) consumer_regex_refresh(beat->shard, regex);
+    if (regex) consumer_regex_refresh(beat->shard, regex, beat->request->subscriber);
     if (regex && regex->is_too_wide)
         return EXPLAINED(beat->request, KAFKA_INVALID_REGULAR_EXPRESSION,
                          "The names of the topics that match take more than %u bytes, or are too many for %u members. Use a narrower "

@@ -72,7 +72,7 @@ enum assignor consumer_assignor(const struct group_shard *shard, const struct co
 /* NULL: the member has none. */
 struct consumer_regex *consumer_regex_of(const struct consumer_member *member);
 /* Begins a scan if topics have come or gone since the last one. A short scan ends before this returns. */
-void consumer_regex_refresh(struct group_shard *shard, struct consumer_regex *regex);
+void consumer_regex_refresh(struct group_shard *shard, struct consumer_regex *regex, struct slice subscriber);
 void consumer_regex_cancel(struct group_shard *shard, struct consumer_regex *regex);
 /* Writes the tombstone of a regex that has lost its last member. */
 void consumer_regex_release(struct group_shard *shard, struct group *group, struct slice text);

@@ -68,15 +68,20 @@ static void keep_matched_name(struct regex_scan *scan, struct slice name)
     scan->names[scan->count++] = arena_copy(&scan->arena, name);
 }
 
+static bool may_match_topic(const struct group_cluster *cluster, const struct consumer_regex *regex, struct slice topic)
+{
+    return regex->subscriber.n == 0 || cluster->may_see(cluster, regex->subscriber, topic);
+}
+
 /* Returns false if the period's share is used up before the last topic. */
-static bool match_more_topics(struct group_shard *shard, struct regex_scan *scan)
+static bool match_more_topics(struct group_shard *shard, const struct consumer_regex *regex, struct regex_scan *scan)
 {
     const struct group_cluster *cluster = shard->config->cluster;
     while (shard->scans.steps < SCAN_STEPS) {
         struct known_topic topic;
         if (!scan->pattern || !cluster->next_topic(cluster, &scan->position, &topic)) return true;
         uint64_t before = pattern_steps(scan->pattern);
-        if (pattern_matches(scan->pattern, topic.name)) keep_matched_name(scan, topic.name);
+        if (pattern_matches(scan->pattern, topic.name) && may_match_topic(cluster, regex, topic.name)) keep_matched_name(scan, topic.name);
         shard->scans.steps += SCAN_STEPS_OF_TOPIC + pattern_steps(scan->pattern) - before;
     }
     return false;
@@ -88,7 +93,8 @@ static void keep_earlier_matches(const struct group_cluster *cluster, const stru
     struct known_topic topic;
     if (scan->pattern && scan->names_version == cluster->names_version) return;
     for (int32_t i = 0; i < regex->topics.count; i++)
-        if (cluster->topic_by_name(cluster, regex->topics.items[i], &topic)) keep_matched_name(scan, topic.name);
+        if (cluster->topic_by_name(cluster, regex->topics.items[i], &topic) && may_match_topic(cluster, regex, topic.name))
+            keep_matched_name(scan, topic.name);
 }
 
 static void end_regex_scan(struct group_shard *shard, struct consumer_regex *regex, struct regex_scan *scan)
@@ -118,16 +124,18 @@ static bool scan_first_regex(struct group_shard *shard, struct consumer_regex *r
     }
     if (shard->scans.steps >= SCAN_STEPS) return false;
     if (!shard->scans.running) begin_regex_scan(shard, regex);
-    if (!match_more_topics(shard, shard->scans.running)) return false;
+    if (!match_more_topics(shard, regex, shard->scans.running)) return false;
     if (!regex->group->consumer->is_downgrading && !shard_is_exhausted(shard)) end_regex_scan(shard, regex, shard->scans.running);
     consumer_regex_cancel(shard, regex);
     return true;
 }
 
-void consumer_regex_refresh(struct group_shard *shard, struct consumer_regex *regex)
+void consumer_regex_refresh(struct group_shard *shard, struct consumer_regex *regex, struct slice subscriber)
 {
     if (regex->names_version == shard->config->cluster->names_version || list_is_linked(&regex->in_line)) return;
     bool is_first = list_is_empty(&shard->scans.line);
+    text_free(regex->subscriber);
+    regex->subscriber = subscriber.n ? text_copy(subscriber) : SLICE_NULL;
     list_push_back(&shard->scans.line, &regex->in_line);
     if (is_first && !scan_first_regex(shard, regex)) timer_set(shard, &shard->scans.timer, SCAN_PERIOD_MS);
 }

@@ -39,6 +39,7 @@ static void close_regex(struct group_shard *shard, struct consumer_regex *regex)
     }
     map_remove(&consumer->regexes, regex->text);
     text_free(regex->text);
+    text_free(regex->subscriber);
     mem_free(regex);
 }
 

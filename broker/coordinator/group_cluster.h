@@ -20,12 +20,14 @@ enum consumer_setting {
 
 struct group_cluster {
     int64_t version;       /* not negative; rises when a topic, its partitions or their racks may have changed */
-    int64_t names_version; /* the same when a topic has come or gone */
+    int64_t names_version; /* the same when a topic has come or gone, or who may see it has changed */
     /* These three return false if there is no such topic. */
     bool (*topic_by_name)(const struct group_cluster *cluster, struct slice name, struct known_topic *out);
     bool (*topic_by_id)(const struct group_cluster *cluster, struct uuid id, struct known_topic *out);
     /* Start with *position = 0. A walk during which names_version changes may miss topics, or see them twice. */
     bool (*next_topic)(const struct group_cluster *cluster, uint32_t *position, struct known_topic *out);
+    /* Only called for requests that have a subscriber. */
+    bool (*may_see)(const struct group_cluster *cluster, struct slice subscriber, struct slice topic);
     /* Empty for a broker without a rack; SLICE_NULL behind the last replica. */
     struct slice (*replica_rack)(const struct group_cluster *cluster, const struct known_topic *topic, int32_t partition, uint32_t replica);
     int32_t (*setting)(const struct group_cluster *cluster, struct slice group_id, enum consumer_setting setting);

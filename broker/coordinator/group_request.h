@@ -33,9 +33,10 @@ struct group_request {
     struct slice group_id;
     /* JOIN, CONSUMER_HEARTBEAT: the client as tools show it. The host is an address as text in Kafka's form: "/10.0.0.7". */
     struct slice client_id, client_host;
-    uint64_t random[2];    /* of the event; kept because the request may wait, and each new member id needs its own */
-    bool require_stable;   /* OFFSET_FETCH: wait for what is being committed */
-    bool is_transactional; /* OFFSET_COMMIT: it is a TxnOffsetCommit of producer_id, and `version` is one of that API */
+    struct slice subscriber; /* of a consumer's heartbeat, for group_cluster.may_see(); null: it may see every topic */
+    uint64_t random[2];      /* of the event; kept because the request may wait, and each new member id needs its own */
+    bool require_stable;     /* OFFSET_FETCH: wait for what is being committed */
+    bool is_transactional;   /* OFFSET_COMMIT: it is a TxnOffsetCommit of producer_id, and `version` is one of that API */
     int64_t producer_id;
     union {
         const struct join_group_request *join; /* v0: rebalance_timeout_ms is taken from the session timeout */

@@ -1,5 +1,7 @@
 /* How a worker reaches the cluster. The page matters most when nodes are down, so a silent broker costs one timeout and is then left out.
  */
+#include "broker/client/credentials.h"
+#include "broker/command/client_config.h"
 #include "broker/dashboard/page_internal.h"
 #include "proto/api.h"
 
@@ -8,11 +10,15 @@
 
 int64_t page_now_ms(const struct page_job *job) { return env_clock_ns(client_env(job->client)) / 1000000; }
 
+/* A certificate names the advertised host, not the address on which the broker listens. */
+static bool reaches_own_broker_directly(void) { return !credentials_get() || !credentials_get()->has_tls; }
+
 static bool bootstrap_page_client(struct page_job *job)
 {
     const struct page_order *order = &job->order;
     char own[HOST_MAX + 16] = "";
-    if (order->port) (void)snprintf(own, sizeof own, strchr(order->host, ':') ? "[%s]:%u" : "%s:%u", order->host, order->port);
+    if (order->port && reaches_own_broker_directly())
+        (void)snprintf(own, sizeof own, strchr(order->host, ':') ? "[%s]:%u" : "%s:%u", order->host, order->port);
     /* A broker that does not serve may have old metadata, or none. */
     if (!*order->not_ready && client_connect(job->client, own, CLIENT_BROKERS)) return true;
     return client_connect(job->client, (const char *)arena_printf(job->arena, "%s,%s", order->outlook.brokers, own).p, CLIENT_BROKERS);
@@ -29,7 +35,7 @@ static bool keep_answering_brokers(struct page_job *job)
     for (size_t i = 0; i < count; i++) {
         struct client_node node = nodes[i];
         /* In a container the advertised address often works only from outside. */
-        if (node.id == job->order.node_id && job->order.port) {
+        if (node.id == job->order.node_id && job->order.port && reaches_own_broker_directly()) {
             (void)snprintf(node.host, sizeof node.host, "%s", job->order.host);
             node.port = job->order.port;
         }
@@ -43,8 +49,11 @@ static bool keep_answering_brokers(struct page_job *job)
 
 bool page_connect(struct page_job *job, int64_t timeout_ms)
 {
+    const char *file = job->order.client_config;
+    bool has_credentials = !*file || client_config_use(&(struct cli_command){.name = "server"}, file);
     job->client = client_create_unconnected(PAGE_QUESTION_MS);
     job->arena = client_arena(job->client);
+    if (!has_credentials) return page_fail(job, HTTP_UNAVAILABLE, "admin.http.command.config cannot be used: the node's log says why");
     if (!*job->order.outlook.brokers) return page_fail(job, HTTP_UNAVAILABLE, "this node knows of no broker that serves");
     if (!bootstrap_page_client(job) || !keep_answering_brokers(job))
         return page_fail(job, HTTP_UNAVAILABLE, "no broker answers (%s)", client_reason(job->client));

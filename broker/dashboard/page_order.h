@@ -51,9 +51,10 @@ struct page_order {
     uint32_t parameter_count;
     enum page_access access;
     int32_t node_id;
-    char host[HOST_MAX + 1]; /* where the broker of this node listens */
-    uint16_t port;           /* 0: the node has no broker */
-    char not_ready[256];     /* why the node does not serve; empty: it does */
+    char host[HOST_MAX + 1];            /* where the broker of this node listens */
+    uint16_t port;                      /* 0: the node has no broker */
+    char not_ready[256];                /* why the node does not serve; empty: it does */
+    char client_config[PATH_BYTES_MAX]; /* admin.http.command.config */
     struct page_outlook outlook;
 };
 

@@ -298,6 +298,8 @@ const struct group_shard *group_coordinator_next(const struct group_coordinator 
     return office ? shard_in(office) : NULL;
 }
 
+void group_coordinator_set_authorizer(struct group_coordinator *c, struct authorizer *authorizer) { c->image.authorizer = authorizer; }
+
 bool group_coordinator_serves_consumers(const struct group_coordinator *c) { return group_image_has_consumer_protocol(&c->image); }
 
 uint64_t group_coordinator_consumer_epochs(const struct group_coordinator *c)

@@ -57,4 +57,8 @@ uint64_t group_coordinator_consumer_epochs(const struct group_coordinator *coord
 /* NONE if all partitions of __consumer_offsets that this broker leads are loaded, and no other broker can have taken them over. */
 enum kafka_error group_coordinator_check_all(const struct group_coordinator *coordinator);
 
+/* Decides which topics a regular expression may find. */
+struct authorizer;
+void group_coordinator_set_authorizer(struct group_coordinator *coordinator, struct authorizer *authorizer);
+
 #endif

@@ -2,8 +2,10 @@
 #include "broker/groups/group_image.h"
 
 #include "broker/settings/group_settings.h"
+#include "common/mem.h"
 #include "common/str.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/security/authorizer.h"
 
 #include <strings.h>
 
@@ -29,6 +31,17 @@ static bool tell_topic_by_id(const struct group_cluster *cluster, struct uuid id
 static bool tell_next_topic(const struct group_cluster *cluster, uint32_t *position, struct known_topic *out)
 {
     return tell_image_topic(image_next_topic(group_image_of(cluster)->image, position), out);
+}
+
+/* A subscriber is an address, a blank and a principal. */
+static bool tell_may_see(const struct group_cluster *cluster, struct slice subscriber, struct slice topic)
+{
+    char *address = mem_strndup((const char *)subscriber.p, subscriber.n), *principal = address + strcspn(address, " ");
+    if (*principal) *principal++ = '\0';
+    struct access access = authorizer_access(group_image_of(cluster)->authorizer, principal, address);
+    bool is_allowed = access_would_allow(&access, ACL_DESCRIBE, ACL_TOPIC, topic);
+    mem_free(address);
+    return is_allowed;
 }
 
 static struct slice tell_replica_rack(const struct group_cluster *cluster, const struct known_topic *topic, int32_t partition,
@@ -66,6 +79,7 @@ void group_image_init(struct group_image *view, const struct image *image, const
         .cluster = {.topic_by_name = tell_topic_by_name,
                     .topic_by_id = tell_topic_by_id,
                     .next_topic = tell_next_topic,
+                    .may_see = tell_may_see,
                     .replica_rack = tell_replica_rack,
                     .setting = tell_group_setting},
         .image = image,
@@ -83,7 +97,8 @@ void group_image_init(struct group_image *view, const struct image *image, const
 void group_image_apply(struct group_image *view, const struct image_delta *delta)
 {
     bool has_new_names = delta->topics_created.count > 0 || delta->topics_removed.count > 0;
-    view->cluster.names_version += has_new_names;
+    view->cluster.names_version += has_new_names || view->acls_fingerprint != view->image->acls.fingerprint;
+    view->acls_fingerprint = view->image->acls.fingerprint;
     view->cluster.version += has_new_names || delta->partition_count > 0 || delta->brokers.count > 0;
 }
 

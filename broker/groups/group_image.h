@@ -11,6 +11,8 @@ struct group_image {
     struct group_cluster cluster;
     const struct image *image;
     const struct config *config;
+    struct authorizer *authorizer; /* set by the owner before any request has a subscriber */
+    uint64_t acls_fingerprint;
     bool is_consumer_listed; /* in group.coordinator.rebalance.protocols */
 };
 

@@ -72,7 +72,8 @@ static struct txn_link *open_txn_link(struct txn_links *links, int32_t broker_id
     struct txn_link *link = mem_alloc(sizeof *link);
     const struct channel_handler handler = {.on_closed = on_txn_link_closed, .user = link};
     *link = (struct txn_link){.links = links, .broker_id = broker_id, .broker_epoch = epoch};
-    link->channel = channel_open(links->env, listener->host, listener->port, links->client_id, LINK_CONNECT_US, ANSWER_BYTES_MAX, &handler);
+    link->channel = channel_open(links->env, replica_manager_dialer(links->replicas), listener->host, listener->port, links->client_id,
+                                 LINK_CONNECT_US, ANSWER_BYTES_MAX, &handler);
     list_push_back(&links->usable, &link->node);
     return link;
 }

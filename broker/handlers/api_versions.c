@@ -110,8 +110,11 @@ enum request_progress handle_api_versions(struct call *call, const void *message
     }
     response.api_keys_count = (int32_t)handler_count;
     if (call->api_version >= 3) add_versions_features(call, &response);
-    if (slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME)) response.skiff_version = slice_str(SKIFF_VERSION);
-    if (response.skiff_version.p && slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION))
+    bool is_known = connection_proof(call->request->connection) != PROOF_PENDING;
+    if (is_known && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME))
+        response.skiff_version = slice_str(SKIFF_VERSION);
+    if (response.skiff_version.p && slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION) &&
+        access_would_allow_cluster(&call->access, ACL_DESCRIBE))
         add_doctor_facts(call, &response);
     call_respond(call, &response);
     return REQUEST_DONE;

@@ -2,7 +2,9 @@
  * all others. */
 #include "broker/handlers/forwarded.h"
 #include "common/assert.h"
+#include "controller/metadata/config_control.h"
 #include "controller/metadata/config_describe.h"
+#include "controller/security/node_security.h"
 #include "proto/api.h"
 
 #define ALTERED_MAX 100000 /* resources in one request: each may need an error text of its own */
@@ -14,7 +16,10 @@ static struct asked_node asked_broker(struct call *call)
                                .file = call->dispatch->config,
                                .env = call->dispatch->env,
                                .arena = &call->arena,
-                               .check_addresses = address_limits_check};
+                               .check_addresses = address_limits_check,
+                               .access = &call->access,
+                               .check_stores = node_security_check_stores,
+                               .user = call->dispatch->security};
 }
 
 enum request_progress handle_describe_configs(struct call *call, const void *message)
@@ -32,8 +37,8 @@ enum request_progress handle_describe_configs(struct call *call, const void *mes
  * refused here. The answer then has the results of all, in the order of the request. */
 struct alteration {
     const void *message;
-    struct slice *refusals; /* for each resource, why it is refused here; null: the controller decides */
-    int32_t passed_count;   /* resources that the controller gets */
+    struct refusal *refusals; /* for each resource, why it is refused here; not refused: the controller decides */
+    int32_t passed_count;     /* resources that the controller gets */
 };
 
 /* Returns NULL if there are too many resources: then the call has been answered. */
@@ -47,6 +52,19 @@ static struct alteration *alteration_create(struct call *call, const void *messa
     a->message = message;
     a->refusals = arena_calloc(&call->arena, (size_t)count, sizeof *a->refusals);
     return a;
+}
+
+/* The controller checks the rights. This check only keeps a stranger from learning about this broker's settings and files. */
+static struct refusal check_right_on_broker(const struct call *call, int8_t type)
+{
+    bool is_denied = type == CONFIG_RESOURCE_BROKER && access_denies_cluster(&call->access, ACL_ALTER_CONFIGS);
+    return refusal_of_error(is_denied ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : KAFKA_NONE);
+}
+
+/* The code is INVALID_REQUEST, as in Kafka (KAFKA-13609). */
+static struct refusal refusal_of_rules(struct slice reason)
+{
+    return (struct refusal){reason.p ? KAFKA_INVALID_REQUEST : KAFKA_NONE, reason};
 }
 
 static int64_t alter_timeout_ms(const struct call *call)
@@ -91,13 +109,13 @@ static void answer_altered(struct call *call, void *state, struct slice told)
     response.responses = arena_calloc(&call->arena, (size_t)request->resources_count, sizeof *response.responses);
     for (int32_t i = 0, at = 0; i < request->resources_count; i++) {
         const struct alter_configs_request_resources *resource = &request->resources[i];
-        if (slice_is_null(a->refusals[i])) {
+        if (!is_refused(a->refusals[i])) {
             ASSERT(passed.responses && at < passed.responses_count);
             response.responses[i] = passed.responses[at++];
             continue;
         }
-        response.responses[i] = (struct alter_configs_response_responses){.error_code = KAFKA_INVALID_REQUEST, /* KAFKA-13609 */
-                                                                          .error_message = a->refusals[i],
+        response.responses[i] = (struct alter_configs_response_responses){.error_code = (int16_t)a->refusals[i].error,
+                                                                          .error_message = a->refusals[i].message,
                                                                           .resource_type = resource->resource_type,
                                                                           .resource_name = resource->resource_name};
     }
@@ -113,8 +131,9 @@ enum request_progress handle_alter_configs(struct call *call, const void *messag
     if (!a) return REQUEST_DONE;
     passed.resources = arena_calloc(&call->arena, (size_t)request->resources_count, sizeof *passed.resources);
     for (int32_t i = 0; i < request->resources_count; i++) {
-        a->refusals[i] = dynamic_rules_check_whole(&node, &request->resources[i]);
-        if (slice_is_null(a->refusals[i])) passed.resources[a->passed_count++] = request->resources[i];
+        a->refusals[i] = check_right_on_broker(call, request->resources[i].resource_type);
+        if (!is_refused(a->refusals[i])) a->refusals[i] = refusal_of_rules(dynamic_rules_check_whole(&node, &request->resources[i]));
+        if (!is_refused(a->refusals[i])) passed.resources[a->passed_count++] = request->resources[i];
     }
     if (a->passed_count == request->resources_count) return forward_call(call, message, alter_timeout_ms(call));
     passed.resources_count = a->passed_count;
@@ -137,13 +156,13 @@ static void answer_incrementally_altered(struct call *call, void *state, struct 
     response.responses = arena_calloc(&call->arena, (size_t)request->resources_count, sizeof *response.responses);
     for (int32_t i = 0, at = 0; i < request->resources_count; i++) {
         const struct incremental_alter_configs_request_resources *resource = &request->resources[i];
-        if (slice_is_null(a->refusals[i])) {
+        if (!is_refused(a->refusals[i])) {
             ASSERT(passed.responses && at < passed.responses_count);
             response.responses[i] = passed.responses[at++];
             continue;
         }
-        response.responses[i] = (struct incremental_alter_configs_response_responses){.error_code = KAFKA_INVALID_REQUEST,
-                                                                                      .error_message = a->refusals[i],
+        response.responses[i] = (struct incremental_alter_configs_response_responses){.error_code = (int16_t)a->refusals[i].error,
+                                                                                      .error_message = a->refusals[i].message,
                                                                                       .resource_type = resource->resource_type,
                                                                                       .resource_name = resource->resource_name};
     }
@@ -159,8 +178,9 @@ enum request_progress handle_incremental_alter_configs(struct call *call, const 
     if (!a) return REQUEST_DONE;
     passed.resources = arena_calloc(&call->arena, (size_t)request->resources_count, sizeof *passed.resources);
     for (int32_t i = 0; i < request->resources_count; i++) {
-        a->refusals[i] = dynamic_rules_check_incremental(&node, &request->resources[i]);
-        if (slice_is_null(a->refusals[i])) passed.resources[a->passed_count++] = request->resources[i];
+        a->refusals[i] = check_right_on_broker(call, request->resources[i].resource_type);
+        if (!is_refused(a->refusals[i])) a->refusals[i] = refusal_of_rules(dynamic_rules_check_incremental(&node, &request->resources[i]));
+        if (!is_refused(a->refusals[i])) passed.resources[a->passed_count++] = request->resources[i];
     }
     if (a->passed_count == request->resources_count) return forward_call(call, message, alter_timeout_ms(call));
     passed.resources_count = a->passed_count;

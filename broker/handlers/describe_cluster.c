@@ -17,7 +17,7 @@ enum request_progress handle_describe_cluster(struct call *call, const void *mes
         .endpoint_type = request->endpoint_type,
         .cluster_id = slice_str(image->cluster_id),
         .controller_id = visible_controller(call),
-        .cluster_authorized_operations = request->include_cluster_authorized_operations ? ACL_CLUSTER_OPERATIONS : OPERATIONS_UNKNOWN};
+        .cluster_authorized_operations = request->include_cluster_authorized_operations ? cluster_operations(call) : OPERATIONS_UNKNOWN};
     if (request->endpoint_type != ENDPOINT_BROKERS) {
         bool is_known = request->endpoint_type == ENDPOINT_CONTROLLERS;
         response.error_code = is_known ? KAFKA_MISMATCHED_ENDPOINT_TYPE : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
@@ -62,7 +62,7 @@ static struct slice *sorted_names(struct call *call, const struct describe_topic
     *count = 0;
     for (int32_t i = 0; i < request->topics_count; i++) names[(*count)++] = request->topics[i].name;
     for (uint32_t at = 0; request->topics_count <= 0 && (topic = image_next_topic(image, &at));)
-        names[(*count)++] = slice_make(topic->name, topic->name_size);
+        if (call_may_see(call, slice_make(topic->name, topic->name_size))) names[(*count)++] = slice_make(topic->name, topic->name_size);
     if (*count == 0) return names;
     qsort(names, *count, sizeof *names, compare_names);
     size_t kept = 1;
@@ -109,9 +109,14 @@ static bool add_topic(struct page *page, struct slice name, int32_t first_partit
         return false;
     }
     struct describe_topic_partitions_response_topics *out = &page->response.topics[page->response.topics_count++];
+    *out = (struct describe_topic_partitions_response_topics){.name = name, .topic_authorized_operations = OPERATIONS_UNKNOWN};
+    if (!call_may(call, name)) {
+        out->error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        return true;
+    }
     const struct image_topic *topic = image_topic_by_name(call_image(call), name);
-    *out = (struct describe_topic_partitions_response_topics){
-        .name = name, .is_internal = is_internal_topic(name), .topic_authorized_operations = ACL_TOPIC_OPERATIONS};
+    out->is_internal = is_internal_topic(name);
+    out->topic_authorized_operations = access_operations(&call->access, ACL_TOPIC, name);
     if (!topic) {
         out->error_code = is_valid_topic_name(name) ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC_EXCEPTION;
         return true;

@@ -2,6 +2,7 @@
 #include "common/assert.h"
 #include "common/metrics.h"
 #include "common/reader.h"
+#include "controller/security/authorizer.h"
 #include "proto/api.h"
 #include "proto/frame.h"
 #include "proto/private_api.h"
@@ -14,8 +15,14 @@
 #define RESPONSE_BYTES_MAX (1024ull << 20) /* structs of one answer; handlers refuse an answer above ANSWER_BYTES_MAX long before */
 
 const struct handler handlers[] = {
-#define HANDLER(api_key_, version_min_, version_max_, function, operation_)                                                                \
-    {.api_key = (api_key_), .version_min = (version_min_), .version_max = (version_max_), .handle = (function), .operation = (operation_)},
+#define HANDLER(api_key_, version_min_, version_max_, function, operation_, resource_, scope_)                                             \
+    {.api_key = (api_key_),                                                                                                                \
+     .version_min = (version_min_),                                                                                                        \
+     .version_max = (version_max_),                                                                                                        \
+     .handle = (function),                                                                                                                 \
+     .operation = (operation_),                                                                                                            \
+     .resource = (resource_),                                                                                                              \
+     .scope = SCOPE_##scope_},
 #include "broker/handlers/handlers.def"
 #undef HANDLER
 };
@@ -256,16 +263,6 @@ static enum request_progress refuse_unserved(struct dispatch *dispatch, struct r
     return REQUEST_DONE;
 }
 
-static bool is_allowed(const struct request *request, enum acl_operation operation)
-{
-    struct acl_context context = {.principal = connection_principal(request->connection),
-                                  .address = connection_peer(request->connection),
-                                  .listener = connection_listener(request->connection)};
-    return authorizer_allows(&context, operation);
-}
-
-bool call_is_allowed(const struct call *call, enum acl_operation operation) { return is_allowed(call->request, operation); }
-
 static struct call *call_create(struct dispatch *dispatch, struct request *request, const struct handler *handler, struct slice body)
 {
     struct call *call = mem_alloc(sizeof *call);
@@ -279,6 +276,8 @@ static struct call *call_create(struct dispatch *dispatch, struct request *reque
     call->is_metered = call->is_throttled = false;
     call->working_since_ns = 0;
     arena_init(&call->arena, SIZE_MAX);
+    call->handler = handler;
+    call_find_access(call);
     call_meter(call);
     call->arena.cap = call->arena.used + codec_decode_budget(body.n);
     return call;
@@ -286,7 +285,7 @@ static struct call *call_create(struct dispatch *dispatch, struct request *reque
 
 static enum request_progress dispatch_peer_request(struct dispatch *dispatch, struct request *request)
 {
-    if (!is_allowed(request, ACL_CLUSTER_ACTION)) return refuse_request(dispatch, request, "not authorized");
+    if (!authorizer_admits_node(dispatch->authorizer, request)) return REQUEST_DONE;
     return replica_manager_answer_peer(dispatch->replicas, request) ? REQUEST_DONE : REQUEST_BLOCKED;
 }
 
@@ -301,7 +300,6 @@ enum request_progress dispatch_request(void *user, struct request *request)
     bool is_api_versions = handler->handle == handle_api_versions;
     bool has_version = request->api_version >= handler->version_min && request->api_version <= handler_version_max(dispatch, handler);
     if (!has_version && !is_api_versions) return refuse_unserved(dispatch, request, "a version that is not served");
-    if (!is_allowed(request, (enum acl_operation)handler->operation)) return refuse_request(dispatch, request, "not authorized");
     if (frame_parse_request(buf_slice(request->frame), &frame)) return refuse_request(dispatch, request, "a malformed header");
     struct call *call = call_create(dispatch, request, handler, frame.body);
     enum kmsg kmsg = api_request(request->api_key);
@@ -313,6 +311,7 @@ enum request_progress dispatch_request(void *user, struct request *request)
         return REQUEST_DONE;
     }
     call->arena.cap = RESPONSE_BYTES_MAX;
+    if (!call_may_begin(call, message)) return call_deny(call, message, handler->resource);
     dispatch->running = call;
     enum request_progress progress = handler->handle(call, message);
     bool has_ended = dispatch->running != call;

@@ -6,6 +6,7 @@
 #include "broker/handlers/leader_hold.h"
 #include "common/config/config.h"
 #include "common/histogram.h"
+#include "controller/metadata/acl.h"
 #include "controller/metadata/quota.h"
 #include "proto/net/connection.h"
 
@@ -17,10 +18,13 @@ struct group_coordinator;
 struct txn_coordinator;
 struct hanging_watch;
 
+enum handler_scope { SCOPE_WHOLE, SCOPE_EACH, SCOPE_NONE };
 struct handler {
     int16_t api_key, version_min, version_max;
     enum request_progress (*handle)(struct call *call, const void *message);
-    int operation; /* enum acl_operation */
+    enum acl_operation operation;
+    enum acl_resource resource;
+    enum handler_scope scope;
 };
 extern const struct handler handlers[];
 extern const size_t handler_count;
@@ -43,6 +47,8 @@ struct dispatch {
     struct group_coordinator *groups;
     struct txn_coordinator *transactions;
     const struct hanging_watch *hanging;
+    struct node_security *security;
+    struct authorizer *authorizer;
     int32_t node_id;
     bool is_stopping;      /* no request may begin to wait any more */
     struct list creations; /* struct topic_creation: topics that are being created because a client asked for them */

@@ -6,11 +6,15 @@
  * chose.
  *
  * Requests before version 13 name topics instead of their ids, and have no sessions. So they name every partition each time, and this file
- * answers for the unknown topics. */
+ * answers for the unknown topics.
+ *
+ * A session holds only topics that its client may read, so its later fetches need no check. It belongs to one principal under one set of
+ * ACLs, and a fetch with a topic that is refused gets none. */
 #include "broker/handlers/handler.h"
 #include "broker/replica/fetch_session.h"
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 
 #define TOPIC_IDS_FROM     13
 #define REPLICA_STATE_FROM 15
@@ -27,9 +31,10 @@ struct fetch_call {
     struct replica_fetch fetch;
     struct call *call;
     struct slice client_id; /* null if no client has a quota */
+    bool is_impostor;       /* it fetches in the name of a broker, and may not */
     size_t held_bytes;      /* its share of dispatch->waiting_fetch_bytes */
     struct endpoints endpoints;
-    struct fetch_response_responses *unknown; /* the finished answers for topics that do not exist */
+    struct fetch_response_responses *unknown; /* the finished answers for topics that do not exist, or are denied */
     int32_t unknown_count;
     /* Copies of the topic names in the request, because the frame is released before the answer. Only before version 13. */
     struct named_topic *names;
@@ -188,22 +193,47 @@ static void on_fetch_abandoned(struct request *request)
 
 /* ---- the request --------------------------------------------------------------------------------------------------- */
 
-static void answer_unknown_topic(struct fetch_call *f, const struct fetch_request_topics *from)
+static void refuse_fetch_topic(struct fetch_call *f, const struct fetch_request_topics *from, enum kafka_error error)
 {
     struct call *call = f->call;
     struct fetch_response_responses *to = &f->unknown[f->unknown_count++];
-    struct fetch_result refused = {.error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                                   .high_watermark = -1,
-                                   .last_stable_offset = -1,
-                                   .log_start_offset = -1,
-                                   .preferred_replica = -1};
+    struct fetch_result refused = {
+        .error = error, .high_watermark = -1, .last_stable_offset = -1, .log_start_offset = -1, .preferred_replica = -1};
     to->topic = arena_copy(&call->arena, from->topic);
+    to->topic_id = from->topic_id;
     to->partitions = arena_calloc(&call->arena, (size_t)from->partitions_count, sizeof *to->partitions);
     to->partitions_count = from->partitions_count;
     for (int32_t i = 0; i < from->partitions_count; i++) {
         refused.partition = from->partitions[i].partition;
         fill_fetch_partition(f, &refused, &to->partitions[i]);
+        to->partitions[i].aborted_transactions_count = 0; /* as Kafka has it here */
     }
+}
+
+/* `known` may be NULL. Without an authorizer an unknown id goes on to the partitions, since the topic may be about to arrive. */
+static enum kafka_error check_fetch_topic(const struct fetch_call *f, const struct fetch_request_topics *asked,
+                                          const struct image_topic *known)
+{
+    const struct call *call = f->call;
+    bool has_ids = call->api_version >= TOPIC_IDS_FROM, is_trusted = f->fetch.replica_id >= 0 || access_is_unlimited(&call->access);
+    if (has_ids && !known) return is_trusted ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_ID;
+    if (f->is_impostor || (!is_trusted && !call_may(call, known ? slice_make(known->name, known->name_size) : asked->topic)))
+        return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    return known ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+static uint64_t fetch_session_owner(const struct access *access)
+{
+    if (access_is_unlimited(access)) return 0;
+    uint64_t acls = access->acls && !MUTANT("session_outlives_right") ? access->acls->fingerprint : 0;
+    return map_hash(map_hash(acls, slice_str(access->principal)), slice_str(access->address)) | 1;
+}
+
+/* A client whose session is not found begins again with a full fetch. */
+static void keep_out_of_sessions(struct fetch_call *f)
+{
+    f->fetch.max_wait_ms = 0; /* the client must learn of the error at once */
+    f->fetch.has_sessions = false;
 }
 
 static void take_fetch_positions(struct fetch_call *f, const struct fetch_request *request, struct fetch_position *positions)
@@ -213,12 +243,15 @@ static void take_fetch_positions(struct fetch_call *f, const struct fetch_reques
     for (int32_t t = 0; t < request->topics_count; t++) {
         const struct fetch_request_topics *topic = &request->topics[t];
         struct uuid id = topic->topic_id;
+        const struct image_topic *known =
+            has_ids ? image_topic_by_id(call_image(call), id) : image_topic_by_name(call_image(call), topic->topic);
+        enum kafka_error error = check_fetch_topic(f, topic, known);
+        if (error) {
+            refuse_fetch_topic(f, topic, error);
+            continue;
+        }
         if (!has_ids) {
-            const struct image_topic *known = image_topic_by_name(call_image(call), topic->topic);
-            if (!known) {
-                answer_unknown_topic(f, topic);
-                continue;
-            }
+            ASSERT(known != NULL);
             id = known->id;
             f->names[f->name_count++] = (struct named_topic){.id = id, .name = arena_copy(&call->arena, topic->topic)};
         }
@@ -269,10 +302,9 @@ enum request_progress handle_fetch(struct call *call, const void *message)
     bool has_state = call->api_version >= REPLICA_STATE_FROM;
     int64_t bytes_max = config_number(call->dispatch->config, CONFIG_FETCH_MAX_BYTES);
     int32_t replica_id = has_state ? request->replica_state.replica_id : request->replica_id;
-    if (replica_id >= 0 && !call_is_allowed(call, ACL_CLUSTER_ACTION)) {
-        call_close(call, "not authorized: a Fetch in the name of broker %d", replica_id);
-        return REQUEST_DONE;
-    }
+    /* Anybody else could move the high watermark past records that no follower has (CVE-2018-1288). */
+    f->is_impostor = replica_id >= 0 && !access_allows_cluster(&call->access, ACL_CLUSTER_ACTION) && !MUTANT("anybody_follows");
+    if (f->is_impostor) replica_id = -1;
     /* Followers are exempt: a follower has to name all partitions that it follows. */
     if (replica_id < 0 && !call_has_room(call, partition_count, PARTITION_BYTES)) return call_refuse_too_much(call);
     struct fetch_position *positions = arena_calloc(&call->arena, partition_count, sizeof *positions);
@@ -289,6 +321,7 @@ enum request_progress handle_fetch(struct call *call, const void *message)
                                       .rack = arena_copy(&call->arena, request->rack_id),
                                       .refuses_zstd = call->api_version < ZSTD_FROM,
                                       .has_sessions = call->api_version >= TOPIC_IDS_FROM,
+                                      .session_owner = replica_id < 0 ? fetch_session_owner(&call->access) : 0,
                                       .session_id = request->session_id,
                                       .session_epoch = request->session_epoch,
                                       .partitions = positions,
@@ -296,7 +329,7 @@ enum request_progress handle_fetch(struct call *call, const void *message)
     if (replica_id < 0 && call_has_quotas(call)) respect_quota(f);
     take_fetch_positions(f, request, positions);
     take_forgotten(f, request);
-    if (f->unknown_count > 0) f->fetch.max_wait_ms = 0; /* the client must learn of the error at once */
+    if (f->unknown_count > 0) keep_out_of_sessions(f);
     if (replica_id >= 0) {
         connection_use_reserve(call->request->connection);
         call_is_of_follower(call);

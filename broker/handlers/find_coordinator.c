@@ -59,10 +59,14 @@ static void name_coordinator(struct call *call, int8_t type, struct find_coordin
     to->error_message = call->api_version < BATCHES_FROM ? SLICE_LITERAL("NONE") : SLICE_LITERAL(""); /* as Kafka answers */
 }
 
+static enum acl_resource resource_of_key(int8_t type) { return type == COORDINATOR_OF_GROUP ? ACL_GROUP : ACL_TRANSACTIONAL_ID; }
+
 static void find_coordinator_of(struct call *call, int8_t type, struct slice key, struct find_coordinator_response_coordinators *to)
 {
     *to = (struct find_coordinator_response_coordinators){.key = key};
-    if (has_coordinators(call, type))
+    if (has_coordinators(call, type) && !access_allows(&call->access, ACL_DESCRIBE, resource_of_key(type), key))
+        refuse_coordinator(to, access_error(resource_of_key(type)), NULL);
+    else if (has_coordinators(call, type))
         name_coordinator(call, type, to);
     else if (type == COORDINATOR_OF_TRANSACTION)
         /* Clients give up at once only with this error. They retry all others that would fit until they run out of time; librdkafka retries
@@ -135,7 +139,15 @@ static const struct leader_question WHO_COORDINATES = {each_coordinator_leader, 
 
 enum request_progress handle_find_coordinator(struct call *call, const void *message)
 {
-    struct slice missing = missing_coordinator_topic(call, coordinator_type_of(call, message));
+    const struct find_coordinator_request *request = message;
+    int8_t type = coordinator_type_of(call, request);
+    struct slice first = request->coordinator_keys_count > 0 ? request->coordinator_keys[0] : request->key;
+    /* A client without the right must not cause the topic to be created. */
+    if (!access_would_allow(&call->access, ACL_DESCRIBE, resource_of_key(type), first)) {
+        answer_coordinator(call, message);
+        return REQUEST_DONE;
+    }
+    struct slice missing = missing_coordinator_topic(call, type);
     if (!slice_is_null(missing)) topic_creation_start(call->dispatch, missing);
     return leader_hold_ask_early(&call->dispatch->hold, call, &WHO_COORDINATES, awaits_coordinator_topic, message);
 }

@@ -1,6 +1,7 @@
 #include "broker/handlers/forwarded.h"
 
-#include "common/assert.h"
+#include "common/checked.h"
+#include "proto/api.h"
 
 /* The controller ends a request by its timeout. If no answer has come so much later, the broker gives up. */
 #define FORWARD_MARGIN_MS 1000
@@ -84,18 +85,64 @@ static void alter_client_quotas_error(struct call *call, const struct alter_clie
     struct alter_client_quotas_response response = {.entries_count = request->entries_count};
     response.entries = arena_calloc(&call->arena, (size_t)request->entries_count, sizeof *response.entries);
     for (int32_t i = 0; i < request->entries_count; i++) {
-        response.entries[i].error_code = error;
-        response.entries[i].error_message = text;
+        const struct alter_client_quotas_request_entries *asked = &request->entries[i];
+        struct alter_client_quotas_response_entity *entity = arena_calloc(&call->arena, (size_t)asked->entity_count, sizeof *entity);
+        for (int32_t k = 0; k < asked->entity_count; k++) {
+            entity[k].entity_type = asked->entity[k].entity_type;
+            entity[k].entity_name = asked->entity[k].entity_name;
+        }
+        response.entries[i] = (struct alter_client_quotas_response_entries){
+            .error_code = error, .error_message = text, .entity = entity, .entity_count = asked->entity_count};
     }
     call_respond(call, &response);
 }
 
-static void elect_leaders_error(struct call *call, int16_t error)
+static void elect_leaders_error(struct call *call, const struct elect_leaders_request *request, int16_t error)
 {
-    /* Version 0 has no field for the error. Its clients see only that no leader was elected. */
-    struct elect_leaders_response response = {0};
+    struct elect_leaders_response response = {.replica_election_results_count = max_i32(request->topic_partitions_count, 0)};
     if (call->api_version > 0) response.error_code = error;
+    response.replica_election_results =
+        CODEC_NEW(&call->arena, elect_leaders_response_replica_election_results, (size_t)response.replica_election_results_count);
+    for (int32_t i = 0; i < request->topic_partitions_count; i++) {
+        const struct elect_leaders_request_topic_partitions *asked = &request->topic_partitions[i];
+        struct elect_leaders_response_replica_election_results *to = &response.replica_election_results[i];
+        to->topic = asked->topic;
+        to->partition_result = CODEC_NEW(&call->arena, elect_leaders_response_partition_result, (size_t)asked->partitions_count);
+        to->partition_result_count = asked->partitions_count;
+        for (int32_t k = 0; k < asked->partitions_count; k++)
+            to->partition_result[k] =
+                (struct elect_leaders_response_partition_result){.partition_id = asked->partitions[k], .error_code = error};
+    }
     call_respond(call, &response);
+}
+
+/* Java's client reports the error only if each partition is there. */
+static void reassignments_error(struct call *call, const struct alter_partition_reassignments_request *request, int16_t error,
+                                struct slice text)
+{
+    struct alter_partition_reassignments_response response = {
+        .allow_replication_factor_change = true, .error_code = error, .error_message = text, .responses_count = request->topics_count};
+    response.responses = CODEC_NEW(&call->arena, alter_partition_reassignments_response_responses, (size_t)request->topics_count);
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        const struct alter_partition_reassignments_request_topics *asked = &request->topics[i];
+        struct alter_partition_reassignments_response_responses *to = &response.responses[i];
+        to->name = asked->name;
+        to->partitions = CODEC_NEW(&call->arena, alter_partition_reassignments_response_partitions, (size_t)asked->partitions_count);
+        to->partitions_count = asked->partitions_count;
+        for (int32_t k = 0; k < asked->partitions_count; k++)
+            to->partitions[k] = (struct alter_partition_reassignments_response_partitions){
+                .partition_index = asked->partitions[k].partition_index, .error_code = error};
+    }
+    call_respond(call, &response);
+}
+
+static void respond_with_plain_error(struct call *call, const void *message, enum kafka_error error)
+{
+    void *response = arena_alloc(&call->arena, codec_struct_size(api_response(call->api_key)));
+    if (call_fill_refusal(call, message, error, response))
+        call_respond(call, response);
+    else
+        (void)call_refuse_too_much(call);
 }
 
 void respond_error(struct call *call, const void *message, enum kafka_error error, struct slice text)
@@ -108,17 +155,14 @@ void respond_error(struct call *call, const void *message, enum kafka_error erro
     case API_ALTER_CONFIGS: alter_configs_error(call, message, code, text); break;
     case API_INCREMENTAL_ALTER_CONFIGS: incremental_alter_configs_error(call, message, code, text); break;
     case API_DESCRIBE_QUORUM: call_respond(call, &(struct describe_quorum_response){.error_code = code, .error_message = text}); break;
-    case API_ELECT_LEADERS: elect_leaders_error(call, code); break;
-    case API_ALTER_PARTITION_REASSIGNMENTS:
-        call_respond(call, &(struct alter_partition_reassignments_response){
-                               .allow_replication_factor_change = true, .error_code = code, .error_message = text});
-        break;
+    case API_ELECT_LEADERS: elect_leaders_error(call, message, code); break;
+    case API_ALTER_PARTITION_REASSIGNMENTS: reassignments_error(call, message, code, text); break;
     case API_ALTER_CLIENT_QUOTAS: alter_client_quotas_error(call, message, code, text); break;
     case API_UPDATE_FEATURES: call_respond(call, &(struct update_features_response){.error_code = code, .error_message = text}); break;
     case API_UNREGISTER_BROKER: call_respond(call, &(struct unregister_broker_response){.error_code = code, .error_message = text}); break;
     case API_ADD_RAFT_VOTER: call_respond(call, &(struct add_raft_voter_response){.error_code = code, .error_message = text}); break;
     case API_REMOVE_RAFT_VOTER: call_respond(call, &(struct remove_raft_voter_response){.error_code = code, .error_message = text}); break;
-    default: UNREACHABLE();
+    default: respond_with_plain_error(call, message, error);
     }
 }
 
@@ -144,11 +188,6 @@ static void on_forwarded_abandoned(struct request *request)
     call_finish(call);
 }
 
-static const char *client_id_of(struct call *call)
-{
-    return (const char *)arena_printf(&call->arena, "%.*s", SLICE_ARG(call->request->client_id)).p;
-}
-
 static void resolve_topic(struct call *call, struct slice name, struct forward_topic *resolved, size_t *count)
 {
     const struct image_topic *topic = slice_is_null(name) ? NULL : image_topic_by_name(call_image(call), name);
@@ -171,14 +210,11 @@ enum request_progress forward_part(struct call *call, const void *message, int64
                                    void *state)
 {
     struct forward_call *f = arena_alloc(&call->arena, sizeof *f);
-    const struct connection *connection = call->request->connection;
     f->call = call;
     f->message = message;
     f->answer = answer;
     f->state = state;
-    f->forward = (struct forward){.principal = connection_principal(connection),
-                                  .client_address = connection_peer(connection),
-                                  .client_id = client_id_of(call),
+    f->forward = (struct forward){.client = &call->access,
                                   .api_key = call->api_key,
                                   .api_version = call->api_version,
                                   .body = body,

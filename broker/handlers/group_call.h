@@ -33,9 +33,9 @@ struct group_request *group_fan_ask(struct group_fan *fan, size_t item, enum gro
 
 /* Which parts of a topic in a request about offsets exist. */
 struct offset_place {
-    int32_t known;   /* index of the topic in the request to the coordinator; -1: none of its named partitions exists */
-    bool *exists;    /* for each partition that the request names */
-    bool is_unknown; /* the topic itself does not exist */
+    int32_t known;          /* index of the topic in the request to the coordinator; -1: none of its named partitions exists */
+    bool *exists;           /* for each partition that the request names */
+    enum kafka_error error; /* of the partitions that the coordinator is not asked about */
 };
 
 /* The broker that leads the group's partition of the offsets topic, or NO_LEADER. */

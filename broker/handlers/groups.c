@@ -9,8 +9,6 @@
 #define AUTHORIZED_OPERATIONS_UNKNOWN INT32_MIN
 #define ERROR_TEXT_FROM               6 /* DescribeGroups */
 #define PROTOCOL_TOLD_FROM            5 /* SyncGroup */
-#define GROUP_OPERATIONS                                                                                                                   \
-    (ACL_BIT(ACL_READ) | ACL_BIT(ACL_DESCRIBE) | ACL_BIT(ACL_DELETE) | ACL_BIT(ACL_DESCRIBE_CONFIGS) | ACL_BIT(ACL_ALTER_CONFIGS))
 
 /* ---- requests for one group -------------------------------------------------------------------------------------- */
 
@@ -23,6 +21,8 @@ static enum request_progress send_one(struct call *call, enum group_request_type
     const struct connection *connection = call->request->connection;
     request->client_id = slice_is_null(call->request->client_id) ? SLICE_LITERAL("") : call->request->client_id;
     request->client_host = arena_printf(&call->arena, "/%s", connection ? connection_peer(connection) : "");
+    if (type == GROUP_CONSUMER_HEARTBEAT && !access_is_unlimited(&call->access))
+        request->subscriber = arena_printf(&call->arena, "%s %s", call->access.address, call->access.principal);
     request->in.join = message; /* members of a union of pointers */
     fan->can_release_frame = type == GROUP_JOIN || type == GROUP_SYNC;
     return group_fan_send(fan);
@@ -70,6 +70,9 @@ static struct slice why_no_consumer_protocol(const struct call *call)
 enum request_progress handle_consumer_group_heartbeat(struct call *call, const void *message)
 {
     const struct consumer_group_heartbeat_request *request = message;
+    for (int32_t i = 0; i < request->subscribed_topic_names_count; i++)
+        if (!access_allows(&call->access, ACL_DESCRIBE, ACL_TOPIC, request->subscribed_topic_names[i]))
+            return call_deny(call, message, ACL_TOPIC);
     if (group_coordinator_serves_consumers(call->dispatch->groups))
         return send_one(call, GROUP_CONSUMER_HEARTBEAT, request->group_id, request);
     struct consumer_group_heartbeat_response response = {.error_code = KAFKA_UNSUPPORTED_VERSION,
@@ -101,8 +104,8 @@ static void add_reasons(struct call *call, const struct group *group, struct des
 static void describe_one_group(struct call *call, const struct describe_groups_request *request, struct slice group_id,
                                struct describe_groups_response_groups *out)
 {
-    enum kafka_error error;
-    const struct group_shard *shard = group_coordinator_shard(call->dispatch->groups, group_id, &error);
+    enum kafka_error error = KAFKA_GROUP_AUTHORIZATION_FAILED;
+    const struct group_shard *shard = call_may(call, group_id) ? group_coordinator_shard(call->dispatch->groups, group_id, &error) : NULL;
     *out = (struct describe_groups_response_groups){.error_message = SLICE_NULL,
                                                     .group_id = group_id,
                                                     .group_state = SLICE_LITERAL(""),
@@ -114,7 +117,8 @@ static void describe_one_group(struct call *call, const struct describe_groups_r
     if (group && request->include_rebalance_reasons) add_reasons(call, group, out);
     if (error) out->error_code = (int16_t)error;
     if (error && call->api_version >= ERROR_TEXT_FROM) out->error_message = error_text(error);
-    if (!out->error_code && request->include_authorized_operations) out->authorized_operations = GROUP_OPERATIONS;
+    if (!out->error_code && request->include_authorized_operations)
+        out->authorized_operations = access_operations(&call->access, ACL_GROUP, group_id);
 }
 
 /* These bytes stay in the group until the answer is encoded, so the call's arena does not count them. */
@@ -144,6 +148,25 @@ enum request_progress handle_describe_groups(struct call *call, const void *mess
     return REQUEST_DONE;
 }
 
+static bool may_see_assignment(const struct call *call, const struct consumer_group_describe_response_assignment *assignment)
+{
+    for (int32_t i = 0; i < assignment->topic_partitions_count; i++)
+        if (!access_allows(&call->access, ACL_DESCRIBE, ACL_TOPIC, assignment->topic_partitions[i].topic_name)) return false;
+    return true;
+}
+
+static void hide_group_with_denied_topics(struct call *call, struct consumer_group_describe_response_groups *out)
+{
+    struct slice group_id = out->group_id;
+    for (int32_t i = 0; !access_is_unlimited(&call->access) && i < out->members_count; i++) {
+        if (may_see_assignment(call, &out->members[i].assignment) && may_see_assignment(call, &out->members[i].target_assignment)) continue;
+        CODEC_INIT(consumer_group_describe_response_groups, out);
+        out->group_id = group_id;
+        out->error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        out->error_message = SLICE_LITERAL("The group has described topic(s) that the client is not authorized to describe.");
+    }
+}
+
 static void describe_consumer_group(struct call *call, struct slice group_id, struct consumer_group_describe_response_groups *out)
 {
     enum kafka_error error = KAFKA_INVALID_GROUP_ID;
@@ -152,10 +175,13 @@ static void describe_consumer_group(struct call *call, struct slice group_id, st
     if (!group_coordinator_serves_consumers(call->dispatch->groups)) {
         out->error_code = KAFKA_UNSUPPORTED_VERSION;
         out->error_message = why_no_consumer_protocol(call);
-    } else if (shard)
+    } else if (!call_may(call, group_id))
+        out->error_code = KAFKA_GROUP_AUTHORIZATION_FAILED;
+    else if (shard)
         group_shard_describe_consumer(shard, group_id, &call->arena, out);
     else
         out->error_code = (int16_t)error;
+    hide_group_with_denied_topics(call, out);
 }
 
 static size_t borrowed_member_bytes(const struct consumer_group_describe_response_groups *group)
@@ -179,7 +205,7 @@ enum request_progress handle_consumer_group_describe(struct call *call, const vo
     for (int32_t i = 0; i < response.groups_count; i++) {
         describe_consumer_group(call, request->group_ids[i], &response.groups[i]);
         if (!response.groups[i].error_code && request->include_authorized_operations)
-            response.groups[i].authorized_operations = GROUP_OPERATIONS;
+            response.groups[i].authorized_operations = access_operations(&call->access, ACL_GROUP, request->group_ids[i]);
         borrowed += borrowed_member_bytes(&response.groups[i]);
         if (!call_has_room(call, borrowed, 1)) return call_refuse_too_much(call);
     }
@@ -204,6 +230,14 @@ static void list_shard(const struct group_shard *shard, const struct list_groups
             group_list_entry(group, &response->groups[response->groups_count++]);
 }
 
+static void keep_visible_groups(const struct call *call, struct list_groups_response *response)
+{
+    int32_t kept = 0;
+    for (int32_t i = 0; i < response->groups_count; i++)
+        if (call_may_see(call, response->groups[i].group_id)) response->groups[kept++] = response->groups[i];
+    response->groups_count = kept;
+}
+
 enum request_progress handle_list_groups(struct call *call, const void *message)
 {
     const struct list_groups_request *request = message;
@@ -215,6 +249,7 @@ enum request_progress handle_list_groups(struct call *call, const void *message)
         response.groups = arena_calloc(&call->arena, count_groups(groups), sizeof *response.groups);
         for (uint32_t at = 0; (shard = group_coordinator_next(groups, &at));) list_shard(shard, request, &response);
     }
+    if (!access_would_allow_cluster(&call->access, ACL_DESCRIBE)) keep_visible_groups(call, &response);
     /* A group id may be invalid UTF-8, for example if an application uses Latin-1. Some clients fail on that, and could then list
      * no groups at all. */
     for (int32_t i = 0; i < response.groups_count; i++) {
@@ -233,9 +268,10 @@ static void answer_group_delete(struct group_fan *fan)
     struct delete_groups_response response = {.results_count = (int32_t)fan->count};
     response.results = arena_calloc(&call->arena, fan->count, sizeof *response.results);
     for (size_t i = 0; i < fan->count; i++) {
-        const struct group_request *request = &fan->items[i].group.request;
-        response.results[i] = (struct delete_groups_response_results){
-            .group_id = request->group_id, .error_code = (int16_t)request->out.deleted, .error_message = error_text(request->out.deleted)};
+        const struct slice *names = fan->context;
+        enum kafka_error error = fan->items[i].is_asked ? fan->items[i].group.request.out.deleted : KAFKA_GROUP_AUTHORIZATION_FAILED;
+        response.results[i] =
+            (struct delete_groups_response_results){.group_id = names[i], .error_code = (int16_t)error, .error_message = error_text(error)};
     }
     call_respond(call, &response);
 }
@@ -263,6 +299,8 @@ enum request_progress handle_delete_groups(struct call *call, const void *messag
     struct slice *names = arena_calloc(&call->arena, (size_t)request->groups_names_count, sizeof *names);
     size_t count = take_distinct(call, request, names);
     struct group_fan *fan = group_fan_create(call, count, answer_group_delete);
-    for (size_t i = 0; i < count; i++) (void)group_fan_ask(fan, i, GROUP_DELETE, names[i]);
+    fan->context = names;
+    for (size_t i = 0; i < count; i++)
+        if (call_may(call, names[i])) (void)group_fan_ask(fan, i, GROUP_DELETE, names[i]);
     return group_fan_send(fan);
 }

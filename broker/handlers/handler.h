@@ -9,11 +9,11 @@
 #include "broker/control/controller_channel.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/partitions/replica_manager.h"
-#include "broker/security/authorizer.h"
 #include "common/arena.h"
 #include "common/config/config.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "controller/metadata/access.h"
 #include "controller/metadata/image.h"
 #include "gen/kmsg.h"
 #include "proto/codec.h"
@@ -23,6 +23,8 @@
 struct call {
     struct dispatch *dispatch;
     struct request *request;
+    const struct handler *handler;
+    struct access access;
     int16_t api_key, api_version;
     struct slice body; /* the encoded request without its header; in the frame */
     int64_t received_us;
@@ -61,8 +63,17 @@ int16_t handler_version_max(const struct dispatch *dispatch, const struct handle
 void call_is_of_broker(struct call *call);
 /* Marks the call as a follower's fetch: these have a histogram of their own, and no quota of time. */
 void call_is_of_follower(struct call *call);
-/* Whether the client may do this. The dispatcher has checked the operation in handlers.def; this is for others. */
-bool call_is_allowed(const struct call *call, enum acl_operation operation);
+/* Whether the client has the right of handlers.def on the resource of this name. Check it before anything else is said about that. */
+bool call_may(const struct call *call, struct slice name);
+/* The same for leaving something out of a list: a denial is not logged. */
+bool call_may_see(const struct call *call, struct slice name);
+/* Answers the whole request with the error of a missing right on such a resource, and ends the call. */
+enum request_progress call_deny(struct call *call, const void *message, enum acl_resource resource);
+/* Puts `error` wherever the API's response has room for one. False: the answer would be too large. */
+NODISCARD bool call_fill_refusal(struct call *call, const void *message, enum kafka_error error, void *response);
+/* These two are for dispatch.c. The second checks a right of the scope WHOLE. */
+void call_find_access(struct call *call);
+bool call_may_begin(const struct call *call, const void *message);
 /* The client's quota in bytes a second; INT64_MAX: it has none. */
 int64_t call_quota(const struct call *call, enum quota_kind kind, struct slice client_id);
 /* Charges `bytes` to the client's quota. Returns for how many milliseconds the client must be silent, which the answer has to say. The
@@ -114,7 +125,7 @@ static inline struct slice error_text(enum kafka_error error)
 bool is_valid_topic_name(struct slice name);
 
 /* Several lines of handlers.def may name the same function. C allows the repeated declarations. */
-#define HANDLER(api_key, version_min, version_max, function, operation)                                                                    \
+#define HANDLER(api_key, version_min, version_max, function, operation, resource, scope)                                                   \
     enum request_progress function(struct call *call, const void *message);
 #include "broker/handlers/handlers.def"
 #undef HANDLER

@@ -36,6 +36,11 @@ static void on_producer_id_abandoned(struct request *request)
 enum request_progress handle_init_producer_id(struct call *call, const void *message)
 {
     const struct init_producer_id_request *request = message;
+    if (!slice_is_null(request->transactional_id) && !call_may(call, request->transactional_id))
+        return call_deny(call, message, ACL_TRANSACTIONAL_ID);
+    if (slice_is_null(request->transactional_id) && !access_would_allow_some_topic(&call->access, ACL_WRITE) &&
+        !access_allows_cluster(&call->access, ACL_IDEMPOTENT_WRITE))
+        return call_deny(call, message, ACL_CLUSTER);
     /* The client must give both its old id and its epoch, or neither (-1). */
     bool is_known = request->producer_id >= 0 && request->producer_epoch >= 0;
     bool is_half_known = !is_known && (request->producer_id != -1 || request->producer_epoch != -1);

@@ -48,14 +48,17 @@ static bool is_known_time(const struct call *call, int64_t timestamp)
 }
 
 static void start_one(struct list_offsets_call *l, const struct list_offsets_request *request,
-                      const struct list_offsets_request_topics *topic, int32_t at, struct list_offsets_response_partitions *answer)
+                      const struct list_offsets_request_topics *topic, bool is_allowed, int32_t at,
+                      struct list_offsets_response_partitions *answer)
 {
     struct call *call = l->call;
     const struct list_offsets_request_partitions *from = &topic->partitions[at];
     const struct image_topic *known = image_topic_by_name(call_image(call), topic->name);
     *answer = (struct list_offsets_response_partitions){
         .partition_index = from->partition_index, .timestamp = -1, .offset = -1, .leader_epoch = -1};
-    if (is_duplicate(topic, at))
+    if (!is_allowed)
+        answer->error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    else if (is_duplicate(topic, at))
         answer->error_code = KAFKA_INVALID_REQUEST;
     else if (!known)
         answer->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
@@ -105,7 +108,8 @@ enum request_progress handle_list_offsets(struct call *call, const void *message
         struct list_offsets_response_topics *to = &l->response.topics[t];
         *to = (struct list_offsets_response_topics){.name = topic->name, .partitions_count = topic->partitions_count};
         to->partitions = arena_calloc(&call->arena, (size_t)topic->partitions_count, sizeof *to->partitions);
-        for (int32_t i = 0; i < topic->partitions_count; i++) start_one(l, request, topic, i, &to->partitions[i]);
+        bool is_allowed = call_may(call, topic->name);
+        for (int32_t i = 0; i < topic->partitions_count; i++) start_one(l, request, topic, is_allowed, i, &to->partitions[i]);
     }
     bool is_done = l->pending == 1;
     if (!is_done) release_list_offset_frame(l);
@@ -124,13 +128,16 @@ enum request_progress handle_offset_for_leader_epoch(struct call *call, const vo
     response.topics = arena_calloc(&call->arena, (size_t)request->topics_count, sizeof *response.topics);
     for (int32_t t = 0; t < request->topics_count; t++) {
         const struct offset_for_leader_epoch_request_topics *topic = &request->topics[t];
-        const struct image_topic *known = image_topic_by_name(call_image(call), topic->topic);
+        bool is_allowed = access_would_allow_cluster(&call->access, ACL_CLUSTER_ACTION) || call_may(call, topic->topic);
+        const struct image_topic *known = is_allowed ? image_topic_by_name(call_image(call), topic->topic) : NULL;
         struct offset_for_leader_epoch_response_topics *to = &response.topics[t];
         *to = (struct offset_for_leader_epoch_response_topics){.topic = topic->topic, .partitions_count = topic->partitions_count};
         to->partitions = arena_calloc(&call->arena, (size_t)topic->partitions_count, sizeof *to->partitions);
         for (int32_t i = 0; i < topic->partitions_count; i++) {
             const struct offset_for_leader_epoch_request_partitions *from = &topic->partitions[i];
-            struct replica_epoch_end end = {.error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION, .leader_epoch = -1, .end_offset = -1};
+            struct replica_epoch_end end = {.error = is_allowed ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                                            .leader_epoch = -1,
+                                            .end_offset = -1};
             if (known)
                 end = replica_manager_epoch_end(call->dispatch->replicas, known->id, from->partition, from->current_leader_epoch,
                                                 from->leader_epoch);

@@ -37,13 +37,13 @@ static enum kafka_error check_topic(struct slice name, const struct image_topic 
 }
 
 static void delete_one_log_admin(struct delete_records_call *d, const struct delete_records_request *request,
-                                 const struct delete_records_request_topics *topic, int32_t at,
+                                 const struct delete_records_request_topics *topic, bool is_allowed, int32_t at,
                                  struct delete_records_response_partitions *answer)
 {
     struct call *call = d->call;
     const struct delete_records_request_partitions *from = &topic->partitions[at];
     const struct image_topic *known = image_topic_by_name(call_image(call), topic->name);
-    enum kafka_error error = check_topic(topic->name, known, from->partition_index);
+    enum kafka_error error = is_allowed ? check_topic(topic->name, known, from->partition_index) : KAFKA_TOPIC_AUTHORIZATION_FAILED;
     *answer = (struct delete_records_response_partitions){
         .partition_index = from->partition_index, .low_watermark = -1, .error_code = (int16_t)error};
     if (error != KAFKA_NONE) return;
@@ -87,7 +87,8 @@ enum request_progress handle_delete_records(struct call *call, const void *messa
         struct delete_records_response_topics *to = &d->response.topics[t];
         *to = (struct delete_records_response_topics){.name = topic->name, .partitions_count = topic->partitions_count};
         to->partitions = arena_calloc(&call->arena, (size_t)topic->partitions_count, sizeof *to->partitions);
-        for (int32_t i = 0; i < topic->partitions_count; i++) delete_one_log_admin(d, request, topic, i, &to->partitions[i]);
+        bool is_allowed = call_may(call, topic->name);
+        for (int32_t i = 0; i < topic->partitions_count; i++) delete_one_log_admin(d, request, topic, is_allowed, i, &to->partitions[i]);
     }
     bool is_done = d->pending == 1;
     if (!is_done) release_log_admin_frame(d);
@@ -114,12 +115,14 @@ static void list_producers(struct call *call, struct uuid topic_id, struct descr
             .current_txn_start_offset = producer->txn_first_offset};
 }
 
-static void describe_partition(struct call *call, struct slice name, const struct image_topic *topic,
+static void describe_partition(struct call *call, struct slice name, bool is_allowed, const struct image_topic *topic,
                                struct describe_producers_response_partitions *out)
 {
     enum kafka_error error = KAFKA_NONE;
     if (!is_valid_topic_name(name))
         error = KAFKA_INVALID_TOPIC_EXCEPTION;
+    else if (!is_allowed)
+        error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
     else
         error = topic ? replica_manager_check_replica(call->dispatch->replicas, topic->id, out->partition_index)
                       : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
@@ -135,14 +138,15 @@ enum request_progress handle_describe_producers(struct call *call, const void *m
     response.topics = arena_calloc(&call->arena, (size_t)request->topics_count, sizeof *response.topics);
     for (int32_t t = 0; t < request->topics_count; t++) {
         const struct describe_producers_request_topics *from = &request->topics[t];
-        const struct image_topic *topic = image_topic_by_name(call_image(call), from->name);
+        bool is_allowed = call_may(call, from->name);
+        const struct image_topic *topic = is_allowed ? image_topic_by_name(call_image(call), from->name) : NULL;
         struct describe_producers_response_topics *to = &response.topics[t];
         *to = (struct describe_producers_response_topics){.name = from->name, .partitions_count = from->partition_indexes_count};
         to->partitions = arena_calloc(&call->arena, (size_t)to->partitions_count, sizeof *to->partitions);
         for (int32_t i = 0; i < to->partitions_count; i++) {
             if (call_is_too_much(call)) return call_refuse_too_much(call);
             to->partitions[i].partition_index = from->partition_indexes[i];
-            describe_partition(call, from->name, topic, &to->partitions[i]);
+            describe_partition(call, from->name, is_allowed, topic, &to->partitions[i]);
         }
     }
     call_respond(call, &response);

@@ -3,6 +3,7 @@
 #include "broker/handlers/topic_creation.h"
 #include "broker/handlers/topic_view.h"
 #include "common/map.h"
+#include "common/mutant.h"
 
 #define OPERATIONS_UNKNOWN INT32_MIN /* the client did not ask */
 
@@ -47,8 +48,8 @@ static void fill_topic(struct call *call, const struct metadata_request *request
                                              .topic_id = topic->id,
                                              .is_internal = is_internal_topic(name),
                                              .partitions_count = topic->partition_count,
-                                             .topic_authorized_operations =
-                                                 request->include_topic_authorized_operations ? ACL_TOPIC_OPERATIONS : OPERATIONS_UNKNOWN};
+                                             .topic_authorized_operations = OPERATIONS_UNKNOWN};
+    if (request->include_topic_authorized_operations) out->topic_authorized_operations = access_operations(&call->access, ACL_TOPIC, name);
     out->partitions = arena_calloc(&call->arena, (size_t)topic->partition_count, sizeof *out->partitions);
     for (int32_t i = 0; i < topic->partition_count; i++) fill_metadata_partition(call, topic, i, &out->partitions[i]);
 }
@@ -64,17 +65,22 @@ static const struct image_topic *find_metadata_topic(const struct image *image, 
     return is_by_id(wanted) ? image_topic_by_id(image, wanted->topic_id) : image_topic_by_name(image, wanted->name);
 }
 
-static void fill_missing(struct call *call, const struct metadata_request *request, const struct metadata_request_topics *wanted,
-                         struct metadata_response_topics *out)
+/* May also begin to create it. As with Kafka's KRaft brokers, the answer is still "unknown": the client waits a little and asks again. */
+static enum kafka_error error_of_missing_topic(struct call *call, const struct metadata_request *request,
+                                               const struct metadata_request_topics *wanted)
+{
+    if (is_by_id(wanted)) return KAFKA_UNKNOWN_TOPIC_ID;
+    bool is_wanted = request->allow_auto_topic_creation && config_flag(call->dispatch->config, CONFIG_AUTO_CREATE_TOPICS_ENABLE);
+    if (is_wanted && !access_allows_topic_or_cluster(&call->access, ACL_CREATE, wanted->name)) return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    if (!is_valid_topic_name(wanted->name)) return KAFKA_INVALID_TOPIC_EXCEPTION;
+    if (is_wanted) topic_creation_start(call->dispatch, wanted->name);
+    return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+static void fill_refused_topic(struct call *call, const struct metadata_request_topics *wanted, enum kafka_error error,
+                               struct metadata_response_topics *out)
 {
     bool has_id = is_by_id(wanted);
-    enum kafka_error error = has_id ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    if (!has_id && !is_valid_topic_name(wanted->name)) {
-        error = KAFKA_INVALID_TOPIC_EXCEPTION;
-    } else if (!has_id && request->allow_auto_topic_creation && config_flag(call->dispatch->config, CONFIG_AUTO_CREATE_TOPICS_ENABLE)) {
-        /* As with Kafka's KRaft brokers, the answer is still "unknown". The client waits a little and asks again. */
-        topic_creation_start(call->dispatch, wanted->name);
-    }
     *out = (struct metadata_response_topics){.error_code = (int16_t)error,
                                              .name = !has_id                  ? wanted->name
                                                      : call->api_version < 12 ? SLICE_LITERAL("")
@@ -90,7 +96,8 @@ static void add_all_topics(struct call *call, const struct metadata_request *req
     struct image_topic *topic = NULL;
     response->topics = arena_calloc(&call->arena, map_count(&image->topics), sizeof *response->topics);
     for (uint32_t at = 0; (topic = image_next_topic(image, &at));)
-        fill_topic(call, request, topic, &response->topics[response->topics_count++]);
+        if (call_may_see(call, slice_make(topic->name, topic->name_size)))
+            fill_topic(call, request, topic, &response->topics[response->topics_count++]);
 }
 
 /* Whether the answer has this topic already. If not, notes it in `told`: a topic that is named twice is described once. */
@@ -112,12 +119,16 @@ static void add_wanted_topics(struct call *call, const struct metadata_request *
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct metadata_request_topics *wanted = &request->topics[i];
         const struct image_topic *topic = find_metadata_topic(image, wanted);
+        bool is_denied =
+            topic ? !call_may(call, slice_make(topic->name, topic->name_size)) : !is_by_id(wanted) && !call_may(call, wanted->name);
+        if (is_denied && !MUTANT("metadata_shows_denied")) topic = NULL;
         if (is_told(&told, topic, wanted)) continue;
         struct metadata_response_topics *out = &response->topics[response->topics_count++];
         if (topic)
             fill_topic(call, request, topic, out);
         else
-            fill_missing(call, request, wanted, out);
+            fill_refused_topic(call, wanted, is_denied ? KAFKA_TOPIC_AUTHORIZATION_FAILED : error_of_missing_topic(call, request, wanted),
+                               out);
     }
     map_deinit(&told);
 }
@@ -128,10 +139,10 @@ static void answer_metadata(struct call *call, const void *message)
     const struct image *image = call_image(call);
     /* Version 0 has no null: its empty array means all topics. */
     bool wants_all = request->topics_count < 0 || (call->api_version == 0 && request->topics_count == 0);
-    struct metadata_response response = {.cluster_id = slice_str(image->cluster_id),
-                                         .controller_id = visible_controller(call),
-                                         .cluster_authorized_operations =
-                                             request->include_cluster_authorized_operations ? ACL_CLUSTER_OPERATIONS : OPERATIONS_UNKNOWN};
+    struct metadata_response response = {
+        .cluster_id = slice_str(image->cluster_id),
+        .controller_id = visible_controller(call),
+        .cluster_authorized_operations = request->include_cluster_authorized_operations ? cluster_operations(call) : OPERATIONS_UNKNOWN};
     add_metadata_brokers(call, &response);
     if (wants_all)
         add_all_topics(call, request, &response);

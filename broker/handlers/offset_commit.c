@@ -21,11 +21,6 @@ struct commit_context {
     struct offset_place *places;        /* of each topic of the request */
 };
 
-static enum kafka_error unknown_error(const struct call *call, const struct offset_place *place)
-{
-    return place->is_unknown && call->api_version >= TOPIC_IDS_FROM ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-}
-
 /* Merges the coordinator's results with errors for the partitions that it was not asked about. */
 static struct offset_commit_response_topics answer_topic(struct call *call, const struct offset_commit_request_topics *from,
                                                          const struct offset_place *place, const struct offset_commit_response *answer)
@@ -40,7 +35,7 @@ static struct offset_commit_response_topics answer_topic(struct call *call, cons
             continue;
         }
         to.partitions[i] = (struct offset_commit_response_partitions){.partition_index = from->partitions[i].partition_index,
-                                                                      .error_code = (int16_t)unknown_error(call, place)};
+                                                                      .error_code = (int16_t)place->error};
     }
     return to;
 }
@@ -65,8 +60,14 @@ static void find_known_partitions(struct call *call, struct commit_context *cont
                                                                           : image_topic_by_name(call_image(call), from->name);
     size_t count = (size_t)from->partitions_count;
     struct offset_commit_request_topics to = *from;
-    *place = (struct offset_place){.known = -1, .exists = arena_calloc(&call->arena, count, sizeof(bool)), .is_unknown = !topic};
-    if (!topic) return;
+    *place = (struct offset_place){.known = -1, .exists = arena_calloc(&call->arena, count, sizeof(bool))};
+    if (!topic && call->api_version >= TOPIC_IDS_FROM)
+        place->error = KAFKA_UNKNOWN_TOPIC_ID;
+    else if (access_allows(&call->access, ACL_READ, ACL_TOPIC, topic ? slice_make(topic->name, topic->name_size) : from->name))
+        place->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    else
+        place->error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    if (!topic || place->error == KAFKA_TOPIC_AUTHORIZATION_FAILED) return;
     to.name = arena_copy(&call->arena, slice_make(topic->name, topic->name_size)); /* the image may change before the answer */
     to.topic_id = topic->id;
     to.partitions = arena_calloc(&call->arena, count, sizeof *to.partitions);
@@ -240,6 +241,8 @@ static enum kafka_error guard_txn_commit(struct txn_commit *commit, const struct
 enum request_progress handle_txn_offset_commit(struct call *call, const void *message)
 {
     const struct dispatch *dispatch = call->dispatch;
+    const struct txn_offset_commit_request *request = message;
+    if (!access_allows(&call->access, ACL_READ, ACL_GROUP, request->group_id)) return call_deny(call, message, ACL_GROUP);
     struct txn_commit *commit = arena_calloc(&call->arena, 1, sizeof *commit);
     commit->call = call;
     commit->plain = plain_commit_request(call, message);

@@ -18,10 +18,14 @@
 
 struct fetch_context {
     struct offset_fetch_request_groups *groups; /* as the client asked */
-    struct offset_fetch_request_groups *known;  /* as the coordinator is asked: by name, without topics whose id is unknown */
+    struct offset_fetch_request_groups *known;  /* as the coordinator is asked: by name, without the topics that are refused */
+    struct group_refusal {
+        enum kafka_error of_group, *of_topics;
+    } * refusals;
 };
 
-static struct offset_fetch_response_groups_topics refuse_id(struct call *call, const struct offset_fetch_request_groups_topics *from)
+static struct offset_fetch_response_groups_topics
+refuse_offsets_topic(struct call *call, const struct offset_fetch_request_groups_topics *from, enum kafka_error error)
 {
     struct offset_fetch_response_groups_topics to = {
         .name = from->name, .topic_id = from->topic_id, .partitions_count = from->partition_indexes_count};
@@ -31,7 +35,7 @@ static struct offset_fetch_response_groups_topics refuse_id(struct call *call, c
                                                                                    .committed_offset = NO_OFFSET,
                                                                                    .committed_leader_epoch = -1,
                                                                                    .metadata = SLICE_LITERAL(""),
-                                                                                   .error_code = KAFKA_UNKNOWN_TOPIC_ID};
+                                                                                   .error_code = (int16_t)error};
     return to;
 }
 
@@ -55,6 +59,7 @@ static void keep_existing(struct call *call, const struct group_request *request
         const struct uuid *ids = committed_to;
         committed_to += topic.partitions_count;
         if (!now && call->api_version >= TOPIC_IDS_FROM) continue;
+        if (!access_would_allow(&call->access, ACL_DESCRIBE, ACL_TOPIC, topic.name)) continue;
         if (now) {
             topic.topic_id = now->id;
             keep_own(&topic, ids);
@@ -64,17 +69,17 @@ static void keep_existing(struct call *call, const struct group_request *request
     group->topics_count = kept;
 }
 
-/* For a request by id: the answer has first the topics that the coordinator was asked about, then those whose id is unknown, as in
- * Kafka. */
-static void add_refused_ids(struct call *call, const struct offset_fetch_request_groups *asked, struct offset_fetch_response_groups *group)
+/* The answer has first the topics that the coordinator was asked about, then those that are refused, as in Kafka. */
+static void add_refused_topics(struct call *call, const struct offset_fetch_request_groups *asked, const enum kafka_error *errors,
+                               struct offset_fetch_response_groups *group)
 {
     struct offset_fetch_response_groups_topics *topics = arena_calloc(&call->arena, (size_t)asked->topics_count, sizeof *topics);
     int32_t known = 0, refused = group->topics_count;
     if (group->error_code) return;
     for (int32_t i = 0; i < asked->topics_count; i++) {
         const struct offset_fetch_request_groups_topics *from = &asked->topics[i];
-        if (slice_is_null(from->name)) {
-            topics[refused++] = refuse_id(call, from);
+        if (errors[i]) {
+            topics[refused++] = refuse_offsets_topic(call, from, errors[i]);
             continue;
         }
         topics[known] = group->topics[known];
@@ -95,11 +100,11 @@ static void respond_groups(struct group_fan *fan)
         response.groups[i] = request->out.fetch;
         response.groups[i].group_id = context->groups[i].group_id;
         if (!fan->items[i].is_asked)
-            response.groups[i].error_code = KAFKA_INVALID_REQUEST; /* the request names this group twice, both times for all topics */
+            response.groups[i].error_code = (int16_t)context->refusals[i].of_group;
         else if (context->groups[i].topics_count < 0)
             keep_existing(call, request, &response.groups[i]);
-        else if (call->api_version >= TOPIC_IDS_FROM)
-            add_refused_ids(call, &context->groups[i], &response.groups[i]);
+        else
+            add_refused_topics(call, &context->groups[i], context->refusals[i].of_topics, &response.groups[i]);
     }
     call_respond(call, &response);
 }
@@ -135,9 +140,15 @@ static struct offset_fetch_response_topics failed_topic(struct call *call, const
 static void respond_single(struct group_fan *fan)
 {
     struct call *call = fan->call;
-    const struct offset_fetch_request_groups *asked = &((const struct fetch_context *)fan->context)->groups[0];
+    const struct fetch_context *context = fan->context;
+    const struct offset_fetch_request_groups *asked = &context->groups[0];
     struct offset_fetch_response_groups *group = &fan->items[0].group.request.out.fetch;
-    if (asked->topics_count < 0) keep_existing(call, &fan->items[0].group.request, group);
+    if (!fan->items[0].is_asked)
+        group->error_code = (int16_t)context->refusals[0].of_group;
+    else if (asked->topics_count < 0)
+        keep_existing(call, &fan->items[0].group.request, group);
+    else
+        add_refused_topics(call, asked, context->refusals[0].of_topics, group);
     bool is_failed_each = group->error_code && call->api_version < GROUP_ERROR_FROM;
     struct offset_fetch_response response = {0};
     if (!is_failed_each) response.error_code = group->error_code;
@@ -172,27 +183,33 @@ static struct offset_fetch_request_groups *old_groups(struct call *call, const s
     return group;
 }
 
-/* Looks up the names of topics that are given by id. Unknown topics keep a null name and are left out of *known. */
-static void resolve_ids(struct call *call, struct offset_fetch_request_groups *asked, struct offset_fetch_request_groups *known)
+/* Gives the topic both its name and its id. The id matters also in a request by name: the group may still have offsets of a deleted topic
+ * of the same name, if it had no coordinator when that was deleted. With these a consumer would skip records that it never saw. */
+static enum kafka_error resolve_offsets_topic(struct call *call, struct offset_fetch_request_groups_topics *asked)
 {
-    if (asked->topics_count < 0) return;
+    bool has_id = call->api_version >= TOPIC_IDS_FROM;
+    const struct image_topic *topic =
+        has_id ? image_topic_by_id(call_image(call), asked->topic_id) : image_topic_by_name(call_image(call), asked->name);
+    if (has_id && !topic) return KAFKA_UNKNOWN_TOPIC_ID;
+    if (has_id) asked->name = arena_copy(&call->arena, slice_make(topic->name, topic->name_size));
+    if (topic) asked->topic_id = topic->id;
+    return access_allows(&call->access, ACL_DESCRIBE, ACL_TOPIC, asked->name) ? KAFKA_NONE : KAFKA_TOPIC_AUTHORIZATION_FAILED;
+}
+
+/* Returns the error of each topic. Those that have one are left out of *known. */
+static enum kafka_error *resolve_offsets_topics(struct call *call, struct offset_fetch_request_groups *asked,
+                                                struct offset_fetch_request_groups *known)
+{
+    *known = *asked;
+    if (asked->topics_count < 0) return NULL;
+    enum kafka_error *errors = arena_calloc(&call->arena, (size_t)asked->topics_count, sizeof *errors);
     known->topics = arena_calloc(&call->arena, (size_t)asked->topics_count, sizeof *known->topics);
     known->topics_count = 0;
     for (int32_t i = 0; i < asked->topics_count; i++) {
-        const struct image_topic *topic = image_topic_by_id(call_image(call), asked->topics[i].topic_id);
-        asked->topics[i].name = topic ? arena_copy(&call->arena, slice_make(topic->name, topic->name_size)) : SLICE_NULL;
-        if (topic) known->topics[known->topics_count++] = asked->topics[i];
+        errors[i] = resolve_offsets_topic(call, &asked->topics[i]);
+        if (!errors[i]) known->topics[known->topics_count++] = asked->topics[i];
     }
-}
-
-/* For requests by name: notes the ids of the topics that have these names now. The group may still have offsets of a deleted topic of the
- * same name, if it had no coordinator when that was deleted. With these a consumer would skip records that it never saw. */
-static void note_ids(struct call *call, struct offset_fetch_request_groups *asked)
-{
-    for (int32_t i = 0; i < asked->topics_count; i++) {
-        const struct image_topic *topic = image_topic_by_name(call_image(call), asked->topics[i].name);
-        if (topic) asked->topics[i].topic_id = topic->id;
-    }
+    return errors;
 }
 
 static enum request_progress send_offset_fetch(struct call *call, const struct offset_fetch_request *request)
@@ -205,17 +222,17 @@ static enum request_progress send_offset_fetch(struct call *call, const struct o
     struct group_fan *fan = group_fan_create(call, count, answer_fetch);
     context->groups = is_single ? old_groups(call, request) : request->groups;
     context->known = arena_calloc(&call->arena, count, sizeof *context->known);
+    context->refusals = arena_calloc(&call->arena, count, sizeof *context->refusals);
     fan->context = context;
     map_init(&told, image_seed(call_image(call)));
     for (size_t i = 0; i < count; i++) {
         bool wants_all = context->groups[i].topics_count < 0;
-        if (wants_all && map_get(&told, context->groups[i].group_id)) continue;
+        enum kafka_error *refusal = &context->refusals[i].of_group;
+        if (wants_all && map_get(&told, context->groups[i].group_id)) *refusal = KAFKA_INVALID_REQUEST;
+        if (!call_may(call, context->groups[i].group_id)) *refusal = KAFKA_GROUP_AUTHORIZATION_FAILED;
+        if (*refusal) continue;
         if (wants_all) map_put(&told, context->groups[i].group_id, fan);
-        context->known[i] = context->groups[i];
-        if (call->api_version >= TOPIC_IDS_FROM)
-            resolve_ids(call, &context->groups[i], &context->known[i]);
-        else
-            note_ids(call, &context->groups[i]);
+        context->refusals[i].of_topics = resolve_offsets_topics(call, &context->groups[i], &context->known[i]);
         struct group_request *ask = group_fan_ask(fan, i, GROUP_OFFSET_FETCH, context->groups[i].group_id);
         ask->in.fetch = &context->known[i];
         ask->require_stable = request->require_stable;
@@ -265,7 +282,7 @@ static struct offset_delete_response_topics deleted_topic(struct call *call, con
             continue;
         }
         to.partitions[i] = (struct offset_delete_response_partitions){.partition_index = from->partitions[i].partition_index,
-                                                                      .error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION};
+                                                                      .error_code = (int16_t)place->error};
     }
     return to;
 }
@@ -290,8 +307,10 @@ static void find_deleted_partitions(struct call *call, struct delete_context *co
     const struct image_topic *topic = image_topic_by_name(call_image(call), from->name);
     size_t count = (size_t)from->partitions_count;
     struct offset_delete_request_topics to = {.name = from->name};
-    *place = (struct offset_place){.known = -1, .exists = arena_calloc(&call->arena, count, sizeof(bool)), .is_unknown = !topic};
-    if (!topic) return;
+    *place = (struct offset_place){.known = -1, .exists = arena_calloc(&call->arena, count, sizeof(bool))};
+    bool is_allowed = access_allows(&call->access, ACL_READ, ACL_TOPIC, from->name);
+    place->error = is_allowed ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    if (!topic || !is_allowed) return;
     to.partitions = arena_calloc(&call->arena, count, sizeof *to.partitions);
     for (size_t i = 0; i < count; i++) {
         int32_t index = from->partitions[i].partition_index;

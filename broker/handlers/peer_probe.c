@@ -93,8 +93,8 @@ static bool open_channel(struct peer *peer)
     if (peer->channel) return true;
     struct channel_handler handler = {.on_closed = on_probe_closed, .user = peer};
     peer->broker_epoch = epoch;
-    peer->channel =
-        channel_open(probes->env, endpoint->host, endpoint->port, probes->client_id, PEER_PATIENCE_US, ANSWER_FRAME_BYTES_MAX, &handler);
+    peer->channel = channel_open(probes->env, replica_manager_dialer(probes->replicas), endpoint->host, endpoint->port, probes->client_id,
+                                 PEER_PATIENCE_US, ANSWER_FRAME_BYTES_MAX, &handler);
     return true;
 }
 

@@ -12,6 +12,7 @@
 #include "broker/handlers/topic_view.h"
 #include "broker/replica/producer_gaps.h"
 #include "common/assert.h"
+#include "common/mutant.h"
 #include "controller/metadata/feature_control.h"
 #include "proto/records/record_batch.h"
 
@@ -132,12 +133,13 @@ struct produce_refusal {
 /* Errors that apply to every partition of the request. */
 static struct produce_refusal check_produce_request(const struct call *call, const struct produce_request *request)
 {
+    if (!slice_is_null(request->transactional_id) &&
+        !access_allows(&call->access, ACL_WRITE, ACL_TRANSACTIONAL_ID, request->transactional_id))
+        return (struct produce_refusal){KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, NULL};
     if (request->acks < -1 || request->acks > 1) return (struct produce_refusal){KAFKA_INVALID_REQUIRED_ACKS, NULL};
     if (!slice_is_null(request->transactional_id) && image_feature_level(call_image(call), FEATURE_SKIFF) < SKIFF_LEVEL_TRANSACTIONS)
         return (struct produce_refusal){KAFKA_INVALID_TXN_STATE,
                                         "Transactions need skiff.version 5: upgrade all nodes, then run `skiff features upgrade`."};
-    if (request->is_restore && !call_is_allowed(call, ACL_ALTER))
-        return (struct produce_refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, "A restore needs the permission to alter the topic."};
     return (struct produce_refusal){KAFKA_NONE, NULL};
 }
 
@@ -151,6 +153,19 @@ static const struct image_topic *find_produce_topic(const struct call *call, con
 static bool may_write(const struct call *call, const struct image_topic *topic)
 {
     return !is_internal_topic(slice_make(topic->name, topic->name_size)) || slice_equal_str(call->request->client_id, ADMIN_CLIENT_ID);
+}
+
+/* `topic` may be NULL. Then a name is checked all the same, so that the answer does not tell whether the topic exists. */
+static struct produce_refusal check_produce_right(const struct produce_call *p, const struct image_topic *topic, struct slice name)
+{
+    const struct call *call = p->call;
+    if (!topic && call->api_version >= TOPIC_IDS_FROM)
+        return (struct produce_refusal){access_is_unlimited(&call->access) ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_ID, NULL};
+    if (topic) name = slice_make(topic->name, topic->name_size);
+    if (!call_may(call, name) && !MUTANT("produce_needs_no_right")) return (struct produce_refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, NULL};
+    if (p->produce.is_restore && !access_would_allow(&call->access, ACL_ALTER, ACL_TOPIC, name))
+        return (struct produce_refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, "A restore needs the right to alter the topic."};
+    return (struct produce_refusal){KAFKA_NONE, NULL};
 }
 
 static void refuse_produce_call(struct produce_response_partition_responses *to, struct produce_refusal refusal)
@@ -187,6 +202,9 @@ static void take_topic(struct produce_call *p, const struct produce_request_topi
     enum kafka_error unknown = call->api_version >= TOPIC_IDS_FROM ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     /* Batches for an unknown topic go to the partitions, too, which remember that they were refused. */
     struct uuid topic_id = topic ? topic->id : call->api_version >= TOPIC_IDS_FROM ? from->topic_id : producer_gaps_id_of_name(from->name);
+    struct produce_refusal denial =
+        refusal.error == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED ? refusal : check_produce_right(p, topic, from->name);
+    if (denial.error) refusal = denial;
     if (topic && !refusal.error && !may_write(call, topic))
         refusal = (struct produce_refusal){KAFKA_INVALID_TOPIC_EXCEPTION, "Only the brokers write to internal topics."};
     *to = (struct produce_response_responses){.topic_id = from->topic_id, .partition_responses_count = from->partition_data_count};

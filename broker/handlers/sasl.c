@@ -1,22 +1,11 @@
-/* Refuses SASL, which no listener has. A client that is set to SASL_PLAINTEXT by mistake gets a clear error. If the broker closed the
- * connection instead, the client would try again for ever. */
+/* SaslHandshake and SaslAuthenticate belong to the connection (proto/net/gate.c). They come through here so that they wait, like all
+ * requests, until the broker has read the metadata with its users. */
 #include "broker/handlers/handler.h"
 
-#define MESSAGE "This listener does not use SASL: the client's security.protocol must be PLAINTEXT."
-
-enum request_progress handle_sasl_handshake(struct call *call, const void *message)
+enum request_progress handle_sasl(struct call *call, const void *message)
 {
-    struct sasl_handshake_response response = {.error_code = KAFKA_ILLEGAL_SASL_STATE};
+    struct request *request = call->request;
     (void)message;
-    call_respond(call, &response);
-    return REQUEST_DONE;
-}
-
-enum request_progress handle_sasl_authenticate(struct call *call, const void *message)
-{
-    struct sasl_authenticate_response response = {
-        .error_code = KAFKA_ILLEGAL_SASL_STATE, .error_message = SLICE_LITERAL(MESSAGE), .auth_bytes = SLICE_LITERAL("")};
-    (void)message;
-    call_respond(call, &response);
-    return REQUEST_DONE;
+    call_end(call);
+    return request_serve_sasl(request);
 }

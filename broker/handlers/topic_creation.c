@@ -131,9 +131,7 @@ void topic_creation_start(struct dispatch *dispatch, struct slice name)
     creation->request = encode_request(dispatch, name);
     list_push_back(&dispatch->creations, &creation->node);
     dispatch->creation_count++;
-    creation->forward = (struct forward){.principal = "User:ANONYMOUS",
-                                         .client_address = "",
-                                         .api_key = API_CREATE_TOPICS,
+    creation->forward = (struct forward){.api_key = API_CREATE_TOPICS,
                                          .api_version = CREATE_TOPICS_VERSION,
                                          .body = buf_slice(creation->request),
                                          .timeout_ms = CREATION_TIMEOUT_MS,

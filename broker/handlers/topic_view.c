@@ -50,6 +50,12 @@ int32_t visible_controller(const struct call *call)
     return NO_BROKER;
 }
 
+int32_t cluster_operations(const struct call *call)
+{
+    if (!access_would_allow_cluster(&call->access, ACL_DESCRIBE)) return 0;
+    return access_operations(&call->access, ACL_CLUSTER, SLICE_LITERAL(ACL_CLUSTER_NAME));
+}
+
 bool is_internal_topic(struct slice name)
 {
     return slice_equal_str(name, "__consumer_offsets") || slice_equal_str(name, "__transaction_state") ||

@@ -23,6 +23,8 @@ bool is_visible_broker(const struct call *call, const struct image_broker *broke
 /* The broker that clients are told to be the controller. They send it what only the controller can do, and any broker forwards that. So it
  * is the active controller if that is a visible broker, otherwise this node. */
 int32_t visible_controller(const struct call *call);
+/* For the fields ClusterAuthorizedOperations. */
+int32_t cluster_operations(const struct call *call);
 bool is_internal_topic(struct slice name);
 
 #endif

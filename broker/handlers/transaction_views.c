@@ -13,8 +13,8 @@
 
 static void describe_transaction(struct call *call, struct slice id, struct describe_transactions_response_transaction_states *to)
 {
-    enum kafka_error error;
-    const struct txn_value *value = txn_coordinator_find(call->dispatch->transactions, id, &error);
+    enum kafka_error error = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    const struct txn_value *value = call_may(call, id) ? txn_coordinator_find(call->dispatch->transactions, id, &error) : NULL;
     to->error_code = (int16_t)error;
     to->transactional_id = id;
     to->transaction_state = slice_str(value ? txn_state_name(value->state) : "");
@@ -27,8 +27,9 @@ static void describe_transaction(struct call *call, struct slice id, struct desc
     for (size_t at = 0; at < value->partition_count;) {
         size_t count = txn_value_run(value, at);
         /* The name is copied so that it counts against the limit of an answer. */
-        to->topics[to->topics_count++] = (struct describe_transactions_response_topics){
-            arena_copy(&call->arena, value->partitions[at].topic), txn_value_numbers(value, at, count, &call->arena), (int32_t)count};
+        if (access_would_allow(&call->access, ACL_DESCRIBE, ACL_TOPIC, value->partitions[at].topic))
+            to->topics[to->topics_count++] = (struct describe_transactions_response_topics){
+                arena_copy(&call->arena, value->partitions[at].topic), txn_value_numbers(value, at, count, &call->arena), (int32_t)count};
         at += count;
     }
 }
@@ -120,6 +121,7 @@ static enum kafka_error list_txn_shard(struct txn_listing *listing, const struct
     struct pattern *pattern = listing->pattern;
     MAP_FOR_EACH (&shard->entries, const struct txn_entry, entry) {
         if (!passes_txn_filters(listing, &entry->value)) continue;
+        if (!listing->request->skiff_include_offices && !call_may_see(listing->call, entry->id)) continue;
         if (pattern && pattern_steps(pattern) + pattern_size(pattern) * entry->id.n > LIST_PATTERN_STEPS_MAX)
             return KAFKA_INVALID_REGULAR_EXPRESSION;
         if (!pattern || pattern_matches(pattern, entry->id)) list_transaction(listing, entry);
@@ -133,6 +135,9 @@ enum request_progress handle_list_transactions(struct call *call, const void *me
     struct txn_listing listing = {.call = call, .request = message};
     enum kafka_error error = txn_coordinator_check_all(coordinator);
     uint32_t position = 0;
+    /* A broker takes an id that is missing in this answer for proof that a transaction hangs. So it gets all of them, or an error. */
+    if (listing.request->skiff_include_offices && !access_allows_cluster(&call->access, ACL_CLUSTER_ACTION))
+        return call_deny(call, message, ACL_CLUSTER);
     if (!error) error = read_txn_filters(&listing);
     for (const struct txn_shard *shard; !error && (shard = txn_coordinator_next(coordinator, &position));)
         error = list_txn_shard(&listing, shard);

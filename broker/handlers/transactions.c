@@ -3,6 +3,7 @@
 
 #include "broker/groups/txn_coordinator.h"
 #include "broker/handlers/topic_creation.h"
+#include "broker/handlers/topic_view.h"
 
 #define ADD_OF_BROKERS_FROM 4 /* the version from which brokers send AddPartitionsToTxn, for several transactions at once */
 #define END_V2_FROM         5
@@ -105,6 +106,7 @@ static void answer_add_offsets(const struct txn_fan *fan)
 enum request_progress handle_add_offsets_to_txn(struct call *call, const void *message)
 {
     const struct add_offsets_to_txn_request *request = message;
+    if (!access_allows(&call->access, ACL_READ, ACL_GROUP, request->group_id)) return call_deny(call, message, ACL_GROUP);
     struct txn_partition *offsets = arena_alloc(&call->arena, sizeof *offsets);
     offsets->topic = SLICE_LITERAL(OFFSETS_TOPIC);
     (void)group_coordinator_partition(call->dispatch->groups, request->group_id, &offsets->partition);
@@ -195,15 +197,35 @@ static enum request_progress refuse_huge_addition(struct call *call)
     return REQUEST_DONE;
 }
 
+/* If the client may not write to one of the topics, none is added. */
+static enum request_progress deny_added_topics(struct call *call, const struct add_partitions_to_txn_request *request)
+{
+    struct add_partitions_to_txn_response response;
+    if (!call_fill_refusal(call, request, KAFKA_TOPIC_AUTHORIZATION_FAILED, &response)) return call_refuse_too_much(call);
+    for (int32_t t = 0; t < response.results_by_topic_v3_and_below_count; t++) {
+        const struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result *result = &response.results_by_topic_v3_and_below[t];
+        if (is_internal_topic(result->name) || !access_would_allow(&call->access, ACL_WRITE, ACL_TOPIC, result->name)) continue;
+        const struct image_topic *topic = image_topic_by_name(call_image(call), result->name);
+        for (int32_t i = 0; i < result->results_by_partition_count; i++) {
+            bool exists = topic && image_partition_get(call_image(call), topic->id, result->results_by_partition[i].partition_index);
+            result->results_by_partition[i].partition_error_code =
+                exists ? KAFKA_OPERATION_NOT_ATTEMPTED : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        }
+    }
+    call_respond(call, &response);
+    return REQUEST_DONE;
+}
+
 enum request_progress handle_add_partitions_to_txn(struct call *call, const void *message)
 {
     const struct add_partitions_to_txn_request *request = message;
     bool is_of_broker = call->api_version >= ADD_OF_BROKERS_FROM;
     size_t count = is_of_broker ? (size_t)request->transactions_count : 1, room = TOPIC_PARTITIONS_MAX;
-    if (is_of_broker && !call_is_allowed(call, ACL_CLUSTER_ACTION)) {
-        call_respond(call, &(struct add_partitions_to_txn_response){.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED});
-        return REQUEST_DONE;
-    }
+    if (is_of_broker && !access_allows_cluster(&call->access, ACL_CLUSTER_ACTION)) return call_deny(call, message, ACL_CLUSTER);
+    if (!is_of_broker && !call_may(call, request->v3_and_below_transactional_id)) return call_deny(call, message, ACL_TRANSACTIONAL_ID);
+    for (int32_t t = 0; t < request->v3_and_below_topics_count; t++)
+        if (!access_allows(&call->access, ACL_WRITE, ACL_TOPIC, request->v3_and_below_topics[t].name))
+            return deny_added_topics(call, request);
     if (is_of_broker) call_is_of_broker(call);
     if (count > TXN_REQUESTS_MAX) return refuse_huge_addition(call);
     struct txn_fan *fan = txn_fan_create(call, count, answer_add_partitions);

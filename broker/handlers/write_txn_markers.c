@@ -81,6 +81,9 @@ static size_t count_requested_markers(const struct write_txn_markers_request *re
 enum request_progress handle_write_txn_markers(struct call *call, const void *message)
 {
     const struct write_txn_markers_request *request = message;
+    /* kafka-transactions abort sends markers, too. */
+    if (!access_would_allow_cluster(&call->access, ACL_ALTER) && !call_may(call, SLICE_LITERAL(ACL_CLUSTER_NAME)))
+        return call_deny(call, message, ACL_CLUSTER);
     call_is_of_broker(call);
     if (!call_has_room(call, count_requested_markers(request), sizeof(struct requested_marker))) return call_refuse_too_much(call);
     struct markers_call *m = arena_alloc(&call->arena, sizeof *m);

@@ -604,6 +604,7 @@ void replica_manager_fetch(struct replica_manager *m, struct replica_fetch *requ
     struct fetch_session_request begin = {
         .session_id = request->session_id,
         .session_epoch = request->session_epoch,
+        .owner = request->session_owner,
         .has_sessions = request->has_sessions,
         .is_follower = is_follower(request),
         .positions = request->partitions,

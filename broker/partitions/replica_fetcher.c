@@ -519,6 +519,8 @@ static void on_fetcher_answer(struct channel_call *channel_call, enum err err, s
 
 /* ---- the connection ---- */
 
+struct dialer *replica_manager_dialer(const struct replica_manager *manager) { return manager->options.dialer; }
+
 const struct image_listener *replica_manager_endpoint(const struct replica_manager *manager, int32_t broker_id, int64_t *broker_epoch)
 {
     const struct image_broker *broker = image_broker_get(manager->image, broker_id);
@@ -550,7 +552,8 @@ static void connect_to_leader(struct replica_fetcher *f)
     char client_id[64];
     (void)snprintf(client_id, sizeof client_id, "broker-%d-fetcher", f->manager->options.node_id);
     struct channel_handler handler = {.on_closed = on_fetcher_closed, .user = f};
-    f->channel = channel_open(f->manager->env, f->host, f->port, client_id, CONNECT_TIMEOUT_US, FETCH_FRAME_BYTES_MAX, &handler);
+    f->channel = channel_open(f->manager->env, f->manager->options.dialer, f->host, f->port, client_id, CONNECT_TIMEOUT_US,
+                              FETCH_FRAME_BYTES_MAX, &handler);
 }
 
 /* ---- what to do next ---- */

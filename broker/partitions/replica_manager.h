@@ -43,6 +43,7 @@ struct replica_manager_options {
     struct replica_share share;
     const char *const *log_dirs; /* log.dirs; created when missing */
     size_t log_dir_count;
+    struct dialer *dialer;     /* towards other brokers; NULL: neither TLS nor SASL */
     const char *listener_name; /* inter.broker.listener.name: the listener of other brokers to connect to; NULL: their first one */
     struct topic_settings topic_defaults;
     struct cleaner_settings cleaner;
@@ -92,6 +93,8 @@ NODISCARD enum err replica_manager_create(struct env *env, const struct replica_
 void replica_manager_set_channel(struct replica_manager *manager, struct controller_channel *channel);
 /* The address at which this node reaches another broker, and the epoch of that broker's registration. NULL: it is not registered. */
 const struct image_listener *replica_manager_endpoint(const struct replica_manager *manager, int32_t broker_id, int64_t *broker_epoch);
+/* For channel_open() to such an endpoint. */
+struct dialer *replica_manager_dialer(const struct replica_manager *manager);
 /* To be called when the image has changed by `delta`, or was replaced by a snapshot. Both do nothing before replica_manager_start(),
  * because until then the image may contain the roles of an earlier process of this node. */
 void replica_manager_apply(struct replica_manager *manager, const struct image_delta *delta);
@@ -202,6 +205,7 @@ struct replica_fetch {
     bool refuses_zstd;       /* Fetch before version 10: the answer ends before the first batch with zstd */
     bool has_sessions;       /* the request has topic ids (Fetch 13 and later). Others get no session. */
     int32_t session_id, session_epoch;
+    uint64_t session_owner; /* a session is found only by the number with which it was made */
     const struct fetch_position *partitions;
     size_t partition_count;
     const struct fetch_target *forgotten;

@@ -69,7 +69,8 @@ static struct replica_peer *reach_replica_peer(struct replica_manager *m, int32_
     const struct channel_handler handler = {.on_closed = on_replica_peer_closed};
     peer = mem_alloc(sizeof *peer);
     *peer = (struct replica_peer){.peers = m->peers, .id = id};
-    peer->channel = channel_open(m->env, listener->host, listener->port, client_id, PEER_CONNECT_US, PEER_ANSWER_BYTES_MAX, &handler);
+    peer->channel = channel_open(m->env, m->options.dialer, listener->host, listener->port, client_id, PEER_CONNECT_US,
+                                 PEER_ANSWER_BYTES_MAX, &handler);
     map_put(&m->peers->by_id, MAP_KEY(&peer->id), peer);
     return peer;
 }

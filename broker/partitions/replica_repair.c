@@ -266,7 +266,8 @@ static bool fetch_flaw_from_peer(struct repairs *r, const struct replica *replic
     char client_id[64];
     (void)snprintf(client_id, sizeof client_id, "broker-%d-repair", r->manager->options.node_id);
     const struct channel_handler handler = {.on_closed = on_repair_channel_closed};
-    r->channel = channel_open(r->manager->env, listener->host, listener->port, client_id, REPAIR_TIMEOUT_US, REPAIR_FRAME_BYTES, &handler);
+    r->channel = channel_open(r->manager->env, r->manager->options.dialer, listener->host, listener->port, client_id, REPAIR_TIMEOUT_US,
+                              REPAIR_FRAME_BYTES, &handler);
     r->call =
         (struct channel_call){.api_key = API_FETCH, .api_version = REPAIR_FETCH_VERSION, .is_flexible = true, .done = on_repair_answer};
     struct env_piece piece = env_piece_buf(encode_repair_fetch(replica, &r->flaw));

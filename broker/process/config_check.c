@@ -1,6 +1,7 @@
 #include "broker/process/config_check.h"
 
 #include "broker/admin/http_library.h"
+#include "broker/admin/https_relay.h"
 #include "broker/process/legacy_cluster.h"
 #include "broker/process/own_address.h"
 #include "broker/process/quorum_config.h"
@@ -8,6 +9,7 @@
 #include "common/io/io.h"
 #include "common/mem.h"
 #include "common/str.h"
+#include "controller/security/node_security.h"
 #include "proto/net/address_limits.h"
 
 #include <stdio.h>
@@ -56,14 +58,37 @@ static bool check_connection_limits(const struct config *config, struct env *env
     return address_limits_check(env, config->values[key].text, reason) || refuse_start("%s: it %s", config_table[key].name, reason);
 }
 
+static bool check_security_of_half(const struct config *config, const struct listeners *listeners, struct env *env, const char *role)
+{
+    char reason[CONFIG_LINE_MAX];
+    struct node_security_options options = {.config = config, .listeners = listeners, .is_of_controller = strcmp(role, "controller") == 0};
+    if (!config_has_role(config, role)) return true;
+    struct node_security *security = node_security_create(env, &options, reason);
+    if (!security) return refuse_start("%s", reason);
+    node_security_destroy(security);
+    return true;
+}
+
+static bool check_https(const struct config *config, struct env *env)
+{
+    struct tls_options options = node_security_server_options(config, HTTPS_LISTENER_NAME);
+    struct env_tls *tls = NULL;
+    char reason[TLS_REASON_MAX];
+    if (!config_flag(config, CONFIG_ADMIN_HTTP_TLS)) return true;
+    if (env_tls_create(env, &options, &tls, reason)) return refuse_start("admin.http.tls: %s", reason);
+    env_tls_destroy(env, tls);
+    return true;
+}
+
 bool config_check(const struct config *config, const struct logger *logger)
 {
     struct io *io = io_create(logger);
     struct listeners *listeners = mem_alloc(sizeof *listeners);
     struct node_dirs dirs;
     bool is_good = check_all_listeners(config, listeners) && check_http_listener(config, listeners) &&
-                   check_connection_limits(config, io_env(io)) && node_dirs_check(&dirs, io_env(io), config) &&
-                   quorum_config_check(config, listeners, dirs.controller, logger) &&
+                   check_connection_limits(config, io_env(io)) && check_security_of_half(config, listeners, io_env(io), "broker") &&
+                   check_security_of_half(config, listeners, io_env(io), "controller") && check_https(config, io_env(io)) &&
+                   node_dirs_check(&dirs, io_env(io), config) && quorum_config_check(config, listeners, dirs.controller, logger) &&
                    legacy_cluster_check(&(struct legacy_start){io_env(io), NULL, config, &dirs, listeners});
     mem_free(listeners);
     io_destroy(io);

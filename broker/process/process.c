@@ -16,6 +16,7 @@
 #include "broker/admin/quorum_json.h"
 #include "broker/client/local_brokers.h"
 #include "broker/process/advertised_names.h"
+#include "broker/process/audit_file.h"
 #include "broker/process/busy_port.h"
 #include "broker/process/config_check.h"
 #include "broker/process/leaderships.h"
@@ -27,6 +28,7 @@
 #include "broker/process/parent_watch.h"
 #include "broker/process/quorum_config.h"
 #include "broker/process/refuse.h"
+#include "broker/process/secrets.h"
 #include "broker/process/server_options.h"
 #include "broker/process/service_manager.h"
 #include "broker/server/broker_node.h"
@@ -71,6 +73,7 @@ struct process {
     struct controller_node *controller;
     struct broker_node *broker;
     struct admin *admin; /* NULL: no HTTP */
+    struct audit_sink audit;
     struct node_dirs dirs;
     struct legacy_cluster *legacy; /* NULL: it meets nobody at zookeeper.connect */
     int waiting_fd;                /* tells tools that this broker does not serve yet; otherwise -1 */
@@ -238,6 +241,8 @@ static struct controller_node_config *controller_config(struct process *process,
         .host = listener ? listener->host : NULL,
         .port = listener ? listener->port : 0,
         .limits = broker_server_limits(config),
+        .listeners = &process->listeners,
+        .audit = process->audit,
         .session_timeout_ms = config_number(config, CONFIG_BROKER_SESSION_TIMEOUT_MS),
         .rebalance_interval_ms = config_flag(config, CONFIG_AUTO_LEADER_REBALANCE_ENABLE)
                                      ? config_number(config, CONFIG_LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS) * REBALANCE_UNIT_MS
@@ -266,6 +271,7 @@ static int explain_controller(struct process *process, const struct listener_con
 {
     char reason[CONFIG_LINE_MAX];
     release_lines(process, LOG_ERROR);
+    if (err == ERR_LOGIN) return 1; /* the log line has said which setting of security is wrong */
     if (err == ERR_NO_SPACE)
         return !refuse_start("there is no space left for the metadata in %s: free some, or choose other log.dirs",
                              process->dirs.controller);
@@ -346,6 +352,7 @@ static int listen_for_clients(struct process *process)
     char reason[CONFIG_LINE_MAX] = "";
     struct broker_node_options options = {.config = &process->config,
                                           .listeners = &process->listeners,
+                                          .audit = process->audit,
                                           .open_files_max = raise_file_limit(),
                                           .count_descriptors = process_count_descriptors,
                                           .on_active = on_process_active,
@@ -406,8 +413,9 @@ static int open_admin(struct process *process)
     if (process->is_broker) options.broker_port = broker_node_port(process->broker, process->listeners.inter_broker);
     if (admin_open(&options, &process->admin, reason)) return fail_process(reason);
     const char *port = strrchr(listener, ':');
-    log_line(&process->logger, LOG_INFO, "admin", "HTTP on %.*s:%u: the dashboard, /metrics, /health, /ready", (int)(port - listener),
-             listener, admin_port(process->admin));
+    log_line(&process->logger, LOG_INFO, "admin", "%s on %.*s:%u: the dashboard, /metrics, /health, /ready",
+             config_flag(&process->config, CONFIG_ADMIN_HTTP_TLS) ? "HTTPS" : "HTTP", (int)(port - listener), listener,
+             admin_port(process->admin));
     return 0;
 }
 
@@ -578,6 +586,7 @@ static void release_process(struct process *process)
     broker_node_destroy(process->broker);
     if (process->main_io) io_destroy(process->main_io);
     if (process->controller_io) io_destroy(process->controller_io);
+    audit_file_close(&process->audit);
     release_lines(process, LOG_ERROR);
     data_place_leave(&process->options.place);
     config_deinit(&process->config);
@@ -590,7 +599,8 @@ static void release_process(struct process *process)
 static int start_process(struct process *process)
 {
     process->service = service_manager_create();
-    if (resolve_listeners(process)) return 1;
+    if (resolve_listeners(process) || !audit_file_open(&process->config, &process->logger, &process->audit)) return 1;
+    secrets_keep_out_of_dumps(&process->config, &process->listeners);
     open_status(process);
     memory_limit_apply(&process->config, &process->logger);
     process->main_io = io_create(&process->logger);

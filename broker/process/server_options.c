@@ -3,6 +3,7 @@
 #include "broker/process/config_file.h"
 #include "broker/process/parent_watch.h"
 #include "broker/process/refuse.h"
+#include "broker/process/secrets.h"
 #include "common/str.h"
 
 #include <errno.h>
@@ -139,5 +140,5 @@ enum server_order server_options_read(struct config *config, struct server_optio
     char here[PATH_BYTES_MAX];
     if (getcwd(here, sizeof here)) config_resolve_paths(config, here);
     config_file_unite_dirs(config);
-    return order;
+    return secrets_read(config) ? order : SERVER_WRONG;
 }

@@ -139,10 +139,11 @@ void fetch_session_cache_deinit(struct fetch_session_cache *cache)
     map_deinit(&cache->sessions);
 }
 
-static struct fetch_session *find_session(const struct fetch_session_cache *cache, int32_t id, bool is_follower)
+static struct fetch_session *find_session(const struct fetch_session_cache *cache, const struct fetch_session_request *request)
 {
+    int32_t id = request->session_id;
     struct fetch_session *session = map_get(&cache->sessions, MAP_KEY(&id));
-    return session && session->is_follower == is_follower ? session : NULL;
+    return session && session->is_follower == request->is_follower && session->owner == request->owner ? session : NULL;
 }
 
 static void touch(struct fetch_session *session, int64_t now_us)
@@ -195,9 +196,10 @@ static void enter_cache(struct fetch_session_cache *cache, struct fetch_session 
 /* A full fetch names every partition that the client wants. It ends the session whose id it carries, and may begin a new one. */
 static struct fetch_session *begin_full(struct fetch_session_cache *cache, const struct fetch_session_request *request)
 {
-    struct fetch_session *old = find_session(cache, request->session_id, request->is_follower);
+    struct fetch_session *old = find_session(cache, request);
     if (old) end_session(old);
     struct fetch_session *session = session_create(cache, request->is_follower);
+    session->owner = request->owner;
     bool wants_session = request->has_sessions && request->session_epoch == FETCH_EPOCH_INITIAL;
     if (wants_session && has_room_for(cache, request) && make_room_in_session(cache, request->is_follower, request->now_us))
         enter_cache(cache, session, request);
@@ -219,7 +221,7 @@ struct fetch_session *fetch_session_begin(struct fetch_session_cache *cache, con
 {
     *error = KAFKA_NONE;
     if (request->session_epoch == FETCH_EPOCH_FINAL || request->session_epoch == FETCH_EPOCH_INITIAL) return begin_full(cache, request);
-    struct fetch_session *session = request->has_sessions ? find_session(cache, request->session_id, request->is_follower) : NULL;
+    struct fetch_session *session = request->has_sessions ? find_session(cache, request) : NULL;
     if (session && !has_room_for(cache, request)) {
         end_session(session);
         session = NULL;

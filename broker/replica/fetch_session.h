@@ -63,6 +63,7 @@ struct fetch_session {
     int32_t id;
     int32_t epoch; /* that the next request must have */
     bool is_follower;
+    uint64_t owner;
     int64_t used_us;
     struct list entries;
     struct list dirty;
@@ -90,6 +91,7 @@ struct fetch_session_request {
     int32_t session_id, session_epoch;
     bool has_sessions; /* false: this version of the request has no sessions here, because it names topics instead of their ids */
     bool is_follower;
+    uint64_t owner; /* a session is found only by the number with which it was made */
     const struct fetch_position *positions;
     size_t position_count;
     const struct fetch_target *forgotten;

@@ -17,6 +17,7 @@
 #include "controller/metadata/replay.h"
 #include "controller/metadata/snapshot.h"
 #include "controller/metadata/update.h"
+#include "controller/security/node_security.h"
 #include "proto/net/connection.h"
 
 #include <stdio.h>
@@ -47,6 +48,7 @@ struct broker_node {
     struct group_coordinator *groups;
     struct txn_coordinator *transactions;
     struct hanging_watch *hanging;
+    struct node_security *security;
     struct dispatch dispatch;
     struct server server;
     struct fence_check fence;
@@ -214,6 +216,7 @@ static void apply_broker(struct broker_node *node, const struct metadata_update 
     }
     bool announce = node->delta.announce;
     if (node->delta.broker_configs.count) take_connection_limits(node);
+    if (node->delta.broker_configs.count) node_security_on_configs(node->security);
     dynamic_config_report(&node->image, &node->delta, config_node_id(node->config), broker_logger_of(node));
     replica_manager_apply(node->replicas, &node->delta);
     if (node->delta.partition_count >= MANY_PARTITIONS) env_timer_set(node->env, &node->calm, now_us + CALM_US);
@@ -272,6 +275,7 @@ static void on_broker_active(void *user, bool is_active, int64_t now_us)
     if (!is_active || node->state != BROKER_STARTING) return;
     open_listeners(node);
     node->state = BROKER_RUNNING;
+    node_security_authorizer(node->security)->is_loaded = true;
     start_fence_check(node);
     /* Scripts that drive Kafka wait for these words. */
     log_line(broker_logger_of(node), LOG_INFO, "server", "[BrokerLifecycleManager id=%d] Transitioning from RECOVERY to RUNNING", id);
@@ -315,6 +319,7 @@ static void open_controller_channel(struct broker_node *node)
 {
     struct controller_channel_listener advertised[LISTENERS_MAX];
     struct controller_channel_options options = broker_channel_options(node->config, &node->listeners, node->ports, advertised);
+    options.dialer = node_security_to_controllers(node->security);
     options.incarnation = broker_draw_uuid(node->env);
     options.on_active = on_broker_active;
     options.on_refused = on_broker_refused;
@@ -329,6 +334,7 @@ static enum err open_replicas(struct broker_node *node, char *reason)
     struct log_dir_names dirs;
     struct replica_manager_options options = broker_replica_options(node->config, &node->listeners, node->options.open_files_max);
     char why[REPLICA_REASON_MAX] = "";
+    options.dialer = node_security_to_brokers(node->security);
     options.on_failed = on_disks_failed;
     options.recovery_progress = &node->recovery;
     options.on_leader_lost = on_leader_lost;
@@ -342,10 +348,23 @@ static enum err open_replicas(struct broker_node *node, char *reason)
     return err;
 }
 
+static struct gate *gate_of_broker(void *user, const char *listener)
+{
+    return node_security_gate(((struct broker_node *)user)->security, listener);
+}
+
+static enum err open_broker_security(struct broker_node *node, char *reason)
+{
+    struct node_security_options options = {node->config, &node->listeners, &node->image, false, node->options.audit};
+    node->security = node_security_create(node->env, &options, reason);
+    return node->security ? ERR_OK : ERR_INVALID;
+}
+
 static enum err open_server(struct broker_node *node, char *reason)
 {
     struct server_limits limits = broker_server_limits(node->config);
-    struct server_handler handler = {.on_request = on_broker_request, .on_connecting = on_connecting, .user = node};
+    struct server_handler handler = {
+        .on_request = on_broker_request, .on_connecting = on_connecting, .gate_of = gate_of_broker, .user = node};
     char why[SETTING_REASON_MAX];
     server_init(&node->server, node->env, &limits, &handler);
     if (take_overrides(node, why)) return ERR_OK;
@@ -379,6 +398,7 @@ enum err broker_node_create(struct env *env, const struct broker_node_options *o
     env_timer_init(&node->calm, on_calm);
     warn_of_unknown_cordon(env, node->config);
     enum err err = open_server(node, reason);
+    if (!err) err = open_broker_security(node, reason);
     if (!err) err = try_listeners(node, reason);
     if (err)
         broker_node_destroy(node);
@@ -403,6 +423,9 @@ enum err broker_node_open(struct broker_node *node, char reason[static CONFIG_LI
                   config_node_id(node->config));
     node->dispatch.transactions = node->transactions;
     node->dispatch.hanging = node->hanging;
+    node->dispatch.security = node->security;
+    node->dispatch.authorizer = node_security_authorizer(node->security);
+    group_coordinator_set_authorizer(node->groups, node->dispatch.authorizer);
     node->dispatch.descriptors.count = node->options.count_descriptors;
     return ERR_OK;
 }
@@ -472,6 +495,7 @@ void broker_node_destroy(struct broker_node *node)
     group_coordinator_destroy(node->groups);
     hanging_watch_destroy(node->hanging);
     txn_coordinator_destroy(node->transactions);
+    node_security_destroy(node->security);
     image_delta_deinit(&node->delta);
     image_deinit(&node->image);
     mem_free(node);
@@ -526,6 +550,7 @@ void broker_node_measure(const struct broker_node *node, struct metrics *metrics
     metrics_put(metrics, METRIC_BROKER_UNFENCED, broker_node_is_active(node));
     metrics_put(metrics, METRIC_METADATA_INDEX, (double)node->image.index);
     measure_server(&node->server, metrics);
+    node_security_measure(node->security, metrics);
     if (!node->controller) return; /* not open yet */
     dispatch_measure(&node->dispatch, metrics);
     replica_manager_measure(node->replicas, metrics);

@@ -11,6 +11,7 @@
 #include "common/config/config.h"
 #include "common/config/listeners.h"
 #include "common/env.h"
+#include "controller/security/audit.h"
 
 struct broker_node;
 struct replica_manager;
@@ -19,8 +20,9 @@ struct image;
 struct broker_node_options {
     const struct config *config;       /* outlives the node */
     const struct listeners *listeners; /* copied */
-    uint32_t open_files_max;           /* for segments */
-    int16_t first_producer_epoch;      /* of a new transactional id; above 0 only in tests, which want to see epochs run out */
+    struct audit_sink audit;
+    uint32_t open_files_max;      /* for segments */
+    int16_t first_producer_epoch; /* of a new transactional id; above 0 only in tests, which want to see epochs run out */
     /* Counts the file descriptors of the process, for `skiff doctor`. Optional. */
     void (*count_descriptors)(int64_t *used, int64_t *max);
     /* The broker is active: clients are served from now on. Optional. */

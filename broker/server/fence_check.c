@@ -101,7 +101,8 @@ static void on_fence_check_timer(struct env_timer *timer, int64_t now_us)
     char client_id[64];
     (void)snprintf(client_id, sizeof client_id, "broker-%d-fence-check", check->node_id);
     const struct channel_handler handler = {.on_closed = on_fence_channel_closed, .user = check};
-    check->channel = channel_open(check->env, peer->host, peer->port, client_id, check->interval_us, FENCE_ANSWER_BYTES_MAX, &handler);
+    check->channel = channel_open(check->env, replica_manager_dialer(check->replicas), peer->host, peer->port, client_id,
+                                  check->interval_us, FENCE_ANSWER_BYTES_MAX, &handler);
     check->call =
         (struct channel_call){.api_key = API_API_VERSIONS, .api_version = VERSIONS_VERSION, .is_flexible = true, .done = on_peer_index};
     const struct api_versions_request request = {.client_software_name = SLICE_LITERAL("skiff-broker"),

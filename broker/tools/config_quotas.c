@@ -92,7 +92,7 @@ static bool check_quota_key(struct tool *tool, const struct quota_subject *subje
 {
     struct names keys = names_split(tool->arena, strcmp(subject->types[0], "ip") == 0 ? ADDRESS_QUOTA_KEYS : CLIENT_QUOTA_KEYS, ' ');
     if (strncmp(key, "SCRAM-", strlen("SCRAM-")) == 0)
-        return TOOL_FAIL(tool, "Skiff has no SASL, so it keeps no passwords; nothing was changed");
+        return TOOL_FAIL(tool, "a password is for one named user, and is not changed together with quotas; nothing was changed");
     return names_contain(&keys, key) || TOOL_FAIL(tool, "there is no quota %s; there are: %s", key, names_join(&keys, ", "));
 }
 

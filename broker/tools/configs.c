@@ -3,6 +3,7 @@
 #include "broker/command/table.h"
 #include "broker/survey/group_questions.h"
 #include "broker/tools/config_quotas.h"
+#include "broker/tools/config_users.h"
 #include "broker/tools/tools.h"
 
 #define LIST_CONFIG_RESOURCES_VERSION 1
@@ -97,7 +98,9 @@ static bool parse_added_configs(struct tool *tool, const char *text, struct conf
         }
         item[size] = '\0';
         text += *text == ',';
-        if (is_bracketed || !config_edit_parse(edit, item)) return TOOL_MISUSED(tool, "'%s' is not KEY=VALUE or KEY=[VALUE,VALUE]", item);
+        if (!is_bracketed && config_edit_parse(edit, item)) continue;
+        return TOOL_MISUSED(tool, "'%s' is not KEY=VALUE or KEY=[VALUE,VALUE]",
+                            strstr(item, "password") ? "(a text with a password)" : item);
     }
     return true;
 }
@@ -128,7 +131,10 @@ static bool alter_entity(struct tool *tool, const struct entity_type *type, cons
 {
     struct config_edit edit = config_edit_begin(tool);
     if (!collect_config_edit(tool, &edit)) return false;
-    if (!(type->quota_type ? config_quotas_alter(tool, subject, &edit) : config_edit_apply(tool, type->owner, name, &edit))) return false;
+    bool is_done = !type->quota_type                        ? config_edit_apply(tool, type->owner, name, &edit)
+                   : config_users_can_alter(subject, &edit) ? config_users_alter(tool, name, &edit)
+                                                            : config_quotas_alter(tool, subject, &edit);
+    if (!is_done) return false;
     if (*name)
         tool_print(tool, "Completed updating config for %.*s %s.\n", SINGULAR(type), name);
     else
@@ -256,7 +262,8 @@ static bool run_configs_tool(struct tool *tool)
         if (is_named) subject.names[i] = options->names.at[i] ? options->names.at[i] : "";
     }
     if (subject.names[0] && tool_has(tool, "--alter")) return alter_entity(tool, first, subject.names[0], &subject);
-    return first->quota_type ? config_quotas_describe(tool, &subject) : describe_entities(tool, first, subject.names[0]);
+    if (!first->quota_type) return describe_entities(tool, first, subject.names[0]);
+    return config_quotas_describe(tool, &subject) && config_users_describe(tool, &subject);
 }
 
 int command_configs(int argc, char **argv)

@@ -1,27 +1,17 @@
 #include "broker/tools/partition_file.h"
 
-#include <dlfcn.h>
-#include <jansson.h>
+#include "common/jansson_library.h"
+
 #include <stdlib.h>
 
-#define JANSSON_FILE        "libjansson.so.4"
 #define REPLICAS_LISTED_MAX 1024
 
-/* The functions of jansson.h without their prefix. */
-struct jansson {
-    json_t *(*loadb)(const char *text, size_t size, size_t flags, json_error_t *error);
-    int (*unpack_ex)(json_t *value, json_error_t *error, size_t flags, const char *format, ...);
-    size_t (*array_size)(const json_t *array);
-    json_t *(*array_get)(const json_t *array, size_t index);
-    void (*destroy)(json_t *value);
-};
 struct file_reading {
-    struct jansson jansson;
     struct arena *arena;
     enum partition_file_kind kind;
     json_error_t error;
 };
-#define UNPACK(reading, value, ...) ((reading)->jansson.unpack_ex((value), &(reading)->error, 0, __VA_ARGS__) == 0)
+#define UNPACK(reading, value, ...) (jansson()->json_unpack_ex((value), &(reading)->error, 0, __VA_ARGS__) == 0)
 
 struct partition_entry partition_entry_make(struct arena *arena, struct slice topic, int32_t partition)
 {
@@ -54,41 +44,23 @@ bool partition_entries_begin_topic(const struct partition_entries *entries, size
     return i == 0 || !slice_equal(entries->at[i - 1].topic, entries->at[i].topic);
 }
 
-static bool find_jansson_function(void *file, const char *name, void *function)
-{
-    *(void **)function = dlsym(file, name);
-    return *(void **)function != NULL;
-}
-
-static bool load_jansson(struct jansson *jansson)
-{
-    void *file = dlopen(JANSSON_FILE, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
-    if (!file) return false;
-    bool is_whole =
-        find_jansson_function(file, "json_loadb", &jansson->loadb) && find_jansson_function(file, "json_unpack_ex", &jansson->unpack_ex) &&
-        find_jansson_function(file, "json_array_size", &jansson->array_size) &&
-        find_jansson_function(file, "json_array_get", &jansson->array_get) && find_jansson_function(file, "json_delete", &jansson->destroy);
-    dlclose(file);
-    return is_whole;
-}
-
 /* This and the next return NULL, or what is wrong. */
 static const char *read_entry_replicas(struct file_reading *reading, json_t *object, struct partition_entry *entry)
 {
     json_t *replicas = NULL, *dirs = NULL;
     if (!UNPACK(reading, object, "{s:o s?o}", "replicas", &replicas, "log_dirs", &dirs)) return reading->error.text;
-    size_t count = reading->jansson.array_size(replicas);
+    size_t count = jansson()->json_array_size(replicas);
     if (count == 0 || count > REPLICAS_LISTED_MAX)
         return TEXT_OF(reading->arena, "\"replicas\" must list 1 to %d broker ids", REPLICAS_LISTED_MAX);
-    if (dirs && reading->jansson.array_size(dirs) != count) return "\"log_dirs\" must have one item for each replica, or be left out";
+    if (dirs && jansson()->json_array_size(dirs) != count) return "\"log_dirs\" must have one item for each replica, or be left out";
     entry->replicas.at = arena_calloc(reading->arena, count, sizeof *entry->replicas.at);
     for (size_t i = 0; i < count; i++) {
         json_int_t id = -1;
         const char *dir = "";
-        if (!UNPACK(reading, reading->jansson.array_get(replicas, i), "I", &id) || id < 0 || id > INT32_MAX)
+        if (!UNPACK(reading, jansson()->json_array_get(replicas, i), "I", &id) || id < 0 || id > INT32_MAX)
             return "\"replicas\" must list broker ids, as numbers";
         entry->replicas.at[entry->replicas.count++] = (int32_t)id;
-        if (dirs && !UNPACK(reading, reading->jansson.array_get(dirs, i), "s", &dir)) return "\"log_dirs\" must list paths or \"any\"";
+        if (dirs && !UNPACK(reading, jansson()->json_array_get(dirs, i), "s", &dir)) return "\"log_dirs\" must list paths or \"any\"";
         if (dirs) NAMES_ADD(&entry->log_dirs, "%s", dir);
     }
     return ids_repeat(entry->replicas) ? "\"replicas\" names a broker twice" : NULL;
@@ -119,10 +91,10 @@ static bool read_entry_list(struct tool *tool, const char *path, struct file_rea
     if (!UNPACK(reading, root, "{s:o}", key, &list) || !json_is_array(list))
         return TOOL_FAIL(tool, "%s has no list \"%s\"; --help shows the form of the file", path, key);
     if (!UNPACK(reading, root, "{s?I}", "version", &version) || version != 1) return TOOL_FAIL(tool, "%s: \"version\" must be 1", path);
-    entries->count = reading->jansson.array_size(list);
+    entries->count = jansson()->json_array_size(list);
     entries->at = arena_calloc(tool->arena, entries->count, sizeof *entries->at);
     for (size_t i = 0; i < entries->count; i++) {
-        const char *problem = read_partition_entry(reading, reading->jansson.array_get(list, i), &entries->at[i]);
+        const char *problem = read_partition_entry(reading, jansson()->json_array_get(list, i), &entries->at[i]);
         if (problem) return TOOL_FAIL(tool, "%s: item %zu of \"%s\": %s", path, i + 1, key, problem);
     }
     partition_entries_sort(entries);
@@ -137,10 +109,10 @@ bool partition_file_read(struct tool *tool, const char *path, enum partition_fil
     struct file_reading reading = {.arena = tool->arena, .kind = kind};
     struct slice text;
     if (!text_file_read(&tool->command, path, tool->arena, &text)) return false;
-    if (!load_jansson(&reading.jansson)) return TOOL_FAIL(tool, "reading JSON needs " JANSSON_FILE ": install libjansson4");
-    json_t *root = reading.jansson.loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &reading.error);
+    if (!jansson()) return TOOL_FAIL(tool, "JSON cannot be read: " JANSSON_MISSING);
+    json_t *root = jansson()->json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &reading.error);
     if (!root) return TOOL_FAIL(tool, "%s:%d:%d: this is not JSON: %s", path, reading.error.line, reading.error.column, reading.error.text);
     bool is_read = read_entry_list(tool, path, &reading, root, entries);
-    reading.jansson.destroy(root);
+    jansson()->json_delete(root);
     return is_read;
 }

@@ -4,6 +4,7 @@
 
 int command_topics(int argc, char **argv);
 int command_configs(int argc, char **argv);
+int command_acls(int argc, char **argv);
 int command_get_offsets(int argc, char **argv);
 int command_delete_records(int argc, char **argv);
 int command_reassign_partitions(int argc, char **argv);

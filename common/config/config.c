@@ -3,6 +3,8 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/config/config_rules.h"
+#include "common/config/listener_settings.h"
+#include "common/config/listeners.h"
 #include "common/config/properties.h"
 #include "common/str.h"
 
@@ -11,6 +13,8 @@
 
 #define CONFIG_ARENA_MAX (4u << 20) /* far above any real file; config_load checks the size */
 #define CONFIG_FILE_MAX  (1u << 20)
+
+#define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 const struct setting config_table[CONFIG_COUNT] = {
 #define CONFIG(id, name_, type_, default_, range_, use_, doc_)                                                                             \
@@ -25,11 +29,8 @@ static const struct {
     const char *explanation; /* what their absence means for the user; NULL: they tune something that does not exist here */
 } families[] = {
     {"zookeeper.", NULL}, /* finish_zookeeper() has one line for all of them */
-    {"sasl.", "authentication is not available yet"},
-    {"ssl.", "TLS is not available yet"},
-    {"listener.name.", "settings of single listeners are not available yet"},
+    {"listener.name.", "single listeners have only settings of TLS and SASL"},
     {"remote.log.", "tiered storage is not available"},
-    {"delegation.token.", "delegation tokens are not available yet"},
     {"confluent.", "a vendor's extension"},
     {"group.share.", NULL},
     {"group.consumer.", NULL},
@@ -58,8 +59,6 @@ static const struct {
     {"initial.broker.registration.timeout.ms", NULL},
     {"server.max.startup.time.ms", NULL},
     {"unstable.", NULL},
-    {"connection.failed.", NULL},
-    {"connections.max.reauth.ms", NULL},
     {"early.start.listeners", NULL},
     {"eligible.leader.replicas.", NULL},
     {"leader.throttled.", NULL},
@@ -144,26 +143,45 @@ const char *config_slip(struct slice text)
     return NULL;
 }
 
+/* NULL: there is no such setting, also not of one listener. */
+static const struct setting *find_any_setting(struct slice key)
+{
+    struct listener_key parts;
+    return listener_key_parse(key, &parts) ? &config_table[parts.key] : setting_find(config_table, CONFIG_COUNT, key);
+}
+
+static struct config_value *place_of_setting(struct config *config, const struct setting *setting, struct slice key)
+{
+    if (slice_equal_str(key, setting->name)) return &config->values[setting - config_table];
+    struct listener_setting **place = &config->listener_settings;
+    while (*place && !listener_names_equal((*place)->name, key)) place = &(*place)->next;
+    if (*place) return &(*place)->value;
+    *place = arena_alloc(&config->arena, sizeof **place);
+    (*place)->name = keep_config(config, key);
+    (void)listener_key_parse((*place)->name, &(*place)->parts);
+    return &(*place)->value;
+}
+
 static enum err set_config(struct config *config, const char *where, struct slice key, struct slice text)
 {
-    const struct setting *setting = setting_find(config_table, CONFIG_COUNT, key);
+    const struct setting *setting = find_any_setting(key);
     char reason[SETTING_REASON_MAX];
     if (!setting) {
         note_unknown(config, where, key);
         return ERR_OK;
     }
-    struct config_value *value = &config->values[setting - config_table];
     int64_t number = 0;
     if (!setting_parse(setting, text, &number, reason)) {
         const char *slip = config_slip(text);
-        return fail_config(config, "%s: %s=%.*s: it %s%s%s", where, setting->name, SLICE_ARG(text), reason, slip ? "; " : "",
+        return fail_config(config, "%s: %.*s=%.*s: it %s%s%s", where, SLICE_ARG(key), SLICE_ARG(text), reason, slip ? "; " : "",
                            slip ? slip : "");
     }
+    struct config_value *value = place_of_setting(config, setting, key);
     if (value->is_set && strcmp(where, "--override") != 0)
-        warn_config(config, "%s: %s is set more than once; the last one counts", where, setting->name);
+        warn_config(config, "%s: %.*s is set more than once; the last one counts", where, SLICE_ARG(key));
     *value = (struct config_value){
         .text = keep_config(config, setting_canonical(setting, text, &config->arena)), .number = number, .is_set = true};
-    if (setting->use != SETTING_USED) (void)note_family(config, where, key);
+    if (setting->use != SETTING_USED) (void)note_family(config, where, slice_str(setting->name));
     return ERR_OK;
 }
 
@@ -173,12 +191,20 @@ enum err config_load(struct config *config, const char *file, struct slice text)
     struct property property;
     struct arena arena;
     enum err err = ERR_OK;
+    const char *secret = NULL; /* the last setting, if its value is one */
     if (text.n > CONFIG_FILE_MAX) return fail_config(config, "%s: %zu bytes are too many for a config", file, text.n);
     arena_init(&arena, 4 * CONFIG_FILE_MAX + CONFIG_LINE_MAX);
     properties_begin(&properties, text);
     while (!err && properties_next(&properties, &arena, &property)) {
         char where[CONFIG_LINE_MAX];
         (void)snprintf(where, sizeof where, "%s:%d", file, property.line);
+        const struct setting *setting = find_any_setting(property.key);
+        /* Such a line may be a part of a key or a password, and must not reach the log. */
+        if (secret && !setting && !memchr(property.key.p, '.', property.key.n)) {
+            warn_config(config, "%s: this line is no setting; if it belongs to %s, end the line before it with a backslash", where, secret);
+            continue;
+        }
+        secret = setting && setting->type == SETTING_PASSWORD ? setting->name : NULL;
         err = set_config(config, where, property.key, property.value);
     }
     arena_deinit(&arena);
@@ -282,18 +308,23 @@ static void name_those_without_effect(struct config *config)
     if (n) warn_config(config, "accepted, but without effect here: %.*s", (int)n, list);
 }
 
+/* The classes from the days of ZooKeeper decide alike. */
+static bool is_known_authorizer(const char *name)
+{
+    return !*name || strcmp(name, STANDARD_AUTHORIZER) == 0 || strcmp(name, "kafka.security.authorizer.AclAuthorizer") == 0 ||
+           strcmp(name, "kafka.security.auth.SimpleAclAuthorizer") == 0;
+}
+
 enum err config_finish(struct config *config)
 {
     enum err err = finish_node_id(config);
     if (err) return err;
     finish_old_listeners(config);
     finish_zookeeper(config);
-    if (config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0)
-        return fail_config(
-            config,
-            "authorizer.class.name=%s: authorization is not available yet, and a node that should check must not serve without: "
-            "remove the setting to let everybody in",
-            config_text(config, CONFIG_AUTHORIZER_CLASS_NAME));
+    if (!is_known_authorizer(config_text(config, CONFIG_AUTHORIZER_CLASS_NAME)))
+        return fail_config(config,
+                           "authorizer.class.name=%s: Java classes cannot be loaded. For Kafka's own ACLs write " STANDARD_AUTHORIZER,
+                           config_text(config, CONFIG_AUTHORIZER_CLASS_NAME));
     if (config->values[CONFIG_DRAINED_BROKERS].text.n > 0)
         return fail_config(config, "drained.brokers belongs to the whole cluster, not to one node: remove it, and run skiff node drain");
     char reason[CONFIG_LINE_MAX];

@@ -26,6 +26,8 @@ struct config_value {
 };
 struct config {
     struct config_value values[CONFIG_COUNT];
+    struct listener_setting *listener_settings; /* listener_settings.h */
+    struct slice jaas_file;                     /* the text of Java's JAAS file, if KAFKA_OPTS names one */
     struct arena arena;
     /* Gets one line for each thing that a person should know: unknown names, names without effect, old names. */
     void (*on_warning)(void *user, const char *line);

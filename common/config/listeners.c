@@ -28,6 +28,15 @@ bool listener_names_equal(struct slice a, struct slice b)
     return i == a.n && i == b.n;
 }
 
+enum security_protocol protocol_find(struct slice name)
+{
+    enum security_protocol found = PROTOCOL_PLAINTEXT;
+    while (found < PROTOCOL_COUNT && !listener_names_equal(name, slice_str(protocol_names[found]))) found++;
+    return found;
+}
+
+const char *protocol_name(enum security_protocol protocol) { return protocol_names[protocol]; }
+
 const struct listener_config *listeners_find(const struct listeners *listeners, struct slice name)
 {
     for (size_t i = 0; i < listeners->count; i++)
@@ -129,7 +138,7 @@ static enum err parse_listeners(struct listeners *listeners, const struct config
 
 /* ---- roles --------------------------------------------------------------------------------------------------------- */
 
-/* Brokers connect to the controllers by the first one. */
+/* Nodes connect to the controllers by the first one. */
 static struct slice first_controller_name(const struct config *config)
 {
     struct slice rest = config->values[CONFIG_CONTROLLER_LISTENER_NAMES].text, name;
@@ -175,10 +184,8 @@ static enum err parse_pair(struct slice pair, struct slice *name, enum security_
     struct slice rest = pair;
     (void)str_split(&rest, ':', name);
     *name = str_trim(*name), rest = str_trim(rest);
-    size_t found = 0;
-    while (found < PROTOCOL_COUNT && !listener_names_equal(rest, slice_str(protocol_names[found]))) found++;
-    *protocol = (enum security_protocol)found;
-    if (found < PROTOCOL_COUNT) return ERR_OK;
+    *protocol = protocol_find(rest);
+    if (*protocol < PROTOCOL_COUNT) return ERR_OK;
     return fail_listener(
         reason, "listener.security.protocol.map: %.*s is not of the form NAME:PROTOCOL, with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
         SLICE_ARG(pair));
@@ -203,48 +210,64 @@ static enum err map_protocol(const struct config *config, struct slice name, boo
     if (*out == PROTOCOL_COUNT)
         return fail_listener(reason, "listener %.*s has no protocol: %sadd %.*s:PLAINTEXT to listener.security.protocol.map",
                              SLICE_ARG(name), hint, SLICE_ARG(name));
-    if (*out != PROTOCOL_PLAINTEXT)
-        return fail_listener(reason, "listener %.*s wants %s, which is not available yet: only PLAINTEXT is", SLICE_ARG(name),
-                             protocol_names[*out]);
     return ERR_OK;
 }
 
 /* Also maps the controllers' listener, to which a node that is only a broker connects. */
 static enum err map_protocols(struct listeners *listeners, const struct config *config, char *reason)
 {
-    enum security_protocol remote;
+    struct remote_listener *remote = &listeners->of_controllers;
+    struct slice name = first_controller_name(config);
     enum err err = ERR_OK;
     for (size_t i = 0; !err && i < listeners->count; i++) {
         struct listener_config *listener = &listeners->items[i];
         err = map_protocol(config, slice_str(listener->name), listener->is_controller, &listener->protocol, reason);
     }
-    if (!err && !config_has_role(config, "controller")) err = map_protocol(config, first_controller_name(config), true, &remote, reason);
+    /* A controller opens only the first of its listeners. */
+    for (size_t i = listeners->count; i-- > 0;)
+        if (listeners->items[i].is_controller) name = slice_str(listeners->items[i].name);
+    copy_listener_text(remote->name, sizeof remote->name, name);
+    if (!err && (!config_has_role(config, "controller") || listeners_find(listeners, name)))
+        err = map_protocol(config, name, true, &remote->protocol, reason);
     return err;
 }
 
 /* ---- between brokers ----------------------------------------------------------------------------------------------- */
+
+static enum err choose_inter_broker(struct listeners *listeners, size_t place)
+{
+    listeners->inter_broker = place;
+    listeners->of_brokers.protocol = listeners->items[place].protocol;
+    copy_listener_text(listeners->of_brokers.name, sizeof listeners->of_brokers.name, slice_str(listeners->items[place].name));
+    return ERR_OK;
+}
 
 static enum err find_inter_broker(struct listeners *listeners, const struct config *config, char *reason)
 {
     const char *name = config_text(config, CONFIG_INTER_BROKER_LISTENER_NAME);
     const char *protocol = config_text(config, CONFIG_SECURITY_INTER_BROKER_PROTOCOL), *wanted = name ? name : protocol;
     size_t first = LISTENERS_MAX;
-    if (!config_has_role(config, "broker")) return ERR_OK;
-    /* Without this check brokers would talk without encryption where the user asked for it. */
-    if (strcmp(protocol, protocol_names[PROTOCOL_PLAINTEXT]) != 0)
-        return fail_listener(reason, "security.inter.broker.protocol=%s is not available yet: only PLAINTEXT is", protocol);
+    bool is_secure = strcmp(protocol, protocol_names[PROTOCOL_PLAINTEXT]) != 0;
+    if (name && is_secure) return fail_listener(reason, "set inter.broker.listener.name or security.inter.broker.protocol, not both");
+    if (!config_has_role(config, "broker")) {
+        struct remote_listener *remote = &listeners->of_brokers;
+        char ignored[CONFIG_LINE_MAX]; /* Kafka's controllers never connect to brokers, so their configs need not say how */
+        copy_listener_text(remote->name, sizeof remote->name, slice_str(wanted));
+        if (map_protocol(config, slice_str(wanted), false, &remote->protocol, ignored)) remote->protocol = PROTOCOL_PLAINTEXT;
+        return ERR_OK;
+    }
     for (size_t i = 0; i < listeners->count; i++) {
         if (listeners->items[i].is_controller) continue;
         if (first == LISTENERS_MAX) first = i;
         if (!listener_names_equal(slice_str(listeners->items[i].name), slice_str(wanted))) continue;
-        listeners->inter_broker = i;
-        return ERR_OK;
+        return choose_inter_broker(listeners, i);
     }
     if (first == LISTENERS_MAX)
         return fail_listener(reason, "listeners: all of them are controller.listener.names, none is left for clients");
     if (name) return fail_listener(reason, "inter.broker.listener.name=%s is not among the listeners for clients", name);
-    listeners->inter_broker = first;
-    return ERR_OK;
+    /* Without this check brokers could talk without encryption where the user asked for it. */
+    if (is_secure) return fail_listener(reason, "security.inter.broker.protocol=%s: no listener for clients has that name", protocol);
+    return choose_inter_broker(listeners, first);
 }
 
 /* ---- what clients are told ----------------------------------------------------------------------------------------- */

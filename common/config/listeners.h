@@ -11,6 +11,11 @@
 
 /* Kafka's numbers. */
 enum security_protocol { PROTOCOL_PLAINTEXT, PROTOCOL_SSL, PROTOCOL_SASL_PLAINTEXT, PROTOCOL_SASL_SSL, PROTOCOL_COUNT };
+static inline bool protocol_has_tls(enum security_protocol p) { return p == PROTOCOL_SSL || p == PROTOCOL_SASL_SSL; }
+static inline bool protocol_has_sasl(enum security_protocol p) { return p == PROTOCOL_SASL_PLAINTEXT || p == PROTOCOL_SASL_SSL; }
+/* In any letter case. PROTOCOL_COUNT: there is none of that name. */
+enum security_protocol protocol_find(struct slice name);
+const char *protocol_name(enum security_protocol protocol);
 
 struct listener_config {
     char name[LISTENER_NAME_MAX + 1];
@@ -26,10 +31,16 @@ struct voter_config {
     char host[HOST_MAX + 1];
     uint16_t port; /* 0: this node is the only voter, at the port that it gets */
 };
+/* A listener of other nodes to which this node connects, with the settings that it has for that name. */
+struct remote_listener {
+    char name[LISTENER_NAME_MAX + 1];
+    enum security_protocol protocol;
+};
 struct listeners {
     struct listener_config items[LISTENERS_MAX];
     size_t count;
     size_t inter_broker; /* the place in items[] of the listener for other brokers; meaningless without the broker role */
+    struct remote_listener of_brokers, of_controllers;
     struct voter_config voters[VOTERS_MAX];
     size_t voter_count;
 };

@@ -17,10 +17,11 @@
  * after a suspension a deadline is noticed at most so much later. */
 #define LOOK_AT_CLOCK_US 1000000
 
-#define COMMIT_THREADS 4
-#define CHORE_THREADS  4
-#define READ_THREADS   2
-#define WORK_THREADS   4 /* compressed batches that are opened at the same time: gzip gives 400 MB/s on one thread */
+#define COMMIT_THREADS    4
+#define HANDSHAKE_THREADS 2
+#define CHORE_THREADS     4
+#define READ_THREADS      2
+#define WORK_THREADS      4 /* compressed batches that are opened at the same time: gzip gives 400 MB/s on one thread */
 
 /* ---- turns --------------------------------------------------------------------------------------------------------- */
 
@@ -240,6 +241,7 @@ static const struct env_ops ops = {
     .pause = io_stream_pause,
     .stream_close = io_stream_close,
     .peer = io_stream_peer,
+    .tls = &IO_TLS_OPS,
     .work = io_later_work,
     .chore = io_later_chore,
     .post = post,
@@ -301,6 +303,8 @@ struct io *io_create(const struct logger *logger)
     lane_init(&io->work_lane, io, "work", WORK_THREADS);
     lane_init(&io->chore_lane, io, "chore", CHORE_THREADS);
     lane_init(&io->resolve_lane, io, "resolve", 1);
+    lane_init(&io->handshake_lane, io, "handshake", HANDSHAKE_THREADS);
+    lane_init(&io->download_lane, io, "download", 2);
     io->spare_fd = -1;
     return io;
 }
@@ -343,7 +347,8 @@ static void close_handle(uv_handle_t *handle, void *context)
 
 static void each_lane(struct io *io, void (*fn)(struct lane *lane))
 {
-    struct lane *lanes[] = {&io->commit_lane, &io->durable_lane, &io->read_lane, &io->work_lane, &io->chore_lane, &io->resolve_lane};
+    struct lane *lanes[] = {&io->commit_lane, &io->durable_lane, &io->read_lane,      &io->work_lane,
+                            &io->chore_lane,  &io->resolve_lane, &io->handshake_lane, &io->download_lane};
     for (size_t i = 0; i < sizeof lanes / sizeof *lanes; i++) fn(lanes[i]);
 }
 

@@ -30,6 +30,16 @@ void io_join_thread(struct io *io);
 /* Calls fn on the loop's thread whenever the signal comes. At most one registration a signal. */
 void io_on_signal(struct io *io, int signal_number, void (*fn)(void *user, int signal_number), void *user);
 
+/* Makes a stream of a connected socket, and takes it over. */
+struct env_stream *io_adopt_socket(struct io *io, int fd, env_stream_fn handler, void *user);
+
+/* The stores of TLS options as PEM, for a library with TLS of its own. NULL: the options have no such part. Any thread. */
+struct tls_pem {
+    char *key, *chain, *trusted;
+};
+NODISCARD bool io_tls_export(const struct tls_options *options, struct tls_pem *pem, char reason[static TLS_REASON_MAX]);
+void tls_pem_deinit(struct tls_pem *pem);
+
 /* Lines on stderr: [2026-01-31 12:00:00,123] INFO [component] text */
 struct logger io_stderr_logger(enum log_level level);
 

@@ -59,7 +59,7 @@ struct io {
     uv_mutex_t mailbox; /* guards the two lists, and `random` for the threads of env_parallel() */
     struct list messages, finished_jobs;
 
-    struct lane commit_lane, durable_lane, read_lane, work_lane, chore_lane, resolve_lane;
+    struct lane commit_lane, durable_lane, read_lane, work_lane, chore_lane, resolve_lane, handshake_lane, download_lane;
     struct list durable_writes; /* jobs that go to their lane when the turn ends */
 
     struct list streams, listeners, unsent;
@@ -131,6 +131,7 @@ void io_later_work(struct env *env, struct env_op *op, void (*fn)(void *arg), vo
 #define ADDRESSES_MAX 8
 
 struct io_resolve; /* of connect.c: the look-up that is under way */
+struct tls_link;
 struct io_stream;
 /* Apart from the stream, because libuv keeps its watcher a little longer. */
 struct io_poll {
@@ -144,6 +145,7 @@ struct io_stream {
     struct io_poll *watch; /* of fd */
     int fd;                /* -1: none yet */
     int mask;
+    struct tls_link *tls; /* NULL: none */
     bool is_connecting, is_paused, is_write_blocked, is_finishing, is_shut_down, is_closed;
     bool is_flowing; /* the last read filled its buffer: more is coming */
     bool tells_drained;
@@ -167,8 +169,14 @@ struct io_stream *io_stream_create(struct io *io, env_stream_fn handler, void *u
 void io_stream_attach(struct io_stream *stream, int fd);
 void io_stream_set_peer(struct io_stream *stream, const struct sockaddr *address);
 void io_stream_watch(struct io_stream *stream);
-/* The connection is established. */
+/* TCP has connected. */
 void io_stream_connected(struct io_stream *stream);
+/* The TLS handshake is done, too, if there is one. */
+void io_stream_established(struct io_stream *stream);
+/* With `reason` NULL the peer has just gone. */
+void io_stream_fail_tls(struct io_stream *stream, const char *reason);
+/* Stops watching the descriptor, and leaves it to the caller. */
+int io_stream_take_fd(struct io_stream *stream);
 /* CLOSED comes at the end of the turn. */
 void io_stream_fail_later(struct io_stream *stream, enum err err);
 void io_stream_fail(struct io_stream *stream, enum err err);
@@ -200,5 +208,24 @@ void io_listener_close(struct env *env, struct env_listener *listener);
 void io_listener_pause(struct env_listener *listener, bool is_paused);
 bool io_address(const char *text, char *address);
 void io_listeners_close_all(struct io *io);
+
+/* ---- what stream.c asks of TLS (tls_internal.h) -------------------------------------------------------------------- */
+
+extern const struct env_tls_ops IO_TLS_OPS;
+void tls_on_connected(struct io_stream *stream);
+bool tls_is_shaking(const struct io_stream *stream);
+int tls_handshake_mask(const struct io_stream *stream);
+void tls_on_handshake_poll(struct io_stream *stream);
+/* Returns how many bytes it has read, which may be 0. -1: the stream has ended, and tls_failure() says why, or is NULL. */
+ssize_t tls_read(struct io_stream *stream, uint8_t *into, size_t size);
+const char *tls_failure(const struct io_stream *stream);
+bool tls_has_unread(const struct io_stream *stream);
+/* Whether bytes must pass through tls_seal() and tls_send_sealed(), which is like send(). */
+bool tls_needs_sealing(const struct io_stream *stream);
+NODISCARD bool tls_seal(struct io_stream *stream, struct slice bytes);
+ssize_t tls_send_sealed(struct io_stream *stream);
+size_t tls_sealed_bytes(const struct io_stream *stream);
+void tls_say_goodbye(struct io_stream *stream);
+void tls_release(struct io_stream *stream);
 
 #endif

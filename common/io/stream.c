@@ -15,6 +15,7 @@
 #define READS_PER_TURN       4         /* of one stream, before others have their turn */
 #define WRITE_BYTES_PER_TURN (4 << 20) /* the same */
 #define PARTS_PER_CALL       64
+#define SEAL_IN_PLACE_BYTES  16384 /* shorter pieces are copied together, so that they share a TLS record */
 #define FINISH_US            5000000
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
@@ -55,16 +56,21 @@ static void release_stream_pieces(struct io_stream *stream)
 
 static void on_poll_closed(uv_handle_t *handle) { mem_free(CONTAINER_OF((uv_poll_t *)handle, struct io_poll, poll)); }
 
-/* Closes the descriptor at once. The watcher lives until libuv has released it. */
-void io_stream_detach_fd(struct io_stream *stream)
+/* The watcher lives until libuv has released it. */
+int io_stream_take_fd(struct io_stream *stream)
 {
-    if (stream->fd < 0) return;
+    int fd = stream->fd;
     uv_close((uv_handle_t *)&stream->watch->poll, on_poll_closed);
     stream->watch->stream = NULL;
     stream->watch = NULL;
-    close(stream->fd);
     stream->fd = -1;
     stream->mask = 0;
+    return fd;
+}
+
+void io_stream_detach_fd(struct io_stream *stream)
+{
+    if (stream->fd >= 0) close(io_stream_take_fd(stream));
 }
 
 void io_stream_release(struct io_stream *stream)
@@ -74,6 +80,7 @@ void io_stream_release(struct io_stream *stream)
     env_timer_clear(&stream->io->env, &stream->timer);
     io_connect_cancel(stream);
     release_stream_pieces(stream);
+    if (stream->tls) tls_release(stream);
     io_stream_detach_fd(stream);
     if (list_is_linked(&stream->unsent_link)) list_remove(&stream->unsent_link);
     list_remove(&stream->io_link);
@@ -86,14 +93,23 @@ void io_free_dead_streams(struct io *io)
     for (struct list_node *node; (node = list_pop_front(&io->dead));) mem_free(CONTAINER_OF(node, struct io_stream, io_link));
 }
 
-void io_stream_fail(struct io_stream *stream, enum err err)
+static void end_stream(struct io_stream *stream, enum err err, struct slice reason)
 {
     if (stream->is_closed) return;
     env_stream_fn handler = stream->is_finishing ? NULL : stream->stream.handler;
     io_stream_release(stream);
     if (!handler) return;
-    struct env_stream_event event = {.type = ENV_STREAM_CLOSED, .now_us = stream->io->env.now_us, .err = err};
+    struct env_stream_event event = {.type = ENV_STREAM_CLOSED, .now_us = stream->io->env.now_us, .bytes = reason, .err = err};
     handler(stream->stream.user, &stream->stream, &event);
+}
+
+void io_stream_fail(struct io_stream *stream, enum err err) { end_stream(stream, err, SLICE_NULL); }
+
+void io_stream_fail_tls(struct io_stream *stream, const char *reason)
+{
+    char copy[TLS_REASON_MAX]; /* the reason ends with the stream's TLS */
+    (void)snprintf(copy, sizeof copy, "%s", reason ? reason : "");
+    end_stream(stream, reason ? ERR_TLS : ERR_RESET, slice_str(copy));
 }
 
 static void mark_unsent(struct io_stream *stream)
@@ -152,10 +168,26 @@ static bool read_once(struct io_stream *stream)
     return (size_t)got == room + spill;
 }
 
+static bool read_once_with_tls(struct io_stream *stream)
+{
+    uint8_t *room = stream->stream.room;
+    size_t size = stream->stream.room_size;
+    struct iovec parts[2] = {{size ? room : stream->io->read_buffer, size ? size : CONNECTION_SPILL_BYTES}};
+    ssize_t got = tls_read(stream, parts[0].iov_base, parts[0].iov_len);
+    if (got < 0) io_stream_fail_tls(stream, tls_failure(stream));
+    if (got <= 0) return false;
+    tell_bytes(stream, parts, (size_t)got);
+    return tls_has_unread(stream) || stream->stream.room_size > 0;
+}
+
+static bool is_stream_reading(const struct io_stream *stream) { return !stream->is_closed && (!stream->is_paused || stream->is_finishing); }
+
 static void read_socket(struct io_stream *stream)
 {
-    for (int i = 0; i < READS_PER_TURN && !stream->is_closed && (!stream->is_paused || stream->is_finishing); i++)
-        if (!read_once(stream)) return;
+    for (int i = 0; i < READS_PER_TURN && is_stream_reading(stream); i++)
+        if (!(stream->tls && !stream->is_finishing ? read_once_with_tls(stream) : read_once(stream))) break;
+    if (!stream->tls || stream->is_finishing) return;
+    if ((tls_has_unread(stream) && !stream->is_paused) || tls_sealed_bytes(stream) > 0) mark_unsent(stream);
 }
 
 static void on_poll(uv_poll_t *poll, int status, int events)
@@ -165,6 +197,12 @@ static void on_poll(uv_poll_t *poll, int status, int events)
     io_enter(stream->io);
     if (stream->is_connecting) {
         io_connect_on_writable(stream);
+        return;
+    }
+    if (tls_is_shaking(stream)) {
+        if (status < 0) stream->mask = 0;
+        tls_on_handshake_poll(stream);
+        if (!stream->is_closed) io_stream_watch(stream);
         return;
     }
     if (events & UV_WRITABLE) {
@@ -184,7 +222,7 @@ void io_stream_watch(struct io_stream *stream)
 {
     bool reads = !stream->is_connecting && (!stream->is_paused || stream->is_finishing);
     bool writes = stream->is_connecting || stream->is_write_blocked;
-    int mask = (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0);
+    int mask = tls_is_shaking(stream) ? tls_handshake_mask(stream) : (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0);
     if (stream->fd < 0 || mask == stream->mask) return;
     stream->mask = mask;
     if (mask)
@@ -236,6 +274,21 @@ bool io_address(const char *text, char *address)
 void io_stream_connected(struct io_stream *stream)
 {
     stream->is_connecting = false;
+    if (stream->tls)
+        tls_on_connected(stream);
+    else
+        io_stream_established(stream);
+}
+
+struct env_stream *io_adopt_socket(struct io *io, int fd, env_stream_fn handler, void *user)
+{
+    struct io_stream *stream = io_stream_create(io, handler, user);
+    io_stream_attach(stream, fd);
+    return &stream->stream;
+}
+
+void io_stream_established(struct io_stream *stream)
+{
     env_timer_clear(&stream->io->env, &stream->timer);
     io_stream_watch(stream);
     if (stream->count > 0) mark_unsent(stream);
@@ -300,14 +353,57 @@ static void say_unreadable(struct io_stream *stream, const char *why)
              n > 0 ? path : "a file", (long long)first_piece(stream)->position, why, stream->peer);
 }
 
+/* Moves the front of the queue into the loop's buffer, which no read uses now. Like pread() if the first piece cannot be read. */
+static ssize_t gather_pieces(struct io_stream *stream)
+{
+    uint8_t *into = stream->io->read_buffer;
+    size_t size = 0;
+    while (stream->count > 0 && size < sizeof stream->io->read_buffer) {
+        const struct env_piece *piece = first_piece(stream);
+        size_t wanted = min_size((size_t)piece->length, sizeof stream->io->read_buffer - size);
+        ssize_t got = piece->file ? pread(io_fd(piece->file), into + size, wanted, piece->position) : (ssize_t)wanted;
+        if (got <= 0) return size > 0 ? (ssize_t)size : got;
+        if (piece->buf) memcpy(into + size, piece->buf->data + piece->position, wanted);
+        size += (size_t)got;
+        advance(stream, got);
+    }
+    return (ssize_t)size;
+}
+
+/* Encrypts the front of the queue. Returns how many bytes that were, or fails like send_file(). */
+static ssize_t seal_pieces(struct io_stream *stream)
+{
+    const struct env_piece *piece = first_piece(stream);
+    bool is_in_place = piece->buf && piece->length >= SEAL_IN_PLACE_BYTES;
+    ssize_t size = is_in_place ? (ssize_t)min_size((size_t)piece->length, sizeof stream->io->read_buffer) : gather_pieces(stream);
+    if (size <= 0) return size;
+    if (!tls_seal(stream, slice_make(is_in_place ? piece->buf->data + piece->position : stream->io->read_buffer, (size_t)size))) {
+        errno = EPIPE;
+        return -1;
+    }
+    if (is_in_place) advance(stream, size);
+    return size;
+}
+
+static bool has_output(const struct io_stream *stream) { return stream->count > 0 || tls_sealed_bytes(stream) > 0; }
+
+/* Takes one step towards an empty queue. Returns how many bytes it has moved, or fails like send_file(). */
+static ssize_t send_some(struct io_stream *stream, bool is_file)
+{
+    if (tls_sealed_bytes(stream) > 0) return tls_send_sealed(stream);
+    if (tls_needs_sealing(stream)) return seal_pieces(stream);
+    ssize_t result = is_file ? send_file(stream) : send_bufs(stream);
+    if (result > 0) advance(stream, result);
+    return result;
+}
+
 /* Writes what the socket takes. Returns false if the stream has failed. */
 static bool write_socket(struct io_stream *stream)
 {
-    for (int64_t sent = 0; stream->count > 0 && sent < WRITE_BYTES_PER_TURN;) {
-        bool is_file = first_piece(stream)->file != NULL;
-        ssize_t result = is_file ? send_file(stream) : send_bufs(stream);
+    for (int64_t sent = 0; has_output(stream) && sent < WRITE_BYTES_PER_TURN;) {
+        bool is_file = tls_sealed_bytes(stream) == 0 && first_piece(stream)->file != NULL;
+        ssize_t result = send_some(stream, is_file);
         if (result > 0) {
-            advance(stream, result);
             sent += result;
         } else if (result == 0 && is_file) {
             say_unreadable(stream, "it ends there");
@@ -324,7 +420,7 @@ static bool write_socket(struct io_stream *stream)
             return false;
         }
     }
-    stream->is_write_blocked = stream->count > 0;
+    stream->is_write_blocked = has_output(stream);
     return true;
 }
 
@@ -342,6 +438,7 @@ static void on_drained(struct io_stream *stream)
         /* If the socket were closed with unread input, the system would reset the connection, and the peer might lose our last answer. So
          * go on reading until the peer closes. */
         stream->is_shut_down = true;
+        if (stream->tls) tls_say_goodbye(stream);
         shutdown(stream->fd, SHUT_WR);
     }
 }
@@ -352,8 +449,10 @@ static void flush_stream(struct io_stream *stream)
         io_stream_fail(stream, stream->pending_err);
         return;
     }
-    if (stream->is_connecting || stream->is_write_blocked || !write_socket(stream)) return;
-    if (stream->count == 0) on_drained(stream);
+    if (stream->is_connecting || tls_is_shaking(stream)) return;
+    if (tls_has_unread(stream) && !stream->is_finishing) read_socket(stream);
+    if (stream->is_closed || stream->is_write_blocked || !write_socket(stream)) return;
+    if (!has_output(stream)) on_drained(stream);
     if (!stream->is_closed) io_stream_watch(stream);
 }
 
@@ -395,7 +494,10 @@ void io_stream_write(struct env *env, struct env_stream *handle, const struct en
     }
 }
 
-int64_t io_stream_queued(const struct env_stream *stream) { return io_stream_of(stream)->queued; }
+int64_t io_stream_queued(const struct env_stream *stream)
+{
+    return io_stream_of(stream)->queued + (int64_t)tls_sealed_bytes(io_stream_of(stream));
+}
 const char *io_stream_peer(const struct env_stream *stream) { return io_stream_of(stream)->peer; }
 
 void io_stream_pause(struct env *env, struct env_stream *handle, bool paused)
@@ -403,6 +505,7 @@ void io_stream_pause(struct env *env, struct env_stream *handle, bool paused)
     struct io_stream *stream = io_stream_of(handle);
     (void)env;
     stream->is_paused = paused;
+    if (!paused && tls_has_unread(stream)) mark_unsent(stream);
     io_stream_watch(stream);
 }
 
@@ -410,7 +513,7 @@ void io_stream_close(struct env *env, struct env_stream *handle, bool after_drai
 {
     struct io_stream *stream = io_stream_of(handle);
     if (stream->is_closed || stream->is_finishing) return;
-    if (!after_drain || stream->pending_err != ERR_OK) {
+    if (!after_drain || stream->pending_err != ERR_OK || (stream->tls && (stream->is_connecting || tls_is_shaking(stream)))) {
         io_stream_release(stream);
         return;
     }

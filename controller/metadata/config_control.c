@@ -5,6 +5,7 @@
 #include "common/config/client_metrics_config.h"
 #include "common/config/config_rules.h"
 #include "common/config/group_config.h"
+#include "common/config/listener_settings.h"
 #include "common/limits.h"
 #include "common/mutant.h"
 #include "common/str.h"
@@ -148,6 +149,8 @@ static bool is_config_repeated(struct control *control, const struct map *counts
 static struct refusal begin_config(struct config_edit *edit, int8_t type, struct slice name, int32_t count)
 {
     struct control *control = edit->control;
+    struct refusal refusal = refusal_of_error(access_check_config(control->access, ACL_ALTER_CONFIGS, type, name));
+    if (is_refused(refusal)) return refusal;
     if (count > CONFIGS_MAX) return REFUSE(control, INVALID_REQUEST, "More than %d configs for one resource.", CONFIGS_MAX);
     edit->type = type;
     edit->table = config_resource_table(type);
@@ -229,6 +232,9 @@ static struct refusal check_named(const struct config_edit *edit, struct slice n
     const struct setting *setting = setting_of(edit, name);
     if (!setting && edit->type == CONFIG_RESOURCE_GROUP)
         return REFUSE(edit->control, INVALID_CONFIG, "Unknown group config name: %.*s", SLICE_ARG(name));
+    struct listener_key of_listener;
+    if (listener_key_parse(name, &of_listener))
+        return feature_check_level(edit->control, SKIFF_LEVEL_SECURITY, "Settings of single listeners");
     if (!setting) return NOT_REFUSED;
     if (adds_unchecked_cordon(edit, setting, value))
         return REFUSE(edit->control, INVALID_CONFIG,

@@ -4,6 +4,7 @@
 
 #include "common/assert.h"
 #include "common/config/group_config.h"
+#include "common/config/listener_settings.h"
 #include "common/limits.h"
 #include "controller/metadata/config_control.h"
 #include "controller/metadata/topic_control.h"
@@ -135,6 +136,41 @@ static void describe_config_topic(const struct asked_node *node, const struct de
     }
 }
 
+static size_t count_listener_settings(const struct asked_node *node)
+{
+    size_t count = image_broker_configs(node->image, node->id)->count;
+    for (const struct listener_setting *each = node->file->listener_settings; each; each = each->next) count++;
+    return count;
+}
+
+/* `name` is NUL-terminated. */
+static void describe_listener_setting(const struct asked_node *node, const struct describe_configs_request *request,
+                                      const struct describe_configs_request_resources *resource, struct slice name,
+                                      struct describe_configs_response_results *out)
+{
+    struct listener_key parts;
+    struct chain chain = {.count = 0};
+    if (!listener_key_parse(name, &parts)) return;
+    struct setting setting = config_table[parts.key];
+    setting.name = (const char *)name.p;
+    chain_add_stored(&chain, node, &setting, image_configs_get(image_broker_configs(node->image, node->id), setting.name),
+                     CONFIG_SOURCE_BROKER);
+    for (const struct listener_setting *each = node->file->listener_settings; each; each = each->next)
+        if (slice_equal(each->name, name)) chain_add(&chain, setting.name, each->value.text, CONFIG_SOURCE_STATIC);
+    if (is_config_wanted(resource, &setting))
+        describe_one_config(node, request, &setting, &chain, !is_setting_of_tls_store(parts.key), out);
+}
+
+static void describe_listener_settings(const struct asked_node *node, const struct describe_configs_request *request,
+                                       const struct describe_configs_request_resources *resource,
+                                       struct describe_configs_response_results *out)
+{
+    const struct image_configs *stored = image_broker_configs(node->image, node->id);
+    for (uint32_t i = 0; i < stored->count; i++) describe_listener_setting(node, request, resource, slice_str(stored->items[i].name), out);
+    for (const struct listener_setting *each = node->file->listener_settings; each; each = each->next)
+        if (!image_configs_get(stored, (const char *)each->name.p)) describe_listener_setting(node, request, resource, each->name, out);
+}
+
 static void describe_broker(const struct asked_node *node, const struct describe_configs_request *request,
                             const struct describe_configs_request_resources *resource, struct describe_configs_response_results *out)
 {
@@ -144,7 +180,7 @@ static void describe_broker(const struct asked_node *node, const struct describe
         out->error_code = KAFKA_INVALID_REQUEST;
         return;
     }
-    out->configs = arena_calloc(node->arena, CONFIG_COUNT, sizeof *out->configs);
+    out->configs = arena_calloc(node->arena, CONFIG_COUNT + count_listener_settings(node), sizeof *out->configs);
     for (size_t i = 0; i < CONFIG_COUNT; i++) {
         struct chain chain = {.count = 0};
         if (!is_config_wanted(resource, &config_table[i])) continue;
@@ -156,6 +192,7 @@ static void describe_broker(const struct asked_node *node, const struct describe
         if (chain.count == 0 && (is_default || dynamic_config_is_hidden(&config_table[i]))) continue;
         describe_one_config(node, request, &config_table[i], &chain, dynamic_config_mode(&config_table[i]) == DYNAMIC_CONFIG_NEVER, out);
     }
+    if (!is_default) describe_listener_settings(node, request, resource, out);
 }
 
 /* There is only one logger, and its level cannot be changed. */
@@ -211,6 +248,11 @@ static void describe_config_resource(const struct asked_node *node, const struct
                                      struct describe_configs_response_results *out)
 {
     *out = (struct describe_configs_response_results){.resource_type = resource->resource_type, .resource_name = resource->resource_name};
+    out->error_code = (int16_t)access_check_config(node->access, ACL_DESCRIBE_CONFIGS, resource->resource_type, resource->resource_name);
+    if (out->error_code) {
+        out->error_message = slice_str(kafka_error_message(out->error_code));
+        return;
+    }
     if (resource->configuration_keys_count > CONFIG_NAMES_MAX) {
         out->error_code = KAFKA_INVALID_REQUEST;
         out->error_message = arena_printf(node->arena, "%d settings are named; at most %d can be at a time.",

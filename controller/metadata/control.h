@@ -8,6 +8,7 @@
 #include "common/arena.h"
 #include "common/config/config.h"
 #include "common/prng.h"
+#include "controller/metadata/access.h"
 #include "controller/metadata/image.h"
 #include "controller/metadata/records.h"
 #include "controller/metadata/refusal_log.h"
@@ -44,6 +45,7 @@ struct control {
     const struct reach *reach;            /* brokers that are cut off; may be NULL */
     struct refusal_log refusals;          /* out */
     struct controllers_level controllers; /* only for decisions about features */
+    const struct access *access;          /* what the client may do; NULL: no client has asked */
     const struct asked_node *asked;       /* this controller, if a client has sent it changes of configs itself; otherwise NULL */
 };
 
@@ -54,6 +56,11 @@ struct refusal {
 };
 #define NOT_REFUSED                ((struct refusal){KAFKA_NONE, SLICE_NULL})
 #define REFUSE(control, code, ...) ((struct refusal){KAFKA_##code, arena_explain((control)->arena, __VA_ARGS__)})
+/* Has the error's own text, which tells nothing of the resource. */
+static inline struct refusal refusal_of_error(enum kafka_error error)
+{
+    return error ? (struct refusal){error, slice_str(kafka_error_message((int16_t)error))} : NOT_REFUSED;
+}
 static inline bool is_refused(struct refusal refusal) { return refusal.error != KAFKA_NONE; }
 
 #endif

@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/config/config_rules.h"
+#include "common/config/listener_settings.h"
 #include "common/limits.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -180,6 +181,16 @@ static struct slice check_broker_setting(const struct asked_node *node, struct s
     const struct setting *setting = setting_find(config_table, CONFIG_COUNT, name);
     char reason[SETTING_REASON_MAX];
     int64_t number = 0;
+    struct listener_key of_listener;
+    if (listener_key_parse(name, &of_listener)) {
+        if (resource_name.n > 0 && of_listener.mechanism.n == 0 && is_setting_of_tls_store(of_listener.key)) return SLICE_NULL;
+        return arena_printf(
+            node->arena,
+            "%.*s: of a listener only the keystore and the truststore can change while it runs, and only for one broker (--entity-name).",
+            SLICE_ARG(quotable(name)));
+    }
+    if (setting && is_setting_of_tls_store((enum config_key)(setting - config_table)))
+        return arena_printf(node->arena, "Name the listener: listener.name.LISTENER.%s.", setting->name);
     if (!setting) return arena_printf(node->arena, "Brokers have no setting %.*s.", SLICE_ARG(quotable(name)));
     enum dynamic_config_mode mode = dynamic_config_mode(setting);
     if (mode == DYNAMIC_CONFIG_NEVER)
@@ -202,7 +213,9 @@ static struct slice check_alterations(const struct asked_node *node, struct slic
     char reason[CONFIG_LINE_MAX];
     int64_t id = 0;
     if (!str_parse_i64(resource_name, &id)) id = NO_BROKER;
-    if (dynamic_config_check(node->image, node->file, (int32_t)id, replaces, changes, (size_t)count, reason)) return SLICE_NULL;
+    if (dynamic_config_check(node->image, node->file, (int32_t)id, replaces, changes, (size_t)count, reason) &&
+        (id != node->id || !node->check_stores || node->check_stores(node->user, replaces, changes, (size_t)count, reason)))
+        return SLICE_NULL;
     return arena_printf(node->arena, "%s", reason);
 }
 

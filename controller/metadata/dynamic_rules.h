@@ -1,12 +1,13 @@
 /* Which settings of brokers can change while they run, and to what. The node that a client asks checks that, since it takes a file.
  *
- * The list is Kafka's: mainly the defaults of topics, the limits of connections, and the sizes of pools. Pool sizes are accepted but have
- * no effect here. No state. */
+ * The list is Kafka's: mainly the defaults of topics, the limits of connections, keystores and truststores, and the sizes of pools. Pool
+ * sizes are accepted but have no effect here. No state. */
 #ifndef SKIFF_CONTROLLER_METADATA_DYNAMIC_RULES_H
 #define SKIFF_CONTROLLER_METADATA_DYNAMIC_RULES_H
 
 #include "common/config/config.h"
 #include "common/env.h"
+#include "controller/metadata/access.h"
 #include "controller/metadata/image.h"
 #include "gen/kmsg.h"
 
@@ -39,6 +40,11 @@ struct asked_node {
     struct env *env;
     struct arena *arena;                                                                                 /* for the answer */
     bool (*check_addresses)(struct env *env, struct slice text, char reason[static SETTING_REASON_MAX]); /* address_limits_check() */
+    const struct access *access;
+    /* Optional. Whether this node could use its keystores and truststores after the changes. */
+    bool (*check_stores)(void *user, bool replaces, const struct dynamic_config_change *changes, size_t count,
+                         char reason[static CONFIG_LINE_MAX]);
+    void *user;
     bool is_controller;          /* it takes changes for every node, and judges them by its own file */
     struct node_ids controllers; /* only then */
 };

@@ -11,7 +11,8 @@
 #define SKIFF_LEVEL_VOTER_CHANGES 3 /* voters are added and removed, their addresses are in the log, quorums have generations */
 #define SKIFF_LEVEL_STORAGE       4 /* logs are compacted, and replicas ask each other (proto/replica_rpc.proto) */
 #define SKIFF_LEVEL_TRANSACTIONS  5 /* transactions, groups of the consumer protocol, settings of groups and of client metrics */
-#define SKIFF_LEVEL_MAX           5
+#define SKIFF_LEVEL_SECURITY      6 /* ACLs, SCRAM users, delegation tokens, stored settings of single listeners */
+#define SKIFF_LEVEL_MAX           6
 
 /* Names for image_feature_level(). The last two are 0 below SKIFF_LEVEL_TRANSACTIONS, and can be lowered at any time. */
 #define FEATURE_METADATA    "metadata.version"
@@ -39,7 +40,7 @@ void feature_update(struct control *control, int16_t version, const struct updat
                     struct update_features_response *response);
 /* Checks a value of initial.features. */
 NODISCARD bool feature_check_initial(struct slice list, char reason[static SETTING_REASON_MAX]);
-/* Finalizes the levels of a new cluster. */
+/* Finalizes the levels of a new cluster, and writes its first users if the level allows that. */
 void feature_bootstrap(struct control *control);
 
 #endif

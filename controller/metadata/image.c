@@ -6,6 +6,8 @@
 #include "common/str.h"
 #include "common/writer.h"
 #include "controller/metadata/image_edit.h"
+#include "gen/metadata.pb-c.h"
+#include "proto/pb.h"
 
 _Static_assert(sizeof(struct image_partition) <= 48, "10,000 partitions are to cost half a megabyte");
 
@@ -20,6 +22,10 @@ void image_init(struct image *image, uint64_t seed)
     map_init(&image->broker_configs, seed);
     map_init(&image->reassignments, seed);
     map_init(&image->quotas, seed);
+    map_init(&image->scram_users[0], seed);
+    map_init(&image->scram_users[1], seed);
+    map_init(&image->tokens, seed);
+    acl_set_init(&image->acls, seed);
     for (size_t kind = 0; kind < NAMED_KINDS; kind++) map_init(&image->named[kind], seed);
 }
 
@@ -79,6 +85,17 @@ void image_topic_destroy(struct image_topic *topic)
     mem_free(topic);
 }
 
+static void credentials_deinit(struct map *credentials)
+{
+    MAP_FOR_EACH (credentials, void, record) pb_free(record);
+    map_deinit(credentials);
+}
+
+const Skiff__ScramRecord *image_scram_user(const struct image *image, int mechanism, struct slice name)
+{
+    return map_get(&image->scram_users[mechanism - 1], name);
+}
+
 void image_deinit(struct image *image)
 {
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) image_topic_destroy(topic);
@@ -98,6 +115,10 @@ void image_deinit(struct image *image)
     map_deinit(&image->broker_configs);
     map_deinit(&image->reassignments);
     map_deinit(&image->quotas);
+    credentials_deinit(&image->scram_users[0]);
+    credentials_deinit(&image->scram_users[1]);
+    credentials_deinit(&image->tokens);
+    acl_set_deinit(&image->acls);
     for (size_t kind = 0; kind < NAMED_KINDS; kind++) {
         MAP_FOR_EACH (&image->named[kind], struct image_named_configs, entry) named_configs_destroy(entry);
         map_deinit(&image->named[kind]);

@@ -13,6 +13,7 @@
 
 #include "common/map.h"
 #include "common/uuid.h"
+#include "controller/metadata/acl.h"
 
 #define NO_LEADER    (-1)
 #define NO_BROKER    (-1)
@@ -163,16 +164,19 @@ struct image_quota {
 };
 
 struct image {
-    int64_t index;                  /* of the last applied batch; 0: none */
-    int32_t controller_id;          /* the active controller as the image's owner knows it; not replicated */
-    char *cluster_id;               /* "" until the first batch */
-    struct map topics;              /* name -> struct image_topic, in order of creation */
-    struct map topics_by_id;        /* id -> the same */
-    struct map brokers;             /* id -> struct image_broker */
-    struct map broker_configs;      /* id -> struct image_broker_configs */
-    struct map named[NAMED_KINDS];  /* name -> struct image_named_configs */
-    struct map reassignments;       /* key -> struct image_reassignment */
-    struct map quotas;              /* entity -> struct image_quota */
+    int64_t index;                 /* of the last applied batch; 0: none */
+    int32_t controller_id;         /* the active controller as the image's owner knows it; not replicated */
+    char *cluster_id;              /* "" until the first batch */
+    struct map topics;             /* name -> struct image_topic, in order of creation */
+    struct map topics_by_id;       /* id -> the same */
+    struct map brokers;            /* id -> struct image_broker */
+    struct map broker_configs;     /* id -> struct image_broker_configs */
+    struct map named[NAMED_KINDS]; /* name -> struct image_named_configs */
+    struct map reassignments;      /* key -> struct image_reassignment */
+    struct map quotas;             /* entity -> struct image_quota */
+    struct map scram_users[2];     /* for each mechanism: name -> Skiff__ScramRecord */
+    struct map tokens;             /* id -> Skiff__TokenRecord */
+    struct acl_set acls;
     struct image_feature *features; /* finalized: level_min == level_max */
     uint32_t feature_count;
     int64_t last_broker_epoch; /* greatest ever given */
@@ -202,6 +206,8 @@ struct image_broker *image_next_broker(const struct image *image, uint32_t *at);
 const struct image_configs *image_broker_configs(const struct image *image, int32_t id);
 /* Never NULL. */
 const struct image_configs *image_named_configs(const struct image *image, enum named_kind kind, struct slice name);
+/* NULL: the user has no credential for this mechanism, which is 1 or 2. */
+const struct Skiff__ScramRecord *image_scram_user(const struct image *image, int mechanism, struct slice name);
 /* NULL: the entity has no quota. */
 const struct image_quota *image_quota_get(const struct image *image, const struct quota_entity *entity);
 /* The dynamic value that holds for the topic: its own, otherwise the one set for all brokers under `broker_name` (may be NULL). NULL if

@@ -258,6 +258,40 @@ void records_add_config(struct records *records, Skiff__ConfigResource resource,
     records_add(records, &record);
 }
 
+void records_add_acl(struct records *records, const struct acl *acl, bool is_removed)
+{
+    Skiff__AclRecord body;
+    skiff__acl_record__init(&body);
+    body.resource_type = (uint32_t)acl->resource;
+    body.pattern_type = (uint32_t)acl->pattern;
+    body.operation = (uint32_t)acl->operation;
+    body.permission = (uint32_t)acl->permission;
+    body.name = pb_lend((const char *)acl->name.p);
+    body.principal = pb_lend((const char *)acl->principal.p);
+    body.host = pb_lend((const char *)acl->host.p);
+    body.removed = is_removed;
+    Skiff__MetadataRecord record;
+    skiff__metadata_record__init(&record);
+    record.body_case = SKIFF__METADATA_RECORD__BODY_ACL, record.acl = &body;
+    records_add(records, &record);
+}
+
+void records_add_scram(struct records *records, Skiff__ScramRecord *body)
+{
+    Skiff__MetadataRecord record;
+    skiff__metadata_record__init(&record);
+    record.body_case = SKIFF__METADATA_RECORD__BODY_SCRAM, record.scram = body;
+    records_add(records, &record);
+}
+
+void records_add_token(struct records *records, Skiff__TokenRecord *body)
+{
+    Skiff__MetadataRecord record;
+    skiff__metadata_record__init(&record);
+    record.body_case = SKIFF__METADATA_RECORD__BODY_TOKEN, record.token = body;
+    records_add(records, &record);
+}
+
 void records_add_feature(struct records *records, const char *name, uint32_t level)
 {
     Skiff__FeatureRecord body;

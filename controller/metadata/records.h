@@ -55,6 +55,10 @@ void records_add_unregister_broker(struct records *records, const struct image_b
 void records_add_broker_epoch(struct records *records, int64_t broker_epoch);
 /* `value` NULL removes the quota. */
 void records_add_quota(struct records *records, const struct quota_entity *entity, const char *key, const double *value);
+/* The texts of the ACL must be NUL-terminated. */
+void records_add_acl(struct records *records, const struct acl *acl, bool is_removed);
+void records_add_scram(struct records *records, Skiff__ScramRecord *body);
+void records_add_token(struct records *records, Skiff__TokenRecord *body);
 void records_add_feature(struct records *records, const char *name, uint32_t level);
 void records_add_producer_ids(struct records *records, int64_t next_producer_id);
 void records_add_cluster(struct records *records, const char *cluster_id);

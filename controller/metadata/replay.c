@@ -6,6 +6,7 @@
 #include "common/str.h"
 #include "controller/metadata/image_edit.h"
 #include "gen/metadata.pb-c.h"
+#include "proto/auth/scram.h"
 #include "proto/pb.h"
 
 #include <stdio.h>
@@ -297,6 +298,41 @@ static const char *apply_producer_ids(struct replay *replay, const Skiff__Metada
     return NULL;
 }
 
+/* ---- ACLs and credentials -------------------------------------------------------------------------------------------- */
+
+static const char *apply_acl(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    const Skiff__AclRecord *body = record->acl;
+    struct acl acl = {(int8_t)body->resource_type, (int8_t)body->pattern_type, (int8_t)body->operation, (int8_t)body->permission,
+                      slice_str(body->name),       slice_str(body->principal), slice_str(body->host)};
+    if ((body->resource_type | body->pattern_type | body->operation | body->permission) > INT8_MAX || acl_check(&acl))
+        return "an invalid ACL";
+    if (body->removed)
+        acl_set_remove(&replay->image->acls, &acl);
+    else
+        acl_set_add(&replay->image->acls, &acl);
+    return NULL;
+}
+
+static const char *apply_scram(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    if (!scram_is_mechanism(record->scram->mechanism)) return "a credential of an unknown mechanism";
+    struct map *users = &replay->image->scram_users[record->scram->mechanism - 1];
+    pb_free(map_remove(users, slice_str(record->scram->name)));
+    Skiff__ScramRecord *kept = record->scram->removed ? NULL : pb_clone(&record->scram->base);
+    if (kept) map_put(users, slice_str(kept->name), kept);
+    return NULL;
+}
+
+static const char *apply_token(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    if (!record->token->removed && record->token->n_credentials != 2) return "a delegation token without its credentials";
+    pb_free(map_remove(&replay->image->tokens, slice_str(record->token->id)));
+    Skiff__TokenRecord *kept = record->token->removed ? NULL : pb_clone(&record->token->base);
+    if (kept) map_put(&replay->image->tokens, slice_str(kept->id), kept);
+    return NULL;
+}
+
 /* ---- batches --------------------------------------------------------------------------------------------------------- */
 
 typedef const char *apply_fn(struct replay *replay, const Skiff__MetadataRecord *record);
@@ -316,6 +352,9 @@ static apply_fn *const APPLY[] = {
     [SKIFF__METADATA_RECORD__BODY_UNREGISTER_BROKER] = apply_unregister_broker,
     [SKIFF__METADATA_RECORD__BODY_BROKER_EPOCH] = apply_broker_epoch,
     [SKIFF__METADATA_RECORD__BODY_CLIENT_QUOTA] = apply_client_quota,
+    [SKIFF__METADATA_RECORD__BODY_ACL] = apply_acl,
+    [SKIFF__METADATA_RECORD__BODY_SCRAM] = apply_scram,
+    [SKIFF__METADATA_RECORD__BODY_TOKEN] = apply_token,
 };
 
 /* A record that this build does not fully understand must not be applied: a newer feature level wrote it. */

@@ -108,6 +108,23 @@ static void write_quota(const struct image_quota *quota, struct records *records
     }
 }
 
+static void write_security(const struct image *image, struct records *records)
+{
+    MAP_FOR_EACH (&image->acls.entries, const struct acl_entry, entry) {
+        records_add_acl(records, &entry->acl, false);
+        records_cut(records);
+    }
+    for (size_t i = 0; i < sizeof image->scram_users / sizeof *image->scram_users; i++)
+        MAP_FOR_EACH (&image->scram_users[i], Skiff__ScramRecord, user) {
+            records_add_scram(records, user);
+            records_cut(records);
+        }
+    MAP_FOR_EACH (&image->tokens, Skiff__TokenRecord, token) {
+        records_add_token(records, token);
+        records_cut(records);
+    }
+}
+
 static int64_t greatest_epoch(const struct image *image)
 {
     int64_t greatest = 0;
@@ -130,6 +147,7 @@ void snapshot_write(const struct image *image, struct writer *out)
     write_named_configs(&image->named[NAMED_CLIENT_METRICS], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_CLIENT_METRICS, &records);
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) write_topic(image, topic, &records);
     MAP_FOR_EACH (&image->quotas, struct image_quota, quota) write_quota(quota, &records);
+    write_security(image, &records);
     if (image->next_producer_id) records_add_producer_ids(&records, image->next_producer_id);
 
     uint32_t count = 0;

@@ -236,6 +236,8 @@ static struct refusal create_one(struct creation *creation, const struct create_
 {
     struct control *control = creation->control;
     struct refusal refusal = check_once(control, &creation->names, topic->name);
+    if (!is_refused(refusal) && !access_allows_topic_or_cluster(control->access, ACL_CREATE, topic->name))
+        refusal = REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "Authorization failed.");
     if (!is_refused(refusal)) refusal = topic_check_name(control, topic->name);
     if (!is_refused(refusal) && image_topic_by_name(control->image, topic->name))
         refusal = REFUSE(control, TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.", SLICE_ARG(topic->name));
@@ -251,6 +253,10 @@ static struct refusal create_one(struct creation *creation, const struct create_
     add_configs(control, topic);
     if (topic->assignments_count) note_pin_topic(control, topic->name);
     result->topic_id = growth.topic_id;
+    if (!access_would_allow(control->access, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, topic->name)) {
+        result->topic_config_error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        return NOT_REFUSED;
+    }
     result->num_partitions = growth.count;
     result->replication_factor = (int16_t)growth.replica_count;
     describe_new_topic(creation, topic, result);
@@ -326,6 +332,9 @@ static bool is_told_by_name(const struct deletion *deletion, struct uuid id)
 {
     const struct image_topic *topic = image_topic_by_id(deletion->control->image, id);
     const struct mention *name = topic ? map_get(&deletion->names, slice_make(topic->name, topic->name_size)) : NULL;
+    /* Otherwise the missing answer would tell a stranger which name an id has. */
+    if (name && !access_would_allow(deletion->control->access, ACL_DESCRIBE, ACL_TOPIC, slice_make(topic->name, topic->name_size)))
+        return false;
     return name && name->count == 1 && !is_topic_repeated(&deletion->ids, MAP_KEY(&id));
 }
 
@@ -353,8 +362,14 @@ static struct refusal delete_one_topic(const struct deletion *deletion, const st
     const struct image_topic *topic =
         is_by_id ? image_topic_by_id(control->image, asked->topic_id) : image_topic_by_name(control->image, asked->name);
     if (!topic && is_by_id) return REFUSE(control, UNKNOWN_TOPIC_ID, "This server does not host this topic ID.");
+    struct slice name = topic ? slice_make(topic->name, topic->name_size) : asked->name;
+    bool is_visible =
+        access_would_allow_cluster(control->access, ACL_DELETE) || access_would_allow(control->access, ACL_DESCRIBE, ACL_TOPIC, name);
+    if (is_visible) result->name = name;
+    /* Who may describe a topic may learn that it does not exist. */
+    if ((topic || !is_visible) && (!access_allows_topic_or_cluster(control->access, ACL_DELETE, name) || !is_visible))
+        return refusal_of_error(KAFKA_TOPIC_AUTHORIZATION_FAILED);
     if (!topic) return REFUSE(control, UNKNOWN_TOPIC_OR_PARTITION, "This server does not host this topic-partition.");
-    result->name = slice_make(topic->name, topic->name_size);
     result->topic_id = topic->id;
     if (!is_by_id && map_get(&deletion->ids, MAP_KEY(&topic->id)))
         return REFUSE(control, INVALID_REQUEST, "The provided topic name maps to an ID that was already supplied.");
@@ -425,6 +440,8 @@ static struct refusal grow_one(struct control *control, struct placement *placem
 {
     struct refusal refusal = check_once(control, names, topic->name);
     if (is_refused(refusal)) return refusal;
+    if (!access_allows(control->access, ACL_ALTER, ACL_TOPIC, topic->name))
+        return (struct refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, SLICE_NULL};
     const struct image_topic *now = image_topic_by_name(control->image, topic->name);
     if (!now) return REFUSE(control, UNKNOWN_TOPIC_OR_PARTITION, "This server does not host this topic-partition.");
     if (topic->count == now->partition_count)

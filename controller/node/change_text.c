@@ -1,6 +1,7 @@
 #include "controller/node/change_text.h"
 
 #include "common/config/config.h"
+#include "controller/metadata/acl_control.h"
 #include "controller/metadata/config_control.h"
 
 #include <stdarg.h>
@@ -173,4 +174,39 @@ struct slice change_features(struct arena *arena, const struct update_features_r
     for (int32_t i = 0; i < request->feature_updates_count; i++)
         add_item(&list, "%.*s to %d", SLICE_ARG(request->feature_updates[i].feature), request->feature_updates[i].max_version_level);
     return finish_list(arena, &list, "set the level of", "feature", "features");
+}
+
+/* ---- security -------------------------------------------------------------------------------------------------------- */
+
+static void add_acl_item(struct change_list *list, struct acl acl)
+{
+    add_item(list, "%s %.*s from %.*s %s on %s %s%.*s", acl.permission == ACL_ALLOW ? "allow" : "deny", SLICE_ARG(acl.principal),
+             SLICE_ARG(acl.host), acl_operation_name((enum acl_operation)acl.operation), acl_resource_name((enum acl_resource)acl.resource),
+             acl.pattern == ACL_PREFIXED ? "prefix " : "", SLICE_ARG(acl.name));
+}
+
+struct slice change_created_acls(struct arena *arena, const struct create_acls_request *request,
+                                 const struct create_acls_response *response)
+{
+    struct change_list list = {.size = 0};
+    for (int32_t i = 0; i < response->results_count; i++)
+        if (!response->results[i].error_code) add_acl_item(&list, acl_of_creation(&request->creations[i]));
+    return finish_list(arena, &list, "created", "ACL", "ACLs");
+}
+
+struct slice change_deleted_acls(struct arena *arena, const struct delete_acls_response *response)
+{
+    struct change_list list = {.size = 0};
+    for (int32_t i = 0; i < response->filter_results_count; i++)
+        for (int32_t k = 0; k < response->filter_results[i].matching_acls_count; k++)
+            add_acl_item(&list, acl_of_deletion(&response->filter_results[i].matching_acls[k]));
+    return finish_list(arena, &list, "deleted", "ACL", "ACLs");
+}
+
+struct slice change_users(struct arena *arena, const struct alter_user_scram_credentials_response *response)
+{
+    struct change_list list = {.size = 0};
+    for (int32_t i = 0; i < response->results_count; i++)
+        if (!response->results[i].error_code) add_item(&list, "%.*s", SLICE_ARG(response->results[i].user));
+    return finish_list(arena, &list, "changed the SCRAM credentials of", "user", "users");
 }

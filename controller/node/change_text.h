@@ -18,6 +18,10 @@ struct slice change_all_settings(struct arena *arena, const struct alter_configs
                                  const struct alter_configs_response *response);
 struct slice change_replicas(struct arena *arena, const struct alter_partition_reassignments_request *request);
 struct slice change_quotas(struct arena *arena, const struct alter_client_quotas_request *request);
+struct slice change_created_acls(struct arena *arena, const struct create_acls_request *request,
+                                 const struct create_acls_response *response);
+struct slice change_deleted_acls(struct arena *arena, const struct delete_acls_response *response);
+struct slice change_users(struct arena *arena, const struct alter_user_scram_credentials_response *response);
 struct slice change_features(struct arena *arena, const struct update_features_request *request);
 
 #endif

@@ -11,6 +11,7 @@
 #include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/pb.h"
+#include "proto/refusal.h"
 
 /* The operation's message: the forwarded request, and the client's request in it. */
 struct forwarded {
@@ -21,7 +22,7 @@ struct forwarded {
 
 /* ---- answers --------------------------------------------------------------------------------------------------------- */
 
-static void answer_forward(struct operation *operation, const void *response)
+void forward_answer(struct operation *operation, const void *response)
 {
     const struct forwarded *forwarded = operation->message;
     if (forwarded->is_direct) {
@@ -44,7 +45,23 @@ static void answer_forward(struct operation *operation, const void *response)
     writer_deinit(&body);
 }
 
-static void *kafka_request(struct operation *operation) { return ((struct forwarded *)operation->message)->kafka; }
+void *forward_request(struct operation *operation) { return ((struct forwarded *)operation->message)->kafka; }
+
+int16_t forward_version(const struct operation *operation)
+{
+    return (int16_t)((const struct forwarded *)operation->message)->request->api_version;
+}
+
+void forward_answer_error(struct operation *operation, enum kafka_error error, struct slice message)
+{
+    const struct forwarded *forwarded = operation->message;
+    int16_t key = (int16_t)forwarded->request->api_key;
+    void *response = arena_alloc(&operation->arena, codec_struct_size(api_response(key)));
+    bool fits =
+        refusal_fill(key, (int16_t)forwarded->request->api_version, forwarded->kafka, (int16_t)error, message, &operation->arena, response);
+    ASSERT(fits); /* the arena has no limit */
+    forward_answer(operation, response);
+}
 
 /* ---- quotas of partitions -------------------------------------------------------------------------------------------- */
 
@@ -72,7 +89,7 @@ static int32_t throttle_ms(const struct quota_mutation *mutation) { return (int3
 
 static void lock_created_topics(struct operation *operation)
 {
-    const struct create_topics_request *request = kafka_request(operation);
+    const struct create_topics_request *request = forward_request(operation);
     operation_lock_brokers(operation, LOCK_SHARED);
     for (int32_t i = 0; i < request->topics_count; i++) operation_lock_topic(operation, request->topics[i].name);
 }
@@ -84,15 +101,15 @@ static void decide_create_topics(struct operation *operation)
     struct create_topics_response response;
     codec_set_defaults(KMSG_CREATE_TOPICS_RESPONSE, &response);
     control.mutation = &mutation;
-    topic_create(&control, kafka_request(operation), &response);
+    topic_create(&control, forward_request(operation), &response);
     response.throttle_time_ms = throttle_ms(&mutation);
     operation->change = change_created_topics(&operation->arena, &response);
-    answer_forward(operation, &response);
+    forward_answer(operation, &response);
 }
 
 static void lock_deleted_topics(struct operation *operation)
 {
-    const struct delete_topics_request *request = kafka_request(operation);
+    const struct delete_topics_request *request = forward_request(operation);
     for (int32_t i = 0; i < request->topic_names_count; i++) operation_lock_topic(operation, request->topic_names[i]);
     for (int32_t i = 0; i < request->topics_count; i++) {
         struct uuid id = request->topics[i].topic_id;
@@ -172,12 +189,12 @@ static void decide_delete_topics(struct operation *operation)
     add_lost_names(operation, &lost, &response);
     response.throttle_time_ms = throttle_ms(&mutation);
     operation->change = change_deleted_topics(&operation->arena, &response);
-    answer_forward(operation, &response);
+    forward_answer(operation, &response);
 }
 
 static void lock_grown_topics(struct operation *operation)
 {
-    const struct create_partitions_request *request = kafka_request(operation);
+    const struct create_partitions_request *request = forward_request(operation);
     operation_lock_brokers(operation, LOCK_SHARED);
     for (int32_t i = 0; i < request->topics_count; i++) operation_lock_topic(operation, request->topics[i].name);
 }
@@ -189,10 +206,10 @@ static void decide_create_partitions(struct operation *operation)
     struct create_partitions_response response;
     codec_set_defaults(KMSG_CREATE_PARTITIONS_RESPONSE, &response);
     control.mutation = &mutation;
-    topic_create_partitions(&control, kafka_request(operation), &response);
+    topic_create_partitions(&control, forward_request(operation), &response);
     response.throttle_time_ms = throttle_ms(&mutation);
-    operation->change = change_partitions(&operation->arena, kafka_request(operation), &response);
-    answer_forward(operation, &response);
+    operation->change = change_partitions(&operation->arena, forward_request(operation), &response);
+    forward_answer(operation, &response);
 }
 
 /* ---- configs --------------------------------------------------------------------------------------------------------- */
@@ -212,13 +229,13 @@ static struct control control_for_configs(struct operation *operation)
 {
     const struct forwarded *forwarded = operation->message;
     struct control control = operation_control(operation);
-    if (forwarded->is_direct) control.asked = controller_as_asked(operation->controller, &operation->arena);
+    if (forwarded->is_direct) control.asked = controller_as_asked(operation->controller, operation->access, &operation->arena);
     return control;
 }
 
 static void lock_incremental(struct operation *operation)
 {
-    const struct incremental_alter_configs_request *request = kafka_request(operation);
+    const struct incremental_alter_configs_request *request = forward_request(operation);
     bool is_of_brokers = false;
     for (int32_t i = 0; i < request->resources_count; i++) {
         lock_resource(operation, request->resources[i].resource_type, request->resources[i].resource_name);
@@ -232,14 +249,14 @@ static void decide_incremental(struct operation *operation)
     struct control control = control_for_configs(operation);
     struct incremental_alter_configs_response response;
     codec_set_defaults(KMSG_INCREMENTAL_ALTER_CONFIGS_RESPONSE, &response);
-    config_incremental_alter(&control, kafka_request(operation), &response);
-    operation->change = change_settings(&operation->arena, kafka_request(operation), &response);
-    answer_forward(operation, &response);
+    config_incremental_alter(&control, forward_request(operation), &response);
+    operation->change = change_settings(&operation->arena, forward_request(operation), &response);
+    forward_answer(operation, &response);
 }
 
 static void lock_altered_configs(struct operation *operation)
 {
-    const struct alter_configs_request *request = kafka_request(operation);
+    const struct alter_configs_request *request = forward_request(operation);
     bool is_of_brokers = false;
     for (int32_t i = 0; i < request->resources_count; i++) {
         lock_resource(operation, request->resources[i].resource_type, request->resources[i].resource_name);
@@ -253,16 +270,16 @@ static void decide_alter_configs(struct operation *operation)
     struct control control = control_for_configs(operation);
     struct alter_configs_response response;
     codec_set_defaults(KMSG_ALTER_CONFIGS_RESPONSE, &response);
-    config_alter(&control, kafka_request(operation), &response);
-    operation->change = change_all_settings(&operation->arena, kafka_request(operation), &response);
-    answer_forward(operation, &response);
+    config_alter(&control, forward_request(operation), &response);
+    operation->change = change_all_settings(&operation->arena, forward_request(operation), &response);
+    forward_answer(operation, &response);
 }
 
 /* ---- replicas and leaders -------------------------------------------------------------------------------------------- */
 
 static void lock_reassigned(struct operation *operation)
 {
-    const struct alter_partition_reassignments_request *request = kafka_request(operation);
+    const struct alter_partition_reassignments_request *request = forward_request(operation);
     operation_lock_brokers(operation, LOCK_SHARED);
     for (int32_t i = 0; i < request->topics_count; i++) operation_lock_topic(operation, request->topics[i].name);
 }
@@ -272,16 +289,16 @@ static void decide_reassign(struct operation *operation)
     struct control control = operation_control(operation);
     struct alter_partition_reassignments_response response;
     codec_set_defaults(KMSG_ALTER_PARTITION_REASSIGNMENTS_RESPONSE, &response);
-    reassign_partitions(&control, kafka_request(operation), &response);
-    operation->change = change_replicas(&operation->arena, kafka_request(operation));
-    answer_forward(operation, &response);
+    reassign_partitions(&control, forward_request(operation), &response);
+    operation->change = change_replicas(&operation->arena, forward_request(operation));
+    forward_answer(operation, &response);
 }
 
 /* An election in all partitions locks only the brokers. That is enough, because every operation that reads or writes a partition locks
  * them. */
 static void lock_elected(struct operation *operation)
 {
-    const struct elect_leaders_request *request = kafka_request(operation);
+    const struct elect_leaders_request *request = forward_request(operation);
     operation_lock_brokers(operation, request->topic_partitions_count < 0 ? LOCK_EXCLUSIVE : LOCK_SHARED);
     for (int32_t i = 0; i < request->topic_partitions_count; i++) operation_lock_topic(operation, request->topic_partitions[i].topic);
 }
@@ -291,23 +308,23 @@ static void decide_elect(struct operation *operation)
     struct control control = operation_control(operation);
     struct elect_leaders_response response;
     codec_set_defaults(KMSG_ELECT_LEADERS_RESPONSE, &response);
-    elect_leaders(&control, kafka_request(operation), &response);
+    elect_leaders(&control, forward_request(operation), &response);
     if (((const struct forwarded *)operation->message)->request->api_version == 0) response.error_code = 0; /* it has none */
     operation->change = SLICE_LITERAL("asked for an election of leaders");
-    answer_forward(operation, &response);
+    forward_answer(operation, &response);
 }
 
 /* ---- the cluster ----------------------------------------------------------------------------------------------------- */
 
 static void decide_unregister(struct operation *operation)
 {
-    const struct unregister_broker_request *request = kafka_request(operation);
+    const struct unregister_broker_request *request = forward_request(operation);
     struct control control = operation_control(operation);
     struct unregister_broker_response response;
     codec_set_defaults(KMSG_UNREGISTER_BROKER_RESPONSE, &response);
     cluster_unregister_broker(&control, request->broker_id, &response);
     operation->change = arena_printf(&operation->arena, "removed broker %d from the cluster", request->broker_id);
-    answer_forward(operation, &response);
+    forward_answer(operation, &response);
 }
 
 static void decide_update_features(struct operation *operation)
@@ -319,7 +336,7 @@ static void decide_update_features(struct operation *operation)
     control.controllers = voters_lowest_level(operation->controller);
     feature_update(&control, (int16_t)forwarded->request->api_version, forwarded->kafka, &response);
     operation->change = change_features(&operation->arena, forwarded->kafka);
-    answer_forward(operation, &response);
+    forward_answer(operation, &response);
 }
 
 static void lock_quotas(struct operation *operation) { operation_lock_name(operation, "client quotas"); }
@@ -329,9 +346,9 @@ static void decide_alter_quotas(struct operation *operation)
     struct control control = operation_control(operation);
     struct alter_client_quotas_response response;
     codec_set_defaults(KMSG_ALTER_CLIENT_QUOTAS_RESPONSE, &response);
-    quota_alter(&control, kafka_request(operation), &response);
-    operation->change = change_quotas(&operation->arena, kafka_request(operation));
-    answer_forward(operation, &response);
+    quota_alter(&control, forward_request(operation), &response);
+    operation->change = change_quotas(&operation->arena, forward_request(operation));
+    forward_answer(operation, &response);
 }
 
 /* ---- DescribeQuorum -------------------------------------------------------------------------------------------------- */
@@ -344,7 +361,7 @@ static void decide_describe_quorum(struct operation *operation)
     struct describe_quorum_response response;
     controller_describe_quorum(operation->controller, forwarded->kafka, (int16_t)forwarded->request->api_version, &operation->arena,
                                &response);
-    answer_forward(operation, &response);
+    forward_answer(operation, &response);
 }
 
 /* ---- dispatch -------------------------------------------------------------------------------------------------------- */
@@ -354,38 +371,49 @@ static void tell_change(struct operation *operation, int64_t now_us)
 {
     (void)now_us;
     const struct forwarded *forwarded = operation->message;
-    if (operation->change.n) news_on_change(operation->controller, forwarded->request, operation->change);
+    if (operation->change.n == 0) return;
+    news_on_change(operation->controller, forwarded->request, operation->change);
+    if (operation->access) audit_change(&operation->controller->authorizer->audit, operation->access, operation->change);
 }
 
 void forward_finish(struct operation *operation, const void *response)
 {
     tell_change(operation, env_now_us(operation->controller->env));
-    answer_forward(operation, response);
+    forward_answer(operation, response);
     operation_answer(operation);
 }
 
+#define BY_DECISION ACL_OPERATION_END
+
 struct forward_api {
     int16_t key;
+    enum acl_operation on_cluster; /* the right that the request needs; BY_DECISION: its decision checks each thing that it names */
     struct operation_kind kind;
     void (*take)(struct operation *operation, const void *request); /* NULL: the operation is submitted */
 };
 
 /* A client that has changed metadata may go on at any broker, so the answers wait for all of them. */
 static const struct forward_api APIS[] = {
-    {API_CREATE_TOPICS, {"create topics", lock_created_topics, decide_create_topics, tell_change, true}, NULL},
-    {API_DELETE_TOPICS, {"delete topics", lock_deleted_topics, decide_delete_topics, tell_change, true}, NULL},
-    {API_CREATE_PARTITIONS, {"create partitions", lock_grown_topics, decide_create_partitions, tell_change, true}, NULL},
-    {API_INCREMENTAL_ALTER_CONFIGS, {"alter configs", lock_incremental, decide_incremental, tell_change, true}, NULL},
-    {API_ALTER_CONFIGS, {"alter configs", lock_altered_configs, decide_alter_configs, tell_change, true}, NULL},
-    {API_ELECT_LEADERS, {"elect leaders", lock_elected, decide_elect, tell_change, true}, NULL},
-    {API_ALTER_PARTITION_REASSIGNMENTS, {"reassign partitions", lock_reassigned, decide_reassign, tell_change, true}, NULL},
-    {API_ALTER_CLIENT_QUOTAS, {"alter client quotas", lock_quotas, decide_alter_quotas, tell_change, true}, NULL},
-    {API_UPDATE_FEATURES, {"update features", operation_lock_all_brokers, decide_update_features, tell_change, true}, NULL},
-    {API_UNREGISTER_BROKER, {"unregister broker", operation_lock_all_brokers, decide_unregister, tell_change, true}, NULL},
-    {API_ADD_RAFT_VOTER, {.name = "add voter"}, voters_on_add},
-    {API_REMOVE_RAFT_VOTER, {.name = "remove voter"}, voters_on_remove},
-    {API_UPDATE_RAFT_VOTER, {.name = "update voter"}, voters_on_update},
-    {API_DESCRIBE_QUORUM, {"describe quorum", lock_nothing, decide_describe_quorum, NULL, false}, NULL},
+    {API_CREATE_TOPICS, BY_DECISION, {"create topics", lock_created_topics, decide_create_topics, tell_change, true}, NULL},
+    {API_DELETE_TOPICS, BY_DECISION, {"delete topics", lock_deleted_topics, decide_delete_topics, tell_change, true}, NULL},
+    {API_CREATE_PARTITIONS, BY_DECISION, {"create partitions", lock_grown_topics, decide_create_partitions, tell_change, true}, NULL},
+    {API_INCREMENTAL_ALTER_CONFIGS, BY_DECISION, {"alter configs", lock_incremental, decide_incremental, tell_change, true}, NULL},
+    {API_ALTER_CONFIGS, BY_DECISION, {"alter configs", lock_altered_configs, decide_alter_configs, tell_change, true}, NULL},
+    {API_ELECT_LEADERS, ACL_ALTER, {"elect leaders", lock_elected, decide_elect, tell_change, true}, NULL},
+    {API_ALTER_PARTITION_REASSIGNMENTS, ACL_ALTER, {"reassign partitions", lock_reassigned, decide_reassign, tell_change, true}, NULL},
+    {API_ALTER_CLIENT_QUOTAS, ACL_ALTER_CONFIGS, {"alter client quotas", lock_quotas, decide_alter_quotas, tell_change, true}, NULL},
+    {API_UPDATE_FEATURES, ACL_ALTER, {"update features", operation_lock_all_brokers, decide_update_features, tell_change, true}, NULL},
+    {API_UNREGISTER_BROKER, ACL_ALTER, {"unregister broker", operation_lock_all_brokers, decide_unregister, tell_change, true}, NULL},
+    {API_CREATE_ACLS, ACL_ALTER, {"create ACLs", security_lock, security_decide_create_acls, tell_change, true}, NULL},
+    {API_DELETE_ACLS, ACL_ALTER, {"delete ACLs", security_lock, security_decide_delete_acls, tell_change, true}, NULL},
+    {API_ALTER_USER_SCRAM_CREDENTIALS, ACL_ALTER, {"alter users", security_lock, security_decide_users, tell_change, true}, NULL},
+    {API_CREATE_DELEGATION_TOKEN, BY_DECISION, {"create token", security_lock, security_decide_create_token, tell_change, true}, NULL},
+    {API_RENEW_DELEGATION_TOKEN, BY_DECISION, {"renew token", security_lock, security_decide_renew_token, tell_change, true}, NULL},
+    {API_EXPIRE_DELEGATION_TOKEN, BY_DECISION, {"expire token", security_lock, security_decide_expire_token, tell_change, true}, NULL},
+    {API_ADD_RAFT_VOTER, ACL_ALTER, {.name = "add voter"}, voters_on_add},
+    {API_REMOVE_RAFT_VOTER, ACL_ALTER, {.name = "remove voter"}, voters_on_remove},
+    {API_UPDATE_RAFT_VOTER, ACL_CLUSTER_ACTION, {.name = "update voter"}, voters_on_update},
+    {API_DESCRIBE_QUORUM, ACL_DESCRIBE, {"describe quorum", lock_nothing, decide_describe_quorum, NULL, false}, NULL},
 };
 
 static const struct forward_api *find_forward(const Skiff__ForwardRequest *request)
@@ -401,6 +429,22 @@ void forward_refuse(struct operation *operation, enum kafka_error error, const c
     struct controller_node *node = operation->controller;
     operation_forget(operation);
     controller_refuse(node, request, error, message);
+}
+
+/* NULL for a broker's own request, which has no client's address: the broker has checked whoever caused it. */
+static struct access *access_of_forward(struct operation *operation, const Skiff__ForwardRequest *request, bool is_direct)
+{
+    struct authorizer *authorizer = operation->controller->authorizer;
+    if (!is_direct && !request->client_address[0]) return NULL;
+    struct access *access = arena_alloc(&operation->arena, sizeof *access);
+    *access = authorizer_access(authorizer, request->principal, request->client_address);
+    access->client_id = slice_str(request->client_id);
+    access->api_key = (int16_t)request->api_key;
+    access->has_credential = request->has_credential;
+    /* Otherwise a cluster that gets its authorizer node by node would let everybody do everything until the last one has it. */
+    if (!authorizer->is_on && request->has_authorizer)
+        authorizer_adopt_rules(authorizer, access, request->is_super_user, request->allows_without_acl);
+    return access;
 }
 
 void controller_on_forward(struct operation *operation)
@@ -427,10 +471,15 @@ void controller_on_forward(struct operation *operation)
         forward_refuse(operation, KAFKA_INVALID_REQUEST, "the forwarded request cannot be read");
         return;
     }
-    if (api->take)
+    operation->access = access_of_forward(operation, request, forwarded->is_direct);
+    if (api->on_cluster != BY_DECISION && !access_allows_cluster(operation->access, api->on_cluster)) {
+        forward_answer_error(operation, KAFKA_CLUSTER_AUTHORIZATION_FAILED, refusal_of_error(KAFKA_CLUSTER_AUTHORIZATION_FAILED).message);
+        operation_answer(operation);
+    } else if (api->take) {
         api->take(operation, forwarded->kafka);
-    else
+    } else {
         operation_submit(operation);
+    }
 }
 
 /* Copies the text, because the connection may end while the operation goes on. */
@@ -447,6 +496,7 @@ void controller_on_direct(struct controller_node *node, struct request *request,
     forward->principal = copy_forward_text(&operation->arena, slice_str(connection_principal(request->connection)));
     forward->client_address = copy_forward_text(&operation->arena, slice_str(connection_peer(request->connection)));
     forward->client_id = copy_forward_text(&operation->arena, request->client_id);
+    forward->has_credential = connection_proof(request->connection) == PROOF_CREDENTIAL;
     forward->api_key = request->api_key;
     forward->api_version = request->api_version;
     forward->body = pb_lend_bytes(body);

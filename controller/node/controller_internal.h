@@ -7,6 +7,7 @@
  *   controller_requests.c   requests of brokers (20100-20103)
  *   controller_forward.c    clients' admin requests (20104)
  *   controller_tools.c      Kafka's own APIs, for tools
+ *   controller_security.c   those of them about ACLs and credentials
  *   controller_voters.c     requests that change the voters
  *   controller_sessions.c   dialing, fencing, preferred leaders
  *   controller_watch.c      which brokers are cut off
@@ -55,6 +56,7 @@ struct operation {
     const struct operation_kind *kind;
     enum operation_state state;
     struct request *request; /* NULL: the controller's own */
+    struct access *access;   /* of the client that has asked; NULL: a node has */
     struct slice change;     /* what a client's request changes, in words (change_text.h); in the arena */
     void *message;           /* the decoded request; in the arena */
     struct arena arena;
@@ -81,6 +83,9 @@ struct controller_node {
     struct env *env;
     struct controller_node_config config;
     struct server server;
+    struct node_security *security;
+    struct authorizer *authorizer; /* in `security` */
+    int64_t applied_term;
     uint16_t port;
     uint64_t last_connection;
     struct raft_node *raft;
@@ -162,9 +167,23 @@ uint64_t controller_connection_id(struct controller_node *node, struct request *
 void controller_on_forward(struct operation *operation);
 /* A client has sent the request to this node, the active controller, without a broker in between. */
 void controller_on_direct(struct controller_node *node, struct request *request, struct slice body);
+/* For decide(): the client's request, and its answer. */
+void *forward_request(struct operation *operation);
+void forward_answer(struct operation *operation, const void *response);
+int16_t forward_version(const struct operation *operation);
+void forward_answer_error(struct operation *operation, enum kafka_error error, struct slice message);
 /* End an operation that was never submitted: with Kafka's response, or with an error in place of one. */
 void forward_finish(struct operation *operation, const void *response);
 void forward_refuse(struct operation *operation, enum kafka_error error, const char *message);
+
+/* controller_security.c */
+void security_lock(struct operation *operation);
+void security_decide_create_acls(struct operation *operation);
+void security_decide_delete_acls(struct operation *operation);
+void security_decide_users(struct operation *operation);
+void security_decide_create_token(struct operation *operation);
+void security_decide_renew_token(struct operation *operation);
+void security_decide_expire_token(struct operation *operation);
 
 /* controller_voters.c */
 void voters_on_add(struct operation *operation, const void *message);
@@ -181,7 +200,7 @@ struct buf *controller_encode_answer(int16_t api_key, int16_t api_version, const
 /* Sends the error in the form of the request's API and version. Closes the connection if the request cannot be read. */
 void controller_refuse_tool(struct request *request, enum kafka_error error, const char *message);
 /* For a request about settings that no broker has checked. The result lives in the arena. */
-const struct asked_node *controller_as_asked(const struct controller_node *node, struct arena *arena);
+const struct asked_node *controller_as_asked(const struct controller_node *node, const struct access *access, struct arena *arena);
 /* The response borrows from the request, and has the rest in the arena. */
 void controller_describe_quorum(const struct controller_node *node, const struct describe_quorum_request *request, int16_t api_version,
                                 struct arena *arena, struct describe_quorum_response *response);

@@ -86,6 +86,7 @@ static void put_raft(const struct controller_node *node, struct metrics *metrics
 
 void controller_node_measure(const struct controller_node *node, struct metrics *metrics)
 {
+    node_security_measure(node->security, metrics);
     metrics->now_us = env_now_us(node->env);
     put_office(node, metrics);
     put_raft(node, metrics);

@@ -70,7 +70,9 @@ static void decide_move_step(struct operation *operation)
     }
     log_move_outcome(mover, &outcome, now_us);
     if (mover->survey) log_survey_destroy(mover->survey);
-    mover->survey = outcome.needs_survey ? log_survey_start(node->env, &node->image, submit_move_step, node) : NULL;
+    mover->survey = outcome.needs_survey
+                        ? log_survey_start(node->env, node_security_to_brokers(node->security), &node->image, submit_move_step, node)
+                        : NULL;
     if (!mover->survey) schedule_mover(mover, now_us);
 }
 

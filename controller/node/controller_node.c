@@ -57,8 +57,16 @@ static void note_changes(struct controller_node *node, int64_t now_us)
     bool is_about_leaders =
         node->delta.partition_count || node->delta.brokers.count || node->delta.topics_configured.count || node->delta.broker_configs.count;
     if (is_about_leaders) sessions_balance_soon(node, now_us);
+    if (node->delta.broker_configs.count) node_security_on_configs(node->security);
     if (node->delta.features_changed) follow_feature_level(node);
     image_delta_clear(&node->delta, &node->image);
+}
+
+/* An entry of the leader's own term comes behind all that was committed before this node started. */
+static void note_applied_term(struct controller_node *node, int64_t term)
+{
+    node->applied_term = term;
+    if (node->leader.id != RAFT_NOBODY && term >= node->leader.term) node->authorizer->is_loaded = true;
 }
 
 static void on_controller_committed(void *user, int64_t index, int64_t term, struct buf *bytes, int64_t now_us)
@@ -71,6 +79,7 @@ static void on_controller_committed(void *user, int64_t index, int64_t term, str
         return;
     }
     VERIFY_ASSERT((image_check(&node->image), true));
+    note_applied_term(node, term);
     controller_count_elections(node);
     mover_on_committed(node, now_us);
     news_on_committed(node, now_us);
@@ -92,12 +101,12 @@ static enum err on_load_snapshot(void *user, int64_t index, int64_t term, struct
 {
     struct controller_node *node = user;
     char why[REPLAY_ERROR_MAX];
-    (void)term;
     enum err err = snapshot_load(&node->image, bytes, index, &node->delta, why);
     if (err != ERR_OK) {
         log_line(env_logger(node->env), LOG_ERROR, "controller", "%s", why);
         return err;
     }
+    note_applied_term(node, term);
     note_changes(node, now_us);
     if (node->config.broker_env) {
         struct buf *copy = buf_copy(bytes);
@@ -161,6 +170,7 @@ static void on_leader(void *user, const struct raft_node_leader *leader, int64_t
         if (node->awaits_election) env_timer_set(node->env, &node->election_timer, now_us + ELECTION_WAIT_US);
     }
     node->leader = *leader;
+    note_applied_term(node, node->applied_term);
     if (was_active && (!leader->is_self || is_new_office)) leave_controller_office(node);
     if (is_new_office) take_controller_office(node, now_us);
     /* Requests may have come before this office, and were held. */
@@ -247,6 +257,25 @@ static void deinit_state(struct controller_node *node)
     image_deinit(&node->image);
 }
 
+static struct gate *gate_of_controller(void *user, const char *listener)
+{
+    return node_security_gate(((struct controller_node *)user)->security, listener);
+}
+
+static enum err open_controller_security(struct controller_node *node)
+{
+    struct node_security_options options = {node->config.settings.file, node->config.listeners, &node->image, true, node->config.audit};
+    char reason[CONFIG_LINE_MAX];
+    node->security = node_security_create(node->env, &options, reason);
+    if (!node->security) {
+        log_line(env_logger(node->env), LOG_ERROR, "config", "%s", reason);
+        return ERR_LOGIN;
+    }
+    node->authorizer = node_security_authorizer(node->security);
+    node->config.raft.dialer = node_security_to_controllers(node->security);
+    return ERR_OK;
+}
+
 static enum err open_raft(struct controller_node *node)
 {
     struct raft_node_callbacks callbacks = {
@@ -277,7 +306,8 @@ enum err controller_node_create(struct env *env, const struct controller_node_co
     ASSERT(config->session_timeout_ms > 0);
     ASSERT_IMPLIES(config->broker_env, config->on_update);
     struct controller_node *node = mem_alloc(sizeof *node);
-    struct server_handler handler = {.on_request = controller_on_request, .on_closed = controller_on_closed, .user = node};
+    struct server_handler handler = {
+        .on_request = controller_on_request, .on_closed = controller_on_closed, .gate_of = gate_of_controller, .user = node};
     node->env = env;
     node->config = *config;
     node->config.raft.level = SKIFF_LEVEL_MAX;
@@ -285,7 +315,8 @@ enum err controller_node_create(struct env *env, const struct controller_node_co
     if (node->config.limits.frame_bytes_max < RAFT_FRAME_BYTES_MAX) node->config.limits.frame_bytes_max = RAFT_FRAME_BYTES_MAX;
     init_state(node);
     server_init(&node->server, env, &node->config.limits, &handler);
-    enum err err = open_raft(node);
+    enum err err = open_controller_security(node);
+    if (err == ERR_OK) err = open_raft(node);
     if (err == ERR_OK && config->listener_name) err = open_controller_listener(node);
     if (err != ERR_OK) {
         controller_node_destroy(node);
@@ -309,6 +340,7 @@ void controller_node_destroy(struct controller_node *node)
     deinit_state(node);
     if (node->raft) raft_node_destroy(node->raft);
     server_deinit(&node->server);
+    node_security_destroy(node->security);
     mem_free(node);
 }
 

@@ -15,6 +15,7 @@
 #include "controller/metadata/cluster_control.h"
 #include "controller/metadata/update.h"
 #include "controller/node/raft_node.h"
+#include "controller/security/node_security.h"
 #include "proto/net/connection.h"
 
 struct controller_node;
@@ -28,6 +29,8 @@ struct controller_node_config {
     int64_t session_timeout_ms;    /* broker.session.timeout.ms */
     int64_t rebalance_interval_ms; /* preferred leaders lead again after so long, or after 2 s if that is less; 0: never */
     struct control_settings settings;
+    const struct listeners *listeners; /* for their protocols; NULL: PLAINTEXT */
+    struct audit_sink audit;
     struct cluster_defaults defaults; /* of a new cluster */
     /* The broker of this process. Updates are posted to its env, with `on_update` as deliver function. broker_env NULL: no broker. */
     struct env *broker_env;
@@ -38,7 +41,8 @@ struct controller_node_config {
     void *user;
 };
 
-/* Recovers the log (waits for the disk), listens and joins the quorum. The config is copied, except what it points to. */
+/* Recovers the log (waits for the disk), listens and joins the quorum. The config is copied, except what it points to. ERR_LOGIN:
+ * its settings of security are wrong, and the log says how. */
 NODISCARD enum err controller_node_create(struct env *env, const struct controller_node_config *config, struct controller_node **out);
 /* Hands the leadership to another voter, if this node leads. False: there is no other one. */
 bool controller_node_resign(struct controller_node *node);

@@ -95,6 +95,7 @@ struct control operation_control(struct operation *operation)
                             .arena = &operation->arena,
                             .records = &operation->records,
                             .refusals = news_refusals(node),
+                            .access = operation->access,
                             .full = full,
                             .offline = &node->offline,
                             .reach = &node->reach};

@@ -4,10 +4,12 @@
  * Changes are operations, like those that brokers forward (controller_forward.c). */
 #include "common/assert.h"
 #include "common/version.h"
+#include "controller/metadata/acl_control.h"
 #include "controller/metadata/config_describe.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/quota_control.h"
 #include "controller/metadata/reassign_control.h"
+#include "controller/metadata/scram_control.h"
 #include "controller/node/controller_internal.h"
 #include "proto/api.h"
 #include "proto/codec.h"
@@ -26,11 +28,15 @@ struct tool_call {
     struct controller_node *node;
     struct request *request;
     int16_t api_version; /* of the answer */
+    struct access access;
     struct arena arena;
 };
 
+#define UNCHECKED ACL_OPERATION_END
+
 struct tool_api {
     int16_t key, version_min, version_max;
+    enum acl_operation on_cluster;                              /* the right that it needs; UNCHECKED: none, or it is checked later */
     void (*serve)(struct tool_call *call, const void *message); /* NULL: the request is an operation */
 };
 
@@ -41,24 +47,33 @@ static void serve_list_reassignments(struct tool_call *call, const void *message
 static void serve_describe_configs(struct tool_call *call, const void *message);
 static void serve_list_config_resources(struct tool_call *call, const void *message);
 static void serve_describe_quotas(struct tool_call *call, const void *message);
+static void serve_describe_acls(struct tool_call *call, const void *message);
+static void serve_describe_users(struct tool_call *call, const void *message);
 
 static const struct tool_api APIS[] = {
-    {API_API_VERSIONS, 0, 4, serve_api_versions},
-    {API_DESCRIBE_QUORUM, 0, 2, serve_describe_quorum},
-    {API_DESCRIBE_CLUSTER, 0, 2, serve_describe_cluster},
-    {API_LIST_PARTITION_REASSIGNMENTS, 0, 0, serve_list_reassignments},
-    {API_DESCRIBE_CONFIGS, 1, 4, serve_describe_configs},
-    {API_LIST_CONFIG_RESOURCES, 0, 1, serve_list_config_resources},
-    {API_DESCRIBE_CLIENT_QUOTAS, 0, 1, serve_describe_quotas},
-    {API_ALTER_CONFIGS, 0, 2, NULL},
-    {API_INCREMENTAL_ALTER_CONFIGS, 0, 1, NULL},
-    {API_ALTER_CLIENT_QUOTAS, 0, 1, NULL},
-    {API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, NULL},
-    {API_UPDATE_FEATURES, 0, 2, NULL},
-    {API_UNREGISTER_BROKER, 0, 0, NULL},
-    {API_ADD_RAFT_VOTER, 0, 1, NULL},
-    {API_REMOVE_RAFT_VOTER, 0, 0, NULL},
-    {API_UPDATE_RAFT_VOTER, 0, 0, NULL},
+    {API_API_VERSIONS, 0, 4, UNCHECKED, serve_api_versions},
+    {API_DESCRIBE_QUORUM, 0, 2, ACL_DESCRIBE, serve_describe_quorum},
+    {API_DESCRIBE_CLUSTER, 0, 2, ACL_ALTER, serve_describe_cluster},
+    {API_LIST_PARTITION_REASSIGNMENTS, 0, 0, ACL_DESCRIBE, serve_list_reassignments},
+    {API_DESCRIBE_CONFIGS, 1, 4, UNCHECKED, serve_describe_configs},
+    {API_LIST_CONFIG_RESOURCES, 0, 1, ACL_DESCRIBE_CONFIGS, serve_list_config_resources},
+    {API_DESCRIBE_CLIENT_QUOTAS, 0, 1, ACL_DESCRIBE_CONFIGS, serve_describe_quotas},
+    {API_DESCRIBE_ACLS, 1, 3, ACL_DESCRIBE, serve_describe_acls},
+    {API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, 0, ACL_DESCRIBE, serve_describe_users},
+    {API_SASL_HANDSHAKE, 0, 1, UNCHECKED, NULL}, /* these two never get here: controller_on_request() passes them on */
+    {API_SASL_AUTHENTICATE, 0, 2, UNCHECKED, NULL},
+    {API_CREATE_ACLS, 1, 3, UNCHECKED, NULL},
+    {API_DELETE_ACLS, 1, 3, UNCHECKED, NULL},
+    {API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, UNCHECKED, NULL},
+    {API_ALTER_CONFIGS, 0, 2, UNCHECKED, NULL},
+    {API_INCREMENTAL_ALTER_CONFIGS, 0, 1, UNCHECKED, NULL},
+    {API_ALTER_CLIENT_QUOTAS, 0, 1, UNCHECKED, NULL},
+    {API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, UNCHECKED, NULL},
+    {API_UPDATE_FEATURES, 0, 2, UNCHECKED, NULL},
+    {API_UNREGISTER_BROKER, 0, 0, UNCHECKED, NULL},
+    {API_ADD_RAFT_VOTER, 0, 1, UNCHECKED, NULL},
+    {API_REMOVE_RAFT_VOTER, 0, 0, UNCHECKED, NULL},
+    {API_UPDATE_RAFT_VOTER, 0, 0, UNCHECKED, NULL},
 };
 static const size_t API_COUNT = sizeof APIS / sizeof *APIS;
 
@@ -139,7 +154,9 @@ static void serve_api_versions(struct tool_call *call, const void *message)
         response.api_keys[i] = (struct api_versions_response_api_keys){APIS[i].key, APIS[i].version_min, APIS[i].version_max};
     response.api_keys_count = (int32_t)API_COUNT;
     if (call->api_version >= FEATURES_FROM) add_tool_features(call, &response);
-    if (slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME)) response.skiff_version = slice_str(SKIFF_VERSION);
+    bool is_known = call->request->connection && connection_proof(call->request->connection) != PROOF_PENDING;
+    if (is_known && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME))
+        response.skiff_version = slice_str(SKIFF_VERSION);
     answer_tool(call, &response);
 }
 
@@ -353,7 +370,7 @@ static void serve_list_reassignments(struct tool_call *call, const void *message
 
 /* ---- settings and quotas --------------------------------------------------------------------------------------------- */
 
-const struct asked_node *controller_as_asked(const struct controller_node *node, struct arena *arena)
+const struct asked_node *controller_as_asked(const struct controller_node *node, const struct access *access, struct arena *arena)
 {
     struct controller_list list = list_controllers(node, arena);
     int32_t *ids = arena_calloc(arena, list.count, sizeof *ids);
@@ -365,6 +382,9 @@ const struct asked_node *controller_as_asked(const struct controller_node *node,
                                  .env = node->env,
                                  .arena = arena,
                                  .check_addresses = address_limits_check,
+                                 .access = access,
+                                 .check_stores = node_security_check_stores,
+                                 .user = node->security,
                                  .is_controller = true,
                                  .controllers = {ids, list.count}};
     if (asked->file) return asked;
@@ -377,7 +397,7 @@ const struct asked_node *controller_as_asked(const struct controller_node *node,
 static void serve_describe_configs(struct tool_call *call, const void *message)
 {
     struct describe_configs_response response;
-    if (config_describe(controller_as_asked(call->node, &call->arena), message, &response))
+    if (config_describe(controller_as_asked(call->node, &call->access, &call->arena), message, &response))
         answer_tool(call, &response);
     else
         request_close(call->request, "the answer to DescribeConfigs takes more than %u MB: ask for less at a time", ANSWER_BYTES_MAX >> 20);
@@ -395,6 +415,22 @@ static void serve_describe_quotas(struct tool_call *call, const void *message)
     struct describe_client_quotas_response response;
     codec_set_defaults(KMSG_DESCRIBE_CLIENT_QUOTAS_RESPONSE, &response);
     quota_describe(&call->node->image, message, &call->arena, &response);
+    answer_tool(call, &response);
+}
+
+/* ---- ACLs and users ---------------------------------------------------------------------------------------------------- */
+
+static void serve_describe_acls(struct tool_call *call, const void *message)
+{
+    struct describe_acls_response response;
+    acl_describe(&call->node->image, call->access.has_authorizer, message, &call->arena, &response);
+    answer_tool(call, &response);
+}
+
+static void serve_describe_users(struct tool_call *call, const void *message)
+{
+    struct describe_user_scram_credentials_response response;
+    scram_describe(&call->node->image, message, &call->arena, &response);
     answer_tool(call, &response);
 }
 
@@ -442,7 +478,12 @@ void controller_on_tool_request(struct controller_node *node, struct request *re
             controller_refuse(node, request, KAFKA_NOT_CONTROLLER, "");
         return;
     }
-    struct tool_call call = {.node = node, .request = request, .api_version = request->api_version};
+    struct tool_call call = {node, request, request->api_version, .access = authorizer_access_of_request(node->authorizer, request)};
+    /* The audit log is not told that these reads are allowed, though DescribeCluster needs Alter here, as in Kafka. */
+    if (api->on_cluster != UNCHECKED && access_denies_cluster(&call.access, api->on_cluster)) {
+        controller_refuse_tool(request, KAFKA_CLUSTER_AUTHORIZATION_FAILED, kafka_error_message(KAFKA_CLUSTER_AUTHORIZATION_FAILED));
+        return;
+    }
     arena_init(&call.arena, SIZE_MAX);
     if (has_version)
         serve(&call, api, frame.body);

@@ -306,8 +306,8 @@ static void send_watch(struct controller_node *node, int64_t now_us)
         char client_id[32];
         struct channel_handler handler = {.on_closed = on_watch_closed, .user = node};
         (void)snprintf(client_id, sizeof client_id, "watch-%d", node->config.raft.node_id);
-        watch->channel =
-            channel_open(node->env, watch->leader->host, watch->leader->port, client_id, CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, &handler);
+        watch->channel = channel_open(node->env, node->config.raft.dialer, watch->leader->host, watch->leader->port, client_id,
+                                      CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, &handler);
     }
     struct env_piece piece = env_piece_buf(encode_watch(node, now_us));
     watch->call =

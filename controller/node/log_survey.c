@@ -1,6 +1,7 @@
 #include "controller/node/log_survey.h"
 
 #include "common/assert.h"
+#include "common/config/listeners.h"
 #include "common/limits.h"
 #include "common/mem.h"
 #include "proto/api.h"
@@ -61,7 +62,7 @@ static void on_survey_closed(void *user, struct channel *channel, enum err err, 
     ((struct survey_question *)user)->channel = NULL;
 }
 
-static void ask_survey_question(struct log_survey *survey, const struct image_broker *broker)
+static void ask_survey_question(struct log_survey *survey, struct dialer *dialer, const struct image_broker *broker)
 {
     struct survey_question *question = &survey->questions[survey->question_count++];
     struct channel_handler handler = {.on_closed = on_survey_closed, .user = question};
@@ -75,13 +76,14 @@ static void ask_survey_question(struct log_survey *survey, const struct image_br
     question->broker_id = broker->id;
     question->call = (struct channel_call){
         .api_key = API_DESCRIBE_LOG_DIRS, .api_version = DESCRIBE_LOG_DIRS_VERSION, .is_flexible = true, .done = on_survey_answer};
-    question->channel = channel_open(survey->env, broker->listeners[0].host, broker->listeners[0].port, "controller-survey", TIMEOUT_US,
-                                     DECODE_BYTES_MAX, &handler);
+    if (broker->listeners[0].security_protocol == PROTOCOL_PLAINTEXT) dialer = NULL;
+    question->channel = channel_open(survey->env, dialer, broker->listeners[0].host, broker->listeners[0].port, "controller-survey",
+                                     TIMEOUT_US, DECODE_BYTES_MAX, &handler);
     survey->open_count++;
     channel_send(question->channel, &question->call, &piece, 1, TIMEOUT_US);
 }
 
-struct log_survey *log_survey_start(struct env *env, const struct image *image, void (*done)(void *user), void *user)
+struct log_survey *log_survey_start(struct env *env, struct dialer *dialer, const struct image *image, void (*done)(void *user), void *user)
 {
     struct log_survey *survey = mem_alloc(sizeof *survey);
     const struct image_broker *broker = NULL;
@@ -91,7 +93,7 @@ struct log_survey *log_survey_start(struct env *env, const struct image *image, 
     survey->questions = arena_calloc(&survey->arena, map_count(&image->brokers), sizeof *survey->questions);
     survey->result.answers = arena_calloc(&survey->arena, map_count(&image->brokers), sizeof *survey->result.answers);
     for (uint32_t at = 0; (broker = image_next_broker(image, &at));)
-        if (image_broker_is_active(broker)) ask_survey_question(survey, broker);
+        if (image_broker_is_active(broker)) ask_survey_question(survey, dialer, broker);
     if (survey->open_count == 0) env_timer_set(env, &survey->end, env_now_us(env));
     return survey;
 }

@@ -238,8 +238,8 @@ static void on_question_answered(struct channel_call *call, enum err err, struct
 static void ask_what_listens(struct contact *contact)
 {
     struct channel_handler handler = {.on_closed = on_question_closed, .user = contact};
-    contact->channel = channel_open(contact->contacts->env, contact->address.host, contact->address.port, "controller", QUESTION_US,
-                                    QUESTION_FRAME_MAX, &handler);
+    contact->channel = channel_open(contact->contacts->env, contact->contacts->config->dialer, contact->address.host, contact->address.port,
+                                    "controller", QUESTION_US, QUESTION_FRAME_MAX, &handler);
     contact->call = (struct channel_call){.api_key = API_VERSIONS, .done = on_question_answered};
     channel_send(contact->channel, &contact->call, NULL, 0, QUESTION_US);
 }

@@ -34,6 +34,7 @@ struct peer {
 
 struct raft_peers {
     struct env *env;
+    struct dialer *dialer;
     struct raft_peers_handler handler;
     char client_id[32];
     int32_t own_id, watched;
@@ -92,8 +93,8 @@ static void open_lane(struct peer_lane *lane)
 {
     struct raft_peers *peers = lane->peer->peers;
     struct channel_handler handler = {.on_closed = on_raft_closed, .user = lane};
-    lane->channel = channel_open(peers->env, lane->peer->address.host, lane->peer->address.port, peers->client_id, CONNECT_TIMEOUT_US,
-                                 RAFT_FRAME_BYTES_MAX, &handler);
+    lane->channel = channel_open(peers->env, peers->dialer, lane->peer->address.host, lane->peer->address.port, peers->client_id,
+                                 CONNECT_TIMEOUT_US, RAFT_FRAME_BYTES_MAX, &handler);
 }
 
 static void on_redial(struct env_timer *timer, int64_t now_us)
@@ -161,11 +162,12 @@ static struct peer *locate_peer(struct raft_peers *peers, int32_t node_id)
 
 /* ---- the owner's side ------------------------------------------------------------------------------------------------ */
 
-struct raft_peers *raft_peers_create(struct env *env, int32_t node_id, const struct raft_addresses *addresses,
+struct raft_peers *raft_peers_create(struct env *env, struct dialer *dialer, int32_t node_id, const struct raft_addresses *addresses,
                                      const struct raft_peers_handler *handler)
 {
     struct raft_peers *peers = mem_alloc(sizeof *peers);
     peers->env = env;
+    peers->dialer = dialer;
     peers->handler = *handler;
     peers->addresses = addresses;
     peers->own_id = node_id;

@@ -6,7 +6,11 @@
 #include "common/reader.h"
 #include "common/writer.h"
 #include "proto/net/assembler.h"
+#include "proto/net/login.h"
 
+#include <stdio.h>
+
+#define LOGIN_US          20000000
 #define CORRELATION_BYTES 4
 #define API_VERSIONS_KEY  18 /* the header of its answer never has tagged fields (KIP-511) */
 /* This node chose the peer, so it trusts the announced length of answers up to this size: they get their whole buffer at once, and are read
@@ -17,10 +21,15 @@ struct channel {
     struct env *env;
     struct env_stream *stream; /* NULL: broken or closed */
     struct channel_handler handler;
+    struct dialer *dialer;        /* NULL: neither TLS nor SASL */
+    struct login *login;          /* under way; meanwhile calls are held back */
+    struct channel_call step;     /* the login's request; only its header fields are used */
+    struct env_timer login_timer; /* the deadline of the login, or the time for the next one */
+    char *peer;                   /* "HOST:PORT", only with a dialer */
     char *client_id;
     struct assembler assembler;
     struct list calls;       /* unanswered, oldest first */
-    struct env_piece *early; /* sent before the connection was established */
+    struct env_piece *early; /* sent before the connection was established, or during a login */
     size_t early_count;
     int32_t next_correlation_id;
     bool is_connected;
@@ -36,6 +45,9 @@ static void channel_free(struct channel *channel)
         env_file_unref(channel->early[i].file);
     }
     mem_free(channel->early);
+    env_timer_clear(channel->env, &channel->login_timer);
+    login_destroy(channel->login);
+    mem_free(channel->peer);
     assembler_deinit(&channel->assembler);
     mem_free(channel->client_id);
     mem_free(channel);
@@ -79,108 +91,7 @@ static void break_off(struct channel *channel, enum err err, int64_t now_us)
     channel_free(channel);
 }
 
-/* ---- answers ------------------------------------------------------------------------------------------------------- */
-
-static void skip_tagged_fields(struct reader *r)
-{
-    uint32_t count = reader_uvarint32(r);
-    if (count > TAG_COUNT_MAX) reader_fail(r);
-    for (uint32_t i = 0; i < count && reader_ok(r); i++) {
-        (void)reader_uvarint32(r);
-        (void)reader_bytes(r, reader_uvarint32(r));
-    }
-}
-
-/* Returns false if the frame is not the answer to any call. */
-static bool on_frame(struct channel *channel, struct buf *frame, int64_t now_us)
-{
-    struct reader r = reader_make(buf_slice(frame));
-    int32_t correlation_id = reader_i32(&r);
-    struct list_node *node = list_first(&channel->calls);
-    struct channel_call *call = node ? CONTAINER_OF(node, struct channel_call, node) : NULL;
-    int32_t oldest = call ? call->correlation_id : channel->next_correlation_id;
-    /* Answers come in the order of the calls. An id that is older than the oldest call's belongs to a call that timed out or was cancelled.
-     * The sign of the difference is right even when ids wrap. */
-    if ((int32_t)((uint32_t)correlation_id - (uint32_t)oldest) < 0) return true;
-    if (!call || correlation_id != oldest) return false;
-    if (call->is_flexible && call->api_key != API_VERSIONS_KEY) skip_tagged_fields(&r);
-    if (!reader_ok(&r)) return false;
-    forget_channel(call);
-    call->done(call, ERR_OK, frame, slice_make(r.p, r.left), now_us);
-    return true;
-}
-
-static void on_channel_bytes(struct channel *channel, struct slice input, int64_t now_us)
-{
-    bool is_sound = true;
-    channel->is_busy = true;
-    while (is_sound && channel->stream && input.n > 0) {
-        struct buf *frame = NULL;
-        enum assembler_result result = assembler_feed(&channel->assembler, &input, &frame);
-        is_sound = result == ASSEMBLER_MORE || (result == ASSEMBLER_FRAME && on_frame(channel, frame, now_us));
-        buf_unref(frame);
-    }
-    channel->is_busy = false;
-    if (channel->is_closed) {
-        channel_free(channel);
-    } else if (is_sound) {
-        uint8_t *room = NULL;
-        size_t size = assembler_room(&channel->assembler, &room);
-        env_stream_read_into(channel->stream, room, size);
-    } else {
-        log_line(env_logger(channel->env), LOG_WARN, "channel", "closed the connection to %s: its answer is malformed",
-                 env_stream_peer(channel->stream));
-        env_stream_close(channel->env, channel->stream);
-        break_off(channel, ERR_CORRUPT, now_us);
-    }
-}
-
-static void on_channel_connected(struct channel *channel, int64_t now_us)
-{
-    channel->is_connected = true;
-    if (channel->early_count) env_write(channel->env, channel->stream, channel->early, channel->early_count);
-    mem_free(channel->early);
-    channel->early = NULL;
-    channel->early_count = 0;
-    if (!channel->handler.on_connected) return;
-    channel->is_busy = true;
-    channel->handler.on_connected(channel->handler.user, channel, now_us);
-    channel->is_busy = false;
-    if (channel->is_closed) channel_free(channel);
-}
-
-static void on_channel_event(void *user, struct env_stream *stream, const struct env_stream_event *event)
-{
-    struct channel *channel = user;
-    ASSERT(channel->stream == stream);
-    switch (event->type) {
-    case ENV_STREAM_CONNECTED: on_channel_connected(channel, event->now_us); break;
-    case ENV_STREAM_BYTES: on_channel_bytes(channel, event->bytes, event->now_us); break;
-    case ENV_STREAM_DRAINED: break;
-    case ENV_STREAM_CLOSED: break_off(channel, event->err, event->now_us); break;
-    }
-}
-
-struct channel *channel_open(struct env *env, const char *host, uint16_t port, const char *client_id, int64_t connect_timeout_us,
-                             int32_t frame_bytes_max, const struct channel_handler *handler)
-{
-    ASSERT(handler->on_closed != NULL);
-    struct channel *channel = mem_alloc(sizeof *channel);
-    channel->env = env;
-    channel->handler = *handler;
-    channel->client_id = mem_strdup(client_id);
-    ASSERT(strlen(client_id) <= CLIENT_ID_MAX);
-    list_init(&channel->calls);
-    assembler_init(&channel->assembler, CORRELATION_BYTES, frame_bytes_max);
-    channel->assembler.whole_max = WHOLE_BYTES_MAX;
-    channel->stream = env_connect(env, host, port, connect_timeout_us, on_channel_event, channel);
-    return channel;
-}
-
-bool channel_is_connected(const struct channel *channel) { return channel->is_connected; }
-int64_t channel_queued(const struct channel *channel) { return channel->stream ? env_stream_queued(channel->stream) : 0; }
-
-/* ---- requests ------------------------------------------------------------------------------------------------------ */
+/* ---- becoming ready ------------------------------------------------------------------------------------------------ */
 
 static struct buf *request_header(const struct channel *channel, const struct channel_call *call, int64_t body_bytes)
 {
@@ -199,9 +110,176 @@ static struct buf *request_header(const struct channel *channel, const struct ch
     return writer_take(&w);
 }
 
+/* Lets the calls leave that were held back. To be called while the channel is busy. */
+static void on_channel_ready(struct channel *channel, int64_t now_us)
+{
+    bool is_first = !channel->is_connected;
+    channel->is_connected = true;
+    if (channel->early_count) env_write(channel->env, channel->stream, channel->early, channel->early_count);
+    mem_free(channel->early);
+    channel->early = NULL;
+    channel->early_count = 0;
+    if (is_first && channel->handler.on_connected) channel->handler.on_connected(channel->handler.user, channel, now_us);
+}
+
+static void send_login_step(struct channel *channel)
+{
+    struct buf *body = login_take_request(channel->login, &channel->step);
+    struct env_piece pieces[] = {env_piece_buf(request_header(channel, &channel->step, (int64_t)body->size)), env_piece_buf(body)};
+    env_write(channel->env, channel->stream, pieces, 2);
+}
+
+/* The login's requests overtake calls that have their ids already, so they get an id far from all of those. */
+static void begin_channel_login(struct channel *channel, int64_t now_us)
+{
+    channel->login = login_create(channel->dialer);
+    channel->step.correlation_id = (int32_t)((uint32_t)channel->next_correlation_id + (1u << 30));
+    env_timer_set(channel->env, &channel->login_timer, now_us + LOGIN_US);
+    send_login_step(channel);
+}
+
+static void on_login_timer(struct env_timer *timer, int64_t now_us)
+{
+    struct channel *channel = CONTAINER_OF(timer, struct channel, login_timer);
+    if (!channel->login) {
+        begin_channel_login(channel, now_us);
+        return;
+    }
+    env_stream_close(channel->env, channel->stream);
+    break_off(channel, ERR_TIMEOUT, now_us);
+}
+
+/* A session with a lifetime is renewed when most of that has passed (KIP-368). */
+static enum err on_login_answer(struct channel *channel, struct slice body, int64_t now_us)
+{
+    int64_t lifetime_ms = 0;
+    enum sasl_verdict verdict = login_on_answer(channel->login, body, channel->peer, &lifetime_ms);
+    if (verdict == SASL_GOES_ON) send_login_step(channel);
+    if (verdict != SASL_ACCEPTED) return verdict == SASL_GOES_ON ? ERR_OK : ERR_LOGIN;
+    login_destroy(channel->login);
+    channel->login = NULL;
+    env_timer_clear(channel->env, &channel->login_timer);
+    if (lifetime_ms > 0 && lifetime_ms < INT32_MAX) env_timer_set(channel->env, &channel->login_timer, now_us + lifetime_ms * 750);
+    on_channel_ready(channel, now_us);
+    return ERR_OK;
+}
+
+static void on_channel_connected(struct channel *channel, int64_t now_us)
+{
+    if (dialer_has_login(channel->dialer)) {
+        begin_channel_login(channel, now_us);
+        return;
+    }
+    channel->is_busy = true;
+    on_channel_ready(channel, now_us);
+    channel->is_busy = false;
+    if (channel->is_closed) channel_free(channel);
+}
+
+/* ---- answers ------------------------------------------------------------------------------------------------------- */
+
+static void skip_tagged_fields(struct reader *r)
+{
+    uint32_t count = reader_uvarint32(r);
+    if (count > TAG_COUNT_MAX) reader_fail(r);
+    for (uint32_t i = 0; i < count && reader_ok(r); i++) {
+        (void)reader_uvarint32(r);
+        (void)reader_bytes(r, reader_uvarint32(r));
+    }
+}
+
+/* ERR_CORRUPT: the frame is not the answer to any call. */
+static enum err on_frame(struct channel *channel, struct buf *frame, int64_t now_us)
+{
+    struct reader r = reader_make(buf_slice(frame));
+    int32_t correlation_id = reader_i32(&r);
+    if (channel->login && correlation_id == channel->step.correlation_id) return on_login_answer(channel, slice_make(r.p, r.left), now_us);
+    struct list_node *node = list_first(&channel->calls);
+    struct channel_call *call = node ? CONTAINER_OF(node, struct channel_call, node) : NULL;
+    int32_t oldest = call ? call->correlation_id : channel->next_correlation_id;
+    /* Answers come in the order of the calls. An id that is older than the oldest call's belongs to a call that timed out or was cancelled.
+     * The sign of the difference is right even when ids wrap. */
+    if ((int32_t)((uint32_t)correlation_id - (uint32_t)oldest) < 0) return ERR_OK;
+    if (!call || correlation_id != oldest) return ERR_CORRUPT;
+    if (call->is_flexible && call->api_key != API_VERSIONS_KEY) skip_tagged_fields(&r);
+    if (!reader_ok(&r)) return ERR_CORRUPT;
+    forget_channel(call);
+    call->done(call, ERR_OK, frame, slice_make(r.p, r.left), now_us);
+    return ERR_OK;
+}
+
+static void on_channel_bytes(struct channel *channel, struct slice input, int64_t now_us)
+{
+    enum err err = ERR_OK;
+    channel->is_busy = true;
+    while (!err && channel->stream && input.n > 0) {
+        struct buf *frame = NULL;
+        enum assembler_result result = assembler_feed(&channel->assembler, &input, &frame);
+        if (result != ASSEMBLER_MORE) err = result == ASSEMBLER_FRAME ? on_frame(channel, frame, now_us) : ERR_CORRUPT;
+        buf_unref(frame);
+    }
+    channel->is_busy = false;
+    if (channel->is_closed) {
+        channel_free(channel);
+    } else if (!err) {
+        uint8_t *room = NULL;
+        size_t size = assembler_room(&channel->assembler, &room);
+        env_stream_read_into(channel->stream, room, size);
+    } else {
+        if (err == ERR_CORRUPT)
+            log_line(env_logger(channel->env), LOG_WARN, "channel", "closed the connection to %s: its answer is malformed",
+                     env_stream_peer(channel->stream));
+        env_stream_close(channel->env, channel->stream);
+        break_off(channel, err, now_us);
+    }
+}
+
+static void on_channel_event(void *user, struct env_stream *stream, const struct env_stream_event *event)
+{
+    struct channel *channel = user;
+    ASSERT(channel->stream == stream);
+    switch (event->type) {
+    case ENV_STREAM_CONNECTED: on_channel_connected(channel, event->now_us); break;
+    case ENV_STREAM_BYTES: on_channel_bytes(channel, event->bytes, event->now_us); break;
+    case ENV_STREAM_DRAINED: break;
+    case ENV_STREAM_CLOSED:
+        if (event->err == ERR_TLS) dialer_complain(channel->dialer, "TLS with %s has failed: %.*s", channel->peer, SLICE_ARG(event->bytes));
+        break_off(channel, event->err, event->now_us);
+        break;
+    }
+}
+
+struct channel *channel_open(struct env *env, struct dialer *dialer, const char *host, uint16_t port, const char *client_id,
+                             int64_t connect_timeout_us, int32_t frame_bytes_max, const struct channel_handler *handler)
+{
+    ASSERT(handler->on_closed != NULL);
+    struct channel *channel = mem_alloc(sizeof *channel);
+    channel->env = env;
+    channel->handler = *handler;
+    channel->client_id = mem_strdup(client_id);
+    ASSERT(strlen(client_id) <= CLIENT_ID_MAX);
+    list_init(&channel->calls);
+    assembler_init(&channel->assembler, CORRELATION_BYTES, frame_bytes_max);
+    channel->assembler.whole_max = WHOLE_BYTES_MAX;
+    channel->stream = env_connect(env, host, port, connect_timeout_us, on_channel_event, channel);
+    env_timer_init(&channel->login_timer, on_login_timer);
+    if (!dialer) return channel;
+    char peer[HOST_MAX + 8];
+    (void)snprintf(peer, sizeof peer, "%s:%u", host, port);
+    channel->dialer = dialer;
+    channel->peer = mem_strdup(peer);
+    if (dialer->tls) env_stream_start_tls(channel->stream, dialer->tls, host, false);
+    return channel;
+}
+
+bool channel_is_connected(const struct channel *channel) { return channel->is_connected; }
+int64_t channel_queued(const struct channel *channel) { return channel->stream ? env_stream_queued(channel->stream) : 0; }
+
+/* ---- requests ------------------------------------------------------------------------------------------------------ */
+
 static void write_pieces(struct channel *channel, const struct env_piece *pieces, size_t count)
 {
-    if (channel->is_connected) {
+    if (channel->is_connected && !channel->login) {
         env_write(channel->env, channel->stream, pieces, count);
         return;
     }

@@ -9,6 +9,7 @@
 #include "common/env.h"
 
 struct channel;
+struct dialer;
 
 /* One request. It is a part of the caller's own state, which must live until done(). */
 struct channel_call {
@@ -41,9 +42,10 @@ struct channel_handler {
 };
 
 /* Always returns a channel: a failure is reported by on_closed() later. Copies `client_id`. An answer larger than `frame_bytes_max` closes
- * the channel. */
-struct channel *channel_open(struct env *env, const char *host, uint16_t port, const char *client_id, int64_t connect_timeout_us,
-                             int32_t frame_bytes_max, const struct channel_handler *handler);
+ * the channel. With a dialer (dialer.h), which must outlive the channel, calls leave only after TLS and SASL; their failures are ERR_TLS
+ * and ERR_LOGIN. */
+struct channel *channel_open(struct env *env, struct dialer *dialer, const char *host, uint16_t port, const char *client_id,
+                             int64_t connect_timeout_us, int32_t frame_bytes_max, const struct channel_handler *handler);
 /* Closes without any callback: neither on_closed() nor done() of its calls, which may be sent again elsewhere. */
 void channel_close(struct channel *channel);
 bool channel_is_connected(const struct channel *channel);

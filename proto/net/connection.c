@@ -64,6 +64,7 @@ static void end_connection(struct connection *connection)
     connection->request_count = 0;
     const struct server_handler *handler = &connection->server->handler;
     if (handler->on_closed) handler->on_closed(handler->user, connection);
+    if (connection->passage) passage_close(connection);
     server_forget(connection);
     maybe_free(connection);
 }
@@ -132,6 +133,8 @@ static void flush(struct connection *connection)
         struct request *request = CONTAINER_OF(node, struct request, node);
         if (!request->is_finished) return;
         if (request->ends_connection) {
+            if (request->answer_count) write_answer(connection, request, request->answer, request->answer_count);
+            request->answer_count = 0;
             env_stream_finish(connection->server->env, connection->stream);
             end_connection(connection);
             return;
@@ -209,10 +212,16 @@ void request_close(struct request *request, const char *format, ...)
         (void)vsnprintf(reason, sizeof reason, format, arguments);
         va_end(arguments);
         log_closing(connection, SERVER_BAD_REQUEST, reason);
-        connection->is_ending = true;
     }
+    request_respond_last(request, NULL);
+}
+
+void request_respond_last(struct request *request, struct buf *body)
+{
+    struct env_piece piece = body ? env_piece_buf(body) : (struct env_piece){0};
+    if (request->connection) request->connection->is_ending = true;
     request->ends_connection = true;
-    finish_connection(request, NULL, 0);
+    finish_connection(request, &piece, body != NULL);
 }
 
 void request_unblock(struct request *request)
@@ -258,6 +267,10 @@ static struct request *parse_request(struct connection *connection, struct buf *
 static void start_request(struct connection *connection, struct buf *frame)
 {
     struct server *server = connection->server;
+    if (connection->passage && passage_takes_frame(connection, buf_slice(frame))) {
+        buf_unref(frame);
+        return;
+    }
     struct request *request = parse_request(connection, frame, env_now_us(server->env));
     if (!request) {
         connection_refuse(connection, SERVER_BAD_FRAME, "the header of a request is cut short");
@@ -268,6 +281,7 @@ static void start_request(struct connection *connection, struct buf *frame)
     connection->charged = 0;
     list_push_back(&connection->requests, &request->node);
     connection->request_count++;
+    if (connection->passage && passage_stops_request(request)) return;
     connection->starting = request;
     enum request_progress progress = server->handler.on_request(server->handler.user, request);
     if (!connection->starting) return; /* finished inside, or the connection is gone */
@@ -289,9 +303,10 @@ static void refuse_size(struct connection *connection)
 {
     const struct assembler *assembler = &connection->assembler;
     const char *guess = assembler_guess(assembler->length);
-    connection_refuse(connection, SERVER_BAD_FRAME, "a frame of %d bytes is not between %d and %d (socket.request.max.bytes)%s%s",
-                      assembler->frame_size, assembler->frame_bytes_min, assembler->frame_bytes_max, guess ? ": this looks like " : "",
-                      guess ? guess : "");
+    connection_refuse(connection, SERVER_BAD_FRAME, "a frame of %d bytes is not between %d and %d (%s)%s%s", assembler->frame_size,
+                      assembler->frame_bytes_min, assembler->frame_bytes_max,
+                      connection_proof(connection) == PROOF_PENDING ? "sasl.server.max.receive.size" : "socket.request.max.bytes",
+                      guess ? ": this looks like " : "", guess ? guess : "");
 }
 
 /* Starts the requests in *input. Stops when no request may start, or when the answers of this turn have TURN_ANSWER_BYTES: then other
@@ -377,14 +392,17 @@ static void on_connection_event(void *user, struct env_stream *stream, const str
     ASSERT(connection->stream == stream);
     connection->last_active_us = event->now_us;
     switch (event->type) {
-    case ENV_STREAM_CONNECTED: UNREACHABLE();
+    case ENV_STREAM_CONNECTED: passage_on_connected(connection); break;
     case ENV_STREAM_BYTES: on_connection_bytes(connection, event->bytes); break;
     case ENV_STREAM_DRAINED:
         connection->is_output_full = false;
         relief_on_drained(connection);
         after_finish(connection);
         break;
-    case ENV_STREAM_CLOSED: end_connection(connection); break;
+    case ENV_STREAM_CLOSED:
+        if (event->err == ERR_TLS) passage_on_tls_failure(connection, event->bytes);
+        end_connection(connection);
+        break;
     }
 }
 
@@ -413,17 +431,13 @@ void connection_open(struct server *server, struct server_listener *listener, st
     connection->assembler.may_grow = may_grow;
     list_push_back(&server->connections, &connection->node);
     env_stream_handle(stream, on_connection_event, connection);
+    if (listener->gate) passage_open(connection);
 }
 
 /* ---- functions for handlers -------------------------------------------------------------------------------------- */
 
 const char *connection_peer(const struct connection *connection) { return connection->address->text; }
 const char *connection_listener(const struct connection *connection) { return connection->listener->name; }
-const char *connection_principal(const struct connection *connection)
-{
-    (void)connection;
-    return "User:ANONYMOUS";
-}
 void *connection_user(const struct connection *connection) { return connection->user; }
 void connection_set_user(struct connection *connection, void *user) { connection->user = user; }
 int64_t connection_noted_us(const struct connection *connection) { return connection->noted_us; }

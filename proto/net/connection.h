@@ -30,6 +30,7 @@
 #include "proto/net/assembler.h"
 
 struct connection;
+struct gate;
 struct request_memory;
 
 /* ---- requests ------------------------------------------------------------------------------------------------------ */
@@ -70,6 +71,8 @@ void request_respond_buf(struct request *request, struct buf *body);
 void request_finish(struct request *request);
 /* Logs the reason, and closes the connection after the answers to earlier requests have left. */
 void request_close(struct request *request, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Serves SaslHandshake and SaslAuthenticate. A handler passes them on as soon as it can look users up. */
+enum request_progress request_serve_sasl(struct request *request);
 /* Lets the connection's next requests start, though this one is not finished. */
 void request_unblock(struct request *request);
 /* Gives the frame's request memory back before the answer, for example when the records are appended. Slices into the frame become invalid,
@@ -83,6 +86,9 @@ const char *connection_peer(const struct connection *connection);
 const char *connection_listener(const struct connection *connection);
 /* "User:ANONYMOUS" until the client authenticates. */
 const char *connection_principal(const struct connection *connection);
+/* How the client has proved that. With PROOF_PENDING only ApiVersions and the requests of SASL reach the handler. */
+enum connection_proof { PROOF_NONE, PROOF_PENDING, PROOF_CREDENTIAL, PROOF_DELEGATION_TOKEN };
+enum connection_proof connection_proof(const struct connection *connection);
 /* A pointer for the handler's own use. NULL at first. */
 void *connection_user(const struct connection *connection);
 void connection_set_user(struct connection *connection, void *user);
@@ -116,6 +122,8 @@ struct server_handler {
     /* Optional. Called for each new connection. Returns 0, or for how long (in microseconds) this address should not connect again because
      * it does so too often. */
     int64_t (*on_connecting)(void *user, const char *address, int64_t now_us);
+    /* Optional. What the listener demands of its clients (gate.h), or NULL. The gate must outlive the server. */
+    struct gate *(*gate_of)(void *user, const char *listener);
     void *user;
 };
 
@@ -139,6 +147,7 @@ enum server_cause {
     SERVER_FULL,         /* max.connections */
     SERVER_ADDRESS_FULL, /* max.connections.per.ip */
     SERVER_ADDRESS_FAST, /* on_connecting() */
+    SERVER_STRANGER,     /* TLS or SASL has failed */
     SERVER_CAUSE_COUNT
 };
 
@@ -147,7 +156,8 @@ struct server {
     struct server_limits limits;
     struct server_handler handler;
     struct request_memory memory;
-    struct request_memory reserve; /* for connections between nodes: one frame at least */
+    struct request_memory reserve;      /* for connections between nodes: one frame at least */
+    struct request_memory of_strangers; /* for connections that have not authenticated yet */
     struct list connections;
     struct list ready; /* connections that hold bytes and may go on with them */
     struct list listeners;

@@ -1,4 +1,4 @@
-/* Shared by connection.c, server.c, admission.c and relief.c. No other file includes it. */
+/* Shared by connection.c, server.c, admission.c, relief.c and gate.c. No other file includes it. */
 #ifndef SKIFF_PROTO_NET_CONNECTION_INTERNAL_H
 #define SKIFF_PROTO_NET_CONNECTION_INTERNAL_H
 
@@ -11,6 +11,9 @@ struct server_listener {
     char *name;
     bool is_protected;
     uint32_t connection_count;
+    struct gate *gate;     /* NULL: it demands nothing */
+    struct list strangers; /* connections that have not passed the gate yet, oldest first */
+    uint32_t stranger_count;
 };
 
 struct server_address {
@@ -27,6 +30,7 @@ struct connection {
     struct server_listener *listener;
     struct server_address *address;
     struct env_stream *stream; /* NULL: closed; the connection is freed as soon as no function works on it */
+    struct passage *passage;   /* through the listener's gate; NULL without one */
     struct assembler assembler;
     struct request_memory *memory;
     int64_t charged; /* for the unfinished frame */
@@ -59,6 +63,21 @@ void connection_open(struct server *server, struct server_listener *listener, st
 void connection_continue(struct connection *connection);
 /* Logs the reason, then closes the connection. */
 void connection_refuse(struct connection *connection, enum server_cause cause, const char *format, ...) PRINTF_LIKE(3, 4);
+
+/* Answers, and closes the connection when the answer has left. `body` may be NULL. */
+void request_respond_last(struct request *request, struct buf *body);
+
+/* gate.c: TLS and SASL. The functions behind the first are only for connections with a passage. */
+void passage_open(struct connection *connection);
+void passage_close(struct connection *connection);
+/* The stream's handshake is done. */
+void passage_on_connected(struct connection *connection);
+/* Counts and logs a failed handshake. */
+void passage_on_tls_failure(struct connection *connection, struct slice reason);
+/* Returns true if the frame is a SASL message without a header, and has been served. */
+bool passage_takes_frame(struct connection *connection, struct slice frame);
+/* Returns true if the request may not reach the handler, and has been finished. */
+bool passage_stops_request(struct request *request);
 
 /* admission.c: accepts or refuses new connections. */
 void admission_init(struct server *server);

@@ -8,6 +8,8 @@
 
 #define SWEEP_US_MAX 10000000 /* the longest time between two searches for idle and slow connections */
 #define SWEEP_US_MIN 1000
+/* Strangers have a deadline, so nobody needs to be closed to free this memory. */
+#define STRANGERS_MEMORY_BYTES (4 << 20)
 /* A frame that takes longer than SLOW_FRAME_US must come at this speed at least. Otherwise a client could hold request memory by sending a
  * byte now and then. */
 #define SLOW_FRAME_US          10000000
@@ -89,6 +91,7 @@ const char *server_cause_text(enum server_cause cause)
         [SERVER_FULL] = "connections refused (max.connections)",
         [SERVER_ADDRESS_FULL] = "connections refused (max.connections.per.ip)",
         [SERVER_ADDRESS_FAST] = "connections refused (connection_creation_rate)",
+        [SERVER_STRANGER] = "connections closed that did not authenticate",
     };
     ASSERT((unsigned)cause < SERVER_CAUSE_COUNT);
     return texts[cause];
@@ -195,6 +198,7 @@ void server_init(struct server *server, struct env *env, const struct server_lim
     *server = (struct server){.env = env, .limits = *limits, .handler = *handler};
     memory_init(&server->memory, limits->memory_bytes_max);
     memory_init(&server->reserve, limits->frame_bytes_max);
+    memory_init(&server->of_strangers, STRANGERS_MEMORY_BYTES);
     list_init(&server->connections);
     list_init(&server->ready);
     list_init(&server->listeners);
@@ -215,6 +219,8 @@ enum err server_listen(struct server *server, const char *name, const char *host
         return err;
     }
     listener->name = mem_strdup(name);
+    listener->gate = server->handler.gate_of ? server->handler.gate_of(server->handler.user, name) : NULL;
+    list_init(&listener->strangers);
     list_push_back(&server->listeners, &listener->node);
     *bound = env_listener_port(listener->socket);
     return ERR_OK;

@@ -1,5 +1,5 @@
 # Apache Kafka's DumpLogSegments reads what our log writes.
-$(B)/write-log: $(B)/tests/compat/write_log.o $(B)/liblog.a $(B)/libcompaction.a $(B)/librecords.a $(B)/libproto.a $(B)/libio.a $(B)/libcommon.a
+$(B)/write-log: $(B)/tests/compat/write_log.o $(B)/liblog.a $(B)/libcompaction.a $(B)/librecords.a $(B)/libproto.a $(B)/libio.a $(B)/libcrypto.a $(B)/libcommon.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(filter %.a,$^)) $(LIBS)
 

@@ -139,7 +139,7 @@ static void on_channel_closed(void *user, struct channel *channel, enum err err,
 static void open_channel_as(struct world *w, const char *client_id)
 {
     struct channel_handler handler = {.on_closed = on_channel_closed, .user = w};
-    w->channel = channel_open(w->client.env, "broker", 9092, client_id, 10 * SIM_SECOND, 8 << 20, &handler);
+    w->channel = channel_open(w->client.env, NULL, "broker", 9092, client_id, 10 * SIM_SECOND, 8 << 20, &handler);
 }
 static void open_channel(struct world *w) { open_channel_as(w, "tester"); }
 
@@ -392,7 +392,7 @@ START_TEST(request_memory_is_overdrawn_by_one_frame_at_most)
     sim_after_each_event(w->sim, note_memory, w);
     for (size_t i = 0; i < 8; i++) {
         struct channel_handler handler = {.on_closed = on_channel_closed, .user = w};
-        channels[i] = channel_open(w->client.env, "broker", 9092, "tester", 10 * SIM_SECOND, 8 << 20, &handler);
+        channels[i] = channel_open(w->client.env, NULL, "broker", 9092, "tester", 10 * SIM_SECOND, 8 << 20, &handler);
         w->channel = channels[i];
         for (int k = 0; k < 2; k++) send_call(w, KEY_ECHO, 500000, 600 * SIM_SECOND);
     }
@@ -416,7 +416,7 @@ START_TEST(request_memory_is_shared_without_a_deadlock)
     struct channel *channels[8];
     for (size_t i = 0; i < 8; i++) {
         struct channel_handler handler = {.on_closed = on_channel_closed, .user = w};
-        channels[i] = channel_open(w->client.env, "broker", 9092, "tester", 10 * SIM_SECOND, 8 << 20, &handler);
+        channels[i] = channel_open(w->client.env, NULL, "broker", 9092, "tester", 10 * SIM_SECOND, 8 << 20, &handler);
         w->channel = channels[i];
         for (int k = 0; k < 3; k++) send_call(w, k == 1 ? KEY_APPEND : KEY_ECHO, 200000 + i, 600 * SIM_SECOND);
     }

@@ -457,7 +457,7 @@ START_TEST(tools_are_told_what_is_served)
         bool is_served = version <= 4;
         ck_assert(tool_request(&cluster, 0, API_API_VERSIONS, version, is_served ? version : 0, &request, &response));
         ck_assert_int_eq(response.error_code, is_served ? KAFKA_NONE : KAFKA_UNSUPPORTED_VERSION);
-        ck_assert_int_eq(response.api_keys_count, is_served ? 16 : 1);
+        ck_assert_int_eq(response.api_keys_count, is_served ? 23 : 1);
         ck_assert_int_eq(response.finalized_features_count, version >= 3 && is_served ? 5 : 0);
     }
     ck_assert_msg(!tool_request(&cluster, 0, API_METADATA, 1, 1, NULL, NULL), "a broker's API ends the connection");
@@ -618,7 +618,7 @@ static void chaos_request(struct chaos_client *client, struct env *env, struct p
     struct channel_handler handler = {.on_closed = on_chaos_closed, .user = client};
     int32_t leader = controllers_leader(client->cluster);
     snprintf(host, sizeof host, "node%d", leader >= 0 && prng_chance(prng, 3, 4) ? leader : (int32_t)prng_below(prng, 3));
-    client->channel = channel_open(env, host, CONTROLLER_PORT, "chaos", SIM_SECOND, 64 << 20, &handler);
+    client->channel = channel_open(env, NULL, host, CONTROLLER_PORT, "chaos", SIM_SECOND, 64 << 20, &handler);
     client->call = (struct channel_call){.api_key = PRIVATE_API_FORWARD, .done = on_chaos_answer};
     struct env_piece piece = env_piece_buf(pb_pack(&request.base));
     channel_send(client->channel, &client->call, &piece, 1, 2 * SIM_SECOND);

@@ -29,7 +29,7 @@ static void on_channel_closed(void *user, struct channel *channel, enum err err,
 struct channel *client_connect(struct client *client, int32_t broker, const struct channel_handler *handler)
 {
     const struct workload *workload = client->workload;
-    return channel_open(client->env, workload->hosts[broker], workload->port, "model", CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, handler);
+    return channel_open(client->env, NULL, workload->hosts[broker], workload->port, "model", CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, handler);
 }
 
 static struct channel *channel_to(struct client *client, int32_t id)

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The purity line (docs/ARCHITECTURE.md): no object of the pure layers may reference I/O, clock, randomness or threads, nor
-# include a system I/O header, libuv or OpenSSL.   purity.sh "FOLDERS THAT MAY" ARCHIVE...
+# include a system I/O header, libuv or OpenSSL, except its hashes and signatures.   purity.sh "FOLDERS THAT MAY" ARCHIVE...
 set -u
 impure=${1// /|}
 shift
@@ -14,6 +14,7 @@ for archive in "$@"; do
 done
 headers='<(uv\.h|openssl/.*|fcntl\.h|unistd\.h|sys/(socket|stat|uio|epoll|sendfile|mman|time|file|statvfs)\.h|netinet/.*|arpa/.*|netdb\.h|pthread\.h|poll\.h|signal\.h|time\.h|dirent\.h)>|"common/io/'
 found=$(grep -rnE "^ *# *include +($headers)" common proto controller broker --include='*.[ch]' |
+  grep -vE '^common/crypto/crypto\.c:.*<openssl/(core_names|ec|err|evp|hmac|param_build|rsa)\.h>' |
   grep -vE "^(($impure)/|broker/main\.c|proto/kmsgc\.c)")
 [ -n "$found" ] && { echo "includes across the purity line:"; echo "$found"; bad=1; }
 [ "$bad" = 0 ] && echo "purity: ok ($# archives)"

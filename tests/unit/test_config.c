@@ -4,6 +4,7 @@
 #include "common/config/topic_config.h"
 #include "common/mem.h"
 #include "tests/unit/suite.h"
+#include "common/config/listener_settings.h"
 
 #include <stdio.h>
 
@@ -103,12 +104,16 @@ START_TEST(comments_continuations_and_escapes)
 }
 END_TEST
 
-START_TEST(what_would_protect_is_said_to_be_missing)
+START_TEST(settings_of_security_count_for_their_listener)
 {
-    struct fixture *f = load("ssl.keystore.location=/keys\nsasl.enabled.mechanisms=PLAIN\nssl.no.such=1\nnum.io.threads=2\n", ERR_OK);
-    ck_assert_ptr_nonnull(strstr(f->warnings, "server.properties:1: ssl.keystore.location has no effect: TLS is not available yet"));
-    ck_assert_ptr_nonnull(strstr(f->warnings, "server.properties:2: sasl.enabled.mechanisms has no effect: authentication is not"));
-    ck_assert_ptr_nonnull(strstr(f->warnings, "server.properties:3: ssl.no.such has no effect: TLS is not available yet"));
+    struct fixture *f = load("ssl.keystore.location=/keys\nlistener.name.inner.ssl.keystore.location=/inner\nssl.no.such=1\n"
+                             "listener.name.inner.plain.sasl.jaas.config=a;\nnum.io.threads=2\n", ERR_OK);
+    ck_assert(slice_equal_str(config_of_listener(&f->config, "INNER", NULL, CONFIG_SSL_KEYSTORE_LOCATION)->text, "/inner"));
+    ck_assert(slice_equal_str(config_of_listener(&f->config, "OUTER", NULL, CONFIG_SSL_KEYSTORE_LOCATION)->text, "/keys"));
+    ck_assert_ptr_nonnull(config_own_of_listener(&f->config, "INNER", "PLAIN", CONFIG_SASL_JAAS_CONFIG));
+    ck_assert_ptr_null(config_own_of_listener(&f->config, "INNER", "SCRAM-SHA-256", CONFIG_SASL_JAAS_CONFIG));
+    ck_assert_ptr_nonnull(strstr(f->warnings, "ssl.no.such"));
+    ck_assert_ptr_null(strstr(f->warnings, "keystore.location has no effect"));
     ck_assert_ptr_null(strstr(f->warnings, "num.io.threads has no effect"));
     unload(f);
 }
@@ -164,7 +169,7 @@ END_TEST
 START_TEST(an_authorizer_that_is_not_there_stops_the_start)
 {
     struct fixture *f = load("authorizer.class.name=org.example.Authorizer", ERR_INVALID);
-    ck_assert_ptr_nonnull(strstr(f->config.error, "authorization is not available yet"));
+    ck_assert_ptr_nonnull(strstr(f->config.error, "StandardAuthorizer"));
     unload(f);
 }
 END_TEST
@@ -230,7 +235,6 @@ static const struct {
     {"listeners=localhost:9092", "is not of the form NAME://HOST:PORT"},
     {"listeners=PLAINTEXT://:9092,PLAINTEXT://:9093", "the name PLAINTEXT is given twice"},
     {"listeners=INSIDE://:9092", "add INSIDE:PLAINTEXT to listener.security.protocol.map"},
-    {"listeners=SASL_SSL://:9092", "is not available yet"},
     {"advertised.listeners=PLAINTEXT://0.0.0.0:9092", "name an address that clients can reach"},
     {"advertised.listeners=OUTSIDE://a:9092", "OUTSIDE is not among the listeners"},
     {"controller.quorum.voters=0@a:1,1@b", "1@b is not of the form ID@HOST:PORT"},
@@ -240,7 +244,6 @@ static const struct {
     {"process.roles=broker\ncontroller.quorum.voters=1@a:1", "name the listener that the controllers use"},
     {"process.roles=broker\ncontroller.quorum.voters=0@a:1\ncontroller.listener.names=CONTROLLER", "names this node (node.id=0)"},
     {"process.roles=broker\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=C\nlisteners=C://:1", "connects to it, and has none"},
-    {"process.roles=broker\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=SSL", "wants SSL, which is not available yet"},
     {"process.roles=broker\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=C\n"
      "listener.security.protocol.map=PLAINTEXT:PLAINTEXT",
      "add C:PLAINTEXT to listener.security.protocol.map"},
@@ -283,7 +286,7 @@ int main(void)
         TEST(relative_paths_are_told_as_absolute_ones),
         TEST(old_names_work_and_are_explained),
         TEST(comments_continuations_and_escapes),
-        TEST(what_would_protect_is_said_to_be_missing),
+        TEST(settings_of_security_count_for_their_listener),
         TEST(internal_names_of_kafka_are_known),
         TEST(an_unknown_name_is_a_warning_with_the_nearest_one),
         TEST_LOOP(a_wrong_value_names_its_place_and_what_is_allowed, 0, (int)(sizeof wrong / sizeof *wrong)),

@@ -84,8 +84,8 @@ static const struct {
     {"listeners=PLAINTEXT://:1,CONTROLLER://:2\ncontroller.listener.names=CONTROLER",
      "listener CONTROLLER has no protocol: name it in controller.listener.names if controllers use it, else add CONTROLLER:PLAINTEXT to"},
     /* Brokers would talk in the clear. */
-    {"security.inter.broker.protocol=SSL", "security.inter.broker.protocol=SSL is not available yet: only PLAINTEXT is"},
-    {"inter.broker.listener.name=PLAINTEXT\nsecurity.inter.broker.protocol=SASL_SSL", "security.inter.broker.protocol=SASL_SSL is not"},
+    {"security.inter.broker.protocol=SSL", "security.inter.broker.protocol=SSL: no listener for clients has that name"},
+    {"inter.broker.listener.name=PLAINTEXT\nsecurity.inter.broker.protocol=SASL_SSL", "not both"},
 };
 
 START_TEST(what_clients_could_not_use_is_refused_with_the_reason)

@@ -10,7 +10,7 @@
 struct fixture {
     struct logger logger;
     struct io *io;
-    struct gate *gate;
+    struct question_gate *gate;
     int asked; /* the loop's */
 };
 

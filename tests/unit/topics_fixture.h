@@ -76,10 +76,17 @@ static inline void set_wide_topic(uint32_t n, int32_t partitions, uint8_t digits
 }
 static inline void set_topic(uint32_t n, int32_t partitions) { set_wide_topic(n, partitions, 1); }
 
+/* A subscriber sees the topics that do not begin with its name. */
+static inline bool world_may_see(const struct group_cluster *cluster, struct slice subscriber, struct slice topic)
+{
+    (void)cluster;
+    return topic.n < subscriber.n || memcmp(topic.p, subscriber.p, subscriber.n) != 0;
+}
+
 /* No topics, Kafka's defaults, but targets are made at once. */
 static inline void world_init(struct group_config *config)
 {
-    world.cluster = (struct group_cluster){0, 0, world_by_name, world_by_id, world_next, world_rack, world_setting};
+    world.cluster = (struct group_cluster){0, 0, world_by_name, world_by_id, world_next, world_may_see, world_rack, world_setting};
     world.count = 0;
     world.settings[CONSUMER_SESSION_TIMEOUT_MS] = 45000;
     world.settings[CONSUMER_HEARTBEAT_INTERVAL_MS] = 5000;

@@ -1,0 +1,20 @@
+/* How a tool proves who it is, from the settings of a Java client. A process has one identity: it is set on the main thread before the
+ * first client is made, and all clients use it. */
+#ifndef SKIFF_BROKER_CLIENT_CREDENTIALS_H
+#define SKIFF_BROKER_CLIENT_CREDENTIALS_H
+
+#include "proto/net/dialer.h"
+
+struct credentials {
+    const char *protocol; /* "SASL_SSL" */
+    bool has_tls;
+    struct tls_options tls;
+    struct sasl_login login; /* user NULL: no SASL */
+};
+
+/* `find` returns the value of a setting, or NULL; values are copied. Returns NULL, or what is wrong, without quoting a secret. */
+const char *credentials_set(const char *(*find)(void *user, const char *name), void *user);
+/* NULL: the protocol is PLAINTEXT. */
+const struct credentials *credentials_get(void);
+
+#endif

@@ -1,0 +1,74 @@
+/* Checks the right that handlers.def gives for a call's API. */
+#include "broker/handlers/forwarded.h"
+#include "broker/handlers/handler.h"
+#include "controller/security/authorizer.h"
+#include "proto/api.h"
+#include "proto/refusal.h"
+
+static const char *copy_access_text(struct call *call, const char *text)
+{
+    return (const char *)arena_copy(&call->arena, slice_make(text, strlen(text) + 1)).p;
+}
+
+void call_find_access(struct call *call)
+{
+    struct access *access = &call->access;
+    *access = authorizer_access_of_request(call->dispatch->authorizer, call->request);
+    if (!access->note) return;
+    /* A call that waits may outlive its connection and its frame, and check a right afterwards. */
+    access->principal = copy_access_text(call, access->principal);
+    access->address = copy_access_text(call, access->address);
+    access->client_id = arena_copy(&call->arena, access->client_id);
+}
+
+bool call_may(const struct call *call, struct slice name)
+{
+    return access_allows(&call->access, call->handler->operation, call->handler->resource, name);
+}
+
+bool call_may_see(const struct call *call, struct slice name)
+{
+    return access_would_allow(&call->access, call->handler->operation, call->handler->resource, name);
+}
+
+bool call_may_begin(const struct call *call, const void *message)
+{
+    const struct handler *handler = call->handler;
+    if (handler->scope != SCOPE_WHOLE || !call->access.note) return true;
+    /* The controller checks again, and tells the audit log what it allows. */
+    if (handler->handle == handle_forwarded) return !access_denies_cluster(&call->access, handler->operation);
+    if (handler->resource == ACL_CLUSTER) return access_allows_cluster(&call->access, handler->operation);
+    const char *field = handler->resource == ACL_GROUP ? "group_id" : "transactional_id";
+    return call_may(call, codec_find_string(api_request(call->api_key), call->api_version, message, field));
+}
+
+bool call_fill_refusal(struct call *call, const void *message, enum kafka_error error, void *response)
+{
+    size_t cap = call->arena.cap;
+    call->arena.cap = call->arena.used + ANSWER_BYTES_MAX;
+    bool fits = refusal_fill(call->api_key, call->api_version, message, (int16_t)error, error_text(error), &call->arena, response);
+    call->arena.cap = cap;
+    return fits;
+}
+
+/* Where Kafka's refusal is not made of the defaults of the fields. */
+static void adjust_denial(const struct call *call, void *response)
+{
+    if (call->api_key == API_INIT_PRODUCER_ID) ((struct init_producer_id_response *)response)->producer_epoch = -1;
+    if (call->api_key == API_JOIN_GROUP && call->api_version >= 7) ((struct join_group_response *)response)->protocol_name = SLICE_NULL;
+    if (call->api_key == API_DESCRIBE_CLIENT_QUOTAS) ((struct describe_client_quotas_response *)response)->entries_count = -1;
+    if (call->api_key == API_DESCRIBE_LOG_DIRS) ((struct describe_log_dirs_response *)response)->results_count = 0;
+}
+
+enum request_progress call_deny(struct call *call, const void *message, enum acl_resource resource)
+{
+    if (call->handler->handle == handle_forwarded) {
+        respond_error(call, message, access_error(resource), error_text(access_error(resource)));
+        return REQUEST_DONE;
+    }
+    void *response = arena_alloc(&call->arena, codec_struct_size(api_response(call->api_key)));
+    if (!call_fill_refusal(call, message, access_error(resource), response)) return call_refuse_too_much(call);
+    adjust_denial(call, response);
+    call_respond(call, response);
+    return REQUEST_DONE;
+}

@@ -1,0 +1,15 @@
+/* Secrets that come from outside the config file, and where secrets must not go. Main thread, before anything is started. */
+#ifndef SKIFF_BROKER_PROCESS_SECRETS_H
+#define SKIFF_BROKER_PROCESS_SECRETS_H
+
+#include "common/config/listeners.h"
+
+/* In the first of log.dirs: the salted users of `skiff storage format --add-scram`, in the form of initial.scram.credentials. */
+#define FIRST_USERS_FILE "first-users"
+
+/* Reads the JAAS file that KAFKA_OPTS names, and FIRST_USERS_FILE. False: stderr says why. */
+NODISCARD bool secrets_read(struct config *config);
+/* If the node has keys or passwords, a crash leaves no memory of it behind. */
+void secrets_keep_out_of_dumps(const struct config *config, const struct listeners *listeners);
+
+#endif

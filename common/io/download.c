@@ -1,0 +1,111 @@
+/* env_download(), with libcurl, in a lane of its own. Redirects are not followed: only the URL of the config is ever asked. */
+#include "common/io/tls_internal.h"
+#include "common/writer.h"
+
+#define CURL_DISABLE_TYPECHECK
+#include <curl/curl.h>
+
+#define DOWNLOAD_TIMEOUT_MS 10000L
+#define HTTP_OK             200
+
+#define CURL_FUNCTIONS(F) F(curl_easy_cleanup) F(curl_easy_getinfo) F(curl_easy_init) F(curl_easy_perform) F(curl_easy_setopt)
+struct libcurl {
+    CURL_FUNCTIONS(LIBRARY_POINTER)
+};
+LIBRARY_DEFINE(static, load_libcurl, struct libcurl, "libcurl.so.4", CURL_FUNCTIONS)
+
+struct download_job {
+    struct lane_job job;
+    struct io *io;
+    struct env_download *download; /* only for the loop's thread */
+    char *url;
+    struct tls_options trust;
+    size_t bytes_max;
+    struct writer body;
+    bool is_whole;
+    char reason[TLS_REASON_MAX];
+};
+
+static size_t take_downloaded(char *bytes, size_t size, size_t count, void *user)
+{
+    struct download_job *job = user;
+    if (size * count > job->bytes_max - writer_size(&job->body)) {
+        (void)tls_refuse(job->reason, "it has more than %zu bytes", job->bytes_max);
+        return 0;
+    }
+    writer_bytes(&job->body, slice_make(bytes, size * count));
+    return size * count;
+}
+
+/* A node that stops does not wait for a slow server. */
+static int is_download_unwanted(void *user, curl_off_t total, curl_off_t got, curl_off_t to_send, curl_off_t sent)
+{
+    struct lane *lane = user;
+    (void)total, (void)got, (void)to_send, (void)sent;
+    uv_mutex_lock(&lane->mutex);
+    bool is_stopping = lane->is_stopping;
+    uv_mutex_unlock(&lane->mutex);
+    return is_stopping;
+}
+
+static void transfer_download(const struct libcurl *lib, CURL *curl, struct download_job *job, char *trusted)
+{
+    char error[CURL_ERROR_SIZE] = "";
+    struct curl_blob blob = {.data = trusted, .len = trusted ? strlen(trusted) : 0, .flags = CURL_BLOB_COPY};
+    long status = 0;
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_URL, job->url);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_NOSIGNAL, 1L);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_TIMEOUT_MS, DOWNLOAD_TIMEOUT_MS);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_ERRORBUFFER, error);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_WRITEFUNCTION, take_downloaded);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_WRITEDATA, job);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_XFERINFOFUNCTION, is_download_unwanted);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_XFERINFODATA, &job->io->download_lane);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_NOPROGRESS, 0L);
+    if (trusted) (void)(lib->curl_easy_setopt)(curl, CURLOPT_CAINFO_BLOB, &blob);
+    if (trusted) (void)(lib->curl_easy_setopt)(curl, CURLOPT_CAPATH, NULL);
+    CURLcode result = lib->curl_easy_perform(curl);
+    (void)(lib->curl_easy_getinfo)(curl, CURLINFO_RESPONSE_CODE, &status);
+    job->is_whole = result == CURLE_OK && (status == HTTP_OK || status == 0); /* a file has no status */
+    if (result == CURLE_OK && !job->is_whole) (void)tls_refuse(job->reason, "the server answers with status %ld", status);
+    if (result != CURLE_OK && !*job->reason) (void)tls_refuse(job->reason, "%s", error);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_ERRORBUFFER, NULL);
+}
+
+static void run_download(struct lane_job *base)
+{
+    struct download_job *job = CONTAINER_OF(base, struct download_job, job);
+    const struct libcurl *lib = load_libcurl();
+    CURL *curl = lib ? lib->curl_easy_init() : NULL;
+    struct tls_pem pem = {0};
+    if (!curl) {
+        (void)tls_refuse(job->reason, "libcurl is not installed (Debian package libcurl4)");
+        return;
+    }
+    if (io_tls_export(&job->trust, &pem, job->reason)) transfer_download(lib, curl, job, pem.trusted);
+    tls_pem_deinit(&pem);
+    lib->curl_easy_cleanup(curl);
+}
+
+static void finish_download(struct lane_job *base, bool tells)
+{
+    struct download_job *job = CONTAINER_OF(base, struct download_job, job);
+    if (tells) job->download->done(job->download, job->is_whole ? writer_slice(&job->body) : SLICE_NULL, job->reason, job->io->env.now_us);
+    writer_deinit(&job->body);
+    tls_options_deinit(&job->trust);
+    mem_free(job->url);
+    mem_free(job);
+}
+
+void io_download(struct env *env, struct env_download *download)
+{
+    struct download_job *job = mem_alloc(sizeof *job);
+    *job = (struct download_job){.job = {.run = run_download, .finish = finish_download},
+                                 .io = io_of(env),
+                                 .download = download,
+                                 .url = mem_strdup(download->url),
+                                 .bytes_max = download->bytes_max};
+    tls_options_copy(&job->trust, &download->trust);
+    writer_init(&job->body, 4096);
+    lane_submit(&job->io->download_lane, &job->job);
+}

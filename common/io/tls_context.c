@@ -1,0 +1,342 @@
+/* OpenSSL's context for a set of options. A new one replaces it when the options or their files change; connections keep the one with
+ * which they began. A new context has new keys for session tickets, so nobody resumes a session under trust that was taken away. */
+#include "common/io/tls_internal.h"
+#include "common/map.h"
+#include "common/str.h"
+
+#include <sys/stat.h>
+#include <time.h>
+
+#define LOOK_AT_FILES_US  1000000
+#define SUITE_LIST_MAX    2048
+#define DEFAULT_SUITES_12 "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20"
+#define DEFAULT_SUITES_13 "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
+
+/* ---- versions and cipher suites ---- */
+
+struct suite_lists {
+    char of_12[SUITE_LIST_MAX], of_13[SUITE_LIST_MAX];
+};
+
+/* Java's names become OpenSSL's. Suites that do not authenticate what they encrypt are left out. */
+static bool translate_suites(const char *list, struct suite_lists *out, char *reason)
+{
+    *out = list ? (struct suite_lists){"", ""} : (struct suite_lists){DEFAULT_SUITES_12, DEFAULT_SUITES_13};
+    for (struct slice rest = slice_str(list), item; str_split(&rest, ',', &item);) {
+        char name[128];
+        (void)snprintf(name, sizeof name, "%.*s", SLICE_ARG(str_trim(item)));
+        const char *own = openssl()->OPENSSL_cipher_name(name);
+        if (!*name || strstr(name, "_SCSV")) continue;
+        if (strcmp(own, "(NONE)") == 0) return tls_refuse(reason, "ssl.cipher.suites: there is no suite %s", name);
+        if (!strstr(name, "_GCM_") && !strstr(name, "_CHACHA20_")) continue;
+        char *into = strstr(name, "_WITH_") ? out->of_12 : out->of_13;
+        (void)snprintf(into + strlen(into), SUITE_LIST_MAX - strlen(into), "%s%s", *into ? ":" : "", own);
+    }
+    return true;
+}
+
+static bool set_versions_and_suites(SSL_CTX *context, const struct tls_options *options, char *reason)
+{
+    const struct openssl *ssl = openssl();
+    const char *versions = options->texts[TLS_ENABLED_PROTOCOLS];
+    struct suite_lists suites;
+    if (!translate_suites(options->texts[TLS_CIPHER_SUITES], &suites, reason)) return false;
+    bool has_12 = !versions || strstr(versions, "TLSv1.2"), has_13 = !versions || strstr(versions, "TLSv1.3");
+    if (!has_12 && !has_13) return tls_refuse(reason, "ssl.enabled.protocols=%s: name TLSv1.2, TLSv1.3 or both", versions);
+    has_12 = has_12 && *suites.of_12 && ssl->SSL_CTX_set_cipher_list(context, suites.of_12) == 1;
+    has_13 = has_13 && *suites.of_13 && ssl->SSL_CTX_set_ciphersuites(context, suites.of_13) == 1;
+    if (!has_12 && !has_13) return tls_refuse(reason, "ssl.cipher.suites has no suite with GCM or CHACHA20 for ssl.enabled.protocols");
+    (void)ssl->SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, has_12 ? TLS1_2_VERSION : TLS1_3_VERSION, NULL);
+    (void)ssl->SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, has_13 ? TLS1_3_VERSION : TLS1_2_VERSION, NULL);
+    return true;
+}
+
+/* ---- keys and certificates ---- */
+
+static bool use_own_store(SSL_CTX *context, const struct tls_options *options, const struct tls_store *own, char *reason)
+{
+    const struct openssl *ssl = openssl();
+    if (!own->key && !options->is_server) return true;
+    if (!own->key)
+        return tls_refuse(reason, "TLS needs a key and its certificate: set ssl.keystore.location, or ssl.keystore.key and "
+                                  "ssl.keystore.certificate.chain");
+    bool is_used = ssl->SSL_CTX_use_certificate(context, ssl->OPENSSL_sk_value(own->certificates, 0)) == 1 &&
+                   ssl->SSL_CTX_use_PrivateKey(context, own->key) == 1;
+    for (int i = 1; is_used && i < ssl->OPENSSL_sk_num(own->certificates); i++)
+        is_used = ssl->SSL_CTX_ctrl(context, SSL_CTRL_CHAIN_CERT, 1, ssl->OPENSSL_sk_value(own->certificates, i)) == 1;
+    return is_used || tls_refuse(reason, "OpenSSL refuses the keystore's certificate: %s", openssl_take_error());
+}
+
+static bool use_trusted_store(SSL_CTX *context, const struct tls_options *options, const struct tls_store *trusted, char *reason)
+{
+    const struct openssl *ssl = openssl();
+    int count = ssl->OPENSSL_sk_num(trusted->certificates);
+    if (options->is_server && options->client_auth == TLS_CLIENT_AUTH_NONE) return true;
+    /* With the system's authorities anybody could buy a certificate that lets them in. */
+    if (options->is_server && count == 0)
+        return tls_refuse(reason, "ssl.client.auth needs the certificates that clients are checked against: set ssl.truststore.location");
+    if (count == 0) (void)ssl->SSL_CTX_set_default_verify_paths(context);
+    for (int i = 0; i < count; i++) {
+        X509 *one = ssl->OPENSSL_sk_value(trusted->certificates, i);
+        (void)ssl->X509_STORE_add_cert(ssl->SSL_CTX_get_cert_store(context), one);
+        if (options->is_server) (void)ssl->SSL_CTX_add_client_CA(context, one);
+    }
+    /* As in Java, every certificate of a truststore is trusted, also one that is no root. */
+    (void)ssl->X509_VERIFY_PARAM_set_flags(ssl->SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
+    bool is_required = options->client_auth == TLS_CLIENT_AUTH_REQUIRED;
+    ssl->SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), NULL);
+    return true;
+}
+
+/* Any thread. NULL: see `reason`. */
+static SSL_CTX *build_tls_context(const struct tls_options *options, char *reason)
+{
+    struct tls_store own = {0}, trusted = {0};
+    SSL_CTX *context = NULL;
+    if (tls_store_read_own(options, &own, reason) && tls_store_read_trusted(options, &trusted, reason)) {
+        const struct openssl *ssl = openssl();
+        context = ssl->SSL_CTX_new(ssl->TLS_method());
+        ASSERT(context != NULL);
+        /* Frames have lengths, so a connection that ends without TLS's closing words cuts nothing off unnoticed. */
+        (void)ssl->SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE |
+                                                    SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_ENABLE_KTLS);
+        (void)ssl->SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN, NULL);
+        /* Sessions are resumed with tickets, which take no memory here. */
+        (void)ssl->SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, NULL);
+        (void)ssl->SSL_CTX_set_session_id_context(context, (const uint8_t *)"skiff", strlen("skiff"));
+        (void)ssl->SSL_CTX_set_num_tickets(context, 1);
+        if (!set_versions_and_suites(context, options, reason) || !use_own_store(context, options, &own, reason) ||
+            !use_trusted_store(context, options, &trusted, reason)) {
+            ssl->SSL_CTX_free(context);
+            context = NULL;
+        }
+        ssl->ERR_clear_error();
+    }
+    tls_store_deinit(&own);
+    tls_store_deinit(&trusted);
+    return context;
+}
+
+/* ---- replacing the context ---- */
+
+static bool has_all_names(const X509 *now, const X509 *before)
+{
+    const struct openssl *ssl = openssl();
+    OPENSSL_STACK *had = ssl->X509_get_ext_d2i(before, NID_subject_alt_name, NULL, NULL);
+    OPENSSL_STACK *has = ssl->X509_get_ext_d2i(now, NID_subject_alt_name, NULL, NULL);
+    bool is_found = true;
+    for (int i = 0; is_found && i < ssl->OPENSSL_sk_num(had); i++) {
+        is_found = false;
+        for (int k = 0; k < ssl->OPENSSL_sk_num(has); k++)
+            is_found |= ssl->GENERAL_NAME_cmp(ssl->OPENSSL_sk_value(had, i), ssl->OPENSSL_sk_value(has, k)) == 0;
+    }
+    ssl->GENERAL_NAMES_free((GENERAL_NAMES *)had);
+    ssl->GENERAL_NAMES_free((GENERAL_NAMES *)has);
+    return is_found;
+}
+
+/* Another subject is another principal, and a name that is gone locks out the clients that dial it. */
+static bool may_replace_context(const struct env_tls *tls, const SSL_CTX *context, const struct tls_options *options, char *reason)
+{
+    const struct openssl *ssl = openssl();
+    const X509 *before = ssl->SSL_CTX_get0_certificate(tls->context), *now = ssl->SSL_CTX_get0_certificate(context);
+    if (!before || !now) return true;
+    if (!options->allows_dn_changes && ssl->X509_NAME_cmp(ssl->X509_get_subject_name(before), ssl->X509_get_subject_name(now)) != 0)
+        return tls_refuse(reason, "the new certificate has another subject: that takes a restart, or ssl.allow.dn.changes=true");
+    return options->allows_san_changes || has_all_names(now, before) ||
+           tls_refuse(reason, "the new certificate lacks an alternative name of the old one: that takes a restart, or "
+                              "ssl.allow.san.changes=true");
+}
+
+static int64_t io_tls_expiry_s(const struct env_tls *tls)
+{
+    const struct openssl *ssl = openssl();
+    const X509 *own = ssl->SSL_CTX_get0_certificate(tls->context);
+    struct tm end;
+    return own && ssl->ASN1_TIME_to_tm(ssl->X509_get0_notAfter(own), &end) == 1 ? timegm(&end) : 0;
+}
+
+static void tell_certificate(const struct env_tls *tls, const char *remark)
+{
+    const X509 *own = openssl()->SSL_CTX_get0_certificate(tls->context);
+    time_t end = io_tls_expiry_s(tls);
+    char date[32] = "";
+    struct tm parts;
+    if (!own || !tls->options.is_server) return;
+    if (gmtime_r(&end, &parts)) (void)strftime(date, sizeof date, "%F %T UTC", &parts);
+    bool is_expired = end < env_wall_ms(&tls->io->env) / 1000;
+    char *subject = tls_subject_of(own);
+    log_line(tls->io->env.logger, is_expired ? LOG_ERROR : LOG_INFO, "tls", "%s%s presents %s, which %s %s%s", tls->options.name, remark,
+             subject ? subject : "a certificate", is_expired ? "has expired on" : "is valid until", date,
+             is_expired ? ": clients refuse it" : "");
+    mem_free(subject);
+}
+
+static void replace_tls_context(struct env_tls *tls, SSL_CTX *context)
+{
+    openssl()->SSL_CTX_free(tls->context);
+    tls->context = context;
+    tell_certificate(tls, " now");
+}
+
+/* ---- files that change ---- */
+
+/* Follows links: Kubernetes and certbot replace a file by turning one. */
+static uint64_t stamp_tls_files(const struct tls_options *options)
+{
+    const char *paths[] = {options->texts[TLS_KEYSTORE_LOCATION], options->texts[TLS_TRUSTSTORE_LOCATION]};
+    uint64_t stamp = 0;
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+        struct stat status;
+        if (!paths[i] || stat(paths[i], &status) != 0) continue;
+        int64_t facts[] = {(int64_t)status.st_ino, status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec};
+        stamp = map_hash(stamp, slice_make(facts, sizeof facts));
+    }
+    return stamp;
+}
+
+struct files_look {
+    struct lane_job job;
+    struct env_tls *tls;
+    struct tls_options options;
+    uint64_t stamp, update_count;
+    SSL_CTX *context; /* NULL: nothing has changed, or see `reason` */
+    char reason[TLS_REASON_MAX];
+};
+
+static void run_files_look(struct lane_job *job)
+{
+    struct files_look *look = CONTAINER_OF(job, struct files_look, job);
+    uint64_t stamp = stamp_tls_files(&look->options);
+    if (stamp != look->stamp) look->context = build_tls_context(&look->options, look->reason);
+    look->stamp = stamp;
+}
+
+static void finish_files_look(struct lane_job *job, bool tells)
+{
+    struct files_look *look = CONTAINER_OF(job, struct files_look, job);
+    struct env_tls *tls = look->tls;
+    struct env *env = &tls->io->env;
+    bool is_wanted = tells && !tls->is_destroyed;
+    if (is_wanted && look->update_count == tls->update_count && look->stamp != tls->files_stamp) {
+        tls->files_stamp = look->stamp;
+        if (look->context && may_replace_context(tls, look->context, &tls->options, look->reason)) {
+            replace_tls_context(tls, look->context);
+            look->context = NULL;
+        } else {
+            log_line(env->logger, LOG_ERROR, "tls", "%s keeps its keys and certificates, though their files have changed: %s",
+                     tls->options.name, look->reason);
+        }
+    }
+    if (is_wanted) env_timer_set(env, &tls->look_timer, env->now_us + LOOK_AT_FILES_US);
+    openssl()->SSL_CTX_free(look->context);
+    tls_options_deinit(&look->options);
+    mem_free(look);
+    tls_unref(tls);
+}
+
+static void on_files_timer(struct env_timer *timer, int64_t now_us)
+{
+    struct env_tls *tls = CONTAINER_OF(timer, struct env_tls, look_timer);
+    struct files_look *look = mem_alloc(sizeof *look);
+    (void)now_us;
+    look->job = (struct lane_job){.run = run_files_look, .finish = finish_files_look};
+    look->tls = tls;
+    look->stamp = tls->files_stamp;
+    look->update_count = tls->update_count;
+    tls_options_copy(&look->options, &tls->options);
+    tls->references++;
+    lane_submit(&tls->io->download_lane, &look->job);
+}
+
+/* ---- life ---- */
+
+void tls_options_copy(struct tls_options *to, const struct tls_options *from)
+{
+    *to = *from;
+    to->name = mem_strdup(from->name ? from->name : "");
+    for (size_t i = 0; i < TLS_TEXT_COUNT; i++) to->texts[i] = from->texts[i] ? mem_strdup(from->texts[i]) : NULL;
+}
+
+void tls_options_deinit(struct tls_options *options)
+{
+    mem_free((void *)(uintptr_t)options->name);
+    for (size_t i = 0; i < TLS_TEXT_COUNT; i++) mem_free((void *)(uintptr_t)options->texts[i]);
+}
+
+static bool tls_texts_equal(const struct tls_options *a, const struct tls_options *b)
+{
+    for (size_t i = 0; i < TLS_TEXT_COUNT; i++)
+        if (!slice_equal(slice_str(a->texts[i]), slice_str(b->texts[i]))) return false;
+    return true;
+}
+
+static enum err io_tls_create(struct env *env, const struct tls_options *options, struct env_tls **out, char *reason)
+{
+    uint64_t stamp = stamp_tls_files(options);
+    SSL_CTX *context = build_tls_context(options, reason);
+    if (!context) return ERR_TLS;
+    struct env_tls *tls = mem_alloc(sizeof *tls);
+    *tls = (struct env_tls){.io = io_of(env), .references = 1, .context = context, .sealing = tls_sealing_create(), .files_stamp = stamp};
+    tls_options_copy(&tls->options, options);
+    list_init(&tls->shaking);
+    list_init(&tls->queued);
+    env_timer_init(&tls->crowd_timer, tls_on_crowd_timer);
+    env_timer_init(&tls->look_timer, on_files_timer);
+    env_timer_set(env, &tls->look_timer, env->now_us + LOOK_AT_FILES_US);
+    tell_certificate(tls, "");
+    *out = tls;
+    return ERR_OK;
+}
+
+static enum err io_tls_update(struct env_tls *tls, const struct tls_options *options, bool is_trial, char *reason)
+{
+    if (!is_trial && tls_texts_equal(options, &tls->options)) return ERR_OK;
+    uint64_t stamp = stamp_tls_files(options);
+    SSL_CTX *context = build_tls_context(options, reason);
+    bool is_good = context && may_replace_context(tls, context, options, reason);
+    if (!is_good || is_trial) {
+        openssl()->SSL_CTX_free(context);
+        return is_good ? ERR_OK : ERR_TLS;
+    }
+    tls_options_deinit(&tls->options);
+    tls_options_copy(&tls->options, options);
+    tls->files_stamp = stamp;
+    tls->update_count++;
+    replace_tls_context(tls, context);
+    return ERR_OK;
+}
+
+void tls_unref(struct env_tls *tls)
+{
+    if (--tls->references > 0) return;
+    env_timer_clear(&tls->io->env, &tls->crowd_timer);
+    openssl()->SSL_CTX_free(tls->context);
+    openssl()->BIO_meth_free(tls->sealing);
+    tls_options_deinit(&tls->options);
+    mem_free(tls);
+}
+
+static void io_tls_destroy(struct env_tls *tls)
+{
+    tls->is_destroyed = true;
+    env_timer_clear(&tls->io->env, &tls->look_timer);
+    tls_unref(tls);
+}
+
+static bool io_tls_is_encrypted(const struct env_stream *stream) { return io_stream_of(stream)->tls != NULL; }
+
+static const char *io_tls_subject(const struct env_stream *stream)
+{
+    const struct tls_link *link = io_stream_of(stream)->tls;
+    return link && link->phase == TLS_OPEN ? link->subject : NULL;
+}
+
+const struct env_tls_ops IO_TLS_OPS = {.create = io_tls_create,
+                                       .update = io_tls_update,
+                                       .expiry_s = io_tls_expiry_s,
+                                       .destroy = io_tls_destroy,
+                                       .start = io_tls_start,
+                                       .is_encrypted = io_tls_is_encrypted,
+                                       .subject = io_tls_subject,
+                                       .download = io_download};

@@ -1,0 +1,287 @@
+/* Keystores and truststores. The content tells the format, whatever ssl.keystore.type says: Java's keytool has written PKCS12 into files
+ * named .jks for years. No message quotes a file's content or a password. */
+#include "common/crypto/crypto.h"
+#include "common/crypto/pem.h"
+#include "common/io/tls_internal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define STORE_BYTES_MAX (4 << 20) /* the certificates of all public authorities take 200 KB */
+
+LIBRARY_DEFINE(extern, openssl, struct openssl, "libssl.so.3", OPENSSL_FUNCTIONS)
+
+const char *openssl_take_error(void)
+{
+    const char *text = openssl()->ERR_reason_error_string(openssl()->ERR_peek_error());
+    openssl()->ERR_clear_error();
+    return text ? text : "OpenSSL gives no reason";
+}
+
+bool tls_refuse(char reason[static TLS_REASON_MAX], const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(reason, TLS_REASON_MAX, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+struct store_reading {
+    const struct openssl *ssl;
+    struct tls_store *store;
+    const char *kind; /* "keystore" or "truststore" */
+    const char *password, *key_password;
+    bool wants_key;
+    char *reason;
+    char where[TLS_REASON_MAX / 2]; /* the setting that is being read */
+};
+
+/* ---- formats ---- */
+
+static int give_key_password(char *into, int size, int is_writing, void *user)
+{
+    const struct store_reading *reading = user;
+    (void)is_writing;
+    if (!reading->key_password || strlen(reading->key_password) > (size_t)size) return -1;
+    memcpy(into, reading->key_password, strlen(reading->key_password));
+    return (int)strlen(reading->key_password);
+}
+
+static void read_pem_certificates(struct store_reading *reading, struct slice pem)
+{
+    const struct openssl *ssl = reading->ssl;
+    BIO *input = ssl->BIO_new_mem_buf(pem.p, (int)pem.n);
+    for (X509 *one; (one = ssl->PEM_read_bio_X509_AUX(input, NULL, give_key_password, reading));)
+        (void)ssl->OPENSSL_sk_push(reading->store->certificates, one);
+    ssl->BIO_free(input);
+}
+
+static bool read_pem_key(struct store_reading *reading, struct slice pem)
+{
+    const struct openssl *ssl = reading->ssl;
+    if (!memmem(pem.p, pem.n, "PRIVATE KEY-----", strlen("PRIVATE KEY-----")))
+        return tls_refuse(reading->reason, "%s has no private key: put the key and its certificates into it", reading->where);
+    BIO *input = ssl->BIO_new_mem_buf(pem.p, (int)pem.n);
+    reading->store->key = ssl->PEM_read_bio_PrivateKey(input, NULL, give_key_password, reading);
+    ssl->BIO_free(input);
+    if (reading->store->key) return true;
+    bool is_encrypted = memmem(pem.p, pem.n, "ENCRYPTED", strlen("ENCRYPTED")) != NULL;
+    return tls_refuse(reading->reason, "%s: %s", reading->where,
+                      !is_encrypted           ? "the private key is damaged, or of a kind that OpenSSL does not know"
+                      : reading->key_password ? "ssl.key.password does not open the private key"
+                                              : "the private key is encrypted: set ssl.key.password");
+}
+
+static bool read_pem_text(struct store_reading *reading, struct slice text, bool has_key, bool has_certificates)
+{
+    struct writer pem;
+    writer_init(&pem, text.n);
+    bool is_read = pem_normalize(text, &pem) > 0 ||
+                   tls_refuse(reading->reason, "%s is neither PKCS12 nor PEM, which has -----BEGIN and -----END lines", reading->where);
+    if (is_read && has_certificates) read_pem_certificates(reading, writer_slice(&pem));
+    if (is_read && has_key) is_read = read_pem_key(reading, writer_slice(&pem));
+    writer_deinit(&pem);
+    return is_read;
+}
+
+static bool read_pkcs12(struct store_reading *reading, PKCS12 *file)
+{
+    const struct openssl *ssl = reading->ssl;
+    struct tls_store *store = reading->store;
+    STACK_OF(X509) *others = NULL;
+    X509 *own = NULL;
+    if (ssl->PKCS12_parse(file, reading->password, &store->key, &own, &others) != 1)
+        return tls_refuse(reading->reason, "%s: ssl.%s.password %s", reading->where, reading->kind,
+                          reading->password ? "does not open it" : "is not set");
+    if (own) (void)ssl->OPENSSL_sk_push(store->certificates, own);
+    for (X509 *one; (one = ssl->OPENSSL_sk_delete((OPENSSL_STACK *)others, 0));) (void)ssl->OPENSSL_sk_push(store->certificates, one);
+    ssl->OPENSSL_sk_free((OPENSSL_STACK *)others);
+    return store->key || !reading->wants_key || tls_refuse(reading->reason, "%s has no private key: is it the truststore?", reading->where);
+}
+
+static bool is_java_keystore(struct slice bytes)
+{
+    return bytes.n >= 4 && (memcmp(bytes.p, "\xfe\xed\xfe\xed", 4) == 0 || memcmp(bytes.p, "\xce\xce\xce\xce", 4) == 0);
+}
+
+static bool read_store_bytes(struct store_reading *reading, const char *path, struct slice bytes)
+{
+    const struct openssl *ssl = reading->ssl;
+    if (is_java_keystore(bytes))
+        return tls_refuse(reading->reason,
+                          "ssl.%s.location is in Java's JKS format. Convert it, and name the new file: keytool -importkeystore "
+                          "-srckeystore %s -destkeystore %s.p12 -deststoretype PKCS12",
+                          reading->kind, path, path);
+    const uint8_t *at = bytes.p;
+    PKCS12 *file = ssl->d2i_PKCS12(NULL, &at, (long)bytes.n);
+    if (file) {
+        bool is_read = read_pkcs12(reading, file);
+        ssl->PKCS12_free(file);
+        return is_read;
+    }
+    at = bytes.p;
+    X509 *der = reading->wants_key ? NULL : ssl->d2i_X509(NULL, &at, (long)bytes.n);
+    return der ? ssl->OPENSSL_sk_push(reading->store->certificates, der) > 0 : read_pem_text(reading, bytes, reading->wants_key, true);
+}
+
+/* ---- files ---- */
+
+/* Does not block on a FIFO or a device: an administrator of the cluster can name any path. */
+static struct buf *load_store_file(struct store_reading *reading, const char *path)
+{
+    struct stat status;
+    struct buf *bytes = NULL;
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0 || fstat(fd, &status) != 0) {
+        (void)tls_refuse(reading->reason, "%s cannot be read: %s", reading->where, err_text(io_err(errno)));
+    } else if (!S_ISREG(status.st_mode) || status.st_size == 0 || status.st_size > STORE_BYTES_MAX) {
+        (void)tls_refuse(reading->reason, "%s must be a file of 1 byte to %d MB", reading->where, STORE_BYTES_MAX >> 20);
+    } else {
+        bytes = buf_create((size_t)status.st_size);
+        for (ssize_t got; (got = read(fd, bytes->data + bytes->size, bytes->capacity - bytes->size)) > 0;) bytes->size += (size_t)got;
+    }
+    if (fd >= 0) close(fd);
+    return bytes;
+}
+
+static bool read_store_file(struct store_reading *reading, const char *path)
+{
+    (void)snprintf(reading->where, sizeof reading->where, "ssl.%s.location=%s", reading->kind, path);
+    struct buf *bytes = load_store_file(reading, path);
+    bool is_read = bytes && read_store_bytes(reading, path, buf_slice(bytes));
+    buf_unref(bytes);
+    return is_read;
+}
+
+static bool read_store_value(struct store_reading *reading, const char *setting, const char *text, bool is_key)
+{
+    (void)snprintf(reading->where, sizeof reading->where, "%s", setting);
+    return read_pem_text(reading, slice_str(text), is_key, !is_key);
+}
+
+/* ---- stores ---- */
+
+/* Keeps the key's certificate and its issuers, in that order. A store may hold them in any order, and others, too. */
+static bool order_own_chain(struct store_reading *reading)
+{
+    const struct openssl *ssl = reading->ssl;
+    OPENSSL_STACK *all = reading->store->certificates;
+    int kept = 0;
+    for (int i = 0; i < ssl->OPENSSL_sk_num(all); i++) {
+        X509 *one = ssl->OPENSSL_sk_value(all, i), *last = kept ? ssl->OPENSSL_sk_value(all, kept - 1) : NULL;
+        if (last ? ssl->X509_check_issued(one, last) != X509_V_OK : ssl->X509_check_private_key(one, reading->store->key) != 1) continue;
+        (void)ssl->OPENSSL_sk_insert(all, ssl->OPENSSL_sk_delete(all, i), kept);
+        i = kept++;
+        if (ssl->X509_check_issued(one, one) == X509_V_OK) break;
+    }
+    while (ssl->OPENSSL_sk_num(all) > kept) ssl->X509_free(ssl->OPENSSL_sk_delete(all, kept));
+    return kept > 0 || tls_refuse(reading->reason, "%s has no certificate that belongs to the private key", reading->where);
+}
+
+static bool read_own_store(struct store_reading *reading, const char *const *texts)
+{
+    const char *path = texts[TLS_KEYSTORE_LOCATION], *key = texts[TLS_KEYSTORE_KEY], *chain = texts[TLS_KEYSTORE_CERTIFICATE_CHAIN];
+    if (path && (key || chain)) return tls_refuse(reading->reason, "set ssl.keystore.location or ssl.keystore.key, not both");
+    if (!key != !chain) return tls_refuse(reading->reason, "ssl.keystore.key and ssl.keystore.certificate.chain belong together: set both");
+    if (path) return read_store_file(reading, path) && order_own_chain(reading);
+    return !key || (read_store_value(reading, "ssl.keystore.key", key, true) &&
+                    read_store_value(reading, "ssl.keystore.certificate.chain", chain, false) && order_own_chain(reading));
+}
+
+static bool read_trusted_store(struct store_reading *reading, const char *const *texts)
+{
+    const char *path = texts[TLS_TRUSTSTORE_LOCATION], *value = texts[TLS_TRUSTSTORE_CERTIFICATES];
+    if (path && value) return tls_refuse(reading->reason, "set ssl.truststore.location or ssl.truststore.certificates, not both");
+    if (!path && !value) return true;
+    if (!(path ? read_store_file(reading, path) : read_store_value(reading, "ssl.truststore.certificates", value, false))) return false;
+    return reading->ssl->OPENSSL_sk_num(reading->store->certificates) > 0 ||
+           tls_refuse(reading->reason, "%s has no certificate", reading->where);
+}
+
+static bool read_store_once(struct store_reading *reading, const struct tls_options *options)
+{
+    reading->store->certificates = reading->ssl->OPENSSL_sk_new_null();
+    bool is_read = reading->wants_key ? read_own_store(reading, options->texts) : read_trusted_store(reading, options->texts);
+    reading->ssl->ERR_clear_error();
+    return is_read;
+}
+
+/* Java 8 and OpenSSL 1 protect files with RC2 or DES, which OpenSSL 3 has only in its legacy provider. */
+static bool read_any_store(struct store_reading *reading, const struct tls_options *options)
+{
+    *reading->store = (struct tls_store){0};
+    reading->ssl = openssl();
+    if (!reading->ssl) return tls_refuse(reading->reason, CRYPTO_MISSING);
+    if (read_store_once(reading, options)) return true;
+    if (!reading->password && !reading->key_password) return false;
+    tls_store_deinit(reading->store);
+    (void)reading->ssl->OSSL_PROVIDER_try_load(NULL, "legacy", 1);
+    return read_store_once(reading, options);
+}
+
+bool tls_store_read_own(const struct tls_options *options, struct tls_store *store, char reason[static TLS_REASON_MAX])
+{
+    const char *password = options->texts[TLS_KEYSTORE_PASSWORD], *key_password = options->texts[TLS_KEY_PASSWORD];
+    struct store_reading reading = {.store = store,
+                                    .kind = "keystore",
+                                    .password = password ? password : key_password,
+                                    .key_password = key_password ? key_password : password,
+                                    .wants_key = true,
+                                    .reason = reason};
+    return read_any_store(&reading, options);
+}
+
+bool tls_store_read_trusted(const struct tls_options *options, struct tls_store *store, char reason[static TLS_REASON_MAX])
+{
+    struct store_reading reading = {
+        .store = store, .kind = "truststore", .password = options->texts[TLS_TRUSTSTORE_PASSWORD], .reason = reason};
+    return read_any_store(&reading, options);
+}
+
+void tls_store_deinit(struct tls_store *store)
+{
+    if (!store->certificates) return;
+    const struct openssl *ssl = openssl();
+    for (X509 *one; (one = ssl->OPENSSL_sk_delete(store->certificates, 0));) ssl->X509_free(one);
+    ssl->OPENSSL_sk_free(store->certificates);
+    ssl->EVP_PKEY_free(store->key);
+    *store = (struct tls_store){0};
+}
+
+/* ---- for other libraries ---- */
+
+static char *store_as_pem(const struct tls_store *store, bool is_key)
+{
+    const struct openssl *ssl = openssl();
+    BIO *output = ssl->BIO_new(ssl->BIO_s_mem());
+    char *text = NULL;
+    if (is_key && store->key) (void)ssl->PEM_write_bio_PrivateKey(output, store->key, NULL, NULL, 0, NULL, NULL);
+    for (int i = 0; !is_key && i < ssl->OPENSSL_sk_num(store->certificates); i++)
+        (void)ssl->PEM_write_bio_X509(output, ssl->OPENSSL_sk_value(store->certificates, i));
+    long size = ssl->BIO_ctrl(output, BIO_CTRL_INFO, 0, &text);
+    text = size > 0 ? mem_strndup(text, (size_t)size) : NULL;
+    ssl->BIO_free(output);
+    return text;
+}
+
+bool io_tls_export(const struct tls_options *options, struct tls_pem *pem, char reason[static TLS_REASON_MAX])
+{
+    struct tls_store own = {0}, trusted = {0};
+    bool is_read = tls_store_read_own(options, &own, reason) && tls_store_read_trusted(options, &trusted, reason);
+    *pem = (struct tls_pem){0};
+    if (is_read) *pem = (struct tls_pem){store_as_pem(&own, true), store_as_pem(&own, false), store_as_pem(&trusted, false)};
+    tls_store_deinit(&own);
+    tls_store_deinit(&trusted);
+    return is_read;
+}
+
+void tls_pem_deinit(struct tls_pem *pem)
+{
+    mem_free(pem->key);
+    mem_free(pem->chain);
+    mem_free(pem->trusted);
+}

@@ -1,0 +1,131 @@
+/* The bytes of a stream after its handshake.
+ *
+ * Where the kernel has taken over the encryption, stream.c writes to the socket as without TLS, and sendfile stays. Otherwise OpenSSL
+ * *seals* bytes into a buffer of ours, several records at a time, and they leave in one call. Left to itself it would make a call for each
+ * record of 16 KB. */
+#include "common/checked.h"
+#include "common/io/tls_internal.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+
+#define RECORD_BYTES          16384
+#define RECORD_OVERHEAD_BYTES 64
+#define READ_AHEAD_BYTES      (4 * (RECORD_BYTES + RECORD_OVERHEAD_BYTES))
+
+/* ---- sealing ---- */
+
+static void reserve_sealed(struct tls_link *link, size_t size)
+{
+    struct buf *old = link->sealed;
+    if (old && old->capacity - old->size >= size) return;
+    link->sealed = buf_create((old ? old->size : 0) + size);
+    if (!old) return;
+    memcpy(link->sealed->data, old->data, old->size);
+    link->sealed->size = old->size;
+    buf_unref(old);
+}
+
+static int take_sealed(BIO *bio, const char *bytes, int size)
+{
+    struct tls_link *link = openssl()->BIO_get_data(bio);
+    reserve_sealed(link, (size_t)size);
+    memcpy(link->sealed->data + link->sealed->size, bytes, (size_t)size);
+    link->sealed->size += (size_t)size;
+    return size;
+}
+
+static long control_sealing(BIO *bio, int command, long number, void *pointer)
+{
+    (void)bio, (void)number, (void)pointer;
+    return command == BIO_CTRL_FLUSH;
+}
+
+BIO_METHOD *tls_sealing_create(void)
+{
+    const struct openssl *ssl = openssl();
+    BIO_METHOD *method = ssl->BIO_meth_new(BIO_TYPE_SOURCE_SINK, "sealed bytes");
+    int is_made = method && ssl->BIO_meth_set_write(method, take_sealed) && ssl->BIO_meth_set_ctrl(method, control_sealing);
+    ASSERT(is_made);
+    return method;
+}
+
+void tls_open_link(struct tls_link *link)
+{
+    const struct openssl *ssl = openssl();
+    link->phase = TLS_OPEN;
+    link->is_sealed_by_kernel = ssl->BIO_ctrl(ssl->SSL_get_wbio(link->ssl), BIO_CTRL_GET_KTLS_SEND, 0, NULL) > 0;
+    if (ssl->BIO_ctrl(ssl->SSL_get_rbio(link->ssl), BIO_CTRL_GET_KTLS_RECV, 0, NULL) <= 0) {
+        ssl->SSL_set_read_ahead(link->ssl, 1);
+        ssl->SSL_set_default_read_buffer_len(link->ssl, READ_AHEAD_BYTES);
+    }
+    if (link->is_sealed_by_kernel) return;
+    BIO *sealing = ssl->BIO_new(link->tls->sealing);
+    ASSERT(sealing != NULL);
+    ssl->BIO_set_data(sealing, link);
+    ssl->BIO_set_init(sealing, 1);
+    ssl->SSL_set0_wbio(link->ssl, sealing);
+}
+
+bool tls_needs_sealing(const struct io_stream *stream) { return stream->tls && !stream->tls->is_sealed_by_kernel; }
+
+size_t tls_sealed_bytes(const struct io_stream *stream)
+{
+    const struct tls_link *link = stream->tls;
+    return link && link->sealed ? link->sealed->size - link->sealed_at : 0;
+}
+
+bool tls_seal(struct io_stream *stream, struct slice bytes)
+{
+    const struct openssl *ssl = openssl();
+    reserve_sealed(stream->tls, bytes.n + (bytes.n / RECORD_BYTES + 1) * RECORD_OVERHEAD_BYTES);
+    if (ssl->SSL_write(stream->tls->ssl, bytes.p, (int)bytes.n) == (int)bytes.n) return true;
+    ssl->ERR_clear_error();
+    return false;
+}
+
+ssize_t tls_send_sealed(struct io_stream *stream)
+{
+    struct tls_link *link = stream->tls;
+    ssize_t sent = send(stream->fd, link->sealed->data + link->sealed_at, tls_sealed_bytes(stream), MSG_NOSIGNAL);
+    if (sent > 0) link->sealed_at += (size_t)sent;
+    if (link->sealed_at < link->sealed->size) return sent;
+    buf_unref(link->sealed);
+    link->sealed = NULL;
+    link->sealed_at = 0;
+    return sent;
+}
+
+void tls_say_goodbye(struct io_stream *stream)
+{
+    (void)openssl()->SSL_shutdown(stream->tls->ssl);
+    openssl()->ERR_clear_error();
+    if (tls_sealed_bytes(stream) > 0) (void)tls_send_sealed(stream);
+}
+
+/* ---- reading ---- */
+
+bool tls_has_unread(const struct io_stream *stream) { return stream->tls && stream->tls->has_unread; }
+
+/* An error behind some bytes is met again by the next call. */
+ssize_t tls_read(struct io_stream *stream, uint8_t *into, size_t size)
+{
+    const struct openssl *ssl = openssl();
+    struct tls_link *link = stream->tls;
+    size_t got = 0;
+    int result = 0;
+    if (link->step_error != SSL_ERROR_NONE) return -1;
+    do {
+        result = ssl->SSL_read(link->ssl, into + got, (int)min_size(size - got, RECORD_BYTES));
+        if (result > 0) got += (size_t)result;
+        link->has_unread = result > 0 && ssl->SSL_has_pending(link->ssl);
+    } while (link->has_unread && got < size);
+    int error = result > 0 ? SSL_ERROR_NONE : ssl->SSL_get_error(link->ssl, result);
+    if (error == SSL_ERROR_NONE || error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) return (ssize_t)got;
+    link->step_error = error;
+    link->reason = tls_explain_failure(link, error);
+    link->has_unread = true;
+    return got > 0 ? (ssize_t)got : -1;
+}
+
+const char *tls_failure(const struct io_stream *stream) { return stream->tls->reason; }

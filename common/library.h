@@ -1,0 +1,32 @@
+/* Shared libraries that are loaded at their first use, so that a node which does not need one does not pay for it. Any thread.
+ *
+ *   #define FUNCTIONS(F) F(zlibVersion) F(crc32)
+ *   struct zlib { FUNCTIONS(LIBRARY_POINTER) };
+ *   LIBRARY_DEFINE(static, load_zlib, struct zlib, "libz.so.1", FUNCTIONS)
+ *
+ * load_zlib() then returns the functions, or NULL if the library is not installed or lacks one of them. */
+#ifndef SKIFF_COMMON_LIBRARY_H
+#define SKIFF_COMMON_LIBRARY_H
+
+#include <stddef.h>
+
+struct library {
+    const char *file;
+    const char *const *names; /* ends with NULL */
+    void *functions;          /* a struct with a pointer for each name */
+    _Atomic int state;
+};
+const void *library_load(struct library *library);
+
+#define LIBRARY_POINTER(name) __typeof__(name) *name; // NOLINT(bugprone-macro-parentheses)
+#define LIBRARY_NAME(name)    #name,
+#define LIBRARY_DEFINE(linkage, loader, type, file_, LIST)                                                                                 \
+    linkage const type *loader(void)                                                                                                       \
+    {                                                                                                                                      \
+        static const char *const names[] = {LIST(LIBRARY_NAME) NULL};                                                                      \
+        static type functions;                                                                                                             \
+        static struct library library = {.file = (file_), .names = names, .functions = &functions};                                        \
+        return library_load(&library);                                                                                                     \
+    }
+
+#endif

@@ -1,0 +1,30 @@
+/* The audit log (docs/SECURITY.md): one JSON object for each refused and each administrative call. One owner thread. */
+#ifndef SKIFF_CONTROLLER_SECURITY_AUDIT_H
+#define SKIFF_CONTROLLER_SECURITY_AUDIT_H
+
+#include "common/env.h"
+#include "common/token_bucket.h"
+#include "controller/metadata/access.h"
+
+/* Gets the members of one object, without the braces and the time, which it adds. Any thread. */
+struct audit_sink {
+    void (*write)(void *context, struct slice members); /* NULL: there is no audit log */
+    void *context;
+};
+
+struct audit {
+    struct env *env;
+    struct audit_sink sink;
+    int32_t node_id;
+    struct token_bucket refusals;
+    uint64_t left_out; /* refusals since the last line */
+};
+
+/* Of the allowed operations only those that administer something are written. */
+void audit_decision(struct audit *audit, const struct access *access, const struct acl_question *question, bool is_allowed);
+/* A change is committed, and `change` says it in words. */
+void audit_change(struct audit *audit, const struct access *access, struct slice change);
+/* A client has failed to authenticate. */
+void audit_stranger(struct audit *audit, const char *address, const char *listener, struct slice user, const char *reason);
+
+#endif

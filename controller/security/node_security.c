@@ -1,0 +1,302 @@
+#include "common/config/listener_settings.h"
+#include "common/mem.h"
+#include "common/metrics.h"
+#include "controller/metadata/scram_control.h"
+#include "controller/security/security_internal.h"
+#include "proto/net/connection.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+bool security_refuse(struct node_security *security, const char *listener, const char *format, ...)
+{
+    int size = snprintf(security->reason, CONFIG_LINE_MAX, "listener %s: ", listener);
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(security->reason + size, CONFIG_LINE_MAX - (size_t)size, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+bool security_check_class(struct node_security *security, const char *listener, const char *mechanism, enum config_key key, const char *own)
+{
+    const char *name = (const char *)config_of_listener(security->config, listener, mechanism, key)->text.p;
+    if (!name || !*name || (own && strncmp(name, "org.apache.kafka.", strlen("org.apache.kafka.")) == 0 && strstr(name, own))) return true;
+    return security_refuse(security, listener, "%s=%s: Java classes cannot be loaded, and without this one other clients would get in",
+                           config_table[key].name, name);
+}
+
+static const char *security_text(struct node_security *security, const char *before, const char *text)
+{
+    return (const char *)arena_printf(&security->arena, "%s%s", before, text).p;
+}
+
+static bool is_transition_at(const struct config *config, const char *listener, enum config_key key, const char *step)
+{
+    return slice_equal_str(config_of_listener(config, listener, NULL, key)->text, step);
+}
+
+/* ---- options of TLS ---- */
+
+/* Where a setting of a listener is looked for, in this order. */
+struct setting_places {
+    const char *listener;
+    const struct dynamic_config_change *changes; /* that a client asks for */
+    size_t change_count;
+    struct arena *arena;                /* for their texts */
+    const struct image_configs *stored; /* may be NULL */
+    const struct config *file;
+};
+
+static bool names_listener_setting(struct slice name, const char *listener, enum config_key key)
+{
+    struct listener_key parts;
+    return listener_key_parse(name, &parts) && parts.key == key && listener_names_equal(parts.listener, slice_str(listener));
+}
+
+static const char *find_listener_setting(const void *user, enum config_key key)
+{
+    const struct setting_places *places = user;
+    bool counts_stored = places->stored && is_setting_of_tls_store(key);
+    for (size_t i = 0; i < places->change_count; i++) {
+        struct slice value = places->changes[i].value;
+        if (!names_listener_setting(places->changes[i].name, places->listener, key)) continue;
+        if (!slice_is_null(value)) return (const char *)arena_printf(places->arena, "%.*s", SLICE_ARG(value)).p;
+        counts_stored = false;
+    }
+    for (uint32_t i = 0; counts_stored && i < places->stored->count; i++)
+        if (names_listener_setting(slice_str(places->stored->items[i].name), places->listener, key)) return places->stored->items[i].value;
+    return (const char *)config_of_listener(places->file, places->listener, NULL, key)->text.p;
+}
+
+static struct tls_options options_of_use(const struct tls_use *use, struct setting_places places)
+{
+    const struct config *file = places.file;
+    /* Beside SASL only the listener's own setting counts (KIP-684). */
+    const struct config_value *demand = use->has_sasl ? config_own_of_listener(file, use->listener, NULL, CONFIG_SSL_CLIENT_AUTH)
+                                                      : config_of_listener(file, use->listener, NULL, CONFIG_SSL_CLIENT_AUTH);
+    struct tls_options options = {.name = use->label,
+                                  .is_server = use->is_server,
+                                  .allows_dn_changes = config_of_listener(file, use->listener, NULL, CONFIG_SSL_ALLOW_DN_CHANGES)->number,
+                                  .allows_san_changes =
+                                      config_of_listener(file, use->listener, NULL, CONFIG_SSL_ALLOW_SAN_CHANGES)->number};
+    if (use->is_server && demand && !slice_equal_str(demand->text, "none"))
+        options.client_auth = slice_equal_str(demand->text, "requested") ? TLS_CLIENT_AUTH_REQUESTED : TLS_CLIENT_AUTH_REQUIRED;
+    places.listener = use->listener;
+    tls_options_fill(&options, find_listener_setting, &places);
+    return options;
+}
+
+struct tls_options node_security_server_options(const struct config *config, const char *listener)
+{
+    /* As beside SASL: a demand for certificates that is meant for Kafka's clients would lock Prometheus out. */
+    struct tls_use use = {.listener = listener, .label = listener, .is_server = true, .has_sasl = true};
+    return options_of_use(&use, (struct setting_places){.file = config});
+}
+
+/* NULL: see the reason. */
+static struct env_tls *open_tls_use(struct node_security *security, const char *listener, enum security_protocol protocol, bool is_server)
+{
+    struct tls_use use = {.listener = security_text(security, "", listener),
+                          .label = security_text(security, is_server ? "listener " : "the client of listener ", listener),
+                          .is_server = is_server,
+                          .has_sasl = protocol_has_sasl(protocol)};
+    struct tls_options options = options_of_use(&use, (struct setting_places){.file = security->config});
+    char why[TLS_REASON_MAX];
+    if (!security_check_class(security, listener, NULL, CONFIG_SSL_ENGINE_FACTORY_CLASS, "DefaultSslEngineFactory")) return NULL;
+    if (env_tls_create(security->env, &options, &use.tls, why))
+        (void)security_refuse(security, listener, "%s", why);
+    else
+        security->uses[security->use_count++] = use;
+    return use.tls;
+}
+
+static const struct image_configs *own_stored_settings(const struct node_security *security)
+{
+    return image_broker_configs(security->image, config_node_id(security->config));
+}
+
+void node_security_on_configs(struct node_security *security)
+{
+    char why[TLS_REASON_MAX];
+    for (const struct tls_use *use = security->uses; use < security->uses + security->use_count; use++) {
+        struct tls_options options =
+            options_of_use(use, (struct setting_places){.stored = own_stored_settings(security), .file = security->config});
+        if (env_tls_update(security->env, use->tls, &options, false, why))
+            log_line(env_logger(security->env), LOG_ERROR, "tls",
+                     "%s keeps its keys and certificates, though their settings have changed: %s", use->label, why);
+    }
+}
+
+static bool changes_listener(const struct dynamic_config_change *changes, size_t count, const char *listener)
+{
+    struct listener_key parts;
+    for (size_t i = 0; i < count; i++)
+        if (listener_key_parse(changes[i].name, &parts) && listener_names_equal(parts.listener, slice_str(listener))) return true;
+    return false;
+}
+
+bool node_security_check_stores(void *user, bool replaces, const struct dynamic_config_change *changes, size_t count,
+                                char reason[static CONFIG_LINE_MAX])
+{
+    struct node_security *security = user;
+    char why[TLS_REASON_MAX];
+    struct arena arena;
+    bool is_good = true;
+    arena_init(&arena, SIZE_MAX);
+    for (const struct tls_use *use = security->uses; is_good && use < security->uses + security->use_count; use++) {
+        if (!replaces && !changes_listener(changes, count, use->listener)) continue;
+        struct tls_options options = options_of_use(
+            use, (struct setting_places){NULL, changes, count, &arena, replaces ? NULL : own_stored_settings(security), security->config});
+        is_good = env_tls_update(security->env, use->tls, &options, true, why) == ERR_OK;
+        if (!is_good) (void)snprintf(reason, CONFIG_LINE_MAX, "%s: %s.", use->label, why);
+    }
+    arena_deinit(&arena);
+    return is_good;
+}
+
+/* ---- gates ---- */
+
+static void on_gate_refused(struct gate *gate, const struct connection *connection, struct slice user, const char *reason)
+{
+    struct guarded_listener *listener = CONTAINER_OF(gate, struct guarded_listener, gate);
+    audit_stranger(&listener->security->authorizer.audit, connection_peer(connection), listener->name, user, reason);
+}
+
+static bool open_listener_tls(struct guarded_listener *listener, enum security_protocol protocol)
+{
+    struct node_security *security = listener->security;
+    char why[SETTING_REASON_MAX];
+    listener->gate.principal_rules =
+        principal_rules_create(config_of_listener(security->config, listener->name, NULL, CONFIG_SSL_PRINCIPAL_MAPPING_RULES)->text, why);
+    if (!listener->gate.principal_rules) return security_refuse(security, listener->name, "%s", why);
+    listener->gate.tls = open_tls_use(security, listener->name, protocol, true);
+    return listener->gate.tls != NULL;
+}
+
+static bool open_guarded_listener(struct node_security *security, const struct listener_config *config)
+{
+    struct guarded_listener *listener = security->listeners[security->listener_count++] = arena_alloc(&security->arena, sizeof *listener);
+    struct gate *gate = &listener->gate;
+    listener->security = security;
+    listener->name = security_text(security, "", config->name);
+    gate->on_refused = on_gate_refused;
+    gate->is_tls_optional =
+        protocol_has_tls(config->protocol) && !is_transition_at(security->config, config->name, CONFIG_SSL_TRANSITION, "off");
+    gate->is_sasl_optional =
+        protocol_has_sasl(config->protocol) && !is_transition_at(security->config, config->name, CONFIG_SASL_TRANSITION, "off");
+    if (gate->is_tls_optional || gate->is_sasl_optional)
+        log_line(env_logger(security->env), LOG_WARN, "config", "listener %s also lets clients in without %s, until %s.transition is off",
+                 config->name, gate->is_sasl_optional ? "SASL" : "TLS", gate->is_sasl_optional ? "sasl" : "ssl");
+    return security_check_class(security, config->name, NULL, CONFIG_PRINCIPAL_BUILDER_CLASS, "DefaultKafkaPrincipalBuilder") &&
+           (!protocol_has_tls(config->protocol) || open_listener_tls(listener, config->protocol)) &&
+           (!protocol_has_sasl(config->protocol) || listener_sasl_open(listener));
+}
+
+struct gate *node_security_gate(struct node_security *security, const char *listener)
+{
+    for (size_t i = 0; i < security->listener_count; i++)
+        if (strcmp(security->listeners[i]->name, listener) == 0) return &security->listeners[i]->gate;
+    return NULL;
+}
+
+/* ---- dialers ---- */
+
+static bool open_dialer(struct node_security *security, const struct remote_listener *remote, enum config_key mechanism_key,
+                        struct dialer **out)
+{
+    bool has_tls = protocol_has_tls(remote->protocol) && !is_transition_at(security->config, remote->name, CONFIG_SSL_TRANSITION, "accept");
+    bool has_sasl =
+        protocol_has_sasl(remote->protocol) && !is_transition_at(security->config, remote->name, CONFIG_SASL_TRANSITION, "accept");
+    if (!has_tls && !has_sasl) return true;
+    struct dialer *dialer = arena_alloc(&security->arena, sizeof *dialer);
+    dialer->env = security->env;
+    if (has_sasl && !listener_sasl_set_login(security, remote->name, mechanism_key, dialer)) return false;
+    if (has_tls && !(dialer->tls = open_tls_use(security, remote->name, remote->protocol, false))) return false;
+    *out = dialer;
+    return true;
+}
+
+static bool open_dialers(struct node_security *security, const struct listeners *listeners)
+{
+    if (!open_dialer(security, &listeners->of_controllers, CONFIG_SASL_MECHANISM_CONTROLLER_PROTOCOL, &security->to_controllers))
+        return false;
+    const struct dialer *dialer = security->to_controllers;
+    bool has_several = listeners->voter_count > 1 || strchr(config_text(security->config, CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS), ',');
+    if (dialer && dialer->login.user && dialer->login.mechanism != SASL_PLAIN && has_several)
+        return security_refuse(security, listeners->of_controllers.name,
+                               "several controllers cannot log in at each other with SCRAM: its users are in the metadata, which they have "
+                               "only when they agree. Set sasl.mechanism.controller.protocol=PLAIN, or use certificates");
+    bool is_open = open_dialer(security, &listeners->of_brokers, CONFIG_SASL_MECHANISM_INTER_BROKER_PROTOCOL, &security->to_brokers);
+    if (config_has_role(security->config, "broker")) return is_open;
+    /* Kafka's controllers never connect to brokers, so their configs may not say how. */
+    if (!security->to_brokers) security->to_brokers = security->to_controllers;
+    return true;
+}
+
+struct dialer *node_security_to_brokers(struct node_security *security) { return security->to_brokers; }
+struct dialer *node_security_to_controllers(struct node_security *security) { return security->to_controllers; }
+
+/* ---- life ---- */
+
+static bool open_node_security(struct node_security *security, const struct listeners *listeners)
+{
+    char why[SETTING_REASON_MAX];
+    if (!scram_check_initial(security->config->values[CONFIG_INITIAL_SCRAM_CREDENTIALS].text, why)) {
+        (void)snprintf(security->reason, CONFIG_LINE_MAX, "initial.scram.credentials, %s", why);
+        return false;
+    }
+    for (const struct listener_config *each = listeners->items; each < listeners->items + listeners->count; each++) {
+        if (each->is_controller != security->is_of_controller) continue;
+        if (each->protocol != PROTOCOL_PLAINTEXT && !open_guarded_listener(security, each)) return false;
+        if (each->is_controller && each->protocol == PROTOCOL_PLAINTEXT && listeners->of_brokers.protocol != PROTOCOL_PLAINTEXT)
+            log_line(env_logger(security->env), LOG_WARN, "config",
+                     "listener %s has neither TLS nor SASL: whoever reaches its port can change the cluster and its users", each->name);
+    }
+    return open_dialers(security, listeners);
+}
+
+struct node_security *node_security_create(struct env *env, const struct node_security_options *options,
+                                           char reason[static CONFIG_LINE_MAX])
+{
+    struct node_security *security = mem_alloc(sizeof *security);
+    *security = (struct node_security){
+        .env = env, .config = options->config, .image = options->image, .is_of_controller = options->is_of_controller, .reason = reason};
+    arena_init(&security->arena, SIZE_MAX);
+    bool is_open = authorizer_init(&security->authorizer, env, options->config, options->image, options->audit, reason) &&
+                   (!options->config || !options->listeners || open_node_security(security, options->listeners));
+    security->reason = NULL;
+    if (is_open) return security;
+    node_security_destroy(security);
+    return NULL;
+}
+
+void node_security_destroy(struct node_security *security)
+{
+    if (!security) return;
+    for (size_t i = 0; i < security->listener_count; i++) {
+        issuer_keys_stop(&security->listeners[i]->issuer);
+        principal_rules_destroy(security->listeners[i]->gate.principal_rules);
+    }
+    for (size_t i = 0; i < security->use_count; i++) env_tls_destroy(security->env, security->uses[i].tls);
+    authorizer_deinit(&security->authorizer);
+    arena_deinit(&security->arena);
+    mem_free(security);
+}
+
+struct authorizer *node_security_authorizer(struct node_security *security) { return &security->authorizer; }
+
+void node_security_measure(const struct node_security *security, struct metrics *metrics)
+{
+    for (size_t i = 0; i < security->listener_count; i++) {
+        const struct gate *gate = &security->listeners[i]->gate;
+        const char *name = security->listeners[i]->name;
+        metrics_put_one(metrics, METRIC_AUTHENTICATIONS, name, (double)gate->accepted_count);
+        metrics_put_one(metrics, METRIC_AUTHENTICATIONS_FAILED, name, (double)gate->refused_count);
+        metrics_put_one(metrics, METRIC_CONNECTIONS_UNSECURED, name, (double)gate->lenient_count);
+        if (gate->tls) metrics_put_one(metrics, METRIC_CERTIFICATE_EXPIRY, name, (double)env_tls_expiry_s(security->env, gate->tls));
+    }
+    if (security->authorizer.is_on)
+        metrics_put_one(metrics, METRIC_AUTHORIZATIONS_DENIED, security->is_of_controller ? "controller" : "broker",
+                        (double)security->authorizer.denied_count);
+}

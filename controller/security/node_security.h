@@ -1,0 +1,45 @@
+/* The security of one half of a node, put together from its settings: a gate for each of its listeners, dialers towards brokers and
+ * controllers, and the authorizer. The broker and the controller each have their own. One owner thread: the env's. */
+#ifndef SKIFF_CONTROLLER_SECURITY_NODE_SECURITY_H
+#define SKIFF_CONTROLLER_SECURITY_NODE_SECURITY_H
+
+#include "common/config/listeners.h"
+#include "controller/metadata/dynamic_rules.h"
+#include "controller/security/authorizer.h"
+
+struct node_security;
+struct dialer;
+struct gate;
+struct metrics;
+
+struct node_security_options {
+    const struct config *config;       /* outlives it; NULL: there is no security */
+    const struct listeners *listeners; /* NULL: they are all PLAINTEXT */
+    const struct image *image;         /* has the users and the ACLs */
+    bool is_of_controller;
+    struct audit_sink audit;
+};
+
+/* Reads keys and certificates, which waits for the disk. NULL: `reason` says what is wrong, where, and what to do. */
+struct node_security *node_security_create(struct env *env, const struct node_security_options *options,
+                                           char reason[static CONFIG_LINE_MAX]);
+/* After the server and all channels. `security` may be NULL. */
+void node_security_destroy(struct node_security *security);
+
+struct authorizer *node_security_authorizer(struct node_security *security);
+/* These three return NULL where nothing is demanded. */
+struct gate *node_security_gate(struct node_security *security, const char *listener);
+struct dialer *node_security_to_brokers(struct node_security *security);
+struct dialer *node_security_to_controllers(struct node_security *security);
+
+/* The settings of brokers in the image have changed. */
+void node_security_on_configs(struct node_security *security);
+/* The check_stores() of struct asked_node; `user` is the node_security. */
+bool node_security_check_stores(void *user, bool replaces, const struct dynamic_config_change *changes, size_t count,
+                                char reason[static CONFIG_LINE_MAX]);
+void node_security_measure(const struct node_security *security, struct metrics *metrics);
+
+/* The options of a TLS server with the settings of this listener name, for a port that is not Kafka's. They borrow from the config. */
+struct tls_options node_security_server_options(const struct config *config, const char *listener);
+
+#endif

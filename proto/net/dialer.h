@@ -1,0 +1,20 @@
+/* How a node or a tool opens channels to one kind of listener: with TLS, with SASL, or with both. One owner thread. */
+#ifndef SKIFF_PROTO_NET_DIALER_H
+#define SKIFF_PROTO_NET_DIALER_H
+
+#include "common/env.h"
+#include "common/log_limit.h"
+#include "proto/auth/sasl.h"
+
+struct dialer {
+    struct env *env;
+    struct env_tls *tls;              /* NULL: no TLS. The owner creates and destroys it. */
+    struct sasl_login login;          /* user NULL: no SASL. The owner keeps the texts. */
+    char failure[2 * TLS_REASON_MAX]; /* the last one, in words; it is also logged as a warning */
+    struct log_limit log_limit;
+};
+
+/* Takes name and password from a JAAS entry, which may be NULL. Returns NULL, or what is missing. */
+const char *dialer_set_login(struct dialer *dialer, enum sasl_mechanism mechanism, const struct jaas_entry *entry);
+
+#endif
