@@ -14,7 +14,7 @@ static rd_kafka_t *consumer_create(const struct stream *s)
         {"auto.offset.reset", "error"},
         {"log_level", "0"},
     };
-    return rd_kafka_new(RD_KAFKA_CONSUMER, stream_conf(settings, sizeof settings / sizeof *settings), why, sizeof why);
+    return rd_kafka_new(RD_KAFKA_CONSUMER, stream_conf(&s->options, settings, sizeof settings / sizeof *settings), why, sizeof why);
 }
 
 static void assign(rd_kafka_t *consumer, const char *topic, int32_t partition)

@@ -40,11 +40,14 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, v
     (void)pthread_mutex_unlock(&s->lock);
 }
 
-rd_kafka_conf_t *stream_conf(const char *const settings[][2], size_t count)
+rd_kafka_conf_t *stream_conf(const struct stream_options *options, const char *const settings[][2], size_t count)
 {
     char why[256];
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     for (size_t i = 0; i < count; i++) ASSERT(rd_kafka_conf_set(conf, settings[i][0], settings[i][1], why, sizeof why) == RD_KAFKA_CONF_OK);
+    for (size_t i = 0; i < options->setting_count; i++)
+        if (rd_kafka_conf_set(conf, options->settings[i][0], options->settings[i][1], why, sizeof why) != RD_KAFKA_CONF_OK)
+            (void)fprintf(stderr, "--set is ignored: %s\n", why);
     return conf;
 }
 
@@ -61,7 +64,7 @@ static rd_kafka_t *producer_create(struct stream *s)
         {"socket.timeout.ms", s->options.request_timeout_ms},
         {"log_level", "0"},
     };
-    rd_kafka_conf_t *conf = stream_conf(settings, sizeof settings / sizeof *settings);
+    rd_kafka_conf_t *conf = stream_conf(&s->options, settings, sizeof settings / sizeof *settings);
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_conf_set_opaque(conf, s);
     rd_kafka_t *producer = rd_kafka_new(RD_KAFKA_PRODUCER, conf, why, sizeof why);

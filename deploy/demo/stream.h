@@ -11,13 +11,17 @@
 #include <librdkafka/rdkafka.h>
 #include <pthread.h>
 
+#define STREAM_SETTINGS_MAX 16
+
 struct stream_options {
     const char *bootstrap, *topic;
     int32_t partitions, replicas;
-    uint64_t lines_min;             /* the stream does not finish before it has sent so many lines */
-    uint64_t lines_per_s;           /* pace until the end is asked for; 0: as fast as it goes */
-    const char *min_insync;         /* min.insync.replicas of the topic */
-    const char *request_timeout_ms; /* after this time the client gives up on a node */
+    uint64_t lines_min;                           /* the stream does not finish before it has sent so many lines */
+    uint64_t lines_per_s;                         /* pace until the end is asked for; 0: as fast as it goes */
+    const char *min_insync;                       /* min.insync.replicas of the topic */
+    const char *request_timeout_ms;               /* after this time the client gives up on a node */
+    const char *settings[STREAM_SETTINGS_MAX][2]; /* more for librdkafka */
+    size_t setting_count;
 };
 
 struct stream_reader {
@@ -70,7 +74,7 @@ void stream_print_gaps(struct stream *s, FILE *out);
 bool stream_finish(struct stream *s, FILE *out);
 
 /* A client's configuration from names and values that are known to be right. */
-rd_kafka_conf_t *stream_conf(const char *const settings[][2], size_t count);
+rd_kafka_conf_t *stream_conf(const struct stream_options *options, const char *const settings[][2], size_t count);
 /* reader.c: reads one partition from offset 0 until reader->end. */
 void *stream_reader_run(void *reader);
 

@@ -7,6 +7,11 @@ $(B)/load: $(LOAD_OBJ) $(B)/tests/integration/wire.o $(B)/libcommon.a
 $(B)/floor: $(patsubst %,$(B)/tests/bench/%.o,floor open_loop raw) $(B)/tests/integration/wire.o $(B)/libcommon.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-bench: all $(B)/load $(B)/floor $(B)/probe $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
+$(B)/acl-check: $(B)/tests/bench/acl_check.o $(B)/libmetadata.a $(B)/libcommon.a
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
+bench-security: all $(B)/acl-check ## what TLS and ACLs cost, beside Apache Kafka
+	tests/bench/security.sh
+bench: all $(B)/acl-check $(B)/load $(B)/floor $(B)/probe $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
 	tests/bench/bench.sh
-.PHONY: bench
+	tests/bench/security.sh
+.PHONY: bench bench-security

@@ -123,7 +123,7 @@ MAY_DIFFER = [
     ("file", r"((leader|follower)\.replication\.throttled\.rate|replica\.alter\.log\.dirs\.io\..*)=.*", "Kafka ignores them in a file"),
     ("file", r"(super\.users|allow\.everyone\.if\.no\.acl\.found|sasl\.oauthbearer\.header\.urlencode)=.*", "Kafka's authorizer and clients read them, not the broker"),
     ("file", r"replica\.selector\.class=.*", "Kafka ends when it cannot load the class"),
-    ("file", r"authorizer\.class\.name=.*", "who wants an authorizer gets no broker without"),
+    ("file", r"authorizer\.class\.name=.*", "Kafka ends when it cannot load the class"),
     ("file", r"default\.replication\.factor=(-\d|0|32768)", "no topic could be created"),
     ("file", r"(replica\.fetch\.wait\.max|replica\.high\.watermark\.checkpoint\.interval|broker\.(heartbeat\.interval|session\.timeout)|"
              r"controller\.(socket|quorum\.election)\.timeout|group\.initial\.rebalance\.delay)\.ms=(-\d|0)", "no time can be that short"),

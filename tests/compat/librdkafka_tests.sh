@@ -46,13 +46,12 @@ missing=$(kafka_missing)
 # ---- the clusters ----------------------------------------------------------------------------------------------------
 cluster() { "$root/deploy/local-cluster.sh" "$@"; }
 
-# What librdkafka's own clusters for its tests have: topics are created with four partitions on three replicas; racks; ACLs, which
-# Skiff does not serve yet.
-settings() { # SYSTEM SCENARIO
-  local auto=true setting acls=()
-  [[ $2 != noautocreate ]] || auto=false
-  [[ $1 == skiff ]] || acls=(authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS)
-  for setting in "${acls[@]}" "auto.create.topics.enable=$auto" num.partitions=4 default.replication.factor=3 \
+# What librdkafka's own clusters for its tests have: topics are created with four partitions on three replicas; racks; ACLs.
+settings() { # SCENARIO
+  local auto=true setting
+  [[ $1 != noautocreate ]] || auto=false
+  for setting in authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS \
+    "auto.create.topics.enable=$auto" num.partitions=4 default.replication.factor=3 \
     replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector \
     offsets.topic.replication.factor=3 transaction.state.log.replication.factor=3 transaction.state.log.min.isr=2; do
     printf '%s\n' --set "$setting"
@@ -61,7 +60,7 @@ settings() { # SYSTEM SCENARIO
 
 start_cluster() { # SYSTEM SCENARIO
   local i arguments
-  mapfile -t arguments < <(settings "$1" "$2")
+  mapfile -t arguments < <(settings "$2")
   cluster configure --nodes 3 --port 0 "${arguments[@]}" || return
   for i in 0 1 2; do echo "broker.rack=RACK$i" >>"$SKIFF_CLUSTER_DIR/$i/server.properties"; done
   for i in 0 1; do cluster restart "$i" || return; done

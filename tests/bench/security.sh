@@ -1,0 +1,9 @@
+#!/usr/bin/env bash
+# What TLS and ACLs cost, beside Apache Kafka. docs/PERFORMANCE.md explains the method.
+#
+#   tests/bench/security.sh [ROUNDS [MEGABYTES]]
+. "$(dirname "${BASH_SOURCE[0]}")/../security/lib.sh"
+. "$root/tests/compat/kafka-env.sh"
+kafka=$root/tests/compat/kafka-node.sh
+[[ -z $(kafka_missing) ]] || kafka=
+PYTHONPATH=$root/tests/compat:$root/tests/security python3 -B "$root/tests/bench/security.py" "$work" "$skiff" "$tools/skiff" "${1:-3}" "${2:-1000}" $kafka

@@ -1,0 +1,9 @@
+#!/usr/bin/env bash
+# Clients of the matrix (tests/compat/clients) log in with each mechanism, with and without TLS, and with a certificate. Each writes a
+# record and reads it in a group, as a user who has only the ACLs for that.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+usable=()
+for client in java-4 confluent-kafka kafka-python kafkajs franz-go; do
+  if reason=$("$root/tests/compat/clients/$client/setup" 2>&1); then usable+=("$client"); else skip "$client" "$reason"; fi
+done
+run_security_test "${usable[@]}"

@@ -1,0 +1,164 @@
+"""Nodes, certificates and TAP for the tests of this folder. Their arguments are a work directory, the server and the tools' program."""
+import atexit
+import json
+import os
+import re
+import signal
+import socket
+import subprocess
+import sys
+import time
+
+WORK, SERVER, TOOL = sys.argv[1:4]
+TEST = os.path.basename(sys.argv[0])[:-3]
+AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+os.chdir(WORK)
+failures = []
+
+
+def check(name, is_good, shown=""):
+    print(f"{'ok' if is_good else 'not ok'} - {TEST}: {name}", flush=True)
+    if not is_good:
+        failures.append(name)
+        print(shown, flush=True)
+    return is_good
+
+
+def same(name, expected, actual):
+    return check(name, expected == actual, f"expected: {expected!r}\nactual:   {actual!r}")
+
+
+def matches(name, expression, text):
+    return check(name, re.search(expression, text, re.S), f"no match for {expression} in:\n{text}")
+
+
+def finish():
+    sys.exit(1 if failures else 0)
+
+
+def eventually(is_so, seconds=60):
+    """What `is_so` returns when it is true, or None when the time is over."""
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        try:
+            result = is_so()
+            if result:
+                return result
+        except OSError:
+            pass
+        time.sleep(0.02)
+    return None
+
+
+def write(path, content):
+    """Replaces the file in one step, as tools that renew certificates do."""
+    with open(path + ".new", "wb") as file:
+        file.write(content.encode() if isinstance(content, str) else content)
+    os.replace(path + ".new", path)
+    return os.path.abspath(path)
+
+
+def read(path):
+    with open(path, encoding="utf-8", errors="replace") as file:
+        return file.read()
+
+
+def properties(path, settings):
+    return write(path, "".join(f"{key}={value}\n" for key, value in settings.items() if value is not None))
+
+
+def tool(*arguments, text=""):
+    """The exit status, and all that it has printed."""
+    done = subprocess.run([TOOL, *map(str, arguments)], input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
+    return done.returncode, done.stdout
+
+
+def jaas(module, **options):
+    package = {"Plain": "plain", "Scram": "scram", "OAuthBearer": "oauthbearer"}[module]
+    return f"org.apache.kafka.common.security.{package}.{module}LoginModule required " + "".join(f'{k}="{v}" ' for k, v in options.items()) + ";"
+
+
+def openssl(*arguments, data=None):
+    return subprocess.run(["openssl", *arguments], input=data, capture_output=True, check=True).stdout
+
+
+def certificate(name, subject, issuer=None, names="IP:127.0.0.1", key=("ec", "-pkeyopt", "ec_paramgen_curve:P-256")):
+    """Writes NAME.key, NAME.crt and NAME.pem, which has both, and returns the path of the last. Without an issuer it is an authority."""
+    more = ["-CA", issuer + ".crt", "-CAkey", issuer + ".key", "-addext", "basicConstraints=CA:FALSE", "-addext", "subjectAltName=" + names] \
+        if issuer else ["-addext", "keyUsage=keyCertSign"]
+    openssl("req", "-x509", "-newkey", *key, "-nodes", "-days", "2", "-subj", subject, "-keyout", name + ".key", "-out", name + ".crt", *more)
+    return write(name + ".pem", read(name + ".key") + read(name + ".crt"))
+
+
+reservations = []
+
+
+def reserve_port():
+    """The socket stays bound and never listens, so the system gives its port to nobody else."""
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("127.0.0.1", 0))
+    reservations.append(holder)
+    return holder.getsockname()[1]
+
+
+class Node:
+    """A broker and controller. `protocols` has the security protocol of each listener; the first is that of the brokers."""
+
+    def __init__(self, name, protocols, settings, server=SERVER, node_id=1):
+        self.name, self.server, self.process = name, server, None
+        protocols = {**protocols, "CONTROLLER": protocols.get("CONTROLLER", "PLAINTEXT")}
+        self.ports = {listener: reserve_port() for listener in protocols}
+        self.settings = {
+            "node.id": node_id, "process.roles": "broker,controller", "log.dirs": os.path.abspath(name + ".data"),
+            "controller.quorum.voters": f"{node_id}@{self.address('CONTROLLER')}", "controller.listener.names": "CONTROLLER",
+            "listeners": ",".join(f"{listener}://{self.address(listener)}" for listener in protocols),
+            "listener.security.protocol.map": ",".join(f"{listener}:{protocol}" for listener, protocol in protocols.items()),
+            "inter.broker.listener.name": next(iter(protocols)), "group.initial.rebalance.delay.ms": 0,
+            "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1, "transaction.state.log.replication.factor": 1,
+            "transaction.state.log.min.isr": 1, "transaction.state.log.num.partitions": 1, **settings}
+        atexit.register(self.abandon)
+
+    def address(self, listener):
+        return f"127.0.0.1:{self.ports[listener]}"
+
+    def config(self, **changes):
+        return properties(self.name + ".properties", {**self.settings, **changes})
+
+    def launch(self, **environment):
+        self.log_start = len(self.log()) if self.process else 0
+        with open(self.name + ".log", "ab") as log:
+            self.process = subprocess.Popen([self.server, "server", "--config", self.config()], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                            env={**os.environ, "KAFKA_LOG_LEVEL": "info", **environment})
+        return self
+
+    def await_start(self):
+        def has_started():
+            return "Kafka Server started" in self.log()[self.log_start:]
+        eventually(lambda: has_started() or self.process.poll() is not None, 180)
+        if not has_started():
+            check(f"node {self.name} starts", False)
+            finish()
+        return self
+
+    def start(self, **environment):
+        return self.launch(**environment).await_start()
+
+    def log(self):
+        return read(self.name + ".log")
+
+    def stop(self):
+        """A sanitizer's finding, such as a leak, changes the status."""
+        self.process.send_signal(signal.SIGTERM)
+        if self.process.wait(120) != 0 and self.server == SERVER:
+            check(f"node {self.name} ends with status 0", False, self.log()[-6000:])
+
+    def abandon(self):
+        if self.process and self.process.poll() is None:
+            self.process.kill()
+            self.process.wait()
+        if self.process and (failures or hasattr(sys, "last_value")):
+            print(f"--- the end of {self.name}.log\n{self.log()[-3000:]}")
+
+    def audit(self):
+        return [json.loads(line) for line in read(self.settings["audit.log.file"]).splitlines()]

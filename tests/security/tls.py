@@ -1,0 +1,206 @@
+"""See tls.sh."""
+import http.client
+import json
+import os
+import socket
+import ssl
+
+import wire_cases
+from caller import Caller, tls_context
+from rig import AUTHORIZER, TOOL, Node, certificate, check, eventually, finish, matches, openssl, properties, read, same, tool, write
+
+PASSWORD = "store-secret"
+certificate("ca", "/CN=authority")
+certificate("other-ca", "/CN=other authority")
+for name, subject in (("node", "/CN=node"), ("alice", "/O=Acme/OU=People/CN=Alice"), ("robot", "/O=Acme/OU=Machines/CN=r2")):
+    certificate(name, subject, "ca")
+certificate("forged", "/CN=node", "other-ca")
+certificate("elsewhere", "/CN=node", "ca", names="DNS:elsewhere.example")
+TRUST = {"ssl.truststore.type": "PEM", "ssl.truststore.location": os.path.abspath("ca.crt")}
+
+
+def pkcs12(path, *more):
+    openssl("pkcs12", "-export", "-in", "node.pem", "-out", path, "-passout", "pass:" + PASSWORD, *more)
+    return {"ssl.keystore.type": "PKCS12", "ssl.keystore.location": path, "ssl.keystore.password": PASSWORD}
+
+
+def pem(path, content, **more):
+    return {"ssl.keystore.type": "PEM", "ssl.keystore.location": write(path, content), **more}
+
+
+def encrypted(path, *command):
+    key = openssl(*command, "-in", "node.key", "-passout", "pass:" + PASSWORD).decode()
+    return pem(path, key + read("node.crt"), **{"ssl.key.password": PASSWORD})
+
+
+def stores():
+    node = Node("stores", {"SSL": "SSL"}, TRUST)
+    both = read("node.pem")
+    good = {
+        "PEM": pem("a.pem", both), "PEM with the certificate first": pem("b.pem", read("ca.crt") + read("node.crt") + read("node.key")),
+        "PEM from Windows": pem("c.pem", both.replace("\n", "\r\n").encode("utf-16")),
+        "PEM in the config": {"ssl.keystore.key": read("node.key").replace("\n", " \\\n"), "ssl.keystore.certificate.chain": read("node.crt").replace("\n", "\\n")},
+        "an encrypted PKCS8 key": encrypted("d.pem", "pkcs8", "-topk8", "-v2", "aes256"),
+        "a PKCS8 key with 3DES": encrypted("e.pem", "pkcs8", "-topk8", "-v1", "PBE-SHA1-3DES"),
+        "OpenSSL's old encrypted key": encrypted("f.pem", "ec", "-aes128"), "PKCS12": pkcs12("a.p12"), "PKCS12 of old Java": pkcs12("b.p12", "-legacy"),
+    }
+    for name, settings in good.items():
+        status, text = tool("server", "--check-config", node.config(**settings))
+        check(f"a keystore: {name}", status == 0, text)
+    bad = {
+        "JKS": (pem("a.jks", b"\xfe\xed\xfe\xed\0\0\0\2" + bytes(32)), r"keytool -importkeystore .*a\.jks"),
+        "a wrong password": ({**pkcs12("a.p12"), "ssl.keystore.password": PASSWORD + "x"}, r"ssl\.keystore\.password"),
+        "an encrypted key without a password": ({**good["an encrypted PKCS8 key"], "ssl.key.password": None}, r"ssl\.key\.password"),
+        "a key of another certificate": (pem("g.pem", read("alice.key") + read("node.crt")), "no certificate that belongs"),
+        "no key": (pem("h.pem", read("node.crt")), "no private key"), "no file": ({"ssl.keystore.location": "missing.pem"}, r"missing\.pem.* cannot be read"),
+        "no keystore": ({}, r"set ssl\.keystore\.location"), "TLS 1.1": ({**good["PEM"], "ssl.enabled.protocols": "TLSv1.1"}, r"TLSv1\.2"),
+        "a broken mapping rule": ({**good["PEM"], "ssl.principal.mapping.rules": "RULE:^CN=(/$1/"}, r"ssl\.principal\.mapping\.rules"),
+    }
+    for name, (settings, words) in bad.items():
+        status, text = tool("server", "--check-config", node.config(**settings))
+        matches(f"refused with its cause: {name}", words, text if status == 1 and PASSWORD not in text else f"status {status}")
+
+
+def is_served(port, context):
+    try:
+        return Caller(port, context).is_served()
+    except OSError:
+        return False
+
+
+def is_super_user(caller):
+    return caller.ask("DescribeAcls", 3, {"ResourceTypeFilter": 1, "PatternTypeFilter": 1, "Operation": 1, "PermissionType": 1})["ErrorCode"] == 0
+
+
+def handshakes(node):
+    port, mutual = node.ports["SSL"], node.ports["MUTUAL"]
+    for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+        context = tls_context("alice.pem", version)
+        first = Caller(mutual, context)
+        check(f"{version.name} is served", first.is_served())
+        again = Caller(mutual, context, first.socket.session)
+        same(f"{version.name} resumes, and keeps its principal", (True, True), (again.socket.session_reused, is_super_user(again)))
+    check("plaintext is not served", not Caller(port).is_served())
+    check("and the log says so", eventually(lambda: "TLS has failed" in node.log()))
+    check("a listener that demands a certificate refuses a client without", not is_served(mutual, tls_context()))
+    check("and one of another authority", not is_served(mutual, tls_context("forged.pem")))
+    check("and one that no mapping rule covers", not is_served(mutual, tls_context("robot.pem")))
+    check("the controller refuses a client without", not is_served(node.ports["CONTROLLER"], tls_context()))
+    check("a mapping rule makes the name of a super user", is_super_user(Caller(mutual, tls_context("alice.pem"))))
+    check("a listener that asks for no certificate knows nobody", not is_super_user(Caller(port, tls_context("alice.pem"))))
+
+
+def records(node):
+    caller = Caller(node.ports["MUTUAL"], tls_context("alice.pem"))
+    caller.ask("CreateTopics", 7, {"Topics": [{"Name": "t", "NumPartitions": 1, "ReplicationFactor": 1}], "TimeoutMs": 30000})
+    batch = wire_cases.batch((os.urandom(300_000),))
+
+    def produce():
+        return caller.ask("Produce", 9, wire_cases.produce(None, 9, batch, "t"))["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0
+    check("20 large batches are taken", eventually(produce) and all(produce() for _ in range(19)))
+    fetch = {"MaxBytes": 1 << 26, "Topics": [{"Topic": "t", "Partitions": [{"Partition": 0, "PartitionMaxBytes": 1 << 26}]}]}
+    got = caller.ask("Fetch", 12, fetch)["Responses"][0]["Partitions"][0]["Records"]
+    same("and come back whole in one answer", (20, 20 * len(batch)), (got.count(batch[17:]), len(got)))
+
+
+def tools(node):
+    own = {"security.protocol": "SSL", **TRUST, "ssl.keystore.location": os.path.abspath("alice.pem")}
+    at = ("--bootstrap-server", node.address("MUTUAL"), "--command-config", properties("client.properties", own))
+    tool("topics", *at, "--create", "--topic", "lines")
+    same("console-producer", 0, tool("console-producer", *at, "--topic", "lines", text="hello\n")[0])
+    matches("console-consumer", "^hello\n", tool("console-consumer", *at, "--topic", "lines", "--from-beginning", "--max-messages", 1)[1])
+    for command in (("node", "list"), ("quorum", "status"), ("backup", "copy", "--topic", "lines")):
+        status, text = tool(*command, *at)
+        check(f"skiff {command[0]}", status == 0, text)
+    matches("a tool without settings says what may be missing", "TLS", tool("topics", "--list", *at[:2])[1])
+    wrong = properties("wrong.properties", {**own, "ssl.truststore.location": "other-ca.crt"})
+    matches("a tool does not trust another authority", "certificate", tool("topics", "--list", *at[:3], wrong)[1])
+    by_name = f"localhost:{node.ports['MUTUAL']}"
+    matches("nor a certificate for another host", "mismatch", tool("topics", "--list", at[0], by_name, *at[2:])[1])
+
+
+def https(node):
+    port = int(node.log().split("HTTPS on 127.0.0.1:")[1].split(":")[0])
+    silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(100)]
+    web = http.client.HTTPSConnection("127.0.0.1", port, context=tls_context(), timeout=60)
+
+    def get(path):
+        web.request("GET", path)
+        return web.getresponse().read().decode()
+    matches("HTTPS serves metrics beside silent connections", r'certificate_expiry\w*\{listener="SSL"\} 1\d{9}', get("/metrics"))
+    matches("and the dashboard reaches the cluster", '"lines"', json.dumps(json.loads(get("/topics"))))
+    for connection in silent:
+        connection.close()
+
+
+def serial(port):
+    return Caller(port, tls_context()).socket.getpeercert()["serialNumber"]
+
+
+def reloading(node):
+    port = node.ports["SSL"]
+    kept, first = Caller(port, tls_context()), serial(port)
+    write("live.pem", "half a file")
+    check("a broken keystore file is reported", eventually(lambda: "live.pem" in node.log()))
+    same("and the old certificate stays", first, serial(port))
+    write("live.pem", read(certificate("renewed", "/CN=node", "ca")))
+    check("a new file is taken", eventually(lambda: serial(port) != first))
+    second = serial(port)
+    change = ("configs", "--bootstrap-server", node.address("MUTUAL"), "--command-config", "client.properties", "--broker", 1)
+    for name, path, words in (("of another subject", os.path.abspath("alice.pem"), "another subject"), ("that is not there", "/nowhere.pem", "cannot be read")):
+        matches(f"a keystore {name} is refused", words, tool(*change, "--alter", "--add-config", "listener.name.ssl.ssl.keystore.location=" + path)[1])
+    store = pkcs12(os.path.abspath("next.p12"))
+    status, text = tool(*change, "--alter", "--add-config", ",".join(f"listener.name.ssl.{key}={value}" for key, value in store.items()))
+    check("a new setting is taken", status == 0 and eventually(lambda: serial(port) != second), text)
+    check("an open connection has outlived both", kept.is_served())
+    described = tool(*change, "--describe", "--all")[1]
+    check("the password is neither described nor logged", "ssl.keystore.password=null" in described and PASSWORD not in described + node.log(), described)
+
+
+def resident_kb(node):
+    return int(read(f"/proc/{node.process.pid}/status").split("VmRSS:")[1].split()[0])
+
+
+def flood():
+    node = Node("flooded", {"SSL": "SSL"}, {**TRUST, "ssl.keystore.location": "node.pem"}, server=TOOL).start()
+    port = node.ports["SSL"]
+    check("before the flood", is_served(port, tls_context()))
+    before = resident_kb(node)
+    half_open = [Caller(port) for _ in range(800)]
+    for caller in half_open[::2]:
+        caller.socket.sendall(b"\x16\x03\x01\x3f\x00\x01\x00\x3e\xfc")
+    check("a client is served beside 800 half-open handshakes", is_served(port, tls_context()))
+    grown = resident_kb(node) - before
+    check("each of which costs less than 4 KB", grown < 3200, f"{grown} KB")
+    check("they are closed at their deadline", all(caller.is_closed() for caller in half_open))
+    same("a crash would dump no memory", "00000000\n", read(f"/proc/{node.process.pid}/coredump_filter"))
+    node.stop()
+
+
+def wrong_host():
+    settings = {**TRUST, "ssl.keystore.location": "elsewhere.pem"}
+    nodes = [Node(f"misnamed{i}", {"SSL": "SSL", "CONTROLLER": "SSL"}, settings, node_id=i) for i in (1, 2)]
+    for node in nodes:
+        node.settings["controller.quorum.voters"] = ",".join(f"{i + 1}@{each.address('CONTROLLER')}" for i, each in enumerate(nodes))
+        node.launch()
+    check("a node refuses one whose certificate is for another host", eventually(lambda: "mismatch" in nodes[0].log() + nodes[1].log()))
+    for node in nodes:
+        node.stop()
+    for node in nodes:
+        node.settings["ssl.endpoint.identification.algorithm"] = ""
+        node.launch()
+    check("unless that check is turned off", all(node.await_start() for node in nodes))
+
+
+stores()
+main = Node("main", {"MUTUAL": "SSL", "SSL": "SSL", "CONTROLLER": "SSL"}, {
+    **TRUST, **AUTHORIZER, "ssl.keystore.location": os.path.abspath("node.pem"), "ssl.client.auth": "required", "super.users": "User:node;User:alice",
+    "ssl.principal.mapping.rules": "RULE:^CN=(.*?),OU=People,O=Acme$/$1/L, RULE:^CN=(node)$/$1/",
+    "listener.name.ssl.ssl.client.auth": "none", "listener.name.ssl.ssl.keystore.location": write("live.pem", read("node.pem")),
+    "admin.http.listener": "127.0.0.1:0", "admin.http.tls": "true", "admin.http.command.config": os.path.abspath("client.properties")}).start()
+for part in (handshakes, records, tools, https, reloading):
+    part(main)
+main.stop()
+flood()
+wrong_host()
+finish()
