@@ -3,6 +3,7 @@
 #   base    bash, busybox and the C library, because test libraries start Kafka's images through shell scripts
 #   skiff   the program, its other libraries, and the folder root/ beside this script
 # CONSOLE=1 adds librdkafka, for the tools that send and read records. With OpenSSL, it makes the second layer half as large again.
+# TLS=1 adds what TLS and SASL need: OpenSSL, PCRE2 and libcurl.
 . deploy/package/stage.sh
 [[ -z $SYSROOT ]] || fail "the image is made of this machine's libraries: make it on an $ARCH machine, without CROSS"
 command -v busybox >/dev/null || fail "busybox is missing: install the package of that name"
@@ -43,10 +44,11 @@ make_base() {
 }
 
 make_top() {
-  local name library console=()
-  [[ ${CONSOLE:-} != 1 ]] || console=(librdkafka.so.1)
+  local name library optional=()
+  [[ ${CONSOLE:-} != 1 ]] || optional+=(librdkafka.so.1)
+  [[ ${TLS:-} != 1 ]] || optional+=(libssl.so.3 libpcre2-8.so.0 libcurl.so.4)
   add_with_libraries "$top" "$stage/skiff" /usr/bin/skiff
-  for name in libmicrohttpd.so.12 libsnappy.so.1 libjansson.so.4 "${console[@]}"; do # loaded on first use
+  for name in libmicrohttpd.so.12 libsnappy.so.1 libjansson.so.4 "${optional[@]}"; do # loaded on first use
     library=$(/sbin/ldconfig -p | awk -v name="$name" '$1 == name && !found++ { print $NF }')
     [[ $library ]] || fail "$name is missing: 'make deps' installs it"
     add_with_libraries "$top" "$library" "$library"

@@ -11,6 +11,14 @@ skiff_data_dirs: [/var/lib/skiff]
 skiff_settings: {}
 skiff_memory_max: infinity
 
+skiff_tls: none
+skiff_tls_key: ""
+skiff_tls_certificate: ""
+skiff_tls_authority: ""
+skiff_sasl: none
+skiff_node_password: ""
+skiff_acls: none
+
 skiff_binary: "{{ role_path }}/../../../../build/release/skiff"
 skiff_package: ""
 skiff_tool_binary: ""

@@ -43,6 +43,30 @@ argument_specs:
       skiff_memory_max:
         description: The service's MemoryMax, such as 512M, 4G or 50%. The page cache counts.
         type: str
+      skiff_tls:
+        description: TLS on all listeners. A running cluster takes these steps one by one, in either direction.
+        type: str
+        choices: [none, accept, use, required]
+      skiff_tls_key:
+        description: The host's private key, as PEM.
+        type: str
+      skiff_tls_certificate:
+        description: The host's certificate and its chain, as PEM. It must name each address under which the host is reached.
+        type: str
+      skiff_tls_authority:
+        description: The certificates that nodes trust, as PEM.
+        type: str
+      skiff_sasl:
+        description: SASL on all listeners, with the steps of skiff_tls.
+        type: str
+        choices: [none, accept, use, required]
+      skiff_node_password:
+        description: The password of the user "node", as which nodes and playbooks log in.
+        type: str
+      skiff_acls:
+        description: With open, what no ACL covers is allowed.
+        type: str
+        choices: [none, open, required]
       skiff_binary:
         description: The program to install, a file on the control machine.
         type: str

@@ -12,20 +12,20 @@
   delegate_to: "{{ via | default(groups.skiff | reject('in', ansible_play_hosts_all) | first) }}"
   block:
     - name: Ask for the members
-      ansible.builtin.command: "{{ skiff_tool }} node list --json --bootstrap-server {{ skiff_other_brokers }}"
+      ansible.builtin.command: "{{ skiff_client }} node list --json --bootstrap-server {{ skiff_other_brokers }}"
       register: skiff_listing
       changed_when: false
       check_mode: false
 
     - name: Move all replicas to other brokers
       ansible.builtin.command: >-
-        {{ skiff_tool }} node drain {{ skiff_node_id }} --bootstrap-server {{ skiff_other_brokers }}
+        {{ skiff_client }} node drain {{ skiff_node_id }} --bootstrap-server {{ skiff_other_brokers }}
         {{ '--throttle ' ~ skiff_drain_throttle | quote if skiff_drain_throttle else '' }}
       changed_when: true
       when: "'broker' in skiff_member.get('roles', [])"
 
     - name: Take away the vote
-      ansible.builtin.command: "{{ skiff_tool }} quorum remove {{ skiff_node_id }} --bootstrap-server {{ skiff_other_brokers }}"
+      ansible.builtin.command: "{{ skiff_client }} quorum remove {{ skiff_node_id }} --bootstrap-server {{ skiff_other_brokers }}"
       changed_when: true
       when: skiff_member.get('voter', false)
 
@@ -38,6 +38,6 @@
       ignore_unreachable: true
 
     - name: Remove the node
-      ansible.builtin.command: "{{ skiff_tool }} node remove {{ skiff_node_id }} --bootstrap-server {{ skiff_other_brokers }}"
+      ansible.builtin.command: "{{ skiff_client }} node remove {{ skiff_node_id }} --bootstrap-server {{ skiff_other_brokers }}"
       changed_when: true
       when: "'broker' in skiff_member.get('roles', [])"

@@ -1,7 +1,7 @@
 ---
 # Sets skiff_listing.
 - name: Wait until all nodes are up and all replicas are in sync
-  ansible.builtin.command: "{{ skiff_tool }} node list --json --bootstrap-server {{ skiff_bootstrap }}"
+  ansible.builtin.command: "{{ skiff_client }} node list --json --bootstrap-server {{ skiff_bootstrap }}"
   register: skiff_listing
   until: not skiff_problems
   retries: "{{ skiff_polls }}"

@@ -16,7 +16,13 @@
 
 - name: Write server.properties
   ansible.builtin.template: {src: server.properties.j2, dest: "{{ skiff_config_path }}", owner: root, group: skiff, mode: "0640"}
+  diff: "{{ ansible_diff_mode and not skiff_has_secrets }}"
   when: skiff_differs.config
+
+- name: Write client.properties
+  ansible.builtin.template: {src: client.properties.j2, dest: "{{ skiff_client_config_path }}", owner: root, group: skiff, mode: "0640"}
+  diff: false
+  when: skiff_client_settings | length > 0
 
 - name: Write the limits of the service
   ansible.builtin.template: {src: drop-in.conf.j2, dest: "{{ skiff_drop_in_path }}", mode: "0644"}

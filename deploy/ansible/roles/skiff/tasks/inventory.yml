@@ -26,6 +26,15 @@
       {% if skiff_memory_max | string is not match('([1-9]\d*[KMGT%]|[1-9]\d{7,}|infinity)$') %}
       skiff_memory_max is "{{ skiff_memory_max }}". Give a size such as 512M or 4G, a percentage, or infinity.
       {% endif %}
+      {% if skiff_tls != 'none' and not (skiff_tls_key and skiff_tls_certificate and skiff_tls_authority) %}
+      skiff_tls needs skiff_tls_key, skiff_tls_certificate and skiff_tls_authority.
+      {% endif %}
+      {% if skiff_sasl != 'none' and not skiff_node_password %}
+      skiff_sasl needs skiff_node_password.
+      {% endif %}
+      {% if skiff_acls != 'none' and skiff_sasl != 'required' %}
+      skiff_acls needs skiff_sasl: required. Without a login nobody can be told from a node.
+      {% endif %}
       {% if skiff_http_listener is not match('.+:[1-9]\d*$') %}
       skiff_http_listener is "{{ skiff_http_listener }}". Give ADDRESS:PORT: the playbooks ask /ready there.
       {% endif %}

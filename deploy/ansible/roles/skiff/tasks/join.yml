@@ -7,7 +7,7 @@
   when: not ansible_check_mode
   block:
     - name: Ask the other nodes for the members
-      ansible.builtin.command: "{{ skiff_tool }} node list --json --bootstrap-server {{ skiff_other_brokers or skiff_bootstrap }}"
+      ansible.builtin.command: "{{ skiff_client }} node list --json --bootstrap-server {{ skiff_other_brokers or skiff_bootstrap }}"
       register: skiff_listing
       changed_when: false
 
@@ -36,11 +36,11 @@
   when: not skiff_found.running
 
 - name: Wait until the node has its replicas and its vote again
-  ansible.builtin.command: "{{ skiff_tool }} node replace {{ skiff_node_id }} --bootstrap-server {{ skiff_bootstrap }}"
+  ansible.builtin.command: "{{ skiff_client }} node replace {{ skiff_node_id }} --bootstrap-server {{ skiff_bootstrap }}"
   changed_when: false
   when: skiff_joining == 'replace'
 
 - name: Give the new controller a vote
-  ansible.builtin.command: "{{ skiff_tool }} quorum add {{ skiff_node_id }} --bootstrap-server {{ skiff_bootstrap }}"
+  ansible.builtin.command: "{{ skiff_client }} quorum add {{ skiff_node_id }} --bootstrap-server {{ skiff_bootstrap }}"
   changed_when: true
   when: not ansible_check_mode and skiff_joining == 'add' and 'controller' in skiff_roles and not skiff_member.get('voter')

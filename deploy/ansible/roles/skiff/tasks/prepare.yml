@@ -62,6 +62,12 @@
   ansible.builtin.copy: {src: "{{ skiff_tool_binary }}", dest: "{{ skiff_tool }}", mode: "0755"}
   when: skiff_tool_binary | length > 0
 
+- name: Stage the tool's credentials
+  ansible.builtin.template: {src: client.properties.j2, dest: "{{ skiff_stage }}/client.properties", mode: "0600"}
+  diff: false
+  check_mode: false
+  when: skiff_client_settings | length > 0 and (not ansible_check_mode or skiff_found.staged | length > 0)
+
 # A node only warns of a setting that it does not know. Here that is an error, since nobody would read the warning.
 - name: Validate the settings
   ansible.builtin.shell:

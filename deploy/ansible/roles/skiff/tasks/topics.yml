@@ -2,7 +2,7 @@
 # With --check there may be no cluster to ask yet.
 - name: Create or change the topics
   ansible.builtin.command: >-
-    {{ skiff_tool }} topic apply --bootstrap-server {{ skiff_bootstrap }} {{ '--dry-run' if ansible_check_mode else '' }}
+    {{ skiff_client }} topic apply --bootstrap-server {{ skiff_bootstrap }} {{ '--dry-run' if ansible_check_mode else '' }}
     {{ lookup('ansible.builtin.template', 'topic-arguments.j2') | trim }}
   loop: "{{ skiff_topics }}"
   loop_control:

@@ -1,5 +1,6 @@
 ---
 skiff_config_path: /etc/skiff/server.properties
+skiff_client_config_path: /etc/skiff/client.properties
 skiff_unit_path: /etc/systemd/system/skiff.service
 skiff_drop_in_path: /etc/systemd/system/skiff.service.d/ansible.conf
 
@@ -7,6 +8,7 @@ skiff_drop_in_path: /etc/systemd/system/skiff.service.d/ansible.conf
 skiff_stage: /usr/local/lib/skiff
 skiff_staged_program: "{{ skiff_stage }}/usr/bin/skiff"
 skiff_tool: "{{ skiff_stage ~ '/tool' if skiff_tool_binary else skiff_staged_program }}"
+skiff_client: "env SKIFF_COMMAND_CONFIG={{ skiff_stage ~ '/client.properties' if skiff_client_settings else '' }} {{ skiff_tool }}"
 skiff_package_checksum_path: "{{ skiff_stage }}/installed-package.sha1"
 
 # Marks let a later run go on where one stopped. The first two are in /run because a reboot also restarts the node.
@@ -19,6 +21,8 @@ skiff_marks:
 skiff_libraries:
   libuv.so.1: libuv1
   libssl.so.3: libssl3
+  libcurl.so.4: libcurl4
+  libpcre2-8.so.0: libpcre2-8-0
   libzstd.so.1: libzstd1
   liblz4.so.1: liblz4-1
   libz.so.1: zlib1g
@@ -32,6 +36,13 @@ skiff_libraries:
 skiff_reserved_settings:
   [node.id, broker.id, process.roles, broker.rack, listeners, advertised.listeners, listener.security.protocol.map, inter.broker.listener.name,
    controller.listener.names, controller.quorum.voters, admin.http.listener, log.dirs, log.dir]
+
+# What skiff_tls, skiff_sasl and skiff_acls mean for a node, and for a client that nodes at this step and at the neighbouring ones take.
+skiff_security: "{{ lookup('ansible.builtin.template', 'security.json.j2', convert_data=false) | from_json }}"
+skiff_client_settings: "{{ skiff_security.client }}"
+skiff_has_secrets: "{{ skiff_tls != 'none' or skiff_sasl != 'none' }}"
+# Otherwise a module's arguments, with keys and passwords, are written to the host's journal.
+ansible_no_target_syslog: true
 
 skiff_absent_states: [down, unreachable, unregistered]
 skiff_poll_seconds: 2
