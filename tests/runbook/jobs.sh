@@ -164,6 +164,33 @@ page_back_up_and_restore() {
   step 3
 }
 
+page_secure_a_cluster() {
+  local new_key=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2) node
+  local -x KEYSTORE=$work/node.pem TRUSTSTORE=$work/ca.crt PASSWORD=secret APP=app APP_PASSWORD=other TOPIC GROUP='*' SKIFF_COMMAND_CONFIG KCAT_CONFIG
+  command -v openssl >/dev/null || { why_skipped="openssl is not installed"; return; }
+  given "${new_key[@]}" -subj /CN=authority -keyout "$work/ca.key" -out "$TRUSTSTORE"
+  given "${new_key[@]}" -subj /CN=node -CA "$TRUSTSTORE" -CAkey "$work/ca.key" -addext subjectAltName=IP:127.0.0.1 -keyout "$KEYSTORE" -out "$KEYSTORE"
+  begin 3 3
+  stream
+  for node in 0 1 2; do on_node "$node" && step 1; done
+  for node in 0 1 2; do on_node "$node" && step 2; done
+  must "$page: a client without TLS has lost nothing" client_finish
+  step 3 'Completed updating config for user app'
+  SKIFF_COMMAND_CONFIG=$work/node.properties KCAT_CONFIG=$work/node.kcat TOPIC=secured
+  client_start "$bootstrap" secured --rate 500 --lines 500 --set security.protocol=SASL_SSL --set "ssl.ca.location=$TRUSTSTORE" \
+    --set sasl.mechanism=SCRAM-SHA-512 --set sasl.username=app --set sasl.password=other 2>"$work/client.log"
+  given ask await-acks
+  for node in 0 1 2; do on_node "$node" && step 4; done
+  step 5 'principal=User:app'
+  for node in 0 1 2; do on_node "$node" && step 6; done
+  must "$page: nor has the application" client_finish
+  matches "$page: a stranger is refused" 'demands TLS or SASL' "$(SKIFF_COMMAND_CONFIG= admin topics --list 2>&1)"
+  # The checks after a page need no login.
+  given cluster stop
+  for node in 0 1 2; do sed -i 's/:SASL_SSL/:PLAINTEXT/g; /^authorizer/d' "$(config_of "$node")"; done
+  given cluster start --wait
+}
+
 page_upgrade() {
   find_previous_release || return
   export PACKAGE=$tools/skiff OLD_PACKAGE=$released
