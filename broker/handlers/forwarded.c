@@ -1,6 +1,7 @@
 #include "broker/handlers/forwarded.h"
 
 #include "common/checked.h"
+#include "controller/metadata/feature_control.h"
 #include "proto/api.h"
 
 /* The controller ends a request by its timeout. If no answer has come so much later, the broker gives up. */
@@ -209,6 +210,10 @@ static void resolve_deleted_topics(struct call *call, const struct delete_topics
 enum request_progress forward_part(struct call *call, const void *message, int64_t timeout_ms, struct slice body, forward_answer_fn *answer,
                                    void *state)
 {
+    /* Below this level the controller may be too old to check a right. There are no ACLs then, so the answer is known here. */
+    if (image_feature_level(call_image(call), FEATURE_SKIFF) < SKIFF_LEVEL_SECURITY && !access_is_unlimited(&call->access) &&
+        !call_may(call, SLICE_LITERAL("*")))
+        return call_deny(call, message, call->handler->resource);
     struct forward_call *f = arena_alloc(&call->arena, sizeof *f);
     f->call = call;
     f->message = message;

@@ -126,7 +126,7 @@ static bool expand_acls(struct tool *tool, struct acl acl, struct acl_list *list
         for (size_t i = 0; i < principals->count * host_count; i++) {
             acl.principal = str_trim(slice_str(principals->at[i / host_count]));
             acl.host = str_trim(slice_str(hosts->count ? hosts->at[i % host_count] : "*"));
-            if (!memchr(acl.principal.p, ':', acl.principal.n))
+            if (!acl.principal.n || !memchr(acl.principal.p, ':', acl.principal.n))
                 return TOOL_MISUSED(tool, "a principal has its type in front: User:%.*s", SLICE_ARG(acl.principal));
             for (acl.operation = ACL_ALL; acl.operation < ACL_OPERATION_END; acl.operation++)
                 if (operations >> acl.operation & 1) list->at[list->count++] = acl;
@@ -231,8 +231,8 @@ static bool check_acls_options(struct tool *tool, struct acls_options *options)
 {
     const char *pattern = tool_value(tool, "--resource-pattern-type");
     if (!tool_needs_one_of(tool, "--add --remove --list")) return false;
-    for (int8_t i = ACL_ANY; i <= ACL_PREFIXED; i++)
-        if (strcasecmp(pattern ? pattern : "literal", PATTERN_NAMES[i]) == 0) options->pattern = i;
+    for (int i = ACL_ANY; i <= ACL_PREFIXED; i++)
+        if (strcasecmp(pattern ? pattern : "literal", PATTERN_NAMES[i]) == 0) options->pattern = (int8_t)i;
     if (!options->pattern || (tool_has(tool, "--add") && options->pattern < ACL_LITERAL))
         return TOOL_MISUSED(tool, "--resource-pattern-type takes literal or prefixed; --list and --remove also take any and match");
     if (tool_has(tool, "--add") && !cli_count(&tool->command, "--allow-principal --deny-principal"))
@@ -260,7 +260,7 @@ static bool run_acls_tool(struct tool *tool)
     for (acl.resource = ACL_TOPIC; acl.resource < ACL_RESOURCE_END; acl.resource++)
         for (size_t i = 0; i < options->names[acl.resource].count; i++) {
             acl.name = str_trim(slice_str(options->names[acl.resource].at[i]));
-            acl.pattern = acl.resource == ACL_CLUSTER ? (int8_t)ACL_LITERAL : options->pattern;
+            acl.pattern = (int8_t)(acl.resource == ACL_CLUSTER ? ACL_LITERAL : options->pattern);
             if (!act(tool, acl)) return false;
         }
     if (acl.pattern) return true;

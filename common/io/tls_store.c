@@ -148,7 +148,7 @@ static struct buf *load_store_file(struct store_reading *reading, const char *pa
     return bytes;
 }
 
-static bool read_store_file(struct store_reading *reading, const char *path)
+static bool read_tls_store_file(struct store_reading *reading, const char *path)
 {
     (void)snprintf(reading->where, sizeof reading->where, "ssl.%s.location=%s", reading->kind, path);
     struct buf *bytes = load_store_file(reading, path);
@@ -187,7 +187,7 @@ static bool read_own_store(struct store_reading *reading, const char *const *tex
     const char *path = texts[TLS_KEYSTORE_LOCATION], *key = texts[TLS_KEYSTORE_KEY], *chain = texts[TLS_KEYSTORE_CERTIFICATE_CHAIN];
     if (path && (key || chain)) return tls_refuse(reading->reason, "set ssl.keystore.location or ssl.keystore.key, not both");
     if (!key != !chain) return tls_refuse(reading->reason, "ssl.keystore.key and ssl.keystore.certificate.chain belong together: set both");
-    if (path) return read_store_file(reading, path) && order_own_chain(reading);
+    if (path) return read_tls_store_file(reading, path) && order_own_chain(reading);
     return !key || (read_store_value(reading, "ssl.keystore.key", key, true) &&
                     read_store_value(reading, "ssl.keystore.certificate.chain", chain, false) && order_own_chain(reading));
 }
@@ -197,7 +197,7 @@ static bool read_trusted_store(struct store_reading *reading, const char *const 
     const char *path = texts[TLS_TRUSTSTORE_LOCATION], *value = texts[TLS_TRUSTSTORE_CERTIFICATES];
     if (path && value) return tls_refuse(reading->reason, "set ssl.truststore.location or ssl.truststore.certificates, not both");
     if (!path && !value) return true;
-    if (!(path ? read_store_file(reading, path) : read_store_value(reading, "ssl.truststore.certificates", value, false))) return false;
+    if (!(path ? read_tls_store_file(reading, path) : read_store_value(reading, "ssl.truststore.certificates", value, false))) return false;
     return reading->ssl->OPENSSL_sk_num(reading->store->certificates) > 0 ||
            tls_refuse(reading->reason, "%s has no certificate", reading->where);
 }
@@ -211,8 +211,9 @@ static bool read_store_once(struct store_reading *reading, const struct tls_opti
 }
 
 /* Java 8 and OpenSSL 1 protect files with RC2 or DES, which OpenSSL 3 has only in its legacy provider. */
-static bool read_any_store(struct store_reading *reading, const struct tls_options *options)
+static bool read_any_store(struct store_reading *reading, const struct tls_options *options, char *reason)
 {
+    reading->reason = reason;
     *reading->store = (struct tls_store){0};
     reading->ssl = openssl();
     if (!reading->ssl) return tls_refuse(reading->reason, CRYPTO_MISSING);
@@ -230,16 +231,14 @@ bool tls_store_read_own(const struct tls_options *options, struct tls_store *sto
                                     .kind = "keystore",
                                     .password = password ? password : key_password,
                                     .key_password = key_password ? key_password : password,
-                                    .wants_key = true,
-                                    .reason = reason};
-    return read_any_store(&reading, options);
+                                    .wants_key = true};
+    return read_any_store(&reading, options, reason);
 }
 
 bool tls_store_read_trusted(const struct tls_options *options, struct tls_store *store, char reason[static TLS_REASON_MAX])
 {
-    struct store_reading reading = {
-        .store = store, .kind = "truststore", .password = options->texts[TLS_TRUSTSTORE_PASSWORD], .reason = reason};
-    return read_any_store(&reading, options);
+    struct store_reading reading = {.store = store, .kind = "truststore", .password = options->texts[TLS_TRUSTSTORE_PASSWORD]};
+    return read_any_store(&reading, options, reason);
 }
 
 void tls_store_deinit(struct tls_store *store)

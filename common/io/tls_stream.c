@@ -11,7 +11,8 @@
 
 #define RECORD_BYTES          16384
 #define RECORD_OVERHEAD_BYTES 64
-#define READ_AHEAD_BYTES      (4 * (RECORD_BYTES + RECORD_OVERHEAD_BYTES))
+#define READ_AHEAD_BYTES      ((size_t)4 * (RECORD_BYTES + RECORD_OVERHEAD_BYTES))
+#define CONTROL_MESSAGES_MAX  32 /* after the handshake; and one more for each second since */
 
 /* ---- sealing ---- */
 
@@ -19,7 +20,7 @@ static void reserve_sealed(struct tls_link *link, size_t size)
 {
     struct buf *old = link->sealed;
     if (old && old->capacity - old->size >= size) return;
-    link->sealed = buf_create((old ? old->size : 0) + size);
+    link->sealed = buf_create((old ? 2 * old->size : 0) + size);
     if (!old) return;
     memcpy(link->sealed->data, old->data, old->size);
     link->sealed->size = old->size;
@@ -50,10 +51,24 @@ BIO_METHOD *tls_sealing_create(void)
     return method;
 }
 
+/* SSL_read() does not return while key updates or requests to renegotiate keep coming, so a peer could hold up the loop with them. The mark
+ * of a shutdown makes it return at the next record. */
+static void count_control_message(int is_sent, int version, int type, const void *bytes, size_t size, SSL *ssl, void *user)
+{
+    struct tls_link *link = user;
+    (void)is_sent, (void)version, (void)bytes, (void)size;
+    if (type != SSL3_RT_HANDSHAKE && type != SSL3_RT_ALERT) return;
+    int64_t open_s = (env_now_us(io_env(link->tls->io)) - link->opened_us) / 1000000;
+    if (++link->control_count > CONTROL_MESSAGES_MAX + open_s) openssl()->SSL_set_shutdown(ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
+}
+
 void tls_open_link(struct tls_link *link)
 {
     const struct openssl *ssl = openssl();
     link->phase = TLS_OPEN;
+    link->opened_us = env_now_us(io_env(link->tls->io));
+    ssl->SSL_set_msg_callback(link->ssl, count_control_message);
+    (void)ssl->SSL_ctrl(link->ssl, SSL_CTRL_SET_MSG_CALLBACK_ARG, 0, link);
     link->is_sealed_by_kernel = ssl->BIO_ctrl(ssl->SSL_get_wbio(link->ssl), BIO_CTRL_GET_KTLS_SEND, 0, NULL) > 0;
     if (ssl->BIO_ctrl(ssl->SSL_get_rbio(link->ssl), BIO_CTRL_GET_KTLS_RECV, 0, NULL) <= 0) {
         ssl->SSL_set_read_ahead(link->ssl, 1);

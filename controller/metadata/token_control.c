@@ -57,6 +57,7 @@ static char *join_principal(struct arena *arena, struct slice type, struct slice
 
 static void split_principal(const char *principal, struct slice *type, struct slice *name)
 {
+    ASSERT(principal != NULL);
     *type = slice_make(principal, strcspn(principal, ":"));
     *name = slice_str(principal[type->n] ? principal + type->n + 1 : "");
 }

@@ -52,7 +52,9 @@ struct slice change_created_topics(struct arena *arena, const struct create_topi
     struct change_list list = {0};
     for (int32_t i = 0; i < response->topics_count; i++) {
         const struct create_topics_response_topics *topic = &response->topics[i];
-        if (topic->error_code == 0)
+        if (topic->error_code == 0 && topic->topic_config_error_code) /* the client may not know its counts */
+            add_item(&list, "%.*s", SLICE_ARG(topic->name));
+        else if (topic->error_code == 0)
             add_item(&list, "%.*s (partitions %d, replicas %d)", SLICE_ARG(topic->name), topic->num_partitions, topic->replication_factor);
     }
     return finish_list(arena, &list, "created", "topic", "topics");

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#define REFUSALS_PER_S 100.0 /* anybody can cause them, and a flood would push the other lines out of the file */
+#define DECISIONS_PER_S 100.0 /* one request can cause thousands, which would push the other lines out of the file */
 
 static void put_audit_text(struct writer *line, const char *name, struct slice text)
 {
@@ -27,17 +27,18 @@ static void put_audit_text(struct writer *line, const char *name, struct slice t
     writer_u8(line, '"');
 }
 
-/* False: no line is written. */
-static bool begin_audit_line(struct audit *audit, struct writer *line, const char *event, bool is_allowed)
+/* False: no line is written. `limit` may be NULL. */
+static bool begin_audit_line(struct audit *audit, struct writer *line, const char *event, struct token_bucket *limit)
 {
     int64_t now_us = env_now_us(audit->env);
+    bool is_allowed = limit != &audit->refusals;
     char head[128];
     if (!audit->sink.write) return false;
-    if (!is_allowed && token_bucket_wait_us(&audit->refusals, REFUSALS_PER_S, now_us) > 0) {
+    if (limit && token_bucket_wait_us(limit, DECISIONS_PER_S, now_us) > 0) {
         audit->left_out++;
         return false;
     }
-    if (!is_allowed) token_bucket_take(&audit->refusals, REFUSALS_PER_S, 1, now_us);
+    if (limit) token_bucket_take(limit, DECISIONS_PER_S, 1, now_us);
     writer_init(line, 256);
     (void)snprintf(head, sizeof head, "\"node\":%d,\"event\":\"%s\",\"allowed\":%s", audit->node_id, event, is_allowed ? "true" : "false");
     writer_bytes(line, slice_str(head));
@@ -47,7 +48,7 @@ static bool begin_audit_line(struct audit *audit, struct writer *line, const cha
 static void end_audit_line(struct audit *audit, struct writer *line)
 {
     char tail[64];
-    (void)snprintf(tail, sizeof tail, ",\"refusals_left_out\":%llu", (unsigned long long)audit->left_out);
+    (void)snprintf(tail, sizeof tail, ",\"left_out\":%llu", (unsigned long long)audit->left_out);
     if (audit->left_out > 0) writer_bytes(line, slice_str(tail));
     audit->left_out = 0;
     audit->sink.write(audit->sink.context, writer_slice(line));
@@ -71,7 +72,9 @@ static bool is_administrative(enum acl_operation operation)
 void audit_decision(struct audit *audit, const struct access *access, const struct acl_question *question, bool is_allowed)
 {
     struct writer line;
-    if ((is_allowed && !is_administrative(question->operation)) || !begin_audit_line(audit, &line, "authorization", is_allowed)) return;
+    if ((is_allowed && !is_administrative(question->operation)) ||
+        !begin_audit_line(audit, &line, "authorization", is_allowed ? &audit->permissions : &audit->refusals))
+        return;
     put_audit_client(&line, access);
     put_audit_text(&line, "operation", slice_str(acl_operation_name(question->operation)));
     put_audit_text(&line, "resource_type", slice_str(acl_resource_name(question->resource)));
@@ -82,7 +85,7 @@ void audit_decision(struct audit *audit, const struct access *access, const stru
 void audit_change(struct audit *audit, const struct access *access, struct slice change)
 {
     struct writer line;
-    if (!begin_audit_line(audit, &line, "change", true)) return;
+    if (!begin_audit_line(audit, &line, "change", NULL)) return;
     put_audit_client(&line, access);
     put_audit_text(&line, "change", change);
     end_audit_line(audit, &line);
@@ -91,7 +94,7 @@ void audit_change(struct audit *audit, const struct access *access, struct slice
 void audit_stranger(struct audit *audit, const char *address, const char *listener, struct slice user, const char *reason)
 {
     struct writer line;
-    if (!begin_audit_line(audit, &line, "authentication", false)) return;
+    if (!begin_audit_line(audit, &line, "authentication", &audit->refusals)) return;
     put_audit_text(&line, "user", user);
     put_audit_text(&line, "address", slice_str(address));
     put_audit_text(&line, "listener", slice_str(listener));

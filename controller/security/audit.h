@@ -16,8 +16,8 @@ struct audit {
     struct env *env;
     struct audit_sink sink;
     int32_t node_id;
-    struct token_bucket refusals;
-    uint64_t left_out; /* refusals since the last line */
+    struct token_bucket refusals, permissions;
+    uint64_t left_out; /* lines since the last one that was written */
 };
 
 /* Of the allowed operations only those that administer something are written. */

@@ -119,7 +119,9 @@ static enum sasl_verdict find_scram_account(struct sasl_server *server)
     struct arena *arena = &server->arena;
     enum sasl_verdict verdict =
         server->rules->find_account(server->rules->user, (enum scram_mechanism)server->mechanism, server->user, server->is_token, &found);
-    struct digest invented = crypto_hmac(scram_digest((enum scram_mechanism)server->mechanism), found.server_key, server->user);
+    /* A real user has another salt than a token of that name, so an unknown one must, too. */
+    struct slice asked = arena_printf(arena, "%d%.*s", server->is_token, SLICE_ARG(server->user));
+    struct digest invented = crypto_hmac(scram_digest((enum scram_mechanism)server->mechanism), found.server_key, asked);
     *kept = (struct scram_account){.iterations = SCRAM_ITERATIONS_MIN, .salt = scram_salt(invented.bytes, arena)};
     if (verdict == SASL_ACCEPTED)
         *kept = (struct scram_account){.iterations = found.iterations,

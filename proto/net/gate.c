@@ -97,7 +97,7 @@ static void let_through(struct passage *passage)
     passage->gate->accepted_count += passage->proof != PROOF_NONE;
 }
 
-static void note_refusal(struct passage *passage, struct slice user, const char *reason)
+static void note_refused_login(struct passage *passage, struct slice user, const char *reason)
 {
     struct connection *connection = passage->connection;
     struct server *server = connection->server;
@@ -183,7 +183,7 @@ static bool take_certificate_principal(struct passage *passage)
     if (!subject) return true;
     char *name = principal_rules_apply(passage->gate->principal_rules, subject);
     if (!name) {
-        note_refusal(passage, slice_str(subject), "none of ssl.principal.mapping.rules makes a name of it");
+        note_refused_login(passage, slice_str(subject), "none of ssl.principal.mapping.rules makes a name of it");
         return false;
     }
     size_t size = sizeof "User:" + strlen(name);
@@ -209,18 +209,19 @@ void passage_on_tls_failure(struct connection *connection, struct slice reason)
 {
     char text[TLS_REASON_MAX + 32];
     (void)snprintf(text, sizeof text, "TLS has failed: %.*s", SLICE_ARG(reason));
-    note_refusal(connection->passage, SLICE_NULL, text);
+    note_refused_login(connection->passage, SLICE_NULL, text);
 }
 
 /* ---- SASL ---- */
 
-/* Returns the lifetime of the session, 0 if it has no end. As in Kafka a credential's expiry counts only where sessions end at all. */
-static int64_t begin_session(struct passage *passage)
+/* Returns the lifetime of the session, 0 if it has no end. It ends with its credential at the latest. */
+static int64_t begin_sasl_session(struct passage *passage)
 {
     const struct sasl_server *sasl = passage->sasl;
     struct env *env = passage_env(passage);
-    int64_t lifetime_ms = min_i64(passage->gate->session_ms[passage->mechanism], INT64_MAX / 4000);
-    if (lifetime_ms > 0 && sasl->expiry_ms) lifetime_ms = max_i64(1, min_i64(lifetime_ms, sasl->expiry_ms - env_wall_ms(env)));
+    int64_t lifetime_ms = passage->gate->session_ms[passage->mechanism], left_ms = max_i64(1, sasl->expiry_ms - env_wall_ms(env));
+    if (sasl->expiry_ms && (lifetime_ms <= 0 || left_ms < lifetime_ms)) lifetime_ms = left_ms;
+    lifetime_ms = min_i64(lifetime_ms, INT64_MAX / 4000);
     passage->session_end_us = lifetime_ms > 0 ? env_now_us(env) + lifetime_ms * 1000 : INT64_MAX;
     if (!passage->principal) passage->principal = mem_strdup(sasl->principal);
     passage->proof = sasl->is_token ? PROOF_DELEGATION_TOKEN : PROOF_CREDENTIAL;
@@ -241,7 +242,7 @@ static enum sasl_verdict step_passage(struct passage *passage, struct slice mess
     }
     /* A client whose token is refused mostly hangs up after the first of the two steps. */
     bool is_noted = sasl->mechanism == SASL_OAUTHBEARER && message.n == 1;
-    if (sasl->wrong && verdict != SASL_UNDECIDED && !is_noted) note_refusal(passage, sasl->user, sasl->wrong);
+    if (sasl->wrong && verdict != SASL_UNDECIDED && !is_noted) note_refused_login(passage, sasl->user, sasl->wrong);
     return verdict;
 }
 
@@ -263,7 +264,7 @@ bool passage_takes_frame(struct connection *connection, struct slice frame)
     struct env_piece piece = env_piece_buf(writer_take(&w));
     env_write(passage_env(passage), connection->stream, &piece, 1);
     if (verdict == SASL_GOES_ON) return true;
-    (void)begin_session(passage);
+    (void)begin_sasl_session(passage);
     end_sasl_exchange(passage);
     return true;
 }
@@ -305,7 +306,7 @@ static enum request_progress serve_sasl_message(struct passage *passage, struct 
         refuse_after_delay(passage, request, encode_gate_answer(request, request->api_version, &response));
         return REQUEST_BLOCKED;
     }
-    if (verdict == SASL_ACCEPTED) response.session_lifetime_ms = begin_session(passage);
+    if (verdict == SASL_ACCEPTED) response.session_lifetime_ms = begin_sasl_session(passage);
     struct buf *answer = encode_gate_answer(request, request->api_version, &response);
     if (verdict == SASL_ACCEPTED) end_sasl_exchange(passage);
     request_respond_buf(request, answer);
@@ -342,8 +343,8 @@ static enum request_progress serve_sasl_handshake(struct passage *passage, struc
         return REQUEST_DONE;
     }
     response.error_code = KAFKA_UNSUPPORTED_SASL_MECHANISM;
-    note_refusal(passage, SLICE_NULL,
-                 is_enabled ? "it authenticates again with another mechanism" : "its mechanism is not in sasl.enabled.mechanisms");
+    note_refused_login(passage, SLICE_NULL,
+                       is_enabled ? "it authenticates again with another mechanism" : "its mechanism is not in sasl.enabled.mechanisms");
     refuse_after_delay(passage, request, encode_gate_answer(request, request->api_version, &response));
     return REQUEST_BLOCKED;
 }
@@ -407,7 +408,7 @@ bool passage_stops_request(struct request *request)
     struct passage *passage = request->connection->passage;
     const char *wrong = check_passage_request(passage, request);
     if (!wrong) return false;
-    note_refusal(passage, slice_str(passage->principal), wrong);
+    note_refused_login(passage, slice_str(passage->principal), wrong);
     struct api_versions_response response = {.error_code = KAFKA_ILLEGAL_SASL_STATE, .finalized_features_epoch = -1};
     bool is_told = request->api_key == API_API_VERSIONS && passage->phase == PASSAGE_MESSAGE &&
                    api_has_version(API_API_VERSIONS, request->api_version);

@@ -46,6 +46,7 @@ for i in 0 1; do check "node $i repairs a flip while it runs" await 60 is_whole 
 check "node 2 repairs its index" await 60 is_whole 2 index
 check "the metrics count the repairs" await 30 shows '^skiff_damage_repaired_total [12]$' metrics 0
 check "and the replica that stays damaged" await 30 shows '^skiff_damaged_replicas 1$' metrics "$owner"
+check "the dashboard shows it" await 30 shows SkiffReplicaDamaged curl -fsS "http://$(http_of 0)/cluster"
 check "the scrubber could read everything" shows '^skiff_scrub_errors_total 0$' metrics 0
 check "every record is still there" cmp <(lines 0 24999) <(consume rot)
 must "all stop at last" cluster stop

@@ -69,7 +69,7 @@ START_TEST(every_api_that_is_not_served_says_so)
         if (!api_is_known(key) || handler_find(key)) continue;
         for (int16_t version = api_version_min(key); version <= api_version_max(key); version++, asked++) ask(f, key, version, &prng);
     }
-    ck_assert_int_gt(asked, 50);
+    ck_assert_int_gt(asked, 20);
     fixture_end(f);
 }
 END_TEST

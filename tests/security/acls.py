@@ -13,7 +13,8 @@ NO_TOPIC_RIGHT, NO_CLUSTER_RIGHT, NO_SESSION = 29, 31, 70
 USERS = jaas("Plain", username="admin", password="x", user_admin="x", user_alice="x", user_bob="x")
 node = Node("acls", {"SASL": "SASL_PLAINTEXT", "CONTROLLER": "SASL_PLAINTEXT"}, {
     **AUTHORIZER, "super.users": "User:admin", "sasl.enabled.mechanisms": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN",
-    "sasl.mechanism.controller.protocol": "PLAIN", "sasl.jaas.config": USERS, "audit.log.file": os.path.abspath("audit.log")}).start()
+    "sasl.mechanism.controller.protocol": "PLAIN", "sasl.jaas.config": USERS, "audit.log.file": os.path.abspath("audit.log"),
+    "metadata.log.max.record.bytes.between.snapshots": 1024}).start()
 
 
 def tool_of(user, *arguments, **more):
@@ -108,10 +109,15 @@ def auditing():
     odd = 'a"\n{\\'
     produce("bob", odd)
     check("a name cannot forge a line", has(resource=odd))
+    acls("--add --allow-principal User:bob --operation Delete --topic scratch")
+    before = len(node.audit())
+    connect("bob").ask("DeleteRecords", 2, {"Topics": [{"Name": "scratch"}] * 20000})
+    check("one request cannot flood it", len(node.audit()) - before < 2000, len(node.audit()) - before)
 
 
 def restart():
     listed = acls("--list")
+    assert node.takes_snapshot(lambda name: tool_of("admin", "topics", "--create", "--topic", name))
     node.stop()
     node.settings.update({"allow.everyone.if.no.acl.found": "true", "audit.log.max.bytes": 4096})
     node.start()

@@ -1,5 +1,6 @@
 """Nodes, certificates and TAP for the tests of this folder. Their arguments are a work directory, the server and the tools' program."""
 import atexit
+import glob
 import json
 import os
 import re
@@ -159,6 +160,16 @@ class Node:
             self.process.wait()
         if self.process and (failures or hasattr(sys, "last_value")):
             print(f"--- the end of {self.name}.log\n{self.log()[-3000:]}")
+
+    def takes_snapshot(self, create_topic):
+        """Creates topics until all that is in the metadata now is in a snapshot."""
+        def snapshots():
+            return set(glob.glob(self.name + ".data/**/controller/*.snapshot", recursive=True))
+        for _ in range(2):
+            before = snapshots()
+            if not eventually(lambda b=before: create_topic(f"filler-{time.monotonic_ns()}") and snapshots() - b):
+                return False
+        return True
 
     def audit(self):
         return [json.loads(line) for line in read(self.settings["audit.log.file"]).splitlines()]

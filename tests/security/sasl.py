@@ -81,6 +81,9 @@ def scram():
     same("an unknown user fails as a known one does", known.scram(512, "admin", "x"), unknown.scram(512, "ghost", "x"))
     again.scram(512, "ghost", "x")
     same("with a salt that stays", (unknown.offer["s"], len(known.offer["s"])), (again.offer["s"], len(unknown.offer["s"])))
+    again = Caller(PORT)
+    again.scram(512, "ghost", "x", extension=",tokenauth=true")
+    check("and that differs from a token's, as a real one does", again.offer["s"] != unknown.offer["s"])
     tool(*user, "--alter", "--delete-config", "SCRAM-SHA-256")
     check("a deleted password is refused", is_refused(lambda c: c.scram(256, "a=b,c", "one-secret")))
     wrong = properties("wrong.properties", {**ADMIN, "sasl.jaas.config": jaas("Scram", username="admin", password="wrong-secret")})
@@ -103,7 +106,9 @@ def bearer():
         "one of the future": rsa.token(nbf=now + 600), "no subject": rsa.token(sub=None), "a critical extension": rsa.token({"crit": ["x"], "x": 1}),
     }.items():
         check(f"OAUTHBEARER refuses {name}", is_refused(lambda c, t=token: c.bearer(t)))
-    check("and acting as another", is_refused(lambda c: c.bearer(rsa.token(), wanted="admin")))
+    lifetime_ms = Caller(PORT).bearer(rsa.token(exp=now + 1000))["SessionLifetimeMs"]
+    check("a session ends with its token", 0 < lifetime_ms <= 1000_000, lifetime_ms)
+    check("no token acts as another user", is_refused(lambda c: c.bearer(rsa.token(), wanted="admin")))
     KeyServer.keys = key_set(later, curve)
     check("a new key of the issuer is fetched", eventually(lambda: is_accepted(lambda c: c.bearer(later.token()))))
     status, text = tool("configs", *AS_ADMIN, "--broker", 1, "--alter", "--add-config", "listener.name.sasl.sasl.oauthbearer.jwks.endpoint.url=file:/etc/passwd")
@@ -144,6 +149,7 @@ def delegation():
          (other.ask("DescribeDelegationToken", 3, {"Owners": None})["Tokens"], other.ask("RenewDelegationToken", 2, renew)["ErrorCode"]))
     same("its owner does", 0, owner.ask("RenewDelegationToken", 2, renew)["ErrorCode"])
     same("old clients get tokens, too", [0, 0], [owner.ask("CreateDelegationToken", version, {"MaxLifetimeMs": -1})["ErrorCode"] for version in (1, 2)])
+    assert node.takes_snapshot(lambda name: tool("topics", *AS_ADMIN, "--create", "--topic", name))
     node.stop()
     node.start(**JAAS_FILE)
     check("tokens and users outlive a restart", is_accepted(log_in) and is_accepted(lambda c: c.scram(512, "a=b,c", "two-secret")))
@@ -175,7 +181,8 @@ node = Node("sasl", {"SASL": "SASL_PLAINTEXT", "SECURE": "SASL_SSL", "BRIEF": "S
     "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER", "sasl.mechanism.inter.broker.protocol": "PLAIN",
     "listener.name.sasl.plain.sasl.jaas.config": USERS, "listener.name.brief.plain.sasl.jaas.config": USERS,
     "listener.name.brief.connections.max.reauth.ms": 3000, "connection.failed.authentication.delay.ms": 10,
-    **AUTHORIZER, "super.users": "User:admin;User:ANONYMOUS", "delegation.token.secret.key": "token-secret", "audit.log.file": os.path.abspath("audit.log")})
+    **AUTHORIZER, "super.users": "User:admin;User:ANONYMOUS", "metadata.log.max.record.bytes.between.snapshots": 1024,
+    "delegation.token.secret.key": "token-secret", "audit.log.file": os.path.abspath("audit.log")})
 PORT = node.ports["SASL"]
 ADMIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": jaas("Scram", username="admin", password="admin-secret")}
 AS_ADMIN = ("--bootstrap-server", node.address("SASL"), "--command-config", properties("admin.properties", ADMIN))

@@ -1,9 +1,11 @@
 """See tls.sh."""
+import contextlib
 import http.client
 import json
 import os
 import socket
 import ssl
+import subprocess
 
 import wire_cases
 from caller import Caller, tls_context
@@ -88,6 +90,18 @@ def handshakes(node):
     check("the controller refuses a client without", not is_served(node.ports["CONTROLLER"], tls_context()))
     check("a mapping rule makes the name of a super user", is_super_user(Caller(mutual, tls_context("alice.pem"))))
     check("a listener that asks for no certificate knows nobody", not is_super_user(Caller(port, tls_context("alice.pem"))))
+
+
+def key_updates(node):
+    """The openssl command sends one for each line "k", and confirms it on stderr."""
+    command = ["openssl", "s_client", "-brief", "-connect", node.address("SSL")]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, bufsize=0) as client:
+        count = 0
+        with contextlib.suppress(BrokenPipeError):
+            while count < 2000 and client.stdin.write(b"k\n") and b"KEYUPDATE\n" in iter(client.stderr.readline, b""):
+                count += 1
+        client.kill()
+    check("a flood of key updates ends its connection", 32 <= count < 2000, count)
 
 
 def records(node):
@@ -198,7 +212,7 @@ main = Node("main", {"MUTUAL": "SSL", "SSL": "SSL", "CONTROLLER": "SSL"}, {
     "ssl.principal.mapping.rules": "RULE:^CN=(.*?),OU=People,O=Acme$/$1/L, RULE:^CN=(node)$/$1/",
     "listener.name.ssl.ssl.client.auth": "none", "listener.name.ssl.ssl.keystore.location": write("live.pem", read("node.pem")),
     "admin.http.listener": "127.0.0.1:0", "admin.http.tls": "true", "admin.http.command.config": os.path.abspath("client.properties")}).start()
-for part in (handshakes, records, tools, https, reloading):
+for part in (handshakes, key_updates, records, tools, https, reloading):
     part(main)
 main.stop()
 flood()

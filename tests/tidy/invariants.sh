@@ -14,7 +14,7 @@ check "$page explains each id once" "$(sort <<<"$ids" | uniq -d)"
 # Letters that begin an id. A-Z is a range of letters, T-010 a tutorial.
 letters=$(sed 's/-.*//' <<<"$ids" | sort -u | paste -sd'|')
 used=$(git ls-files '*.[ch]' '*.md' '*.sh' '*.txt' '*.def' '*.kmsg' '*.proto' '*.mk' Makefile | grep -vxF "$page" |
-  xargs grep -ohwE "($letters)-[A-Z0-9]+" | sort -u | grep -vxE 'A-Z0?|T-0[0-9]*')
+  xargs grep -ohwE "($letters)-[A-Z0-9]+" | sort -u | grep -vxE 'A-Z0?|T-0[0-9]*|P-(256|384|521)')
 check "$page explains every id that code, docs and tests use" "$(grep -vxF "$ids" <<<"$used")"
 
 # A test uses an id by naming it, or by a name that begins with it: q_ack_... for Q-ACK.
