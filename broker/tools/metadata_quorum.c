@@ -225,6 +225,17 @@ static bool add_quorum_controller(struct tool *tool, bool is_dry_run)
     return true;
 }
 
+/* A node that loses its vote may lose its way to the controller for a moment. Its broker then sends the request again, and the second
+ * answer is an error, though the change is made. */
+static bool ask_other_than(struct tool *tool, int32_t id)
+{
+    size_t count = 0;
+    if (!tool_connect(tool)) return false;
+    const struct client_node *nodes = client_nodes(tool->client, &count);
+    if (!tool->bootstrap.controllers && nodes[tool->asked_node].id == id) tool->asked_node = (tool->asked_node + 1) % count;
+    return true;
+}
+
 static bool remove_quorum_controller(struct tool *tool, bool is_dry_run)
 {
     const int64_t *id = tool->user;
@@ -234,6 +245,7 @@ static bool remove_quorum_controller(struct tool *tool, bool is_dry_run)
     if (!directory || !uuid_parse(slice_str(directory), &request.voter_directory_id))
         return TOOL_MISUSED(tool, "--controller-directory-id takes the id that `describe --replication` shows");
     if (!is_dry_run) {
+        if (!ask_other_than(tool, request.voter_id)) return false;
         const struct remove_raft_voter_response *answer = tool_change(tool, API_REMOVE_RAFT_VOTER, 0, &request);
         if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return false;
     }
