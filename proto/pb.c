@@ -82,8 +82,8 @@ static void heap_release(void *user, void *pointer)
 void *pb_clone(const ProtobufCMessage *message)
 {
     struct buf *bytes = pb_pack(message);
-    void *copy =
-        protobuf_c_message_unpack(message->descriptor, &(ProtobufCAllocator){heap_allocate, heap_release, NULL}, bytes->size, bytes->data);
+    ProtobufCAllocator heap = {heap_allocate, heap_release, NULL};
+    void *copy = protobuf_c_message_unpack(message->descriptor, &heap, bytes->size, bytes->data);
     ASSERT(copy != NULL);
     buf_unref(bytes);
     return copy;

@@ -108,7 +108,7 @@ void config_deinit(struct config *config) { arena_deinit(&config->arena); }
 static bool has_prefix(struct slice text, const char *prefix)
 {
     size_t n = strlen(prefix);
-    return text.n >= n && memcmp(text.p, prefix, n) == 0;
+    return text.p && text.n >= n && memcmp(text.p, prefix, n) == 0;
 }
 
 /* Returns whether the setting belongs to such a family. Warns if its absence changes what the node promises. */

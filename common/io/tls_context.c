@@ -78,6 +78,8 @@ static bool use_trusted_store(SSL_CTX *context, const struct tls_options *option
     if (count == 0) (void)ssl->SSL_CTX_set_default_verify_paths(context);
     for (int i = 0; i < count; i++) {
         X509 *one = ssl->OPENSSL_sk_value(trusted->certificates, i);
+        /* Parses its extensions now. OpenSSL would do that in the first handshakes, on several threads at once. */
+        (void)ssl->X509_check_purpose(one, -1, 0);
         (void)ssl->X509_STORE_add_cert(ssl->SSL_CTX_get_cert_store(context), one);
         if (options->is_server) (void)ssl->SSL_CTX_add_client_CA(context, one);
     }

@@ -34,7 +34,7 @@
     F(TLS_method) F(X509_NAME_ENTRY_get_data) F(X509_NAME_ENTRY_get_object) F(X509_NAME_ENTRY_set) F(X509_NAME_cmp) \
     F(X509_NAME_entry_count) F(X509_NAME_get_entry) F(X509_STORE_add_cert) F(X509_VERIFY_PARAM_set_flags) F(X509_check_issued) \
     F(X509_check_private_key) F(X509_free) F(X509_get0_notAfter) F(X509_get_ext_d2i) F(X509_get_subject_name) \
-    F(X509_verify_cert_error_string) F(d2i_PKCS12) F(d2i_X509) F(i2d_ASN1_PRINTABLE) F(SSL_set_msg_callback) F(SSL_set_shutdown)
+    F(X509_verify_cert_error_string) F(d2i_PKCS12) F(d2i_X509) F(i2d_ASN1_PRINTABLE) F(SSL_set_msg_callback) F(SSL_set_shutdown) F(X509_check_purpose)
 /* clang-format on */
 struct openssl {
     OPENSSL_FUNCTIONS(LIBRARY_POINTER)

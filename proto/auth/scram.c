@@ -95,6 +95,7 @@ const char *scram_take_user(struct slice *rest, struct arena *arena, struct scra
     if (!take_user_mark(rest, ']')) return form;
     if (!take_user_mark(rest, ',')) (void)take_user_mark(rest, ';');
     *rest = str_trim(*rest);
+    if (user->name.n == 0) return "it has no name";
     if (user->salted_password.n > 0) return user->salt.n > 0 ? NULL : "saltedpassword needs its salt";
     return user->password.n > 0 ? NULL : "it has no password";
 }

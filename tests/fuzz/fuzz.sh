@@ -6,6 +6,8 @@ seconds=$1 limits=$2
 shift 2
 programs=build/fuzz/tests/fuzz corpora=build/fuzz/corpus
 mkdir -p "$corpora"
+# With many small allocations, the default quarantine of freed memory alone passes the limit of the RSS.
+export ASAN_OPTIONS=quarantine_size_mb=64:${ASAN_OPTIONS:-}
 
 if "$programs/canary" -max_total_time=60 -use_value_profile=1 -artifact_prefix="$corpora/canary-" >"$corpora/canary.log" 2>&1; then
   echo "fuzz: the canary's fault was not found within 60 s: fuzzing proves nothing here" >&2

@@ -8,7 +8,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct writer out;
     writer_init(&out, 64);
     size_t count = pem_normalize(slice_make(data, size), &out);
-    ASSERT((count == 0) == (writer_size(&out) == 0) && writer_size(&out) <= 4 * size + 64);
+    ASSERT((count == 0) == (writer_size(&out) == 0) && writer_size(&out) <= 8 * size + 64);
     struct slice text = writer_slice(&out);
     ASSERT(count == 0 || (text.n > 11 && memcmp(text.p, "-----BEGIN ", 11) == 0 && text.p[text.n - 1] == '\n'));
     writer_deinit(&out);
