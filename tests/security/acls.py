@@ -41,7 +41,9 @@ def produce(user, topic):
 
 
 def fetch(topic, **more):
-    return {"MaxBytes": 1 << 20, "Topics": [{"Topic": topic, "Partitions": [{"PartitionMaxBytes": 1 << 20}]}], **more}
+    """For version 13, from which on there are sessions."""
+    its_id = connect("admin").ask("Metadata", 12, {"Topics": [{"Name": topic}]})["Topics"][0]["TopicId"]
+    return {"MaxBytes": 1 << 20, "Topics": [{"TopicId": its_id, "Partitions": [{"PartitionMaxBytes": 1 << 20}]}], **more}
 
 
 def visible(user):
@@ -75,12 +77,13 @@ def consuming():
     acls("--add --allow-principal User:bob --consumer --topic orders --group billing")
     matches("a consumer needs no more than --consumer gives", "^x\n", tool_of("bob", *"console-consumer --topic orders --group billing --from-beginning --max-messages 1".split())[1])
     bob = connect("bob")
-    session = bob.ask("Fetch", 12, fetch("orders", SessionEpoch=0))["SessionId"]
-    same("another user cannot use a fetch session", NO_SESSION, connect("alice").ask("Fetch", 12, {"SessionId": session, "SessionEpoch": 1})["ErrorCode"])
-    same("a consumer cannot fetch as a follower (CVE-2018-1288)", NO_TOPIC_RIGHT, worst(bob.ask("Fetch", 12, fetch("orders", ReplicaId=2))))
+    session = bob.ask("Fetch", 13, fetch("orders", SessionEpoch=0))["SessionId"]
+    same("a fetch session goes on", (True, 0), (session != 0, worst(bob.ask("Fetch", 13, {"SessionId": session, "SessionEpoch": 1}))))
+    same("another user cannot use a fetch session", NO_SESSION, connect("alice").ask("Fetch", 13, {"SessionId": session, "SessionEpoch": 2})["ErrorCode"])
+    same("a consumer cannot fetch as a follower (CVE-2018-1288)", NO_TOPIC_RIGHT, worst(bob.ask("Fetch", 13, fetch("orders", ReplicaId=2))))
     acls("--remove --force --allow-principal User:bob --consumer --topic orders --group billing")
     same("a session ends with the right", [NO_SESSION, NO_TOPIC_RIGHT],
-         [worst(bob.ask("Fetch", 12, request)) for request in ({"SessionId": session, "SessionEpoch": 1}, fetch("orders", SessionEpoch=0))])
+         [worst(bob.ask("Fetch", 13, request)) for request in ({"SessionId": session, "SessionEpoch": 2}, fetch("orders", SessionEpoch=0))])
     same("and the other ACLs of the topic stay (CVE-2024-27309)", 0, produce("alice", "orders"))
     # The header of a batch has a flag for transactions, which the request need not mention.
     transactional = wire_cases.batch(attributes=16, pid=1, epoch=0, sequence=0)
