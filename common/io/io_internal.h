@@ -218,6 +218,8 @@ int tls_handshake_mask(const struct io_stream *stream);
 void tls_on_handshake_poll(struct io_stream *stream);
 /* Returns how many bytes it has read, which may be 0. -1: the stream has ended, and tls_failure() says why, or is NULL. */
 ssize_t tls_read(struct io_stream *stream, uint8_t *into, size_t size);
+/* After reading: so many bytes of a message are still to come. */
+void tls_expect(struct io_stream *stream, size_t missing);
 const char *tls_failure(const struct io_stream *stream);
 bool tls_has_unread(const struct io_stream *stream);
 /* Whether bytes must pass through tls_seal() and tls_send_sealed(), which is like send(). */

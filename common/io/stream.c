@@ -187,6 +187,7 @@ static void read_socket(struct io_stream *stream)
     for (int i = 0; i < READS_PER_TURN && is_stream_reading(stream); i++)
         if (!(stream->tls && !stream->is_finishing ? read_once_with_tls(stream) : read_once(stream))) break;
     if (!stream->tls || stream->is_finishing) return;
+    if (!stream->is_closed) tls_expect(stream, stream->stream.room_size);
     if ((tls_has_unread(stream) && !stream->is_paused) || tls_sealed_bytes(stream) > 0) mark_unsent(stream);
 }
 

@@ -154,7 +154,7 @@ void tls_on_crowd_timer(struct env_timer *timer, int64_t now_us)
     tls_unref(tls);
 }
 
-static void set_low_water(struct tls_link *link, int bytes)
+void tls_set_low_water(struct tls_link *link, int bytes)
 {
     link->low_water = bytes;
     (void)setsockopt(link->stream->fd, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes);
@@ -187,9 +187,9 @@ static void look_at_hello(struct tls_link *link)
     if (got <= 0 || ioctl(stream->fd, FIONREAD, &available) != 0 || available < link->low_water) {
         io_stream_fail(stream, ERR_RESET);
     } else if (available < needed) {
-        set_low_water(link, needed);
+        tls_set_low_water(link, needed);
     } else {
-        if (link->low_water > 1) set_low_water(link, 1);
+        if (link->low_water > 1) tls_set_low_water(link, 1);
         link->phase = TLS_QUEUED;
         link->mask = 0;
         io_stream_watch(stream);

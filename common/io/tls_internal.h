@@ -93,12 +93,12 @@ struct tls_link {
     SSL *ssl;
     enum tls_phase phase;
     int mask;       /* what the handshake waits for */
-    int low_water;  /* SO_RCVLOWAT while the hello is incomplete */
+    int low_water;  /* SO_RCVLOWAT, while the hello or a long message is incomplete */
     int orphan_fd;  /* the socket of a closed stream, until the lane is done with it; otherwise -1 */
     int step_error; /* SSL_get_error() of the lane's last step */
     struct lane_job job;
     struct list_node node; /* in tls->shaking or tls->queued */
-    int64_t began_us, opened_us;
+    int64_t began_us, opened_us, read_us;
     int64_t control_count; /* messages of TLS itself since it was opened */
     bool is_optional, is_sealed_by_kernel;
     bool has_unread;    /* OpenSSL holds bytes that the socket will not announce again */
@@ -110,6 +110,7 @@ void io_tls_start(struct env_stream *stream, struct env_tls *tls, const char *ho
 void tls_on_crowd_timer(struct env_timer *timer, int64_t now_us);
 /* Why OpenSSL has failed, on the thread on which it has. NULL: the peer has just gone. */
 char *tls_explain_failure(const struct tls_link *link, int error);
+void tls_set_low_water(struct tls_link *link, int bytes);
 BIO_METHOD *tls_sealing_create(void);
 /* Prepares for the bytes after the handshake. */
 void tls_open_link(struct tls_link *link);

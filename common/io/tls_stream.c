@@ -12,6 +12,8 @@
 #define RECORD_BYTES          16384
 #define RECORD_OVERHEAD_BYTES 64
 #define READ_AHEAD_BYTES      ((size_t)4 * (RECORD_BYTES + RECORD_OVERHEAD_BYTES))
+#define GATHERED_BYTES        (128 << 10)
+#define QUICK_US              5000
 #define CONTROL_MESSAGES_MAX  32 /* after the handshake; and one more for each second since */
 
 /* ---- sealing ---- */
@@ -141,6 +143,18 @@ ssize_t tls_read(struct io_stream *stream, uint8_t *into, size_t size)
     link->reason = tls_explain_failure(link, error);
     link->has_unread = true;
     return got > 0 ? (ssize_t)got : -1;
+}
+
+/* A sender that encrypts writes one record at a time, and each would cost a turn of the loop. So while a long message comes quickly, the
+ * socket counts as readable only when several are there. OpenSSL may hold a part of what is missing, hence the margin. */
+void tls_expect(struct io_stream *stream, size_t missing)
+{
+    struct tls_link *link = stream->tls;
+    int64_t now_us = env_now_us(io_env(stream->io));
+    bool is_quick = now_us - link->read_us < QUICK_US;
+    int bytes = is_quick && missing >= GATHERED_BYTES + READ_AHEAD_BYTES ? GATHERED_BYTES : 1;
+    link->read_us = now_us;
+    if (bytes != max_i32(link->low_water, 1)) tls_set_low_water(link, bytes);
 }
 
 const char *tls_failure(const struct io_stream *stream) { return stream->tls->reason; }

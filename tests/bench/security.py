@@ -34,6 +34,7 @@ def move_records(node, protocol, topic):
     client = properties("client.properties", {"security.protocol": protocol, **({"ssl.truststore.location": "ca.crt"} if protocol == "SSL" else {})})
     at = ("--bootstrap-server", node.address(protocol), "--command-config", client, "--topic", topic)
     tool("topics", *at, "--create")
+    touch_memory()
     produce = cost(node, "producer-perf-test", *at, "--num-records", MEGABYTES * 100, "--record-size", 10000,
                    "--command-property", "batch.size=900000", "--command-property", "linger.ms=50")
     consume = cost(node, "consumer-perf-test", *at, "--num-records", MEGABYTES * 100, "--timeout", 60000)
@@ -44,9 +45,16 @@ def move_records(node, protocol, topic):
 def shake_hands(node):
     """How many a second, and the server's CPU microseconds for each."""
     context, before, began = tls_context(), cpu_seconds(node), time.monotonic()
+    context.set_ecdh_curve("prime256v1")
     for _ in range(HANDSHAKES):
         Caller(node.ports["SSL"], context).ask("ApiVersions", 0, {})
     return HANDSHAKES / (time.monotonic() - began), (cpu_seconds(node) - before) * 1e6 / HANDSHAKES
+
+
+def touch_memory():
+    """As bench.sh does, and for its reason. Each time, since a virtual machine soon gives free pages back."""
+    free_kb = int(read("/proc/meminfo").split("MemFree:")[1].split()[0])
+    subprocess.run(f"truncate -s {min(free_kb * 9 // 10, MEGABYTES * 3000)}K holes && cat holes >/dev/null && rm holes", shell=True, check=True)
 
 
 def measure(name, node, round_number):
