@@ -239,6 +239,18 @@ struct dialer *node_security_to_controllers(struct node_security *security) { re
 
 /* ---- life ---- */
 
+/* A config without a listener for controllers gets one on the loopback interface, where the node's own broker is anonymous. */
+static bool check_own_broker_gets_in(struct node_security *security)
+{
+    struct access anonymous = authorizer_access(&security->authorizer, "User:ANONYMOUS", "");
+    bool is_implied = security->is_of_controller && !config_is_set(security->config, CONFIG_CONTROLLER_LISTENER_NAMES);
+    if (!is_implied || access_is_unlimited(&anonymous) || anonymous.allows_without_acl) return true;
+    (void)snprintf(security->reason, CONFIG_LINE_MAX,
+                   "with an authorizer, the broker must log in at its own controller: add a listener with SASL or TLS, such as "
+                   "CONTROLLER://localhost:9093, and name it in controller.listener.names. Or add User:ANONYMOUS to super.users");
+    return false;
+}
+
 static bool open_node_security(struct node_security *security, const struct listeners *listeners)
 {
     char why[SETTING_REASON_MAX];
@@ -253,7 +265,7 @@ static bool open_node_security(struct node_security *security, const struct list
             log_line(env_logger(security->env), LOG_WARN, "config",
                      "listener %s has neither TLS nor SASL: whoever reaches its port can change the cluster and its users", each->name);
     }
-    return open_dialers(security, listeners);
+    return check_own_broker_gets_in(security) && open_dialers(security, listeners);
 }
 
 struct node_security *node_security_create(struct env *env, const struct node_security_options *options,

@@ -103,6 +103,11 @@ def controllers():
     same("each call between nodes is refused for lack of ClusterAction", len(calls), sum(line.get("api") == "between nodes" and not line["allowed"] for line in node.audit()))
 
 
+def without_controller_listener():
+    settings = {"listeners": "SASL://" + node.address("SASL"), "controller.listener.names": None, "controller.quorum.voters": None}
+    matches("a node that would shut out its own broker says so", "log in at its own controller", tool("server", "--check-config", node.config(**settings))[1])
+
+
 def auditing():
     def has(**members):
         return any(members.items() <= line.items() for line in node.audit())
@@ -130,7 +135,7 @@ def restart():
     check("a full audit log is renamed", eventually(lambda: os.path.exists("audit.log.1")) and os.path.getsize("audit.log") < 5000)
 
 
-for part in (patterns, consuming, controllers, auditing, restart):
+for part in (patterns, consuming, controllers, without_controller_listener, auditing, restart):
     part()
 node.stop()
 finish()
