@@ -325,6 +325,12 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
     int64_t own_end = 0;
     plog_epoch_end(replica->log, leader->epoch, &own_epoch, &own_end);
     int64_t target = partition_cut_offset(p, leader->end_offset, own_end);
+    /* An empty log has its last epoch only from a checkpoint, which is old if the disk was full when the records were deleted. A replica
+     * that may be elected has the partition's history, and must keep its end: it forgets the epoch instead. */
+    if (p->log_start == p->log_end && partition_is_vouched_for(p) && !disk_log_is_truncating(replica->disk)) {
+        start_over(replica, max_i64(p->log_start, leader_start));
+        return;
+    }
     /* A log without records has nothing to cut, but its start belongs to another history. The same may be true if the cut leaves nothing,
      * unless this replica is vouched for. An unclean election may have brought back records that DeleteRecords had removed here, and they
      * must not be missing. */

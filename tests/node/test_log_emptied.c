@@ -2,6 +2,7 @@
 #include "tests/node/fixture/log.h"
 #include "tests/node/fixture/nodes.h"
 
+#include "broker/log/checkpoint.h"
 #include "broker/partitions/replica_manager.h"
 #include "tests/unit/suite.h"
 
@@ -175,6 +176,39 @@ END_TEST
 
 static bool third_sees_leader_0(void *context) { return seen_by_the_third(context)->leader == 0; }
 
+/* A full disk leaves such a checkpoint. A replica in the ELR that began anew could be elected with an end of 0. */
+START_TEST(q_lost_an_empty_candidate_with_an_old_epoch_checkpoint_keeps_its_end)
+{
+    struct fixture *f = fixture_create_nodes("", 3);
+    fixture_create_topic_on(f, "events", (int32_t[]){1, 0}, 2);
+    ck_assert_int_eq(fixture_alter_config(f, 1, 2, "events", "min.insync.replicas", 0, "2"), 0);
+    fixture_connect_to(f, 1);
+    produce(f, "events", 2);
+    sim_node_crash(f->nodes[1].host.node, SIM_CRASH_PROCESS);
+    ck_assert(sim_wait(f->sim, third_sees_leader_0, f, 30 * SIM_SECOND));
+    sim_node_start(f->nodes[1].host.node);
+    ck_assert(sim_wait(f->sim, has_both, f, 30 * SIM_SECOND));
+    fixture_connect_to(f, 0);
+    produce(f, "events", 3);
+    sim_node_pause(f->nodes[1].host.node); /* it keeps the records */
+    sim_run_for(f->sim, SIM_SECOND);       /* its last fetch is answered */
+    struct delete_records_request_partitions all = {.offset = 5};
+    struct delete_records_request_topics topic = {.name = SLICE_LITERAL("events"), .partitions = &all, .partitions_count = 1};
+    (void)fixture_ask(f, API_DELETE_RECORDS, 2, &(struct delete_records_request){.topics = &topic, .topics_count = 1, .timeout_ms = 1});
+    sim_run_for(f->sim, SIM_SECOND);
+    CHECK(file_replace_wait(f->nodes[0].host.env, "/data/events-0", LEADER_EPOCH_FILE, SLICE_LITERAL("0\n1\n0 0\n")) == ERR_OK);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_node_resume(f->nodes[1].host.node);
+    sim_run_for(f->sim, 15 * SIM_SECOND);
+    ck_assert_int_eq(seen_by_the_third(f)->leader, 1);
+    sim_node_start(f->nodes[0].host.node);
+    sim_run_for(f->sim, 5 * SIM_SECOND);
+    ck_assert_uint_eq(sim_mark_count(f->sim, "a follower began anew"), 0);
+    check_rejoined(f, 5, 5);
+    fixture_end(f);
+}
+END_TEST
+
 /* The other history has records at our offset, but of an epoch before ours: no part of it is ours. The same where some of our records are
  * left, all of which must go. */
 START_TEST(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch)
@@ -219,6 +253,7 @@ int main(void)
         TEST_LOOP(a_log_that_begins_elsewhere_has_no_epoch, 0, 4),
         TEST_LOOP(a_log_that_starts_above_another_history_begins_anew, 0, COUNT_OF(HISTORIES)),
         TEST_LOOP(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch, 0, 3),
+        TEST(q_lost_an_empty_candidate_with_an_old_epoch_checkpoint_keeps_its_end),
         TEST(a_log_of_another_history_follows_one_that_starts_within_a_batch),
     };
     return check_main("log_emptied", tests, COUNT_OF(tests), NULL, NULL);
