@@ -75,8 +75,9 @@ ending() {
   check "it is gone" lacks readers groups --list
 }
 
+# kcat sends its LeaveGroup once, so the coordinator must not move back at that moment.
 start_cluster 3 --set initial.features=skiff.version=4 --set offsets.topic.num.partitions=1 --set group.initial.rebalance.delay.ms=0 \
-  --set admin.http.listener=127.0.0.1:0
+  --set admin.http.listener=127.0.0.1:0 --set auto.leader.rebalance.enable=false
 switching_on
 upgrading
 showing
