@@ -260,6 +260,13 @@ static enum err read_files(struct plog *log, struct plog_read *read, int64_t lim
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
+static enum err read_up_to(struct plog *log, struct plog_read *read, int64_t limit, bool in_memory)
+{
+    if (!read->is_doubted && read_tail(log, read, limit, in_memory)) return ERR_OK;
+    enum err err = read_files(log, read, limit, in_memory);
+    return err == ERR_IO ? plog_check(log, err) : err;
+}
+
 enum err plog_read(struct plog *log, struct plog_read *read)
 {
     ASSERT(read->bytes_max >= 0 && read->file_limit >= 0);
@@ -273,13 +280,11 @@ enum err plog_read(struct plog *log, struct plog_read *read)
     int64_t limit = min_i64(read->limit, plog_end(log));
     if (read->offset >= limit) return ERR_OK;
 
-    /* After a start the high watermark may lie in a gap. The batch after it is committed, and a follower must get it. */
-    int64_t file_limit = max_i64(read->file_limit, plog_gaps_end(log));
-    bool in_memory = read->is_in_memory || read->offset >= file_limit;
-    if (!in_memory) limit = min_i64(limit, file_limit);
-    if (!read->is_doubted && read_tail(log, read, limit, in_memory)) return ERR_OK;
-    enum err err = read_files(log, read, limit, in_memory);
-    return err == ERR_IO ? plog_check(log, err) : err;
+    if (read->is_in_memory || read->offset >= read->file_limit) return read_up_to(log, read, limit, true);
+    enum err err = read_up_to(log, read, min_i64(limit, read->file_limit), false);
+    /* After a start the high watermark may lie in a gap. Then the next batch ends above it, and a follower must get that one. */
+    bool is_cut_short = !err && read->bytes == 0 && read->file_limit < limit;
+    return is_cut_short ? read_up_to(log, read, limit, true) : err;
 }
 
 /* ---- from the disk ------------------------------------------------------------------------------------------------- */

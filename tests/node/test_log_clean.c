@@ -245,6 +245,19 @@ START_TEST(a_truncation_into_a_gap_ends_at_the_batch_before_it)
 }
 END_TEST
 
+/* The log still says that it may have gaps below offset 5, which is now in the middle of a batch that is not committed. */
+START_TEST(a_follower_reads_a_new_batch_where_the_truncated_log_had_gaps)
+{
+    struct keyed *k = log_of("x a a a a /");
+    ck_assert_str_eq(cleaned(k), "x a");
+    keyed_truncate(k, 3);
+    write_script(k, "^ bcdefg");
+    ck_assert_int_eq(k->watermark, 1);
+    keyed_check_copy(k);
+    keyed_destroy(k);
+}
+END_TEST
+
 /* Several runs of segments, of which some are merged, with a tombstone that goes and one that gets its horizon. */
 static struct keyed *log_before_second_cleaning(uint64_t seed)
 {
@@ -339,6 +352,7 @@ int main(void)
         TEST(a_compacted_log_opens_from_its_segment_files_alone),
         TEST(a_follower_reads_past_a_high_watermark_that_lies_in_a_gap),
         TEST(a_truncation_into_a_gap_ends_at_the_batch_before_it),
+        TEST(a_follower_reads_a_new_batch_where_the_truncated_log_had_gaps),
         TEST_LOOP(c_swap_the_power_fails_at_every_operation, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(a_truncation_retention_or_deletion_comes_at_every_step, 0, 3),
         TEST(random_steps_against_the_full_history),

@@ -362,8 +362,9 @@ void faults_heal(struct cluster *cluster)
         /* Sectors that cannot be read stay so for this process: it must say so itself. */
         sim_disk_fail_commits(node->node, 0);
         sim_disk_fail_writes(node->node, 0);
-        /* A directory that has failed comes back with its process. */
-        if (node->has_bad_disk && cluster->directory_count > 1) faults_crash(node, SIM_CRASH_PROCESS);
+        /* A directory that has failed comes back with its process. So does a disk that reads nothing, on which no flip can be found. */
+        if (node->has_bad_disk && (cluster->directory_count > 1 || cluster->checker.nodes[i].has_rot))
+            faults_crash(node, SIM_CRASH_PROCESS);
         node->restart_at = now_us(cluster);
     }
 }
