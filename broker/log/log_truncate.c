@@ -462,8 +462,10 @@ void plog_truncate_fully(struct plog *log, int64_t offset, struct plog_op *op)
     ASSERT(op->done != NULL && !plog_is_busy(log) && !log->is_deleted);
     ASSERT(offset >= 0);
     enum err err = log->is_failed ? ERR_IO : ERR_OK;
-    drop_segments_above(log, 0);
-    (void)plog_push_segment(log, offset);
+    /* An empty file that has the right name stays. Without it, a crash would leave nothing that says where the log ends. */
+    bool keeps_file = log->segment_count == 1 && plog_active(log)->size == 0 && plog_active(log)->base_offset == offset;
+    drop_segments_above(log, keeps_file ? 1 : 0);
+    if (!keeps_file) (void)plog_push_segment(log, offset);
     plog_count_segments(log);
     tail_truncate(&log->tail, INT64_MIN);
     if (epoch_cache_cut_end(&log->epochs, 0)) plog_epochs_changed(log, 0);

@@ -110,6 +110,34 @@ START_TEST(a_log_that_begins_elsewhere_has_no_epoch)
 }
 END_TEST
 
+/* The name of its only file says where the log ends. The checkpoint may be older. */
+START_TEST(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut)
+{
+    bool is_over = false;
+    for (uint64_t operation = 1; !is_over; operation++) {
+        struct bench bench;
+        struct bench_op wait = bench_op_make();
+        struct plog_recovery report;
+        bench_begin(&bench, operation);
+        bench_start_with_log(&bench);
+        append(&bench, 3);
+        empty(&bench);
+        sim_run_for(bench.sim, SIM_SECOND);
+        sim_disk_set_outcome(bench.host.node, (enum sim_disk_outcome)_i);
+        sim_disk_crash_at(bench.host.node, sim_disk_operations(bench.host.node) + operation);
+        plog_truncate_fully(bench.log, 200, &wait.op);
+        is_over = bench_wait(&bench, &wait);
+        sim_disk_crash_at(bench.host.node, 0);
+        if (sim_node_is_running(bench.host.node)) sim_node_crash(bench.host.node, SIM_CRASH_POWER);
+        bench_start(&bench);
+        CHECK(bench_open(&bench, &(struct plog_claims){0}, &report) == ERR_OK);
+        ck_assert_int_eq(plog_end(bench.log), 200);
+        if (is_over) ck_assert_int_eq(plog_last_epoch(bench.log), -1);
+        bench_end(&bench);
+    }
+}
+END_TEST
+
 /* ---- three nodes --------------------------------------------------------------------------------------------------- */
 
 /* Nodes 0 and 1 have two records. Then node 1 dies, and node 0 leads alone. */
@@ -251,6 +279,7 @@ int main(void)
     const struct test tests[] = {
         TEST_LOOP(an_emptied_log_keeps_its_last_epoch, 0, 8),
         TEST_LOOP(a_log_that_begins_elsewhere_has_no_epoch, 0, 4),
+        TEST_LOOP(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(a_log_that_starts_above_another_history_begins_anew, 0, COUNT_OF(HISTORIES)),
         TEST_LOOP(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch, 0, 3),
         TEST(q_lost_an_empty_candidate_with_an_old_epoch_checkpoint_keeps_its_end),
