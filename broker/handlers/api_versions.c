@@ -97,6 +97,7 @@ enum request_progress handle_api_versions(struct call *call, const void *message
         answer_error(call, KAFKA_INVALID_REQUEST);
         return REQUEST_DONE;
     }
+    connection_notes(call->request->connection)->needs_late_brokers = late_brokers_are_needed_by(request->client_software_name);
     struct api_versions_response response = {.finalized_features_epoch = -1};
     response.api_keys = arena_calloc(&call->arena, handler_count, sizeof *response.api_keys);
     for (size_t i = 0; i < handler_count; i++) {

@@ -3,6 +3,7 @@
 #ifndef SKIFF_BROKER_HANDLERS_DISPATCH_H
 #define SKIFF_BROKER_HANDLERS_DISPATCH_H
 
+#include "broker/handlers/late_brokers.h"
 #include "broker/handlers/leader_hold.h"
 #include "common/config/config.h"
 #include "common/histogram.h"
@@ -56,6 +57,7 @@ struct dispatch {
     int64_t brokers_awaited_until_us; /* 0 before the first of them */
     struct log_limit creation_log;
     struct leader_hold hold;
+    struct late_brokers late_brokers;
     struct quotas quotas;
     struct descriptor_count descriptors;
     size_t waiting_fetch_bytes; /* memory of unanswered fetches; above WAITING_FETCH_BYTES_MAX new fetches do not wait for records */

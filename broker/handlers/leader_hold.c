@@ -144,7 +144,7 @@ static void on_leader_hold_abandoned(struct request *request)
 
 static void answer_leader_hold(struct call *call, const struct leader_question *question, const void *request)
 {
-    if (call->request->connection) connection_note(call->request->connection, env_now_us(call->dispatch->env));
+    if (call->request->connection) connection_notes(call->request->connection)->asked_us = env_now_us(call->dispatch->env);
     question->answer(call, request);
 }
 
@@ -215,7 +215,7 @@ static void keep_leader_hold(struct leader_hold *hold, const struct held_call *w
 /* Whether the client asks out of the blue, perhaps because its connection to a leader broke. */
 static bool is_sudden(const struct call *call, int64_t now_us)
 {
-    return now_us - connection_noted_us(call->request->connection) >= LEADER_CALM_US;
+    return now_us - connection_notes(call->request->connection)->asked_us >= LEADER_CALM_US;
 }
 
 /* Called when a client asks: from then on it may ask about any broker. */

@@ -7,13 +7,20 @@
 
 #define OPERATIONS_UNKNOWN INT32_MIN /* the client did not ask */
 
+static bool is_late_broker(const struct call *call, const struct image_broker *broker)
+{
+    struct connection *connection = call->request->connection;
+    return connection && connection_notes(connection)->needs_late_brokers && call_endpoint(call, broker) &&
+           late_brokers_has(&call->dispatch->late_brokers, broker->id, env_now_us(call->dispatch->env));
+}
+
 static void add_metadata_brokers(struct call *call, struct metadata_response *response)
 {
     const struct image *image = call_image(call);
     struct image_broker *broker = NULL;
     response->brokers = arena_calloc(&call->arena, map_count(&image->brokers), sizeof *response->brokers);
     for (uint32_t at = 0; (broker = image_next_broker(image, &at));) {
-        if (!is_visible_broker(call, broker)) continue;
+        if (!is_visible_broker(call, broker) && !is_late_broker(call, broker)) continue;
         const struct image_listener *listener = call_endpoint(call, broker);
         response->brokers[response->brokers_count++] =
             (struct metadata_response_brokers){.node_id = broker->id,

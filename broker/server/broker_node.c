@@ -201,6 +201,15 @@ static void on_calm(struct env_timer *timer, int64_t now_us)
     mem_give_back();
 }
 
+/* Only where transactions are in use, and not for the history that a start replays. */
+static void note_late_brokers(struct broker_node *node, int64_t now_us)
+{
+    if (node->delta.brokers.count == 0 || node->state == BROKER_STARTING) return;
+    if (!image_topic_by_name(&node->image, SLICE_LITERAL(TRANSACTIONS_TOPIC))) return;
+    int64_t session_us = config_number(node->config, CONFIG_BROKER_SESSION_TIMEOUT_MS) * 1000;
+    late_brokers_apply(&node->dispatch.late_brokers, &node->image, &node->delta, now_us + session_us);
+}
+
 static void apply_broker(struct broker_node *node, const struct metadata_update *update, int64_t now_us)
 {
     char why[REPLAY_ERROR_MAX] = "";
@@ -222,6 +231,7 @@ static void apply_broker(struct broker_node *node, const struct metadata_update 
     if (node->delta.partition_count >= MANY_PARTITIONS) env_timer_set(node->env, &node->calm, now_us + CALM_US);
     group_coordinator_apply(node->groups, &node->delta, now_us);
     txn_coordinator_apply(node->transactions, &node->delta, now_us);
+    note_late_brokers(node, now_us);
     image_delta_clear(&node->delta, &node->image);
     controller_channel_on_applied(node->controller, announce);
     leader_hold_on_image(&node->dispatch.hold, now_us);

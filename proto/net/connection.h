@@ -92,9 +92,12 @@ enum connection_proof connection_proof(const struct connection *connection);
 /* A pointer for the handler's own use. NULL at first. */
 void *connection_user(const struct connection *connection);
 void connection_set_user(struct connection *connection, void *user);
-/* A time for the handler's own use. At first it is when the connection was opened. */
-int64_t connection_noted_us(const struct connection *connection);
-void connection_note(struct connection *connection, int64_t now_us);
+/* What a broker's handlers remember of the client between its requests. */
+struct connection_notes {
+    int64_t asked_us; /* when it last asked who leads; at first, when the connection was opened */
+    bool needs_late_brokers;
+};
+struct connection_notes *connection_notes(struct connection *connection);
 /* Marks the connection as another node's. Its frames are charged to a reserve, so that clients cannot starve replication. */
 void connection_use_reserve(struct connection *connection);
 /* Starts no further request of this connection before that time (KIP-219). Answers still leave. If a later time is set already, that

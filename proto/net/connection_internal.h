@@ -54,7 +54,7 @@ struct connection {
     bool is_ending; /* the connection closes when the answers have left; no request starts any more */
     bool is_pumping;
     void *user;
-    int64_t noted_us; /* the handler's */
+    struct connection_notes notes;
 };
 
 void connection_open(struct server *server, struct server_listener *listener, struct server_address *address, struct env_stream *stream,

@@ -362,6 +362,30 @@ START_TEST(a_batch_is_refused_while_its_coordinator_is_silent)
 }
 END_TEST
 
+static int32_t brokers_listed_for(const char *software)
+{
+    fixture_connect_to(f, third);
+    (void)fixture_ask(
+        f, API_API_VERSIONS, 3,
+        &(struct api_versions_request){.client_software_name = slice_str(software), .client_software_version = SLICE_LITERAL("1")});
+    const struct metadata_response *response = fixture_ask(f, API_METADATA, 12, &(struct metadata_request){0});
+    return response->brokers_count;
+}
+
+START_TEST(librdkafka_sees_a_dead_broker_for_as_long_as_on_kafka)
+{
+    start_cluster(3, 2);
+    crash(leader, SIM_CRASH_PROCESS);
+    sim_run_for(f->sim, SIM_SECOND);
+    ck_assert_int_eq(leader_of(TOPIC), third);
+    ck_assert_int_eq(brokers_listed_for("apache-kafka-java"), 2);
+    ck_assert_int_eq(brokers_listed_for("librdkafka"), 3);
+    ck_assert_int_eq(brokers_listed_for("confluent-kafka-python"), 3);
+    sim_run_for(f->sim, 9 * SIM_SECOND);
+    ck_assert_int_eq(brokers_listed_for("librdkafka"), 2);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -378,6 +402,7 @@ int main(void)
         TEST(a_topic_that_was_created_again_gets_the_marker),
         TEST(t_late_a_late_marker_does_not_end_the_next_transaction),
         TEST(a_batch_is_refused_while_its_coordinator_is_silent),
+        TEST(librdkafka_sees_a_dead_broker_for_as_long_as_on_kafka),
     };
     return check_main("txn_coordinator", tests, COUNT_OF(tests), NULL, end_cluster);
 }
