@@ -4,6 +4,10 @@ CHECK_RUN += $(SECURITY_TESTS)
 check-security: all $(B)/failover-client ## TLS, SASL, ACLs and the audit log on real nodes
 	tests/run.sh $(SECURITY_TESTS)
 
+check-kernel-tls: all ## TLS that the kernel encrypts; in QEMU if this kernel cannot
+	tests/run.sh -t 1800 tests/security/kernel_tls.sh
+NIGHTLY += check-kernel-tls
+
 # Planted bugs (common/mutant.h), each with the test that must notice it.
 SECURITY_MUTANTS := sasl:jwt_takes_unsigned sasl:jwt_takes_any_issuer sasl:sasl_grants_other_identity sasl:scram_takes_any_nonce \
     sasl:renewal_changes_user sasl:session_never_ends sasl:gate_lets_strangers_in acls:acl_allow_beats_deny acls:session_outlives_right \
@@ -17,4 +21,4 @@ check-mutants-security: all ## planted bugs in logins and rights: each must be f
 	  if MUTANT=$${m#*:} tests/security/$${m%:*}.sh >/dev/null 2>&1; then echo "not ok - mutant $${m#*:} lives"; exit 1; fi; \
 	  echo "ok - mutant $${m#*:} dies"; done
 check-mutants: check-mutants-security
-.PHONY: check-security check-mutants-security
+.PHONY: check-security check-kernel-tls check-mutants-security

@@ -1,4 +1,4 @@
-"""See tls.sh."""
+"""See tls.sh and kernel_tls.sh."""
 import contextlib
 import http.client
 import json
@@ -6,10 +6,12 @@ import os
 import socket
 import ssl
 import subprocess
+import sys
 
 import wire_cases
 from caller import Caller, tls_context
 from rig import AUTHORIZER, TOOL, Node, certificate, check, eventually, finish, matches, openssl, properties, read, same, tool, write
+from wire_peer import header
 
 PASSWORD = "store-secret"
 certificate("ca", "/CN=authority")
@@ -104,17 +106,64 @@ def key_updates(node):
     check("a flood of key updates ends its connection", 32 <= count < 2000, count)
 
 
+def key_update_with_answer(node):
+    """Java's clients ask for one after 128 GiB. The line "K" does."""
+    command = ["openssl", "s_client", "-brief", "-connect", node.address("SSL")]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as client:
+        client.stdin.write(b"K\n")
+        is_updated = b"KEYUPDATE\n" in iter(client.stderr.readline, b"")
+        request = header("ApiVersions", 0)
+        client.stdin.write(len(request).to_bytes(4, "big") + request)
+        check("a connection goes on after a key update that asks for another", is_updated and client.stdout.read(4))
+        client.kill()
+
+
+def renegotiations(node):
+    command = ["openssl", "s_client", "-brief", "-tls1_2", "-connect", node.address("SSL")]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as client:
+        client.stdin.write("R\n")
+        client.stdin.flush()
+        matches("TLS 1.2 does not renegotiate", "no renegotiation", client.stderr.read())
+
+
 def records(node):
-    caller = Caller(node.ports["MUTUAL"], tls_context("alice.pem"))
-    caller.ask("CreateTopics", 7, {"Topics": [{"Name": "t", "NumPartitions": 1, "ReplicationFactor": 1}], "TimeoutMs": 30000})
+    for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+        move_records(Caller(node.ports["MUTUAL"], tls_context("alice.pem", version)), version.name)
+
+
+def move_records(caller, topic):
+    caller.ask("CreateTopics", 7, {"Topics": [{"Name": topic, "NumPartitions": 1, "ReplicationFactor": 1}], "TimeoutMs": 30000})
     batch = wire_cases.batch((os.urandom(300_000),))
 
     def produce():
-        return caller.ask("Produce", 9, wire_cases.produce(None, 9, batch, "t"))["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0
-    check("20 large batches are taken", eventually(produce) and all(produce() for _ in range(19)))
-    fetch = {"MaxBytes": 1 << 26, "Topics": [{"Topic": "t", "Partitions": [{"Partition": 0, "PartitionMaxBytes": 1 << 26}]}]}
+        return caller.ask("Produce", 9, wire_cases.produce(None, 9, batch, topic))["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0
+    check(f"{topic}: 20 large batches are taken", eventually(produce) and all(produce() for _ in range(19)))
+    fetch = {"MaxBytes": 1 << 26, "Topics": [{"Topic": topic, "Partitions": [{"Partition": 0, "PartitionMaxBytes": 1 << 26}]}]}
     got = caller.ask("Fetch", 12, fetch)["Responses"][0]["Partitions"][0]["Records"]
     same("and come back whole in one answer", (20, 20 * len(batch)), (got.count(batch[17:]), len(got)))
+
+
+def kernel_sessions():
+    """How many connections the kernel has encrypted, and decrypted."""
+    counts = dict(line.split() for line in read("/proc/net/tls_stat").splitlines())
+    return int(counts["TlsTxSw"]), int(counts["TlsRxSw"])
+
+
+def in_kernel(node):
+    """Python's end of a connection leaves the kernel's counts alone. OpenSSL 3.0 hands over the decryption only for TLS 1.2."""
+    for version, directions in ((ssl.TLSVersion.TLSv1_2, 2), (ssl.TLSVersion.TLSv1_3, 1)):
+        before = kernel_sessions()
+        is_good = is_served(node.ports["SSL"], tls_context(version=version))
+        after = kernel_sessions()
+        check(f"{version.name} is the kernel's work", is_good and all(after[i] > before[i] for i in range(directions)), (before, after))
+
+
+def optional_certificates(node):
+    port = node.ports["ASKING"]
+    check("a listener that requests a certificate knows a client with one", is_super_user(Caller(port, tls_context("alice.pem"))))
+    check("and serves one without, as nobody", is_served(port, tls_context()) and not is_super_user(Caller(port, tls_context())))
+    same("its ssl.cipher.suites count, by Java's names", ["TLS_CHACHA20_POLY1305_SHA256", "ECDHE-ECDSA-AES256-GCM-SHA384"],
+         [Caller(port, tls_context(version=version)).socket.cipher()[0] for version in (ssl.TLSVersion.TLSv1_3, ssl.TLSVersion.TLSv1_2)])
 
 
 def tools(node):
@@ -136,13 +185,19 @@ def tools(node):
 def https(node):
     port = int(node.log().split("HTTPS on 127.0.0.1:")[1].split(":")[0])
     silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(100)]
-    web = http.client.HTTPSConnection("127.0.0.1", port, context=tls_context(), timeout=60)
+    web = http.client.HTTPSConnection("127.0.0.1", port, context=tls_context("alice.pem"), timeout=60)
 
     def get(path):
         web.request("GET", path)
         return web.getresponse().read().decode()
     matches("HTTPS serves metrics beside silent connections", r'certificate_expiry\w*\{listener="SSL"\} 1\d{9}', get("/metrics"))
     matches("and the dashboard reaches the cluster", '"lines"', json.dumps(json.loads(get("/topics"))))
+    for name, context in (("without a certificate", tls_context()), ("with one of another authority", tls_context("forged.pem"))):
+        stranger, status = http.client.HTTPSConnection("127.0.0.1", port, context=context, timeout=60), None
+        with contextlib.suppress(ssl.SSLError, ConnectionError):
+            stranger.request("GET", "/metrics")
+            status = stranger.getresponse().status
+        same(f"but no visitor {name}", None, status)
     for connection in silent:
         connection.close()
 
@@ -206,15 +261,20 @@ def wrong_host():
     check("unless that check is turned off", all(node.await_start() for node in nodes))
 
 
-stores()
-main = Node("main", {"MUTUAL": "SSL", "SSL": "SSL", "CONTROLLER": "SSL"}, {
+main = Node("main", {"MUTUAL": "SSL", "SSL": "SSL", "ASKING": "SSL", "CONTROLLER": "SSL"}, {
     **TRUST, **AUTHORIZER, "ssl.keystore.location": os.path.abspath("node.pem"), "ssl.client.auth": "required", "super.users": "User:node;User:alice",
     "ssl.principal.mapping.rules": "RULE:^CN=(.*?),OU=People,O=Acme$/$1/L, RULE:^CN=(node)$/$1/",
     "listener.name.ssl.ssl.client.auth": "none", "listener.name.ssl.ssl.keystore.location": write("live.pem", read("node.pem")),
+    "listener.name.asking.ssl.client.auth": "requested", "listener.name.http.ssl.client.auth": "required",
+    "listener.name.asking.ssl.cipher.suites": "TLS_CHACHA20_POLY1305_SHA256,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
     "admin.http.listener": "127.0.0.1:0", "admin.http.tls": "true", "admin.http.command.config": os.path.abspath("client.properties")}).start()
-for part in (handshakes, key_updates, records, tools, https, reloading):
+for part in (handshakes, optional_certificates, key_updates, key_update_with_answer, renegotiations, records, tools, https, reloading):
     part(main)
+if sys.argv[4:] == ["kernel"]:
+    in_kernel(main)
 main.stop()
-flood()
-wrong_host()
+if not sys.argv[4:]:
+    stores()
+    flood()
+    wrong_host()
 finish()
