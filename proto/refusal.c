@@ -194,6 +194,50 @@ static void fill_lists(struct refusal *refusal, struct const_part request, struc
     }
 }
 
+/* ---- answers that the layouts do not tell ---- */
+
+/* Allocates a list of the response. NULL: the arena has no room for it. */
+static void *new_refusal_list(struct refusal *refusal, enum kmsg_struct of, size_t element_size, int32_t count)
+{
+    refusal->is_too_much |= (size_t)count > (refusal->arena->cap - refusal->arena->used) / (element_size + ARENA_SLACK);
+    return refusal->is_too_much ? NULL : codec_new(refusal->arena, of, (size_t)count);
+}
+
+#define NEW_LIST(refusal, name, count) new_refusal_list(refusal, KMSG_STRUCT_##name, sizeof(struct name), count)
+
+/* An entry is named by a list. */
+static void name_quota_entries(struct refusal *refusal, const struct alter_client_quotas_request *request,
+                               struct alter_client_quotas_response *response)
+{
+    for (int32_t i = 0; !refusal->is_too_much && i < request->entries_count; i++) {
+        const struct alter_client_quotas_request_entries *asked = &request->entries[i];
+        struct alter_client_quotas_response_entity *entity = NEW_LIST(refusal, alter_client_quotas_response_entity, asked->entity_count);
+        for (int32_t k = 0; entity && k < asked->entity_count; k++)
+            entity[k] = (struct alter_client_quotas_response_entity){.entity_type = asked->entity[k].entity_type,
+                                                                     .entity_name = asked->entity[k].entity_name};
+        response->entries[i].entity = entity;
+        response->entries[i].entity_count = asked->entity_count;
+    }
+}
+
+/* Java's client reports the error only if each partition is there. */
+static void list_reassignments(struct refusal *refusal, const struct alter_partition_reassignments_request *request,
+                               struct alter_partition_reassignments_response *response)
+{
+    response->responses = NEW_LIST(refusal, alter_partition_reassignments_response_responses, request->topics_count);
+    response->responses_count = request->topics_count;
+    for (int32_t i = 0; !refusal->is_too_much && i < request->topics_count; i++) {
+        const struct alter_partition_reassignments_request_topics *asked = &request->topics[i];
+        struct alter_partition_reassignments_response_responses *to = &response->responses[i];
+        to->name = asked->name;
+        to->partitions = NEW_LIST(refusal, alter_partition_reassignments_response_partitions, asked->partitions_count);
+        to->partitions_count = asked->partitions_count;
+        for (int32_t k = 0; to->partitions && k < asked->partitions_count; k++)
+            to->partitions[k] = (struct alter_partition_reassignments_response_partitions){
+                .partition_index = asked->partitions[k].partition_index, .error_code = refusal->error};
+    }
+}
+
 bool refusal_fill(int16_t api_key, int16_t api_version, const void *request, int16_t error, struct slice message, struct arena *arena,
                   void *response)
 {
@@ -205,5 +249,7 @@ bool refusal_fill(int16_t api_key, int16_t api_version, const void *request, int
         fill_error(&refusal, to);
     else
         fill_lists(&refusal, (struct const_part){message_layout(api_request(api_key), api_version), request}, to);
+    if (api_key == API_ALTER_CLIENT_QUOTAS) name_quota_entries(&refusal, request, response);
+    if (api_key == API_ALTER_PARTITION_REASSIGNMENTS) list_reassignments(&refusal, request, response);
     return !refusal.is_too_much;
 }

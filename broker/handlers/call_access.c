@@ -42,11 +42,11 @@ bool call_may_begin(const struct call *call, const void *message)
     return call_may(call, codec_find_string(api_request(call->api_key), call->api_version, message, field));
 }
 
-bool call_fill_refusal(struct call *call, const void *message, enum kafka_error error, void *response)
+bool call_fill_refusal(struct call *call, const void *message, enum kafka_error error, struct slice text, void *response)
 {
     size_t cap = call->arena.cap;
     call->arena.cap = call->arena.used + ANSWER_BYTES_MAX;
-    bool fits = refusal_fill(call->api_key, call->api_version, message, (int16_t)error, error_text(error), &call->arena, response);
+    bool fits = refusal_fill(call->api_key, call->api_version, message, (int16_t)error, text, &call->arena, response);
     call->arena.cap = cap;
     return fits;
 }
@@ -67,7 +67,8 @@ enum request_progress call_deny(struct call *call, const void *message, enum acl
         return REQUEST_DONE;
     }
     void *response = arena_alloc(&call->arena, codec_struct_size(api_response(call->api_key)));
-    if (!call_fill_refusal(call, message, access_error(resource), response)) return call_refuse_too_much(call);
+    if (!call_fill_refusal(call, message, access_error(resource), error_text(access_error(resource)), response))
+        return call_refuse_too_much(call);
     adjust_denial(call, response);
     call_respond(call, response);
     return REQUEST_DONE;

@@ -45,59 +45,6 @@ static void delete_topics_error(struct call *call, const struct delete_topics_re
     call_respond(call, &response);
 }
 
-static void create_partitions_error(struct call *call, const struct create_partitions_request *request, int16_t error, struct slice text)
-{
-    struct create_partitions_response response = {.results_count = request->topics_count};
-    response.results = arena_calloc(&call->arena, (size_t)request->topics_count, sizeof *response.results);
-    for (int32_t i = 0; i < request->topics_count; i++)
-        response.results[i] =
-            (struct create_partitions_response_results){.name = request->topics[i].name, .error_code = error, .error_message = text};
-    call_respond(call, &response);
-}
-
-static void alter_configs_error(struct call *call, const struct alter_configs_request *request, int16_t error, struct slice text)
-{
-    struct alter_configs_response response = {.responses_count = request->resources_count};
-    response.responses = arena_calloc(&call->arena, (size_t)request->resources_count, sizeof *response.responses);
-    for (int32_t i = 0; i < request->resources_count; i++)
-        response.responses[i] = (struct alter_configs_response_responses){.error_code = error,
-                                                                          .error_message = text,
-                                                                          .resource_type = request->resources[i].resource_type,
-                                                                          .resource_name = request->resources[i].resource_name};
-    call_respond(call, &response);
-}
-
-static void incremental_alter_configs_error(struct call *call, const struct incremental_alter_configs_request *request, int16_t error,
-                                            struct slice text)
-{
-    struct incremental_alter_configs_response response = {.responses_count = request->resources_count};
-    response.responses = arena_calloc(&call->arena, (size_t)request->resources_count, sizeof *response.responses);
-    for (int32_t i = 0; i < request->resources_count; i++)
-        response.responses[i] = (struct incremental_alter_configs_response_responses){.error_code = error,
-                                                                                      .error_message = text,
-                                                                                      .resource_type = request->resources[i].resource_type,
-                                                                                      .resource_name = request->resources[i].resource_name};
-    call_respond(call, &response);
-}
-
-static void alter_client_quotas_error(struct call *call, const struct alter_client_quotas_request *request, int16_t error,
-                                      struct slice text)
-{
-    struct alter_client_quotas_response response = {.entries_count = request->entries_count};
-    response.entries = arena_calloc(&call->arena, (size_t)request->entries_count, sizeof *response.entries);
-    for (int32_t i = 0; i < request->entries_count; i++) {
-        const struct alter_client_quotas_request_entries *asked = &request->entries[i];
-        struct alter_client_quotas_response_entity *entity = arena_calloc(&call->arena, (size_t)asked->entity_count, sizeof *entity);
-        for (int32_t k = 0; k < asked->entity_count; k++) {
-            entity[k].entity_type = asked->entity[k].entity_type;
-            entity[k].entity_name = asked->entity[k].entity_name;
-        }
-        response.entries[i] = (struct alter_client_quotas_response_entries){
-            .error_code = error, .error_message = text, .entity = entity, .entity_count = asked->entity_count};
-    }
-    call_respond(call, &response);
-}
-
 static void elect_leaders_error(struct call *call, const struct elect_leaders_request *request, int16_t error)
 {
     struct elect_leaders_response response = {.replica_election_results_count = max_i32(request->topic_partitions_count, 0)};
@@ -117,30 +64,10 @@ static void elect_leaders_error(struct call *call, const struct elect_leaders_re
     call_respond(call, &response);
 }
 
-/* Java's client reports the error only if each partition is there. */
-static void reassignments_error(struct call *call, const struct alter_partition_reassignments_request *request, int16_t error,
-                                struct slice text)
-{
-    struct alter_partition_reassignments_response response = {
-        .allow_replication_factor_change = true, .error_code = error, .error_message = text, .responses_count = request->topics_count};
-    response.responses = CODEC_NEW(&call->arena, alter_partition_reassignments_response_responses, (size_t)request->topics_count);
-    for (int32_t i = 0; i < request->topics_count; i++) {
-        const struct alter_partition_reassignments_request_topics *asked = &request->topics[i];
-        struct alter_partition_reassignments_response_responses *to = &response.responses[i];
-        to->name = asked->name;
-        to->partitions = CODEC_NEW(&call->arena, alter_partition_reassignments_response_partitions, (size_t)asked->partitions_count);
-        to->partitions_count = asked->partitions_count;
-        for (int32_t k = 0; k < asked->partitions_count; k++)
-            to->partitions[k] = (struct alter_partition_reassignments_response_partitions){
-                .partition_index = asked->partitions[k].partition_index, .error_code = error};
-    }
-    call_respond(call, &response);
-}
-
-static void respond_with_plain_error(struct call *call, const void *message, enum kafka_error error)
+static void respond_with_plain_error(struct call *call, const void *message, enum kafka_error error, struct slice text)
 {
     void *response = arena_alloc(&call->arena, codec_struct_size(api_response(call->api_key)));
-    if (call_fill_refusal(call, message, error, response))
+    if (call_fill_refusal(call, message, error, text, response))
         call_respond(call, response);
     else
         (void)call_refuse_too_much(call);
@@ -152,18 +79,8 @@ void respond_error(struct call *call, const void *message, enum kafka_error erro
     switch (call->api_key) {
     case API_CREATE_TOPICS: create_topics_error(call, message, code, text); break;
     case API_DELETE_TOPICS: delete_topics_error(call, message, code, text); break;
-    case API_CREATE_PARTITIONS: create_partitions_error(call, message, code, text); break;
-    case API_ALTER_CONFIGS: alter_configs_error(call, message, code, text); break;
-    case API_INCREMENTAL_ALTER_CONFIGS: incremental_alter_configs_error(call, message, code, text); break;
-    case API_DESCRIBE_QUORUM: call_respond(call, &(struct describe_quorum_response){.error_code = code, .error_message = text}); break;
     case API_ELECT_LEADERS: elect_leaders_error(call, message, code); break;
-    case API_ALTER_PARTITION_REASSIGNMENTS: reassignments_error(call, message, code, text); break;
-    case API_ALTER_CLIENT_QUOTAS: alter_client_quotas_error(call, message, code, text); break;
-    case API_UPDATE_FEATURES: call_respond(call, &(struct update_features_response){.error_code = code, .error_message = text}); break;
-    case API_UNREGISTER_BROKER: call_respond(call, &(struct unregister_broker_response){.error_code = code, .error_message = text}); break;
-    case API_ADD_RAFT_VOTER: call_respond(call, &(struct add_raft_voter_response){.error_code = code, .error_message = text}); break;
-    case API_REMOVE_RAFT_VOTER: call_respond(call, &(struct remove_raft_voter_response){.error_code = code, .error_message = text}); break;
-    default: respond_with_plain_error(call, message, error);
+    default: respond_with_plain_error(call, message, error, text);
     }
 }
 

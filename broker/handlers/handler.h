@@ -70,7 +70,7 @@ bool call_may_see(const struct call *call, struct slice name);
 /* Answers the whole request with the error of a missing right on such a resource, and ends the call. */
 enum request_progress call_deny(struct call *call, const void *message, enum acl_resource resource);
 /* Puts `error` wherever the API's response has room for one. False: the answer would be too large. */
-NODISCARD bool call_fill_refusal(struct call *call, const void *message, enum kafka_error error, void *response);
+NODISCARD bool call_fill_refusal(struct call *call, const void *message, enum kafka_error error, struct slice text, void *response);
 /* These two are for dispatch.c. The second checks a right of the scope WHOLE. */
 void call_find_access(struct call *call);
 bool call_may_begin(const struct call *call, const void *message);

@@ -201,7 +201,8 @@ static enum request_progress refuse_huge_addition(struct call *call)
 static enum request_progress deny_added_topics(struct call *call, const struct add_partitions_to_txn_request *request)
 {
     struct add_partitions_to_txn_response response;
-    if (!call_fill_refusal(call, request, KAFKA_TOPIC_AUTHORIZATION_FAILED, &response)) return call_refuse_too_much(call);
+    enum kafka_error denied = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    if (!call_fill_refusal(call, request, denied, error_text(denied), &response)) return call_refuse_too_much(call);
     for (int32_t t = 0; t < response.results_by_topic_v3_and_below_count; t++) {
         const struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result *result = &response.results_by_topic_v3_and_below[t];
         if (is_internal_topic(result->name) || !access_would_allow(&call->access, ACL_WRITE, ACL_TOPIC, result->name)) continue;

@@ -28,6 +28,33 @@ START_TEST(errors_in_lists_stand_beside_what_was_asked)
 }
 END_TEST
 
+/* Java's admin client waits for an answer about each of them. */
+START_TEST(refused_quotas_and_reassignments_are_named)
+{
+    struct arena arena;
+    arena_init(&arena, 1 << 20);
+    struct alter_client_quotas_request_entity user = {.entity_type = SLICE_LITERAL("user"), .entity_name = SLICE_LITERAL("alice")};
+    struct alter_client_quotas_request_entries entry = {.entity = &user, .entity_count = 1};
+    struct alter_client_quotas_response quotas;
+    ck_assert(refusal_fill(API_ALTER_CLIENT_QUOTAS, 1, &(struct alter_client_quotas_request){.entries = &entry, .entries_count = 1}, 31,
+                           SLICE_NULL, &arena, &quotas));
+    ck_assert(quotas.entries->error_code == 31 && quotas.entries->entity_count == 1);
+    ck_assert(slice_equal_str(quotas.entries->entity->entity_name, "alice"));
+
+    struct alter_partition_reassignments_request_partitions partition = {
+        .partition_index = 7, .replicas = (int32_t[]){1, 2}, .replicas_count = 2};
+    struct alter_partition_reassignments_request_topics topic = {
+        .name = SLICE_LITERAL("a"), .partitions = &partition, .partitions_count = 1};
+    struct alter_partition_reassignments_response moves;
+    ck_assert(refusal_fill(API_ALTER_PARTITION_REASSIGNMENTS, 0,
+                           &(struct alter_partition_reassignments_request){.topics = &topic, .topics_count = 1}, 31, SLICE_NULL, &arena,
+                           &moves));
+    ck_assert(moves.error_code == 31 && moves.responses_count == 1 && moves.responses->partitions_count == 1);
+    ck_assert(moves.responses->partitions->partition_index == 7 && moves.responses->partitions->error_code == 31);
+    arena_deinit(&arena);
+}
+END_TEST
+
 START_TEST(an_answer_ends_at_the_cap)
 {
     static struct slice ids[1000];
@@ -99,6 +126,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(errors_in_lists_stand_beside_what_was_asked),
+        TEST(refused_quotas_and_reassignments_are_named),
         TEST(an_answer_ends_at_the_cap),
         TEST(every_api_that_is_not_served_says_so),
         TEST(a_client_that_wants_sasl_learns_that_there_is_none),
