@@ -1,9 +1,14 @@
 #!/usr/bin/env bash
 # Clients of the matrix (tests/compat/clients) log in with each mechanism, with and without TLS, and with a certificate. Each writes a
-# record and reads it in a group, as a user who has only the ACLs for that.
+# record and reads it in a group, as a user who has only the ACLs for that; on Skiff, and on Apache Kafka with the same settings.
+# The results are the rows CLIENT-logins of the matrix.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$root/tests/compat/kafka-env.sh"
+kafka=$root/tests/compat/kafka-node.sh
+reason=$(kafka_missing)
+[[ -z $reason ]] || { skip kafka "$reason"; kafka=; }
 usable=()
 for client in java-4 confluent-kafka kafka-python kafkajs franz-go; do
   if reason=$("$root/tests/compat/clients/$client/setup" 2>&1); then usable+=("$client"); else skip "$client" "$reason"; fi
 done
-run_security_test "${usable[@]}"
+run_security_test "$kafka" "${usable[@]}"
