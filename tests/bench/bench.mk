@@ -14,4 +14,7 @@ bench-security: all $(B)/acl-check ## what TLS and ACLs cost, beside Apache Kafk
 bench: all $(B)/acl-check $(B)/load $(B)/floor $(B)/probe $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
 	tests/bench/bench.sh
 	tests/bench/security.sh
-.PHONY: bench bench-security
+check-instructions: all ## count the instructions of produce, replication, fetch and commit; each has a bound
+	tests/run.sh -t 1800 tests/bench/instructions.sh
+NIGHTLY_COMPUTING += check-instructions
+.PHONY: check-instructions bench bench-security

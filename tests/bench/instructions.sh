@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# Counts the instructions that nodes run for a request and for a megabyte, with callgrind, and compares them with instructions.txt.
+# Unlike times, these counts hardly depend on what else the machine does. The kernel's work is not in them.
+#
+#   tests/bench/instructions.sh [FOLDER]     keeps the profile of each case there, for callgrind_annotate
+profiles=${1:+$(realpath -m "$1")}
+. "$(dirname "${BASH_SOURCE[0]}")/../security/lib.sh"
+command -v valgrind >/dev/null || skip_all "valgrind is not installed"
+[[ $(uname -m) == x86_64 ]] && grep -qaE 'GCC: \(Debian 12\.' "$skiff" && ! grep -qa 'clang version' "$skiff" ||
+  skip_all "the bounds are for Debian's gcc 12 on x86-64"
+PYTHONPATH=$root/tests/compat:$root/tests/security python3 -B "$root/tests/bench/instructions.py" "$work" "$skiff" "$tools/skiff" ${profiles:+"$profiles"} || failures=1
