@@ -8,7 +8,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define CHUNK_MIN 1024u
 #define CHUNK_MAX 65536u
 #define ALIGNMENT 16u
 
@@ -17,6 +16,7 @@ struct arena_chunk {
     size_t size;
 };
 #define CHUNK_HEADER ((sizeof(struct arena_chunk) + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT)
+#define CHUNK_MIN    (MEM_SMALL_MAX - CHUNK_HEADER)
 
 void arena_init(struct arena *arena, size_t cap) { *arena = (struct arena){.cap = cap}; }
 
@@ -50,8 +50,7 @@ void arena_rewind(struct arena *arena, struct arena_mark mark)
 
 static void grow_arena(struct arena *arena, size_t size)
 {
-    size_t want = arena->chunks ? min_size(arena->chunks->size * 2, CHUNK_MAX) : CHUNK_MIN;
-    want = max_size(want, size);
+    size_t want = max_size(min_size(max_size(arena->used, CHUNK_MIN), CHUNK_MAX), size);
     struct arena_chunk *chunk = mem_alloc(CHUNK_HEADER + want);
     chunk->next = arena->chunks;
     chunk->size = want;

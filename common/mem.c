@@ -25,10 +25,21 @@ void mem_keep_freed(void)
 
 void mem_give_back(void) { (void)malloc_trim(0); }
 
+/* glibc's calloc() does not use the thread's cache of small blocks, and so runs several times as many instructions as malloc(). */
+static void *alloc_small(size_t size)
+{
+    void *pointer = malloc(size ? size : 1), *opaque = pointer;
+    __asm__("" : "+r"(opaque)); /* otherwise the compiler makes a calloc() of the two calls */
+    if (pointer) memset(opaque, 0, size);
+    return pointer;
+}
+
 void *mem_calloc(size_t count, size_t size)
 {
-    void *pointer = calloc(count ? count : 1, size ? size : 1);
-    if (!pointer) out_of_memory(size);
+    size_t total = 0;
+    if (!checked_mul_size(count, size, &total)) out_of_memory(SIZE_MAX);
+    void *pointer = total <= MEM_SMALL_MAX ? alloc_small(total) : calloc(1, total);
+    if (!pointer) out_of_memory(total);
     return pointer;
 }
 

@@ -5,6 +5,8 @@
 
 #include <stddef.h>
 
+#define MEM_SMALL_MAX 1024u /* blocks up to this size are the cheapest */
+
 /* Zeroed memory; never NULL, also for size 0. */
 void *mem_alloc(size_t size);
 void *mem_calloc(size_t count, size_t size);

@@ -4,6 +4,7 @@
 #ifndef SKIFF_COMMON_READER_H
 #define SKIFF_COMMON_READER_H
 
+#include "common/big_endian.h"
 #include "common/slice.h"
 
 struct reader {
@@ -38,9 +39,7 @@ static inline struct slice reader_bytes(struct reader *r, size_t n)
 static inline uint64_t reader_big_endian(struct reader *r, size_t n)
 {
     struct slice bytes = reader_bytes(r, n);
-    uint64_t value = 0;
-    for (size_t i = 0; i < bytes.n; i++) value = value << 8 | bytes.p[i];
-    return value;
+    return slice_is_null(bytes) ? 0 : big_endian_load(bytes.p, n);
 }
 static inline int8_t reader_i8(struct reader *r) { return (int8_t)reader_big_endian(r, 1); }
 static inline uint8_t reader_u8(struct reader *r) { return (uint8_t)reader_big_endian(r, 1); }

@@ -50,12 +50,6 @@ void writer_bytes(struct writer *w, struct slice bytes)
     if (bytes.n) memcpy(writer_reserve(w, bytes.n), bytes.p, bytes.n);
 }
 
-void writer_big_endian(struct writer *w, uint64_t value, size_t n)
-{
-    uint8_t *at = writer_reserve(w, n);
-    for (size_t i = n; i-- > 0; value >>= 8) at[i] = (uint8_t)value;
-}
-
 void writer_uvarint(struct writer *w, uint64_t value)
 {
     while (value >= 0x80) {
@@ -69,5 +63,5 @@ void writer_patch_i32(struct writer *w, size_t at, int32_t value)
 {
     ASSERT(w->buf != NULL);
     ASSERT(at + 4 <= w->buf->size);
-    for (size_t i = 0; i < 4; i++) w->buf->data[at + i] = (uint8_t)((uint32_t)value >> (24 - 8 * i));
+    big_endian_store(w->buf->data + at, (uint32_t)value, 4);
 }

@@ -2,6 +2,7 @@
 #ifndef SKIFF_COMMON_WRITER_H
 #define SKIFF_COMMON_WRITER_H
 
+#include "common/big_endian.h"
 #include "common/buf.h"
 
 struct writer {
@@ -18,7 +19,7 @@ static inline size_t writer_size(const struct writer *w) { return w->buf ? w->bu
 static inline struct slice writer_slice(const struct writer *w) { return w->buf ? buf_slice(w->buf) : slice_make("", 0); }
 
 void writer_bytes(struct writer *w, struct slice bytes);
-void writer_big_endian(struct writer *w, uint64_t value, size_t n);
+static inline void writer_big_endian(struct writer *w, uint64_t value, size_t n) { big_endian_store(writer_reserve(w, n), value, n); }
 static inline void writer_i8(struct writer *w, int8_t v) { writer_big_endian(w, (uint8_t)v, 1); }
 static inline void writer_u8(struct writer *w, uint8_t v) { writer_big_endian(w, v, 1); }
 static inline void writer_i16(struct writer *w, int16_t v) { writer_big_endian(w, (uint16_t)v, 2); }

@@ -2,6 +2,7 @@
 #include "proto/api.h"
 #include "proto/codec.h"
 
+#include "common/big_endian.h"
 #include "common/checked.h"
 #include "common/limits.h"
 #include "proto/codec_fields.h"
@@ -147,7 +148,7 @@ static void encode_struct(struct encoder *e, uint16_t index, const uint8_t *base
 
 static void put_codec_big_endian(struct encoder *e, uint64_t value, size_t n)
 {
-    for (size_t i = n; i-- > 0; value >>= 8) e->at[i] = (uint8_t)value;
+    big_endian_store(e->at, value, n);
     e->at += n;
 }
 
@@ -169,8 +170,10 @@ static void put_length(struct encoder *e, const struct schema_op *op, bool is_sh
 {
     if (op->flags & SCHEMA_COMPACT)
         put_uvarint(e, (uint64_t)(length + 1));
+    else if (is_short)
+        put_signed(e, length, 2);
     else
-        put_signed(e, length, is_short ? 2 : 4);
+        put_signed(e, length, 4);
 }
 
 static void encode_slice(struct encoder *e, const struct schema_op *op, struct slice s)

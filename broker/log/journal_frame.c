@@ -1,5 +1,6 @@
 #include "broker/log/journal_frame.h"
 
+#include "common/big_endian.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
@@ -24,7 +25,7 @@ int64_t journal_frame_next(const struct journal_frame *frame)
 
 static uint8_t *store_big_endian(uint8_t *p, int64_t value, size_t n)
 {
-    for (size_t i = 0; i < n; i++) p[i] = (uint8_t)((uint64_t)value >> (8 * (n - 1 - i)));
+    big_endian_store(p, (uint64_t)value, n);
     return p + n;
 }
 

@@ -10,13 +10,6 @@
 
 #define GROUP_BATCHES_MAX 32
 
-/* The release build zeroes all local variables. A group has 12 KB, of which a small append fills and reads one thirty-second. */
-#if defined(__GNUC__) && __GNUC__ >= 12
-#define NOT_ZEROED __attribute__((uninitialized))
-#else
-#define NOT_ZEROED
-#endif
-
 struct group {
     struct slice slices[GROUP_BATCHES_MAX];
     struct record_batch heads[GROUP_BATCHES_MAX];

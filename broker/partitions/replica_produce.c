@@ -467,8 +467,8 @@ static size_t collect_produce(const struct replica *replica, struct produce_part
 
 static void append_some(const struct replica *replica, int64_t now_us)
 {
-    struct produce_partition *parts[APPEND_BATCHES_MAX];
-    struct plog_batch batches[APPEND_BATCHES_MAX];
+    struct produce_partition *parts[APPEND_BATCHES_MAX] NOT_ZEROED;
+    struct plog_batch batches[APPEND_BATCHES_MAX] NOT_ZEROED;
     size_t count = collect_produce(replica, parts, batches);
     if (count == 0) return;
     enum err err = plog_append_leader(replica->log, batches, count, replica->partition.leader_epoch);

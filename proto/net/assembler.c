@@ -1,6 +1,7 @@
 #include "proto/net/assembler.h"
 
 #include "common/assert.h"
+#include "common/big_endian.h"
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -29,9 +30,7 @@ static void take_length(struct assembler *assembler, struct slice *input)
         assembler->length[assembler->length_count++] = *input->p++;
         input->n--;
     }
-    uint32_t size = 0;
-    for (size_t i = 0; i < 4; i++) size = size << 8 | assembler->length[i];
-    assembler->frame_size = (int32_t)size;
+    assembler->frame_size = (int32_t)big_endian_load(assembler->length, 4);
 }
 
 /* Makes room for at least one more byte. Returns false if may_grow() refused. */

@@ -3,6 +3,7 @@
 #include "proto/net/connection_internal.h"
 
 #include "common/assert.h"
+#include "common/big_endian.h"
 #include "common/charset.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -106,8 +107,8 @@ static void write_answer(struct connection *connection, const struct request *re
     ASSERT(size <= INT32_MAX);
     struct buf *header = buf_create(FRAME_HEADER_BYTES);
     header->size = FRAME_HEADER_BYTES;
-    uint32_t fields[2] = {(uint32_t)size, (uint32_t)request->correlation_id};
-    for (size_t i = 0; i < FRAME_HEADER_BYTES; i++) header->data[i] = (uint8_t)(fields[i / 4] >> (24 - 8 * (i % 4)));
+    big_endian_store(header->data, (uint32_t)size, 4);
+    big_endian_store(header->data + 4, (uint32_t)request->correlation_id, 4);
     struct env_piece first = env_piece_buf(header);
     env_write(connection->server->env, connection->stream, &first, 1);
     if (count) env_write(connection->server->env, connection->stream, pieces, count);

@@ -2,6 +2,7 @@
 #include "proto/records/record_batch.h"
 
 #include "common/assert.h"
+#include "common/big_endian.h"
 #include "common/crc32c.h"
 
 #define LENGTH_AT         8
@@ -13,11 +14,6 @@
 #define PRODUCER_EPOCH_AT 51
 #define SEQUENCE_AT       53
 #define LENGTH_MIN        (RECORD_BATCH_HEADER - RECORD_BATCH_PREFIX)
-
-static void put_batch_big_endian(uint8_t *at, uint64_t value, size_t n)
-{
-    for (size_t i = n; i-- > 0; value >>= 8) at[i] = (uint8_t)value;
-}
 
 enum err record_batch_peek_size(struct slice bytes, size_t *size)
 {
@@ -88,11 +84,11 @@ void record_batch_stamp(uint8_t *batch, int64_t base_offset, int32_t partition_l
 {
     ASSERT(base_offset >= 0);
     ASSERT(batch[RECORD_BATCH_MAGIC_AT] == RECORD_BATCH_MAGIC);
-    put_batch_big_endian(batch, (uint64_t)base_offset, 8);
-    put_batch_big_endian(batch + LEADER_EPOCH_AT, (uint32_t)partition_leader_epoch, 4);
+    big_endian_store(batch, (uint64_t)base_offset, 8);
+    big_endian_store(batch + LEADER_EPOCH_AT, (uint32_t)partition_leader_epoch, 4);
 }
 
-void record_batch_set_crc(uint8_t *batch, size_t size) { put_batch_big_endian(batch + CRC_AT, crc32c(checked_part(batch, size)), 4); }
+void record_batch_set_crc(uint8_t *batch, size_t size) { big_endian_store(batch + CRC_AT, crc32c(checked_part(batch, size)), 4); }
 
 /* The CRC of the header alone, as far as the batch's CRC covers it. */
 static uint32_t header_crc(const uint8_t *batch) { return crc32c(slice_make(batch + ATTRIBUTES_AT, RECORD_BATCH_HEADER - ATTRIBUTES_AT)); }
@@ -106,8 +102,8 @@ static void change_header(uint8_t *batch, size_t size, uint8_t attributes, int64
     struct reader r = reader_make(slice_make(batch + CRC_AT, 4));
     uint32_t crc = reader_u32(&r), before = header_crc(batch);
     batch[ATTRIBUTES_AT + 1] = attributes;
-    put_batch_big_endian(batch + MAX_TIMESTAMP_AT, (uint64_t)max_timestamp, 8);
-    put_batch_big_endian(batch + CRC_AT, crc32c_combine(before ^ header_crc(batch), crc, size - RECORD_BATCH_HEADER), 4);
+    big_endian_store(batch + MAX_TIMESTAMP_AT, (uint64_t)max_timestamp, 8);
+    big_endian_store(batch + CRC_AT, crc32c_combine(before ^ header_crc(batch), crc, size - RECORD_BATCH_HEADER), 4);
 }
 
 void record_batch_set_max_timestamp(uint8_t *batch, size_t size, int64_t max_timestamp)
@@ -128,9 +124,9 @@ void record_batch_clear_transactional(uint8_t *batch, size_t size)
 
 void record_batch_set_producer(uint8_t *batch, size_t size, int64_t producer_id, int16_t producer_epoch, int32_t base_sequence)
 {
-    put_batch_big_endian(batch + PRODUCER_ID_AT, (uint64_t)producer_id, 8);
-    put_batch_big_endian(batch + PRODUCER_EPOCH_AT, (uint64_t)producer_epoch, 2);
-    put_batch_big_endian(batch + SEQUENCE_AT, (uint64_t)base_sequence, 4);
+    big_endian_store(batch + PRODUCER_ID_AT, (uint64_t)producer_id, 8);
+    big_endian_store(batch + PRODUCER_EPOCH_AT, (uint64_t)producer_epoch, 2);
+    big_endian_store(batch + SEQUENCE_AT, (uint64_t)base_sequence, 4);
     record_batch_set_crc(batch, size);
 }
 
@@ -148,9 +144,9 @@ enum err record_batch_convert(const struct record_batch *batch, struct slice rec
         buf_unref(buf);
         return err;
     }
-    put_batch_big_endian(buf->data + LENGTH_AT, (uint32_t)(buf->size - RECORD_BATCH_PREFIX), 4);
+    big_endian_store(buf->data + LENGTH_AT, (uint32_t)(buf->size - RECORD_BATCH_PREFIX), 4);
     buf->data[ATTRIBUTES_AT + 1] = (uint8_t)((buf->data[ATTRIBUTES_AT + 1] & ~RECORD_BATCH_COMPRESSION) | (int)type);
-    put_batch_big_endian(buf->data + MAX_TIMESTAMP_AT, (uint64_t)batch->max_timestamp, 8);
+    big_endian_store(buf->data + MAX_TIMESTAMP_AT, (uint64_t)batch->max_timestamp, 8);
     record_batch_set_crc(buf->data, buf->size);
     *out = buf;
     return ERR_OK;
