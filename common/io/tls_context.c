@@ -279,7 +279,8 @@ static enum err io_tls_create(struct env *env, const struct tls_options *options
     SSL_CTX *context = build_tls_context(options, reason);
     if (!context) return ERR_TLS;
     struct env_tls *tls = mem_alloc(sizeof *tls);
-    *tls = (struct env_tls){.io = io_of(env), .references = 1, .context = context, .sealing = tls_sealing_create(), .files_stamp = stamp};
+    *tls = (struct env_tls){
+        .io = io_of(env), .references = 1, .context = context, .bio_method = tls_bio_method_create(), .files_stamp = stamp};
     tls_options_copy(&tls->options, options);
     list_init(&tls->shaking);
     list_init(&tls->queued);
@@ -314,7 +315,7 @@ void tls_unref(struct env_tls *tls)
     if (--tls->references > 0) return;
     env_timer_clear(&tls->io->env, &tls->crowd_timer);
     openssl()->SSL_CTX_free(tls->context);
-    openssl()->BIO_meth_free(tls->sealing);
+    openssl()->BIO_meth_free(tls->bio_method);
     tls_options_deinit(&tls->options);
     mem_free(tls);
 }

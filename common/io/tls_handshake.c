@@ -27,6 +27,7 @@ static void free_tls_link(struct tls_link *link)
     if (link->orphan_fd >= 0) close(link->orphan_fd);
     tls_unref(link->tls);
     buf_unref(link->sealed);
+    buf_unref(link->received);
     mem_free(link->subject);
     mem_free(link->reason);
     mem_free(link);

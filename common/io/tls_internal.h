@@ -21,7 +21,8 @@
 #define OPENSSL_FUNCTIONS(F) \
     F(ASN1_STRING_get0_data) F(ASN1_STRING_length) F(ASN1_STRING_to_UTF8) F(ASN1_TIME_to_tm) F(BIO_ctrl) F(BIO_free) F(BIO_get_data) \
     F(BIO_meth_free) F(BIO_meth_new) F(BIO_meth_set_ctrl) F(BIO_meth_set_write) F(BIO_new) F(BIO_new_mem_buf) F(BIO_s_mem) F(BIO_set_data) \
-    F(BIO_set_init) F(CRYPTO_free) F(ERR_clear_error) F(ERR_peek_error) F(ERR_reason_error_string) F(EVP_PKEY_free) F(GENERAL_NAMES_free) \
+    F(BIO_set_init) F(BIO_set_flags) F(BIO_clear_flags) F(BIO_meth_set_read) \
+    F(CRYPTO_free) F(ERR_clear_error) F(ERR_peek_error) F(ERR_reason_error_string) F(EVP_PKEY_free) F(GENERAL_NAMES_free) \
     F(GENERAL_NAME_cmp) F(OBJ_obj2nid) F(OBJ_obj2txt) F(OPENSSL_cipher_name) F(OPENSSL_sk_delete) F(OPENSSL_sk_free) F(OPENSSL_sk_insert) \
     F(OPENSSL_sk_new_null) F(OPENSSL_sk_num) F(OPENSSL_sk_push) F(OPENSSL_sk_value) F(OSSL_PROVIDER_try_load) F(PEM_read_bio_PrivateKey) \
     F(PEM_read_bio_X509_AUX) F(PEM_write_bio_PrivateKey) F(PEM_write_bio_X509) F(PKCS12_free) F(PKCS12_parse) F(SSL_CTX_add_client_CA) \
@@ -30,7 +31,7 @@
     F(SSL_CTX_set_options) F(SSL_CTX_set_session_id_context) F(SSL_CTX_set_verify) F(SSL_CTX_use_PrivateKey) F(SSL_CTX_use_certificate) \
     F(SSL_ctrl) F(SSL_do_handshake) F(SSL_free) F(SSL_get0_peer_certificate) F(SSL_get_error) F(SSL_get_rbio) F(SSL_get_verify_result) \
     F(SSL_get_wbio) F(SSL_has_pending) F(SSL_new) F(SSL_read) F(SSL_set0_wbio) F(SSL_set1_host) F(SSL_set_accept_state) \
-    F(SSL_set_connect_state) F(SSL_set_default_read_buffer_len) F(SSL_set_fd) F(SSL_set_read_ahead) F(SSL_shutdown) F(SSL_write) \
+    F(SSL_set_connect_state) F(SSL_set0_rbio) F(SSL_set_fd) F(SSL_shutdown) F(SSL_write) \
     F(TLS_method) F(X509_NAME_ENTRY_get_data) F(X509_NAME_ENTRY_get_object) F(X509_NAME_ENTRY_set) F(X509_NAME_cmp) \
     F(X509_NAME_entry_count) F(X509_NAME_get_entry) F(X509_STORE_add_cert) F(X509_VERIFY_PARAM_set_flags) F(X509_check_issued) \
     F(X509_check_private_key) F(X509_free) F(X509_get0_notAfter) F(X509_get_ext_d2i) F(X509_get_subject_name) \
@@ -63,7 +64,7 @@ struct env_tls {
     uint32_t references; /* the owner's, and one for each stream and each look at the files */
     struct tls_options options;
     SSL_CTX *context;
-    BIO_METHOD *sealing;
+    BIO_METHOD *bio_method;
     uint64_t files_stamp; /* changes when a file does */
     uint64_t update_count;
     struct env_timer look_timer;
@@ -101,9 +102,12 @@ struct tls_link {
     int64_t began_us, opened_us, read_us;
     int64_t control_count; /* messages of TLS itself since it was opened */
     bool is_optional, is_sealed_by_kernel;
-    bool has_unread;    /* OpenSSL holds bytes that the socket will not announce again */
+    bool has_unread;    /* there are bytes that the socket will not announce again */
     struct buf *sealed; /* encrypted bytes that have not left yet */
     size_t sealed_at;
+    struct buf *received; /* encrypted bytes that OpenSSL has not taken yet; NULL: none */
+    size_t received_at;
+    bool has_ended; /* the peer has closed or reset the socket */
     char *subject, *reason;
 };
 void io_tls_start(struct env_stream *stream, struct env_tls *tls, const char *host, bool is_optional);
@@ -111,7 +115,7 @@ void tls_on_crowd_timer(struct env_timer *timer, int64_t now_us);
 /* Why OpenSSL has failed, on the thread on which it has. NULL: the peer has just gone. */
 char *tls_explain_failure(const struct tls_link *link, int error);
 void tls_set_low_water(struct tls_link *link, int bytes);
-BIO_METHOD *tls_sealing_create(void);
+BIO_METHOD *tls_bio_method_create(void);
 /* Prepares for the bytes after the handshake. */
 void tls_open_link(struct tls_link *link);
 

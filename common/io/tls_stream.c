@@ -2,7 +2,7 @@
  *
  * Where the kernel has taken over the encryption, stream.c writes to the socket as without TLS, and sendfile stays. Otherwise OpenSSL
  * *seals* bytes into a buffer of ours, several records at a time, and they leave in one call. Left to itself it would make a call for each
- * record of 16 KB. */
+ * record of 16 KB. It also reads from a buffer of ours: its own read-ahead moves all that is left to the front after each record. */
 #include "common/checked.h"
 #include "common/io/tls_internal.h"
 
@@ -11,12 +11,12 @@
 
 #define RECORD_BYTES          16384
 #define RECORD_OVERHEAD_BYTES 64
-#define READ_AHEAD_BYTES      ((size_t)4 * (RECORD_BYTES + RECORD_OVERHEAD_BYTES))
+#define RECEIVED_BYTES_MAX    (128 << 10)
 #define GATHERED_BYTES        (128 << 10)
 #define QUICK_US              5000
 #define CONTROL_MESSAGES_MAX  32 /* after the handshake; and one more for each second since */
 
-/* ---- sealing ---- */
+/* ---- OpenSSL's way to the socket ---- */
 
 static void reserve_sealed(struct tls_link *link, size_t size)
 {
@@ -38,19 +38,67 @@ static int take_sealed(BIO *bio, const char *bytes, int size)
     return size;
 }
 
-static long control_sealing(BIO *bio, int command, long number, void *pointer)
+static size_t received_left(const struct tls_link *link) { return link->received ? link->received->size - link->received_at : 0; }
+
+/* Returns what recv() does. */
+static ssize_t receive_encrypted(struct tls_link *link)
 {
-    (void)bio, (void)number, (void)pointer;
-    return command == BIO_CTRL_FLUSH;
+    struct buf *buf = buf_create(RECEIVED_BYTES_MAX);
+    ssize_t got = recv(link->stream->fd, buf->data, RECEIVED_BYTES_MAX, 0);
+    link->has_ended = got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
+    if (got <= 0) {
+        buf_unref(buf);
+        return got;
+    }
+    buf->size = (size_t)got;
+    link->received = buf;
+    link->received_at = 0;
+    return got;
 }
 
-BIO_METHOD *tls_sealing_create(void)
+static int give_received(BIO *bio, char *into, int size)
 {
     const struct openssl *ssl = openssl();
-    BIO_METHOD *method = ssl->BIO_meth_new(BIO_TYPE_SOURCE_SINK, "sealed bytes");
-    int is_made = method && ssl->BIO_meth_set_write(method, take_sealed) && ssl->BIO_meth_set_ctrl(method, control_sealing);
+    struct tls_link *link = ssl->BIO_get_data(bio);
+    if (!link->received && receive_encrypted(link) <= 0) {
+        if (link->has_ended) ssl->BIO_clear_flags(bio, BIO_FLAGS_SHOULD_RETRY);
+        return link->has_ended ? 0 : -1;
+    }
+    size_t given = min_size(received_left(link), (size_t)size);
+    memcpy(into, link->received->data + link->received_at, given);
+    link->received_at += given;
+    if (received_left(link) > 0) return (int)given;
+    buf_unref(link->received);
+    link->received = NULL;
+    return (int)given;
+}
+
+static long control_link_bio(BIO *bio, int command, long number, void *pointer)
+{
+    const struct tls_link *link = openssl()->BIO_get_data(bio);
+    (void)number, (void)pointer;
+    return command == BIO_CTRL_FLUSH || (command == BIO_CTRL_EOF && link->has_ended);
+}
+
+BIO_METHOD *tls_bio_method_create(void)
+{
+    const struct openssl *ssl = openssl();
+    BIO_METHOD *method = ssl->BIO_meth_new(BIO_TYPE_SOURCE_SINK, "the buffers of a link");
+    int is_made = method && ssl->BIO_meth_set_write(method, take_sealed) && ssl->BIO_meth_set_read(method, give_received) &&
+                  ssl->BIO_meth_set_ctrl(method, control_link_bio);
     ASSERT(is_made);
     return method;
+}
+
+static BIO *create_link_bio(struct tls_link *link, int flags)
+{
+    const struct openssl *ssl = openssl();
+    BIO *bio = ssl->BIO_new(link->tls->bio_method);
+    ASSERT(bio != NULL);
+    ssl->BIO_set_data(bio, link);
+    ssl->BIO_set_init(bio, 1);
+    ssl->BIO_set_flags(bio, flags);
+    return bio;
 }
 
 /* SSL_read() does not return while key updates or requests to renegotiate keep coming, so a peer could hold up the loop with them. The mark
@@ -72,17 +120,12 @@ void tls_open_link(struct tls_link *link)
     ssl->SSL_set_msg_callback(link->ssl, count_control_message);
     (void)ssl->SSL_ctrl(link->ssl, SSL_CTRL_SET_MSG_CALLBACK_ARG, 0, link);
     link->is_sealed_by_kernel = ssl->BIO_ctrl(ssl->SSL_get_wbio(link->ssl), BIO_CTRL_GET_KTLS_SEND, 0, NULL) > 0;
-    if (ssl->BIO_ctrl(ssl->SSL_get_rbio(link->ssl), BIO_CTRL_GET_KTLS_RECV, 0, NULL) <= 0) {
-        ssl->SSL_set_read_ahead(link->ssl, 1);
-        ssl->SSL_set_default_read_buffer_len(link->ssl, READ_AHEAD_BYTES);
-    }
-    if (link->is_sealed_by_kernel) return;
-    BIO *sealing = ssl->BIO_new(link->tls->sealing);
-    ASSERT(sealing != NULL);
-    ssl->BIO_set_data(sealing, link);
-    ssl->BIO_set_init(sealing, 1);
-    ssl->SSL_set0_wbio(link->ssl, sealing);
+    if (ssl->BIO_ctrl(ssl->SSL_get_rbio(link->ssl), BIO_CTRL_GET_KTLS_RECV, 0, NULL) <= 0)
+        ssl->SSL_set0_rbio(link->ssl, create_link_bio(link, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY));
+    if (!link->is_sealed_by_kernel) ssl->SSL_set0_wbio(link->ssl, create_link_bio(link, 0));
 }
+
+/* ---- sealing ---- */
 
 bool tls_needs_sealing(const struct io_stream *stream) { return stream->tls && !stream->tls->is_sealed_by_kernel; }
 
@@ -135,7 +178,7 @@ ssize_t tls_read(struct io_stream *stream, uint8_t *into, size_t size)
     do {
         result = ssl->SSL_read(link->ssl, into + got, (int)min_size(size - got, RECORD_BYTES));
         if (result > 0) got += (size_t)result;
-        link->has_unread = result > 0 && ssl->SSL_has_pending(link->ssl);
+        link->has_unread = result > 0 && (link->received || ssl->SSL_has_pending(link->ssl));
     } while (link->has_unread && got < size);
     int error = result > 0 ? SSL_ERROR_NONE : ssl->SSL_get_error(link->ssl, result);
     if (error == SSL_ERROR_NONE || error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) return (ssize_t)got;
@@ -146,13 +189,14 @@ ssize_t tls_read(struct io_stream *stream, uint8_t *into, size_t size)
 }
 
 /* A sender that encrypts writes one record at a time, and each would cost a turn of the loop. So while a long message comes quickly, the
- * socket counts as readable only when several are there. OpenSSL may hold a part of what is missing, hence the margin. */
+ * socket counts as readable only when several are there. A part of what is missing may have been received already. */
 void tls_expect(struct io_stream *stream, size_t missing)
 {
     struct tls_link *link = stream->tls;
     int64_t now_us = env_now_us(io_env(stream->io));
     bool is_quick = now_us - link->read_us < QUICK_US;
-    int bytes = is_quick && missing >= GATHERED_BYTES + READ_AHEAD_BYTES ? GATHERED_BYTES : 1;
+    size_t held = received_left(link) + RECORD_BYTES + RECORD_OVERHEAD_BYTES;
+    int bytes = is_quick && missing >= GATHERED_BYTES + held ? GATHERED_BYTES : 1;
     link->read_us = now_us;
     if (bytes != max_i32(link->low_water, 1)) tls_set_low_water(link, bytes);
 }
