@@ -8,7 +8,7 @@ fi
 busybox ip link set lo up
 
 # The usual image comes last, because it stays in build/dist.
-must "make image CONSOLE=1" quiet_make -C "$root" --old-file build/release/skiff image CONSOLE=1
+must "make image CONSOLE=1 TLS=1" quiet_make -C "$root" --old-file build/release/skiff image CONSOLE=1 TLS=1
 tar -xOf "$(built "skiff-*-image-$arch.tar")" skiff.tar >"$work/console.tar"
 must "make image, without a network" quiet_make -C "$root" --old-file build/release/skiff image CONSOLE=0
 tar -C "$work" -xf "$(built "skiff-*-image-$arch.tar")"
@@ -47,6 +47,14 @@ tar -C "$work/root" --skip-old-files -xf "$work/console.tar"
 check "which the console consumer reads, with CONSOLE=1" is_read_inside
 is_ready() (enter wget -q -O - http://127.0.0.1:9644/ready)
 check "a health check can ask /ready" await 60 is_ready
+stop_node
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost \
+  -keyout "$work/root/node.pem" -out "$work/root/node.crt" 2>/dev/null
+cat "$work/root/node.crt" >>"$work/root/node.pem" && chmod a+r "$work/root/node.pem"
+printf 'security.protocol=SSL\nssl.truststore.location=%s\n' "$work/root/node.crt" >"$work/tls.properties"
+start "with TLS=1 it starts with a TLS listener" KAFKA_LISTENERS=SSL://localhost:9095 KAFKA_INTER_BROKER_LISTENER_NAME=SSL \
+  KAFKA_SSL_KEYSTORE_LOCATION=/node.pem KAFKA_SSL_TRUSTSTORE_LOCATION=/node.crt /etc/kafka/docker/run
+check "which serves" "$root/build/release/skiff" topics --list --bootstrap-server localhost:9095 --command-config "$work/tls.properties"
 stop_node
 refused "the id of another cluster" 'has the data of cluster' CLUSTER_ID=4L6g3nShT-eMCtK--X86sw
 refused "an id that is none" 'is not 22 letters' CLUSTER_ID=mine

@@ -1,13 +1,15 @@
 """See sasl.sh."""
+import contextlib
 import hmac
 import http.server
 import json
 import os
+import ssl
 import struct
 import threading
 import time
 
-from caller import Caller, logged_in, tls_context, to_base64
+from caller import Caller, Closed, logged_in, tls_context, to_base64
 from issuer import SigningKey, bearer_settings, key_set
 from rig import AUTHORIZER, Node, certificate, check, eventually, finish, jaas, matches, openssl, properties, read, same, tool, write
 
@@ -117,6 +119,26 @@ def bearer():
     check("or a login module (CVE-2025-27819)", status == 1, text)
 
 
+def keys_over_https():
+    server, context = http.server.HTTPServer(("127.0.0.1", 0), KeyServer), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate("issuer", "/CN=issuer", "ca"))
+    server.socket = context.wrap_socket(server.socket, server_side=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    certificate("other-ca", "/CN=other authority")
+    trust = {f"listener.name.{listener}.oauthbearer.sasl.jaas.config": jaas("OAuthBearer", **{"ssl.truststore.location": authority})
+             for listener, authority in (("trusting", "ca.crt"), ("doubting", "other-ca.crt"))}
+    asking = Node("https", {"PLAINTEXT": "PLAINTEXT", "TRUSTING": "SASL_PLAINTEXT", "DOUBTING": "SASL_PLAINTEXT"}, {
+        **bearer_settings(f"https://127.0.0.1:{server.server_port}/keys"), "sasl.enabled.mechanisms": "OAUTHBEARER", **trust}).start()
+    check("keys come over HTTPS, with the truststore of the JAAS entry",
+          eventually(lambda: is_accepted(lambda c: c.bearer(curve.token()), asking.ports["TRUSTING"])))
+    check("but not from a server of another authority", eventually(lambda: "certificate" in asking.log()), asking.log())
+    doubted = Caller(asking.ports["DOUBTING"])
+    with contextlib.suppress(Closed):
+        doubted.bearer(curve.token())
+    check("and without keys nobody gets in", not doubted.is_served())
+    asking.stop()
+
+
 def renewal():
     port = node.ports["BRIEF"]
     caller = Caller(port)
@@ -188,7 +210,7 @@ ADMIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512
 AS_ADMIN = ("--bootstrap-server", node.address("SASL"), "--command-config", properties("admin.properties", ADMIN))
 same("storage format takes a first user", 0, tool("storage", "format", "-c", node.config(), "--add-scram", "SCRAM-SHA-512=[name=admin,password=admin-secret]")[0])
 node.start(**JAAS_FILE)
-for part in (strangers, plain, scram, bearer, renewal, delegation, secrets):
+for part in (strangers, plain, scram, bearer, keys_over_https, renewal, delegation, secrets):
     part()
 node.stop()
 finish()

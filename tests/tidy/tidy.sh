@@ -29,6 +29,9 @@ banned=$(grep -nE '\b(strcpy|strcat|sprintf|vsprintf|strncpy|strtok|atoi|atol|ge
 [ -n "$banned" ] && fail "banned calls" "$banned"
 memory=$(grep -nE '\b(malloc|calloc|realloc|free)\(' $(printf '%s\n' $code | grep -vE '^common/(mem\.c|io/)|^proto/kmsgc\.c$') | grep -vE 'mem_|_free\(|->free\(|\.free\(' )
 [ -n "$memory" ] && fail "heap memory outside common/mem.h" "$memory"
+compared=$(grep -nE '\b(memcmp|strn?cmp|slice_equal(_str)?)\([^;&|]*(password|secret|proof|signature|hmac|stored_key)' $(git ls-files 'proto/auth/*.c' 'controller/security/*.c') |
+  grep -v '"[a-z]*password"')
+[ -n "$compared" ] && fail "secrets that are not compared with secret_equal()" "$compared"
 left=$(grep -nE '\b(TODO|FIXME|XXX|HACK)\b' $all | grep -v '^tests/tidy/tidy.sh')
 [ -n "$left" ] && fail "leftovers" "$left"
 blank=$(grep -nE '[[:space:]]+$' $code)
