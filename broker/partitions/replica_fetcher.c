@@ -414,7 +414,10 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
                                         fetcher_part(replica)->asked_leader_epoch, &appended);
     if (plog_end(replica->log) > replica->partition.log_end) replica_feed_log(replica, PARTITION_APPENDED, plog_end(replica->log));
     bool is_gap = err == ERR_CORRUPT && appended.gap_end > 0;
-    if (is_gap && !replica_ask_about_gaps(replica)) {
+    /* A leader has no epochs below its start, so it cannot see that a log which ends there has another history. Its first batch may then
+     * begin within ours. Nothing is lost with our records: they are all deleted. */
+    bool is_all_deleted = plog_size(replica->log) > 0 && plog_end(replica->log) <= part->log_start_offset;
+    if (is_gap ? !replica_ask_about_gaps(replica) : err == ERR_CORRUPT && is_all_deleted) {
         start_over(replica, part->log_start_offset);
         return;
     }

@@ -260,11 +260,11 @@ START_TEST(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch)
 }
 END_TEST
 
-/* The leader's log starts at 5, within its batch from 2 to 8; ours, of another history, goes to 7. */
+/* The leader's log starts at 5, within its batch from 2 to 8; ours, of another history, goes to 7 or to 5. */
 START_TEST(a_log_of_another_history_follows_one_that_starts_within_a_batch)
 {
     struct fixture *f = begin_with_follower_behind();
-    produce(f, "events", 5);
+    produce(f, "events", _i ? 3 : 5); /* at its own start, the leader cannot see that the two differ */
     fail_over_uncleanly(f, SIM_CRASH_PROCESS);
     fixture_fill(f, "events", -1, 1, batch_of_value(7, 0, "value"));
     fixture_delete_records(f, "events", 5);
@@ -283,7 +283,7 @@ int main(void)
         TEST_LOOP(a_log_that_starts_above_another_history_begins_anew, 0, COUNT_OF(HISTORIES)),
         TEST_LOOP(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch, 0, 3),
         TEST(q_lost_an_empty_candidate_with_an_old_epoch_checkpoint_keeps_its_end),
-        TEST(a_log_of_another_history_follows_one_that_starts_within_a_batch),
+        TEST_LOOP(a_log_of_another_history_follows_one_that_starts_within_a_batch, 0, 2),
     };
     return check_main("log_emptied", tests, COUNT_OF(tests), NULL, NULL);
 }
