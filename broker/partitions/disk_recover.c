@@ -99,6 +99,7 @@ struct claims {
     struct journal_copy journal_file;
     struct journal_contents journal;
     int64_t redone_bytes; /* that logs have taken from the journal so far */
+    bool has_failed_at_damage;
 };
 
 static void load_claims(struct claims *claims, const struct log_dir *dir)
@@ -220,6 +221,7 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
         note_damaged(disks, dir, name, partition);
         err = log_dir_note_damage(dir);
         if (err == ERR_OK) err = open_damaged(disks, dir, name, &claim, &log, &recovery);
+        claims->has_failed_at_damage = err != ERR_OK;
     }
     if (err != ERR_OK || !log) return err;
     if (recovery.found == PLOG_CUT)
@@ -293,7 +295,11 @@ static void forget_gone_logs(struct log_dir *dir, const struct claims *claims)
 static void explain_open_error(const struct log_dir *dir, const struct claims *claims, const char *name, enum err err, char *reason,
                                size_t reason_size)
 {
-    if (err == ERR_NO_SPACE && claims->journal.count > 0)
+    if (err == ERR_NO_SPACE && claims->has_failed_at_damage)
+        (void)snprintf(reason, reason_size,
+                       "%s/%s is damaged, and there is no space to begin its repair. Free 1 MiB in that file system, and start again",
+                       dir->path, name);
+    else if (err == ERR_NO_SPACE && claims->journal.count > 0)
         (void)snprintf(reason, reason_size,
                        "%s/%s lacks records that the journal has, and there is no space to write them. Nothing is lost: "
                        "free %lld KiB in that file system, and start again",

@@ -345,7 +345,8 @@ static bool is_topic_trimmed(struct cluster *cluster, const struct workload_topi
         for (uint32_t r = 0; r < replicas.count; r++) {
             struct replica_info info;
             const struct replica_manager *replica_manager = broker_node_replicas(cluster->nodes[replicas.ids[r]].broker);
-            if (!replica_manager_info(replica_manager, found->id, i, &info) || info.log_start != wanted) return false;
+            if (!replica_manager_info(replica_manager, found->id, i, &info)) return false;
+            if (info.log_start != wanted && !topic->is_unclean) return false;
         }
     }
     return true;
@@ -357,7 +358,7 @@ bool cluster_is_trimmed(struct cluster *cluster)
     for (uint32_t t = 0; t < cluster->workload.topic_count; t++) {
         const struct workload_topic *topic = &cluster->workload.topics[t];
         const struct image_topic *found = topic->is_deleted ? NULL : image_topic_by_id(image, topic->id);
-        if (found && !topic->is_unclean && !is_topic_trimmed(cluster, topic, found)) return false;
+        if (found && !is_topic_trimmed(cluster, topic, found)) return false;
     }
     return true;
 }

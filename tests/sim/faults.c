@@ -291,7 +291,9 @@ static void repair_disk(struct cluster_node *node)
 static void on_ended(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
-    if (!node->is_stopping && !node->has_bad_disk)
+    /* A start that finds a flipped bit must write that down before it goes on. */
+    bool is_rotten_and_full = cluster->checker.nodes[node->index].has_rot && node->undo_full_at;
+    if (!node->is_stopping && !node->has_bad_disk && !is_rotten_and_full)
         verdict_fail(&cluster->verdict, "N-END", "node %u ended, and its disk was well: %s", node->index, node->ended_by);
     checker_on_crash(&cluster->checker, node->index, false);
     node->controller = NULL;
