@@ -331,6 +331,12 @@ static void try_transfer(struct raft *raft)
     }
 }
 
+/* The last place where the log of a peer that gives this hint may agree with ours. */
+static int64_t index_to_retry(const struct raft *raft, int64_t hint_index, int64_t hint_term)
+{
+    return hint_index < raft->log.base_index ? max_i64(hint_index, 0) : raft_log_last_with_term(&raft->log, hint_index, hint_term);
+}
+
 /* The peer has everything up to `index`; or, rejected, it refused what follows `index` and gave a hint. */
 static void take_answer(struct raft *raft, struct raft_progress *peer, bool is_rejected, int64_t index, int64_t hint_index,
                         int64_t hint_term)
@@ -339,9 +345,7 @@ static void take_answer(struct raft *raft, struct raft_progress *peer, bool is_r
         if (!is_rejected) return; /* no peer can have more than we have sent */
     }
     if (is_rejected) {
-        int64_t retry = raft_log_last_with_term(&raft->log, hint_index, hint_term);
-        if (hint_index < raft->log.base_index) retry = hint_index;
-        if (!raft_progress_rejected(peer, index, retry)) return;
+        if (!raft_progress_rejected(peer, index, index_to_retry(raft, hint_index, hint_term))) return;
         if (peer->is_forgetful)
             raft->actions->forgetful_id = peer->member.id;
         else
@@ -419,11 +423,10 @@ void raft_leader_on_snapshot_answer(struct raft *raft, const struct raft_message
     if (peer && peer->is_voter) take_snapshot_answer(raft, peer, message->snapshot_answer.index, message->snapshot_answer.offset);
 }
 
-/* A learner is new, or starts over: begin at the last place where its log may agree with ours. */
+/* A learner is new, or starts over. */
 static void meet_learner(struct raft *raft, struct raft_progress *peer, int64_t hint_index, int64_t hint_term)
 {
-    int64_t retry = raft_log_last_with_term(&raft->log, hint_index, hint_term);
-    if (hint_index < raft->log.base_index) retry = hint_index;
+    int64_t retry = index_to_retry(raft, hint_index, hint_term);
     peer->match_index = min_i64(peer->match_index, retry); /* a learner may lose entries: they were not counted for any commit */
     raft_progress_become_probe(peer);
     peer->next_index = max_i64(retry, peer->match_index) + 1;

@@ -82,6 +82,7 @@ bool raft_progress_matched(struct raft_progress *progress, int64_t index)
 bool raft_progress_rejected(struct raft_progress *progress, int64_t prev_index, int64_t retry_index)
 {
     if (progress->state == RAFT_PROGRESS_SNAPSHOT) return false;
+    if (prev_index <= 0) return false; /* every log matches at its very beginning, so no honest peer says this */
     if (progress->state == RAFT_PROGRESS_REPLICATE) {
         if (prev_index <= progress->match_index) return false;
         raft_progress_become_probe(progress);
