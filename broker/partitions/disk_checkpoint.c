@@ -104,6 +104,17 @@ static void note_refused_checkpoint(struct log_dir_checkpoint *checkpoint)
     checkpoint->refusals += !has_freed;
 }
 
+/* Without space or without a free descriptor the disk is well, and the next checkpoint tries again. */
+static void note_failed_checkpoint(struct log_dir_checkpoint *checkpoint, enum err err)
+{
+    if (err == ERR_NO_SPACE)
+        note_refused_checkpoint(checkpoint);
+    else if (err == ERR_LIMIT)
+        checkpoint->refusals++;
+    else
+        log_dir_fail(checkpoint->dir, "writing a checkpoint", err);
+}
+
 static void note_written_checkpoint(struct log_dir_checkpoint *checkpoint)
 {
     checkpoint->covered = checkpoint->covers;
@@ -123,11 +134,10 @@ static void on_checkpoint_written(struct file_replace *replace, enum err err, in
         note_written_checkpoint(checkpoint);
     else
         checkpoint->hash = 0;
-    if (err == ERR_NO_SPACE) note_refused_checkpoint(checkpoint);
+    if (err != ERR_OK) note_failed_checkpoint(checkpoint, err);
     if (err == ERR_OK && is_of_starts) tell_durable_starts(dir);
     if (dir->is_online && dir->checkpoints[CHECKPOINT_OF_LOGS].covered == dir->dropped) log_dir_forget_departures(dir);
     if (dir->is_start_wanted) disks_schedule(dir->disks);
-    if (err != ERR_OK && err != ERR_NO_SPACE) log_dir_fail(dir, "writing a checkpoint", err);
     look_at_claims(dir->disks);
 }
 
@@ -150,10 +160,8 @@ static void start_checkpoint(struct log_dir *dir, size_t which, struct slice tex
         checkpoint->hash = hash;
         checkpoint->is_under_way = true;
         if (which == CHECKPOINT_OF_STARTS) note_starts(dir);
-    } else if (err == ERR_NO_SPACE) {
-        note_refused_checkpoint(checkpoint);
     } else {
-        log_dir_fail(dir, "writing a checkpoint", err);
+        note_failed_checkpoint(checkpoint, err);
     }
 }
 

@@ -389,6 +389,19 @@ START_TEST(an_outdated_inventory_gets_no_new_epoch_and_is_not_removed)
 }
 END_TEST
 
+START_TEST(checkpoints_wait_for_a_free_descriptor)
+{
+    const char *path = BENCH_DIR "/recovery-point-offset-checkpoint";
+    struct rig *rig = start_two_dirs(8);
+    set_path_fault(rig, path, ERR_LIMIT);
+    fill_first_log(rig, 1);
+    CHECK(rig_pass(rig, 70 * SIM_SECOND) && !rig->reason[0] && !has_rig_file(rig, path));
+    fault.err = ERR_OK;
+    CHECK(rig_pass(rig, 70 * SIM_SECOND) && !rig->reason[0] && has_rig_file(rig, path));
+    rig_destroy(rig);
+}
+END_TEST
+
 START_TEST(epochs_wait_for_a_free_descriptor)
 {
     const char *path = BENCH_DIR "/topic-0/leader-epoch-checkpoint";
@@ -450,6 +463,7 @@ int main(void)
         TEST(a_source_that_cannot_give_up_its_original_stays_unread),
         TEST_LOOP(a_move_out_of_a_directory_without_a_free_byte_ends, 0, 2),
         TEST(an_outdated_inventory_gets_no_new_epoch_and_is_not_removed),
+        TEST(checkpoints_wait_for_a_free_descriptor),
         TEST(epochs_wait_for_a_free_descriptor),
         TEST(damage_that_no_controller_has_heard_of_outlives_the_process),
         TEST_LOOP(a_refused_start_leaves_the_marks_as_it_found_them, 0, 2),
