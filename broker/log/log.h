@@ -171,6 +171,7 @@ struct plog_follower_append {
     int64_t first_offset; /* of the appended batches */
     int64_t bytes;        /* 0: nothing was appended */
     int64_t gap_end;      /* with ERR_CORRUPT: the batch looks compacted, and needs plog_allow_gaps() up to here; otherwise 0 */
+    bool is_epoch_older;  /* with ERR_CORRUPT: the batch has an epoch below the last one of this log */
 };
 NODISCARD enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch,
                                         struct plog_follower_append *out);

@@ -314,6 +314,7 @@ enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size
         err = follow_one(log, &group, &head, max_epoch);
         bool is_compacted = err == ERR_CORRUPT && needed_gaps_end(&group, &head) > plog_allowed_gaps_end(log);
         if (is_compacted && record_batch_is_crc_valid(&head)) out->gap_end = needed_gaps_end(&group, &head);
+        out->is_epoch_older = err == ERR_CORRUPT && head.partition_leader_epoch < epoch_cache_last(&log->epochs);
         if (!err) left = slice_make(left.p + record_batch_size(&head), left.n - record_batch_size(&head));
     }
     /* ERR_AGAIN: the rest of the answer is no whole batch. After a bad batch the good ones before it are still written. */

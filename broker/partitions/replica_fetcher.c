@@ -405,6 +405,27 @@ static void learn_offsets(const struct replica *replica, const struct fetch_resp
     follow_start(replica);
 }
 
+/* No checksum covers the epoch of a batch. If a flipped bit has raised our last one, the leader's next batch never fits. Only a replica
+ * that nobody counts on may cut, since the wrong epoch could also be the leader's. Returns whether it does. */
+static bool cut_last_epoch(const struct replica *replica)
+{
+    int32_t last = plog_last_epoch(replica->log), found = -1;
+    int64_t start = 0;
+    bool has_waited = fetcher_part(replica)->failures > FAILURES_TO_WARN;
+    if (!has_waited || last <= 0 || partition_is_vouched_for(&replica->partition) || disk_log_is_truncating(replica->disk)) return false;
+    env_mark(replica->manager->env, "a follower cut an epoch that was too high");
+    plog_epoch_end(replica->log, last - 1, &found, &start);
+    log_line(env_logger(replica->manager->env), LOG_WARN, "replica",
+             "%s: the leader goes on with an epoch below our last one, %d: cut at %lld", plog_name(replica->log), last, (long long)start);
+    if (start <= replica->partition.log_start) {
+        replica_begin_anew(replica);
+        return true;
+    }
+    replica_truncate(replica, start);
+    if (fetcher_part(replica)->state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
+    return true;
+}
+
 static void on_fetcher_records(const struct replica *replica, struct buf *frame, const struct fetch_response_partitions *part,
                                int64_t now_us)
 {
@@ -433,6 +454,7 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
         make_ready_or_busy(replica);
         return;
     }
+    if (appended.is_epoch_older && cut_last_epoch(replica)) return;
     if (!is_gap || fetcher_part(replica)->failures >= FAILURES_TO_WARN)
         log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: records of leader %d at %lld do not fit: %s",
                  plog_name(replica->log), replica->partition.leader_id, (long long)replica->partition.log_end,

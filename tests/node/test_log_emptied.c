@@ -274,6 +274,34 @@ START_TEST(a_log_of_another_history_follows_one_that_starts_within_a_batch)
 }
 END_TEST
 
+/* Recovery cuts behind the second batch, whose epoch is too high. The leader has such an epoch, so it sees no divergence. */
+START_TEST(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised)
+{
+    struct fixture *f = fixture_create_nodes("", 3);
+    fixture_create_topic_on(f, "events", (int32_t[]){0, 1}, 2);
+    produce(f, "events", 3);
+    sim_run_for(f->sim, 40 * SIM_SECOND); /* until the journal has released them: it would write them again */
+    sim_node_crash(f->nodes[1].host.node, SIM_CRASH_POWER);
+    ck_assert(sim_wait(f->sim, has_lost_one, f, 30 * SIM_SECOND));
+    produce(f, "events", 3);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_node_start(f->nodes[0].host.node);
+    sim_run_for(f->sim, 15 * SIM_SECOND);
+    fixture_connect_to(f, 0);
+    produce(f, "events", 1);
+    struct buf *batch = fixture_batch("value");
+    int64_t epoch_at = (int64_t)batch->size + 15;
+    buf_unref(batch);
+    for (unsigned bit = 0; bit < 8; bit++)
+        if (seen_by_the_third(f)->leader_epoch >> bit & 1)
+            ck_assert(sim_disk_flip_bit(f->nodes[1].host.node, "/data/events-0/00000000000000000000.log", epoch_at, bit));
+    sim_node_start(f->nodes[1].host.node);
+    check_rejoined(f, 0, 7);
+    ck_assert_uint_eq(sim_mark_count(f->sim, "a follower cut an epoch that was too high"), 1);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -282,6 +310,7 @@ int main(void)
         TEST_LOOP(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(a_log_that_starts_above_another_history_begins_anew, 0, COUNT_OF(HISTORIES)),
         TEST_LOOP(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch, 0, 3),
+        TEST(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised),
         TEST(q_lost_an_empty_candidate_with_an_old_epoch_checkpoint_keeps_its_end),
         TEST_LOOP(a_log_of_another_history_follows_one_that_starts_within_a_batch, 0, 2),
     };
