@@ -274,7 +274,7 @@ START_TEST(a_log_of_another_history_follows_one_that_starts_within_a_batch)
 }
 END_TEST
 
-/* Recovery cuts behind the second batch, whose epoch is too high. The leader has such an epoch, so it sees no divergence. */
+/* Recovery cuts behind the first or second batch, whose epoch is too high. The leader has such an epoch, so it sees no divergence. */
 START_TEST(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised)
 {
     struct fixture *f = fixture_create_nodes("", 3);
@@ -290,7 +290,7 @@ START_TEST(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised)
     fixture_connect_to(f, 0);
     produce(f, "events", 1);
     struct buf *batch = fixture_batch("value");
-    int64_t epoch_at = (int64_t)batch->size + 15;
+    int64_t epoch_at = _i * (int64_t)batch->size + 15;
     buf_unref(batch);
     for (unsigned bit = 0; bit < 8; bit++)
         if (seen_by_the_third(f)->leader_epoch >> bit & 1)
@@ -310,7 +310,7 @@ int main(void)
         TEST_LOOP(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(a_log_that_starts_above_another_history_begins_anew, 0, COUNT_OF(HISTORIES)),
         TEST_LOOP(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch, 0, 3),
-        TEST(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised),
+        TEST_LOOP(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised, 0, 2),
         TEST(q_lost_an_empty_candidate_with_an_old_epoch_checkpoint_keeps_its_end),
         TEST_LOOP(a_log_of_another_history_follows_one_that_starts_within_a_batch, 0, 2),
     };
