@@ -123,6 +123,13 @@ struct refusal {
 
 static void fill_lists(struct refusal *refusal, struct const_part request, struct part response);
 
+/* Allocates a list of the response. NULL: the arena has no room for it. */
+static void *new_refusal_list(struct refusal *refusal, enum kmsg_struct of, size_t element_size, size_t count)
+{
+    refusal->is_too_much |= count > (refusal->arena->cap - refusal->arena->used) / (element_size + ARENA_SLACK);
+    return refusal->is_too_much ? NULL : codec_new(refusal->arena, of, count);
+}
+
 static void fill_error(const struct refusal *refusal, struct part to)
 {
     size_t count = 0;
@@ -183,11 +190,8 @@ static void fill_lists(struct refusal *refusal, struct const_part request, struc
         int depth = error_depth(ops[i].layout) + 1;
         if (depth == 1 && !find_error(ops[i].layout)) continue;
         size_t size = take_lists(refusal, request, depth, &ops[i], NULL);
-        if (size > (refusal->arena->cap - refusal->arena->used) / (op_element_size(&ops[i]) + ARENA_SLACK)) {
-            refusal->is_too_much = true;
-            return;
-        }
-        uint8_t *elements = codec_new(refusal->arena, (enum kmsg_struct)schema_layouts[ops[i].layout].of, size);
+        uint8_t *elements = new_refusal_list(refusal, (enum kmsg_struct)schema_layouts[ops[i].layout].of, op_element_size(&ops[i]), size);
+        if (refusal->is_too_much) return;
         (void)take_lists(refusal, request, depth, &ops[i], elements);
         *(uint8_t **)(void *)(response.base + ops[i].offset) = elements;
         *array_count(response.base + ops[i].offset) = (int32_t)size;
@@ -196,14 +200,7 @@ static void fill_lists(struct refusal *refusal, struct const_part request, struc
 
 /* ---- answers that the layouts do not tell ---- */
 
-/* Allocates a list of the response. NULL: the arena has no room for it. */
-static void *new_refusal_list(struct refusal *refusal, enum kmsg_struct of, size_t element_size, int32_t count)
-{
-    refusal->is_too_much |= (size_t)count > (refusal->arena->cap - refusal->arena->used) / (element_size + ARENA_SLACK);
-    return refusal->is_too_much ? NULL : codec_new(refusal->arena, of, (size_t)count);
-}
-
-#define NEW_LIST(refusal, name, count) new_refusal_list(refusal, KMSG_STRUCT_##name, sizeof(struct name), count)
+#define NEW_LIST(refusal, name, count) new_refusal_list(refusal, KMSG_STRUCT_##name, sizeof(struct name), (size_t)(count))
 
 /* An entry is named by a list. */
 static void name_quota_entries(struct refusal *refusal, const struct alter_client_quotas_request *request,
