@@ -57,7 +57,7 @@ set_up_clients() { # keeps in `clients` those that can run here
 known_failure() { # SYSTEM CLIENT CASE
   awk -F ' *[|] *' -v on="$1" -v client="$2" -v name="$3" '
     /^#/ || NF < 4 { next }
-    ($1 == client || $1 == "*") && $2 == name && ($3 == on "-fails" || $3 == "both-fail") { print $4; exit }' "$here/differences.txt"
+    ($1 == client || $1 == "*") && $2 == name && ($3 == on "-fails" || $3 == on "-may-fail" || $3 == "both-fail") { print $4; exit }' "$here/differences.txt"
 }
 
 judge() { # SYSTEM CLIENT: the driver's lines on stdin

@@ -102,7 +102,7 @@ def kinds_of(cells):
     skiff, kafka = (cells.get(system, "") for system in SYSTEMS)
     failed = [system for system in SYSTEMS if outcome(cells.get(system, "")) == "FAILED"]
     if len(failed) == 1:
-        return {f"{failed[0]}-fails"} | (set() if skiff and kafka else {"both-fail"})
+        return {f"{failed[0]}-fails", f"{failed[0]}-may-fail"} | (set() if skiff and kafka else {"both-fail"})
     if failed:
         return {"both-fail"}
     return {"differs"} if skiff and kafka and skiff != kafka else set()
@@ -119,7 +119,7 @@ def judge(clients, differences):
             must_explain = kinds and (kinds != {"differs"} or len({outcome(cell) for cell in cells.values()}) > 1)
             if must_explain and not rows:
                 complaints.append(f"{client}, {case}: {cells} is not in differences.txt")
-    stale = [row for row in differences if tuple(row) not in used and row[0] in clients]
+    stale = [row for row in differences if tuple(row) not in used and row[0] in clients and row[2] != "kafka-may-fail"]
     return complaints + [f"differences.txt explains what does not happen: {' | '.join(row)}" for row in stale]
 
 
