@@ -348,6 +348,7 @@ struct env {
 struct env_file {
     const struct env_ops *ops;
     _Atomic uint32_t references;
+    bool is_from_reserve; /* few descriptors were left when it was opened: close files that are only kept in case they are needed */
 };
 struct env_stream {
     const struct env_ops *ops;

@@ -45,8 +45,8 @@ static void examine_open_files(struct exam *exam, int32_t node, int64_t used, in
 {
     const char *cure = NULL;
     if ((double)used > FILES_SHARE_MAX * (double)max)
-        cure =
-            "at the limit it takes no connections: look for a client that leaks them (ss -tn), or raise it (prlimit --pid PID --nofile=N)";
+        cure = "near the limit it takes no connections: look for a client that leaks them (ss -tn), or raise it (prlimit --pid PID "
+               "--nofile=N)";
     else if (max < FILES_LIMIT_MIN)
         cure = "each connection needs one: raise the limit to 100000 (LimitNOFILE in the unit, or ulimit -n), and restart the node";
     exam_add(exam, cure ? FINDING_WARNING : FINDING_OK, "open-files", node,

@@ -20,6 +20,15 @@ static bool is_cache_over(const struct file_cache *cache)
     return cache->files_open > cache->files_max || cache->index_bytes > cache->index_bytes_max;
 }
 
+static void evict_oldest_entry(struct file_cache *cache)
+{
+    struct list_node *first = list_first(&cache->entries);
+    ASSERT(first != NULL);
+    struct file_cache_entry *oldest = CONTAINER_OF(first, struct file_cache_entry, node);
+    oldest->evict(oldest);
+    ASSERT(!list_is_linked(&oldest->node));
+}
+
 void file_cache_use(struct file_cache *cache, struct file_cache_entry *entry, bool has_file, size_t index_bytes)
 {
     ASSERT(entry->evict != NULL);
@@ -29,12 +38,12 @@ void file_cache_use(struct file_cache *cache, struct file_cache_entry *entry, bo
     cache->files_open += has_file;
     cache->index_bytes += index_bytes;
     list_push_back(&cache->entries, &entry->node);
-    for (struct list_node *first; is_cache_over(cache) && (first = list_first(&cache->entries)) != &entry->node;) {
-        ASSERT(first != NULL);
-        struct file_cache_entry *oldest = CONTAINER_OF(first, struct file_cache_entry, node);
-        oldest->evict(oldest);
-        ASSERT(!list_is_linked(&oldest->node));
-    }
+    while (is_cache_over(cache) && list_first(&cache->entries) != &entry->node) evict_oldest_entry(cache);
+}
+
+void file_cache_evict_all(struct file_cache *cache)
+{
+    while (!list_is_empty(&cache->entries)) evict_oldest_entry(cache);
 }
 
 void file_cache_remove(struct file_cache *cache, struct file_cache_entry *entry)

@@ -23,6 +23,7 @@ void file_cache_init(struct file_cache *cache, uint32_t files_max, size_t index_
 void file_cache_deinit(struct file_cache *cache);
 /* To be called when the entry is used, with what it holds now. Evicts other entries if a limit is exceeded, but never this one. */
 void file_cache_use(struct file_cache *cache, struct file_cache_entry *entry, bool has_file, size_t index_bytes);
+void file_cache_evict_all(struct file_cache *cache);
 /* Does nothing if the entry is not in the cache. */
 void file_cache_remove(struct file_cache *cache, struct file_cache_entry *entry);
 

@@ -107,6 +107,10 @@ enum err segment_open(struct segment *segment, bool may_create, bool *is_created
     if (!segment->file) {
         enum err err = open_log_file(segment, may_create, is_created);
         if (err) return err;
+        if (segment->file->is_from_reserve) {
+            file_cache_remove(&segment->shared->files, &segment->cached);
+            file_cache_evict_all(&segment->shared->files);
+        }
     }
     segment_update_cache(segment);
     *file = segment->file;

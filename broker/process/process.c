@@ -177,7 +177,7 @@ static int resolve_listeners(struct process *process)
 
 /* ---- start --------------------------------------------------------------------------------------------------------- */
 
-/* Gets as many descriptors as the system allows: half for connections, half for segments. */
+/* Gets as many descriptors as the system allows. Segments may keep half of them open. */
 static uint32_t raise_file_limit(void)
 {
     struct rlimit limit;

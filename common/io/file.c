@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -17,6 +18,7 @@
 #define FILE_MODE       0644
 #define DIRECTORY_MODE  0755
 #define SLICES_PER_CALL 64
+#define RESERVED_SHARE  8
 /* 5 s in all: less than log.flush.stall.ms. */
 #define DESCRIPTOR_PAUSE_NS   10000000
 #define DESCRIPTOR_PAUSES_MAX 500
@@ -58,6 +60,13 @@ enum err io_err(int error_number)
 
 /* ---- opening ------------------------------------------------------------------------------------------------------- */
 
+/* The limit is read each time, because an operator may change it. */
+bool io_is_reserved_descriptor(int fd)
+{
+    struct rlimit limit;
+    return getrlimit(RLIMIT_NOFILE, &limit) == 0 && (rlim_t)fd >= limit.rlim_cur - limit.rlim_cur / RESERVED_SHARE;
+}
+
 enum err io_file_open(struct env *env, const char *path, unsigned flags, struct env_file **out)
 {
     (void)env;
@@ -73,6 +82,7 @@ enum err io_file_open(struct env *env, const char *path, unsigned flags, struct 
     struct io_file *file = mem_alloc(sizeof *file);
     file->file.ops = io_ops();
     atomic_init(&file->file.references, 1);
+    file->file.is_from_reserve = io_is_reserved_descriptor(fd);
     file->fd = fd;
     *out = &file->file;
     return ERR_OK;
@@ -336,8 +346,7 @@ bool io_medium_has(int fd, struct slice bytes, int64_t position)
     return has;
 }
 
-/* Connections may use up all descriptors for a moment. An error here would take a healthy log directory offline, so this waits until one is
- * free. */
+/* All descriptors may be in use for a moment. An error here would take a healthy log directory offline, so this waits until one is free. */
 static int open_directory(const char *path)
 {
     const struct timespec pause = {.tv_nsec = DESCRIPTOR_PAUSE_NS};

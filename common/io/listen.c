@@ -35,14 +35,20 @@ static struct io_listener *listener_of(const struct env_listener *listener)
 
 static int open_spare(void) { return open("/dev/null", O_RDONLY | O_CLOEXEC); }
 
-/* Accepts and closes one connection when there are no descriptors left. Without this it would stay in the system's queue and wake the loop
- * again and again. */
-static void turn_one_away(struct io_listener *listener)
+static void log_lack_of_descriptors(struct io_listener *listener)
 {
     struct io *io = listener->io;
     log_line_limited(io->env.logger, &listener->log_limit, env_now_us(&io->env), "connections turned away for lack of file descriptors",
                      "io", "out of file descriptors: a new connection on port %u is turned away (raise the limit, ulimit -n)",
                      listener->port);
+}
+
+/* Accepts and closes one connection when there are no descriptors left. Without this it would stay in the system's queue and wake the loop
+ * again and again. */
+static void turn_one_away(struct io_listener *listener)
+{
+    struct io *io = listener->io;
+    log_lack_of_descriptors(listener);
     if (io->spare_fd >= 0) close(io->spare_fd);
     int fd = accept4(listener->fd, NULL, NULL, SOCK_CLOEXEC);
     if (fd >= 0) close(fd);
@@ -51,6 +57,12 @@ static void turn_one_away(struct io_listener *listener)
 
 static void on_accepted(struct io_listener *listener, int fd, const struct sockaddr *peer)
 {
+    /* A log that cannot open a file takes its directory offline, and a crowd of connections must not cause that. */
+    if (io_is_reserved_descriptor(fd)) {
+        log_lack_of_descriptors(listener);
+        close(fd);
+        return;
+    }
     struct io_stream *stream = io_stream_create(listener->io, NULL, NULL);
     io_stream_set_peer(stream, peer);
     io_stream_attach(stream, fd);

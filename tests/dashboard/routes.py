@@ -10,11 +10,12 @@ import re
 import resource
 import select
 import signal
+import socket
 import sys
 import time
 from urllib.parse import quote, urlencode
 
-from rig import DIR, HOUR_AGO_MS, MARKUP, PEERS, ROOT, address, append, ask, begin, cluster, commit, create, kcat, problems, run, run_cases, same, tell, until
+from rig import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, PEERS, ROOT, address, append, ask, begin, cluster, commit, create, kcat, problems, run, run_cases, same, tell, until
 from wire_transact import transact
 
 
@@ -264,11 +265,16 @@ def case_a_group_that_is_far_behind():
 
 def case_another_node_runs_out_of_files():
     soft, hard = resource.prlimit(pid(2), resource.RLIMIT_NOFILE)
-    resource.prlimit(pid(2), resource.RLIMIT_NOFILE, (len(os.listdir(f"/proc/{pid(2)}/fd")) + 6, hard))
+    # The problem begins at 80 %, and at 87 % the node cannot be asked any more. With more connections, several fit between the two.
+    crowd = [socket.create_connection(BOOTSTRAP.split(",")[2].rsplit(":", 1)) for _ in range(200)]
     try:
+        run("kcat", "-L", "-b", BOOTSTRAP.split(",")[2])  # accepted after the crowd
+        resource.prlimit(pid(2), resource.RLIMIT_NOFILE, (len(os.listdir(f"/proc/{pid(2)}/fd")) * 100 // 84, hard))
         assert "Node 2 uses" in until(lambda: problems().get("SkiffOutOfFiles"))["text"]
     finally:
         resource.prlimit(pid(2), resource.RLIMIT_NOFILE, (soft, hard))
+        for connection in crowd:
+            connection.close()
 
 
 def case_one_node_is_down():

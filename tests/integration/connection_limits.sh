@@ -56,3 +56,20 @@ report=$(limits connect 12)
 at_least "those above it are turned away" 1 "$(told refused "$report")"
 at_least "those below it are not" 4 "$(told answered "$report")"
 check "the log says why" shows 'it connects too often \(connection_creation_rate\)' node_log 0
+
+# ---- more connections than descriptors ---------------------------------------------------------------------------------
+set_to
+must "without limits of its own" cluster restart 0 --wait
+must "no quota any more" limits quota ip 127.0.0.1 connection_creation_rate=
+must "a topic that opens a file for each record" "$tools/admin" "$bootstrap" create rolling 1 1 segment.bytes=1048576
+must "200 descriptors" prlimit --pid "$(node_pid 0)" --nofile=200
+crowd_start writer ping 1 --topic rolling --bytes 600000 --seconds 60
+crowd_start flood idle 300
+segments() { find "$work/cluster/0/data/rolling-0" -name '*.log' | wc -l; }
+has_segments() { (($(segments) >= $1)); }
+check "a producer goes on while connections have taken what they can" await 30 has_segments $(($(segments) + 50))
+crowd_end writer
+same "it has seen no error" 0 "$(told errors "$crowd")"
+crowd_end flood
+at_least "the others were turned away" 100 "$(told closed "$crowd")"
+check "the log says why" shows 'out of file descriptors' node_log 0
