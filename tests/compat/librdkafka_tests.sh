@@ -4,7 +4,7 @@
 #
 #   LIBRDKAFKA=CHECKOUT tests/compat/librdkafka_tests.sh [--system kafka|skiff] [--only NNNN,NNNN] [--jobs N] [--limit SECONDS] [--record]
 #
-# CHECKOUT is a built checkout of librdkafka (./configure && make && make -C tests build). Its tests for which no broker is needed are
+# CHECKOUT is a built checkout of librdkafka (./configure && make && make -C tests build; 0098 needs rapidjson-dev). Its tests for which no broker is needed are
 # left out. A test that fails for no known reason (clients/librdkafka-tests.reasons) is run once more, alone; subtests behind one that
 # failed, which the other system reached, are run by themselves. Without --only everything is run, else the other tests' results stay
 # as they were; --system runs one system only and compares with the last results of the other. The comparison (librdkafka_score.py)
@@ -78,6 +78,14 @@ link_tools() {
   done
 }
 
+# The tests build their Java programs with `make java`, and start them with java/run-class.sh. Java runs a source file by itself.
+link_java_programs() {
+  mkdir -p "$scratch/java"
+  echo 'java:' >"$scratch/Makefile"
+  printf '%s\n' '#!/bin/sh' 'class=$1' shift "exec '$root/tests/compat/kafka-tool.sh' '$checkout'/tests/java/\$class.java \"\$@\"" >"$scratch/java/run-class.sh"
+  chmod +x "$scratch/java/run-class.sh"
+}
+
 # ---- the tests -------------------------------------------------------------------------------------------------------
 # run_test SCENARIO NUMBER [SUBTEST [SUFFIX]]: its output goes to SCENARIO.NUMBER[SUFFIX].log. -L: not what needs no broker; -D: topics are
 # deleted at the end (those with the prefix, which is why each has its own); CI: longer limits.
@@ -144,6 +152,7 @@ run_system() { # SYSTEM
   local scenario
   logs=$results/$1 scratch=$results/$1.scratch
   mkdir -p "$logs" "$scratch"
+  link_java_programs
   unset SKIFF_SERVER
   [[ $1 == skiff ]] || export SKIFF_SERVER=$root/tests/compat/kafka-node.sh
   for scenario in default noautocreate; do
