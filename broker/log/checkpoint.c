@@ -24,12 +24,18 @@ bool checkpoint_parse_head(struct slice *text, int64_t *count)
     return checkpoint_next_line(text, &line) && str_parse_i64(line, count) && *count >= 0;
 }
 
+/* Without printf, which took half of the time of a checkpoint. */
 void checkpoint_write_number(struct writer *w, int64_t value)
 {
-    char text[24];
-    int n = snprintf(text, sizeof text, "%lld", (long long)value);
-    ASSERT(n > 0 && (size_t)n < sizeof text);
-    writer_bytes(w, slice_make(text, (size_t)n));
+    char text[20];
+    size_t at = sizeof text;
+    uint64_t rest = value < 0 ? 0 - (uint64_t)value : (uint64_t)value;
+    do {
+        text[--at] = (char)('0' + rest % 10);
+        rest /= 10;
+    } while (rest > 0);
+    if (value < 0) text[--at] = '-';
+    writer_bytes(w, slice_make(text + at, sizeof text - at));
 }
 
 void checkpoint_write_head(struct writer *w, size_t count)

@@ -68,7 +68,6 @@ struct plog *plog_alloc(struct plog_shared *shared, const char *log_dir, const c
     log->log_dir = mem_strdup(log_dir);
     log->name = mem_strdup(name);
     log->directory = join_name(log_dir, name);
-    log->topic = mem_strndup((const char *)topic.p, topic.n);
     log->config = *config;
     log->references = 1;
     log->epochs_missing = log->skipped_from = INT64_MAX;
@@ -118,7 +117,6 @@ void plog_unref(struct plog *log)
     file_set_deinit(&log->flushing);
     mem_free(log->marks);
     mem_free(log->deletion);
-    mem_free(log->topic);
     mem_free(log->directory);
     mem_free(log->name);
     mem_free(log->log_dir);
@@ -170,6 +168,12 @@ void plog_configure(struct plog *log, const struct plog_config *config)
 }
 
 const char *plog_name(const struct plog *log) { return log->name; }
+int32_t plog_partition(const struct plog *log) { return log->partition; }
+struct slice plog_topic(const struct plog *log) { return slice_make(log->name, (size_t)(strrchr(log->name, '-') - log->name)); }
+bool plog_is_blank(const struct plog *log)
+{
+    return log->flushed_end == 0 && log->start == 0 && !log->has_directory && !log->has_made_directory && !log->is_failed;
+}
 struct uuid plog_topic_id(const struct plog *log) { return log->topic_id; }
 int64_t plog_start(const struct plog *log) { return log->start; }
 int64_t plog_end(const struct plog *log) { return plog_active(log)->next_offset; }

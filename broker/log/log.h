@@ -117,6 +117,10 @@ void plog_abandon(struct plog *log);
 void plog_configure(struct plog *log, const struct plog_config *config);
 const char *plog_name(const struct plog *log); /* TOPIC-PARTITION */
 /* From partition.metadata; zero when that file was missing or unreadable. The caller then decides which topic the log belongs to. */
+struct slice plog_topic(const struct plog *log);
+int32_t plog_partition(const struct plog *log);
+/* Whether the log has never been used: it has no files, and nothing that a checkpoint would keep. */
+bool plog_is_blank(const struct plog *log);
 struct uuid plog_topic_id(const struct plog *log);
 int64_t plog_start(const struct plog *log);       /* log start offset */
 int64_t plog_end(const struct plog *log);         /* log end offset */

@@ -62,7 +62,6 @@ struct deletion {
 struct plog {
     struct plog_shared *shared;
     char *name, *log_dir, *directory;
-    char *topic;
     int32_t partition;
     struct uuid topic_id;
     struct plog_config config;

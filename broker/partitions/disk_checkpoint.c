@@ -1,6 +1,7 @@
 /* The three offset checkpoints and the inventory of a log directory (log_dir.h). See disks.h. */
 #include "broker/partitions/disks_internal.h"
 #include "common/checked.h"
+#include "common/mem.h"
 
 #define CHECKPOINT_AGAIN_US 10000 /* the wait after a checkpoint that could not be written */
 
@@ -12,38 +13,46 @@ static const char *const checkpoint_names[LOG_DIR_CHECKPOINTS] = {CHECKPOINT_REC
 
 /* ---- the text ---- */
 
+static struct used_logs find_used_logs(const struct log_dir *dir)
+{
+    struct used_logs used = {.logs = mem_realloc(NULL, dir->log_count + 1, sizeof(struct disk_log *))};
+    LIST_FOR_EACH (&dir->attached, node)
+        if (!plog_is_blank(disk_log_in_dir(node)->log)) used.logs[used.count++] = disk_log_in_dir(node);
+    ASSERT(used.count <= dir->log_count);
+    return used;
+}
+
 /* Asks the owner. Without an owner, the last known value. */
 static int64_t watermark_of(const struct disk_log *log)
 {
     return log->owner ? log->dir->disks->options.events->high_watermark(log->owner) : log->high_watermark;
 }
 
-static void write_log_offset(struct writer *w, size_t which, const struct disk_log *log)
+/* A log without a line counts as 0, here and in Kafka. Returns whether it has written one. */
+static bool write_log_offset(struct writer *w, size_t which, const struct disk_log *log)
 {
-    struct slice topic;
-    int32_t partition = 0;
-    bool is_name = plog_parse_name(slice_str(plog_name(log->log)), &topic, &partition);
-    ASSERT(is_name);
     int64_t offset = which == 0                      ? plog_recovery_point(log->log)
                      : which == CHECKPOINT_OF_STARTS ? plog_start(log->log)
                                                      : plog_durable_watermark(log->log, watermark_of(log));
-    offset_checkpoint_write_entry(w, topic, partition, offset);
+    if (offset != 0) offset_checkpoint_write_entry(w, plog_topic(log->log), plog_partition(log->log), offset);
+    return offset != 0;
 }
 
-static void write_checkpoint_text(const struct log_dir *dir, size_t which, struct writer *w)
+static void write_checkpoint_text(const struct log_dir *dir, size_t which, struct used_logs used, struct writer *w)
 {
     if (which == CHECKPOINT_OF_LOGS) {
         log_dir_write_inventory(dir, w);
         return;
     }
+    struct writer lines;
     size_t count = 0;
-    LIST_FOR_EACH (&dir->arriving, node) count++;
-    LIST_FOR_EACH (&dir->attached, node) count++;
-    LIST_FOR_EACH (&dir->unclaimed, node) count++;
+    writer_init(&lines, 1024);
+    for (size_t i = 0; i < used.count; i++) count += write_log_offset(&lines, which, used.logs[i]);
+    LIST_FOR_EACH (&dir->unclaimed, node) count += write_log_offset(&lines, which, disk_log_in_dir(node));
+    LIST_FOR_EACH (&dir->arriving, node) count += write_log_offset(&lines, which, CONTAINER_OF(node, struct disk_log, in_target));
     checkpoint_write_head(w, count);
-    LIST_FOR_EACH (&dir->attached, node) write_log_offset(w, which, disk_log_in_dir(node));
-    LIST_FOR_EACH (&dir->unclaimed, node) write_log_offset(w, which, disk_log_in_dir(node));
-    LIST_FOR_EACH (&dir->arriving, node) write_log_offset(w, which, CONTAINER_OF(node, struct disk_log, in_target));
+    writer_bytes(w, writer_slice(&lines));
+    writer_deinit(&lines);
 }
 
 /* ---- names of deleted logs ---- */
@@ -165,20 +174,28 @@ static void start_checkpoint(struct log_dir *dir, size_t which, struct slice tex
     }
 }
 
-static void write_checkpoint(struct log_dir *dir, size_t which)
+static void write_checkpoint_with(struct log_dir *dir, size_t which, struct used_logs used)
 {
     struct log_dir_checkpoint *checkpoint = &dir->checkpoints[which];
     bool is_inventory = which == CHECKPOINT_OF_LOGS;
     if (checkpoint->is_under_way || (is_inventory && log_dir_inventory_stamp(dir) == checkpoint->hash)) return;
     struct writer w;
     writer_init(&w, 1024);
-    write_checkpoint_text(dir, which, &w);
+    write_checkpoint_text(dir, which, used, &w);
     uint64_t hash = is_inventory ? log_dir_inventory_stamp(dir) : map_hash(0, writer_slice(&w));
     if (hash == checkpoint->hash)
         checkpoint->covered = dir->dropped;
     else
         start_checkpoint(dir, which, writer_slice(&w), hash);
     writer_deinit(&w);
+}
+
+static void write_checkpoint(struct log_dir *dir, size_t which)
+{
+    if (dir->checkpoints[which].is_under_way) return;
+    struct used_logs used = find_used_logs(dir);
+    write_checkpoint_with(dir, which, used);
+    mem_free(used.logs);
 }
 
 bool log_dir_await_checkpoints(struct log_dir *dir, uint64_t dropped)
@@ -231,36 +248,42 @@ void log_dir_write_wanted_starts(struct log_dir *dir)
 bool log_dir_write_checkpoints_wait(struct log_dir *dir)
 {
     bool is_written = true;
+    struct used_logs used = find_used_logs(dir);
     for (size_t which = 0; which < LOG_DIR_CHECKPOINTS; which++) {
         struct writer w;
         writer_init(&w, 1024);
-        write_checkpoint_text(dir, which, &w);
+        write_checkpoint_text(dir, which, used, &w);
         is_written &= file_replace_wait(dir->env, dir->path, checkpoint_names[which], writer_slice(&w)) == ERR_OK;
         writer_deinit(&w);
     }
+    mem_free(used.logs);
     return is_written;
 }
 
 /* ---- time ---- */
 
 /* Some operations of a log have no callback: removing old segments, and writing its epochs. This finds the logs where one has failed. */
-static void notice_failed_logs(struct log_dir *dir)
+static void notice_failed_logs(struct used_logs used)
 {
-    LIST_FOR_EACH (&dir->attached, node) {
-        struct disk_log *log = disk_log_in_dir(node);
-        if (plog_is_failed(log->log)) disk_log_on_error(log, "work in the background", ERR_IO);
-    }
+    for (size_t i = 0; i < used.count; i++)
+        if (plog_is_failed(used.logs[i]->log)) disk_log_on_error(used.logs[i], "work in the background", ERR_IO);
+}
+
+static void take_checkpoint(struct log_dir *dir)
+{
+    struct used_logs used = find_used_logs(dir);
+    notice_failed_logs(used);
+    log_dir_want_sweep(dir);
+    for (size_t which = 0; dir->is_online && which < LOG_DIR_CHECKPOINTS; which++) write_checkpoint_with(dir, which, used);
+    log_dir_save_logs(dir, used);
+    mem_free(used.logs);
 }
 
 void disks_on_checkpoint_timer(struct env_timer *timer, int64_t now_us)
 {
     (void)now_us;
     struct disks *disks = CONTAINER_OF(timer, struct disks, checkpoint);
-    for (size_t i = 0; i < disks->dir_count; i++) notice_failed_logs(disks->dirs[i]);
-    for (size_t i = 0; i < disks->dir_count; i++) log_dir_want_sweep(disks->dirs[i]);
-    for (size_t i = 0; i < disks->dir_count; i++)
-        for (size_t which = 0; disks->dirs[i]->is_online && which < LOG_DIR_CHECKPOINTS; which++) write_checkpoint(disks->dirs[i], which);
+    for (size_t i = 0; i < disks->dir_count; i++) take_checkpoint(disks->dirs[i]);
     look_at_claims(disks);
-    for (size_t i = 0; i < disks->dir_count; i++) log_dir_save_logs(disks->dirs[i]);
     env_timer_set(disks->env, timer, saturating_add_i64(env_now_us(disks->env), disks->options.checkpoint_interval_ms * 1000));
 }

@@ -30,11 +30,7 @@ struct absent_log {
 
 static struct fetch_target target_of_log(const struct disk_log *log)
 {
-    struct fetch_target target = {.topic_id = plog_topic_id(log->log)};
-    struct slice topic;
-    bool is_name = plog_parse_name(slice_str(plog_name(log->log)), &topic, &target.partition);
-    ASSERT(is_name);
-    return target;
+    return (struct fetch_target){plog_topic_id(log->log), plog_partition(log->log)};
 }
 
 static bool forget_absent(struct log_dir *dir, struct fetch_target target)

@@ -48,13 +48,13 @@ static void save_next_log(struct log_dir *dir)
 
 /* The recovery points in the next checkpoint can only be as high as the epochs that are written now. After a failover all logs have a new
  * one. Some then wait for a later checkpoint, because flushes and a stop wait behind these writes. */
-void log_dir_save_logs(struct log_dir *dir)
+void log_dir_save_logs(struct log_dir *dir, struct used_logs used)
 {
     size_t writes_max = min_size(LOGS_TOGETHER_MAX, 1 + dir->disks->options.open_files_max / EPOCH_FILES_SHARE / dir->disks->dir_count);
     size_t epoch_writes = 0;
     if (!dir->is_online) return;
-    LIST_FOR_EACH (&dir->attached, node) {
-        struct disk_log *log = disk_log_in_dir(node);
+    for (size_t i = 0; i < used.count; i++) {
+        struct disk_log *log = used.logs[i];
         if (log->owner && !list_is_linked(&log->to_save) && plog_wants_save(log->log)) list_push_back(&dir->saves.waiting, &log->to_save);
         if (epoch_writes < writes_max) plog_write_epochs(log->log);
         epoch_writes += plog_is_writing_epochs(log->log);

@@ -31,6 +31,12 @@ struct disk_log {
     int64_t writing_start; /* the log start in the checkpoint that is being written */
 };
 
+/* The attached logs of a directory that are not blank. A checkpoint finds them once, since a walk over a million logs takes tens of ms. */
+struct used_logs {
+    struct disk_log **logs;
+    size_t count;
+};
+
 /* One each for recovery points, log starts, high watermarks and the inventory. */
 #define LOG_DIR_CHECKPOINTS 4
 struct log_dir_checkpoint {
@@ -261,7 +267,7 @@ void disks_open_logs(struct disks *disks, struct dir_openings *dirs, size_t dir_
 /* ---- disk_save.c ---- */
 
 /* To be called with each checkpoint. */
-void log_dir_save_logs(struct log_dir *dir);
+void log_dir_save_logs(struct log_dir *dir, struct used_logs used);
 /* As plog_close_clean(), for all logs of the directory. */
 NODISCARD enum err log_dir_close_logs(struct log_dir *dir);
 
