@@ -3,6 +3,7 @@
 
 #include "broker/partitions/replica_cleaner.h"
 #include "common/checked.h"
+#include "common/log_limit.h"
 #include "common/mem.h"
 #include "proto/codec.h"
 #include "proto/net/channel.h"
@@ -13,6 +14,7 @@
 #define FETCHES_OUT_MAX       2     /* the long poll, and a second request that names new partitions and ends the poll */
 #define HOLD_US               2000  /* waits so long for a flush to end before it sends a request that names no partition */
 #define BACKOFF_FIRST_US      10000 /* short, because after a failover the new leader learns of its role about as fast as its followers */
+#define NAMED_MAX             10000 /* replicas in one request: it must not hold up either loop, nor exceed what the leader decodes */
 #define FAILURES_TO_WARN      6     /* about a second of errors */
 #define CONNECT_TIMEOUT_US    3000000
 #define WITHOUT_SPACE_US      1000000   /* between two fetches of a replica in a full log directory */
@@ -68,6 +70,7 @@ struct replica_fetcher {
 
     struct list replicas;
     struct list ready, delayed;
+    int64_t wake_at_us;                       /* no delay ends before this */
     size_t counts[REPLICA_FETCH_DELAYED + 1]; /* replicas by state */
 
     struct env_turn_end pump;
@@ -79,6 +82,7 @@ struct replica_fetcher {
 struct replica_fetchers {
     struct map by_leader;
     struct replica_throttle throttle, move_throttle;
+    struct log_limit error_limit;
 };
 
 static void schedule(struct replica_fetcher *f) { env_at_turn_end(f->manager->env, &f->pump); }
@@ -101,7 +105,10 @@ static void set_fetcher_state(const struct replica *replica, enum replica_fetch_
     f->counts[state]++;
     view->state = state;
     if (state == REPLICA_FETCH_READY) list_push_back(&f->ready, &view->in_state);
-    if (state == REPLICA_FETCH_DELAYED) list_push_back(&f->delayed, &view->in_state);
+    if (state == REPLICA_FETCH_DELAYED) {
+        f->wake_at_us = list_is_empty(&f->delayed) ? view->delayed_until_us : min_i64(f->wake_at_us, view->delayed_until_us);
+        list_push_back(&f->delayed, &view->in_state);
+    }
     schedule(f);
 }
 
@@ -145,9 +152,14 @@ static const struct replica *replica_in_state(struct list_node *node)
 
 static void wake_delayed(struct replica_fetcher *f, int64_t now_us)
 {
+    if (now_us < f->wake_at_us) return;
+    f->wake_at_us = INT64_MAX;
     LIST_FOR_EACH (&f->delayed, node) {
         const struct replica *replica = replica_in_state(node);
-        if (fetcher_part(replica)->delayed_until_us <= now_us) make_ready_or_busy(replica);
+        if (fetcher_part(replica)->delayed_until_us <= now_us)
+            make_ready_or_busy(replica);
+        else
+            f->wake_at_us = min_i64(f->wake_at_us, fetcher_part(replica)->delayed_until_us);
     }
 }
 
@@ -173,7 +185,7 @@ static void recall_forgotten(struct replica_fetcher *f, const struct replica *re
 
 /* ---- the session ---- */
 
-/* Ends the session. The next request begins a new one, and names all replicas again. */
+/* Ends the session. The next request begins a new one, and all replicas are named again. */
 static void restart_session(struct replica_fetcher *f)
 {
     f->sessions++;
@@ -236,10 +248,10 @@ static void name_replica(const struct replica *replica, uint64_t serial, struct 
 /* Adjacent replicas of one topic share an entry in the request. */
 static void name_ready(struct replica_fetcher *f, uint64_t serial, struct fetch_request *request)
 {
-    size_t count = f->counts[REPLICA_FETCH_READY], topic_count = 0, i = 0;
+    size_t count = min_size(f->counts[REPLICA_FETCH_READY], NAMED_MAX), topic_count = 0, i = 0;
     struct fetch_request_partitions *partitions = mem_calloc(count + 1, sizeof *partitions);
     struct fetch_request_topics *topics = mem_calloc(count + 1, sizeof *topics);
-    while (!list_is_empty(&f->ready)) {
+    while (i < count) {
         const struct replica *replica = replica_in_state(list_first(&f->ready));
         bool is_same = topic_count > 0 && uuid_equal(topics[topic_count - 1].topic_id, replica->target.topic_id);
         if (!is_same)
@@ -247,7 +259,6 @@ static void name_ready(struct replica_fetcher *f, uint64_t serial, struct fetch_
         topics[topic_count - 1].partitions_count++;
         name_replica(replica, serial, &partitions[i++]);
     }
-    ASSERT(i == count);
     request->topics = topics;
     request->topics_count = (int32_t)topic_count;
     if (topic_count == 0) mem_free(partitions);
@@ -380,9 +391,11 @@ static void on_error(const struct replica *replica, const struct fetch_response_
         on_out_of_range(replica, part->log_start_offset);
         return;
     }
+    struct replica_manager *m = replica->manager;
     if (fetcher_part(replica)->failures == FAILURES_TO_WARN)
-        log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: leader %d, epoch %d answers %s", plog_name(replica->log),
-                 replica->partition.leader_id, replica->partition.leader_epoch, kafka_error_name(part->error_code));
+        log_line_limited(env_logger(m->env), &m->fetchers->error_limit, env_now_us(m->env), "errors in answers of leaders", "replica",
+                         "%s: leader %d, epoch %d answers %s", plog_name(replica->log), replica->partition.leader_id,
+                         replica->partition.leader_epoch, kafka_error_name(part->error_code));
     delay(replica);
 }
 
@@ -520,7 +533,8 @@ static void apply_response(struct fetch_call *call, struct buf *frame, const str
     for (int32_t i = 0; i < response->responses_count; i++)
         for (int32_t j = 0; j < response->responses[i].partitions_count; j++)
             apply_fetcher_partition(call, frame, response->responses[i].topic_id, &response->responses[i].partitions[j], now_us);
-    if (f->session_id == FETCH_SESSION_NONE) restart_session(f); /* the leader offers no session, so each request must name all replicas */
+    if (f->session_id == FETCH_SESSION_NONE)
+        restart_session(f); /* the leader offers no session, so replicas must be named again and again */
 }
 
 static void on_fetcher_answer(struct channel_call *channel_call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
@@ -600,8 +614,7 @@ static bool is_worth_sending(const struct replica_fetcher *f, int64_t now_us)
 
 static void set_fetcher_timer(struct replica_fetcher *f, int64_t now_us)
 {
-    int64_t at_us = INT64_MAX;
-    LIST_FOR_EACH (&f->delayed, node) at_us = min_i64(at_us, fetcher_part(replica_in_state(node))->delayed_until_us);
+    int64_t at_us = list_is_empty(&f->delayed) ? INT64_MAX : f->wake_at_us;
     if (!f->channel) at_us = min_i64(at_us, f->reconnect_at_us);
     if (f->channel && f->out == 0 && f->hold_until_us > now_us) at_us = min_i64(at_us, f->hold_until_us);
     if (at_us == INT64_MAX)

@@ -515,6 +515,34 @@ START_TEST(p_isr_a_replica_whose_disk_failed_does_not_come_back)
 }
 END_TEST
 
+static const char *const wide_topics[] = {"a", "b", "c"};
+enum { WIDE_PARTITIONS = 7000 };
+
+static bool have_wide_topics_isrs_of(const struct fixture *f, int32_t count)
+{
+    for (size_t t = COUNT_OF(wide_topics); t-- > 0;) {
+        const struct image_topic *topic = fixture_topic(f, 0, wide_topics[t]);
+        for (int32_t i = WIDE_PARTITIONS; i-- > 0;)
+            if (!topic || topic->partitions[i].isr_count != count) return false;
+    }
+    return true;
+}
+
+/* Each of the two leaders has 10,500 partitions then, and a follower names 10,000 in one request. */
+START_TEST(a_follower_rejoins_more_partitions_than_one_fetch_names)
+{
+    struct fixture *f = fixture_create_nodes("auto.leader.rebalance.enable=false\n", 3);
+    for (size_t t = 0; t < COUNT_OF(wide_topics); t++) ck_assert_int_eq(fixture_create_topic(f, wide_topics[t], WIDE_PARTITIONS), 0);
+    sim_node_crash(f->nodes[2].host.node, SIM_CRASH_PROCESS);
+    sim_run_for(f->sim, 3 * SIM_SECOND);
+    ck_assert(have_wide_topics_isrs_of(f, 2));
+    sim_node_start(f->nodes[2].host.node);
+    sim_run_for(f->sim, 3 * SIM_SECOND);
+    ck_assert(have_wide_topics_isrs_of(f, 3));
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -532,6 +560,7 @@ int main(void)
         TEST_LOOP(find_coordinator_never_names_one_that_just_died, 0, 5),
         TEST(find_coordinator_waits_for_nobody_who_lives_nor_for_long),
         TEST(p_isr_a_replica_whose_disk_failed_does_not_come_back),
+        TEST(a_follower_rejoins_more_partitions_than_one_fetch_names),
     };
     return check_main("failover", tests, COUNT_OF(tests), NULL, NULL);
 }
