@@ -74,7 +74,7 @@ static enum kafka_error check_deletion(const struct replica_delete_records *requ
     const struct partition *p = &replica->partition;
     enum kafka_error error = partition_check_leader(p, -1);
     if (error != KAFKA_NONE) return error;
-    if (replica->settings.log.is_compacted && !replica->settings.is_deleted_by_age) return KAFKA_POLICY_VIOLATION;
+    if (replica->settings->log.is_compacted && !replica->settings->is_deleted_by_age) return KAFKA_POLICY_VIOLATION;
     return request->offset == DELETE_RECORDS_TO_WATERMARK ? KAFKA_NONE : replica_check_new_start(replica, request->offset);
 }
 

@@ -58,7 +58,7 @@ struct cleaner {
 bool replica_is_cleanable(const struct replica *replica)
 {
     const struct replica_manager *m = replica->manager;
-    return replica->settings.log.is_compacted && replica->partition.role != PARTITION_OFFLINE && !m->is_closing &&
+    return replica->settings->log.is_compacted && replica->partition.role != PARTITION_OFFLINE && !m->is_closing &&
            m->cleaner->settings.is_enabled && replica_peers_may_ask(m);
 }
 
@@ -81,14 +81,14 @@ static double cleaning_urgency(const struct replica *replica, const struct plog_
     if (env_now_us(replica->manager->env) < part->retry_at_us) return 0;
     if (dirt->dirty_end > cleaned_end && dirt->stable_end != part->stuck_end) {
         if (dirt->overdue_ms > 0) return 2 + dirt->ratio;
-        if (dirt->ratio > replica->settings.cleaning.dirty_ratio || replica_wanted_end(replica) > cleaned_end) return 1 + dirt->ratio;
+        if (dirt->ratio > replica->settings->cleaning.dirty_ratio || replica_wanted_end(replica) > cleaned_end) return 1 + dirt->ratio;
     }
     return can_purge(replica, dirt) ? 1 : 0;
 }
 
 static struct plog_dirt dirt_of(const struct replica *replica)
 {
-    struct plog_clean_policy policy = replica->settings.cleaning;
+    struct plog_clean_policy policy = replica->settings->cleaning;
     policy.wanted_end = replica_wanted_end(replica);
     struct plog_dirt dirt = plog_look_for_dirt(replica->log, &policy, replica->partition.high_watermark);
     if (plog_is_failed(replica->log)) disk_log_on_error(replica->disk, "compaction", ERR_IO);
@@ -119,7 +119,7 @@ static void tell_uncleanable(const struct running_cleaning *run, enum err err)
         log_line(logger, LOG_WARN, "cleaner",
                  "%s cannot be compacted now: %s needs free space for twice a cleaned segment (segment.bytes=%lld at most) for each of "
                  "log.cleaner.threads. Make room there",
-                 name, log_dir_path(run->replica->dir), (long long)run->replica->settings.log.segment_bytes);
+                 name, log_dir_path(run->replica->dir), (long long)run->replica->settings->log.segment_bytes);
     else
         log_line(
             logger, LOG_ERROR, "cleaner",
@@ -209,7 +209,7 @@ static void start_cleaning(struct cleaner *cleaner, const struct replica *replic
                                      .cleaned_before = plog_cleaned_end(replica->log)};
     run->cleaning =
         (struct plog_cleaning){.dirt = dirt,
-                               .delete_retention_ms = replica->settings.cleaning.delete_retention_ms,
+                               .delete_retention_ms = replica->settings->cleaning.delete_retention_ms,
                                .agreed_end = replica_agreed_end(replica),
                                .memory_bytes = (size_t)(max_i64(settings->memory_bytes, 0) / cleanings_max(cleaner)),
                                .io_bytes = (size_t)(settings->io_bytes / cleanings_max(cleaner) / 2), /* to read, and to write */

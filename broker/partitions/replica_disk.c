@@ -124,7 +124,7 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
         "Node %d has not taken these records: %d of %zu replicas are in sync, min.insync.replicas asks for %d, and the log "
         "directories of these brokers are full%s: %s. Delete topics or records, let topics keep less, or enlarge the file systems.",
         replica->manager->options.node_id, (int)isr_count(p->isr), p->replica_count, p->min_insync,
-        replica->settings.disk_priority == DISK_PRIORITY_NORMAL ? "" : " for a topic of this disk.priority", full);
+        replica->settings->disk_priority == DISK_PRIORITY_NORMAL ? "" : " for a topic of this disk.priority", full);
     return used > 0;
 }
 

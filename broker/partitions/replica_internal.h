@@ -1,7 +1,9 @@
 /* Shared by the files of this room. Each file keeps its waiting requests and its timers in a struct that no other file can read:
  *
  *   replica_manager.c     the replicas, and their periodic checks          struct replica_set
+ *   replica_table.c       finds them by topic and partition                struct replica_table
  *   replica_metadata.c    applies metadata to them                         nothing
+ *   replica_settings.c    the settings that replicas of one topic share    struct settings_cache
  *   replica_produce.c     batches on their way into the logs               struct produce_queue
  *   replica_txn.c         guards, markers, open transactions               nothing
  *   replica_fetch.c       fetch sessions, and requests that wait for news  struct fetch_queue
@@ -40,12 +42,12 @@ struct replica {
     struct plog *log;
     const struct log_dir *dir;
     struct replica_manager *manager;
-    struct fetch_target target; /* key in the map */
-    struct topic_settings settings;
-    bool is_throttled[THROTTLE_SIDES]; /* as the leader, as a follower */
-    bool is_moved_here;                /* by the controller, which has a throttle of its own (move_control.h) */
-    struct topic_traffic *traffic;     /* counters of its topic; one reference */
-    int64_t durable_start;             /* the log start in the last checkpoint that was written, which a crash leaves */
+    struct fetch_target target;
+    const struct topic_settings *settings; /* one reference */
+    bool is_throttled[THROTTLE_SIDES];     /* as the leader, as a follower */
+    bool is_moved_here;                    /* by the controller, which has a throttle of its own (move_control.h) */
+    struct topic_traffic *traffic;         /* counters of its topic; one reference */
+    int64_t durable_start;                 /* the log start in the last checkpoint that was written, which a crash leaves */
 
     /* Space for the state that one file keeps about the replica, in a struct that only this file knows. It begins as zeros. The parts lie
      * here and not behind pointers, so that they cost neither allocations nor cache misses. */
@@ -77,6 +79,8 @@ struct replica_manager {
 
     struct disks *disks;
     struct replica_set *set;          /* replica_manager.c */
+    struct replica_table *table;      /* replica_table.c */
+    struct settings_cache *settings;  /* replica_settings.c */
     struct produce_queue *produces;   /* replica_produce.c */
     struct fetch_queue *fetches;      /* replica_fetch.c */
     struct offset_queue *offsets;     /* replica_offsets.c */
@@ -91,7 +95,6 @@ struct replica_manager {
 
 /* ---- replica_manager.c ---- */
 
-const struct replica *replica_find(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
 /* Iterates over all replicas, in the order in which they were created. Begins with NULL. No replica may be deleted meanwhile. */
 const struct replica *replica_next(const struct replica_manager *manager, const struct replica *previous);
 /* The error for a partition without a replica here: NOT_LEADER_OR_FOLLOWER if the image has the partition, otherwise UNKNOWN_TOPIC_ID or
@@ -123,11 +126,28 @@ void replica_tell_full_soon(struct replica_manager *manager);
 /* The first offset that is not visible to consumers. */
 int64_t replica_visible_end(const struct replica *replica, bool is_read_committed);
 
+/* ---- replica_table.c ---- */
+
+const struct replica *replica_find(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
+void replica_table_add(struct replica_table *table, const struct replica *replica);
+void replica_table_remove(struct replica_table *table, const struct replica *replica);
+struct replica_table *replica_table_create(uint64_t seed);
+void replica_table_destroy(struct replica_table *table);
+
 /* ---- replica_metadata.c ---- */
 
 /* For a follower whose log start is not part of its leader's history, because an unclean election has thrown away records. If it went on
  * from its start, it would lack acknowledged records below. So this deletes the replica and its log, and creates an empty one. */
 void replica_begin_anew(const struct replica *replica);
+
+/* ---- replica_settings.c ---- */
+
+const struct topic_settings *replica_settings_ref(struct replica_manager *manager, const struct image_topic *topic);
+void replica_settings_unref(const struct topic_settings *settings);
+struct settings_cache *settings_cache_create(void);
+/* To be called when the image has changed. */
+void settings_cache_clear(struct settings_cache *cache);
+void settings_cache_destroy(struct settings_cache *cache);
 
 /* ---- replica_retention.c ---- */
 

@@ -25,7 +25,6 @@ REPLICA_PART(manager);
 struct replica_set {
     struct replica_manager *manager;
     struct partition_settings settings;
-    struct map by_target;
     struct list all;
     bool is_full_stale; /* the controller must be told again which replicas have no space */
     struct env_timer tick;
@@ -72,12 +71,6 @@ static struct replica *writable(const struct replica *replica) { return (struct 
 static const struct replica *replica_in_set(struct list_node *node)
 {
     return replica_of_manager(CONTAINER_OF(node, struct manager_part, in_manager));
-}
-
-const struct replica *replica_find(const struct replica_manager *m, struct uuid topic_id, int32_t partition)
-{
-    struct fetch_target target = {topic_id, partition};
-    return map_get(&m->set->by_target, MAP_KEY(&target));
 }
 
 const struct replica *replica_next(const struct replica_manager *m, const struct replica *previous)
@@ -219,7 +212,7 @@ void replica_feed_log(const struct replica *replica, enum partition_event_type t
 static void attach_log(struct replica *replica, const struct image_topic *topic)
 {
     replica->disk =
-        disks_attach(replica->manager->disks, topic->name, replica->target.partition, topic->id, &replica->settings.log, replica);
+        disks_attach(replica->manager->disks, topic->name, replica->target.partition, topic->id, &replica->settings->log, replica);
     replica->log = disk_log_plog(replica->disk);
     replica->dir = disk_log_dir(replica->disk);
 }
@@ -228,7 +221,7 @@ static void configure(const struct replica *replica)
 {
     struct partition_event event = {.type = PARTITION_CONFIGURED,
                                     .now_us = env_now_us(replica->manager->env),
-                                    .configured = {.min_insync = (int32_t)min_i64(replica->settings.min_insync, REPLICAS_MAX)}};
+                                    .configured = {.min_insync = (int32_t)min_i64(replica->settings->min_insync, REPLICAS_MAX)}};
     replica_feed(replica, &event);
 }
 
@@ -243,10 +236,10 @@ static void take_throttles(struct replica *replica, const struct image_topic *to
 
 void replica_reconfigure(const struct replica *replica, const struct image_topic *topic)
 {
-    struct replica_manager *m = replica->manager;
     bool lacked_space = replica_lacks_space(replica);
-    topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, &writable(replica)->settings);
-    plog_configure(replica->log, &writable(replica)->settings.log);
+    replica_settings_unref(replica->settings);
+    writable(replica)->settings = replica_settings_ref(replica->manager, topic);
+    plog_configure(replica->log, &replica->settings->log);
     take_throttles(writable(replica), topic);
     replica_fetcher_on_throttle(replica);
     if (lacked_space != replica_lacks_space(replica)) replica_on_space_change(replica);
@@ -281,14 +274,14 @@ const struct replica *replica_create(struct replica_manager *m, const struct ima
     replica_produce_init(replica);
     replica_fetch_init(replica);
     replica_admin_init(replica);
-    topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, &replica->settings);
+    replica->settings = replica_settings_ref(m, topic);
     take_throttles(replica, topic);
     attach_log(replica, topic);
     struct plog *log = replica->log;
     replica->durable_start = plog_start(log);
     partition_init(&replica->partition, &m->set->settings, topic->id, partition, plog_start(log), plog_end(log), plog_flushed_end(log),
                    max_i64(disk_log_high_watermark(replica->disk), plog_committed_end(log)));
-    map_put(&m->set->by_target, MAP_KEY(&replica->target), replica);
+    replica_table_add(m->table, replica);
     replica->traffic = topic_traffic_ref(&m->counters, topic->id);
     list_push_back(&m->set->all, &manager_part(replica)->in_manager);
     m->set->is_full_stale |= replica_lacks_space(replica);
@@ -314,10 +307,11 @@ static void free_replica(struct replica *replica)
 {
     replica_fetch_unwatch(replica);
     replica_retain_cancel(replica);
-    map_remove(&replica->manager->set->by_target, MAP_KEY(&replica->target));
+    replica_table_remove(replica->manager->table, replica);
     list_remove(&manager_part(replica)->in_manager);
     partition_deinit(&replica->partition);
     topic_traffic_unref(&replica->manager->counters, replica->traffic);
+    replica_settings_unref(replica->settings);
     mem_free(replica);
 }
 
@@ -398,7 +392,6 @@ static struct replica_set *create_set(struct replica_manager *m)
     set->settings = (struct partition_settings){.local_id = m->options.node_id,
                                                 .counts_unflushed = m->options.counts_unflushed,
                                                 .lag_max_us = m->options.replica_lag_max_ms * 1000};
-    map_init(&set->by_target, env_random64(m->env));
     list_init(&set->all);
     env_timer_init(&set->tick, on_replica_tick);
     env_timer_init(&set->stop.timer, on_stop);
@@ -418,7 +411,9 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->broker_epoch = -1;
     m->turn_end.run = on_replica_turn_end;
     m->set = create_set(m);
+    m->table = replica_table_create(env_random64(env));
     set_tick(m);
+    m->settings = settings_cache_create();
     m->disks = replica_create_disks(m);
     m->repairs = repairs_create(m);
     m->scrubber = scrubber_create(m);
@@ -513,7 +508,8 @@ void replica_manager_destroy(struct replica_manager *m)
     disks_destroy(m->disks);
     replica_peers_destroy(m->peers);
     replica_counters_deinit(&m->counters);
-    map_deinit(&m->set->by_target);
+    settings_cache_destroy(m->settings);
+    replica_table_destroy(m->table);
     mem_free(m->set);
     mem_free(m);
 }
@@ -550,8 +546,6 @@ bool replica_manager_info(const struct replica_manager *m, struct uuid topic_id,
     *info = info_of(replica);
     return true;
 }
-
-size_t replica_manager_count(const struct replica_manager *m) { return map_count(&m->set->by_target); }
 
 void replica_manager_each(const struct replica_manager *m,
                           void (*each)(void *context, struct uuid topic_id, int32_t partition, const struct replica_info *info),

@@ -156,6 +156,7 @@ static void apply_brokers(struct replica_manager *m, const struct broker_list *b
 void replica_manager_apply(struct replica_manager *m, const struct image_delta *delta)
 {
     if (!is_started(m) || m->is_closing) return;
+    settings_cache_clear(m->settings);
     for (uint32_t i = 0; i < delta->topics_removed.count; i++) apply_removed_topic(m, delta->topics_removed.items[i]);
     for (uint32_t i = 0; i < delta->topics_configured.count; i++) apply_topic_config(m, delta->topics_configured.items[i]);
     /* Before the partitions: if min.insync.replicas is raised while an ISR shrinks, the new minimum must already count. */
@@ -176,6 +177,7 @@ static void delete_unknown_replicas(struct replica_manager *m)
 void replica_manager_apply_all(struct replica_manager *m)
 {
     if (!is_started(m) || m->is_closing) return;
+    settings_cache_clear(m->settings);
     take_rates(m);
     take_cordons(m);
     cleaner_configure(m->cleaner);

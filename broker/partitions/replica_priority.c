@@ -12,7 +12,7 @@
 
 /* ---- refusing ---- */
 
-static bool has_low_priority(const struct replica *replica) { return replica->settings.disk_priority != DISK_PRIORITY_NORMAL; }
+static bool has_low_priority(const struct replica *replica) { return replica->settings->disk_priority != DISK_PRIORITY_NORMAL; }
 
 bool replica_lacks_space(const struct replica *replica)
 {
@@ -55,7 +55,7 @@ struct trim {
 /* The size of the segment that would be trimmed next; 0: none. */
 static int64_t trimmable_bytes(const struct replica *replica)
 {
-    if (replica->settings.disk_priority != DISK_PRIORITY_EXPENDABLE || replica->partition.role == PARTITION_OFFLINE) return 0;
+    if (replica->settings->disk_priority != DISK_PRIORITY_EXPENDABLE || replica->partition.role == PARTITION_OFFLINE) return 0;
     return plog_oldest_bytes(replica->log, replica_deletable_end(replica));
 }
 

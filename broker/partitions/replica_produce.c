@@ -118,7 +118,7 @@ void replica_produce_complete(struct produce_waiter *waiter)
 
 static struct batch_check describe_check(const struct replica *replica, const struct produce_partition *part)
 {
-    const struct topic_settings *settings = &replica->settings;
+    const struct topic_settings *settings = replica->settings;
     bool is_create_time = !settings->log.is_log_append_time;
     int64_t wall_ms = env_wall_ms(replica->manager->env);
     return (struct batch_check){

@@ -57,7 +57,7 @@ static void retain(const struct replica *replica)
 {
     const struct replica_manager *m = replica->manager;
     if (m->is_closing || replica->partition.role == PARTITION_OFFLINE || plog_is_busy(replica->log)) return;
-    delete_old(m, replica->log, &replica->settings, replica_deletable_end(replica));
+    delete_old(m, replica->log, replica->settings, replica_deletable_end(replica));
     if (plog_awaits_age(replica->log)) confirm_oldest_age(m->retention, replica);
     tell_start(replica);
 }
