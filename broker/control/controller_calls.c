@@ -42,11 +42,13 @@ static bool must_repeat(int32_t error)
     return error == KAFKA_UNKNOWN_SERVER_ERROR || error == KAFKA_REQUEST_TIMED_OUT || error == KAFKA_NOT_CONTROLLER;
 }
 
-static const Skiff__AlterPartitionResult *find_result(const Skiff__AlterPartitionResponse *response, const struct alter_partition *item)
+/* Results have the order of the request, so the search begins behind the last one that was found. */
+static const Skiff__AlterPartitionResult *find_result(const Skiff__AlterPartitionResponse *response, const struct alter_partition *item,
+                                                      size_t *next)
 {
     for (size_t i = 0; i < response->n_results; i++) {
         struct uuid topic_id;
-        const Skiff__AlterPartitionResult *result = response->results[i];
+        const Skiff__AlterPartitionResult *result = response->results[(*next)++ % response->n_results];
         if (result->partition == item->partition && pb_uuid(result->topic_id, &topic_id) && uuid_equal(topic_id, item->topic_id))
             return result;
     }
@@ -60,11 +62,12 @@ static void deliver_results(struct controller_channel *cc, const Skiff__AlterPar
     struct list answered;
     list_init(&answered);
     bool has_repeats = false;
+    size_t next = 0;
     LIST_FOR_EACH (&cc->proposals, node) {
         struct alter_partition *item = proposal_of(node);
-        if (!item->is_sent) continue;
+        if (!item->is_sent) break; /* those that were sent are the first */
         item->is_sent = false;
-        const Skiff__AlterPartitionResult *result = find_result(response, item);
+        const Skiff__AlterPartitionResult *result = find_result(response, item, &next);
         has_repeats |= !result || must_repeat(result->error_code);
         if (!result || must_repeat(result->error_code)) continue;
         item->error = (enum kafka_error)result->error_code;
