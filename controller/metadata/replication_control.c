@@ -54,7 +54,8 @@ static bool replica_set_has(const struct map *set, const struct image_topic *top
     return map_get(set, slice_make(key, sizeof key)) != NULL;
 }
 
-/* Applies `how_lost` to the broker's replicas in `lost`, and `how` to all others. */
+/* Applies `how_lost` to the broker's replicas in `lost`, and `how` to all others. What it leads comes first: with many partitions the
+ * records fill several batches, and those have no leader meanwhile. */
 static void leave_replication_all(struct control *control, int32_t broker_id, enum broker_leaves how, enum broker_leaves how_lost,
                                   Skiff__PartitionList *const *lost, size_t lost_count)
 {
@@ -63,12 +64,14 @@ static void leave_replication_all(struct control *control, int32_t broker_id, en
     for (size_t l = 0; l < lost_count; l++)
         for (size_t p = 0; p < lost[l]->n_partitions; p++)
             replica_set_add(&set, control->arena, pb_slice(lost[l]->topic_id), lost[l]->partitions[p]);
-    struct image_topic *topic;
-    for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));) {
-        for (int32_t i = 0; i < topic->partition_count; i++) {
-            if (!holds(&topic->partitions[i], broker_id)) continue;
-            enum broker_leaves here = replica_set_has(&set, topic, i) ? how_lost : how;
-            if (here != BROKER_LEAVES_NOTHING) leave_partitions(control, topic, i, broker_id, here);
+    for (int pass = 0; pass < 2; pass++) {
+        struct image_topic *topic;
+        for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));) {
+            for (int32_t i = 0; i < topic->partition_count; i++) {
+                if ((topic->partitions[i].leader == broker_id) != (pass == 0) || !holds(&topic->partitions[i], broker_id)) continue;
+                enum broker_leaves here = replica_set_has(&set, topic, i) ? how_lost : how;
+                if (here != BROKER_LEAVES_NOTHING) leave_partitions(control, topic, i, broker_id, here);
+            }
         }
     }
     map_deinit(&set);

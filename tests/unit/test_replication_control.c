@@ -329,6 +329,22 @@ START_TEST(fencing_a_broker_of_many_partitions_takes_several_batches)
 }
 END_TEST
 
+START_TEST(what_a_fenced_broker_leads_moves_with_the_first_batch)
+{
+    meta_start_brokers(&meta, 3);
+    ck_assert_int_eq(meta_create_topic(&meta, "a", 9000, 3, 1), 0);
+    ck_assert_int_eq(meta_create_topic(&meta, "b", 9000, 3, 1), 0);
+    cluster_fence_broker(&meta.control, 1);
+    uint32_t count = 0;
+    struct buf **batches = records_take(&meta.records, &count);
+    ck_assert_uint_eq(count, 2);
+    meta_append(&meta, batches[0]);
+    for (int32_t i = 0; i < 9000; i++) ck_assert_int_ne(meta_partition(&meta, "b", i)->leader, 1);
+    meta_append(&meta, batches[1]);
+    mem_free(batches);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -344,6 +360,7 @@ int main(void)
         TEST(q_leader_preferred_replica_without_space_is_not_given_the_leadership),
         TEST(p_isr_lower_min_isr_clears_the_elr),
         TEST(fencing_a_broker_of_many_partitions_takes_several_batches),
+        TEST(what_a_fenced_broker_leads_moves_with_the_first_batch),
     };
     return check_main("replication_control", tests, COUNT_OF(tests), setup, teardown);
 }
