@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Skiff beside Apache Kafka on this machine, in one run:
 #
-#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--partitions 10000] [--only SYSTEM,...] [--quick] [--bytes | --small | --groups | --kills | --storage | --transactions]
+#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--partitions 10000] [--only SYSTEM,...] [--quick] [--bytes | --small | --groups | --kills | --storage | --transactions | --million]
 #
 # Four systems in turn, round by round: skiff-os and kafka (no flush before an acknowledgement: Kafka's default), skiff-fsync
 # (Skiff's default) and kafka-fsync (flush.messages=1). The load generator sends both the same bytes. Single results are in
@@ -10,7 +10,8 @@
 # with 200 MB, a few minutes with Kafka, no spread. The other options measure one part only. --bytes: large
 # batches; --small: small requests; --groups: consumer groups, many partitions and many connections; --kills: what a client sees of
 # a killed node; --storage: compaction, recovery, cold reads and a restart with so many --partitions, in one round unless --rounds
-# says more; --transactions: transactions and rebalances of KIP-848. SKIFF_SERVER names another program for Skiff's columns.
+# says more; --transactions: transactions and rebalances of KIP-848; --million: a million partitions, or so many --partitions, in one
+# round, only on Skiff, and only with this option: it takes 10 GB. SKIFF_SERVER names another program for Skiff's columns.
 #
 # Before the first round the free memory is filled with pages of a file: a virtual machine pays its host for memory that it touches
 # for the first time, a server that has run for a while does not. --cold leaves that out.
@@ -21,25 +22,27 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/build/release
 work=$root/build/bench
 client_program=$tools/failover-client
-rounds= megabytes=1000 restarted_partitions=10000 only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts="bytes small groups kills storage transactions"
+rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts="bytes small groups kills storage transactions"
 . "$root/deploy/demo/steer.sh"
 . "$root/tests/compat/kafka-env.sh"
 . "$root/tests/bench/storage.sh"
 . "$root/tests/bench/transactions.sh"
+. "$root/tests/bench/million.sh"
 
 while (($#)); do
   case $1 in
     --rounds) rounds=${2:?}; shift 2 ;;
     --megabytes) megabytes=${2:?}; shift 2 ;;
-    --partitions) restarted_partitions=${2:?}; shift 2 ;;
+    --partitions) wanted_partitions=${2:?}; shift 2 ;;
     --only) only=${2:?}; shift 2 ;;
     --quick) rounds=1 megabytes=200; shift ;;
     --cold) cold=1; shift ;;
-    --bytes | --small | --groups | --kills | --storage | --transactions) parts=${1#--}; shift ;;
+    --bytes | --small | --groups | --kills | --storage | --transactions | --million) parts=${1#--}; shift ;;
     *) sed -n '4p' "${BASH_SOURCE[0]}" | sed 's/^# *//' >&2; exit 2 ;;
   esac
 done
-if [[ $parts == storage ]]; then rounds=${rounds:-1}; else rounds=${rounds:-3}; fi
+restarted_partitions=${wanted_partitions:-10000} wide_partitions=${wanted_partitions:-1000000}
+if [[ $parts == storage || $parts == million ]]; then rounds=${rounds:-1}; else rounds=${rounds:-3}; fi
 
 measures() { [[ " $parts " == *" $1 "* ]]; } # PART
 cluster() { "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
@@ -297,7 +300,8 @@ run_system() { # NAME
   choose_system "$1" 1
   if measures storage && [[ $1 != kafka-fsync ]]; then measure_storage; fi
   if measures transactions; then measure_transactions; fi
-  [[ $parts != storage && $parts != transactions ]] || return 0
+  if measures million && [[ $1 == skiff-* ]]; then measure_million; fi
+  [[ $parts != storage && $parts != transactions && $parts != million ]] || return 0
   choose_system "$1" 1
   if measures bytes; then measure_one_node; fi
   if measures small; then measure_small_requests; fi
@@ -358,6 +362,7 @@ consume-mb-per-s|MB/s, consume||
 ROWS
   storage_rows
   transaction_rows
+  million_rows
 }
 print_table() {
   echo
