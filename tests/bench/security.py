@@ -4,6 +4,7 @@ import os
 import statistics
 import subprocess
 import sys
+import tempfile
 import time
 
 from caller import Caller, tls_context
@@ -52,9 +53,13 @@ def shake_hands(node):
 
 
 def touch_memory():
-    """As bench.sh does, and for its reason. Each time, since a virtual machine soon gives free pages back."""
-    free_kb = int(read("/proc/meminfo").split("MemFree:")[1].split()[0])
-    subprocess.run(f"truncate -s {min(free_kb * 9 // 10, MEGABYTES * 3000)}K holes && cat holes >/dev/null && rm holes", shell=True, check=True)
+    """Turns the free memory into page cache, as bench.sh does and for its reason. It must stay page cache: a virtual machine returns free pages
+    to its host after 2 s, so a run that lasts longer would pay for them, and a shorter one would not."""
+    free_mb = int(read("/proc/meminfo").split("MemFree:")[1].split()[0]) // 1024
+    with tempfile.NamedTemporaryFile(prefix="holes-", dir=".", delete=False) as holes:
+        holes.truncate(free_mb << 20)
+        while holes.read(1 << 20):
+            pass
 
 
 def measure(name, node, round_number):
