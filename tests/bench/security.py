@@ -1,10 +1,13 @@
 """See security.sh."""
 import collections
+import contextlib
+import glob
 import os
 import statistics
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 
 from caller import Caller, tls_context
@@ -13,6 +16,7 @@ from rig import SERVER, TOOL, Node, certificate, properties, read, tool
 ROUNDS, MEGABYTES = map(int, sys.argv[4:6])
 SYSTEMS = {"Skiff": (SERVER, {"log.flush.policy": "os"}), **{"Kafka": (program, {}) for program in sys.argv[6:]}}
 HANDSHAKES = 2000
+BATCHES = {"128 KiB": 131072, "900 KB": 900000}  # the size of the other benchmarks, and nearly the largest that Kafka takes
 certificate("ca", "/CN=authority")
 KEYSTORE = {"ssl.keystore.type": "PEM", "ssl.keystore.location": certificate("node", "/CN=node", "ca")}
 results = collections.defaultdict(lambda: collections.defaultdict(list))
@@ -30,14 +34,14 @@ def cost(node, *command):
     return (cpu_seconds(node) - before) * 1000 / MEGABYTES
 
 
-def move_records(node, protocol, topic):
+def move_records(node, protocol, topic, batch_bytes):
     """The server's CPU s/GB of a produce and of a consume."""
     client = properties("client.properties", {"security.protocol": protocol, **({"ssl.truststore.location": "ca.crt"} if protocol == "SSL" else {})})
     at = ("--bootstrap-server", node.address(protocol), "--command-config", client, "--topic", topic)
     tool("topics", *at, "--create")
-    touch_memory()
-    produce = cost(node, "producer-perf-test", *at, "--num-records", MEGABYTES * 100, "--record-size", 10000,
-                   "--command-property", "batch.size=900000", "--command-property", "linger.ms=50")
+    with used_memory(f"{node.name}.data/{topic}-0"):
+        produce = cost(node, "producer-perf-test", *at, "--num-records", MEGABYTES * 100, "--record-size", 10000,
+                       "--command-property", f"batch.size={batch_bytes}", "--command-property", "linger.ms=50")
     consume = cost(node, "consumer-perf-test", *at, "--num-records", MEGABYTES * 100, "--timeout", 60000)
     tool("topics", *at, "--delete")
     return produce, consume
@@ -52,21 +56,39 @@ def shake_hands(node):
     return HANDSHAKES / (time.monotonic() - began), (cpu_seconds(node) - before) * 1e6 / HANDSHAKES
 
 
-def touch_memory():
-    """Turns the free memory into page cache, as bench.sh does and for its reason. It must stay page cache: a virtual machine returns free pages
-    to its host after 2 s, so a run that lasts longer would pay for them, and a shorter one would not."""
-    free_mb = int(read("/proc/meminfo").split("MemFree:")[1].split()[0]) // 1024
-    with tempfile.NamedTemporaryFile(prefix="holes-", dir=".", delete=False) as holes:
-        holes.truncate(free_mb << 20)
+@contextlib.contextmanager
+def used_memory(directory):
+    """Lets the log in `directory` grow into pages that were page cache a moment ago, as on a server that has run for a while. A virtual machine
+    returns free pages to its host after 2 s and pays for touching them again, so a slow run would cost more for each GB than a quick one."""
+    size, is_over = (MEGABYTES + 200) << 20, threading.Event()
+
+    def free_ahead(holes):
+        while True:
+            written = sum(os.path.getsize(segment) for segment in glob.glob(f"{directory}/*.log"))
+            holes.truncate(max(0, size - written - (150 << 20)))
+            if is_over.wait(0.05):
+                return
+
+    with tempfile.TemporaryFile(dir=".") as holes:
+        holes.truncate(size)
         while holes.read(1 << 20):
             pass
+        thread = threading.Thread(target=free_ahead, args=(holes,))
+        thread.start()
+        try:
+            yield
+        finally:
+            is_over.set()
+            thread.join()
 
 
 def measure(name, node, round_number):
     """Round 0 warms the page cache and the JVM."""
     figures = {}
-    for protocol, words in (("PLAINTEXT", "without TLS"), ("SSL", "with TLS")):
-        figures[f"produce {words}, CPU s/GB"], figures[f"consume {words}, CPU s/GB"] = move_records(node, protocol, f"{protocol}-{round_number}")
+    for size, batch_bytes in BATCHES.items():
+        for protocol, words in (("PLAINTEXT", "without TLS"), ("SSL", "with TLS")):
+            costs = move_records(node, protocol, f"{protocol}-{batch_bytes}-{round_number}", batch_bytes)
+            figures[f"{size}: produce {words}, CPU s/GB"], figures[f"{size}: consume {words}, CPU s/GB"] = costs
     figures["full handshakes/s, one client"], figures["server CPU of one, µs"] = shake_hands(node)
     for figure, value in figures.items() if round_number else ():
         results[figure][name].append(value)
