@@ -101,13 +101,14 @@ struct tls_link {
     struct list_node node; /* in tls->shaking or tls->queued */
     int64_t began_us, opened_us, read_us;
     int64_t control_count; /* messages of TLS itself since it was opened */
-    bool is_optional, is_sealed_by_kernel;
+    bool is_optional, is_sealed_by_kernel, is_opened_by_kernel;
     bool has_unread;    /* there are bytes that the socket will not announce again */
     struct buf *sealed; /* encrypted bytes that have not left yet */
     size_t sealed_at;
     struct buf *received; /* encrypted bytes that OpenSSL has not taken yet; NULL: none */
     size_t received_at;
-    bool has_ended; /* the peer has closed or reset the socket */
+    size_t begun_bytes; /* at least what OpenSSL has taken of a record that is not complete */
+    bool has_ended;     /* the peer has closed or reset the socket */
     char *subject, *reason;
 };
 void io_tls_start(struct env_stream *stream, struct env_tls *tls, const char *host, bool is_optional);

@@ -67,6 +67,7 @@ static int give_received(BIO *bio, char *into, int size)
     size_t given = min_size(received_left(link), (size_t)size);
     memcpy(into, link->received->data + link->received_at, given);
     link->received_at += given;
+    link->begun_bytes += given;
     if (received_left(link) > 0) return (int)given;
     buf_unref(link->received);
     link->received = NULL;
@@ -120,8 +121,8 @@ void tls_open_link(struct tls_link *link)
     ssl->SSL_set_msg_callback(link->ssl, count_control_message);
     (void)ssl->SSL_ctrl(link->ssl, SSL_CTRL_SET_MSG_CALLBACK_ARG, 0, link);
     link->is_sealed_by_kernel = ssl->BIO_ctrl(ssl->SSL_get_wbio(link->ssl), BIO_CTRL_GET_KTLS_SEND, 0, NULL) > 0;
-    if (ssl->BIO_ctrl(ssl->SSL_get_rbio(link->ssl), BIO_CTRL_GET_KTLS_RECV, 0, NULL) <= 0)
-        ssl->SSL_set0_rbio(link->ssl, create_link_bio(link, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY));
+    link->is_opened_by_kernel = ssl->BIO_ctrl(ssl->SSL_get_rbio(link->ssl), BIO_CTRL_GET_KTLS_RECV, 0, NULL) > 0;
+    if (!link->is_opened_by_kernel) ssl->SSL_set0_rbio(link->ssl, create_link_bio(link, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY));
     if (!link->is_sealed_by_kernel) ssl->SSL_set0_wbio(link->ssl, create_link_bio(link, 0));
 }
 
@@ -178,6 +179,7 @@ ssize_t tls_read(struct io_stream *stream, uint8_t *into, size_t size)
     do {
         result = ssl->SSL_read(link->ssl, into + got, (int)min_size(size - got, RECORD_BYTES));
         if (result > 0) got += (size_t)result;
+        if (result > 0) link->begun_bytes = 0;
         link->has_unread = result > 0 && (link->received || ssl->SSL_has_pending(link->ssl));
     } while (link->has_unread && got < size);
     int error = result > 0 ? SSL_ERROR_NONE : ssl->SSL_get_error(link->ssl, result);
@@ -189,14 +191,15 @@ ssize_t tls_read(struct io_stream *stream, uint8_t *into, size_t size)
 }
 
 /* A sender that encrypts writes one record at a time, and each would cost a turn of the loop. So while a long message comes quickly, the
- * socket counts as readable only when several are there. A part of what is missing may have been received already. */
+ * socket counts as readable only when its rest is there, or a large part of that. OpenSSL may hold some of what is missing. */
 void tls_expect(struct io_stream *stream, size_t missing)
 {
     struct tls_link *link = stream->tls;
     int64_t now_us = env_now_us(io_env(stream->io));
     bool is_quick = now_us - link->read_us < QUICK_US;
-    size_t held = received_left(link) + RECORD_BYTES + RECORD_OVERHEAD_BYTES;
-    int bytes = is_quick && missing >= GATHERED_BYTES + held ? GATHERED_BYTES : 1;
+    size_t held = link->is_opened_by_kernel ? RECORD_BYTES + RECORD_OVERHEAD_BYTES : link->begun_bytes;
+    bool gathers = is_quick && !link->has_unread && missing > held + RECORD_BYTES;
+    int bytes = gathers ? (int)min_size(missing - held, GATHERED_BYTES) : 1;
     link->read_us = now_us;
     if (bytes != max_i32(link->low_water, 1)) tls_set_low_water(link, bytes);
 }

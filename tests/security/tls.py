@@ -3,15 +3,17 @@ import contextlib
 import http.client
 import json
 import os
+import random
 import socket
 import ssl
 import subprocess
 import sys
 
+import kmsg
 import wire_cases
 from caller import Caller, tls_context
 from rig import AUTHORIZER, TOOL, Node, certificate, check, eventually, finish, matches, openssl, properties, read, same, tool, write
-from wire_peer import header
+from wire_peer import SCHEMA, header
 
 PASSWORD = "store-secret"
 certificate("ca", "/CN=authority")
@@ -96,30 +98,30 @@ def handshakes(node):
 
 def key_updates(node):
     """The openssl command sends one for each line "k", and confirms it on stderr."""
-    command = ["openssl", "s_client", "-brief", "-connect", node.address("SSL")]
+    command = ["timeout", "60", "openssl", "s_client", "-brief", "-connect", node.address("SSL")]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, bufsize=0) as client:
         count = 0
         with contextlib.suppress(BrokenPipeError):
             while count < 2000 and client.stdin.write(b"k\n") and b"KEYUPDATE\n" in iter(client.stderr.readline, b""):
                 count += 1
-        client.kill()
+        client.terminate()
     check("a flood of key updates ends its connection", 32 <= count < 2000, count)
 
 
 def key_update_with_answer(node):
     """Java's clients ask for one after 128 GiB. The line "K" does."""
-    command = ["openssl", "s_client", "-brief", "-connect", node.address("SSL")]
+    command = ["timeout", "60", "openssl", "s_client", "-brief", "-connect", node.address("SSL")]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as client:
         client.stdin.write(b"K\n")
         is_updated = b"KEYUPDATE\n" in iter(client.stderr.readline, b"")
         request = header("ApiVersions", 0)
         client.stdin.write(len(request).to_bytes(4, "big") + request)
         check("a connection goes on after a key update that asks for another", is_updated and client.stdout.read(4))
-        client.kill()
+        client.terminate()
 
 
 def renegotiations(node):
-    command = ["openssl", "s_client", "-brief", "-tls1_2", "-connect", node.address("SSL")]
+    command = ["timeout", "60", "openssl", "s_client", "-brief", "-tls1_2", "-connect", node.address("SSL")]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as client:
         client.stdin.write("R\n")
         client.stdin.flush()
@@ -141,6 +143,36 @@ def move_records(caller, topic):
     fetch = {"MaxBytes": 1 << 26, "Topics": [{"Topic": topic, "Partitions": [{"Partition": 0, "PartitionMaxBytes": 1 << 26}]}]}
     got = caller.ask("Fetch", 12, fetch)["Responses"][0]["Partitions"][0]["Records"]
     same("and come back whole in one answer", (20, 20 * len(batch)), (got.count(batch[17:]), len(got)))
+
+
+def cut_requests(node):
+    """The node waits until the rest of a long request is in the socket. It must never wait for more than will come."""
+    other, chance, incoming, outgoing = Caller(node.ports["SSL"], tls_context()), random.Random(1), ssl.MemoryBIO(), ssl.MemoryBIO()
+    raw, tls = Caller(node.ports["SSL"]).socket, tls_context().wrap_bio(incoming, outgoing, server_hostname="127.0.0.1")
+    raw.settimeout(10)
+
+    def complete(step):
+        while True:
+            try:
+                return step()
+            except ssl.SSLWantReadError:
+                raw.sendall(outgoing.read())
+                incoming.write(raw.recv(65536))
+    complete(tls.do_handshake)
+    answered = 0
+    with contextlib.suppress(TimeoutError):
+        while answered < 300:
+            produce = wire_cases.produce(None, 9, bytes(chance.randrange(17_000, 200_000)), "absent")
+            request = header("Produce", 9) + kmsg.encode(SCHEMA["ProduceRequest"], 9, produce)
+            tls.write(len(request).to_bytes(4, "big") + request)
+            sealed = outgoing.read()
+            cuts = [0, *sorted(chance.sample(range(1, len(sealed)), 3)), len(sealed)]
+            for begin, end in zip(cuts, cuts[1:]):
+                raw.sendall(sealed[begin:end])
+                other.ask("ApiVersions", 0, {})  # the node has had a turn for this piece
+            complete(tls.read)
+            answered += 1
+    same("long requests that are cut anywhere are answered", 300, answered)
 
 
 def kernel_sessions():
@@ -268,7 +300,7 @@ main = Node("main", {"MUTUAL": "SSL", "SSL": "SSL", "ASKING": "SSL", "CONTROLLER
     "listener.name.asking.ssl.client.auth": "requested", "listener.name.http.ssl.client.auth": "required",
     "listener.name.asking.ssl.cipher.suites": "TLS_CHACHA20_POLY1305_SHA256,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
     "admin.http.listener": "127.0.0.1:0", "admin.http.tls": "true", "admin.http.command.config": os.path.abspath("client.properties")}).start()
-for part in (handshakes, optional_certificates, key_updates, key_update_with_answer, renegotiations, records, tools, https, reloading):
+for part in (handshakes, optional_certificates, key_updates, key_update_with_answer, renegotiations, records, cut_requests, tools, https, reloading):
     part(main)
 if sys.argv[4:] == ["kernel"]:
     in_kernel(main)
