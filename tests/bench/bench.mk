@@ -7,11 +7,13 @@ $(B)/load: $(LOAD_OBJ) $(B)/tests/integration/wire.o $(B)/libcommon.a
 $(B)/floor: $(patsubst %,$(B)/tests/bench/%.o,floor open_loop raw) $(B)/tests/integration/wire.o $(B)/libcommon.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
+$(B)/floor-small: $(B)/tests/bench/floor_small.o $(B)/libcommon.a
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
 $(B)/acl-check: $(B)/tests/bench/acl_check.o $(B)/libmetadata.a $(B)/libcommon.a
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
 bench-security: all $(B)/acl-check ## what TLS and ACLs cost, beside Apache Kafka
 	tests/bench/security.sh
-bench: all $(B)/acl-check $(B)/load $(B)/floor $(B)/probe $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
+bench: all $(B)/acl-check $(B)/load $(B)/floor $(B)/floor-small $(B)/probe $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
 	tests/bench/bench.sh
 	tests/bench/security.sh
 check-instructions: all ## count the instructions of produce, replication, fetch and commit; each has a bound

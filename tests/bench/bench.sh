@@ -106,6 +106,7 @@ measure_floor() {
   local name value
   system=floor
   while read -r name value; do record "floor-$name" "$value"; done < <("$tools/floor" "$work" "$((megabytes / 2))")
+  while read -r name value; do record "floor-$name" "$value"; done < <("$tools/floor-small" "$work")
 }
 
 # ---- measurements ----------------------------------------------------------------------------------------------------
@@ -213,11 +214,23 @@ measure_latency() {
 }
 
 measure_closed() { # METRIC TOPIC PRODUCERS RECORDS
-  local rate p50
+  local rate p50 before
   load closed "$address" "${@:2}" 100 "$warm_s" >/dev/null
+  before=$(cpu_ticks)
   read -r rate p50 _ < <(load closed "$address" "${@:2}" 100 3)
   record "$1-per-s" "$rate"
   record "$1-p50-us" "$p50"
+  record "$1-cpu-us" "$(cpu_ms $((1000 * ($(cpu_ticks) - before))) $((rate * 3)))"
+}
+
+measure_fanout() {
+  local topic before
+  for topic in fanout-warm fanout; do
+    load create "$address" "$topic" 1 1 >/dev/null
+    before=$(cpu_ticks)
+    load fanout "$address" "$topic" 100 1000
+  done
+  record fanout-cpu-us "$(cpu_ms $(($(cpu_ticks) - before)) 100)" # of 100,000 fetches, in thousandths
 }
 
 # A new journal is slower until each of its blocks has been written once.
@@ -235,6 +248,10 @@ measure_small_requests() {
   measure_closed 100-producers-1-partition of-1 100 1
   measure_closed 100-producers-100-partitions of-100 100 1
   measure_closed 40-producers of-40 40 1
+  measure_closed 8-producers of-1 8 1
+  measure_closed 1000-producers of-1 1000 1
+  measure_closed 1000-producers-100-partitions of-100 1000 1
+  measure_fanout
   measure_closed 100-records-1-partition of-1 1 100
   measure_closed 100-records-100-partitions of-100 1 100
   cluster stop
@@ -332,6 +349,11 @@ consume-v4-cpu-s-per-gb|the same with Fetch v4, whose clients may not be given z
 40-producers-per-s|40 producers of 100 bytes, a partition each, one replica: requests/s||
 100-producers-1-partition-per-s|100 such producers on one partition||
 100-producers-100-partitions-per-s|on 100 partitions||
+8-producers-cpu-us|server CPU of a request with one such record, 8 producers on one partition, µs|6|small-8
+1000-producers-cpu-us|1,000 producers||small-1000
+1000-producers-100-partitions-cpu-us|1,000 producers on 100 partitions||
+1000-producers-per-s|1,000 producers on one partition: requests/s||
+fanout-cpu-us|100 consumers of one partition wait for each record: server CPU of a Fetch, µs||
 100-records-1-partition-p50-us|one producer, 100 records a request, to one partition: p50, µs||
 100-records-100-partitions-p50-us|to 100 partitions||
 one-at-a-time-rf3-p50-us|acks=all, three replicas, one at a time: p50, µs||
@@ -386,7 +408,10 @@ print_table() {
       if (cell("floor-replicate-flushed", "floor"))
         printf "\nThe floor with flushes. Three replicas, CPU s/GB: %s, past the page cache %s. One durable block: %s µs, three at once: %s µs.\n",
           cell("floor-replicate-flushed", "floor"), cell("floor-replicate-direct", "floor"), cell("floor-durable-1", "floor"),
-          cell("floor-durable-3", "floor") }' <(rows) -
+          cell("floor-durable-3", "floor")
+      if (cell("floor-ring-8", "floor"))
+        printf "The floor of a small request with io_uring, CPU µs: 8 producers %s, 1,000 producers %s.\n", cell("floor-ring-8", "floor"),
+          cell("floor-ring-1000", "floor") }' <(rows) -
 }
 
 rm -rf "$work"

@@ -10,6 +10,7 @@
  *   load closed ADDRESS TOPIC PRODUCERS RECORDS BYTES SECONDS
  *                                                    acks=all, each producer waits for its answer: requests/s, then as `latency`.
  *                                                    Producers are spread over the partitions, and so are the records of a request
+ *   load fanout ADDRESS TOPIC CONSUMERS RECORDS      into an empty topic, one record at a time; each consumer waits for each with a Fetch
  *   load create ADDRESS TOPIC PARTITIONS REPLICAS    milliseconds until every partition's leader serves
  *   load commit ADDRESS TOPIC RATE SECONDS           OffsetCommit of one partition each, 16 groups, as `latency`
  *   load commit-many ADDRESS TOPIC GROUPS            each group commits every partition of the topic: how many offsets
@@ -289,6 +290,7 @@ static const struct command {
     {"consume", 2, 3, consume},
     {"latency", 4, 4, latency},
     {"closed", 6, 6, load_closed},
+    {"fanout", 4, 4, load_fanout},
     {"create", 4, 4, create},
     {"commit", 4, 4, load_commit},
     {"commit-many", 3, 3, load_commit_many},

@@ -18,6 +18,7 @@ bool load_all_serve(const char *address, const char *topic, int32_t partitions);
 
 /* ---- load_closed.c ---- */
 int load_closed(char **arguments, int count);
+int load_fanout(char **arguments, int count);
 
 /* ---- load_groups.c ---- */
 int load_commit(char **arguments, int count);

@@ -1,4 +1,4 @@
-/* Producers that each wait for an answer before they send their next request. */
+/* Producers and consumers that each wait for an answer before they send their next request. */
 #include "common/checked.h"
 #include "common/mem.h"
 #include "tests/bench/load.h"
@@ -95,4 +95,49 @@ int load_closed(char **arguments, int count)
     buf_unref(loop->answer);
     mem_free(loop);
     return ok ? 0 : load_fail("no leader, or a request was refused");
+}
+
+/* ---- many consumers of one partition ---- */
+
+enum { FANOUT_FETCH_VERSION = 11, FANOUT_API_FETCH = 1 };
+
+static bool deliver_to_all(struct wire *producer, const struct buf *record, struct wire *consumers, int64_t count, const char *topic,
+                           int64_t offset)
+{
+    struct writer body;
+    writer_init(&body, 128);
+    raw_put_fetch(&body, FANOUT_FETCH_VERSION, topic, 0, offset, ANSWER_BYTES_MAX);
+    bool ok = true;
+    for (int64_t i = 0; ok && i < count; i++)
+        ok = wire_send_request(&consumers[i], FANOUT_API_FETCH, FANOUT_FETCH_VERSION, false, writer_slice(&body));
+    writer_deinit(&body);
+    ok = ok && wire_send(producer, buf_slice(record)) && load_take_ack(producer);
+    for (int64_t i = 0; ok && i < count; i++) {
+        struct buf *frame = NULL;
+        if (wire_receive(&consumers[i], &frame) != WIRE_ANSWERED) return false;
+        struct reader r = reader_make(buf_slice(frame));
+        int64_t next = offset, end = 0;
+        size_t bytes = 0;
+        (void)reader_i32(&r); /* the correlation id */
+        ok = load_read_fetched(&r, FANOUT_FETCH_VERSION, &next, &end, &bytes) && next == offset + 1;
+        buf_unref(frame);
+    }
+    return ok;
+}
+
+int load_fanout(char **arguments, int count)
+{
+    const char *topic = arguments[1];
+    int64_t consumers = load_number(arguments[2]), records = load_number(arguments[3]), opened = 0;
+    struct wire *wires = mem_calloc((size_t)consumers + 1, sizeof *wires); /* the last is the producer's */
+    struct buf *record = raw_produce_frame(topic, -1, 1, 100);
+    (void)count;
+    while (opened <= consumers && raw_open_leader(arguments[0], topic, 0, &wires[opened])) opened++;
+    bool ok = opened > consumers;
+    for (int64_t offset = 0; ok && offset < records; offset++)
+        ok = deliver_to_all(&wires[consumers], record, wires, consumers, topic, offset);
+    while (opened > 0) wire_close(&wires[--opened]);
+    buf_unref(record);
+    mem_free(wires);
+    return ok ? 0 : load_fail("no leader, or a consumer did not get its record");
 }
