@@ -14,7 +14,8 @@ open_data() { # NAME
   for node in 0 1 2; do must "$1: node $node starts on it" cluster restart "$node"; done
   must "$1: clients can produce" await 60 "$probe" ready 3 ${bootstrap//,/ }
   check "$1: clients see what they saw then" diff "$expected" <(print_contents "$bootstrap")
-  check "$1: it takes new records" eval "echo new | kcat -b $bootstrap -P -t trimmed -p 0 -X acks=all"
+  # Leaderships move while the nodes join, and a plain producer may then write its record twice.
+  check "$1: it takes new records" eval "echo new | kcat -b $bootstrap -P -t trimmed -p 0 -X enable.idempotence=true"
   end=$(awk -F'[ -]' '$1 == "trimmed" { print $4 + 1 }' "$expected")
   check "$1: behind the old ones" test "$(kcat -q -b "$bootstrap" -C -t trimmed -p 0 -o -1 -c 1 -f %s:%o)" = "new:$end"
   must "$1: the cluster is removed" cluster clean
