@@ -206,14 +206,16 @@ static void fill_lists(struct refusal *refusal, struct const_part request, struc
 static void name_quota_entries(struct refusal *refusal, const struct alter_client_quotas_request *request,
                                struct alter_client_quotas_response *response)
 {
+    response->entries = NEW_LIST(refusal, alter_client_quotas_response_entries, request->entries_count);
+    response->entries_count = request->entries_count;
     for (int32_t i = 0; !refusal->is_too_much && i < request->entries_count; i++) {
         const struct alter_client_quotas_request_entries *asked = &request->entries[i];
         struct alter_client_quotas_response_entity *entity = NEW_LIST(refusal, alter_client_quotas_response_entity, asked->entity_count);
         for (int32_t k = 0; entity && k < asked->entity_count; k++)
             entity[k] = (struct alter_client_quotas_response_entity){.entity_type = asked->entity[k].entity_type,
                                                                      .entity_name = asked->entity[k].entity_name};
-        response->entries[i].entity = entity;
-        response->entries[i].entity_count = asked->entity_count;
+        response->entries[i] = (struct alter_client_quotas_response_entries){
+            .error_code = refusal->error, .error_message = refusal->message, .entity = entity, .entity_count = asked->entity_count};
     }
 }
 
@@ -242,11 +244,12 @@ bool refusal_fill(int16_t api_key, int16_t api_version, const void *request, int
     struct part to = {message_layout(api_response(api_key), api_version), response};
     ASSERT(arena->used <= arena->cap);
     codec_set_defaults(api_response(api_key), response);
-    if (find_error(to.layout))
+    if (api_key == API_ALTER_CLIENT_QUOTAS)
+        name_quota_entries(&refusal, request, response);
+    else if (find_error(to.layout))
         fill_error(&refusal, to);
     else
         fill_lists(&refusal, (struct const_part){message_layout(api_request(api_key), api_version), request}, to);
-    if (api_key == API_ALTER_CLIENT_QUOTAS) name_quota_entries(&refusal, request, response);
     if (api_key == API_ALTER_PARTITION_REASSIGNMENTS) list_reassignments(&refusal, request, response);
     return !refusal.is_too_much;
 }

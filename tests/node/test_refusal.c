@@ -29,6 +29,24 @@ START_TEST(errors_in_lists_stand_beside_what_was_asked)
 END_TEST
 
 /* Java's admin client waits for an answer about each of them. */
+START_TEST(a_refusal_has_one_entry_for_each_quota_entry)
+{
+    struct arena arena;
+    arena_init(&arena, 1 << 20);
+    struct alter_client_quotas_request_entity user = {.entity_type = SLICE_LITERAL("user")};
+    struct alter_client_quotas_request_ops ops[3] = {0};
+    struct alter_client_quotas_request_entries entries[2] = {0};
+    if (_i > 0) entries[1] = (struct alter_client_quotas_request_entries){.entity = &user, .entity_count = 1, .ops = ops, .ops_count = 3};
+    struct alter_client_quotas_response quotas;
+    ck_assert(refusal_fill(API_ALTER_CLIENT_QUOTAS, 1, &(struct alter_client_quotas_request){.entries = entries, .entries_count = 2}, 31,
+                           SLICE_NULL, &arena, &quotas));
+    ck_assert_int_eq(quotas.entries_count, 2);
+    ck_assert(quotas.entries[0].error_code == 31 && quotas.entries[0].entity_count == 0);
+    ck_assert(quotas.entries[1].error_code == 31 && quotas.entries[1].entity_count == _i);
+    arena_deinit(&arena);
+}
+END_TEST
+
 START_TEST(refused_quotas_and_reassignments_are_named)
 {
     struct arena arena;
@@ -127,6 +145,7 @@ int main(void)
     const struct test tests[] = {
         TEST(errors_in_lists_stand_beside_what_was_asked),
         TEST(refused_quotas_and_reassignments_are_named),
+        TEST_LOOP(a_refusal_has_one_entry_for_each_quota_entry, 0, 2),
         TEST(an_answer_ends_at_the_cap),
         TEST(every_api_that_is_not_served_says_so),
         TEST(a_client_that_wants_sasl_learns_that_there_is_none),
