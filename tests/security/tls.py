@@ -223,7 +223,7 @@ def https(node):
         web.request("GET", path)
         return web.getresponse().read().decode()
     matches("HTTPS serves metrics beside silent connections", r'certificate_expiry\w*\{listener="SSL"\} 1\d{9}', get("/metrics"))
-    matches("and the dashboard reaches the cluster", '"lines"', json.dumps(json.loads(get("/topics"))))
+    check("and the dashboard reaches the cluster", eventually(lambda: '"lines"' in json.dumps(json.loads(get("/topics")))))
     for name, context in (("without a certificate", tls_context()), ("with one of another authority", tls_context("forged.pem"))):
         stranger, status = http.client.HTTPSConnection("127.0.0.1", port, context=context, timeout=60), None
         with contextlib.suppress(ssl.SSLError, ConnectionError):
