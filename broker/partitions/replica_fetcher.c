@@ -497,6 +497,16 @@ static bool is_fetcher_wanted(const struct fetch_call *call, const struct replic
     return call->serial >= view->asked_serial && view->asked_leader_epoch == p->leader_epoch && view->asked_offset == p->log_end;
 }
 
+/* A leader cannot tell whether a log that ends at its start has its history. If it has not, our last records may stand in the place of a
+ * marker, and that transaction would stay open here for ever. The records are deleted anyway, so only the state of producers is given up.
+ */
+static bool has_unconfirmed_end(const struct replica *replica, int64_t leader_start)
+{
+    const struct partition *p = &replica->partition;
+    return p->log_end == leader_start && p->high_watermark < p->log_end && plog_size(replica->log) > 0 && !partition_is_vouched_for(p) &&
+           !replica_lacks_space(replica) && !disk_log_is_truncating(replica->disk);
+}
+
 static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, struct uuid topic_id,
                                     const struct fetch_response_partitions *part, int64_t now_us)
 {
@@ -509,6 +519,8 @@ static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, 
         on_error(replica, part);
     else if (part->diverging_epoch.end_offset >= 0)
         on_divergence(replica, &part->diverging_epoch, part->log_start_offset);
+    else if (has_unconfirmed_end(replica, part->log_start_offset))
+        start_over(replica, part->log_start_offset);
     else if (replica_lacks_space(replica))
         wait_for_space_to_fetch(replica, part, now_us);
     else if (part->records.n > 0)

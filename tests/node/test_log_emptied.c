@@ -302,6 +302,25 @@ START_TEST(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised)
 }
 END_TEST
 
+/* Both logs have a batch that ends at 5. Ours must not stay: what it says of producers and their transactions is of another history. */
+START_TEST(a_log_of_another_history_that_ends_at_the_leaders_start_is_not_kept)
+{
+    struct fixture *f = begin_with_follower_behind();
+    produce(f, "events", 3);
+    fail_over_uncleanly(f, SIM_CRASH_PROCESS);
+    produce(f, "events", 4);
+    fixture_delete_records(f, "events", 5);
+    sim_node_start(f->nodes[0].host.node);
+    check_rejoined(f, 5, 6);
+    struct replica_info info;
+    struct buf *batch = fixture_batch("value");
+    ck_assert(replica_manager_info(broker_node_replicas(f->nodes[0].broker), fixture_topic(f, 0, "events")->id, 0, &info));
+    ck_assert_int_eq(info.size_bytes, (int64_t)batch->size);
+    buf_unref(batch);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -313,6 +332,7 @@ int main(void)
         TEST_LOOP(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised, 0, 2),
         TEST(q_lost_an_empty_candidate_with_an_old_epoch_checkpoint_keeps_its_end),
         TEST_LOOP(a_log_of_another_history_follows_one_that_starts_within_a_batch, 0, 2),
+        TEST(a_log_of_another_history_that_ends_at_the_leaders_start_is_not_kept),
     };
     return check_main("log_emptied", tests, COUNT_OF(tests), NULL, NULL);
 }
