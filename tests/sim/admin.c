@@ -292,6 +292,10 @@ bool admin_is_done(const struct workload *workload)
     for (uint32_t p = 0; p < workload->partition_count; p++) {
         if (!is_trimmed(workload, p)) return false;
     }
+    /* A reassignment that is still on its way would take replicas from under the final readers. */
+    for (uint32_t i = 0; i < workload->client_count; i++) {
+        if (client_call_is_pending(&workload->clients[i]->move_call)) return false;
+    }
     return true;
 }
 
