@@ -389,8 +389,10 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
                         int64_t now_us)
 {
     enum kafka_error error = error_of(batch->verdict, err);
-    /* The missing batches may be at a newer leader. A gap is a fatal error for librdkafka. */
-    if (batch->verdict == PLOG_OUT_OF_ORDER && replica_may_be_replaced(replica)) error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+    /* Producers take these for fatal, and a newer leader may judge otherwise: it may have the missing batches, or have had the marker
+     * before the producer's next transaction began. */
+    bool depends_on_history = batch->verdict == PLOG_OUT_OF_ORDER || batch->verdict == PLOG_BAD_TXN_STATE;
+    if (depends_on_history && replica_may_be_replaced(replica)) error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (batch->verdict == PLOG_FAILED) {
         if (err == ERR_NO_SPACE) explain_full_disk(replica, part);
         settle_postponed(part, error);

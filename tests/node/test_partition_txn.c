@@ -106,6 +106,21 @@ START_TEST(t_order_a_marker_between_guard_and_append_refuses_the_batch)
 }
 END_TEST
 
+/* This broker has no lease. After a pause, its own coordinator repeats the marker that a newer leader has long had, and the producer is in
+ * its next transaction. */
+START_TEST(t_self_a_leader_that_may_be_replaced_gives_no_fatal_error)
+{
+    begin_txn_world(2, 1, (struct world_options){0});
+    CHECK_EQ(produce_guarded(0, 0), KAFKA_NONE);
+    CHECK_EQ(produce_guarded(0, 5), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    struct txn_guard open = guard_of_epoch(0);
+    CHECK_EQ(abort_with(0, 1), KAFKA_REQUEST_TIMED_OUT);
+    CHECK_EQ(produce_verified(0, 1, open, KAFKA_NONE), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    CHECK_EQ(world_info(&w, "t", led).log_end, 2);
+    world_end(&w);
+}
+END_TEST
+
 START_TEST(t_mark_a_marker_of_v2_ends_only_the_epoch_before_it)
 {
     struct replica_open_txn txn;
@@ -212,6 +227,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(t_order_a_marker_between_guard_and_append_refuses_the_batch, 0, 2),
+        TEST(t_self_a_leader_that_may_be_replaced_gives_no_fatal_error),
         TEST(t_mark_a_marker_of_v2_ends_only_the_epoch_before_it),
         TEST(i_nostate_no_batch_overtakes_one_whose_verification_failed),
         TEST(t_lso_a_consumer_waits_until_the_marker_is_committed),
