@@ -14,18 +14,36 @@ static size_t histogram_bucket_of(int64_t duration_us)
     return at;
 }
 
+static void turn_histogram_window(struct histogram *h, int64_t now_us)
+{
+    int64_t age_us = now_us - h->window_us;
+    if (age_us < HISTOGRAM_WINDOW_US) return;
+    if (age_us < 2 * HISTOGRAM_WINDOW_US)
+        memcpy(h->recent[1], h->recent[0], sizeof h->recent[1]);
+    else
+        memset(h->recent[1], 0, sizeof h->recent[1]);
+    memset(h->recent[0], 0, sizeof h->recent[0]);
+    h->window_us = now_us;
+}
+
+void histogram_merge(struct histogram *into, const struct histogram *from, int64_t now_us)
+{
+    struct histogram other = *from;
+    turn_histogram_window(into, now_us);
+    turn_histogram_window(&other, now_us);
+    for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
+        into->counts[i] += other.counts[i];
+        into->recent[0][i] += other.recent[0][i];
+        into->recent[1][i] += other.recent[1][i];
+    }
+    into->count += other.count;
+    into->sum_us += other.sum_us;
+}
+
 void histogram_add(struct histogram *h, int64_t duration_us, int64_t now_us)
 {
     if (duration_us < 0) duration_us = 0;
-    int64_t age_us = now_us - h->window_us;
-    if (age_us >= HISTOGRAM_WINDOW_US) {
-        if (age_us < 2 * HISTOGRAM_WINDOW_US)
-            memcpy(h->recent[1], h->recent[0], sizeof h->recent[1]);
-        else
-            memset(h->recent[1], 0, sizeof h->recent[1]);
-        memset(h->recent[0], 0, sizeof h->recent[0]);
-        h->window_us = now_us;
-    }
+    turn_histogram_window(h, now_us);
     size_t bucket = histogram_bucket_of(duration_us);
     h->counts[bucket]++;
     h->recent[0][bucket]++;

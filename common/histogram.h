@@ -22,6 +22,8 @@ struct histogram {
 
 /* A negative duration counts as 0. */
 void histogram_add(struct histogram *histogram, int64_t duration_us, int64_t now_us);
+/* Adds all durations of `from`. */
+void histogram_merge(struct histogram *into, const struct histogram *from, int64_t now_us);
 /* Estimates a quantile (0 < quantile <= 1) of the recent windows, as if durations were spread evenly within a bucket. 0 when there was
  * none. */
 double histogram_quantile_us(const struct histogram *histogram, double quantile, int64_t now_us);

@@ -33,6 +33,7 @@
 #define REPLICAS_MAX                       64 /* per partition */
 #define BROKERS_MAX                        1000
 #define LISTENERS_MAX                      16     /* per node */
+#define SHARDS_MAX                         16     /* per node; the id of a fetch session has a bit for each */
 #define LOG_DIRS_MAX                       64     /* per node */
 #define TOPIC_PARTITIONS_MAX               100000 /* per topic, and the cluster's design target */
 #define METADATA_RECORDS_PER_OPERATION_MAX 10000  /* as Kafka's controller: one request, one atomic append */

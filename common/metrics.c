@@ -2,6 +2,7 @@
 
 #include "common/assert.h"
 #include "common/charset.h"
+#include "common/map.h"
 #include "common/str.h"
 
 #include <stdarg.h>
@@ -93,7 +94,69 @@ void metrics_put_histogram(struct metrics *m, enum metric_id id, const struct sl
 {
     ASSERT(metric_table[id].type == METRIC_TYPE_HISTOGRAM);
     struct metric_sample *sample = add_sample(m, id, labels);
-    if (sample) sample->histogram = (const void *)arena_copy(&m->arena, slice_make(histogram, sizeof *histogram)).p;
+    if (!sample) return;
+    sample->histogram = arena_alloc(&m->arena, sizeof *histogram);
+    *sample->histogram = *histogram;
+}
+
+/* ---- several pages ------------------------------------------------------------------------------------------------- */
+
+/* What all shards see alike, or what is no amount, is not added up. The worst of them counts. */
+static double merge_values(enum metric_id id, double a, double b)
+{
+    static const enum {
+        ADDED,
+        HIGHEST,
+        LOWEST
+    } rules[METRIC_COUNT] = {[METRIC_METADATA_INDEX] = LOWEST,
+                             [METRIC_CERTIFICATE_EXPIRY] = LOWEST,
+                             [METRIC_DIR_FREE_BYTES] = LOWEST,
+                             [METRIC_DIR_FULL_IN_SECONDS] = LOWEST,
+                             [METRIC_SCRUB_PASSES] = LOWEST,
+                             [METRIC_DIR_SIZE_BYTES] = HIGHEST,
+                             [METRIC_DIR_SCARCE] = HIGHEST,
+                             [METRIC_OFFLINE_DIRS] = HIGHEST,
+                             [METRIC_FULL_DIRS] = HIGHEST,
+                             [METRIC_CLEANER_DIRTY_RATIO] = HIGHEST,
+                             [METRIC_CLEANER_OVERDUE_SECONDS] = HIGHEST};
+    return rules[id] == ADDED ? a + b : (rules[id] == HIGHEST) == (a > b) ? a : b;
+}
+
+static struct slice key_of_sample(struct arena *arena, const struct metric_sample *sample)
+{
+    const struct slice *labels = sample->labels;
+    _Static_assert(METRIC_LABELS_MAX == 3, "the key has all labels");
+    return arena_printf(arena, "%zu %zu %.*s%.*s%.*s", labels[0].n, labels[1].n, SLICE_ARG(labels[0]), SLICE_ARG(labels[1]),
+                        SLICE_ARG(labels[2]));
+}
+
+void metrics_merge_one(struct metrics *into, const struct metrics *from, enum metric_id id)
+{
+    struct arena keys;
+    struct map known;
+    arena_init(&keys, SIZE_MAX);
+    map_init(&known, (uint64_t)from->now_us);
+    for (struct metric_sample *ours = into->series[id].first; ours; ours = ours->next) map_put(&known, key_of_sample(&keys, ours), ours);
+    for (const struct metric_sample *theirs = from->series[id].first; theirs; theirs = theirs->next) {
+        struct metric_sample *ours = map_get(&known, key_of_sample(&keys, theirs));
+        if (ours && ours->histogram)
+            histogram_merge(ours->histogram, theirs->histogram, from->now_us);
+        else if (ours)
+            ours->value = merge_values(id, ours->value, theirs->value);
+        else if (theirs->histogram)
+            metrics_put_histogram(into, id, theirs->labels, theirs->histogram);
+        else
+            metrics_put_labelled(into, id, theirs->labels, theirs->value);
+    }
+    map_deinit(&known);
+    arena_deinit(&keys);
+}
+
+void metrics_merge(struct metrics *into, const struct metrics *from)
+{
+    into->now_us = from->now_us;
+    into->left_out += from->left_out;
+    for (enum metric_id id = 0; id < METRIC_COUNT; id++) metrics_merge_one(into, from, id);
 }
 
 /* ---- text ---------------------------------------------------------------------------------------------------------- */

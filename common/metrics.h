@@ -33,7 +33,7 @@ struct metric_sample {
     struct metric_sample *next;
     struct slice labels[METRIC_LABELS_MAX];
     double value;
-    const struct histogram *histogram;
+    struct histogram *histogram;
 };
 struct metric_series {
     struct metric_sample *first, *last;
@@ -68,6 +68,11 @@ static inline bool metrics_is_full(const struct metrics *metrics, enum metric_id
     return metrics->series[id].count >= metrics->series_max;
 }
 static inline void metrics_leave_out(struct metrics *metrics, uint64_t count) { metrics->left_out += count; }
+
+/* Adds the series of one metric on another page to `into`. Two with the same labels become one: mostly their sum. */
+void metrics_merge_one(struct metrics *into, const struct metrics *from, enum metric_id id);
+/* The same for all metrics: makes one page of those of a broker's shards. */
+void metrics_merge(struct metrics *into, const struct metrics *from);
 
 /* Writes all pages as one text, without the metrics that have no sample. */
 void metrics_write(const struct metrics *const *pages, size_t count, struct writer *out);
