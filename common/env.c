@@ -240,6 +240,10 @@ void env_stream_read_into(struct env_stream *stream, uint8_t *room, size_t size)
     stream->room = room;
     stream->room_size = size;
 }
+void env_stream_hand_over(struct env_stream *stream, struct env *target, struct env_handover *handover)
+{
+    stream->ops->hand_over(stream, target, handover);
+}
 const char *env_stream_peer(const struct env_stream *stream) { return stream->ops->peer(stream); }
 
 void env_drop_messages(struct list *messages)

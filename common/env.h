@@ -185,6 +185,13 @@ static inline struct env_piece env_piece_file(struct env_file *file, int64_t pos
 
 /* `accepted` is called for each new connection and sets its handler with env_stream_handle(). A connection without a handler is closed. */
 typedef void (*env_accept_fn)(void *user, struct env_stream *stream, int64_t now_us);
+/* A new connection on its way to another loop of this process. */
+struct env_handover {
+    void (*arrived)(struct env_handover *handover, struct env_stream *stream, int64_t now_us); /* there, like an env_accept_fn */
+    void (*dropped)(struct env_handover *handover);                                            /* that loop has ended first */
+};
+/* Only inside `accepted`, in place of setting a handler. Afterwards the stream is gone for this loop. */
+void env_stream_hand_over(struct env_stream *stream, struct env *target, struct env_handover *handover);
 /* Port 0: the system chooses one. `host` is an address, a name, or "" for all interfaces. */
 NODISCARD enum err env_listen(struct env *env, const char *host, uint16_t port, env_accept_fn accepted, void *user,
                               struct env_listener **out);
@@ -326,6 +333,7 @@ struct env_ops {
     int64_t (*queued)(const struct env_stream *stream);
     void (*pause)(struct env *env, struct env_stream *stream, bool paused);
     void (*stream_close)(struct env *env, struct env_stream *stream, bool after_drain);
+    void (*hand_over)(struct env_stream *stream, struct env *target, struct env_handover *handover);
     const char *(*peer)(const struct env_stream *stream);
     const struct env_tls_ops *tls; /* NULL: there is no TLS */
     void (*work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);

@@ -32,7 +32,7 @@ struct answer {
 /* The answers of the loops to one request. */
 struct round {
     struct question *questions[ADMIN_LOOPS_MAX];
-    size_t loops[ADMIN_LOOPS_MAX]; /* the loop of each question */
+    const struct admin_loop *loops[ADMIN_LOOPS_MAX]; /* the loop of each question */
     size_t count;
     bool is_starting; /* some loops do not run yet */
     bool is_complete; /* all loops that run have answered */
@@ -53,6 +53,7 @@ struct admin {
     uint16_t port;
     struct question_gate *gate;
     struct site *site;
+    _Atomic size_t loop_count;
     atomic_bool runs[ADMIN_LOOPS_MAX];
     struct answer answers[PAGE_COUNT]; /* libmicrohttpd's thread */
 };
@@ -66,22 +67,27 @@ static void say_http(struct answer *answer, unsigned status, const char *type, c
 
 /* ---- asking the loops ---------------------------------------------------------------------------------------------- */
 
+static void round_await(struct admin *admin, struct round *round)
+{
+    questions_await(admin->gate, round->questions, round->count, ADMIN_PATIENCE_MS);
+    round->is_complete = true;
+    for (size_t i = 0; i < round->count; i++) round->is_complete &= round->questions[i] != NULL;
+}
+
 static void round_begin(struct admin *admin, struct round *round, bool wants_metrics)
 {
     *round = (struct round){0};
-    for (size_t i = 0; i < admin->options.loop_count; i++) {
+    for (size_t i = 0; i < atomic_load(&admin->loop_count); i++) {
         const struct admin_loop *loop = &admin->options.loops[i];
         if (!atomic_load(&admin->runs[i])) {
             round->is_starting = true;
             continue;
         }
-        round->loops[round->count] = i;
+        round->loops[round->count] = loop;
         round->questions[round->count++] =
-            question_ask(admin->gate, loop->env, loop->fill, loop->user, wants_metrics, admin->options.series_max);
+            question_ask(admin->gate, loop->env, loop->fill, loop->user, wants_metrics, admin->options.series_max, NULL);
     }
-    questions_await(admin->gate, round->questions, round->count, ADMIN_PATIENCE_MS);
-    round->is_complete = true;
-    for (size_t i = 0; i < round->count; i++) round->is_complete &= round->questions[i] != NULL;
+    round_await(admin, round);
 }
 
 static void round_end(struct round *round)
@@ -91,39 +97,75 @@ static void round_end(struct round *round)
 
 /* ---- pages --------------------------------------------------------------------------------------------------------- */
 
-static void fill_process_page(const struct admin *admin, const struct round *round, struct metrics *metrics)
+static void fill_process_page(const struct admin *admin, uint64_t left_out, struct metrics *metrics)
 {
     char node_id[16];
-    uint64_t left_out = 0;
     (void)snprintf(node_id, sizeof node_id, "%d", admin->options.node_id);
     struct slice labels[] = {slice_str(admin->version), slice_str(node_id)};
-    for (size_t i = 0; i < round->count; i++)
-        if (round->questions[i]) left_out += question_report(round->questions[i])->metrics.left_out;
     metrics_put(metrics, METRIC_SERIES_LEFT_OUT, (double)left_out);
     metrics_put_labelled(metrics, METRIC_BUILD_INFO, labels, 1);
     process_measure(metrics);
 }
 
-static void make_metrics(struct admin *admin, struct answer *answer)
+/* A group's offsets and their partitions may be in different shards, so lags take a second round. Returns whether it was complete. */
+static bool merge_shard_pages(struct admin *admin, const struct round *round, struct metrics *broker)
 {
-    struct round round;
+    struct round lags = {0};
+    for (size_t i = 0; i < round->count; i++)
+        if (round->loops[i]->add_lags) metrics_merge(broker, &question_report(round->questions[i])->metrics);
+    for (size_t i = 0; i < round->count && broker->series[METRIC_GROUP_OFFSET].first; i++) {
+        const struct admin_loop *loop = round->loops[i];
+        if (loop->add_lags)
+            lags.questions[lags.count++] =
+                question_ask(admin->gate, loop->env, loop->add_lags, loop->user, true, broker->series_max, broker);
+    }
+    round_await(admin, &lags);
+    for (size_t i = 0; lags.is_complete && i < lags.count; i++)
+        metrics_merge_one(broker, &question_report(lags.questions[i])->metrics, METRIC_GROUP_LAG);
+    round_end(&lags);
+    return lags.is_complete;
+}
+
+static size_t count_shard_loops(const struct round *round)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < round->count; i++) count += round->loops[i]->add_lags != NULL;
+    return count;
+}
+
+/* `broker` is the page of all shards, or NULL. */
+static void write_metric_pages(const struct admin *admin, const struct round *round, const struct metrics *broker, struct answer *answer)
+{
     struct metrics own;
     const struct metrics *pages[ADMIN_LOOPS_MAX + 1];
     size_t count = 0;
-    round_begin(admin, &round, true);
+    uint64_t left_out = 0;
+    if (broker) pages[count++] = broker;
+    for (size_t i = 0; i < round->count; i++)
+        if (!broker || !round->loops[i]->add_lags) pages[count++] = &question_report(round->questions[i])->metrics;
+    for (size_t i = 0; i < count; i++) left_out += pages[i]->left_out;
     metrics_init(&own, 1); /* the only metric with labels has one series */
-    if (round.is_complete) {
-        fill_process_page(admin, &round, &own);
-        for (size_t i = 0; i < round.count; i++) pages[count++] = &question_report(round.questions[i])->metrics;
-        pages[count++] = &own;
-        answer->status = HTTP_OK;
-        answer->type = METRICS;
-        metrics_write(pages, count, &answer->body);
-    } else {
-        /* If a part were missing, the node's counters would seem to be gone. */
-        say_http(answer, HTTP_UNAVAILABLE, TEXT, "a loop of this process does not answer\n");
-    }
+    fill_process_page(admin, left_out, &own);
+    pages[count++] = &own;
+    answer->status = HTTP_OK;
+    answer->type = METRICS;
+    metrics_write(pages, count, &answer->body);
     metrics_deinit(&own);
+}
+
+static void make_metrics(struct admin *admin, struct answer *answer)
+{
+    struct round round;
+    struct metrics broker;
+    round_begin(admin, &round, true);
+    metrics_init(&broker, admin->options.series_max);
+    bool has_shards = count_shard_loops(&round) > 1;
+    /* If a part were missing, the node's counters would seem to be gone. */
+    if (round.is_complete && (!has_shards || merge_shard_pages(admin, &round, &broker)))
+        write_metric_pages(admin, &round, has_shards ? &broker : NULL, answer);
+    else
+        say_http(answer, HTTP_UNAVAILABLE, TEXT, "a loop of this process does not answer\n");
+    metrics_deinit(&broker);
     round_end(&round);
 }
 
@@ -268,6 +310,7 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
     struct admin *admin = mem_alloc(sizeof *admin);
     *out = NULL;
     admin->options = *options;
+    admin->loop_count = options->loop_count;
     https.user = admin;
     (void)snprintf(admin->version, sizeof admin->version, "%s", options->version);
     admin->gate = gate_create();
@@ -301,6 +344,15 @@ void admin_loop_runs(struct admin *admin, size_t loop)
 {
     ASSERT(loop < admin->options.loop_count);
     atomic_store(&admin->runs[loop], true);
+}
+
+void admin_add_loop(struct admin *admin, struct admin_loop loop)
+{
+    size_t at = atomic_load(&admin->loop_count);
+    ASSERT(at < ADMIN_LOOPS_MAX);
+    admin->options.loops[at] = loop;
+    atomic_store(&admin->runs[at], true);
+    atomic_store(&admin->loop_count, at + 1);
 }
 
 void admin_close(struct admin *admin)

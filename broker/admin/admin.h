@@ -18,7 +18,7 @@
 #include "broker/admin/question.h"
 #include "common/config/listeners.h"
 
-#define ADMIN_LOOPS_MAX   2
+#define ADMIN_LOOPS_MAX   (SHARDS_MAX + 1)
 #define ADMIN_PATIENCE_MS 3000 /* a healthy loop always answers sooner */
 #define ADMIN_FRESH_MS    100
 
@@ -26,6 +26,7 @@ struct admin;
 struct admin_loop {
     struct env *env;
     report_fn *fill;
+    report_fn *add_lags; /* only for a shard of the broker: see broker_shard_measure_lags() */
     void *user;
 };
 struct admin_options {
@@ -46,6 +47,8 @@ NODISCARD enum err admin_open(const struct admin_options *options, struct admin 
 uint16_t admin_port(const struct admin *admin);
 /* The loop runs, and is asked from now on. Before that the node counts as starting. */
 void admin_loop_runs(struct admin *admin, size_t loop);
+/* One more loop, which runs already. */
+void admin_add_loop(struct admin *admin, struct admin_loop loop);
 /* NULL is a no-op. */
 void admin_close(struct admin *admin);
 

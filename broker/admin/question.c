@@ -118,7 +118,7 @@ static void drop_question(struct env_message *message) { stop_question(CONTAINER
 /* ---- who asks ------------------------------------------------------------------------------------------------------ */
 
 struct question *question_ask(struct question_gate *gate, struct env *loop, report_fn *fill, void *user, bool wants_metrics,
-                              uint32_t series_max)
+                              uint32_t series_max, const struct metrics *offsets)
 {
     struct question *question = mem_alloc(sizeof *question);
     question->message = (struct env_message){.deliver = deliver_question, .dropped = drop_question};
@@ -127,6 +127,7 @@ struct question *question_ask(struct question_gate *gate, struct env *loop, repo
     question->user = user;
     question->report.wants_metrics = wants_metrics;
     metrics_init(&question->report.metrics, series_max);
+    if (offsets) metrics_merge_one(&question->report.metrics, offsets, METRIC_GROUP_OFFSET);
     lock_question(gate);
     gate->references++;
     unlock_question(gate);

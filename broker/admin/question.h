@@ -35,8 +35,9 @@ void gate_close(struct question_gate *gate);
 void gate_unref(struct question_gate *gate);
 
 struct question;
+/* `offsets` may be NULL. Otherwise the page begins with the committed offsets of that one. */
 struct question *question_ask(struct question_gate *gate, struct env *loop, report_fn *fill, void *user, bool wants_metrics,
-                              uint32_t series_max);
+                              uint32_t series_max, const struct metrics *offsets);
 /* Waits for all answers, at most timeout_ms. Gives up questions without an answer by then: they become NULL in `questions`. */
 void questions_await(struct question_gate *gate, struct question **questions, size_t count, int64_t timeout_ms);
 /* After questions_await(). */

@@ -345,18 +345,13 @@ static void send_forward(struct controller_channel *cc, struct forward *forward)
 
 /* ---- all of them ---- */
 
-static bool is_known_to_controller(const struct controller_channel *cc)
-{
-    return cc->phase == PHASE_REGISTERED || cc->phase == PHASE_STARTED;
-}
-
 void controller_calls_pump(struct controller_channel *cc, int64_t now_us)
 {
     LIST_FOR_EACH (&cc->forwards, node) {
         struct forward *forward = CONTAINER_OF(node, struct forward, node);
         if (!channel_call_is_pending(&forward->call) && now_us >= forward->not_before_us) send_forward(cc, forward);
     }
-    if (!is_known_to_controller(cc)) return;
+    if (!controller_is_registered(cc)) return;
     if (!list_is_empty(&cc->proposals) && controller_rpc_may_go(&cc->alteration, now_us)) send_proposals(cc);
     if (!list_is_empty(&cc->id_requests) && controller_rpc_may_go(&cc->allocation, now_us)) send_allocation(cc);
 }
@@ -365,7 +360,7 @@ int64_t controller_calls_next_us(const struct controller_channel *cc)
 {
     int64_t at_us = INT64_MAX;
     if (!cc->channel) return at_us;
-    bool is_known = is_known_to_controller(cc); /* a registration sends them on */
+    bool is_known = controller_is_registered(cc); /* a registration sends them on */
     if (is_known && !list_is_empty(&cc->proposals) && !cc->alteration.is_out) at_us = min_i64(at_us, cc->alteration.not_before_us);
     if (is_known && !list_is_empty(&cc->id_requests) && !cc->allocation.is_out) at_us = min_i64(at_us, cc->allocation.not_before_us);
     LIST_FOR_EACH (&cc->forwards, node) {

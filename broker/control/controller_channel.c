@@ -53,10 +53,11 @@ void controller_rpc_failed(struct controller_rpc *rpc, int64_t now_us)
     controller_schedule(rpc->owner);
 }
 
-static void set_active(struct controller_channel *cc, bool is_active, int64_t now_us)
+void controller_set_active(struct controller_channel *cc, bool is_active, int64_t now_us)
 {
     if (cc->is_active == is_active) return;
     cc->is_active = is_active;
+    controller_tell_followers(cc, (struct lease_change){0});
     if (cc->options.on_active) cc->options.on_active(cc->options.user, is_active, now_us);
 }
 
@@ -64,6 +65,7 @@ static void drop_lease(struct controller_channel *cc)
 {
     lease_drop(&cc->lease);
     cc->heartbeat_sent = (struct lease_time){INT64_MIN, INT64_MIN}; /* so that the answer under way does not bring a new one */
+    controller_tell_followers(cc, (struct lease_change){.is_dropped = true});
 }
 
 static void register_anew(struct controller_channel *cc, int64_t now_us)
@@ -76,7 +78,7 @@ static void register_anew(struct controller_channel *cc, int64_t now_us)
     cc->refusal_count = 0;
     cc->registration.failures = 0;
     drop_lease(cc);
-    set_active(cc, false, now_us);
+    controller_set_active(cc, false, now_us);
 }
 
 bool controller_handle_outcome(struct controller_channel *cc, struct controller_rpc *rpc, const Skiff__Outcome *outcome, int64_t now_us)
@@ -87,7 +89,10 @@ bool controller_handle_outcome(struct controller_channel *cc, struct controller_
         return false;
     }
     if (error == KAFKA_STALE_BROKER_EPOCH || error == KAFKA_BROKER_ID_NOT_REGISTERED) {
-        register_anew(cc, now_us);
+        if (cc->first)
+            cc->is_heartbeat_due = true; /* its answer tells whether the first shard's epoch is stale, too */
+        else
+            register_anew(cc, now_us);
         controller_schedule(cc);
         return true;
     }
@@ -105,6 +110,7 @@ static void on_epoch_written(void *user, enum err err, int64_t now_us)
     cc->phase = PHASE_REGISTERED;
     cc->is_heartbeat_due = true;
     cc->next_heartbeat_us = now_us;
+    controller_tell_followers(cc, (struct lease_change){0});
     controller_channel_on_applied(cc, false);
     controller_schedule(cc);
 }
@@ -133,6 +139,8 @@ static void on_registration_refused(struct controller_channel *cc, const Skiff__
     const char *text = outcome ? outcome->error_message : "no outcome";
     if (error == KAFKA_UNSUPPORTED_VERSION && cc->disks.claims(cc->disks.user).has_unread)
         text = "A start with a log directory that cannot be used needs skiff.version 4. Mend the directory, or take it out of log.dirs.";
+    else if (error == KAFKA_UNSUPPORTED_VERSION && cc->follower_count > 0)
+        text = "Several shards need skiff.version 4. Set num.shards=1, or upgrade all nodes and run `skiff features upgrade`.";
     if (cc->refusal != error) cc->refusal_count = 0;
     cc->refusal = error;
     cc->refusal_count++;
@@ -205,7 +213,8 @@ static Skiff__PartitionList **list_damaged_and_lost(struct arena *arena, const s
     return controller_partition_lists(arena, all, count, list_count);
 }
 
-/* Below SKIFF_LEVEL_STORAGE a start without one directory would cost the claims of all. So such a broker has itself refused there. */
+/* Below SKIFF_LEVEL_STORAGE a start without one directory would cost the claims of all. So such a broker has itself refused there. So has
+ * one with shards, whose folders a node of that time would not find. */
 static Skiff__FeatureRange **list_features(struct arena *arena, const struct disk_claims *claims)
 {
     Skiff__FeatureRange **pointers = arena_calloc(arena, FEATURE_COUNT, sizeof *pointers);
@@ -217,7 +226,8 @@ static Skiff__FeatureRange **list_features(struct arena *arena, const struct dis
         memcpy(pointers[i]->name, FEATURES[i].name, size);
         pointers[i]->level_min = FEATURES[i].level_min;
         pointers[i]->level_max = FEATURES[i].level_max;
-        if (claims->has_unread && strcmp(FEATURES[i].name, "skiff.version") == 0) pointers[i]->level_min = SKIFF_LEVEL_STORAGE;
+        if ((claims->has_unread || claims->has_shards) && strcmp(FEATURES[i].name, "skiff.version") == 0)
+            pointers[i]->level_min = SKIFF_LEVEL_STORAGE;
     }
     return pointers;
 }
@@ -271,7 +281,34 @@ static void send_registration(struct controller_channel *cc)
     arena_deinit(&arena);
 }
 
+static bool may_register(const struct controller_channel *cc)
+{
+    return cc->channel && !cc->first && cc->phase == PHASE_UNREGISTERED && !cc->is_gathering && !cc->registration.is_out;
+}
+
+static void on_claims_gathered(void *user)
+{
+    struct controller_channel *cc = user;
+    cc->is_gathering = false;
+    if (may_register(cc)) send_registration(cc);
+    controller_schedule(cc);
+}
+
+static void begin_registration(struct controller_channel *cc)
+{
+    cc->is_gathering = cc->disks.gather != NULL;
+    if (cc->is_gathering)
+        cc->disks.gather(cc->disks.user, on_claims_gathered, cc);
+    else
+        send_registration(cc);
+}
+
 /* ---- heartbeats ---- */
+
+static bool may_send_heartbeat(const struct controller_channel *cc)
+{
+    return cc->channel && !cc->first && controller_is_registered(cc) && !cc->heartbeat.is_out;
+}
 
 static void leave_controller(struct controller_channel *cc, bool is_moved)
 {
@@ -298,6 +335,7 @@ static void take_promise(struct controller_channel *cc, const Skiff__BrokerHeart
     if (response->is_fenced) drop_lease(cc);
     if (cc->phase != PHASE_STARTED || cc->is_leaving || response->is_fenced) return;
     lease_on_promise(&cc->lease, &promise, cc->heartbeat_sent, cc->image->index);
+    controller_tell_followers(cc, (struct lease_change){.promise = promise, .sent = cc->heartbeat_sent});
     int64_t renew_us = controller_channel_is_in_touch(cc) ? LEASE_SHARE(cc->lease.session_timeout_us) / 2 : LEASE_AGAIN_US;
     cc->next_heartbeat_us = min_i64(cc->next_heartbeat_us, now_us + renew_us);
 }
@@ -306,7 +344,7 @@ static void on_heartbeat_ok(struct controller_channel *cc, const Skiff__BrokerHe
 {
     forget_told_offline(cc);
     take_promise(cc, response, now_us);
-    if (cc->phase == PHASE_STARTED) set_active(cc, !response->is_fenced, now_us);
+    if (cc->phase == PHASE_STARTED) controller_set_active(cc, !response->is_fenced, now_us);
     if (cc->is_leaving && response->should_shutdown) leave_controller(cc, true);
 }
 
@@ -351,6 +389,7 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
     request.want_shutdown = cc->is_leaving;
     request.offline = controller_partition_lists(&arena, cc->offline, cc->offline_count, &request.n_offline);
     request.full = controller_partition_lists(&arena, cc->full, cc->full_count, &request.n_full);
+    controller_speak_for_followers(cc, &arena, &request);
     cc->offline_told = cc->offline_count;
     cc->is_heartbeat_due = false;
     cc->heartbeat_left_us = now_us;
@@ -359,8 +398,6 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
     controller_send(cc, &cc->heartbeat, PRIVATE_API_BROKER_HEARTBEAT, &request.base, on_heartbeat_answer);
     arena_deinit(&arena);
 }
-
-static bool is_registered(const struct controller_channel *cc) { return cc->phase == PHASE_REGISTERED || cc->phase == PHASE_STARTED; }
 
 /* ---- the connection ---- */
 
@@ -439,8 +476,8 @@ static void set_controller_timer(struct controller_channel *cc)
 {
     int64_t at_us = controller_calls_next_us(cc);
     if (cc->leader_id >= 0 && !cc->channel) at_us = min_i64(at_us, cc->reconnect_at_us);
-    if (cc->channel && cc->phase == PHASE_UNREGISTERED && !cc->registration.is_out) at_us = min_i64(at_us, cc->registration.not_before_us);
-    if (cc->channel && is_registered(cc) && !cc->heartbeat.is_out)
+    if (may_register(cc)) at_us = min_i64(at_us, cc->registration.not_before_us);
+    if (may_send_heartbeat(cc))
         at_us = min_i64(at_us, max_i64(cc->heartbeat.not_before_us, cc->is_heartbeat_due ? 0 : cc->next_heartbeat_us));
     if (cc->on_left) at_us = min_i64(at_us, leave_at_us(cc));
     if (at_us == INT64_MAX)
@@ -458,12 +495,11 @@ static void on_controller_pump(struct env_turn_end *turn_end, int64_t now_us)
         cc->channel = controller_connect(
             cc, "to-controller",
             &(struct channel_handler){.on_connected = on_controller_connected, .on_closed = on_controller_closed, .user = cc});
-    if (cc->channel) {
-        if (cc->phase == PHASE_UNREGISTERED && controller_rpc_may_go(&cc->registration, now_us)) send_registration(cc);
-        bool is_due = cc->is_heartbeat_due || now_us >= cc->next_heartbeat_us;
-        if (is_registered(cc) && is_due && controller_rpc_may_go(&cc->heartbeat, now_us)) send_controller_heartbeat(cc, now_us);
-        controller_calls_pump(cc, now_us);
-    }
+    if (cc->first) controller_tell_first(cc);
+    if (may_register(cc) && controller_rpc_may_go(&cc->registration, now_us)) begin_registration(cc);
+    bool is_due = cc->is_heartbeat_due || now_us >= cc->next_heartbeat_us;
+    if (may_send_heartbeat(cc) && is_due && controller_rpc_may_go(&cc->heartbeat, now_us)) send_controller_heartbeat(cc, now_us);
+    if (cc->channel) controller_calls_pump(cc, now_us);
     set_controller_timer(cc);
 }
 
@@ -484,7 +520,7 @@ void controller_channel_on_applied(struct controller_channel *cc, bool announce)
     }
     lease_on_applied(&cc->lease, cc->image->index);
     if (announce) cc->is_heartbeat_due = true;
-    if (cc->is_heartbeat_due) controller_schedule(cc);
+    if (cc->is_heartbeat_due || cc->first) controller_schedule(cc);
 }
 
 void controller_channel_on_offline(struct controller_channel *cc, const struct fetch_target *replicas, size_t count)
@@ -506,14 +542,19 @@ void controller_channel_set_full(struct controller_channel *cc, const struct fet
     controller_schedule(cc);
 }
 
-void controller_channel_shut_down(struct controller_channel *cc, int64_t timeout_ms, void (*done)(void *user, bool is_moved), void *user)
+void controller_channel_resign(struct controller_channel *cc)
 {
-    ASSERT(!cc->is_leaving);
     cc->is_leaving = true;
     drop_lease(cc);
+}
+
+void controller_channel_shut_down(struct controller_channel *cc, int64_t timeout_ms, void (*done)(void *user, bool is_moved), void *user)
+{
+    ASSERT(!cc->is_leaving && !cc->first);
+    controller_channel_resign(cc);
     cc->on_left = done;
     cc->on_left_user = user;
-    cc->leave_deadline_us = saturating_add_i64(env_now_us(cc->env), is_registered(cc) ? timeout_ms * 1000 : 0);
+    cc->leave_deadline_us = saturating_add_i64(env_now_us(cc->env), controller_is_registered(cc) ? timeout_ms * 1000 : 0);
     cc->is_heartbeat_due = true;
     controller_schedule(cc);
 }
@@ -540,6 +581,7 @@ bool controller_channel_is_in_touch(const struct controller_channel *cc)
 
 void controller_channel_renew_lease(struct controller_channel *cc)
 {
+    cc->wants_lease = true;
     cc->next_heartbeat_us = min_i64(cc->next_heartbeat_us, cc->heartbeat_left_us + LEASE_AGAIN_US);
     controller_schedule(cc);
 }
@@ -611,5 +653,6 @@ void controller_channel_destroy(struct controller_channel *cc)
     mem_free(cc->rack);
     mem_free(cc->offline);
     mem_free(cc->full);
+    for (size_t i = 0; i < cc->follower_count; i++) mem_free(cc->followers[i].full);
     mem_free(cc);
 }

@@ -45,7 +45,8 @@ struct disk_claims {
     const struct fetch_target *lost; /* replicas whose files are gone from a usable directory */
     size_t lost_count;
     bool has_offline, has_unread; /* another directory is offline; it has been so since the start */
-    const char *cluster_id;       /* "": no directory has one yet */
+    bool has_shards;
+    const char *cluster_id; /* "": no directory has one yet */
 };
 /* What the channel needs of this node's partitions. */
 struct controller_channel_disks {
@@ -56,6 +57,8 @@ struct controller_channel_disks {
     /* The image has this process's registration: from now on obey what it says of the partitions. */
     void (*start)(void *user, int64_t broker_epoch);
     void *user;
+    /* Optional. Brings what claims() returns up to date, before each registration. */
+    void (*gather)(void *user, void (*done)(void *done_user), void *done_user);
 };
 struct controller_channel_options {
     struct dialer *dialer; /* towards the controllers; NULL: neither TLS nor SASL */
@@ -76,6 +79,9 @@ struct controller_channel_options {
 
 struct controller_channel *controller_channel_create(struct env *env, const struct controller_channel_options *options,
                                                      const struct controller_channel_disks *disks, const struct image *image);
+/* For the shards of a node, before their loops run. Only the first one's channel registers and sends heartbeats, for all. The others need
+ * only start() of their disks. All loops must have ended before one of the channels is destroyed. */
+void controller_channel_add_follower(struct controller_channel *first, struct controller_channel *follower);
 /* Drops the calls under way: no callback comes any more. */
 void controller_channel_destroy(struct controller_channel *channel);
 
@@ -175,6 +181,8 @@ void controller_channel_cancel_forward(struct forward *forward);
 
 /* ---- shutdown ---- */
 
+/* Gives up the lease for good. All followers must have done so before the first channel shuts down. */
+void controller_channel_resign(struct controller_channel *channel);
 /* Asks the controller to move the leaderships of this broker to others. done(true) comes when that has happened, done(false) after
  * timeout_ms or if no controller can be found. Heartbeats go on until then. */
 void controller_channel_shut_down(struct controller_channel *channel, int64_t timeout_ms, void (*done)(void *user, bool is_moved),

@@ -1,5 +1,5 @@
-/* What controller_channel.c (connection, registration, heartbeats) and controller_calls.c (requests for other parts of the broker) share.
- */
+/* What controller_channel.c (connection, registration, heartbeats), controller_calls.c (requests for other parts of the broker) and
+ * controller_shards.c (the channels of other shards) share. */
 #ifndef SKIFF_BROKER_CONTROL_CONTROLLER_INTERNAL_H
 #define SKIFF_BROKER_CONTROL_CONTROLLER_INTERNAL_H
 
@@ -22,6 +22,14 @@ enum channel_phase {
     PHASE_WRITING,    /* registered; the broker epoch is being written to the log directories */
     PHASE_REGISTERED, /* still fenced: the image does not have the registration yet */
     PHASE_STARTED,    /* the image has it: heartbeats ask to be unfenced */
+};
+
+/* What the first shard's channel has heard from a follower. */
+struct follower_view {
+    struct controller_channel *channel;
+    int64_t applied_index, started_epoch;
+    struct fetch_target *full;
+    size_t full_count;
 };
 
 struct controller_channel {
@@ -48,6 +56,7 @@ struct controller_channel {
     uint32_t refusal_count; /* ... and how often in a row */
     bool is_refused;
     bool is_active;
+    bool is_gathering;   /* the claims for the next registration */
     bool is_damage_told; /* damaged replicas are named once: when this process registers again, they may be whole again */
     struct controller_rpc registration, heartbeat, alteration, allocation;
     bool is_heartbeat_due;
@@ -73,7 +82,21 @@ struct controller_channel {
     int64_t next_id, ids_left;
     struct list forwards;
     struct channel *forward_channel; /* the connection for `forwards`; NULL: not open */
+
+    struct follower_view followers[SHARDS_MAX - 1];
+    size_t follower_count;
+    /* Only of a follower: */
+    struct controller_channel *first;
+    struct follower_view *view; /* belongs to the first one's thread */
+    int64_t told_index;
+    bool wants_lease;
 };
+
+static inline bool controller_is_registered(const struct controller_channel *cc)
+{
+    return cc->phase == PHASE_REGISTERED || cc->phase == PHASE_STARTED;
+}
+void controller_set_active(struct controller_channel *cc, bool is_active, int64_t now_us);
 
 /* Sends what is due at the end of this turn of the loop. */
 static inline void controller_schedule(struct controller_channel *cc) { env_at_turn_end(cc->env, &cc->pump); }
@@ -99,6 +122,20 @@ Skiff__PartitionList **controller_partition_lists(struct arena *arena, const str
 
 /* Opens a connection to the active controller. */
 struct channel *controller_connect(struct controller_channel *cc, const char *purpose, const struct channel_handler *handler);
+
+/* ---- controller_shards.c ---- */
+
+/* All zero: the lease stays as it is. */
+struct lease_change {
+    bool is_dropped;
+    struct lease_promise promise;
+    struct lease_time sent;
+};
+/* To be called when the registration, is_active or the lease has changed. */
+void controller_tell_followers(const struct controller_channel *cc, struct lease_change lease);
+/* What a follower does in place of registering and sending heartbeats. */
+void controller_tell_first(struct controller_channel *cc);
+void controller_speak_for_followers(const struct controller_channel *cc, struct arena *arena, Skiff__BrokerHeartbeatRequest *request);
 
 /* ---- controller_calls.c ---- */
 

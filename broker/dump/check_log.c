@@ -210,11 +210,23 @@ static void audit_partitions(struct audit *audit, const struct audited_dir *dir)
     map_deinit(&watermarks);
 }
 
+/* The folder of each further shard is a log directory of its own. Returns how many directories the word stands for. */
+static size_t find_with_shards(struct audit *audit, struct arena *arena, const char *word, struct audited_dir dirs[static SHARDS_MAX])
+{
+    char folder[PATH_BYTES_MAX];
+    size_t count = 1;
+    audit->has_failed |= !find_audited_dir(audit, arena, word, &dirs[0]);
+    for (uint32_t shard = 1; shard < SHARDS_MAX; shard++)
+        if (access(audit_join(arena, shard_folder(word, shard, folder), CHECKPOINT_META), F_OK) == 0)
+            audit->has_failed |= !find_audited_dir(audit, arena, folder, &dirs[count++]);
+    return count;
+}
+
 static void audit_named_dirs(struct audit *audit, struct arena *arena)
 {
-    size_t count = audit->command->word_count;
-    struct audited_dir *dirs = arena_calloc(arena, count, sizeof *dirs);
-    for (size_t i = 0; i < count; i++) audit->has_failed |= !find_audited_dir(audit, arena, audit->command->words[i], &dirs[i]);
+    size_t count = 0;
+    struct audited_dir *dirs = arena_calloc(arena, audit->command->word_count, SHARDS_MAX * sizeof *dirs);
+    for (size_t i = 0; i < audit->command->word_count; i++) count += find_with_shards(audit, arena, audit->command->words[i], dirs + count);
     if (audit->has_failed) return;
     for (size_t i = 0; i < count; i++) {
         if (enter_audited_dir(audit, &dirs[i]))

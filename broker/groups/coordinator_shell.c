@@ -48,9 +48,15 @@ static void leave_coordinator_office(struct office *office, int64_t now_us)
     mem_free(office);
 }
 
+bool shell_leads(const struct coordinator_shell *shell, const struct image_topic *topic, int32_t partition)
+{
+    return topic && partition >= 0 && partition < topic->partition_count && topic->partitions[partition].leader == shell->node_id &&
+           replica_share_has(replica_manager_share(shell->replicas), topic->id, partition);
+}
+
 static bool is_led_here(const struct coordinator_shell *shell, const struct image_topic *topic, int32_t partition)
 {
-    return !shell->is_stopped && topic && partition < topic->partition_count && topic->partitions[partition].leader == shell->node_id;
+    return !shell->is_stopped && shell_leads(shell, topic, partition);
 }
 
 static bool is_same_office(const struct office *office, const struct image_topic *topic)
@@ -162,12 +168,17 @@ int32_t java_string_hash(struct slice text)
     return (int32_t)hash;
 }
 
+int32_t partition_of_key(const struct image_topic *topic, struct slice key)
+{
+    int32_t hash = java_string_hash(key);
+    return (hash == INT32_MIN ? 0 : hash < 0 ? -hash : hash) % topic->partition_count;
+}
+
 enum kafka_error shell_partition_of(const struct coordinator_shell *shell, struct slice key, int32_t *partition)
 {
     const struct image_topic *topic = image_topic_by_name(shell->image, slice_str(shell->binding->topic));
-    int32_t hash = java_string_hash(key);
     if (!topic) return KAFKA_COORDINATOR_NOT_AVAILABLE;
-    *partition = (hash == INT32_MIN ? 0 : hash < 0 ? -hash : hash) % topic->partition_count;
+    *partition = partition_of_key(topic, key);
     return KAFKA_NONE;
 }
 

@@ -131,5 +131,9 @@ void office_wake_at(struct office *office, int64_t deadline_ms);
 
 /* Java's String.hashCode() of a UTF-8 text, which Java computes over UTF-16. */
 int32_t java_string_hash(struct slice text);
+/* The partition of a coordinator's topic that has this group or transactional id. */
+int32_t partition_of_key(const struct image_topic *topic, struct slice key);
+/* Whether this shard of this broker leads the partition. `topic` may be NULL. The broker's other shards are reached like other brokers. */
+bool shell_leads(const struct coordinator_shell *shell, const struct image_topic *topic, int32_t partition);
 
 #endif

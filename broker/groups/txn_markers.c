@@ -11,6 +11,7 @@
 #define MARKER_TIMEOUT_MS 15000
 #define MARKER_RETRY_US   100000 /* unless the metadata changes before */
 #define MARKER_WARN_US    10000000
+#define ROUND_SHARD_SHIFT 48
 #define FLIGHT_PARTS_MAX  1000
 
 /* The marker of one transaction for one partition. Until it is written, it is ready, delayed or in a flight. */
@@ -44,8 +45,11 @@ struct marker_flight {
     };
 };
 
+/* Each shard of a broker counts its own rounds, and has its number in their high bits. */
 struct marker_round {
-    int32_t broker_id;
+    struct {
+        int32_t broker_id, shard;
+    } sender;
     int64_t broker_epoch, round;
 };
 
@@ -245,7 +249,7 @@ static void route_marker_part(struct txn_markers *m, struct list *boarding, stru
         return;
     }
     part->leader_epoch = partition->leader_epoch;
-    if (partition->leader == m->shell->node_id)
+    if (shell_leads(m->shell, image_topic_by_name(m->shell->image, part->to->topic), part->to->partition))
         write_own_marker(m, part);
     else
         board_marker_flight(marker_flight_to(m, boarding, partition->leader), part);
@@ -321,11 +325,13 @@ static bool names_earlier_leader(const struct image *image, const struct write_t
 
 static bool admit_marker_round(struct txn_markers *m, const struct image_broker *sender, int64_t round)
 {
-    struct marker_round *seen = map_get(&m->rounds, MAP_KEY(&sender->id));
+    if (round < 0 || round >> ROUND_SHARD_SHIFT >= SHARDS_MAX) return false;
+    const struct marker_round first = {.sender = {sender->id, (int32_t)(round >> ROUND_SHARD_SHIFT)}};
+    struct marker_round *seen = map_get(&m->rounds, MAP_KEY(&first.sender));
     if (!seen) {
         seen = mem_alloc(sizeof *seen);
-        seen->broker_id = sender->id;
-        map_put(&m->rounds, MAP_KEY(&seen->broker_id), seen);
+        *seen = first;
+        map_put(&m->rounds, MAP_KEY(&seen->sender), seen);
     }
     if (seen->broker_epoch == sender->epoch && round < seen->round) return false;
     seen->broker_epoch = sender->epoch;
@@ -370,7 +376,7 @@ void txn_markers_init(struct txn_markers *m)
     struct list *lists[] = {&m->jobs, &m->finished, &m->ready, &m->delayed, &m->local, &m->remote};
     for (size_t i = 0; i < sizeof lists / sizeof(struct list *); i++) list_init(lists[i]);
     m->links = txn_links_create(m->shell->env, m->shell->replicas, m->shell->node_id, "txn-markers");
-    m->round = 1;
+    m->round = ((int64_t)replica_manager_share(m->shell->replicas).index << ROUND_SHARD_SHIFT) + 1;
     m->turn_end.run = on_markers_turn_end;
     map_init(&m->rounds, 0); /* no client chooses its keys */
     env_timer_init(&m->retry, on_markers_retry);

@@ -142,7 +142,10 @@ void txn_verify_start(struct txn_coordinator *c, struct txn_verify *verify)
     arena_init(&question->arena, SIZE_MAX);
     question->here = (struct txn_call){.request = copy_verification(verify, &question->arena), .done = on_verified_here};
     bool is_refused_here = verify->transactional_id.n == 0 || c->shell.is_stopped;
-    if (is_refused_here || question->broker_id == c->shell.node_id)
+    const struct image_topic *topic = image_topic_by_name(c->shell.image, SLICE_LITERAL(TRANSACTIONS_TOPIC));
+    bool is_here =
+        question->broker_id == c->shell.node_id && shell_leads(&c->shell, topic, partition_of_key(topic, verify->transactional_id));
+    if (is_refused_here || is_here)
         txn_coordinator_send(c, &question->here);
     else
         verify_elsewhere(question);

@@ -97,7 +97,8 @@ enum request_progress handle_api_versions(struct call *call, const void *message
         answer_error(call, KAFKA_INVALID_REQUEST);
         return REQUEST_DONE;
     }
-    connection_notes(call->request->connection)->needs_late_brokers = late_brokers_are_needed_by(request->client_software_name);
+    struct connection *connection = call->request->connection;
+    if (connection) connection_notes(connection)->needs_late_brokers = late_brokers_are_needed_by(request->client_software_name);
     struct api_versions_response response = {.finalized_features_epoch = -1};
     response.api_keys = arena_calloc(&call->arena, handler_count, sizeof *response.api_keys);
     for (size_t i = 0; i < handler_count; i++) {
@@ -111,7 +112,7 @@ enum request_progress handle_api_versions(struct call *call, const void *message
     }
     response.api_keys_count = (int32_t)handler_count;
     if (call->api_version >= 3) add_versions_features(call, &response);
-    bool is_known = connection_proof(call->request->connection) != PROOF_PENDING;
+    bool is_known = request_origin(call->request).proof != PROOF_PENDING;
     if (is_known && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME))
         response.skiff_version = slice_str(SKIFF_VERSION);
     if (response.skiff_version.p && slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION) &&

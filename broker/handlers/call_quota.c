@@ -2,8 +2,8 @@
  *
  * Time is measured from the decoding of the request until its handler returns, and again whenever the thread goes on with a call that
  * waited. That is nearly all the time that the thread spends on a client. Work that serves many clients at once is not measured: appends,
- * flushes, and the sending of bytes. The clock is read only for clients that have such a quota. Requests of other brokers are not
- * charged. */
+ * flushes, and the sending of bytes. Nor is what another shard does for the request. The clock is read only for clients that have such a
+ * quota. Requests of other brokers are not charged. */
 #include "broker/handlers/handler.h"
 
 #include "common/assert.h"
@@ -25,6 +25,47 @@ static void mute(struct call *call, int64_t wait_us)
     call->is_throttled = true;
 }
 
+/* ---- other shards ---- */
+
+/* A quota is the node's, and a client may have connections at several shards. So each shard's buckets count what all have taken. */
+struct shared_charge {
+    struct env_message message;
+    struct dispatch *to;
+    enum quota_kind kind;
+    int64_t amount;
+    size_t user_size, client_id_size;
+    uint8_t names[];
+};
+
+static void drop_shared_charge(struct env_message *message) { mem_free(CONTAINER_OF(message, struct shared_charge, message)); }
+
+static void on_shared_charge(struct env_message *message, int64_t now_us)
+{
+    struct shared_charge *charge = CONTAINER_OF(message, struct shared_charge, message);
+    (void)quotas_charge(&charge->to->quotas, charge->to->image, charge->kind, slice_make(charge->names, charge->user_size),
+                        slice_make(charge->names + charge->user_size, charge->client_id_size), charge->amount, now_us);
+    mem_free(charge);
+}
+
+static int64_t charge_all_shards(struct dispatch *dispatch, enum quota_kind kind, struct slice user, struct slice client_id, int64_t amount)
+{
+    bool is_shared = dispatch->shard_count > 1 && amount > 0 && quotas_rate(dispatch->image, kind, user, client_id) != INT64_MAX;
+    for (uint32_t i = 0; is_shared && i < dispatch->shard_count; i++) {
+        if (i == dispatch->shard) continue;
+        struct shared_charge *charge = mem_alloc(sizeof *charge + user.n + client_id.n);
+        *charge = (struct shared_charge){.message = {.deliver = on_shared_charge, .dropped = drop_shared_charge},
+                                         .to = dispatch->shards[i],
+                                         .kind = kind,
+                                         .amount = amount,
+                                         .user_size = user.n,
+                                         .client_id_size = client_id.n};
+        if (user.n) memcpy(charge->names, user.p, user.n);
+        if (client_id.n) memcpy(charge->names + user.n, client_id.p, client_id.n);
+        env_post(charge->to->env, &charge->message);
+    }
+    return quotas_charge(&dispatch->quotas, dispatch->image, kind, user, client_id, amount, env_now_us(dispatch->env));
+}
+
 /* ---- bytes --------------------------------------------------------------------------------------------------------- */
 
 int64_t call_quota(const struct call *call, enum quota_kind kind, struct slice client_id)
@@ -38,8 +79,7 @@ int32_t call_charge(struct call *call, enum quota_kind kind, struct slice client
     struct dispatch *dispatch = call->dispatch;
     struct connection *connection = call->request->connection;
     if (!call_has_quotas(call) || !connection) return 0;
-    int64_t now_us = env_now_us(dispatch->env);
-    int64_t wait_us = quotas_charge(&dispatch->quotas, dispatch->image, kind, user_of(connection), client_id, bytes, now_us);
+    int64_t wait_us = charge_all_shards(dispatch, kind, user_of(connection), client_id, bytes);
     if (wait_us == 0) return 0;
     mute(call, wait_us);
     return (int32_t)((wait_us + 999) / 1000);
@@ -69,8 +109,7 @@ int64_t call_count_time(struct call *call)
     int64_t now_ns = env_clock_ns(dispatch->env), spent_ns = now_ns - call->working_since_ns;
     ASSERT(spent_ns >= 0);
     call->working_since_ns = now_ns;
-    return quotas_charge(&dispatch->quotas, dispatch->image, QUOTA_REQUEST, call->user, call->client_id, spent_ns,
-                         env_now_us(dispatch->env));
+    return charge_all_shards(dispatch, QUOTA_REQUEST, call->user, call->client_id, spent_ns);
 }
 
 void call_pause(struct call *call)

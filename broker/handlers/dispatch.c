@@ -1,16 +1,19 @@
 #include "broker/handlers/handler.h"
+#include "broker/handlers/shards.h"
 #include "common/assert.h"
 #include "common/metrics.h"
 #include "common/reader.h"
 #include "controller/security/authorizer.h"
 #include "proto/api.h"
 #include "proto/frame.h"
+#include "proto/net/stand_in.h"
 #include "proto/private_api.h"
 #include "proto/refusal.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
+#define NOT_TIMED          SIZE_MAX        /* the shard with the connection counts the request */
 #define PIECES_NEAR        16              /* pieces of an answer that need no allocation */
 #define RESPONSE_BYTES_MAX (1024ull << 20) /* structs of one answer; handlers refuse an answer above ANSWER_BYTES_MAX long before */
 
@@ -48,7 +51,7 @@ void call_end(struct call *call)
     int64_t now_us = env_now_us(call->dispatch->env);
     (void)call_count_time(call);
     if (call->dispatch->running == call) call->dispatch->running = NULL;
-    histogram_add(&call->dispatch->times[call->timed_as], now_us - call->received_us, now_us);
+    if (call->timed_as != NOT_TIMED) histogram_add(&call->dispatch->times[call->timed_as], now_us - call->received_us, now_us);
     arena_deinit(&call->arena);
     mem_free(call);
 }
@@ -272,7 +275,7 @@ static struct call *call_create(struct dispatch *dispatch, struct request *reque
     call->api_version = request->api_version;
     call->body = body;
     call->received_us = request->received_us;
-    call->timed_as = (size_t)(handler - handlers);
+    call->timed_as = request->stand_in ? NOT_TIMED : (size_t)(handler - handlers);
     call->is_metered = call->is_throttled = false;
     call->working_since_ns = 0;
     arena_init(&call->arena, SIZE_MAX);
@@ -285,7 +288,12 @@ static struct call *call_create(struct dispatch *dispatch, struct request *reque
 
 static enum request_progress dispatch_peer_request(struct dispatch *dispatch, struct request *request)
 {
+    struct fetch_target target;
     if (!authorizer_admits_node(dispatch->authorizer, request)) return REQUEST_DONE;
+    if (dispatch->shard_count > 1 && replica_peer_target(request, &target)) {
+        shard_set owner = shard_set_of_owner(dispatch, target.topic_id, target.partition);
+        if (owner != shard_set_of_home(dispatch)) return shard_relay(dispatch, request, NULL, owner);
+    }
     return replica_manager_answer_peer(dispatch->replicas, request) ? REQUEST_DONE : REQUEST_BLOCKED;
 }
 
@@ -311,6 +319,9 @@ enum request_progress dispatch_request(void *user, struct request *request)
         return REQUEST_DONE;
     }
     call->arena.cap = RESPONSE_BYTES_MAX;
+    shard_set home = shard_set_of_home(dispatch);
+    shard_set shards = dispatch->shard_count > 1 && !request->stand_in ? shard_route(call, message) : home;
+    if (shards != home) return shard_relay(dispatch, request, call, shards);
     if (!call_may_begin(call, message)) return call_deny(call, message, handler->resource);
     dispatch->running = call;
     enum request_progress progress = handler->handle(call, message);
@@ -324,8 +335,15 @@ void dispatch_init(struct dispatch *dispatch, struct env *env, const struct conf
                    struct replica_manager *replicas, struct controller_channel *controller, struct group_coordinator *groups,
                    int32_t node_id)
 {
-    *dispatch = (struct dispatch){
-        .env = env, .config = config, .image = image, .replicas = replicas, .controller = controller, .groups = groups, .node_id = node_id};
+    *dispatch = (struct dispatch){.env = env,
+                                  .config = config,
+                                  .image = image,
+                                  .replicas = replicas,
+                                  .controller = controller,
+                                  .groups = groups,
+                                  .node_id = node_id,
+                                  .shard_count = 1};
+    list_init(&dispatch->visitors);
     dispatch->times = mem_calloc(handler_count + 1, sizeof *dispatch->times);
     dispatch->throttled = mem_calloc(handler_count + 1, sizeof *dispatch->throttled);
     list_init(&dispatch->creations);
@@ -339,6 +357,7 @@ void call_is_of_broker(struct call *call)
 {
     call->is_metered = false;
     call->working_since_ns = 0;
+    if (call->request->stand_in) call->request->stand_in->is_of_broker = true;
 }
 
 void call_is_of_follower(struct call *call)

@@ -51,6 +51,12 @@ struct dispatch {
     struct node_security *security;
     struct authorizer *authorizer;
     int32_t node_id;
+    uint32_t shard, shard_count;
+    struct dispatch *const *shards; /* of the node, if it has several. Of another one only env and `shard` may be read. */
+    /* For requests from other shards. It passes them to dispatch_request() when it would those of its own connections. */
+    enum request_progress (*admit)(void *user, struct request *request);
+    void *admit_user;
+    struct list visitors;  /* such requests that are not finished */
     bool is_stopping;      /* no request may begin to wait any more */
     struct list creations; /* struct topic_creation: topics that are being created because a client asked for them */
     uint32_t creation_count;
@@ -71,6 +77,8 @@ struct dispatch {
 void dispatch_init(struct dispatch *dispatch, struct env *env, const struct config *config, const struct image *image,
                    struct replica_manager *replicas, struct controller_channel *controller, struct group_coordinator *groups,
                    int32_t node_id);
+/* Treats the requests from other shards as if their connections had broken. To be called where this shard closes its own for good. */
+void dispatch_dismiss_visitors(struct dispatch *dispatch);
 void dispatch_deinit(struct dispatch *dispatch);
 /* The on_request() of struct server_handler; `user` is the dispatch. */
 enum request_progress dispatch_request(void *user, struct request *request);

@@ -11,6 +11,7 @@
  * A session holds only topics that its client may read, so its later fetches need no check. It belongs to one principal under one set of
  * ACLs, and a fetch with a topic that is refused gets none. */
 #include "broker/handlers/handler.h"
+#include "broker/handlers/shards.h"
 #include "broker/replica/fetch_session.h"
 #include "common/assert.h"
 #include "common/checked.h"
@@ -29,6 +30,7 @@
 
 struct fetch_call {
     struct replica_fetch fetch;
+    struct shard_fetch *at_shards; /* NULL: this shard's own manager has it */
     struct call *call;
     struct slice client_id; /* null if no client has a quota */
     bool is_impostor;       /* it fetches in the name of a broker, and may not */
@@ -187,7 +189,10 @@ static void on_fetch_abandoned(struct request *request)
     struct call *call = request->user;
     struct fetch_call *f = call->state;
     end_wait(f);
-    replica_manager_abandon_fetch(&f->fetch);
+    if (f->at_shards)
+        shard_fetch_abandon(f->at_shards);
+    else
+        replica_manager_abandon_fetch(&f->fetch);
     call_finish(call);
 }
 
@@ -338,7 +343,10 @@ enum request_progress handle_fetch(struct call *call, const void *message)
     call->request->user = call;
     call->request->on_abandoned = on_fetch_abandoned;
     begin_wait(f);
-    replica_manager_fetch(call->dispatch->replicas, &f->fetch);
+    if (call->dispatch->shard_count > 1)
+        f->at_shards = shard_fetch(call, &f->fetch);
+    else
+        replica_manager_fetch(call->dispatch->replicas, &f->fetch);
     call_release_frame(call);
     return REQUEST_PARKED;
 }

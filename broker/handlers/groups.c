@@ -18,9 +18,8 @@ static enum request_progress send_one(struct call *call, enum group_request_type
 {
     struct group_fan *fan = group_fan_create(call, 1, answer_one);
     struct group_request *request = group_fan_ask(fan, 0, type, group_id);
-    const struct connection *connection = call->request->connection;
     request->client_id = slice_is_null(call->request->client_id) ? SLICE_LITERAL("") : call->request->client_id;
-    request->client_host = arena_printf(&call->arena, "/%s", connection ? connection_peer(connection) : "");
+    request->client_host = arena_printf(&call->arena, "/%s", request_origin(call->request).peer);
     if (type == GROUP_CONSUMER_HEARTBEAT && !access_is_unlimited(&call->access))
         request->subscriber = arena_printf(&call->arena, "%s %s", call->access.address, call->access.principal);
     request->in.join = message; /* members of a union of pointers */

@@ -9,6 +9,7 @@
  * closing the connection. */
 #include "broker/handlers/handler.h"
 #include "broker/handlers/produce_txn.h"
+#include "broker/handlers/shards.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/replica/producer_gaps.h"
 #include "common/assert.h"
@@ -227,13 +228,36 @@ static void take_topic(struct produce_call *p, const struct produce_request_topi
     }
 }
 
+static void on_produce_txn_abandoned(struct request *request)
+{
+    struct call *call = request->user;
+    if (produce_txn_cancel(call->state)) call_finish(call);
+}
+
+static enum request_progress pass_batches_on(struct produce_call *p, struct slice transactional_id)
+{
+    struct call *call = p->call;
+    bool is_in_txn = p->produce.has_transactional_id = !slice_is_null(transactional_id);
+    if (call->dispatch->shard_count > 1 && shard_produce(call, transactional_id, &p->produce))
+        return is_in_txn ? REQUEST_BLOCKED : REQUEST_PARKED;
+    if (!is_in_txn) {
+        replica_manager_produce(call->dispatch->replicas, &p->produce);
+        return REQUEST_PARKED;
+    }
+    call->state = arena_alloc(&call->arena, sizeof(struct produce_txn));
+    call->request->user = call;
+    call->request->on_abandoned = on_produce_txn_abandoned;
+    return produce_in_txn(call->state, call->dispatch, transactional_id, &p->produce) ? REQUEST_BLOCKED : REQUEST_PARKED;
+}
+
 enum request_progress handle_produce(struct call *call, const void *message)
 {
     const struct produce_request *request = message;
     struct produce_call *p = arena_alloc(&call->arena, sizeof *p);
     size_t partition_count = 0;
     for (int32_t i = 0; i < request->topic_data_count; i++) partition_count += (size_t)request->topic_data[i].partition_data_count;
-    if (!call_has_room(call, partition_count, PARTITION_BYTES)) return call_refuse_too_much(call);
+    size_t copies = call->api_version < TOPIC_IDS_FROM ? call->dispatch->shard_count : 1; /* at most; see shard_produce.c */
+    if (!call_has_room(call, partition_count, copies * PARTITION_BYTES)) return call_refuse_too_much(call);
     p->call = call;
     p->acks = request->acks;
     p->places = arena_calloc(&call->arena, partition_count, sizeof *p->places);
@@ -255,7 +279,5 @@ enum request_progress handle_produce(struct call *call, const void *message)
         answer_produce(p);
         return REQUEST_DONE;
     }
-    if (!slice_is_null(request->transactional_id)) return produce_in_txn(call, request->transactional_id, &p->produce);
-    replica_manager_produce(call->dispatch->replicas, &p->produce);
-    return REQUEST_PARKED;
+    return pass_batches_on(p, request->transactional_id);
 }

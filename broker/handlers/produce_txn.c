@@ -1,19 +1,12 @@
 /* See produce_txn.h. */
 #include "broker/handlers/produce_txn.h"
 
-#include "broker/groups/txn_verify.h"
 #include "broker/partitions/replica_txn.h"
 #include "broker/settings/dynamic_config.h"
 #include "common/mutant.h"
 #include "proto/records/record_batch.h"
 
 #define ADDS_PARTITIONS_FROM 12 /* KIP-890 */
-
-struct produce_txn {
-    struct txn_verify verify;
-    struct call *call;
-    struct replica_produce *produce;
-};
 
 /* Clients of every version send the batch again after NOT_ENOUGH_REPLICAS, without looking for another leader. */
 static enum kafka_error produce_error_of_verdict(const struct txn_verify *verify, enum kafka_error error)
@@ -24,26 +17,24 @@ static enum kafka_error produce_error_of_verdict(const struct txn_verify *verify
 
 static void on_produce_verified(struct txn_verify *verify, int64_t now_us)
 {
-    (void)now_us;
     struct produce_txn *t = CONTAINER_OF(verify, struct produce_txn, verify);
     const struct txn_verify_partition *verdict = verify->partitions;
-    t->call->request->on_abandoned = NULL;
-    if (t->call->dispatch->is_stopping) {
-        call_close(t->call, "the broker stops");
-        return;
-    }
     for (size_t i = 0; i < t->produce->partition_count; i++) {
         struct produce_partition *part = &t->produce->partitions[i];
         if (part->guard.needs_verification) part->refusal = produce_error_of_verdict(verify, verdict++->error);
+        if (t->dispatch->is_stopping) part->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
-    replica_manager_produce(t->call->dispatch->replicas, t->produce);
+    if (t->dispatch->is_stopping)
+        t->produce->done(t->produce, now_us);
+    else
+        replica_manager_produce(t->dispatch->replicas, t->produce);
 }
 
-static void on_produce_txn_abandoned(struct request *request)
+bool produce_txn_cancel(struct produce_txn *t)
 {
-    struct produce_txn *t = request->user;
+    bool is_waiting = t->verify.question != NULL;
     txn_verify_cancel(&t->verify);
-    call_finish(t->call);
+    return is_waiting;
 }
 
 /* False also for a header that the check of the batch will refuse. */
@@ -69,10 +60,10 @@ static bool find_txn_producer(struct produce_txn *t)
 
 static void guard_produced_batch(struct produce_txn *t, struct produce_partition *part)
 {
-    const struct image_topic *topic = image_topic_by_id(call_image(t->call), part->topic_id);
+    const struct image_topic *topic = image_topic_by_id(t->dispatch->image, part->topic_id);
     struct record_batch batch;
     if (!read_transactional_header(part, &batch)) return;
-    part->refusal = topic ? replica_manager_guard(t->call->dispatch->replicas, part->topic_id, part->partition, batch.producer_id,
+    part->refusal = topic ? replica_manager_guard(t->dispatch->replicas, part->topic_id, part->partition, batch.producer_id,
                                                   batch.producer_epoch, &part->guard)
                           : KAFKA_UNKNOWN_TOPIC_ID;
     if (!topic || !part->guard.needs_verification) return;
@@ -80,34 +71,30 @@ static void guard_produced_batch(struct produce_txn *t, struct produce_partition
         (struct txn_verify_partition){.topic = slice_make(topic->name, topic->name_size), .partition = part->partition};
 }
 
-static bool verifies_produce(const struct call *call)
+static bool verifies_produce(const struct produce_txn *t)
 {
-    if (call->api_version >= ADDS_PARTITIONS_FROM) return true;
-    return dynamic_config_number(call_image(call), call->dispatch->config, CONFIG_TRANSACTION_PARTITION_VERIFICATION_ENABLE) &&
+    if (t->verify.is_adding) return true;
+    return dynamic_config_number(t->dispatch->image, t->dispatch->config, CONFIG_TRANSACTION_PARTITION_VERIFICATION_ENABLE) &&
            !MUTANT("produce_skips_verification");
 }
 
-enum request_progress produce_in_txn(struct call *call, struct slice transactional_id, struct replica_produce *produce)
+bool produce_in_txn(struct produce_txn *t, struct dispatch *dispatch, struct slice transactional_id, struct replica_produce *produce)
 {
-    struct produce_txn *t = arena_alloc(&call->arena, sizeof *t);
-    *t = (struct produce_txn){.call = call, .produce = produce};
+    *t = (struct produce_txn){.dispatch = dispatch, .produce = produce};
     t->verify = (struct txn_verify){.transactional_id = transactional_id,
                                     .producer_id = NO_PRODUCER_ID,
-                                    .is_adding = call->api_version >= ADDS_PARTITIONS_FROM,
-                                    .partitions = arena_calloc(&call->arena, produce->partition_count, sizeof *t->verify.partitions),
+                                    .is_adding = produce->api_version >= ADDS_PARTITIONS_FROM,
+                                    .partitions = arena_calloc(produce->arena, produce->partition_count, sizeof *t->verify.partitions),
                                     .done = on_produce_verified};
-    produce->has_transactional_id = true;
     produce->transaction_version = t->verify.is_adding ? 2 : 1;
     if (!find_txn_producer(t))
         for (size_t i = 0; i < produce->partition_count; i++) produce->partitions[i].refusal = KAFKA_INVALID_PRODUCER_ID_MAPPING;
-    else if (verifies_produce(call))
+    else if (verifies_produce(t))
         for (size_t i = 0; i < produce->partition_count; i++) guard_produced_batch(t, &produce->partitions[i]);
-    if (t->verify.partition_count == 0) {
-        replica_manager_produce(call->dispatch->replicas, produce);
-        return REQUEST_PARKED;
-    }
-    call->request->user = t;
-    call->request->on_abandoned = on_produce_txn_abandoned;
-    txn_verify_start(call->dispatch->transactions, &t->verify);
-    return REQUEST_BLOCKED;
+    bool waits = t->verify.partition_count > 0;
+    if (waits)
+        txn_verify_start(dispatch->transactions, &t->verify);
+    else
+        replica_manager_produce(dispatch->replicas, produce);
+    return waits;
 }

@@ -93,6 +93,9 @@ void log_dir_meta_write(const struct log_dir_meta *meta, struct writer *w)
     write_property(w, "node.id", number);
     write_property(w, "directory.id", id);
     if (meta->has_inventory) write_property(w, "skiff.inventory", "true");
+    (void)snprintf(number, sizeof number, "%u", meta->more_shards + 1);
+    if (meta->more_shards > 0) write_property(w, "skiff.shards", number);
+    if (meta->is_resharding) write_property(w, "skiff.resharding", "true");
     bool has_journal = !uuid_is_zero(meta->journal_id);
     uuid_text(meta->journal_id, id);
     if (has_journal) write_property(w, "skiff.journal.id", id);
@@ -116,6 +119,11 @@ static bool parse_property(struct log_dir_meta *meta, struct slice key, struct s
         return uuid_parse(value, &meta->directory_id);
     } else if (slice_equal_str(key, "skiff.inventory")) {
         meta->has_inventory = true;
+    } else if (slice_equal_str(key, "skiff.shards")) {
+        if (!str_parse_i64(value, &number) || number < 1 || number > SHARDS_MAX) return false;
+        meta->more_shards = (uint32_t)number - 1;
+    } else if (slice_equal_str(key, "skiff.resharding")) {
+        meta->is_resharding = true;
     } else if (slice_equal_str(key, "skiff.journal.id")) {
         return uuid_parse(value, &meta->journal_id);
     } else if (slice_equal_str(key, "skiff.broker.epoch") || slice_equal_str(key, "skiff.journal.broker.epoch")) {
@@ -138,6 +146,12 @@ bool log_dir_meta_parse(struct log_dir_meta *meta, struct slice text)
     }
     /* log_dir_meta_write() ends each line with a newline. If the last line has none, the file is incomplete. */
     return text.n == 0 && has_node_id;
+}
+
+const char *shard_folder(const char *log_dir, uint32_t shard, char path[static PATH_BYTES_MAX])
+{
+    (void)(shard ? snprintf(path, PATH_BYTES_MAX, "%s/shard%u", log_dir, shard) : snprintf(path, PATH_BYTES_MAX, "%s", log_dir));
+    return path;
 }
 
 void partition_metadata_write(struct uuid topic_id, struct writer *w)

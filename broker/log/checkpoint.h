@@ -7,6 +7,7 @@
 #define SKIFF_BROKER_LOG_CHECKPOINT_H
 
 #include "common/env.h"
+#include "common/limits.h"
 #include "common/uuid.h"
 #include "common/writer.h"
 
@@ -49,7 +50,12 @@ struct log_dir_meta {
      * that ignores the journal does not find it there, and so claims no place in the ISR (J-BACK). */
     struct uuid journal_id;
     bool has_inventory; /* skiff.inventory: the last process kept the file of that name up to date */
+    /* skiff.shards, less one, and skiff.resharding (broker/partitions/shard_layout.h) */
+    uint32_t more_shards;
+    bool is_resharding;
 };
+/* The directory of a shard in an entry of log.dirs. Returns `path`. */
+const char *shard_folder(const char *log_dir, uint32_t shard, char path[static PATH_BYTES_MAX]);
 void log_dir_meta_write(const struct log_dir_meta *meta, struct writer *w);
 NODISCARD bool log_dir_meta_parse(struct log_dir_meta *meta, struct slice text);
 

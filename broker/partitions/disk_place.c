@@ -36,7 +36,7 @@ static void free_placed_names(struct map *names)
 
 void disks_cordon(struct disks *disks, struct slice cordoned)
 {
-    for (size_t i = 0; i < disks->dir_count; i++) disks->dirs[i]->is_cordoned = cordon_has(cordoned, slice_str(disks->dirs[i]->path));
+    for (size_t i = 0; i < disks->dir_count; i++) disks->dirs[i]->is_cordoned = cordon_has(cordoned, slice_str(disks->dirs[i]->entry));
 }
 
 bool log_dir_is_cordoned(const struct log_dir *dir) { return dir->is_cordoned; }
@@ -44,7 +44,7 @@ bool log_dir_is_cordoned(const struct log_dir *dir) { return dir->is_cordoned; }
 struct log_dir *disks_find_dir(const struct disks *disks, struct slice path)
 {
     for (size_t i = 0; i < disks->dir_count; i++)
-        if (cordon_is_same_path(slice_str(disks->dirs[i]->path), path)) return disks->dirs[i];
+        if (cordon_is_same_path(slice_str(disks->dirs[i]->entry), path)) return disks->dirs[i];
     return NULL;
 }
 

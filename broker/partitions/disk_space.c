@@ -137,7 +137,7 @@ static void refuse_low_priority(struct log_dir *dir)
     (void)snprintf(space->refusal, sizeof space->refusal,
                    "Node %d has not taken these records: its log directory %s has %.1f of %.1f MiB free, and a topic of this disk.priority "
                    "needs %.1f MiB (log.dir.priority.bytes). Make room there, or set disk.priority=normal on the topic.",
-                   dir->disks->options.node_id, dir->path, (double)space->free_bytes / MEBIBYTE, (double)space->total_bytes / MEBIBYTE,
+                   dir->disks->options.node_id, dir->entry, (double)space->free_bytes / MEBIBYTE, (double)space->total_bytes / MEBIBYTE,
                    (double)scarce_limit_of(dir) / MEBIBYTE);
     dir->produce_refusal = space->refusal;
 }
@@ -162,7 +162,7 @@ static void refuse_producers(struct log_dir *dir)
         space->refusal, sizeof space->refusal,
         "Node %d has not taken these records: its log directory %s is full, %.1f of %.1f MiB are free and %.1f MiB stay reserved. "
         "Delete topics or records there, let topics keep less (retention.ms, retention.bytes), or enlarge the file system.",
-        dir->disks->options.node_id, dir->path, (double)space->free_bytes / MEBIBYTE, (double)space->total_bytes / MEBIBYTE,
+        dir->disks->options.node_id, dir->entry, (double)space->free_bytes / MEBIBYTE, (double)space->total_bytes / MEBIBYTE,
         (double)reserved_bytes(dir) / MEBIBYTE);
     dir->produce_refusal = space->refusal;
 }
@@ -272,8 +272,8 @@ static void warn_of_filling(struct log_dir *dir, int64_t now_us)
 void log_dir_measure_space(const struct log_dir *dir, struct metrics *metrics)
 {
     const struct log_dir_space *space = &dir->space;
-    metrics_put_one(metrics, METRIC_DIR_FULL_IN_SECONDS, dir->path, space->is_full ? 0 : (double)fill_forecast_seconds(&space->forecast));
-    metrics_put_one(metrics, METRIC_DIR_SCARCE, dir->path, space->is_scarce || space->is_full);
+    metrics_put_one(metrics, METRIC_DIR_FULL_IN_SECONDS, dir->entry, space->is_full ? 0 : (double)fill_forecast_seconds(&space->forecast));
+    metrics_put_one(metrics, METRIC_DIR_SCARCE, dir->entry, space->is_scarce || space->is_full);
 }
 
 /* ---- each second ---- */

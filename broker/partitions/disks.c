@@ -9,6 +9,7 @@
 /* ---- finding ---- */
 
 const char *log_dir_path(const struct log_dir *dir) { return dir->path; }
+const char *log_dir_entry_name(const struct log_dir *dir) { return dir->entry; }
 struct uuid log_dir_id(const struct log_dir *dir) { return dir->meta.directory_id; }
 bool log_dir_is_online(const struct log_dir *dir) { return dir->is_online; }
 bool log_dir_is_full(const struct log_dir *dir) { return dir->space.is_full; }
@@ -266,16 +267,16 @@ enum err disks_close(struct disks *disks)
     return all;
 }
 
-static bool mark_dir_clean(struct log_dir *dir)
+static bool mark_dir_clean(struct log_dir *dir, int32_t skiff_version)
 {
     return dir->is_online && log_dir_retire_journal(dir) == ERR_OK && log_dir_write_checkpoints_wait(dir) &&
-           file_replace_wait(dir->env, dir->path, CHECKPOINT_CLEAN_SHUTDOWN, SLICE_LITERAL("{\"version\":0}")) == ERR_OK;
+           log_dir_write_clean_mark(dir, max_i32(skiff_version, dir->marked_version)) == ERR_OK;
 }
 
-bool disks_mark_clean(struct disks *disks)
+bool disks_mark_clean(struct disks *disks, int32_t skiff_version)
 {
     bool are_all_clean = true;
-    for (size_t i = 0; i < disks->dir_count; i++) are_all_clean &= mark_dir_clean(disks->dirs[i]);
+    for (size_t i = 0; i < disks->dir_count; i++) are_all_clean &= mark_dir_clean(disks->dirs[i], skiff_version);
     return are_all_clean;
 }
 
@@ -285,7 +286,7 @@ void disks_put_marks_back(struct disks *disks)
     disks_stop(disks);
     for (size_t i = 0; i < disks->dir_count; i++) {
         struct log_dir *dir = disks->dirs[i];
-        if (dir->was_clean && (close_dir(dir) != ERR_OK || !mark_dir_clean(dir)))
+        if (dir->was_clean && (close_dir(dir) != ERR_OK || !mark_dir_clean(dir, 0)))
             log_line(env_logger(dir->env), LOG_WARN, "log", "%s has lost its mark of a clean shutdown; the next start recovers it",
                      dir->path);
     }
@@ -326,10 +327,10 @@ void disks_destroy(struct disks *disks)
 static void measure_journal(const struct log_dir *dir, struct metrics *metrics)
 {
     const struct log_dir_journal *journal = &dir->journal;
-    metrics_put_one(metrics, METRIC_JOURNAL_USED_BYTES, dir->path, (double)journal_used_bytes(journal->ring));
-    metrics_put_one(metrics, METRIC_JOURNAL_WRITTEN_BYTES, dir->path, (double)journal->written_bytes);
-    metrics_put_one(metrics, METRIC_JOURNAL_OVERFLOWS, dir->path, (double)journal->overflows);
-    metrics_put_one(metrics, METRIC_JOURNAL_REPAIRS, dir->path, (double)journal->repairs);
+    metrics_put_one(metrics, METRIC_JOURNAL_USED_BYTES, dir->entry, (double)journal_used_bytes(journal->ring));
+    metrics_put_one(metrics, METRIC_JOURNAL_WRITTEN_BYTES, dir->entry, (double)journal->written_bytes);
+    metrics_put_one(metrics, METRIC_JOURNAL_OVERFLOWS, dir->entry, (double)journal->overflows);
+    metrics_put_one(metrics, METRIC_JOURNAL_REPAIRS, dir->entry, (double)journal->repairs);
 }
 
 const struct histogram *disks_flushes(const struct disks *disks) { return &disks->flushes; }
@@ -343,8 +344,8 @@ void disks_measure(const struct disks *disks, struct metrics *metrics)
         full += dir->is_online && dir->space.is_full;
         if (dir->journal.ring) measure_journal(dir, metrics);
         if (!dir->is_online || dir->space.total_bytes == 0) continue;
-        metrics_put_one(metrics, METRIC_DIR_FREE_BYTES, dir->path, (double)dir->space.free_bytes);
-        metrics_put_one(metrics, METRIC_DIR_SIZE_BYTES, dir->path, (double)dir->space.total_bytes);
+        metrics_put_one(metrics, METRIC_DIR_FREE_BYTES, dir->entry, (double)dir->space.free_bytes);
+        metrics_put_one(metrics, METRIC_DIR_SIZE_BYTES, dir->entry, (double)dir->space.total_bytes);
         log_dir_measure_space(dir, metrics);
     }
     metrics_put(metrics, METRIC_FULL_DIRS, (double)full);

@@ -69,6 +69,8 @@ struct disks_options {
     int32_t node_id;
     const char *const *paths; /* log.dirs */
     size_t path_count;
+    uint32_t shard, more_shards;            /* which of the node's shards this is, and how many there are besides the first */
+    uint64_t locked_dirs;                   /* as in struct shard_layout */
     const struct plog_config *log_defaults; /* for unclaimed logs; must outlive the disks */
     int64_t flush_stall_ms;                 /* log.flush.stall.ms */
     int64_t checkpoint_interval_ms;         /* replica.high.watermark.checkpoint.interval.ms */
@@ -100,7 +102,7 @@ void disks_stop(struct disks *disks);
  * cannot be closed, and the next start recovers. */
 NODISCARD enum err disks_close(struct disks *disks);
 /* After disks_close(): writes checkpoints and the mark of a clean shutdown, waiting for the disk. */
-NODISCARD bool disks_mark_clean(struct disks *disks);
+NODISCARD bool disks_mark_clean(struct disks *disks, int32_t skiff_version);
 /* The process is about to end. If it has never registered, this stops the disks and puts back the marks of a clean shutdown. */
 void disks_put_marks_back(struct disks *disks);
 /* Frees all logs. Operations under way never complete, because the process is dead. */
@@ -123,7 +125,9 @@ const struct log_dir *disks_dir(const struct disks *disks, size_t i);
 void disks_measure(const struct disks *disks, struct metrics *metrics);
 const struct histogram *disks_flushes(const struct disks *disks);
 
+/* The folder of this shard, and the entry of log.dirs in which it lies. */
 const char *log_dir_path(const struct log_dir *dir);
+const char *log_dir_entry_name(const struct log_dir *dir);
 struct uuid log_dir_id(const struct log_dir *dir);
 bool log_dir_is_online(const struct log_dir *dir);
 bool log_dir_is_full(const struct log_dir *dir);

@@ -104,13 +104,15 @@ struct log_dir_saves {
 struct log_dir {
     struct env *env;
     struct disks *disks;
-    char *path;
+    char *entry; /* of log.dirs, by which operators know it */
+    char *path;  /* the folder of this shard in it */
     struct log_dir_meta meta;
     bool is_online;
     bool is_unread; /* it has been offline since the start, so nobody knows which logs it has */
     bool is_cordoned;
     bool has_untold_damage;      /* recovery found a damaged log, and this broker has not registered since */
     bool was_clean;              /* the last process that used the directory wrote the mark of a clean shutdown */
+    int32_t marked_version;      /* the skiff.version in that mark */
     const char *produce_refusal; /* see log_dir_produce_refusal() */
     struct list attached;        /* in the order in which they were attached */
     struct list unclaimed;
@@ -193,6 +195,16 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err);
 
 /* ---- log_dir.c ---- */
 
+#define LOCK_FILE ".lock"
+
+/* False: the path is too long. */
+NODISCARD bool log_dir_join(const char *directory, const char *name, char path[static PATH_BYTES_MAX]);
+/* ERR_NOT_FOUND: the directory belongs to no node yet. */
+NODISCARD enum err log_dir_read_meta(struct env *env, const char *path, int32_t node_id, struct log_dir_meta *meta, char *reason,
+                                     size_t reason_size);
+/* The mark of a clean shutdown has the skiff.version that the cluster had then; 0: it does not say. */
+NODISCARD enum err log_dir_read_clean_mark(struct env *env, const char *path, int32_t *skiff_version);
+NODISCARD enum err log_dir_write_clean_mark(const struct log_dir *dir, int32_t skiff_version);
 /* Creates, locks and reads the directory, and waits for the disk. A new directory gets its id here. On an error `reason` says what is wrong
  * and what to do. Removes the mark of a clean shutdown, and remembers it in was_clean. */
 NODISCARD enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **out, char *reason, size_t reason_size);

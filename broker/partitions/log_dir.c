@@ -3,12 +3,14 @@
 
 #include "broker/partitions/disks_internal.h"
 #include "common/mem.h"
+#include "common/str.h"
 
 #include <stdio.h>
 
-#define META_BYTES_MAX 65536
+#define META_BYTES_MAX  65536
+#define CLEAN_MARK_HEAD "{\"version\":0,\"skiffVersion\":" /* Kafka ignores fields that it does not know */
 
-static bool join_path(const char *directory, const char *name, char path[static PATH_BYTES_MAX])
+bool log_dir_join(const char *directory, const char *name, char path[static PATH_BYTES_MAX])
 {
     int n = snprintf(path, PATH_BYTES_MAX, "%s/%s", directory, name);
     return n > 0 && n < PATH_BYTES_MAX;
@@ -47,7 +49,7 @@ enum err log_dir_note_damage(struct log_dir *dir)
 /* Does not write meta.properties yet. That happens with the first broker epoch, when the cluster's id is known. */
 static enum err begin_identity(struct log_dir *dir, int32_t node_id)
 {
-    dir->meta = (struct log_dir_meta){.node_id = node_id, .broker_epoch = -1};
+    dir->meta = (struct log_dir_meta){.node_id = node_id, .broker_epoch = -1, .more_shards = dir->disks->options.more_shards};
     dir->meta.directory_id = log_dir_draw_id(dir);
     return ERR_OK;
 }
@@ -64,9 +66,7 @@ struct uuid log_dir_cluster_id(struct env *env, const char *path)
     return cluster_id;
 }
 
-/* ERR_NOT_FOUND: the directory belongs to no node yet. */
-static enum err read_log_dir_meta(struct env *env, const char *path, int32_t node_id, struct log_dir_meta *meta, char *reason,
-                                  size_t reason_size)
+enum err log_dir_read_meta(struct env *env, const char *path, int32_t node_id, struct log_dir_meta *meta, char *reason, size_t reason_size)
 {
     struct buf *text = NULL;
     enum err err = file_read_wait(env, path, CHECKPOINT_META, META_BYTES_MAX, &text);
@@ -86,27 +86,50 @@ static enum err read_log_dir_meta(struct env *env, const char *path, int32_t nod
 enum err log_dir_check(struct env *env, const char *path, int32_t node_id, char *reason, size_t reason_size)
 {
     struct log_dir_meta meta;
-    enum err err = read_log_dir_meta(env, path, node_id, &meta, reason, reason_size);
+    enum err err = log_dir_read_meta(env, path, node_id, &meta, reason, reason_size);
     return err == ERR_CORRUPT || err == ERR_INVALID ? err : ERR_OK;
 }
 
 /* Reads meta.properties. A directory without that file becomes ours. Returns an error if it belongs to another node. */
 static enum err read_identity(struct log_dir *dir, int32_t node_id, char *reason, size_t reason_size)
 {
-    enum err err = read_log_dir_meta(dir->env, dir->path, node_id, &dir->meta, reason, reason_size);
+    enum err err = log_dir_read_meta(dir->env, dir->path, node_id, &dir->meta, reason, reason_size);
     if (err == ERR_NOT_FOUND) return begin_identity(dir, node_id);
     if (err != ERR_OK) return err;
+    /* With another number, shards would look for their logs in the wrong folders, and begin empty ones. */
+    if (dir->meta.is_resharding || dir->meta.more_shards != dir->disks->options.more_shards) {
+        (void)snprintf(reason, reason_size, "%s is not divided among %u shards like this node; the log lines before this one say why",
+                       dir->path, dir->disks->options.more_shards + 1);
+        return ERR_CORRUPT;
+    }
     if (!uuid_is_zero(dir->meta.directory_id)) return ERR_OK;
     dir->meta.directory_id = log_dir_draw_id(dir);
     return log_dir_write_meta_wait(dir);
 }
 
+enum err log_dir_write_clean_mark(const struct log_dir *dir, int32_t skiff_version)
+{
+    char text[64];
+    (void)snprintf(text, sizeof text, CLEAN_MARK_HEAD "%d}", skiff_version);
+    return file_replace_wait(dir->env, dir->path, CHECKPOINT_CLEAN_SHUTDOWN, slice_str(text));
+}
+
+enum err log_dir_read_clean_mark(struct env *env, const char *path, int32_t *skiff_version)
+{
+    const size_t head = sizeof CLEAN_MARK_HEAD - 1;
+    struct buf *mark = NULL;
+    int64_t number = 0;
+    enum err err = file_read_wait(env, path, CHECKPOINT_CLEAN_SHUTDOWN, META_BYTES_MAX, &mark);
+    bool is_ours = !err && mark->size > head && memcmp(mark->data, CLEAN_MARK_HEAD, head) == 0;
+    *skiff_version = is_ours && str_parse_i64(slice_make(mark->data + head, mark->size - head - 1), &number) ? (int32_t)number : 0;
+    buf_unref(mark);
+    return err;
+}
+
 /* Removes the mark of a clean shutdown, because it is valid for one start only: after a crash it must not be there. */
 static enum err take_clean_mark(struct log_dir *dir)
 {
-    struct buf *mark = NULL;
-    enum err err = file_read_wait(dir->env, dir->path, CHECKPOINT_CLEAN_SHUTDOWN, META_BYTES_MAX, &mark);
-    buf_unref(mark);
+    enum err err = log_dir_read_clean_mark(dir->env, dir->path, &dir->marked_version);
     if (err == ERR_NOT_FOUND) return ERR_OK;
     if (err != ERR_OK) return err;
     dir->was_clean = true;
@@ -116,7 +139,7 @@ static enum err take_clean_mark(struct log_dir *dir)
 static enum err lock_dir(struct log_dir *dir, char *reason, size_t reason_size)
 {
     char path[PATH_BYTES_MAX];
-    if (!join_path(dir->path, ".lock", path)) return ERR_LIMIT;
+    if (!log_dir_join(dir->path, LOCK_FILE, path)) return ERR_LIMIT;
     enum err err = env_lock_file(dir->env, path);
     if (err == ERR_IN_USE) (void)snprintf(reason, reason_size, "another process uses the log directory %s; stop it first", dir->path);
     return err;
@@ -125,7 +148,8 @@ static enum err lock_dir(struct log_dir *dir, char *reason, size_t reason_size)
 static enum err open_steps(struct log_dir *dir, int32_t node_id, char *reason, size_t reason_size)
 {
     enum err err = env_mkdir_durable(dir->env, dir->path);
-    if (err == ERR_OK) err = lock_dir(dir, reason, reason_size);
+    bool is_locked = dir->disks->options.locked_dirs >> dir->disks->dir_count & 1;
+    if (err == ERR_OK && !is_locked) err = lock_dir(dir, reason, reason_size);
     if (err == ERR_OK) err = read_identity(dir, node_id, reason, reason_size);
     if (err == ERR_OK) err = log_dir_read_inventory(dir);
     if (err == ERR_OK) err = take_clean_mark(dir);
@@ -141,7 +165,7 @@ bool log_dir_has_served(struct env *env, const char *path, int32_t node_id)
 {
     char reason[1];
     struct log_dir_meta meta;
-    return read_log_dir_meta(env, path, node_id, &meta, reason, sizeof reason) == ERR_OK && (meta.broker_epoch >= 0 || meta.has_inventory);
+    return log_dir_read_meta(env, path, node_id, &meta, reason, sizeof reason) == ERR_OK && (meta.broker_epoch >= 0 || meta.has_inventory);
 }
 
 /* On a node that has never served, a directory that cannot be used is a mistake in its settings. */
@@ -150,7 +174,7 @@ static bool has_serving_sibling(const struct log_dir *dir)
     const struct disks *disks = dir->disks;
     for (size_t i = 0; i < disks->options.path_count; i++) {
         const char *path = disks->options.paths[i];
-        bool is_usable = strcmp(path, dir->path) != 0 && (i >= disks->dir_count || disks->dirs[i]->is_online);
+        bool is_usable = strcmp(path, dir->entry) != 0 && (i >= disks->dir_count || disks->dirs[i]->is_online);
         if (is_usable && log_dir_has_served(dir->env, path, disks->options.node_id)) return true;
     }
     return false;
@@ -179,12 +203,14 @@ struct uuid log_dir_read_topic_id(const struct log_dir *dir, const char *name)
 
 enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **out, char *reason, size_t reason_size)
 {
+    char folder[PATH_BYTES_MAX];
     *out = NULL;
     reason[0] = '\0';
     struct log_dir *dir = mem_alloc(sizeof *dir);
     dir->env = disks->env;
     dir->disks = disks;
-    dir->path = mem_strdup(path);
+    dir->entry = mem_strdup(path);
+    dir->path = mem_strdup(shard_folder(path, disks->options.shard, folder));
     dir->is_online = true;
     map_init(&dir->absent, 0);
     struct list *lists[] = {&dir->attached,        &dir->unclaimed,
@@ -211,6 +237,7 @@ void log_dir_destroy(struct log_dir *dir)
     journal_destroy(dir->journal.ring);
     log_dir_free_absent(dir);
     mem_free(dir->held);
+    mem_free(dir->entry);
     mem_free(dir->path);
     mem_free(dir);
 }

@@ -148,7 +148,7 @@ size_t replica_manager_dir_infos(const struct replica_manager *m, struct replica
     size_t count = 0;
     for (const struct log_dir *dir; (dir = disks_dir(m->disks, count)) != NULL; count++) {
         struct replica_dir_info *info = &infos[count];
-        *info = (struct replica_dir_info){.path = log_dir_path(dir), .id = log_dir_id(dir), .is_online = log_dir_is_online(dir)};
+        *info = (struct replica_dir_info){.path = log_dir_entry_name(dir), .id = log_dir_id(dir), .is_online = log_dir_is_online(dir)};
         info->is_cordoned = log_dir_is_cordoned(dir);
         info->is_full = log_dir_is_full(dir);
         info->full_in_seconds = log_dir_full_in_seconds(dir);

@@ -189,7 +189,7 @@ static void on_cleaning_done(struct plog_cleaning *cleaning, enum err err, int64
 static int64_t throttle_cleaning(struct plog_cleaning *cleaning, int64_t bytes, int64_t now_us)
 {
     struct cleaner *cleaner = CONTAINER_OF(cleaning, struct running_cleaning, cleaning)->cleaner;
-    double rate = cleaner->settings.bytes_per_second;
+    double rate = cleaner->settings.bytes_per_second / cleaner->manager->options.share.count;
     if (rate <= 0 || rate > 1e15) return 0;
     token_bucket_take(&cleaner->throttle, rate, bytes, now_us);
     return token_bucket_wait_us(&cleaner->throttle, rate, now_us);

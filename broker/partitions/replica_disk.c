@@ -154,6 +154,9 @@ struct disks *replica_create_disks(struct replica_manager *m)
         .node_id = options->node_id,
         .paths = options->log_dirs,
         .path_count = options->log_dir_count,
+        .shard = options->share.index,
+        .more_shards = options->share.count - 1,
+        .locked_dirs = options->locked_dirs,
         .log_defaults = &options->topic_defaults.log,
         .flush_stall_ms = options->flush_stall_ms,
         .checkpoint_interval_ms = options->checkpoint_interval_ms,
@@ -200,5 +203,5 @@ static void start_of(void *manager, int64_t broker_epoch) { replica_manager_star
 
 struct controller_channel_disks replica_manager_disks(struct replica_manager *m)
 {
-    return (struct controller_channel_disks){claims_of, write_epoch_of, start_of, m};
+    return (struct controller_channel_disks){.claims = claims_of, .write_epoch = write_epoch_of, .start = start_of, .user = m};
 }

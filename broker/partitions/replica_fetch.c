@@ -396,7 +396,7 @@ static bool draft_all(struct replica_fetch *request, struct draft *drafts, size_
     return has_given;
 }
 
-static void release_fetch_pieces(struct fetch_result *result)
+void fetch_result_drop_records(struct fetch_result *result)
 {
     for (size_t i = 0; i < result->piece_count; i++) {
         buf_unref(result->pieces[i].buf);
@@ -404,6 +404,10 @@ static void release_fetch_pieces(struct fetch_result *result)
     }
     mem_free(result->pieces);
     mem_free(result->aborted.txns);
+    result->pieces = NULL;
+    result->piece_count = 0;
+    result->bytes = 0;
+    result->aborted = (struct plog_aborted){0};
 }
 
 /* Updates the entry for an answer with this draft. Returns false if the answer can do without it. */
@@ -461,7 +465,7 @@ static bool try_answer(struct replica_fetch *request, int64_t now_us)
     bool is_worth = draft_all(request, drafts, count);
     bool waits = !is_worth && request->cold && now_us < request->disk_deadline_us;
     if (waits)
-        for (size_t i = 0; i < count; i++) release_fetch_pieces(&drafts[i].result);
+        for (size_t i = 0; i < count; i++) fetch_result_drop_records(&drafts[i].result);
     else
         answer_replica_fetch(request, drafts, count);
     report_failed_reads(m, drafts, count);
@@ -513,6 +517,14 @@ static void note_fetch_progress(struct replica_fetch *request, int64_t now_us)
     }
 }
 
+static int64_t add_bytes_of_others(struct replica_fetch *request, int64_t bytes)
+{
+    if (!request->found_bytes || request->min_bytes <= 1) return bytes;
+    int64_t more = bytes - request->told_bytes;
+    request->told_bytes = bytes;
+    return atomic_fetch_add(request->found_bytes, more) + more;
+}
+
 /* Answers or parks the request. A parked request keeps no records, so each look reads them again. */
 static void run_request(struct replica_fetch *request, int64_t now_us)
 {
@@ -520,6 +532,7 @@ static void run_request(struct replica_fetch *request, int64_t now_us)
     if (is_follower(request)) note_fetch_progress(request, now_us);
     struct prospect prospect = look(request);
     if (prospect.is_news && is_follower(request)) request->deadline_us = min_i64(request->deadline_us, now_us + NEWS_DELAY_US);
+    prospect.bytes = add_bytes_of_others(request, prospect.bytes);
     bool is_due = prospect.is_urgent || prospect.bytes >= max_i64(request->min_bytes, 1) || now_us >= request->deadline_us;
     if (!is_due)
         park(request, prospect.held_back_us ? min_i64(request->deadline_us, now_us + prospect.held_back_us) : request->deadline_us);
@@ -549,6 +562,13 @@ static void on_fetch_timeout(struct env_timer *timer, int64_t now_us)
     if (request->cold) request->cold->request = NULL;
     request->cold = NULL;
     wake(request);
+}
+
+void replica_manager_hurry_fetch(struct replica_fetch *request)
+{
+    if (!request->session) return; /* done() is due */
+    request->deadline_us = request->disk_deadline_us = INT64_MIN;
+    on_fetch_timeout(&request->timer, env_now_us(request->manager->env));
 }
 
 void replica_fetch_wake(const struct replica *replica)
@@ -596,6 +616,7 @@ void replica_manager_fetch(struct replica_manager *m, struct replica_fetch *requ
     request->results = NULL;
     request->result_count = 0;
     request->cold = NULL;
+    request->told_bytes = 0;
     request->session = NULL;
     list_node_init(&request->node);
     env_timer_init(&request->timer, on_fetch_timeout);
@@ -607,11 +628,13 @@ void replica_manager_fetch(struct replica_manager *m, struct replica_fetch *requ
         .owner = request->session_owner,
         .has_sessions = request->has_sessions,
         .is_follower = is_follower(request),
+        .is_partial = request->found_bytes != NULL,
         .positions = request->partitions,
         .position_count = request->partition_count,
         .forgotten = request->forgotten,
         .forgotten_count = request->forgotten_count,
         .now_us = now_us,
+        .new_id = request->new_session_id,
         .random = (uint32_t)env_random64(m->env),
     };
     enum kafka_error error = KAFKA_NONE;
@@ -629,7 +652,7 @@ void replica_manager_fetch(struct replica_manager *m, struct replica_fetch *requ
 
 void replica_manager_release_fetch(struct replica_fetch *request)
 {
-    for (size_t i = 0; i < request->result_count; i++) release_fetch_pieces(&request->results[i]);
+    for (size_t i = 0; i < request->result_count; i++) fetch_result_drop_records(&request->results[i]);
     mem_free(request->results);
     request->results = NULL;
     request->result_count = 0;

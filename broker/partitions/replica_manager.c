@@ -6,6 +6,7 @@
 #include "broker/partitions/replica_peers.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "controller/metadata/feature_control.h"
 #include "controller/metadata/move_control.h"
 
 #include <stdio.h>
@@ -39,6 +40,7 @@ struct replica_set {
 
 const struct replica_manager_options replica_manager_options_default = {
     .node_id = -1,
+    .share = {0, 1},
     .flush_stall_ms = 10000,
     .replica_lag_max_ms = 30000,
     .fetch_wait_max_ms = 500,
@@ -460,7 +462,8 @@ static void on_stop(struct env_timer *timer, int64_t now_us)
         env_timer_set(m->env, timer, now_us + STOP_AGAIN_US);
         return;
     }
-    m->set->stop.done(m->set->stop.user, err == ERR_OK && disks_mark_clean(m->disks));
+    m->set->stop.done(m->set->stop.user,
+                      err == ERR_OK && disks_mark_clean(m->disks, (int32_t)image_feature_level(m->image, FEATURE_SKIFF)));
 }
 
 void replica_manager_stop(struct replica_manager *m, void (*done)(void *user, bool is_clean), void *user)

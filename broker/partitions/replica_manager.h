@@ -30,19 +30,24 @@ struct replica_manager;
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
-/* Several managers, each on a loop of its own, may divide the partitions of a node. This is the part of one of them. Each manager has its
- * own log directories. A log there that belongs to another share is set aside. */
+/* Each shard of a node has a manager, with a share of the partitions and its own folders for their logs (shard_layout.h). */
 struct replica_share {
-    uint32_t index, count; /* count 0: all partitions */
+    uint32_t index, count;
 };
-/* The index of the manager that has the partition, if there are `count` managers. */
+/* The shard that has the partition, if there are `count` shards. Where logs lie depends on this function, so it must never change. */
 uint32_t replica_share_of(struct uuid topic_id, int32_t partition, uint32_t count);
+static inline bool replica_share_has(struct replica_share share, struct uuid topic_id, int32_t partition)
+{
+    return share.count == 1 || replica_share_of(topic_id, partition, share.count) == share.index;
+}
+struct replica_share replica_manager_share(const struct replica_manager *manager);
 
 struct replica_manager_options {
     int32_t node_id;
     struct replica_share share;
     const char *const *log_dirs; /* log.dirs; created when missing */
     size_t log_dir_count;
+    uint64_t locked_dirs;      /* from shard_layout_settle() */
     struct dialer *dialer;     /* towards other brokers; NULL: neither TLS nor SASL */
     const char *listener_name; /* inter.broker.listener.name: the listener of other brokers to connect to; NULL: their first one */
     struct topic_settings topic_defaults;
@@ -205,7 +210,9 @@ struct replica_fetch {
     bool refuses_zstd;       /* Fetch before version 10: the answer ends before the first batch with zstd */
     bool has_sessions;       /* the request has topic ids (Fetch 13 and later). Others get no session. */
     int32_t session_id, session_epoch;
-    uint64_t session_owner; /* a session is found only by the number with which it was made */
+    uint64_t session_owner;       /* a session is found only by the number with which it was made */
+    int32_t new_session_id;       /* that a new session must have; 0: any */
+    _Atomic int64_t *found_bytes; /* optional: shared with fetches at other managers, whose bytes count for min_bytes, too */
     const struct fetch_position *partitions;
     size_t partition_count;
     const struct fetch_target *forgotten;
@@ -223,12 +230,17 @@ struct replica_fetch {
     struct env_timer timer;
     struct list_node node;
     int64_t deadline_us, disk_deadline_us;
+    int64_t told_bytes; /* its part of *found_bytes */
     struct fetch_cold_read *cold;
 };
 void replica_manager_fetch(struct replica_manager *manager, struct replica_fetch *request);
+/* Ends the wait: done() comes with the records that are in memory now. */
+void replica_manager_hurry_fetch(struct replica_fetch *request);
 /* To be called after done(). Frees the results and their references to pieces. The caller must take a reference of its own for each piece
  * that it still needs. */
 void replica_manager_release_fetch(struct replica_fetch *request);
+/* Takes the records out of one result. Any thread, like the function before. */
+void fetch_result_drop_records(struct fetch_result *result);
 /* To be called when the connection broke before done(). Frees what the request holds; done() does not come. */
 void replica_manager_abandon_fetch(struct replica_fetch *request);
 
@@ -333,6 +345,8 @@ enum kafka_error replica_manager_advance_start(struct replica_manager *manager, 
 /* ---- for other brokers --------------------------------------------------------------------------------------------- */
 
 struct request;
+/* The partition that a request with PRIVATE_API_REPLICA is about. False: it is malformed. */
+bool replica_peer_target(const struct request *request, struct fetch_target *target);
 /* Answers a request with PRIVATE_API_REPLICA, which the caller has authorized. False: the answer comes later. */
 bool replica_manager_answer_peer(struct replica_manager *manager, struct request *request);
 

@@ -3,6 +3,7 @@
 #include "broker/partitions/replica_damage.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
+#include "common/big_endian.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/move_control.h"
 #include "controller/metadata/offline_notes.h"
@@ -52,17 +53,20 @@ static void report_lost(const struct replica *replica, const struct image_topic 
     if ((is_counted_on || is_unnoted) && m->channel) controller_channel_on_offline(m->channel, &replica->target, 1);
 }
 
+/* Steps of the golden ratio spread the partitions of a topic evenly, also those of one broker, which has every n-th of them. */
 uint32_t replica_share_of(struct uuid topic_id, int32_t partition, uint32_t count)
 {
-    struct fetch_target target = {topic_id, partition};
-    return (uint32_t)(map_hash(0, MAP_KEY(&target)) % count);
+    const uint64_t golden_step = 0x9e3779b9;
+    uint64_t first = big_endian_load(topic_id.bytes + 12, 4);
+    return (uint32_t)(((first + (uint32_t)partition * golden_step) & UINT32_MAX) * count >> 32);
 }
+
+struct replica_share replica_manager_share(const struct replica_manager *m) { return m->options.share; }
 
 static bool is_ours(const struct replica_manager *m, const struct image_topic *topic, int32_t partition)
 {
-    const struct replica_share *share = &m->options.share;
     return node_ids_contain(image_replicas(&topic->partitions[partition]), m->options.node_id) &&
-           (share->count == 0 || replica_share_of(topic->id, partition, share->count) == share->index);
+           replica_share_has(m->options.share, topic->id, partition);
 }
 
 static void apply_metadata_partition(struct replica_manager *m, const struct image_topic *topic, int32_t partition)
@@ -111,17 +115,19 @@ static void apply_topic_config(struct replica_manager *m, const struct image_top
     }
 }
 
+/* Rates are set for the node, and each shard gets its part. */
 static double throttled_rate(const struct replica_manager *m, enum throttle_side side)
 {
-    return replica_throttle_rate(m->image, m->options.node_id, side, m->options.throttled_rates[side]);
+    return replica_throttle_rate(m->image, m->options.node_id, side, m->options.throttled_rates[side]) / m->options.share.count;
 }
 
 static void take_rates(struct replica_manager *m)
 {
     const char *dir_rate = config_table[CONFIG_REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND].name;
-    disks_set_move_rate(m->disks, replica_throttle_named_rate(m->image, m->options.node_id, dir_rate, m->options.dir_move_rate));
+    double shards = m->options.share.count;
+    disks_set_move_rate(m->disks, replica_throttle_named_rate(m->image, m->options.node_id, dir_rate, m->options.dir_move_rate) / shards);
     replica_fetch_set_rate(m, throttled_rate(m, THROTTLE_LEADER));
-    replica_fetchers_set_rates(m, throttled_rate(m, THROTTLE_FOLLOWER), (double)move_throttle_rate(m->image));
+    replica_fetchers_set_rates(m, throttled_rate(m, THROTTLE_FOLLOWER), (double)move_throttle_rate(m->image) / shards);
 }
 
 static void take_cordons(struct replica_manager *m)

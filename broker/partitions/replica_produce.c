@@ -381,7 +381,7 @@ static void explain_full_disk(const struct replica *replica, struct produce_part
     (void)snprintf(reason, sizeof reason,
                    "Node %d has not taken these records: the file system of its log directory %s is full. Free space there, or let "
                    "topics keep less (retention.bytes, retention.ms).",
-                   replica->manager->options.node_id, log_dir_path(replica->dir));
+                   replica->manager->options.node_id, log_dir_entry_name(replica->dir));
     explain_produce(part, reason);
 }
 

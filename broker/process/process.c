@@ -5,7 +5,8 @@
  * process.roles=controller: there is no broker, and the main thread waits for signals. process.roles=broker: the controller has no
  * listener and no vote. It follows the quorum's log for the broker of its process.
  *
- * A node with one disk and one core does its work in these two threads and in the lanes of common/io, which wait for the disk.
+ * Each further shard of the broker has a thread of its own (shard_loops.h). A node with one disk and one core does its work in these two
+ * threads and in the lanes of common/io, which wait for the disk.
  *
  * SIGTERM, SIGINT or SIGHUP: leaderships move away, logs are flushed and marked clean, another controller takes over the leadership of
  * Raft, and the process ends. A second signal ends it at once. */
@@ -31,6 +32,7 @@
 #include "broker/process/secrets.h"
 #include "broker/process/server_options.h"
 #include "broker/process/service_manager.h"
+#include "broker/process/shard_loops.h"
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
 #include "common/assert.h"
@@ -72,6 +74,7 @@ struct process {
     struct io *main_io, *controller_io;
     struct controller_node *controller;
     struct broker_node *broker;
+    struct shard_loops shards;
     struct admin *admin; /* NULL: no HTTP */
     struct audit_sink audit;
     struct node_dirs dirs;
@@ -286,7 +289,10 @@ static bool controller_serves(void *controller, char reason[static SERVICE_REASO
 {
     return controller_node_is_ready(controller, reason);
 }
-static bool broker_serves(void *broker, char reason[static SERVICE_REASON_MAX]) { return broker_node_is_ready(broker, reason); }
+static bool broker_serves(void *broker, char reason[static SERVICE_REASON_MAX])
+{
+    return broker_shard_is_ready(broker_node_shard(broker, 0), reason);
+}
 
 static int start_controller(struct process *process)
 {
@@ -347,6 +353,12 @@ static void on_process_active(void *user, int64_t now_us)
     tell_phase(process, NODE_SERVING);
 }
 
+static struct env *create_shard_loop(void *user)
+{
+    struct process *process = user;
+    return shard_loops_add(&process->shards, &process->logger);
+}
+
 static int listen_for_clients(struct process *process)
 {
     char reason[CONFIG_LINE_MAX] = "";
@@ -355,6 +367,7 @@ static int listen_for_clients(struct process *process)
                                           .audit = process->audit,
                                           .open_files_max = raise_file_limit(),
                                           .count_descriptors = process_count_descriptors,
+                                          .create_loop = create_shard_loop,
                                           .on_active = on_process_active,
                                           .on_failed = on_broker_failed,
                                           .user = process};
@@ -373,13 +386,10 @@ static int start_broker(struct process *process)
 
 enum { MAIN_LOOP, CONTROLLER_LOOP, LOOP_COUNT };
 
-static void report_main(void *user, struct report *report)
+static void report_without_broker(void *user, struct report *report)
 {
-    const struct process *process = user;
+    (void)user;
     report->is_ready = true;
-    if (!process->is_broker) return;
-    if (report->wants_metrics) broker_node_measure(process->broker, &report->metrics);
-    report->is_ready = broker_node_is_ready(process->broker, report->reason);
 }
 
 /* Whether clients can be served is the broker's answer, if there is one. Recovery is reported here, because it holds up the broker's loop.
@@ -401,16 +411,20 @@ static int open_admin(struct process *process)
     const char *listener = config_text(&process->config, CONFIG_ADMIN_HTTP_LISTENER);
     char reason[CONFIG_LINE_MAX] = "";
     if (!listener || !*listener) return 0;
-    struct admin_options options = {.listener = listener,
-                                    .version = SKIFF_VERSION,
-                                    .config = &process->config,
-                                    .listeners = &process->listeners,
-                                    .node_id = config_node_id(&process->config),
-                                    .series_max = (uint32_t)config_number(&process->config, CONFIG_ADMIN_METRICS_SERIES_MAX),
-                                    .loops = {[MAIN_LOOP] = {io_env(process->main_io), report_main, process},
-                                              [CONTROLLER_LOOP] = {io_env(process->controller_io), report_controller, process}},
-                                    .loop_count = LOOP_COUNT};
-    if (process->is_broker) options.broker_port = broker_node_port(process->broker, process->listeners.inter_broker);
+    struct admin_options options = {
+        .listener = listener,
+        .version = SKIFF_VERSION,
+        .config = &process->config,
+        .listeners = &process->listeners,
+        .node_id = config_node_id(&process->config),
+        .series_max = (uint32_t)config_number(&process->config, CONFIG_ADMIN_METRICS_SERIES_MAX),
+        .loops = {[MAIN_LOOP] = {.env = io_env(process->main_io), .fill = report_without_broker},
+                  [CONTROLLER_LOOP] = {.env = io_env(process->controller_io), .fill = report_controller, .user = process}},
+        .loop_count = LOOP_COUNT};
+    if (process->is_broker) {
+        options.broker_port = broker_node_port(process->broker, process->listeners.inter_broker);
+        options.loops[MAIN_LOOP] = shard_admin_loop(io_env(process->main_io), broker_node_shard(process->broker, 0));
+    }
     if (admin_open(&options, &process->admin, reason)) return fail_process(reason);
     const char *port = strrchr(listener, ':');
     log_line(&process->logger, LOG_INFO, "admin", "%s on %.*s:%u: the dashboard, /metrics, /health, /ready",
@@ -563,10 +577,12 @@ static int run_process(struct process *process)
         greet(process);
     }
     service_manager_watch(process->service, "main", io_env(process->main_io), process->is_broker ? broker_serves : NULL, process->broker);
+    shard_loops_start(&process->shards, process->broker, process->admin, process->service);
     service_manager_enter(process->service, SERVICE_RUNNING);
     admin_runs(process, MAIN_LOOP);
     tell_phase(process, process->is_broker ? NODE_WAITING : NODE_SERVING);
     io_run(process->main_io);
+    shard_loops_stop(&process->shards);
     if (process->is_halted) env_timer_clear(io_env(process->main_io), &process->halt_end);
     tell_phase(process, process->status ? NODE_FAILED : NODE_STOPPED);
     return process->status;
@@ -583,7 +599,9 @@ static void release_process(struct process *process)
     }
     service_manager_destroy(process->service);
     if (process->main_io) io_drop_operations(process->main_io);
+    shard_loops_drop_operations(&process->shards);
     broker_node_destroy(process->broker);
+    shard_loops_deinit(&process->shards);
     if (process->main_io) io_destroy(process->main_io);
     if (process->controller_io) io_destroy(process->controller_io);
     audit_file_close(&process->audit);

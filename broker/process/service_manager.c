@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/io/io.h"
+#include "common/limits.h"
 #include "common/mem.h"
 #include "common/str.h"
 
@@ -14,7 +15,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#define LOOPS_MAX     2
+#define LOOPS_MAX     (SHARDS_MAX + 1)
 #define PERIOD_MIN_US 10000 /* also the period until READY=1, for which somebody waits */
 #define PERIOD_MAX_US 1000000
 #define STATUS_MAX    (SERVICE_REASON_MAX + 32)

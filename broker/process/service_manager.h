@@ -31,7 +31,7 @@ typedef bool service_serves_fn(void *user, char reason[static SERVICE_REASON_MAX
 /* NULL if no service manager listens. Begins in SERVICE_RECOVERING. */
 struct service_manager *service_manager_create(void);
 void service_manager_enter(struct service_manager *manager, enum service_phase phase);
-/* Call it just before the loop of `env` starts to run. One of the loops has a `serves`, the other one NULL. */
+/* Call it just before the loop of `env` starts to run. One of the loops has a `serves`, the others NULL. */
 void service_manager_watch(struct service_manager *manager, const char *name, struct env *env, service_serves_fn *serves, void *user);
 /* After the loops have stopped, and before they are destroyed. */
 void service_manager_destroy(struct service_manager *manager);

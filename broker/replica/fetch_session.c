@@ -186,7 +186,7 @@ static int32_t free_id(const struct fetch_session_cache *cache, uint32_t random)
 static void enter_cache(struct fetch_session_cache *cache, struct fetch_session *session, const struct fetch_session_request *request)
 {
     session->cache = cache;
-    session->id = free_id(cache, request->random);
+    session->id = request->new_id ? request->new_id : free_id(cache, request->random);
     session->epoch = 1;
     session->used_us = request->now_us;
     map_put(&cache->sessions, MAP_KEY(&session->id), session);
@@ -200,7 +200,8 @@ static struct fetch_session *begin_full(struct fetch_session_cache *cache, const
     if (old) end_session(old);
     struct fetch_session *session = session_create(cache, request->is_follower);
     session->owner = request->owner;
-    bool wants_session = request->has_sessions && request->session_epoch == FETCH_EPOCH_INITIAL;
+    bool wants_session =
+        request->has_sessions && request->session_epoch == FETCH_EPOCH_INITIAL && !map_get(&cache->sessions, MAP_KEY(&request->new_id));
     if (wants_session && has_room_for(cache, request) && make_room_in_session(cache, request->is_follower, request->now_us))
         enter_cache(cache, session, request);
     take_session_positions(session, request);
@@ -239,5 +240,5 @@ struct fetch_session *fetch_session_begin(struct fetch_session_cache *cache, con
     session->epoch = session->epoch == INT32_MAX ? 1 : session->epoch + 1;
     touch(session, request->now_us);
     take_session_positions(session, request);
-    return list_is_empty(&session->entries) && !session->is_follower ? replace_by_none(session) : session;
+    return list_is_empty(&session->entries) && !session->is_follower && !request->is_partial ? replace_by_none(session) : session;
 }

@@ -91,12 +91,14 @@ struct fetch_session_request {
     int32_t session_id, session_epoch;
     bool has_sessions; /* false: this version of the request has no sessions here, because it names topics instead of their ids */
     bool is_follower;
-    uint64_t owner; /* a session is found only by the number with which it was made */
+    bool is_partial; /* other caches have parts of the session, so it stays even without partitions */
+    uint64_t owner;  /* a session is found only by the number with which it was made */
     const struct fetch_position *positions;
     size_t position_count;
     const struct fetch_target *forgotten;
     size_t forgotten_count;
     int64_t now_us;
+    int32_t new_id;  /* that a new session must have: if it is in use, there is no session. 0: any */
     uint32_t random; /* for a new id */
 };
 /* Finds or creates the session for this request, and updates its entries. Returns NULL with *error. If an earlier request is parked in the

@@ -1,10 +1,12 @@
 #include "broker/server/broker_metrics.h"
 
+#include "common/str.h"
+
 #include <stdio.h>
 
 /* ---- connections --------------------------------------------------------------------------------------------------- */
 
-void measure_server(const struct server *server, struct metrics *metrics)
+void measure_connections(const struct server *server, struct metrics *metrics)
 {
     struct server_traffic traffic;
     server_traffic(server, &traffic);
@@ -13,6 +15,10 @@ void measure_server(const struct server *server, struct metrics *metrics)
     metrics_put(metrics, METRIC_CONNECTIONS_ACCEPTED, (double)traffic.accepted);
     metrics_put(metrics, METRIC_CONNECTIONS_REFUSED, (double)traffic.refused);
     metrics_put(metrics, METRIC_CONNECTIONS_DELAYED, (double)traffic.delayed);
+}
+
+void measure_request_memory(const struct server *server, struct metrics *metrics)
+{
     metrics_put_one(metrics, METRIC_REQUEST_MEMORY, "clients", (double)server->memory.used);
     metrics_put_one(metrics, METRIC_REQUEST_MEMORY, "nodes", (double)server->reserve.used);
 }
@@ -21,32 +27,18 @@ void measure_server(const struct server *server, struct metrics *metrics)
 
 struct group_page {
     struct metrics *metrics;
-    const struct image *image;
-    const struct replica_manager *replicas;
     struct slice group;
     uint32_t consumer_groups[CONSUMER_GROUP_STATES];
 };
 
-static void put_offset(const struct group_page *page, struct slice topic, const struct image_topic *known,
-                       const struct committed_offset *offset)
-{
-    char partition[16];
-    struct replica_info info;
-    (void)snprintf(partition, sizeof partition, "%d", offset->partition);
-    struct slice labels[] = {page->group, topic, slice_str(partition)};
-    metrics_put_labelled(page->metrics, METRIC_GROUP_OFFSET, labels, (double)offset->offset);
-    if (!known || !replica_manager_info(page->replicas, known->id, offset->partition, &info) || info.role == PARTITION_OFFLINE) return;
-    int64_t lag = info.high_watermark - offset->offset;
-    metrics_put_labelled(page->metrics, METRIC_GROUP_LAG, labels, lag > 0 ? (double)lag : 0);
-}
-
 static void put_topic(const struct group_page *page, const struct group_topic *topic)
 {
-    struct slice name = group_topic_name(topic);
-    const struct image_topic *known = image_topic_by_name(page->image, name);
     for (uint32_t i = 0; i < group_topic_count(topic); i++) {
+        char partition[16];
         struct committed_offset offset = group_topic_at(topic, i);
-        put_offset(page, name, known, &offset);
+        (void)snprintf(partition, sizeof partition, "%d", offset.partition);
+        struct slice labels[] = {page->group, group_topic_name(topic), slice_str(partition)};
+        metrics_put_labelled(page->metrics, METRIC_GROUP_OFFSET, labels, (double)offset.offset);
     }
 }
 
@@ -66,10 +58,9 @@ static void put_group(struct group_page *page, const struct group *group)
     MAP_FOR_EACH (&group->offsets.topics, const struct group_topic, topic) put_topic(page, topic);
 }
 
-void measure_groups(const struct group_coordinator *groups, const struct image *image, const struct replica_manager *replicas,
-                    struct metrics *metrics)
+void measure_groups(const struct group_coordinator *groups, struct metrics *metrics)
 {
-    struct group_page page = {.metrics = metrics, .image = image, .replicas = replicas};
+    struct group_page page = {.metrics = metrics};
     uint64_t group_count = 0, offset_count = 0;
     uint32_t shard_at = 0;
     for (const struct group_shard *shard; (shard = group_coordinator_next(groups, &shard_at)) != NULL;) {
@@ -83,5 +74,19 @@ void measure_groups(const struct group_coordinator *groups, const struct image *
     for (enum consumer_group_state state = 0; state < CONSUMER_GROUP_STATES; state++) {
         struct slice name = slice_str(consumer_group_state_name(state));
         metrics_put_labelled(metrics, METRIC_CONSUMER_GROUPS, &name, page.consumer_groups[state]);
+    }
+}
+
+void measure_lags(const struct image *image, const struct replica_manager *replicas, struct metrics *metrics)
+{
+    for (const struct metric_sample *offset = metrics->series[METRIC_GROUP_OFFSET].first; offset; offset = offset->next) {
+        const struct image_topic *topic = image_topic_by_name(image, offset->labels[1]);
+        struct replica_info info;
+        int64_t partition = 0;
+        if (!topic || !str_parse_i64(offset->labels[2], &partition) ||
+            !replica_manager_info(replicas, topic->id, (int32_t)partition, &info) || info.role == PARTITION_OFFLINE)
+            continue;
+        double lag = (double)info.high_watermark - offset->value;
+        metrics_put_labelled(metrics, METRIC_GROUP_LAG, offset->labels, lag > 0 ? lag : 0);
     }
 }

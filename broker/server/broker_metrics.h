@@ -6,10 +6,11 @@
 #include "common/metrics.h"
 #include "proto/net/connection.h"
 
-/* Connections and request memory. */
-void measure_server(const struct server *server, struct metrics *metrics);
-/* Groups, their committed offsets, and their lag for partitions of which this broker has a replica. */
-void measure_groups(const struct group_coordinator *groups, const struct image *image, const struct replica_manager *replicas,
-                    struct metrics *metrics);
+void measure_connections(const struct server *server, struct metrics *metrics);
+void measure_request_memory(const struct server *server, struct metrics *metrics);
+/* Groups and their committed offsets. */
+void measure_groups(const struct group_coordinator *groups, struct metrics *metrics);
+/* Adds the lag of the committed offsets on the page, for partitions of which the manager has a replica. */
+void measure_lags(const struct image *image, const struct replica_manager *replicas, struct metrics *metrics);
 
 #endif

@@ -4,17 +4,21 @@
  *   controller_node --metadata_update (env_post)--> image_replay() --delta--> replica_manager, controller_channel
  *
  * The broker is *active* once the controller has unfenced it for the first time. Requests that come earlier wait for that: otherwise a
- * client that connects while the node starts would be told that nothing is there. One owner thread: the env's. */
+ * client that connects while the node starts would be told that nothing is there.
+ *
+ * All of that is a *shard*, of which a broker may have several, each on a loop of its own (docs/SHARDS.md). The first one runs on the env
+ * that creates the node, and the functions here are for its thread. */
 #ifndef SKIFF_BROKER_SERVER_BROKER_NODE_H
 #define SKIFF_BROKER_SERVER_BROKER_NODE_H
 
+#include "broker/server/broker_shard.h"
 #include "common/config/config.h"
 #include "common/config/listeners.h"
 #include "common/env.h"
+#include "common/uuid.h"
 #include "controller/security/audit.h"
 
 struct broker_node;
-struct replica_manager;
 struct image;
 
 struct broker_node_options {
@@ -25,6 +29,8 @@ struct broker_node_options {
     int16_t first_producer_epoch; /* of a new transactional id; above 0 only in tests, which want to see epochs run out */
     /* Counts the file descriptors of the process, for `skiff doctor`. Optional. */
     void (*count_descriptors)(int64_t *used, int64_t *max);
+    /* Makes the loop of one more shard, during broker_node_open(). It must run only after that, and end before the node is destroyed. */
+    struct env *(*create_loop)(void *user);
     /* The broker is active: clients are served from now on. Optional. */
     void (*on_active)(void *user, int64_t now_us);
     /* The node cannot go on, and the process must end: its disks failed, the controller refused it, or the metadata has a newer version. */
@@ -50,16 +56,14 @@ void broker_node_on_update(struct env_message *message, int64_t now_us);
 /* The bound port of a listener. The system chooses it if the config says port 0. */
 uint16_t broker_node_port(const struct broker_node *node, size_t listener);
 bool broker_node_is_active(const struct broker_node *node);
-/* Whether clients can be served and every replica has begun to lead or follow. If not, `reason` says why. */
-#define BROKER_REASON_MAX 160
-bool broker_node_is_ready(const struct broker_node *node, char reason[static BROKER_REASON_MAX]);
-/* Adds the metrics of this broker, but for those of the next function. */
-struct metrics;
-void broker_node_measure(const struct broker_node *node, struct metrics *metrics);
+/* The first shard's. */
+const struct image *broker_node_image(const struct broker_node *node);
+/* NULL: the node has fewer. Before broker_node_open() it has one. */
+struct broker_shard *broker_node_shard(const struct broker_node *node, uint32_t index);
 /* Any thread may call this one, also during broker_node_open(). */
 void broker_node_measure_recovery(const struct broker_node *node, struct metrics *metrics);
-/* For the tests' checkers. */
-const struct image *broker_node_image(const struct broker_node *node);
-struct replica_manager *broker_node_replicas(struct broker_node *node);
+/* For tests, whose loops share one thread: replica_manager_info() of the shard that has the partition. */
+struct replica_info;
+bool broker_node_replica_info(const struct broker_node *node, struct uuid topic_id, int32_t partition, struct replica_info *info);
 
 #endif

@@ -240,6 +240,7 @@ static const struct env_ops ops = {
     .queued = io_stream_queued,
     .pause = io_stream_pause,
     .stream_close = io_stream_close,
+    .hand_over = io_hand_over,
     .peer = io_stream_peer,
     .tls = &IO_TLS_OPS,
     .work = io_later_work,

@@ -206,6 +206,7 @@ void io_connect_cancel(struct io_stream *stream);
 void io_tune_socket(int fd);
 
 enum err io_listen(struct env *env, const char *host, uint16_t port, env_accept_fn accepted, void *user, struct env_listener **out);
+void io_hand_over(struct env_stream *stream, struct env *target, struct env_handover *handover);
 uint16_t io_listener_port(const struct env_listener *listener);
 void io_listener_close(struct env *env, struct env_listener *listener);
 void io_listener_pause(struct env_listener *listener, bool is_paused);

@@ -89,6 +89,48 @@ static void on_acceptable(uv_poll_t *poll, int status, int events)
     }
 }
 
+/* ---- to another loop ---- */
+
+struct handed_socket {
+    struct env_message message;
+    struct io *target;
+    struct env_handover *handover;
+    int fd;
+    char peer[sizeof((struct io_stream *)NULL)->peer];
+};
+
+static void on_socket_handed(struct env_message *message, int64_t now_us)
+{
+    struct handed_socket *handed = CONTAINER_OF(message, struct handed_socket, message);
+    struct io_stream *stream = io_stream_create(handed->target, NULL, NULL);
+    memcpy(stream->peer, handed->peer, sizeof stream->peer);
+    io_stream_attach(stream, handed->fd);
+    handed->handover->arrived(handed->handover, &stream->stream, now_us);
+    if (!stream->stream.handler) io_stream_release(stream);
+    mem_free(handed);
+}
+
+static void drop_handed_socket(struct env_message *message)
+{
+    struct handed_socket *handed = CONTAINER_OF(message, struct handed_socket, message);
+    close(handed->fd);
+    handed->handover->dropped(handed->handover);
+    mem_free(handed);
+}
+
+void io_hand_over(struct env_stream *base, struct env *target, struct env_handover *handover)
+{
+    struct io_stream *stream = io_stream_of(base);
+    struct handed_socket *handed = mem_alloc(sizeof *handed);
+    ASSERT(!base->handler);
+    *handed = (struct handed_socket){.message = {.deliver = on_socket_handed, .dropped = drop_handed_socket},
+                                     .target = io_of(target),
+                                     .handover = handover,
+                                     .fd = io_stream_take_fd(stream)};
+    memcpy(handed->peer, stream->peer, sizeof handed->peer);
+    env_post(target, &handed->message);
+}
+
 /* ---- listening ----------------------------------------------------------------------------------------------------- */
 
 static enum err bind_and_listen(int fd, const struct addrinfo *address)

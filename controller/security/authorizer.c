@@ -56,15 +56,20 @@ struct access authorizer_access(struct authorizer *authorizer, const char *princ
                            .user = authorizer};
 }
 
+static void ignore_decision(const struct access *access, const struct acl_question *question, bool is_allowed)
+{
+    (void)access, (void)question, (void)is_allowed;
+}
+
+/* A request that was held may have lost its connection. Its principal is then empty, which is nobody's name. */
 struct access authorizer_access_of_request(struct authorizer *authorizer, const struct request *request)
 {
-    const struct connection *connection = request->connection;
-    /* A request that was held may have lost its connection. Nobody has this name. */
-    struct access access =
-        authorizer_access(authorizer, connection ? connection_principal(connection) : "", connection ? connection_peer(connection) : "");
+    struct request_origin origin = request_origin(request);
+    struct access access = authorizer_access(authorizer, origin.principal, origin.peer);
     access.client_id = request->client_id;
     access.api_key = request->api_key;
-    access.has_credential = connection && connection_proof(connection) == PROOF_CREDENTIAL;
+    access.has_credential = origin.proof == PROOF_CREDENTIAL;
+    if (access.note && origin.is_repeat) access.note = ignore_decision;
     return access;
 }
 

@@ -173,6 +173,22 @@ static bool is_admitted(const struct server_listener *listener, const struct ser
     return !is_too_soon(listener, stream, now_us) && has_room(listener, address);
 }
 
+static void count_connection(struct server_listener *listener, struct server_address *address)
+{
+    address->connection_count++;
+    listener->connection_count++;
+    listener->server->accepted_count++;
+    if (!listener->is_protected) listener->server->connection_count++;
+}
+
+static void open_counted(struct server_listener *listener, struct server_address *address, struct env_stream *stream, struct seat *seat,
+                         int64_t now_us)
+{
+    struct server *server = listener->server;
+    connection_open(server, listener, address, stream, seat, now_us);
+    if (!heap_is_linked(&server->sweep.timer.node)) server->sweep.timer.fire(&server->sweep.timer, now_us);
+}
+
 void admission_on_accepted(void *user, struct env_stream *stream, int64_t now_us)
 {
     struct server_listener *listener = user;
@@ -183,22 +199,23 @@ void admission_on_accepted(void *user, struct env_stream *stream, int64_t now_us
         address_release(server, address);
         return;
     }
-    address->connection_count++;
-    listener->connection_count++;
-    server->accepted_count++;
-    if (!listener->is_protected) server->connection_count++;
-    connection_open(server, listener, address, stream, now_us);
-    if (!heap_is_linked(&server->sweep.timer.node)) server->sweep.timer.fire(&server->sweep.timer, now_us);
+    count_connection(listener, address);
+    if (!colleagues_take(listener, address, stream)) open_counted(listener, address, stream, NULL, now_us);
 }
 
-void admission_forget(struct connection *connection)
+void admission_open(struct server_listener *listener, struct env_stream *stream, struct seat *seat, int64_t now_us)
 {
-    struct server *server = connection->server;
-    if (!connection->listener->is_protected) server->connection_count--;
-    connection->address->connection_count--;
-    connection->listener->connection_count--;
-    address_release(server, connection->address);
-    connection->address = NULL;
+    struct server_address *address = address_of(listener->server, env_stream_peer(stream));
+    count_connection(listener, address);
+    open_counted(listener, address, stream, seat, now_us);
+}
+
+void admission_uncount(struct server_listener *listener, struct server_address *address)
+{
+    if (!listener->is_protected) listener->server->connection_count--;
+    address->connection_count--;
+    listener->connection_count--;
+    address_release(listener->server, address);
 }
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
@@ -222,5 +239,6 @@ void admission_deinit(struct server *server)
         lingering_free(lingering);
     }
     address_limits_deinit(&server->overrides);
+    MAP_FOR_EACH (&server->addresses, struct server_address, address) mem_free(address); /* of seats that have not come back */
     map_deinit(&server->addresses);
 }

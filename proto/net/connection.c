@@ -8,6 +8,7 @@
 #include "common/limits.h"
 #include "common/mem.h"
 #include "common/reader.h"
+#include "proto/net/stand_in.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -159,6 +160,10 @@ static void finish_connection(struct request *request, const struct env_piece *p
     struct connection *connection = request->connection;
     ASSERT(!request->is_finished);
     request->is_finished = true;
+    if (request->stand_in) {
+        stand_in_finish(request->stand_in, pieces, count);
+        return;
+    }
     if (connection && connection->starting == request) connection->starting = NULL;
     if (connection && connection->blocking == request) connection->blocking = NULL;
     if (connection && list_first(&connection->requests) == &request->node && !request->is_silent && !request->ends_connection) {
@@ -205,15 +210,13 @@ void request_finish(struct request *request)
 
 void request_close(struct request *request, const char *format, ...)
 {
-    struct connection *connection = request->connection;
-    if (connection) {
-        char reason[LOG_LINE_MAX];
-        va_list arguments;
-        va_start(arguments, format);
-        (void)vsnprintf(reason, sizeof reason, format, arguments);
-        va_end(arguments);
-        log_closing(connection, SERVER_BAD_REQUEST, reason);
-    }
+    char reason[LOG_LINE_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(reason, sizeof reason, format, arguments);
+    va_end(arguments);
+    if (request->connection) log_closing(request->connection, SERVER_BAD_REQUEST, reason);
+    if (request->stand_in) request->stand_in->refusal = mem_strdup(reason);
     request_respond_last(request, NULL);
 }
 
@@ -228,6 +231,7 @@ void request_respond_last(struct request *request, struct buf *body)
 void request_unblock(struct request *request)
 {
     struct connection *connection = request->connection;
+    if (request->stand_in) request->stand_in->on_unblocked(request->stand_in);
     if (!connection || connection->blocking != request) return;
     connection->blocking = NULL;
     after_finish(connection);
@@ -240,6 +244,7 @@ void request_release_frame(struct request *request)
     request->frame = NULL;
     memory_release(request->memory, request->charged);
     request->charged = 0;
+    if (request->stand_in) request->stand_in->on_frame_released(request->stand_in);
 }
 
 /* ---- requests ------------------------------------------------------------------------------------------------------ */
@@ -416,13 +421,14 @@ static void on_unmute(struct env_timer *timer, int64_t now_us)
 }
 
 void connection_open(struct server *server, struct server_listener *listener, struct server_address *address, struct env_stream *stream,
-                     int64_t now_us)
+                     struct seat *seat, int64_t now_us)
 {
     struct connection *connection = mem_alloc(sizeof *connection);
     connection->server = server;
     connection->listener = listener;
     connection->address = address;
     connection->stream = stream;
+    connection->seat = seat;
     connection->memory = &server->memory;
     connection->last_active_us = now_us;
     connection->notes.asked_us = now_us;
@@ -431,6 +437,7 @@ void connection_open(struct server *server, struct server_listener *listener, st
     assembler_init(&connection->assembler, FRAME_BYTES_MIN, server->limits.frame_bytes_max);
     connection->assembler.may_grow = may_grow;
     list_push_back(&server->connections, &connection->node);
+    server->own_count++;
     env_stream_handle(stream, on_connection_event, connection);
     if (listener->gate) passage_open(connection);
 }

@@ -32,6 +32,7 @@
 struct connection;
 struct gate;
 struct request_memory;
+struct stand_in;
 
 /* ---- requests ------------------------------------------------------------------------------------------------------ */
 
@@ -43,7 +44,8 @@ enum request_progress {
 
 struct request {
     struct list_node node;         /* in connection->requests */
-    struct connection *connection; /* NULL: the connection broke */
+    struct connection *connection; /* NULL: the connection broke, or this is a stand-in */
+    struct stand_in *stand_in;     /* stand_in.h; mostly NULL */
     int16_t api_key;
     int16_t api_version;
     int32_t correlation_id;
@@ -89,6 +91,13 @@ const char *connection_principal(const struct connection *connection);
 /* How the client has proved that. With PROOF_PENDING only ApiVersions and the requests of SASL reach the handler. */
 enum connection_proof { PROOF_NONE, PROOF_PENDING, PROOF_CREDENTIAL, PROOF_DELEGATION_TOKEN };
 enum connection_proof connection_proof(const struct connection *connection);
+/* The same of a request's connection, also for a stand-in. The texts are empty if the connection broke. */
+struct request_origin {
+    const char *principal, *peer;
+    enum connection_proof proof;
+    bool is_repeat; /* another stand-in for the same request tells the logs about it */
+};
+struct request_origin request_origin(const struct request *request);
 /* A pointer for the handler's own use. NULL at first. */
 void *connection_user(const struct connection *connection);
 void connection_set_user(struct connection *connection, void *user);
@@ -96,6 +105,7 @@ void connection_set_user(struct connection *connection, void *user);
 struct connection_notes {
     int64_t asked_us; /* when it last asked who leads; at first, when the connection was opened */
     bool needs_late_brokers;
+    uint32_t fetched_shards; /* a bit for each shard whose partitions it has wanted in a fetch session */
 };
 struct connection_notes *connection_notes(struct connection *connection);
 /* Marks the connection as another node's. Its frames are charged to a reserve, so that clients cannot starve replication. */
@@ -167,6 +177,12 @@ struct server {
     struct map addresses;            /* connections by peer address */
     struct address_limits overrides; /* max.connections.per.ip.overrides */
     uint32_t connection_count;       /* without connections of protected listeners */
+    uint32_t own_count;              /* all in `connections` */
+    struct server_colleague {
+        struct server *server;
+        uint32_t connection_count;
+    } colleagues[SHARDS_MAX - 1];
+    size_t colleague_count;
     uint64_t accepted_count, refused_count, delayed_count;
     struct token_bucket creation; /* new connections; when it is empty, the listeners pause until accept_timer */
     struct env_timer accept_timer;
@@ -191,6 +207,9 @@ void server_init(struct server *server, struct env *env, const struct server_lim
  * 0 the system chooses one. *bound is the port. */
 NODISCARD enum err server_listen(struct server *server, const char *name, const char *host, uint16_t port, bool is_protected,
                                  uint16_t *bound);
+/* From now on each new connection goes to the one of these servers that has the fewest. The colleague runs on another loop, and does not
+ * listen. All loops must have ended before one of the servers does, and the colleagues must end first. */
+void server_add_colleague(struct server *server, struct server *colleague);
 /* Accepts no new connections any more. The others go on. */
 void server_stop_listening(struct server *server);
 void server_close_connections(struct server *server);

@@ -1,4 +1,4 @@
-/* Shared by connection.c, server.c, admission.c, relief.c and gate.c. No other file includes it. */
+/* Shared by the files of the server's side. No other file includes it. */
 #ifndef SKIFF_PROTO_NET_CONNECTION_INTERNAL_H
 #define SKIFF_PROTO_NET_CONNECTION_INTERNAL_H
 
@@ -31,6 +31,7 @@ struct connection {
     struct server_address *address;
     struct env_stream *stream; /* NULL: closed; the connection is freed as soon as no function works on it */
     struct passage *passage;   /* through the listener's gate; NULL without one */
+    struct seat *seat;         /* at the server that has handed it over; mostly NULL */
     struct assembler assembler;
     struct request_memory *memory;
     int64_t charged; /* for the unfinished frame */
@@ -58,7 +59,7 @@ struct connection {
 };
 
 void connection_open(struct server *server, struct server_listener *listener, struct server_address *address, struct env_stream *stream,
-                     int64_t now_us);
+                     struct seat *seat, int64_t now_us);
 /* Goes on with the bytes that the connection holds. */
 void connection_continue(struct connection *connection);
 /* Logs the reason, then closes the connection. */
@@ -84,8 +85,20 @@ void admission_init(struct server *server);
 void admission_deinit(struct server *server);
 /* An env_accept_fn; `user` is the listener. */
 void admission_on_accepted(void *user, struct env_stream *stream, int64_t now_us);
+/* Opens a connection that another server has admitted. */
+void admission_open(struct server_listener *listener, struct env_stream *stream, struct seat *seat, int64_t now_us);
 /* Takes a closed connection out of the counts. */
-void admission_forget(struct connection *connection);
+void admission_uncount(struct server_listener *listener, struct server_address *address);
+
+/* colleagues.c. Returns true if it has handed the admitted connection over. */
+bool colleagues_take(struct server_listener *listener, struct server_address *address, struct env_stream *stream);
+void seat_give_back(struct seat *seat);
+
+/* stand_in.c. Takes over the reference of the piece, of which there is at most one. */
+void stand_in_finish(struct stand_in *stand_in, const struct env_piece *pieces, size_t count);
+
+/* Without a socket. */
+struct server_listener *server_add_listener(struct server *server, const char *name, bool is_protected);
 
 /* For log lines. */
 const char *server_cause_text(enum server_cause cause);

@@ -101,7 +101,10 @@ void server_forget(struct connection *connection)
 {
     list_remove(&connection->node);
     if (list_is_linked(&connection->ready_node)) list_remove(&connection->ready_node);
-    admission_forget(connection);
+    connection->server->own_count--;
+    admission_uncount(connection->listener, connection->address);
+    connection->address = NULL;
+    if (connection->seat) seat_give_back(connection->seat);
 }
 
 /* ---- going on ------------------------------------------------------------------------------------------------------ */
@@ -208,22 +211,34 @@ void server_init(struct server *server, struct env *env, const struct server_lim
     relief_init(server);
 }
 
-enum err server_listen(struct server *server, const char *name, const char *host, uint16_t port, bool is_protected, uint16_t *bound)
+struct server_listener *server_add_listener(struct server *server, const char *name, bool is_protected)
 {
     struct server_listener *listener = mem_alloc(sizeof *listener);
     listener->server = server;
     listener->is_protected = is_protected;
-    enum err err = env_listen(server->env, host, port, admission_on_accepted, listener, &listener->socket);
-    if (err) {
-        mem_free(listener);
-        return err;
-    }
     listener->name = mem_strdup(name);
     listener->gate = server->handler.gate_of ? server->handler.gate_of(server->handler.user, name) : NULL;
     list_init(&listener->strangers);
     list_push_back(&server->listeners, &listener->node);
-    *bound = env_listener_port(listener->socket);
-    return ERR_OK;
+    return listener;
+}
+
+static void free_server_listener(struct server_listener *listener)
+{
+    list_remove(&listener->node);
+    mem_free(listener->name);
+    mem_free(listener);
+}
+
+enum err server_listen(struct server *server, const char *name, const char *host, uint16_t port, bool is_protected, uint16_t *bound)
+{
+    struct server_listener *listener = server_add_listener(server, name, is_protected);
+    enum err err = env_listen(server->env, host, port, admission_on_accepted, listener, &listener->socket);
+    if (err)
+        free_server_listener(listener);
+    else
+        *bound = env_listener_port(listener->socket);
+    return err;
 }
 
 void server_stop_listening(struct server *server)
@@ -256,11 +271,7 @@ void server_deinit(struct server *server)
 {
     server_stop_listening(server);
     server_close_connections(server);
-    for (struct list_node *node; (node = list_pop_front(&server->listeners));) {
-        struct server_listener *listener = CONTAINER_OF(node, struct server_listener, node);
-        mem_free(listener->name);
-        mem_free(listener);
-    }
+    LIST_FOR_EACH (&server->listeners, node) free_server_listener(CONTAINER_OF(node, struct server_listener, node));
     env_timer_clear(server->env, &server->ready_timer);
     env_timer_clear(server->env, &server->sweep.timer);
     relief_deinit(server);

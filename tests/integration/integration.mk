@@ -49,9 +49,12 @@ nightly-limits: all $(INTEGRATION_NEEDS)
 	LIMITS_FRAME_BYTES=1000000 BUDGET_ROUNDS=10 tests/run.sh -t 1800 tests/integration/request_limits.sh tests/integration/request_budget.sh
 nightly-cut-off: all $(INTEGRATION_NEEDS)
 	CUT_OFF_ROUNDS=10 tests/run.sh -t 900 tests/integration/cut_off.sh tests/integration/transactions_cut_off.sh
-NIGHTLY += nightly-limits nightly-cut-off
-.PHONY: check-integration check-amnesia nightly-limits nightly-cut-off
-# sanitized_nodes.sh runs the server with sanitizers, which `make check` builds for the unit tests anyway.
+nightly-shard-threads: all $(INTEGRATION_NEEDS)
+	@$(MAKE) --no-print-directory MODE=tsan build/tsan/skiff
+	SHARDS_BUILD=tsan tests/run.sh -t 900 tests/integration/shards.sh
+NIGHTLY += nightly-limits nightly-cut-off nightly-shard-threads
+.PHONY: check-integration check-amnesia nightly-limits nightly-cut-off nightly-shard-threads
+# sanitized_nodes.sh and shards.sh run the server with sanitizers, which `make check` builds for the unit tests anyway.
 ifeq ($(MODE),asan)
 check-build: $(B)/skiff
 endif

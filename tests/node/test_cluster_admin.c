@@ -54,7 +54,7 @@ START_TEST(replicas_move_with_their_records)
     ck_assert_int_eq(answer->error_code, 0);
     ck_assert_int_eq(answer->high_watermark, 5);
     struct replica_info info;
-    ck_assert(!replica_manager_info(broker_node_replicas(f->nodes[0].broker), fixture_topic(f, 0, "events")->id, 0, &info));
+    ck_assert(!broker_node_replica_info(f->nodes[0].broker, fixture_topic(f, 0, "events")->id, 0, &info));
     produce(f, "events", 1);
     ck_assert_int_eq(fixture_reassign(f, "events", NULL, -1), KAFKA_NO_REASSIGNMENT_IN_PROGRESS);
     fixture_end(f);

@@ -51,7 +51,7 @@ static int64_t damage_metric(struct fixture *f, int32_t node, const char *name)
     char line[64];
     metrics_init(&page, 10);
     writer_init(&text, 4096);
-    replica_manager_measure(broker_node_replicas(f->nodes[node].broker), &page);
+    replica_manager_measure(first_replicas(f->nodes[node].broker), &page);
     metrics_write((const struct metrics *[]){&page}, 1, &text);
     writer_u8(&text, 0);
     (void)snprintf(line, sizeof line, "\nskiff_%s ", name);
@@ -294,7 +294,7 @@ START_TEST(an_inspection_that_cannot_read_leaves_the_directory_online)
     struct fixture *f = start_with_segments(SMALL, 1, 1);
     rot_batch(f, 0, 3, IN_RECORD);
     lead_after_restart(f);
-    plog_suspect(replica_find(broker_node_replicas(f->nodes[0].broker), fixture_topic(f, 0, "events")->id, 0)->log, 0);
+    plog_suspect(replica_find(first_replicas(f->nodes[0].broker), fixture_topic(f, 0, "events")->id, 0)->log, 0);
     sim_disk_fail_reads(f->nodes[0].host.node, 4);
     sim_run_for(f->sim, SIM_SECOND);
     CHECK(damage_metric(f, 0, "scrub_errors_total") > 0);

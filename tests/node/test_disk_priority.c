@@ -31,7 +31,7 @@ static void leave_free(struct fixture *f, int32_t node, double mebibytes)
 static struct replica_info info_on(const struct fixture *f, int32_t node, const char *topic)
 {
     struct replica_info info;
-    ck_assert(replica_manager_info(broker_node_replicas(f->nodes[node].broker), fixture_topic(f, node, topic)->id, 0, &info));
+    ck_assert(broker_node_replica_info(f->nodes[node].broker, fixture_topic(f, node, topic)->id, 0, &info));
     return info;
 }
 

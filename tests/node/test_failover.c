@@ -423,8 +423,7 @@ static bool is_appended(void *context)
     struct fixture *f = context;
     const struct image_topic *topic = fixture_topic(f, 0, "events");
     struct replica_info info;
-    return replica_manager_info(broker_node_replicas(f->nodes[topic->partitions[0].leader].broker), topic->id, 0, &info) &&
-           info.log_end == 1;
+    return broker_node_replica_info(f->nodes[topic->partitions[0].leader].broker, topic->id, 0, &info) && info.log_end == 1;
 }
 
 /* Q-ACK: the followers are stopped; nobody else's word acknowledges a record. */
@@ -452,7 +451,7 @@ START_TEST(q_ack_a_stranger_who_claims_to_be_a_follower_moves_nothing)
     ck_assert_int_eq(fetch_as(&stranger, 17, leader, 1, 1, topic_id), KAFKA_NOT_LEADER_OR_FOLLOWER);
     ck_assert_int_eq(fetch_as(&stranger, 17, 77, 1, 1, topic_id), KAFKA_NOT_LEADER_OR_FOLLOWER);
     struct replica_info info;
-    ck_assert(replica_manager_info(broker_node_replicas(f->nodes[leader].broker), topic_id, 0, &info));
+    ck_assert(broker_node_replica_info(f->nodes[leader].broker, topic_id, 0, &info));
     ck_assert_int_eq(info.high_watermark, 0);
     ck_assert(!f->caller.is_answered);
     /* Nor did it lock the real ones out. */

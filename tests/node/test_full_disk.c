@@ -90,7 +90,7 @@ static int64_t end_of(const struct fixture *f, int32_t node)
 {
     struct replica_info info;
     struct uuid id = fixture_topic(f, node, "events")->id;
-    ck_assert(replica_manager_info(broker_node_replicas(f->nodes[node].broker), id, 0, &info));
+    ck_assert(broker_node_replica_info(f->nodes[node].broker, id, 0, &info));
     return info.log_end;
 }
 
@@ -166,7 +166,7 @@ static bool is_trimmed(void *context)
     struct replica_info info;
     struct uuid id = fixture_topic(f, 0, "events")->id;
     for (int32_t i = 0; i < 3; i++)
-        if (!replica_manager_info(broker_node_replicas(f->nodes[i].broker), id, 0, &info) || info.log_start != 1) return false;
+        if (!broker_node_replica_info(f->nodes[i].broker, id, 0, &info) || info.log_start != 1) return false;
     return true;
 }
 

@@ -143,7 +143,7 @@ struct lag {
 static struct replica_info log_of(const struct lag *lag, int32_t node)
 {
     struct replica_info info = {0};
-    (void)replica_manager_info(broker_node_replicas(lag->f->nodes[node].broker), offsets_topic(lag->f, node)->id, lag->partition, &info);
+    (void)broker_node_replica_info(lag->f->nodes[node].broker, offsets_topic(lag->f, node)->id, lag->partition, &info);
     return info;
 }
 
@@ -251,7 +251,7 @@ static void look_at_reading(void *context)
 {
     struct reading *reading = context;
     if (!sim_node_is_running(reading->f->nodes[0].host.node) || !reading->f->nodes[0].broker) return;
-    uint64_t bytes = bytes_out(broker_node_replicas(reading->f->nodes[0].broker));
+    uint64_t bytes = bytes_out(first_replicas(reading->f->nodes[0].broker));
     if (bytes > reading->bytes && bytes - reading->bytes > reading->largest) reading->largest = bytes - reading->bytes;
     reading->bytes = bytes;
 }
@@ -684,7 +684,7 @@ END_TEST
 static struct replica_info offsets_log_of(const struct fixture *f, int32_t node)
 {
     struct replica_info info;
-    ck_assert(replica_manager_info(broker_node_replicas(f->nodes[node].broker), offsets_topic(f, node)->id, 0, &info));
+    ck_assert(broker_node_replica_info(f->nodes[node].broker, offsets_topic(f, node)->id, 0, &info));
     return info;
 }
 

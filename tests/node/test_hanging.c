@@ -17,7 +17,7 @@ static struct counts counts_at(struct fixture *f, int32_t node)
 {
     struct metrics metrics;
     metrics_init(&metrics, 0);
-    broker_node_measure(f->nodes[node].broker, &metrics);
+    measure_all_shards(f->nodes[node].broker, &metrics);
     struct counts counts = {(int)metrics.series[METRIC_TRANSACTIONS_HANGING].first->value,
                             (int)metrics.series[METRIC_TRANSACTIONS_HANGING_ABORTED].first->value,
                             (int)metrics.series[METRIC_TRANSACTIONS_LATE].first->value};

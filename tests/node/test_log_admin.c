@@ -57,7 +57,7 @@ static int64_t start_at(const struct fixture *f, int32_t node, const char *topic
 {
     struct replica_info info;
     const struct image_topic *known = fixture_topic(f, node, topic);
-    if (!known || !replica_manager_info(broker_node_replicas(f->nodes[node].broker), known->id, 0, &info)) return -1;
+    if (!known || !broker_node_replica_info(f->nodes[node].broker, known->id, 0, &info)) return -1;
     return info.log_start;
 }
 

@@ -31,7 +31,7 @@ static struct describe_log_dirs_response_partitions described(struct fixture *f,
 
 static const struct replica *first_replica(const struct fixture *f, const char *name)
 {
-    return replica_find(broker_node_replicas(f->broker), fixture_topic(f, 0, name)->id, 0);
+    return replica_find(first_replicas(f->broker), fixture_topic(f, 0, name)->id, 0);
 }
 
 static const char *dir_of(const struct fixture *f, const char *name) { return log_dir_path(first_replica(f, name)->dir); }

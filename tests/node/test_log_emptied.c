@@ -168,7 +168,7 @@ static void check_rejoined(struct fixture *f, int64_t start, int64_t end)
 {
     struct replica_info info;
     ck_assert(sim_wait(f->sim, has_both, f, 30 * SIM_SECOND));
-    ck_assert(replica_manager_info(broker_node_replicas(f->nodes[0].broker), fixture_topic(f, 2, "events")->id, 0, &info));
+    ck_assert(broker_node_replica_info(f->nodes[0].broker, fixture_topic(f, 2, "events")->id, 0, &info));
     ck_assert_int_eq(info.log_start, start);
     ck_assert_int_eq(info.log_end, end);
 }
@@ -314,7 +314,7 @@ START_TEST(a_log_of_another_history_that_ends_at_the_leaders_start_is_not_kept)
     check_rejoined(f, 5, 6);
     struct replica_info info;
     struct buf *batch = fixture_batch("value");
-    ck_assert(replica_manager_info(broker_node_replicas(f->nodes[0].broker), fixture_topic(f, 0, "events")->id, 0, &info));
+    ck_assert(broker_node_replica_info(f->nodes[0].broker, fixture_topic(f, 0, "events")->id, 0, &info));
     ck_assert_int_eq(info.size_bytes, (int64_t)batch->size);
     buf_unref(batch);
     fixture_end(f);

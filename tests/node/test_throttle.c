@@ -146,7 +146,7 @@ START_TEST(a_replica_that_moves_is_held_back_to_the_rate)
     for (int i = 0; i < RECORDS; i++) (void)produce(f);
     sim_run_for(f->sim, SIM_SECOND);
     struct replica_info info;
-    ck_assert(replica_manager_info(broker_node_replicas(f->nodes[1].broker), topic_of(f)->id, 0, &info));
+    ck_assert(broker_node_replica_info(f->nodes[1].broker, topic_of(f)->id, 0, &info));
     ck_assert_int_eq(info.log_end, 2 * RECORDS);
     ck_assert_int_le(sim_now_us(f->sim) - began_us, 3 * SIM_SECOND);
     fixture_end(f);

@@ -77,8 +77,8 @@ static const struct describe_transactions_response_transaction_states *describe(
 static bool is_open(void)
 {
     struct replica_open_txn txn;
-    return replica_manager_open_txn(broker_node_replicas(f->nodes[leader_of(TOPIC)].broker), fixture_topic(f, third, TOPIC)->id, 0,
-                                    producer.id, &txn);
+    return replica_manager_open_txn(first_replicas(f->nodes[leader_of(TOPIC)].broker), fixture_topic(f, third, TOPIC)->id, 0, producer.id,
+                                    &txn);
 }
 
 static void expect_state_after(int64_t seconds, const char *state)
@@ -93,7 +93,7 @@ static int measured(int32_t node, enum metric_id id)
 {
     struct metrics metrics;
     metrics_init(&metrics, 100);
-    broker_node_measure(f->nodes[node].broker, &metrics);
+    measure_all_shards(f->nodes[node].broker, &metrics);
     int value = (int)metrics.series[id].first->value;
     metrics_deinit(&metrics);
     return value;
@@ -196,7 +196,7 @@ START_TEST(a_default_quota_spares_verifications_and_markers)
     for (int i = 0; i < 2; i++) {
         struct metrics metrics;
         metrics_init(&metrics, 100);
-        broker_node_measure(f->nodes[i ? leader : coordinator].broker, &metrics);
+        measure_all_shards(f->nodes[i ? leader : coordinator].broker, &metrics);
         double throttled = 0;
         for (const struct metric_sample *api = metrics.series[METRIC_REQUESTS_THROTTLED].first; api; api = api->next) {
             ck_assert(!slice_equal_str(api->labels[0], i ? "WriteTxnMarkers" : "AddPartitionsToTxn"));

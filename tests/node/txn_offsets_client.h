@@ -51,7 +51,7 @@ static inline int32_t go_to_leader(struct fixture *f, const char *name)
 static inline struct replica_info replica_at(struct fixture *f, int32_t node, const char *name)
 {
     struct replica_info info;
-    CHECK(replica_manager_info(broker_node_replicas(f->nodes[node].broker), fixture_topic(f, node, name)->id, 0, &info));
+    CHECK(broker_node_replica_info(f->nodes[node].broker, fixture_topic(f, node, name)->id, 0, &info));
     return info;
 }
 

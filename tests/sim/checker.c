@@ -205,7 +205,7 @@ void checker_look(struct checker *checker, uint32_t node, const struct checker_v
     checker->newest = newest;
     if (view->raft) check_raft(checker, node, view->raft);
     if (view->image) check_image(checker, node, view->image);
-    if (view->replicas) checker_look_at_replicas(checker);
+    if (view->shard_count > 0) checker_look_at_replicas(checker);
     if (newest && newest->index > checker->truth_index) {
         checker->truth_index = newest->index;
         checker_look_at_truth(checker);

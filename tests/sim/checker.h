@@ -35,7 +35,8 @@
 struct checker_view {
     const struct image *image; /* the controller's */
     const struct raft_status *raft;
-    const struct replica_manager *replicas;
+    const struct replica_manager *replicas[SHARDS_MAX];
+    uint32_t shard_count;
 };
 
 struct checker_replica {

@@ -300,9 +300,9 @@ static void excuse_rotten_log(struct checker *checker, const struct fetch_target
 }
 
 /* L-TORN. */
-static void check_recovery(struct checker *checker)
+static void check_recovery(struct checker *checker, const struct replica_manager *replicas)
 {
-    struct disk_claims claims = replica_manager_claims(checker->current.replicas);
+    struct disk_claims claims = replica_manager_claims(replicas);
     size_t count = claims.damaged_count;
     for (size_t i = 0; i < count; i++) excuse_rotten_log(checker, &claims.damaged[i]);
     if (count > 0 && !checker->nodes[checker->current_node].has_rot)
@@ -322,9 +322,11 @@ static void see_absent(struct checker *checker, uint32_t partition)
 
 void checker_look_at_replicas(struct checker *checker)
 {
-    check_recovery(checker);
     checker->present = 0;
-    replica_manager_each(checker->current.replicas, look_at_one, checker);
+    for (uint32_t i = 0; i < checker->current.shard_count; i++) {
+        check_recovery(checker, checker->current.replicas[i]);
+        replica_manager_each(checker->current.replicas[i], look_at_one, checker);
+    }
     for (uint32_t partition = 0; partition < checker->workload->partition_count; partition++) see_absent(checker, partition);
 }
 

@@ -233,6 +233,8 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
     cluster->rebalance_interval_ms = 2000;
     cluster->directory_count = prng_chance(&prng, 1, 3) ? (uint32_t)prng_range(&prng, 2, CLUSTER_DIRECTORIES_MAX) : 1;
     cluster->is_flushed_later = prng_chance(&prng, 1, 8);
+    cluster->shard_draws = sim_prng(cluster->sim, "shards");
+    cluster->has_shards = prng_chance(&cluster->shard_draws, 1, 3) || options->has_shards;
     draw_journal(cluster);
     draw_workload(cluster, options, &prng);
     if (options->has_groups) {

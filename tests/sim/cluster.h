@@ -14,6 +14,8 @@ struct controller_node;
 struct broker_node;
 struct process;
 
+#define CLUSTER_SHARDS_MAX 3
+
 enum fault {
     FAULT_KILL,      /* kill -9 of one process */
     FAULT_POWER,     /* one host loses power */
@@ -64,6 +66,7 @@ struct cluster_options {
     bool has_groups; /* the clients are members of a group, too; with faults of group_faults only */
     enum member_protocols protocols;
     bool has_transactions;
+    bool has_shards; /* otherwise a third of the seeds has */
     uint64_t faults; /* the kinds to choose from, as bits; 0: drawn from the seed */
 };
 /* Those under which a group must go on: all but failing disks and topics that go; and of these, those that make coordinators change while
@@ -88,6 +91,8 @@ struct cluster_node {
     uint32_t index;
     struct sim_node *node;
     struct env *controller_env, *broker_env;
+    struct env *shard_envs[CLUSTER_SHARDS_MAX]; /* the first is broker_env */
+    uint32_t shard_count;
     struct controller_node *controller; /* NULL: not running */
     struct broker_node *broker;
     struct process *process; /* of cluster_node.c */
@@ -132,6 +137,8 @@ struct cluster {
     int64_t learned_index;            /* of metadata */
     struct sim_standstill standstill; /* the longest of a node that served */
     /* Settings of the nodes, drawn from the seed. */
+    struct prng shard_draws;
+    bool has_shards;          /* each start of a node may ask for another number */
     uint32_t directory_count; /* of each node, for logs; one can fail alone */
     bool is_flushed_later;    /* log.flush.policy=os: no promise holds when power or a disk fails, and none does */
     int64_t journal_bytes, journal_append_max, cleaner_bytes;
@@ -143,6 +150,11 @@ static inline bool cluster_is_voter(const struct cluster_node *node) { return no
 static inline bool cluster_is_broker(const struct cluster_node *node) { return node->index >= node->cluster->workload.first_broker; }
 
 #define CLUSTER_DIRECTORIES_MAX 3
+#define CLUSTER_SHARDS_MAX      3
+#define CLUSTER_PATH_MAX        160
+/* Finds `name` in the folders of all shards of one log directory. NULL: it is in none, and `path` is where the first shard would have it.
+ */
+struct inode *cluster_find_log(struct sim_node *node, uint32_t directory, const char *name, char path[static CLUSTER_PATH_MAX]);
 extern const char *const cluster_directories[CLUSTER_DIRECTORIES_MAX]; /* log.dirs; the first holds the metadata, too */
 
 /* cluster_node.c: one node's process. */

@@ -14,7 +14,7 @@
 
 struct log_bytes {
     struct cluster_node *node;
-    char directory[PATH_SIZE / 2];
+    char directory[CLUSTER_PATH_MAX];
     struct bytes bytes;
 };
 
@@ -51,7 +51,9 @@ static bool read_log(struct cluster_node *node, const struct workload_topic *top
     uint32_t found = 0;
     *log = (struct log_bytes){.node = node};
     for (uint32_t i = 0; i < node->cluster->directory_count; i++) {
-        (void)snprintf(log->directory, sizeof log->directory, "%s/%s-%d", cluster_directories[i], topic->name, partition);
+        char name[64];
+        (void)snprintf(name, sizeof name, "%s-%d", topic->name, partition);
+        (void)cluster_find_log(node->node, i, name, log->directory);
         enum err err = env_list(node->broker_env, log->directory, add_segment, log);
         ASSERT(err == ERR_OK || err == ERR_NOT_FOUND);
         found += err == ERR_OK;
@@ -135,7 +137,7 @@ static void check_member(struct cluster *cluster, uint32_t partition, uint32_t n
     struct replica_info info;
     struct record_batch batch;
     struct log_bytes log;
-    if (!broker || !replica_manager_info(broker_node_replicas(broker), topic->id, index, &info) || info.role == PARTITION_OFFLINE) return;
+    if (!broker || !broker_node_replica_info(broker, topic->id, index, &info) || info.role == PARTITION_OFFLINE) return;
     bool is_known = read_log(&cluster->nodes[node], topic, index, cluster->workload.history.partitions[partition].trim_asked, &log);
     struct slice left = slice_make(log.bytes.p, is_known ? log.bytes.size : 0);
     if (!topic->is_compacted && record_batch_parse(left, &batch) == ERR_OK) check_beginning(&reading, batch.base_offset);
@@ -164,7 +166,7 @@ static int64_t start_of_all(struct cluster *cluster, const struct workload_topic
     int64_t start = cluster->workload.history.partitions[topic->first + (uint32_t)index].trim_asked;
     for (uint32_t i = 0; topic->is_unclean && i < replicas.count; i++) {
         struct replica_info info;
-        bool found = replica_manager_info(broker_node_replicas(cluster->nodes[replicas.ids[i]].broker), topic->id, index, &info);
+        bool found = broker_node_replica_info(cluster->nodes[replicas.ids[i]].broker, topic->id, index, &info);
         ASSERT(found);
         if (i == 0 || info.log_start > start) start = info.log_start;
     }
@@ -224,9 +226,9 @@ bool cluster_has_twins(const struct cluster *cluster)
         for (uint32_t n = 0; n < cluster->node_count; n++) {
             uint32_t found = 0;
             for (uint32_t i = 0; i < cluster->directory_count; i++) {
-                char path[PATH_SIZE];
-                (void)snprintf(path, sizeof path, "%s/%s-%u", cluster_directories[i], topic->name, p - topic->first);
-                found += disk_find(&cluster->nodes[n].node->disk, path) != NULL;
+                char name[64], path[CLUSTER_PATH_MAX];
+                (void)snprintf(name, sizeof name, "%s-%u", topic->name, p - topic->first);
+                found += cluster_find_log(cluster->nodes[n].node, i, name, path) != NULL;
             }
             if (found > 1) return true;
         }

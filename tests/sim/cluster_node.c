@@ -1,11 +1,13 @@
 /* One node of a simulated cluster: the same assembly as the real process (broker/cli), with two loops over the simulator. */
 #include "tests/sim/cluster.h"
 
+#include "broker/log/checkpoint.h"
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "controller/node/controller_node.h"
+#include "tests/sim/sim_internal.h"
 
 #include <stdio.h>
 
@@ -25,6 +27,17 @@ struct process {
     struct env_message stop;
     struct env_timer resigned;
 };
+
+struct inode *cluster_find_log(struct sim_node *node, uint32_t directory, const char *name, char path[static CLUSTER_PATH_MAX])
+{
+    struct inode *found = NULL;
+    for (uint32_t shard = CLUSTER_SHARDS_MAX; !found && shard-- > 0;) {
+        char folder[PATH_BYTES_MAX];
+        (void)snprintf(path, CLUSTER_PATH_MAX, "%.32s/%s", shard_folder(cluster_directories[directory], shard, folder), name);
+        found = disk_find(&node->disk, path);
+    }
+    return found;
+}
 
 /* ---- settings ------------------------------------------------------------------------------------------------------ */
 
@@ -113,6 +126,8 @@ static void load_config(struct process *process)
     process->config.values[CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE].number = node->cluster->cleaner_bytes;
     process->config.values[CONFIG_LOG_CLEANER_ENABLE].number = !(node->cluster->without_cleaner >> node->index & 1);
     if (node->cluster->is_enabled[FAULT_ROT]) process->config.values[CONFIG_LOG_SCRUB_INTERVAL_MS].number = 3000;
+    if (node->cluster->has_shards)
+        process->config.values[CONFIG_NUM_SHARDS].number = prng_range(&node->cluster->shard_draws, 1, CLUSTER_SHARDS_MAX);
     configure_coordinators(&process->config, node->cluster);
     err = listeners_parse(&process->listeners, &process->config, sim_node_host(node->node), reason);
     ASSERT(err == ERR_OK);
@@ -128,6 +143,12 @@ static void on_failed(void *user, const char *reason)
     sim_node_exit(node->node);
 }
 
+static struct env *create_shard_loop(void *user)
+{
+    struct cluster_node *node = user;
+    return node->shard_envs[node->shard_count++] = sim_env_create(node->node);
+}
+
 static void start_broker(struct process *process)
 {
     struct cluster_node *node = process->node;
@@ -136,6 +157,7 @@ static void start_broker(struct process *process)
                                           .listeners = &process->listeners,
                                           .open_files_max = OPEN_FILES_MAX,
                                           .first_producer_epoch = node->cluster->txns.first_epoch,
+                                          .create_loop = create_shard_loop,
                                           .on_failed = on_failed,
                                           .user = node};
     enum err err = broker_node_create(node->broker_env, &options, &node->broker, reason);
@@ -186,7 +208,8 @@ static void start_process(void *user, struct sim_node *sim_node)
     process->node = node;
     process->stop.deliver = on_stop;
     node->process = process;
-    node->broker_env = sim_env_create(sim_node);
+    node->shard_count = 0;
+    node->broker_env = create_shard_loop(node);
     node->controller_env = sim_env_create(sim_node);
     node->is_stopping = false;
     load_config(process);
@@ -259,7 +282,10 @@ void cluster_view(struct cluster_node *node, struct checker_view *view, struct r
         raft_node_status(controller_node_raft(node->controller), raft);
         view->raft = raft;
     }
-    if (node->broker) view->replicas = broker_node_replicas(node->broker);
+    for (const struct broker_shard *shard; node->broker && (shard = broker_node_shard(node->broker, view->shard_count));) {
+        if (!broker_shard_replicas(shard)) break;
+        view->replicas[view->shard_count++] = broker_shard_replicas(shard);
+    }
 }
 
 static bool is_topic_whole(const struct image *image, const struct workload_topic *wanted)
@@ -344,8 +370,7 @@ static bool is_topic_trimmed(struct cluster *cluster, const struct workload_topi
         int64_t wanted = cluster->workload.history.partitions[topic->first + (uint32_t)i].trim_asked;
         for (uint32_t r = 0; r < replicas.count; r++) {
             struct replica_info info;
-            const struct replica_manager *replica_manager = broker_node_replicas(cluster->nodes[replicas.ids[r]].broker);
-            if (!replica_manager_info(replica_manager, found->id, i, &info)) return false;
+            if (!broker_node_replica_info(cluster->nodes[replicas.ids[r]].broker, found->id, i, &info)) return false;
             if (info.log_start != wanted && !topic->is_unclean) return false;
         }
     }

@@ -223,6 +223,19 @@ void directory_rename(struct inode *directory, const char *from, size_t from_siz
     change_apply_to_directory(change, &directory->live_entries);
 }
 
+void directory_move(struct inode *from, const char *name, size_t name_size, struct inode *to, const char *new_name, size_t new_size)
+{
+    struct change *change = change_add(to, CHANGE_LINK);
+    change->name = copy_name(new_name, new_size);
+    struct inode *moved = directory_get(from, name, name_size);
+    ASSERT(moved != NULL);
+    change->inode = inode_ref(moved);
+    change_apply_to_directory(change, &to->live_entries);
+    directory_unlink(from, name, name_size);
+    inode_commit(to, UINT64_MAX);
+    inode_commit(from, UINT64_MAX);
+}
+
 size_t file_charge(const struct inode *file) { return file->live.size > file->reserved ? file->live.size : file->reserved; }
 
 void file_reserve(struct inode *file, size_t size)

@@ -89,6 +89,8 @@ struct inode *directory_get(const struct inode *directory, const char *name, siz
 /* Uncommitted changes; they show in the live version at once. */
 struct inode *directory_create(struct inode *directory, const char *name, size_t name_size, bool is_directory);
 void directory_unlink(struct inode *directory, const char *name, size_t name_size);
+/* Durable at once, with all earlier changes of both directories. */
+void directory_move(struct inode *from, const char *name, size_t name_size, struct inode *to, const char *new_name, size_t new_size);
 void directory_rename(struct inode *directory, const char *from, size_t from_size, const char *to, size_t to_size);
 void file_write(struct inode *file, const void *data, size_t size, size_t position);
 void file_truncate(struct inode *file, size_t size);

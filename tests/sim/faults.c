@@ -334,12 +334,24 @@ static void undo_network(struct cluster *cluster)
     cluster->undo_network_at = 0;
 }
 
+/* One shard falls behind the others of its node, mostly as long as a scheduler would make it. */
+static void hold_up_a_shard(struct cluster *cluster)
+{
+    struct prng *prng = &cluster->shard_draws;
+    const struct cluster_node *node = &cluster->nodes[prng_below(prng, cluster->node_count)];
+    if (!sim_node_is_running(node->node) || node->shard_count < 2 || !prng_chance(prng, 1, 5)) return;
+    bool is_long = cluster->is_enabled[FAULT_PAUSE] && prng_chance(prng, 1, 50);
+    int64_t duration_us = prng_range(prng, 0, is_long ? 2 * cluster->session_timeout_ms * SIM_MS : 10 * SIM_MS);
+    sim_env_hold_up(node->shard_envs[prng_below(prng, node->shard_count)], duration_us);
+}
+
 void faults_tick(struct cluster *cluster)
 {
     int64_t now = now_us(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++) supervise(&cluster->nodes[i]);
     if (cluster->undo_network_at && now >= cluster->undo_network_at) undo_network(cluster);
     if (cluster->injects && cluster->is_enabled[FAULT_USURP]) plot_handover(cluster);
+    if (cluster->injects && cluster->has_shards) hold_up_a_shard(cluster);
     if (!cluster->injects || now < cluster->next_fault_at || now < cluster->quiet_until) return;
     enum fault fault = (enum fault)prng_below(&cluster->faults, count_kinds(cluster));
     while (!cluster->is_enabled[fault]) fault = (enum fault)prng_below(&cluster->faults, count_kinds(cluster));

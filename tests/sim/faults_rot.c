@@ -16,12 +16,10 @@
 static const struct inode *rotten_file(const struct rot *rot)
 {
     const struct inode *file = NULL;
-    char path[2 * sizeof rot->path];
-    /* A move to another log directory takes the flip along. */
-    for (size_t i = 0; rot->node && !file && i < CLUSTER_DIRECTORIES_MAX; i++) {
-        (void)snprintf(path, sizeof path, "%s%s", cluster_directories[i], rot->path + 1 + strcspn(rot->path + 1, "/"));
-        file = disk_find(&rot->node->disk, path);
-    }
+    char path[CLUSTER_PATH_MAX];
+    /* A move to another log directory or shard takes the flip along. */
+    for (uint32_t i = 0; rot->node && !file && i < CLUSTER_DIRECTORIES_MAX; i++)
+        file = cluster_find_log(rot->node, i, strstr(rot->path, "topic"), path);
     if (!file || file->live.size < rot->position + rot->size) return NULL;
     return memcmp(file->live.p + rot->position, rot->bytes, rot->size) == 0 ? file : NULL;
 }
@@ -114,11 +112,11 @@ bool rot_inject(struct cluster_node *node)
     const struct workload_topic *topic = workload_topic_of(&cluster->workload, partition);
     int32_t index = (int32_t)(partition - topic->first);
     struct replica_info info;
-    char directory[128];
-    if (!may_rot(node, partition) || !replica_manager_info(broker_node_replicas(node->broker), topic->id, index, &info)) return false;
+    char name[64], directory[CLUSTER_PATH_MAX];
+    if (!may_rot(node, partition) || !broker_node_replica_info(node->broker, topic->id, index, &info)) return false;
     for (uint32_t i = 0; info.isr_count == info.replica_count && i < cluster->directory_count; i++) {
-        (void)snprintf(directory, sizeof directory, "%s/%s-%d", cluster_directories[i], topic->name, index);
-        int64_t base = draw_closed_segment(&cluster->faults, disk_find(&node->node->disk, directory), info.high_watermark);
+        (void)snprintf(name, sizeof name, "%s-%d", topic->name, index);
+        int64_t base = draw_closed_segment(&cluster->faults, cluster_find_log(node->node, i, name, directory), info.high_watermark);
         if (base < 0) continue;
         bool is_in_aborts = cluster->workload.txns && prng_chance(&cluster->faults, 1, 2) && flip_in_aborts(node, directory, base);
         if (!is_in_aborts && !flip_in_segment(node, &cluster->rots[partition], directory, base, topic->is_compacted)) continue;

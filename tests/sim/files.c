@@ -282,12 +282,17 @@ enum err sim_file_rename(struct env *env, const char *from, const char *to)
     size_t from_size = 0, to_size = 0;
     struct inode *parent = disk_find_parent(&node->disk, from, &from_name, &from_size);
     if (!parent || !directory_get(parent, from_name, from_size)) return ERR_NOT_FOUND;
-    /* A rename between directories is not one change on every file system: nothing here may count on it. */
-    ASSERT(parent == disk_find_parent(&node->disk, to, &to_name, &to_size));
-    const struct inode *target = directory_get(parent, to_name, to_size);
+    struct inode *new_parent = disk_find_parent(&node->disk, to, &to_name, &to_size);
+    if (!new_parent) return ERR_NOT_FOUND;
+    /* A rename between directories is not one change on every file system: only a change of the number of shards may count on it. */
+    ASSERT(parent == new_parent || strstr(from, "/shard") || strstr(to, "/shard"));
+    const struct inode *target = directory_get(new_parent, to_name, to_size);
     if (target && target->is_directory && target->live_entries.count > 0) return ERR_EXISTS;
     if (!begin_change(node, 'r', from_size << 8 ^ to_size)) return ERR_IO;
-    directory_rename(parent, from_name, from_size, to_name, to_size);
+    if (parent == new_parent)
+        directory_rename(parent, from_name, from_size, to_name, to_size);
+    else
+        directory_move(parent, from_name, from_size, new_parent, to_name, to_size);
     return end_change(node, ERR_OK);
 }
 

@@ -1,6 +1,6 @@
 /* sim: runs simulated clusters, seed after seed, and reports in TAP.
  *
- *   sim [--seed N] [--runs N] [--jobs N] [--seconds N] [--nodes 3|5] [--calm] [--faults NAME,NAME...]
+ *   sim [--seed N] [--runs N] [--jobs N] [--seconds N] [--nodes 3|5] [--calm] [--shards] [--faults NAME,NAME...]
  *       [--mutant NAME] [--verbose]
  *
  * Without arguments: 200 seeds from 1 ($SIM_SEEDS in the environment: another number). With --seconds no seed begins after that
@@ -29,7 +29,7 @@ static struct {
     uint64_t seconds; /* 0: no limit */
     uint32_t nodes;   /* 0: by the seed */
     uint64_t faults;  /* 0: by the seed */
-    bool is_calm, is_verbose;
+    bool is_calm, has_shards, is_verbose;
     const char *mutant;
 } options = {.seed = 1, .runs = 200};
 
@@ -57,7 +57,8 @@ static struct cluster_shape shape_of(uint64_t seed)
 
 static void run_seed(uint64_t seed, struct report *report)
 {
-    struct cluster_options cluster = {.seed = seed, .shape = shape_of(seed), .is_calm = options.is_calm, .faults = options.faults};
+    struct cluster_options cluster = {
+        .seed = seed, .shape = shape_of(seed), .is_calm = options.is_calm, .has_shards = options.has_shards, .faults = options.faults};
     cluster_run(&cluster, &report->result);
     if (seed % REPEAT_EVERY == 0) {
         struct cluster_result again;
@@ -239,6 +240,8 @@ static bool parse(int argc, char **argv)
             options.mutant = value;
         else if (strcmp(argv[i], "--calm") == 0)
             options.is_calm = true;
+        else if (strcmp(argv[i], "--shards") == 0)
+            options.has_shards = true;
         else if (strcmp(argv[i], "--verbose") == 0)
             options.is_verbose = true;
         else
@@ -251,8 +254,9 @@ static bool parse(int argc, char **argv)
 int main(int argc, char **argv)
 {
     if (!parse(argc, argv)) {
-        fprintf(stderr, "usage: sim [--seed N] [--runs N] [--jobs N] [--seconds N] [--nodes 3|5] [--calm] [--faults NAME,NAME...] "
-                        "[--mutant NAME] [--verbose]\n");
+        fprintf(stderr,
+                "usage: sim [--seed N] [--runs N] [--jobs N] [--seconds N] [--nodes 3|5] [--calm] [--shards] [--faults NAME,NAME...] "
+                "[--mutant NAME] [--verbose]\n");
         return 2;
     }
 #ifndef SKIFF_MUTANTS

@@ -62,6 +62,8 @@ struct sim_stream {
     size_t in_at;             /* delivered so far */
     struct sim_event timeout; /* of connecting, or of finishing */
     char *peer;
+    struct env_message handing; /* to the loop that it was handed over to */
+    struct env_handover *handover;
     bool is_connected, is_accept_pending, is_paused;
     bool tells_connected, tells_drained; /* events to deliver */
     bool is_ended, is_reset;             /* the peer is gone; reset: unread bytes too */

@@ -39,6 +39,13 @@ void sim_env_block(struct sim_env *env, int64_t duration_us, const char *call, c
     (void)snprintf(env->blocked.call, sizeof env->blocked.call, "%s %.48s", call, file);
 }
 
+void sim_env_hold_up(struct env *base, int64_t duration_us)
+{
+    struct sim_env *env = sim_env_of(base);
+    if (env->busy_until < env->node->sim->now_us + duration_us) env->busy_until = env->node->sim->now_us + duration_us;
+    schedule_turn(env);
+}
+
 /* What the turn has written leaves when the loop goes on. */
 static void stand_still(struct sim_env *env)
 {
@@ -194,7 +201,6 @@ static void node_work(struct env *base, struct env_op *op, void (*fn)(void *arg)
 static void node_post(struct env *base, struct env_message *message)
 {
     struct sim_env *target = sim_env_of(base);
-    if (sim_node_is_dead(target->node)) return;
     list_push_back(&target->messages, &message->node);
     wake(target);
 }
@@ -284,6 +290,7 @@ static const struct env_ops ops = {
     .queued = sim_net_queued,
     .pause = sim_net_pause,
     .stream_close = sim_net_stream_close,
+    .hand_over = sim_net_hand_over,
     .peer = sim_net_peer,
     .work = node_work,
     .chore = node_work,

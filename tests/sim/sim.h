@@ -95,6 +95,8 @@ void sim_node_exit(struct sim_node *node);
 /* SIGSTOP and SIGCONT: the kernel goes on receiving for it. */
 void sim_node_pause(struct sim_node *node);
 void sim_node_resume(struct sim_node *node);
+/* The same for one loop and for so long, while the others of its process go on. */
+void sim_env_hold_up(struct env *env, int64_t duration_us);
 /* Bytes that the process holds; 0 when not tracked. */
 size_t sim_node_memory(const struct sim_node *node);
 /* Added to the node's wall clock from now on. */

@@ -20,7 +20,8 @@ MUTANTS := hw_ignores_own_flush truncate_to_watermark isr_shrink_without_cas fen
            refused_beginning_is_forgotten:full,isolate,kill,recreate \
            journal_released_before_write_back:power,stall journal_entry_counts_before_write:power,power-all \
            journal_replays_across_truncation:depose,power,isolate \
-           journal_replays_into_cleaned:kill,power cleaner_ignores_replicas:kill,isolate old_copy_misses_tombstones:restore,kill
+           journal_replays_into_cleaned:kill,power cleaner_ignores_replicas:kill,isolate old_copy_misses_tombstones:restore,kill \
+           claims_forget_shard_damage:rot
 # tests/node/test_log_clean.c must find each of these.
 CLEANER_MUTANTS := cleaner_forgets_producers cleaner_forgets_epochs cleaner_believes_aborted cleaner_drops_markers_early \
                    cleaner_ignores_horizon cleaner_passes_watermark swap_before_commit recovery_drops_swap
@@ -30,7 +31,7 @@ JOURNAL_MUTANTS := journal_released_before_write_back journal_reuses_before_rele
 # One make builds them all: with -j, several would write the same archives at once.
 MUTANT_PROGRAMS := sim tests/sim/programs/raft_sim tests/sim/programs/group_sim tests/node/test_raft_voters \
                    tests/node/test_raft_store tests/node/test_journal_crash tests/node/test_log_clean tests/unit/test_partition \
-                   tests/unit/test_group_snapshot tests/sim/programs/txn_sim
+                   tests/unit/test_group_snapshot tests/sim/programs/txn_sim tests/node/test_shards
 mutant-programs:
 	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS $(MUTANT_PROGRAMS:%=build/mutants/%)
 # $(call HUNT_IN_TEST,PROGRAM,MUTANTS): the test program passes as it is, and fails with each mutant.

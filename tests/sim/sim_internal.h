@@ -154,6 +154,7 @@ void sim_net_write(struct env *env, struct env_stream *stream, const struct env_
 int64_t sim_net_queued(const struct env_stream *stream);
 void sim_net_pause(struct env *env, struct env_stream *stream, bool paused);
 void sim_net_stream_close(struct env *env, struct env_stream *stream, bool after_drain);
+void sim_net_hand_over(struct env_stream *stream, struct env *target, struct env_handover *handover);
 const char *sim_net_peer(const struct env_stream *stream);
 /* End of a turn: hands what was written to the network. */
 void sim_net_flush(struct sim_env *env);

@@ -333,12 +333,13 @@ static struct sim_listener *listener_of(const struct env_listener *listener)
     return CONTAINER_OF((struct env_listener *)(uintptr_t)listener, struct sim_listener, listener);
 }
 
-static void accept_one(struct sim_listener *listener, struct sim_stream *stream)
+static void accept_one(env_accept_fn accepted, void *user, struct sim_stream *stream)
 {
     stream->is_accept_pending = false;
     stream->is_delivering = true;
-    listener->accepted(listener->user, &stream->stream, listener->env->env.now_us);
+    accepted(user, &stream->stream, stream->env->env.now_us);
     stream->is_delivering = false;
+    if (stream->is_accept_pending) return; /* it was handed over */
     if (stream->is_closed)
         stream_free(stream);
     else if (!stream->stream.handler)
@@ -354,11 +355,35 @@ static void deliver_accepts(struct sim_item *item)
     if (listener->is_paused) return;
     struct list_node *first = list_pop_front(&listener->accepts);
     ASSERT(first != NULL);
-    accept_one(listener, CONTAINER_OF(first, struct sim_stream, accept_link));
+    accept_one(listener->accepted, listener->user, CONTAINER_OF(first, struct sim_stream, accept_link));
     /* The callback may have closed the listener. */
     LIST_FOR_EACH (&env->node->listeners, link) {
         if (link == &listener->node_link && !list_is_empty(&listener->accepts)) sim_env_deliver(env, item);
     }
+}
+
+static void accept_handed(void *handover, struct env_stream *stream, int64_t now_us)
+{
+    ((struct env_handover *)handover)->arrived(handover, stream, now_us);
+}
+
+static void on_stream_handed(struct env_message *message, int64_t now_us)
+{
+    struct sim_stream *stream = CONTAINER_OF(message, struct sim_stream, handing);
+    (void)now_us;
+    accept_one(accept_handed, stream->handover, stream);
+}
+
+void sim_net_hand_over(struct env_stream *base, struct env *target, struct env_handover *handover)
+{
+    struct sim_stream *stream = CONTAINER_OF(base, struct sim_stream, stream);
+    stream->is_accept_pending = true;
+    stream->env = sim_env_of(target);
+    stream->handover = handover;
+    stream->handing.deliver = on_stream_handed;
+    list_remove(&stream->env_link);
+    list_push_back(&stream->env->streams, &stream->env_link);
+    env_post(target, &stream->handing);
 }
 
 static bool is_port_taken(const struct sim_node *node, uint16_t port)

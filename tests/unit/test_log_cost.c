@@ -370,7 +370,7 @@ static struct cost cost_of_stop(struct disks *disks)
     disks_stop(disks);
     ck_assert_int_eq(disks_close(disks), ERR_OK);
     struct cost cost = take_cost();
-    ck_assert(disks_mark_clean(disks));
+    ck_assert(disks_mark_clean(disks, 0));
     end_lab_process(disks);
     return cost;
 }

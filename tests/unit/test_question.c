@@ -31,7 +31,7 @@ static void setup(struct fixture *f)
 static void run_once(struct fixture *f)
 {
     io_start_thread(f->io, "test");
-    struct question *last = question_ask(f->gate, io_env(f->io), fill, f, false, 10);
+    struct question *last = question_ask(f->gate, io_env(f->io), fill, f, false, 10, NULL);
     questions_await(f->gate, &last, 1, LONG_MS);
     ck_assert_ptr_nonnull(question_report(last));
     question_done(last);
@@ -52,7 +52,7 @@ START_TEST(a_loop_that_runs_answers)
     io_start_thread(f.io, "test");
     for (int i = 1; i <= 100; i++) {
         struct question *questions[2];
-        for (size_t k = 0; k < 2; k++) questions[k] = question_ask(f.gate, io_env(f.io), fill, &f, k == 1, 10);
+        for (size_t k = 0; k < 2; k++) questions[k] = question_ask(f.gate, io_env(f.io), fill, &f, k == 1, 10, NULL);
         questions_await(f.gate, questions, 2, LONG_MS);
         ck_assert_ptr_nonnull(question_report(questions[0]));
         ck_assert_ptr_null(question_report(questions[0])->metrics.series[METRIC_LEADERS].first);
@@ -70,7 +70,7 @@ START_TEST(a_loop_that_comes_late_frees_what_was_given_up)
 {
     struct fixture f;
     setup(&f);
-    struct question *question = question_ask(f.gate, io_env(f.io), fill, &f, true, 10);
+    struct question *question = question_ask(f.gate, io_env(f.io), fill, &f, true, 10, NULL);
     questions_await(f.gate, &question, 1, SHORT_MS);
     ck_assert_ptr_null(question);
     ck_assert_ptr_null(question_report(question));
@@ -85,7 +85,7 @@ START_TEST(a_loop_that_never_comes_drops_it)
 {
     struct fixture f;
     setup(&f);
-    struct question *question = question_ask(f.gate, io_env(f.io), fill, &f, true, 10);
+    struct question *question = question_ask(f.gate, io_env(f.io), fill, &f, true, 10, NULL);
     questions_await(f.gate, &question, 1, SHORT_MS);
     ck_assert_ptr_null(question);
     teardown(&f); /* the gate's owner goes first: the question keeps it */
@@ -97,7 +97,7 @@ START_TEST(nobody_waits_at_a_closed_gate)
 {
     struct fixture f;
     setup(&f);
-    struct question *question = question_ask(f.gate, io_env(f.io), fill, &f, true, 10);
+    struct question *question = question_ask(f.gate, io_env(f.io), fill, &f, true, 10, NULL);
     gate_close(f.gate);
     questions_await(f.gate, &question, 1, 1000 * LONG_MS); /* the test's time limit is shorter */
     ck_assert_ptr_null(question);

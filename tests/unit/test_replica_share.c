@@ -215,16 +215,16 @@ START_TEST(each_partition_lives_in_exactly_one_of_two_managers)
 }
 END_TEST
 
-START_TEST(two_managers_do_not_share_a_directory)
+START_TEST(two_managers_do_not_share_a_folder)
 {
-    static struct share shares[SHARES];
+    static struct share share;
     struct replica_manager *manager = NULL;
     char reason[REPLICA_REASON_MAX] = "";
-    for (uint32_t i = 0; i < SHARES; i++) open_share(&shares[i], i);
-    ck_assert_int_eq(create_manager(&shares[0], shares[1].directory, &manager, reason), ERR_IN_USE);
+    open_share(&share, 1);
+    ck_assert_int_eq(create_manager(&share, share.directory, &manager, reason), ERR_IN_USE);
     ck_assert_ptr_null(manager);
-    ck_assert_ptr_nonnull(strstr(reason, shares[1].directory));
-    for (uint32_t i = 0; i < SHARES; i++) close_share(&shares[i]);
+    ck_assert_ptr_nonnull(strstr(reason, share.directory));
+    close_share(&share);
 }
 END_TEST
 
@@ -232,7 +232,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(each_partition_lives_in_exactly_one_of_two_managers),
-        TEST(two_managers_do_not_share_a_directory),
+        TEST(two_managers_do_not_share_a_folder),
     };
     return check_main("replica_share", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,0 +1,105 @@
+/* Shared by the files that put a broker together:
+ *
+ *   broker_node.c    what the node has once: listeners, start and stop, the way of metadata to the shards
+ *   broker_shard.c   what each loop has: an image, partitions, coordinators, connections
+ *   shard_rounds.c   steps that all shards take, and what the controller is told of their disks */
+#ifndef SKIFF_BROKER_SERVER_SERVER_INTERNAL_H
+#define SKIFF_BROKER_SERVER_SERVER_INTERNAL_H
+
+#include "broker/handlers/dispatch.h"
+#include "broker/partitions/recovery_progress.h"
+#include "broker/partitions/shard_layout.h"
+#include "broker/server/broker_node.h"
+#include "broker/server/broker_options.h"
+#include "broker/server/fence_check.h"
+#include "common/errand.h"
+#include "controller/metadata/update.h"
+
+enum broker_state {
+    BROKER_STARTING, /* requests wait */
+    BROKER_RUNNING,
+    BROKER_LEAVING, /* leaderships are moving away */
+    BROKER_STOPPED,
+};
+
+/* One owner thread: the env's. */
+struct broker_shard {
+    struct env *env;
+    struct broker_node *node;
+    const struct config *config;
+    uint32_t index;
+    enum broker_state state;
+    struct image image;
+    struct image_delta delta;
+    struct replica_manager *replicas;
+    struct controller_channel *controller;
+    struct group_coordinator *groups;
+    struct txn_coordinator *transactions;
+    struct hanging_watch *hanging;
+    struct node_security *security;
+    struct dispatch dispatch;
+    struct server server;
+    struct fence_check fence;
+    struct list early;     /* struct early_request */
+    struct env_timer calm; /* gives memory back after a change of many partitions */
+};
+
+/* Belongs to the first shard's thread. The others read only what does not change after the start. */
+struct broker_node {
+    struct broker_node_options options;
+    struct listeners listeners;
+    uint16_t ports[LISTENERS_MAX];
+    int64_t started_us;
+    struct uuid incarnation;
+    struct recovery_progress recovery;
+    struct shard_layout layout;
+    struct broker_shard *shards[SHARDS_MAX];
+    struct dispatch *dispatches[SHARDS_MAX];
+    struct node_disks *disks; /* shard_rounds.c; NULL with one shard */
+    bool is_listening;
+    char refusal[CONFIG_LINE_MAX];
+    struct {
+        void (*done)(void *user, bool is_clean);
+        void *user;
+        int64_t timeout_ms;         /* for leaderships to move; 0: they need not */
+        struct env_timer last_turn; /* lets the last answers out */
+        bool is_clean;
+    } stop;
+};
+
+/* ---- broker_node.c: what the first shard tells the node ---- */
+
+void broker_node_on_active(struct broker_node *node, int64_t now_us);
+void broker_node_on_refused(struct broker_node *node, enum kafka_error error, const char *message);
+
+/* ---- broker_shard.c ---- */
+
+/* Reads keys and certificates. Sets node->shards[index] in any case. */
+NODISCARD enum err broker_shard_create(struct broker_node *node, struct env *env, uint32_t index, char reason[static CONFIG_LINE_MAX]);
+/* Recovers its logs, and blocks on the disk meanwhile. */
+NODISCARD enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_names *dirs, char reason[static CONFIG_LINE_MAX]);
+/* Leaves the update to the caller. */
+void broker_shard_take_update(struct broker_shard *shard, const struct metadata_update *update, int64_t now_us);
+/* The process must end. */
+void broker_shard_fail(struct broker_shard *shard, const char *reason);
+bool broker_shard_is_active(const struct broker_shard *shard);
+void broker_shard_stop_coordinators(struct broker_shard *shard);
+/* The first for all shards, then the second: requests that a shard gives up may belong to another one. */
+void broker_shard_close_connections(struct broker_shard *shard);
+void broker_shard_destroy(struct broker_shard *shard);
+
+/* ---- shard_rounds.c ---- */
+
+/* A shard's part in a round. */
+struct shard_turn;
+typedef void shard_step_fn(struct broker_shard *shard, struct shard_turn *turn);
+/* Calls `step` on each shard's thread. When each has called shard_turn_end(), calls `then` on the first one's, with whether all succeeded.
+ * With one shard that may be inside this call. */
+void shard_round(struct broker_node *node, shard_step_fn *step, void (*then)(struct broker_node *node, bool has_succeeded));
+void shard_turn_end(struct shard_turn *turn, bool has_succeeded);
+
+/* For the first shard's controller channel: the disks of all shards. */
+struct controller_channel_disks node_disks_create(struct broker_node *node);
+void node_disks_destroy(struct node_disks *disks);
+
+#endif
