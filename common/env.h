@@ -131,7 +131,8 @@ NODISCARD enum err env_lock_file(struct env *env, const char *path);
 
 /* ---- files, later -------------------------------------------------------------------------------------------------- */
 
-/* `into` must live until done(). op->internal is the env's; *got is set before done(). */
+/* `into` must live until done(). op->internal is the env's; *got is set before done(). With `into` NULL the bytes only come into the page
+ * cache. */
 void env_pread(struct env *env, struct env_op *op, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 
 /* Makes durable what was written to the files before this call, and what was created, renamed and removed in the directories before it.

@@ -220,7 +220,6 @@ struct plog_disk_read {
     void (*done)(struct plog_disk_read *disk_read, enum err err, int64_t now_us); /* the caller's */
     struct env_op op;
     struct env_file *file;
-    uint8_t *bytes;
     size_t got;
 };
 void plog_fetch_from_disk(struct env *env, struct plog_disk_read *disk_read, struct plog_want *want);

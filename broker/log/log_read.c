@@ -293,9 +293,7 @@ static void on_disk_read(struct env_op *op, enum err err, int64_t now_us)
 {
     struct plog_disk_read *disk_read = CONTAINER_OF(op, struct plog_disk_read, op);
     env_file_unref(disk_read->file);
-    mem_free(disk_read->bytes);
     disk_read->file = NULL;
-    disk_read->bytes = NULL;
     disk_read->done(disk_read, err, now_us);
 }
 
@@ -304,7 +302,6 @@ void plog_fetch_from_disk(struct env *env, struct plog_disk_read *disk_read, str
     ASSERT(disk_read->done != NULL && want->file != NULL);
     disk_read->op.done = on_disk_read;
     disk_read->file = want->file;
-    disk_read->bytes = mem_alloc(want->size);
     want->file = NULL;
-    env_pread(env, &disk_read->op, disk_read->file, disk_read->bytes, want->size, want->position, &disk_read->got);
+    env_pread(env, &disk_read->op, disk_read->file, NULL, want->size, want->position, &disk_read->got);
 }

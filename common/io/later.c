@@ -1,7 +1,10 @@
 /* Calls whose answer comes later: they run on the lanes. */
+#include "common/checked.h"
 #include "common/io/io_internal.h"
 
 /* ---- cold reads ---------------------------------------------------------------------------------------------------- */
+
+#define CACHING_PIECE_BYTES ((size_t)64 << 10)
 
 struct read_job {
     struct lane_job job;
@@ -15,10 +18,23 @@ struct read_job {
     enum err err;
 };
 
+/* Through a small buffer: one of the whole size would be mapped anew each time, and cost more than the read. */
+static void read_into_cache(struct read_job *read)
+{
+    uint8_t *scratch = mem_alloc(min_size(read->size, CACHING_PIECE_BYTES) + 1);
+    for (size_t got = 1; !read->err && got > 0 && read->got < read->size; read->got += got)
+        read->err = io_file_pread_wait(NULL, read->file, scratch, min_size(read->size - read->got, CACHING_PIECE_BYTES),
+                                       read->position + (int64_t)read->got, &got);
+    mem_free(scratch);
+}
+
 static void run_read(struct lane_job *job)
 {
     struct read_job *read = CONTAINER_OF(job, struct read_job, job);
-    read->err = io_file_pread_wait(NULL, read->file, read->into, read->size, read->position, &read->got);
+    if (!read->into)
+        read_into_cache(read);
+    else
+        read->err = io_file_pread_wait(NULL, read->file, read->into, read->size, read->position, &read->got);
 }
 
 static void finish_read(struct lane_job *job, bool tells)

@@ -203,7 +203,7 @@ size_t sim_file_read_live(const struct env_file *handle, void *into, size_t size
     if ((size_t)position >= live->size) return 0;
     size_t got = live->size - (size_t)position;
     if (got > size) got = size;
-    memcpy(into, live->p + position, got);
+    if (into) memcpy(into, live->p + position, got);
     return got;
 }
 

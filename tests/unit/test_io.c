@@ -428,6 +428,9 @@ START_TEST(file_commit_read_and_work_complete_later)
     loop_run(&c.loop);
     ck_assert_uint_eq(got, 5);
     ck_assert_mem_eq(text, "world", 5);
+    env_pread(c.loop.env, &c.op, file, NULL, 1 << 20, 2, &got);
+    loop_run(&c.loop);
+    ck_assert_uint_eq(got, 9);
     env_work(c.loop.env, &c.op, work, &c.result);
     loop_run(&c.loop);
     ck_assert_int_eq(c.result, 42);
@@ -437,7 +440,7 @@ START_TEST(file_commit_read_and_work_complete_later)
     env_commit(c.loop.env, &c.op, &file, 1, directories, 1);
     loop_run(&c.loop);
     ck_assert_int_eq(c.err, ERR_OK); /* removed since: its removal is the parent's */
-    ck_assert_uint_eq(c.done, 5);
+    ck_assert_uint_eq(c.done, 6);
     env_file_unref(file);
     io_destroy(c.loop.io);
     place_deinit(&place);
