@@ -4,10 +4,10 @@ LOAD_OBJ := $(patsubst %,$(B)/tests/bench/%.o,load load_closed load_consumers lo
 $(B)/load: $(LOAD_OBJ) $(B)/tests/integration/wire.o $(B)/libcommon.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/floor: $(patsubst %,$(B)/tests/bench/%.o,floor open_loop raw) $(B)/tests/integration/wire.o $(B)/libcommon.a
+$(B)/floor: $(patsubst %,$(B)/tests/bench/%.o,floor open_loop raw ring) $(B)/tests/integration/wire.o $(B)/libcommon.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/floor-small: $(B)/tests/bench/floor_small.o $(B)/libcommon.a
+$(B)/floor-small: $(patsubst %,$(B)/tests/bench/%.o,floor_small raw ring) $(B)/tests/integration/wire.o $(B)/libcommon.a
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
 $(B)/acl-check: $(B)/tests/bench/acl_check.o $(B)/libmetadata.a $(B)/libcommon.a
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^

@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
 # Skiff beside Apache Kafka on this machine, in one run:
 #
-#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--partitions 10000] [--only SYSTEM,...] [--quick] [--bytes | --small | --groups | --kills | --storage | --transactions | --million]
+#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--partitions 10000] [--only SYSTEM,...] [--quick] [--bytes | --small | --cost | --groups | --kills | --storage | --transactions | --million | --shards]
 #
 # Four systems in turn, round by round: skiff-os and kafka (no flush before an acknowledgement: Kafka's default), skiff-fsync
 # (Skiff's default) and kafka-fsync (flush.messages=1). The load generator sends both the same bytes. Single results are in
 # build/bench/results, the table shows the median and (lowest-highest), in Markdown. Without Java or Maven, Kafka's columns are
 # absent. `floor` is what this machine takes to move the same bytes and do nothing else (tests/bench/floor.c). --quick: one round
 # with 200 MB, a few minutes with Kafka, no spread. The other options measure one part only. --bytes: large
-# batches; --small: small requests; --groups: consumer groups, many partitions and many connections; --kills: what a client sees of
+# batches; --small: small requests; --cost: both; --groups: consumer groups, many partitions and many connections; --kills: what a client sees of
 # a killed node; --storage: compaction, recovery, cold reads and a restart with so many --partitions, in one round unless --rounds
 # says more; --transactions: transactions and rebalances of KIP-848; --million: a million partitions, or so many --partitions, in one
-# round, only on Skiff, and only with this option: it takes 10 GB. SKIFF_SERVER names another program for Skiff's columns.
+# round, only on Skiff, and only with this option: it takes 10 GB. --shards: one shard beside two, also only on Skiff and with this
+# option: it writes ten times --megabytes. SKIFF_SERVER names another program for Skiff's columns.
 #
 # Before the first round the free memory is filled with pages of a file: a virtual machine pays its host for memory that it touches
 # for the first time, a server that has run for a while does not. --cold leaves that out.
@@ -28,6 +29,8 @@ rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-
 . "$root/tests/bench/storage.sh"
 . "$root/tests/bench/transactions.sh"
 . "$root/tests/bench/million.sh"
+. "$root/tests/bench/shards.sh"
+. "$root/tests/bench/promise.sh"
 
 while (($#)); do
   case $1 in
@@ -36,8 +39,9 @@ while (($#)); do
     --partitions) wanted_partitions=${2:?}; shift 2 ;;
     --only) only=${2:?}; shift 2 ;;
     --quick) rounds=1 megabytes=200; shift ;;
+    --cost) parts="bytes small"; shift ;;
     --cold) cold=1; shift ;;
-    --bytes | --small | --groups | --kills | --storage | --transactions | --million) parts=${1#--}; shift ;;
+    --bytes | --small | --groups | --kills | --storage | --transactions | --million | --shards) parts=${1#--}; shift ;;
     *) sed -n '4p' "${BASH_SOURCE[0]}" | sed 's/^# *//' >&2; exit 2 ;;
   esac
 done
@@ -318,7 +322,8 @@ run_system() { # NAME
   if measures storage && [[ $1 != kafka-fsync ]]; then measure_storage; fi
   if measures transactions; then measure_transactions; fi
   if measures million && [[ $1 == skiff-* ]]; then measure_million; fi
-  [[ $parts != storage && $parts != transactions && $parts != million ]] || return 0
+  if measures shards && [[ $1 == skiff-* ]]; then measure_shards; fi
+  [[ $parts != storage && $parts != transactions && $parts != million && $parts != shards ]] || return 0
   choose_system "$1" 1
   if measures bytes; then measure_one_node; fi
   if measures small; then measure_small_requests; fi
@@ -343,7 +348,7 @@ rss-idle-mb-1-node|resident memory, idle node, MB|12|
 rss-10000-partitions-mb|the same with 10,000 partitions, MB|24|
 rss-10000-partitions-2000-connections-mb|the same with 10,000 partitions and 2,000 idle connections, MB|26|
 produce-rf1-cpu-s-per-gb|server CPU s/GB, produce, one replica|0.35|produce
-replicate-rf3-cpu-s-per-gb|server CPU s/GB, three replicas, acks=all|1.1|replicate
+replicate-rf3-cpu-s-per-gb|server CPU s/GB, three replicas, acks=all|1.1|replicate-produce
 consume-cpu-s-per-gb|server CPU s/GB, consume|0.10|consume
 consume-v4-cpu-s-per-gb|the same with Fetch v4, whose clients may not be given zstd|0.10|consume
 40-producers-per-s|40 producers of 100 bytes, a partition each, one replica: requests/s||
@@ -385,6 +390,15 @@ ROWS
   storage_rows
   transaction_rows
   million_rows
+  shard_rows
+}
+cell() { # SYSTEM METRIC: median (lowest-highest)
+  sort -k3,3n "$work/results" | awk -v system_name="$1" -v metric="$2" '
+    function number(v) { return v >= 100 ? sprintf("%.0f", v) : v >= 1 ? sprintf("%.1f", v) : sprintf("%.2f", v) }
+    $1 == system_name && $2 == metric { value[++n] = $3 }
+    END {
+      if (n > 0) printf "%s", number(n % 2 ? value[(n + 1) / 2] : (value[n / 2] + value[n / 2 + 1]) / 2)
+      if (n > 1) printf " (%s-%s)", number(value[1]), number(value[n]) }'
 }
 print_table() {
   echo
@@ -393,25 +407,12 @@ print_table() {
   echo
   echo '| | Skiff `os` | Kafka | Skiff `fsync` | Kafka, flush.messages=1 | target (`os`) | floor here |'
   echo '|---|--:|--:|--:|--:|--:|--:|'
-  sort -k3,3n "$work/results" | awk -F'|' '
-    function number(v) { return v >= 100 ? sprintf("%.0f", v) : v >= 1 ? sprintf("%.1f", v) : sprintf("%.2f", v) }
-    NR == FNR { metric[++metrics] = $1; title[metrics] = $2; target[metrics] = $3; least[metrics] = $4; next }
-    { split($0, part, " "); key = part[2] SUBSEP part[1]; value[key, ++n[key]] = part[3] }
-    function cell(m, s,  k, c, middle) { k = m SUBSEP s; c = n[k]; if (!c) return ""
-      middle = c % 2 ? value[k, (c + 1) / 2] : (value[k, c / 2] + value[k, c / 2 + 1]) / 2
-      return number(middle) (c > 1 ? " (" number(value[k, 1]) "-" number(value[k, c]) ")" : "") }
-    END {
-      for (i = 1; i <= metrics; i++) { m = metric[i]
-        if (!((m SUBSEP "skiff-os") in n) && !((m SUBSEP "skiff-fsync") in n)) continue
-        printf "| %s | %s | %s | %s | %s | %s | %s |\n", title[i], cell(m, "skiff-os"), cell(m, "kafka"), cell(m, "skiff-fsync"),
-          cell(m, "kafka-fsync"), target[i], least[i] ? cell("floor-" least[i], "floor") : "" }
-      if (cell("floor-replicate-flushed", "floor"))
-        printf "\nThe floor with flushes. Three replicas, CPU s/GB: %s, past the page cache %s. One durable block: %s µs, three at once: %s µs.\n",
-          cell("floor-replicate-flushed", "floor"), cell("floor-replicate-direct", "floor"), cell("floor-durable-1", "floor"),
-          cell("floor-durable-3", "floor")
-      if (cell("floor-ring-8", "floor"))
-        printf "The floor of a small request with io_uring, CPU µs: 8 producers %s, 1,000 producers %s.\n", cell("floor-ring-8", "floor"),
-          cell("floor-ring-1000", "floor") }' <(rows) -
+  local metric title target least
+  while IFS='|' read -r metric title target least; do
+    grep -q "^skiff-[a-z]* $metric " "$work/results" || continue
+    echo "| $title | $(cell skiff-os "$metric") | $(cell kafka "$metric") | $(cell skiff-fsync "$metric") | $(cell kafka-fsync "$metric") |" \
+      "$target | $(cell floor "floor-$least") |"
+  done < <(rows)
 }
 
 rm -rf "$work"
@@ -429,3 +430,4 @@ for ((round = 1; round <= rounds; round++)); do
   done
 done
 print_table
+if measures bytes && measures small; then print_promise; fi

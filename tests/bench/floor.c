@@ -6,12 +6,13 @@
  *     write       from such a buffer to the end of a new file in DIRECTORY
  *     produce     both: receive, write
  *     flushed     `produce`, with fdatasync after each piece of 256 KiB
- *     direct      the same past the page cache, where the file system can
  *     send        from memory to a loopback connection
  *     consume     the same from a file (sendfile)
- *     replicate   three times `produce`, twice `send`: a leader and two followers. replicate-flushed and replicate-direct alike
  *
- * and a line `NAME MICROSECONDS`, the median, for each of
+ * and for other ways to do the same, which steps[] lists. Each way to produce has a second line, replicate-NAME: three times that and
+ * twice `send`, for a leader and two followers. A way that the kernel or the file system lacks is left out.
+ *
+ * Then a line `NAME MICROSECONDS`, the median, for each of
  *
  *     durable-1   one block is overwritten and made durable
  *     durable-3   the same in three files at once, with one system call: what three replicas that share this disk must wait for
@@ -22,6 +23,7 @@
 #include "common/str.h"
 #include "tests/bench/open_loop.h"
 #include "tests/bench/raw.h"
+#include "tests/bench/ring.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -30,20 +32,24 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { PIECE = 256 << 10, PATIENCE_S = 120 };
+enum { PIECE = 256 << 10, LARGE_PIECE = 1 << 20, HUGE_PAGE = 2 << 20, PATIENCE_S = 120 };
 
 struct floor {
     const char *directory;
     int64_t bytes;
     uint8_t *piece;
-    int file, peer; /* -1: the step needs none */
+    int64_t size;      /* of a piece */
+    struct ring *ring; /* NULL: the kernel does not allow it */
+    int file, peer;    /* -1: the step needs none */
 };
 
 static void require(bool is_true, const char *what)
@@ -97,19 +103,75 @@ static void produce_step(const struct floor *f)
     }
 }
 
+static void receive_piece(const struct floor *f, uint8_t *into)
+{
+    require(recv(f->peer, into, (size_t)f->size, MSG_WAITALL) == f->size, "recv");
+}
+
+static void whole_pieces_step(const struct floor *f)
+{
+    for (int64_t done = 0; done < f->bytes; done += f->size) {
+        receive_piece(f, f->piece);
+        write_all(f, f->size, done);
+    }
+}
+
 static void flushed_step(const struct floor *f)
 {
-    for (int64_t done = 0; done < f->bytes; done += PIECE) {
-        require(recv(f->peer, f->piece, PIECE, MSG_WAITALL) == PIECE, "recv");
-        write_all(f, PIECE, done);
+    for (int64_t done = 0; done < f->bytes; done += f->size) {
+        receive_piece(f, f->piece);
+        write_all(f, f->size, done);
         require(fdatasync(f->file) == 0, "fdatasync");
     }
 }
 
-static void direct_step(const struct floor *f)
+static void dsync_step(const struct floor *f)
 {
-    (void)fcntl(f->file, F_SETFL, O_DIRECT);
-    flushed_step(f);
+    const struct iovec piece = {f->piece, (size_t)f->size};
+    for (int64_t done = 0; done < f->bytes; done += f->size) {
+        receive_piece(f, f->piece);
+        require(pwritev2(f->file, &piece, 1, done, RWF_DSYNC) == f->size, "pwritev2");
+    }
+}
+
+static void mapped_step(const struct floor *f)
+{
+    require(ftruncate(f->file, f->bytes) == 0, "ftruncate");
+    uint8_t *file = mmap(NULL, (size_t)f->bytes, PROT_WRITE, MAP_SHARED, f->file, 0);
+    require(file != MAP_FAILED, "mmap");
+    for (int64_t done = 0; done < f->bytes; done += f->size) receive_piece(f, file + done);
+    require(munmap(file, (size_t)f->bytes) == 0, "munmap");
+}
+
+/* The bytes never come to user space, so a broker could not check them. */
+static void spliced_step(const struct floor *f)
+{
+    int ends[2];
+    require(pipe2(ends, O_CLOEXEC) == 0, "pipe2");
+    (void)fcntl(ends[1], F_SETPIPE_SZ, PIECE);
+    for (off64_t done = 0; done < f->bytes;) {
+        ssize_t got = splice(f->peer, NULL, ends[1], NULL, PIECE, 0);
+        require(got > 0, "splice from the socket");
+        for (off64_t end = done + got; done < end;) require(splice(ends[0], NULL, f->file, &done, PIECE, 0) > 0, "splice to the file");
+    }
+    close(ends[0]);
+    close(ends[1]);
+}
+
+/* One call receives a piece into the registered buffer and writes it. */
+static void ring_step(const struct floor *f)
+{
+    struct io_uring_sqe entry = {.addr = (uintptr_t)f->piece, .len = (uint32_t)f->size};
+    for (int64_t done = 0; done < f->bytes; done += f->size) {
+        struct io_uring_sqe receiving = entry, writing = entry;
+        receiving.opcode = IORING_OP_RECV, receiving.fd = f->peer, receiving.msg_flags = MSG_WAITALL, receiving.flags = IOSQE_IO_LINK;
+        writing.opcode = IORING_OP_WRITE_FIXED, writing.fd = f->file, writing.off = (uint64_t)done;
+        ring_queue(f->ring, receiving);
+        ring_queue(f->ring, writing);
+        ring_submit(f->ring, 2);
+        int32_t result = 0;
+        for (uint64_t user = 0; ring_take(f->ring, &result, &user);) ASSERT(result == f->size);
+    }
 }
 
 static void send_step(const struct floor *f)
@@ -123,7 +185,7 @@ static void send_step(const struct floor *f)
 
 static void sendfile_step(const struct floor *f)
 {
-    for (off_t done = 0; done < f->bytes;) require(sendfile(f->peer, f->file, &done, PIECE) > 0, "sendfile");
+    for (off_t done = 0; done < f->bytes;) require(sendfile(f->peer, f->file, &done, (size_t)f->size) > 0, "sendfile");
 }
 
 /* ---- what they work on ---- */
@@ -175,14 +237,42 @@ struct step {
     const char *name;
     void (*run)(const struct floor *f);
     void (*peer)(const struct floor *f);
-    const char *replicated; /* the name of its sum for three replicas, or NULL */
     bool has_file, has_content;
+    bool is_large;  /* pieces of 1 MiB */
+    bool is_direct; /* past the page cache */
+};
+#define PRODUCING .peer = send_step, .has_file = true
+#define CONSUMING .peer = receive_step, .has_file = true, .has_content = true
+static const struct step steps[] = {
+    {.name = "receive", .run = receive_step, .peer = send_step},
+    {.name = "send", .run = send_step, .peer = receive_step},
+    {.name = "write", .run = write_step, .has_file = true},
+    {.name = "produce", .run = produce_step, PRODUCING},
+    {.name = "produce-large", .run = whole_pieces_step, PRODUCING, .is_large = true},
+    {.name = "produce-ring", .run = ring_step, PRODUCING},
+    {.name = "produce-mapped", .run = mapped_step, PRODUCING},
+    {.name = "produce-spliced", .run = spliced_step, PRODUCING},
+    {.name = "produce-direct", .run = whole_pieces_step, PRODUCING, .is_direct = true},
+    {.name = "flushed", .run = flushed_step, PRODUCING},
+    {.name = "flushed-large", .run = flushed_step, PRODUCING, .is_large = true},
+    {.name = "flushed-dsync", .run = dsync_step, PRODUCING},
+    {.name = "flushed-direct", .run = dsync_step, PRODUCING, .is_direct = true},
+    {.name = "flushed-direct-large", .run = dsync_step, PRODUCING, .is_direct = true, .is_large = true},
+    {.name = "consume", .run = sendfile_step, CONSUMING},
+    {.name = "consume-large", .run = sendfile_step, CONSUMING, .is_large = true},
 };
 
+/* Returns a negative number if this machine lacks the way. */
 static double measure(struct floor *f, const struct step *step)
 {
     f->file = f->peer = -1;
+    f->size = step->is_large ? LARGE_PIECE : PIECE;
+    if (step->run == ring_step && !f->ring) return -1;
     if (step->has_file) open_file(f);
+    if (step->is_direct && fcntl(f->file, F_SETFL, O_DIRECT) != 0) {
+        close(f->file);
+        return -1;
+    }
     if (step->has_content) write_step(f);
     pid_t child = step->peer ? open_peer(f, step->peer) : 0;
     double before_s = cpu_s();
@@ -193,6 +283,20 @@ static double measure(struct floor *f, const struct step *step)
     int status = 0;
     if (child) require(waitpid(child, &status, 0) == child && status == 0, "the peer");
     return seconds / ((double)f->bytes / 1e9);
+}
+
+static void measure_steps(struct floor *f)
+{
+    double send_s = 0;
+    for (const struct step *step = steps; step < steps + sizeof steps / sizeof *steps; step++) {
+        (void)alarm(PATIENCE_S);
+        double seconds = measure(f, step);
+        if (seconds < 0) continue;
+        if (step->run == send_step) send_s = seconds;
+        (void)printf("%s %.3f\n", step->name, seconds);
+        if (step->has_file && step->peer == send_step) (void)printf("replicate-%s %.3f\n", step->name, 3 * seconds + 2 * send_s);
+        (void)fflush(stdout);
+    }
 }
 
 /* ---- durable writes ---- */
@@ -244,33 +348,22 @@ static void measure_durable(struct floor *f, long count)
 
 int main(int argc, char **argv)
 {
-    static const struct step steps[] = {
-        {.name = "receive", .run = receive_step, .peer = send_step},
-        {.name = "send", .run = send_step, .peer = receive_step},
-        {.name = "write", .run = write_step, .has_file = true},
-        {.name = "produce", .run = produce_step, .peer = send_step, .has_file = true, .replicated = "replicate"},
-        {.name = "flushed", .run = flushed_step, .peer = send_step, .has_file = true, .replicated = "replicate-flushed"},
-        {.name = "direct", .run = direct_step, .peer = send_step, .has_file = true, .replicated = "replicate-direct"},
-        {.name = "consume", .run = sendfile_step, .peer = receive_step, .has_file = true, .has_content = true},
-    };
     int64_t megabytes = 0;
     if (argc != 3 || !str_parse_i64(slice_str(argv[2]), &megabytes) || megabytes < 1 || megabytes > 100000) {
         (void)fprintf(stderr, "usage: floor DIRECTORY MEGABYTES\n");
         return 2;
     }
-    static _Alignas(BLOCK) uint8_t piece[PIECE];
-    memset(piece, 1, sizeof piece);
-    struct floor f = {.directory = argv[1], .bytes = (megabytes * 1000000 / PIECE + 1) * PIECE, .piece = piece};
-    double send_s = 0;
-    (void)alarm(PATIENCE_S * (unsigned)(sizeof steps / sizeof *steps));
-    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
-        double seconds = measure(&f, &steps[i]);
-        if (steps[i].run == send_step) send_s = seconds;
-        (void)printf("%s %.3f\n", steps[i].name, seconds);
-        if (steps[i].replicated) (void)printf("%s %.3f\n", steps[i].replicated, 3 * seconds + 2 * send_s);
-        (void)fflush(stdout);
-    }
+    struct ring ring;
+    struct floor f = {.directory = argv[1], .bytes = (megabytes * 1000000 / LARGE_PIECE + 1) * LARGE_PIECE};
+    f.piece = aligned_alloc(HUGE_PAGE, HUGE_PAGE);
+    require(f.piece != NULL, "aligned_alloc");
+    (void)madvise(f.piece, HUGE_PAGE, MADV_HUGEPAGE);
+    memset(f.piece, 1, HUGE_PAGE);
+    const struct iovec buffer = {f.piece, PIECE};
+    if (ring_open(&ring) && syscall(SYS_io_uring_register, ring.fd, IORING_REGISTER_BUFFERS, &buffer, 1) == 0) f.ring = &ring;
+    measure_steps(&f);
     measure_durable(&f, 1);
     measure_durable(&f, DURABLE_FILES_MAX);
+    free(f.piece);
     return 0;
 }

@@ -4,31 +4,29 @@
  *
  *     small-8, small-1000      so many clients, which each wait for their answer; epoll, and one write for all requests of a turn
  *     ring-8, ring-1000        the same with io_uring, where the kernel allows it: one call for all receives and sends of a turn
+ *     small-trips, ring-trips  not CPU time: two round trips of a single client, as a replicated produce needs them
  *
  * CPU time is this process's; the clients are another one. */
 #include "common/assert.h"
+#include "tests/bench/raw.h"
+#include "tests/bench/ring.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
-#include <linux/io_uring.h>
 #include <netinet/tcp.h>
-#include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
-#include <sys/mman.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { CLIENTS_MAX = 1000, REQUESTS = 200000, REQUEST_BYTES = 220, ANSWER_BYTES = 50, RING_ENTRIES = 2048, PATIENCE_S = 120 };
+enum { CLIENTS_MAX = 1000, REQUESTS = 200000, REQUEST_BYTES = 220, ANSWER_BYTES = 50, PATIENCE_S = 120 };
 
 struct small_floor {
     int sockets[CLIENTS_MAX];
     int count, file;
-    int64_t served;
+    int64_t served, wanted;
 };
 static uint8_t bytes[CLIENTS_MAX][REQUEST_BYTES];
 
@@ -62,7 +60,7 @@ static bool serve_with_epoll(struct small_floor *f)
 {
     static struct epoll_event ready[CLIENTS_MAX];
     int poller = watch_sockets(f);
-    while (f->served < REQUESTS) {
+    while (f->served < f->wanted) {
         int count = epoll_wait(poller, ready, CLIENTS_MAX, -1);
         for (int i = 0; i < count; i++) demand(recv(ready[i].data.fd, bytes[i], REQUEST_BYTES, 0) == REQUEST_BYTES, "recv");
         append_requests(f, count < 0 ? 0 : count);
@@ -74,60 +72,31 @@ static bool serve_with_epoll(struct small_floor *f)
 
 /* ---- with io_uring ---- */
 
-struct ring {
-    int fd;
-    struct io_uring_params layout;
-    uint8_t *queues;
-    struct io_uring_sqe *entries;
-    uint32_t queued;
-};
-
-static _Atomic uint32_t *ring_word(const struct ring *ring, uint32_t offset) { return (void *)(ring->queues + offset); }
-
-static bool open_ring(struct ring *ring)
-{
-    *ring = (struct ring){.layout.flags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN};
-    ring->fd = (int)syscall(SYS_io_uring_setup, RING_ENTRIES, &ring->layout);
-    if (ring->fd < 0) return false;
-    size_t size = ring->layout.sq_off.array + RING_ENTRIES * sizeof(uint32_t);
-    ring->queues = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, ring->fd, IORING_OFF_SQ_RING);
-    ring->entries = mmap(NULL, RING_ENTRIES * sizeof *ring->entries, PROT_READ | PROT_WRITE, MAP_SHARED, ring->fd, IORING_OFF_SQES);
-    demand(ring->queues != MAP_FAILED && ring->entries != MAP_FAILED, "mmap");
-    for (uint32_t i = 0; i < RING_ENTRIES; i++) ring_word(ring, ring->layout.sq_off.array)[i] = i;
-    return true;
-}
-
 /* Only a receive completes, unless a send fails. */
-static void queue_in_ring(struct ring *ring, const struct small_floor *f, int client, bool is_send)
+static void queue_in_ring(struct ring *ring, const struct small_floor *f, uint64_t client, bool is_send)
 {
-    _Atomic uint32_t *tail = ring_word(ring, ring->layout.sq_off.tail);
-    ring->entries[*tail % RING_ENTRIES] = (struct io_uring_sqe){.opcode = is_send ? IORING_OP_SEND : IORING_OP_RECV,
-                                                                .flags = is_send ? IOSQE_CQE_SKIP_SUCCESS : 0,
-                                                                .ioprio = is_send ? 0 : IORING_RECVSEND_POLL_FIRST,
-                                                                .fd = f->sockets[client],
-                                                                .addr = (uintptr_t)bytes[client],
-                                                                .len = is_send ? ANSWER_BYTES : REQUEST_BYTES,
-                                                                .user_data = (uint32_t)client};
-    ++*tail;
-    ring->queued++;
+    ring_queue(ring, (struct io_uring_sqe){.opcode = is_send ? IORING_OP_SEND : IORING_OP_RECV,
+                                           .flags = is_send ? IOSQE_CQE_SKIP_SUCCESS : 0,
+                                           .ioprio = is_send ? 0 : IORING_RECVSEND_POLL_FIRST,
+                                           .fd = f->sockets[client],
+                                           .addr = (uintptr_t)bytes[client],
+                                           .len = is_send ? ANSWER_BYTES : REQUEST_BYTES,
+                                           .user_data = client});
 }
 
 static bool serve_with_ring(struct small_floor *f)
 {
     struct ring ring;
-    if (!open_ring(&ring)) return false;
-    const struct io_uring_cqe *done = (void *)(ring.queues + ring.layout.cq_off.cqes);
-    _Atomic uint32_t *head = ring_word(&ring, ring.layout.cq_off.head), *tail = ring_word(&ring, ring.layout.cq_off.tail);
-    for (int i = 0; i < f->count; i++) queue_in_ring(&ring, f, i, false);
-    while (f->served < REQUESTS) {
-        demand(syscall(SYS_io_uring_enter, ring.fd, ring.queued, 1, IORING_ENTER_GETEVENTS, NULL, 0) == ring.queued, "io_uring_enter");
-        ring.queued = 0;
+    if (!ring_open(&ring)) return false;
+    for (uint64_t client = 0; client < (uint64_t)f->count; client++) queue_in_ring(&ring, f, client, false);
+    while (f->served < f->wanted) {
         int count = 0;
-        for (; *head != *tail; count++) {
-            const struct io_uring_cqe *received = &done[(*head)++ % ring.layout.cq_entries];
-            ASSERT(received->res == REQUEST_BYTES);
-            queue_in_ring(&ring, f, (int)received->user_data, true);
-            queue_in_ring(&ring, f, (int)received->user_data, false);
+        int32_t received = 0;
+        ring_submit(&ring, 1);
+        for (uint64_t client = 0; ring_take(&ring, &received, &client); count++) {
+            ASSERT(received == REQUEST_BYTES);
+            queue_in_ring(&ring, f, client, true);
+            queue_in_ring(&ring, f, client, false);
         }
         append_requests(f, count);
     }
@@ -175,7 +144,13 @@ static NORETURN void run_server(const char *directory, const char *name, int cou
     for (int i = 0; i < count; i++) demand((f.sockets[i] = accept(listener, NULL, NULL)) >= 0, "accept");
     demand((f.file = open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600)) >= 0, directory);
     clock_t before = clock();
-    if (serve(&f)) (void)printf("%s-%d %.2f\n", name, count, (double)(clock() - before) * 1e6 / CLOCKS_PER_SEC / (double)f.served);
+    int64_t began_us = raw_now_us();
+    f.wanted = count == 1 ? REQUESTS / 10 : REQUESTS;
+    if (!serve(&f)) exit(0);
+    if (count == 1)
+        (void)printf("%s-trips %.2f\n", name, 2 * (double)(raw_now_us() - began_us) / (double)f.served);
+    else
+        (void)printf("%s-%d %.2f\n", name, count, (double)(clock() - before) * 1e6 / CLOCKS_PER_SEC / (double)f.served);
     exit(0);
 }
 
@@ -194,6 +169,8 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "usage: floor-small DIRECTORY\n");
         return 2;
     }
+    measure_small(argv[1], "small", 1, serve_with_epoll);
+    measure_small(argv[1], "ring", 1, serve_with_ring);
     measure_small(argv[1], "small", 8, serve_with_epoll);
     measure_small(argv[1], "ring", 8, serve_with_ring);
     measure_small(argv[1], "small", CLIENTS_MAX, serve_with_epoll);
