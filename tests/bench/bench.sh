@@ -14,7 +14,7 @@
 # round, only on Skiff, and only with this option: it takes 10 GB. --shards: one shard beside two, also only on Skiff and with this
 # option: it writes ten times --megabytes. SKIFF_SERVER names another program for Skiff's columns.
 #
-# Before the first round the free memory is filled with pages of a file: a virtual machine pays its host for memory that it touches
+# Before large writes the free memory is filled with pages of a file: a virtual machine pays its host for memory that it touches
 # for the first time, a server that has run for a while does not. --cold leaves that out.
 set -Eeuo pipefail
 trap 'echo "bench: status $? in line $LINENO: $BASH_COMMAND" >&2' ERR
@@ -99,16 +99,19 @@ cpu_ms() { awk -v t="$1" -v hz="$(getconf CLK_TCK)" -v n="$2" 'BEGIN { printf "%
 per_gb() { awk -v t="$1" -v hz="$(getconf CLK_TCK)" -v mb="$2" 'BEGIN { printf "%.3f", t / hz / (mb / 1000) }'; }
 load() { "$tools/load" "$@"; }
 
-# Page cache, which the kernel takes back when it needs memory, in place of memory that the host has yet to give.
+# Page cache, which the kernel takes back when it needs memory, in place of memory that the host has yet to give. Some hosts take
+# idle page cache back within a minute.
 touch_memory() {
   local kb
-  kb=$(awk '$1 == "MemFree:" { print int($2 * 0.9) }' /proc/meminfo)
+  ((!cold)) || return 0
+  kb=$(awk '$1 == "MemAvailable:" { print int($2 * 0.95) }' /proc/meminfo)
   truncate -s "${kb}K" "$work/holes"
   cat "$work/holes" >/dev/null
 }
 measure_floor() {
   local name value
   system=floor
+  touch_memory
   while read -r name value; do record "floor-$name" "$value"; done < <("$tools/floor" "$work" "$((megabytes / 2))")
   while read -r name value; do record "floor-$name" "$value"; done < <("$tools/floor-small" "$work")
 }
@@ -123,6 +126,7 @@ measure_start() { # NODES
 
 measure_produce() { # METRIC REPLICAS
   local before speed
+  touch_memory
   load create "$address" warm 1 "$2" >/dev/null
   load create "$address" bulk 1 "$2" >/dev/null
   load produce "$address" warm -1 $((megabytes / 2)) >/dev/null
@@ -420,7 +424,7 @@ mkdir -p "$work"
 trap leave EXIT
 kafka_absent=$(kafka_missing)
 ulimit -Sn "$(ulimit -Hn)" # thousands of partitions and connections
-if { measures bytes || measures small || measures storage; } && ! ((cold)); then touch_memory; fi
+if measures storage; then touch_memory; fi
 for ((round = 1; round <= rounds; round++)); do
   echo "round $round of $rounds"
   if measures bytes || measures small; then measure_floor; fi
