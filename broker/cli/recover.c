@@ -72,20 +72,10 @@ static int find_metadata_to_recover(struct recover_run *run, struct env *env, co
     return CLI_OK;
 }
 
-/* Also entries that may not have been committed: this node cannot know that they were not. */
 static int replay_whole_log(struct recover_run *run)
 {
     char why[REPLAY_ERROR_MAX] = "";
-    struct image_delta delta;
-    enum err err = ERR_OK;
-    image_delta_init(&delta, &run->image);
-    if (run->status.snapshot.index > 0) err = snapshot_load(&run->image, run->recovery.state, run->status.snapshot.index, &delta, why);
-    for (int64_t index = run->status.snapshot.index + 1; err == ERR_OK && index <= run->status.last_index; index++) {
-        const struct raft_entry *entry = raft_entry_at(run->recovery.raft, index);
-        image_delta_clear(&delta, &run->image);
-        err = image_replay(&run->image, entry->type == RAFT_ENTRY_DATA ? buf_slice(entry->bytes) : SLICE_NULL, index, &delta, why);
-    }
-    image_delta_deinit(&delta);
+    enum err err = raft_recovery_replay(&run->recovery, &run->image, why);
     return err == ERR_OK ? CLI_OK : cli_failed(run->command, "%s: use the newest version of Skiff that the cluster has run", why);
 }
 

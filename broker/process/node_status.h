@@ -25,7 +25,7 @@ struct node_status {
     enum node_phase phase;
     uint32_t led_count, moved_count; /* partitions that it led when it began to stop, and those of them that others lead now */
     uint32_t broker_count;           /* of its cluster, without fenced ones */
-    char cluster_id[UUID_TEXT_SIZE];
+    char cluster_id[64];
     bool is_broker, is_controller;
     char config[PATH_BYTES_MAX]; /* without links; "": none */
     char tree[PATH_BYTES_MAX];   /* the folder above bin/ if `skiff server-start` has started the node, otherwise "" */

@@ -239,7 +239,7 @@ static struct buf *encode_watch(struct controller_node *node, int64_t now_us)
     skiff__watch_request__init(&request);
     if (!uuid_is_zero(node->cluster_id)) uuid_text(node->cluster_id, cluster_id);
     sender.node_id = node->config.raft.node_id;
-    sender.cluster_id = cluster_id;
+    sender.cluster_id = node->image.cluster_id[0] ? node->image.cluster_id : cluster_id; /* one from Kafka may be any text */
     request.sender = &sender;
     request.reports = pointers;
     LIST_FOR_EACH (&watch->asked, each) {

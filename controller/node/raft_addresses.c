@@ -308,17 +308,33 @@ void raft_addresses_on_applied(struct raft_addresses *addresses, const struct ra
 
 /* ---- in a snapshot --------------------------------------------------------------------------------------------------- */
 
-struct buf *raft_addresses_put_before(const struct raft_addresses *addresses, struct buf *state)
+static struct buf *join_addresses_and_state(struct slice addresses, struct slice state)
 {
     struct writer w;
-    if (!addresses->applied) return state;
-    writer_init(&w, 8 + addresses->applied->size + state->size);
+    writer_init(&w, 8 + addresses.n + state.n);
     writer_u32(&w, SNAPSHOT_MAGIC);
-    writer_u32(&w, (uint32_t)addresses->applied->size);
-    writer_bytes(&w, buf_slice(addresses->applied));
-    writer_bytes(&w, buf_slice(state));
-    buf_unref(state);
+    writer_u32(&w, (uint32_t)addresses.n);
+    writer_bytes(&w, addresses);
+    writer_bytes(&w, state);
     return writer_take(&w);
+}
+
+struct buf *raft_addresses_put_before(const struct raft_addresses *addresses, struct buf *state)
+{
+    if (!addresses->applied) return state;
+    struct buf *joined = join_addresses_and_state(buf_slice(addresses->applied), buf_slice(state));
+    buf_unref(state);
+    return joined;
+}
+
+struct buf *raft_addresses_put_given(const struct raft_node_voter *given, uint32_t count, struct slice state)
+{
+    struct writer w;
+    writer_init(&w, 256);
+    for (uint32_t i = 0; i < count; i++) write_address(&w, &given[i]);
+    struct buf *joined = writer_size(&w) ? join_addresses_and_state(writer_slice(&w), state) : buf_copy(state);
+    writer_deinit(&w);
+    return joined;
 }
 
 struct slice raft_addresses_take_from(struct raft_addresses *addresses, struct slice snapshot)
