@@ -92,7 +92,8 @@ endif
 # ---- layers: name, folder, what it may include -----------------------------------------------------------------------
 # From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
 LAYERS := common crypto io config proto records auth net raft metadata security cnode compaction log replica coordinator transactions \
-          settings control partitions groups handlers server client command survey dashboard admin tools dump console doctor backup process cli
+          settings control partitions groups handlers server client command survey dashboard admin tools dump console doctor backup process \
+          migrate cli
 DIR_common      := common
 DIR_crypto      := common/crypto
 DIR_io          := common/io
@@ -127,6 +128,7 @@ DIR_console     := broker/console
 DIR_doctor      := broker/doctor
 DIR_backup      := broker/backup
 DIR_process     := broker/process
+DIR_migrate     := broker/migrate
 DIR_cli         := broker/cli
 SEES_common      :=
 SEES_crypto      := common
@@ -162,11 +164,12 @@ SEES_console     := $(SEES_command) common/io proto/records broker/command broke
 SEES_doctor      := $(SEES_survey) broker/survey
 SEES_backup      := common proto proto/records broker/client
 SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/dashboard broker/admin broker/client
-SEES_cli         := common common/crypto proto/auth common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata controller/security broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process
+SEES_migrate     := $(SEES_cnode) common/io proto/records controller/node broker/log broker/command broker/dump broker/process
+SEES_cli         := common common/crypto proto/auth common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata controller/security broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process broker/migrate
 # Headers that only their own folder sees.
 PRIVATE := *_internal.h login.h batch_check.h disks.h fill_forecast.h replica_cleaner.h replica_damage.h replica_fetcher.h replica_metrics.h replica_peers.h
 # Layers that may touch the system; the others are linked into the simulator, too.
-IMPURE := io dashboard admin client command survey tools dump console doctor backup process cli
+IMPURE := io dashboard admin client command survey tools dump console doctor backup process migrate cli
 PURE := $(filter-out $(IMPURE),$(LAYERS))
 
 SRC = $(sort $(wildcard $(DIR_$(1))/*.c))

@@ -19,6 +19,9 @@
 #define CHECKPOINT_META           "meta.properties"
 #define CHECKPOINT_PARTITION      "partition.metadata"
 #define LEADER_EPOCH_FILE         "leader-epoch-checkpoint"
+#define KEPT_SPACE_FILE           "reserved-space"
+#define INVENTORY_FILE            "skiff.inventory"
+#define SCRUB_NOTES_FILE          "skiff.scrub"
 #define GENERATION_PREFIX         "journal-generation-"
 /* Contains an offset. Recovery does not trust a recovery point above it (see plog_recovery_point()). Kafka has no such file. */
 #define RECOVERY_LIMIT_FILE "recovery-limit"

@@ -1,6 +1,7 @@
 /* Life of a log: creation, its directory, its segments, rolling. */
 #include "broker/log/log_internal.h"
 
+#include "broker/log/journal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -47,6 +48,26 @@ bool plog_parse_name(struct slice name, struct slice *topic, int32_t *partition)
     *topic = slice_make(name.p, dash - 1);
     return str_parse_i64(number, &value) && checked_narrow_i32(value, partition);
 }
+
+static bool is_named(const char *name, const char *prefix, const char *suffix)
+{
+    size_t size = strlen(name);
+    return strncmp(name, prefix, strlen(prefix)) == 0 && size >= strlen(suffix) && strcmp(name + size - strlen(suffix), suffix) == 0;
+}
+
+bool plog_is_skiffs_note(const char *name)
+{
+    return is_named(name, GENERATION_PREFIX, "") || is_named(name, MARKS_PREFIX, "") || is_named(name, "", SEAL_SUFFIX) ||
+           strcmp(name, ABORT_LIST_FILE) == 0 || strcmp(name, SAVED_INDEX_FILE) == 0 || strcmp(name, RECOVERY_LIMIT_FILE) == 0;
+}
+
+bool log_dir_is_skiffs_note(const char *name)
+{
+    return strcmp(name, JOURNAL_FILE) == 0 || strcmp(name, INVENTORY_FILE) == 0 || strcmp(name, SCRUB_NOTES_FILE) == 0 ||
+           strcmp(name, KEPT_SPACE_FILE) == 0;
+}
+
+bool plog_is_unfinished_work(const char *name) { return is_named(name, "", ".swap") || is_named(name, "", SKIPPED_SUFFIX); }
 
 static char *join_name(const char *directory, const char *name)
 {

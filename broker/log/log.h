@@ -101,6 +101,12 @@ NODISCARD enum err plog_open_apart(struct plog_shared *shared, const char *log_d
 void plog_take_over(struct plog *log);
 /* Splits "TOPIC-PARTITION". False for any other name, also for those that end in -delete, -stray or -future. */
 bool plog_parse_name(struct slice name, struct slice *topic, int32_t *partition);
+/* Whether that file of a log, or of a log directory, is one that Kafka does not have. After a clean stop all records are there without it.
+ */
+bool plog_is_skiffs_note(const char *name);
+bool log_dir_is_skiffs_note(const char *name);
+/* Whether that file of a log shows a compaction or a repair that only its own program can end. */
+bool plog_is_unfinished_work(const char *name);
 
 /* Writes indexes and the producer snapshot, and commits everything, waiting for the disk. To be called before the mark of a clean shutdown
  * is written. ERR_AGAIN: a flush, a truncation or a file of the log is under way, or it needs a write-back. */

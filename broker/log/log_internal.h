@@ -18,11 +18,11 @@
 #include "broker/log/producer_state.h"
 #include "broker/log/segment.h"
 
-#define GENERATION_PREFIX "journal-generation-"
-#define SKIPPED_SUFFIX    ".skipped"
-#define SWAP_SUFFIX       ".log.swap"
-#define ABORT_LIST_FILE   "segments-with-aborts"
-#define SAVED_INDEX_FILE  "saved-index" /* see log_save.c; Kafka has no such file */
+#define MARKS_PREFIX     "compacted-"
+#define SKIPPED_SUFFIX   ".skipped"
+#define SWAP_SUFFIX      ".log.swap"
+#define ABORT_LIST_FILE  "segments-with-aborts"
+#define SAVED_INDEX_FILE "saved-index" /* see log_save.c; Kafka has no such file */
 
 /* A segment whose files are to be removed. */
 struct removal {

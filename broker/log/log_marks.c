@@ -9,7 +9,6 @@
 
 #include <stdio.h>
 
-#define MARKS_PREFIX   "compacted-"
 #define MARKS_NAME_MAX 128
 
 /* Only a log that has the file has this. */

@@ -69,7 +69,8 @@ static void offset_map_load(struct offset_map *map, const struct log_dir *dir, c
     struct buf *text = NULL;
     enum err err = file_read_wait(dir->env, dir->path, file, CHECKPOINT_BYTES_MAX, &text);
     map->is_whole = err == ERR_OK && offset_checkpoint_parse(buf_slice(text), add_offset, map);
-    if (!map->is_whole && err != ERR_NOT_FOUND)
+    bool is_unused = err == ERR_OK && text->size == 0 && strcmp(file, CHECKPOINT_KAFKA_CLEANER) == 0; /* Kafka creates it empty */
+    if (!map->is_whole && err != ERR_NOT_FOUND && !is_unused)
         log_line(env_logger(dir->env), LOG_WARN, "log", "%s/%s cannot be read as a whole; what is missing is recovered from the logs",
                  dir->path, file);
     buf_unref(text);

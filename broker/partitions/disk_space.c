@@ -27,7 +27,6 @@
 #define SHORT_TIMES     8                    /* below so many times the reserved bytes, logs reserve no space ahead */
 #define LOOK_STEP_MIN   ((int64_t)64 << 10)  /* the least number of written bytes between two looks */
 #define MEBIBYTE        ((double)(1 << 20))
-#define KEPT_NAME       "reserved-space"
 #define KEPT_BYTES      (1 << 20)
 
 #define PRIORITY_SHARE       10       /* the default of log.dir.priority.bytes is 1/10 of the total */
@@ -78,7 +77,7 @@ static void change_fullness(struct log_dir *dir, bool is_full)
 
 static enum err open_kept(const struct log_dir *dir, unsigned flags, char path[static PATH_BYTES_MAX], struct env_file **file)
 {
-    int n = snprintf(path, PATH_BYTES_MAX, "%s/" KEPT_NAME, dir->path);
+    int n = snprintf(path, PATH_BYTES_MAX, "%s/" KEPT_SPACE_FILE, dir->path);
     return n > 0 && n < PATH_BYTES_MAX ? env_open(dir->env, path, ENV_OPEN_WRITE | flags, file) : ERR_LIMIT;
 }
 

@@ -309,8 +309,6 @@ NODISCARD bool log_dir_write_checkpoints_wait(struct log_dir *dir);
 
 /* ---- disk_inventory.c ---- */
 
-#define INVENTORY_FILE "skiff.inventory"
-
 /* The first before the logs are recovered, the second when those of all directories are. */
 NODISCARD enum err log_dir_read_inventory(struct log_dir *dir);
 NODISCARD enum err disks_check_inventories(struct disks *disks, char *reason, size_t reason_size);

@@ -17,7 +17,6 @@
 
 #include <stdio.h>
 
-#define NOTES_FILE      "skiff.scrub"
 #define NOTES_BYTES_MAX ((size_t)1 << 20)
 #define NOTES_EVERY_US  ((int64_t)10 * 1000000)
 #define SCRUB_DELAY_MS  60000 /* after a start the disks have better things to do */
@@ -79,7 +78,7 @@ void scrubber_save(struct scrubber *s)
     struct writer w;
     if (!directory) return;
     s->saved_us = env_now_us(env);
-    (void)snprintf(path, sizeof path, "%s/%s", directory, NOTES_FILE);
+    (void)snprintf(path, sizeof path, "%s/%s", directory, SCRUB_NOTES_FILE);
     writer_init(&w, 128);
     write_scrub_notes(s, &w);
     struct slice text = writer_slice(&w);
@@ -195,7 +194,7 @@ struct scrubber *scrubber_create(struct replica_manager *m)
 void scrubber_load(struct scrubber *s)
 {
     const char *directory = scrub_notes_directory(s);
-    if (directory && file_read_wait(s->manager->env, directory, NOTES_FILE, NOTES_BYTES_MAX, &s->notes)) s->notes = NULL;
+    if (directory && file_read_wait(s->manager->env, directory, SCRUB_NOTES_FILE, NOTES_BYTES_MAX, &s->notes)) s->notes = NULL;
 }
 
 void scrubber_start(struct scrubber *s)

@@ -58,8 +58,7 @@ static bool take_given_id(struct node_dirs *dirs, struct env *env, const char *p
     if (!node_dirs_read_meta(env, path, &meta) || !meta.cluster_id[0] || meta.broker_epoch >= 0 || meta.has_inventory) return true;
     if (env_list(env, path, count_partition, &partitions) != ERR_OK) return true; /* opening it later will say what is wrong */
     if (partitions > 0)
-        return refuse_start("%s has %zu partitions of an Apache Kafka broker, whose metadata only Kafka reads: choose other log.dirs, "
-                            "and copy the records with a client or MirrorMaker",
+        return refuse_start("%s has %zu partitions of an Apache Kafka broker: take them over with `skiff adopt`, or choose other log.dirs",
                             path, partitions);
     if (!uuid_parse(slice_str(meta.cluster_id), &id))
         return refuse_start("%s/%s: cluster.id=%s is not of the form that `kafka-storage.sh random-uuid` prints: format the directory "
@@ -69,6 +68,15 @@ static bool take_given_id(struct node_dirs *dirs, struct env *env, const char *p
     if (uuid_equal(dirs->given_cluster_id, id)) return true;
     return refuse_start("%s is formatted for cluster %s, another of the log.dirs for another one: format all with one id", path,
                         meta.cluster_id);
+}
+
+static bool check_no_migration(const char *path)
+{
+    char adopting[PATH_BYTES_MAX + 32], exporting[PATH_BYTES_MAX + 32];
+    (void)snprintf(adopting, sizeof adopting, "%s/" NODE_DIRS_ADOPTING, path);
+    (void)snprintf(exporting, sizeof exporting, "%s/" NODE_DIRS_EXPORTING, path);
+    const char *command = access(adopting, F_OK) == 0 ? "adopt" : access(exporting, F_OK) == 0 ? "export-kafka" : NULL;
+    return !command || refuse_start("`skiff %s` has not ended in %s: run it again, as before", command, path);
 }
 
 /* Writes the file where no broker will. Only Kafka's tool needs it, so a node also starts without. */
@@ -119,7 +127,7 @@ static bool prepare(struct node_dirs *dirs, struct env *env, const struct config
     enum err err = make_dir(env, path);
     if (err) return explain_dir(path, err);
     if (log_dir_check(env, path, config_node_id(config), reason, sizeof reason)) return refuse_start("%s", reason);
-    return take_given_id(dirs, env, path);
+    return check_no_migration(path) && take_given_id(dirs, env, path);
 }
 
 /* Whether the directory cannot be used, and the broker will go on without it. */

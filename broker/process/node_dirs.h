@@ -8,6 +8,10 @@
 #include "common/limits.h"
 #include "common/uuid.h"
 
+/* While one of these folders is there, a directory is partly Kafka's and partly Skiff's (broker/migrate/migration_internal.h). */
+#define NODE_DIRS_ADOPTING  "adopting-from-kafka"
+#define NODE_DIRS_EXPORTING "exporting-to-kafka"
+
 struct node_dirs {
     char controller[PATH_BYTES_MAX]; /* the directory of the metadata log; locked */
     /* The id that `kafka-storage.sh format` wrote into directories that no node has used since: founds the cluster with it. Zero: none. */

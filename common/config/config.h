@@ -17,6 +17,7 @@ enum config_key {
 #undef CONFIG
     CONFIG_COUNT
 };
+#define CONFIG_FIRST_OF_SKIFF CONFIG_ADVERTISE /* Kafka has none of the settings from this one on */
 extern const struct setting config_table[CONFIG_COUNT];
 
 struct config_value {

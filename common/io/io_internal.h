@@ -80,7 +80,6 @@ static inline struct io *io_of(struct env *env) { return CONTAINER_OF(env, struc
 /* To be called first in every callback of libuv: reads the clock once a turn. */
 void io_enter(struct io *io);
 void io_finish_job(struct io *io, struct lane_job *job); /* any thread */
-enum err io_err(int error_number);
 /* The last eighth of the descriptors is not for accepted connections. The kernel hands out the lowest free number, so one of these means
  * that all below it are in use. */
 bool io_is_reserved_descriptor(int fd);

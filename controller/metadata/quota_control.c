@@ -6,13 +6,12 @@
 
 #include <math.h>
 
-static const char *const TYPE_NAMES[QUOTA_ENTITY_TYPES] = {"user", "client-id", "ip"};
+const char *const QUOTA_ENTITY_NAMES[QUOTA_ENTITY_TYPES] = {"user", "client-id", "ip"};
 
-/* QUOTA_ENTITY_TYPES: the type is unknown. */
-static enum quota_entity_type quota_type_of(struct slice name)
+enum quota_entity_type quota_type_of(struct slice name)
 {
     size_t i = 0;
-    while (i < QUOTA_ENTITY_TYPES && !slice_equal_str(name, TYPE_NAMES[i])) i++;
+    while (i < QUOTA_ENTITY_TYPES && !slice_equal_str(name, QUOTA_ENTITY_NAMES[i])) i++;
     return (enum quota_entity_type)i;
 }
 
@@ -35,10 +34,11 @@ static struct refusal read_entity(struct control *control, const struct alter_cl
         if (type == QUOTA_ENTITY_TYPES)
             return REFUSE(control, INVALID_REQUEST, "Unhandled client quota entity type: %.*s", SLICE_ARG(parts[i].entity_type));
         if (entity->has[type])
-            return REFUSE(control, INVALID_REQUEST, "Invalid client quota entity, contains duplicate entity type %s", TYPE_NAMES[type]);
+            return REFUSE(control, INVALID_REQUEST, "Invalid client quota entity, contains duplicate entity type %s",
+                          QUOTA_ENTITY_NAMES[type]);
         bool is_default = slice_is_null(parts[i].entity_name);
         if (!is_default && (parts[i].entity_name.n == 0 || memchr(parts[i].entity_name.p, 0, parts[i].entity_name.n)))
-            return REFUSE(control, INVALID_REQUEST, "Empty %s not supported", TYPE_NAMES[type]);
+            return REFUSE(control, INVALID_REQUEST, "Empty %s not supported", QUOTA_ENTITY_NAMES[type]);
         entity->has[type] = true;
         if (is_default) continue;
         struct slice name = arena_printf(control->arena, "%.*s", SLICE_ARG(parts[i].entity_name));
@@ -203,7 +203,7 @@ static void describe_one_quota(const struct image_quota *quota, struct arena *ar
         if (!quota->entity.has[i]) continue;
         const char *name = quota->entity.names[i];
         out->entity[out->entity_count++] =
-            (struct describe_client_quotas_response_entity){slice_str(TYPE_NAMES[i]), name ? slice_str(name) : SLICE_NULL};
+            (struct describe_client_quotas_response_entity){slice_str(QUOTA_ENTITY_NAMES[i]), name ? slice_str(name) : SLICE_NULL};
     }
     out->values = arena_calloc(arena, quota->count, sizeof *out->values);
     for (uint32_t i = 0; i < quota->count; i++)

@@ -6,6 +6,10 @@
 #include "controller/metadata/control.h"
 #include "gen/kmsg.h"
 
+extern const char *const QUOTA_ENTITY_NAMES[QUOTA_ENTITY_TYPES];
+/* QUOTA_ENTITY_TYPES: the type is unknown. */
+enum quota_entity_type quota_type_of(struct slice name);
+
 /* An entry that is refused does not affect the others. */
 void quota_alter(struct control *control, const struct alter_client_quotas_request *request, struct alter_client_quotas_response *response);
 /* Needs only an image, so any node can answer it. */
