@@ -3,10 +3,13 @@
 # kafka_missing      why Kafka cannot be run here, or nothing
 # kafka_resolve      copies the jars into build/kafka-VERSION/libs
 # kafka_java ARGS    java with the class path; with kafka_prefix=exec in place of the shell
+#
+# KAFKA_RELEASE names an older version than that of pom.xml.
 
 kafka_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 kafka_version=$(sed -n 's/.*<kafka.version>\(.*\)<.*/\1/p' "$kafka_root/tests/compat/pom.xml")
 kafka_dir=$kafka_root/build/kafka-$kafka_version
+[[ -z ${KAFKA_RELEASE-} ]] || kafka_version=$KAFKA_RELEASE kafka_dir=$kafka_root/build/old-kafka-$KAFKA_RELEASE
 
 kafka_missing() {
   command -v java >/dev/null || { echo "java is not installed"; return; }
@@ -18,7 +21,7 @@ kafka_missing() {
 kafka_resolve() {
   [[ -e $kafka_dir/resolved ]] && return
   mkdir -p "$kafka_dir"
-  if ! mvn -q -B -f "$kafka_root/tests/compat/pom.xml" dependency:copy-dependencies \
+  if ! mvn -q -B -f "$kafka_root/tests/compat/pom.xml" dependency:copy-dependencies -Dkafka.version="$kafka_version" \
     -DoutputDirectory="$kafka_dir/libs" >"$kafka_dir/maven.log" 2>&1; then
     echo "mvn could not fetch Apache Kafka $kafka_version: see $kafka_dir/maven.log" >&2
     return 1

@@ -9,8 +9,8 @@ set -euo pipefail
 [[ $# -eq 3 && $1 =~ ^(server|format)$ && $2 == --config ]] || { echo "usage: kafka-node.sh server|format --config FILE" >&2; exit 2; }
 config=$3
 data=$(sed -n 's/^log\.dirs=//p' "$config")
-cluster_id=c2tpZmYtdGVzdHMta2Fma2
-if [[ ! -e $data/meta.properties ]]; then
+cluster_id=${KAFKA_CLUSTER_ID:-c2tpZmYtdGVzdHMta2Fma2}
+if [[ ! -e ${data%%,*}/meta.properties ]] && grep -q '^process.roles=' "$config"; then # a broker with ZooKeeper needs none
   kafka_java -Xshare:auto -XX:TieredStopAtLevel=1 kafka.tools.StorageTool format -t "$cluster_id" -c "$config"
 fi
 [[ $1 == server ]] || exit 0

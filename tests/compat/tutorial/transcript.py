@@ -81,8 +81,9 @@ def read(path):
             transcript.needs += line.split()[1:]
         elif line:
             raise ValueError(f"{path}:{number}: output before the first command")
-    if is_page and any("curl" in step.command for step in transcript.steps):
-        transcript.needs.append("curl")
+    for word, need in ("curl", "curl"), ("$KAFKA/", "java"):
+        if is_page and any(word in step.command for step in transcript.steps):
+            transcript.needs.append(need)
     if not transcript.steps:
         raise ValueError(f"{path} has no command")
     return transcript

@@ -1,0 +1,8 @@
+# skiff adopt and skiff export-kafka, with real processes. All but the first need Java and Maven.
+CHECK_RUN += tests/migration/round_trip.sh
+COMPAT_LONG += tests/migration/with_kafka.sh
+check-migration: all $(addprefix $(B)/,probe admin txn-client failover-client) ## move clusters between Apache Kafka and Skiff, both ways
+	tests/run.sh -t 1800 $(addprefix tests/migration/,round_trip.sh with_kafka.sh dynamic_quorum.sh from_zookeeper.sh)
+	tests/compat/tutorial/run.py MIGRATION
+NIGHTLY += check-migration
+.PHONY: check-migration
