@@ -28,11 +28,6 @@ struct absent_log {
     enum listed_as listed;
 };
 
-static struct fetch_target target_of_log(const struct disk_log *log)
-{
-    return (struct fetch_target){plog_topic_id(log->log), plog_partition(log->log)};
-}
-
 static bool forget_absent(struct log_dir *dir, struct fetch_target target)
 {
     struct absent_log *absent = map_remove(&dir->absent, MAP_KEY(&target));
@@ -53,7 +48,7 @@ static void note_absent(struct log_dir *dir, struct fetch_target target, enum li
 
 void log_dir_note_departure(struct log_dir *dir, const struct disk_log *log)
 {
-    note_absent(dir, target_of_log(log), LISTED_NOT);
+    note_absent(dir, log->target, LISTED_NOT);
     log_dir_drop_claims(dir);
 }
 
@@ -92,7 +87,7 @@ struct log_dir *disks_find_home(const struct disks *disks, struct fetch_target t
     return lost_in;
 }
 
-void disk_log_note_present(const struct disk_log *log) { forget_absent(log->dir, target_of_log(log)); }
+void disk_log_note_present(const struct disk_log *log) { forget_absent(log->dir, log->target); }
 
 void disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t partition)
 {
@@ -104,7 +99,7 @@ void disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t parti
 
 static enum listed_as listing_of(const struct disk_log *log)
 {
-    if (plog_flushed_end(log->log) > 0) return LISTED_USED;
+    if (log->log && plog_flushed_end(log->log) > 0) return LISTED_USED;
     return log->move ? LISTED_NOT : LISTED_UNUSED;
 }
 
@@ -133,7 +128,7 @@ void log_dir_write_inventory(const struct log_dir *dir, struct writer *w)
     writer_init(&lines, 1024);
     for (size_t i = 0; i < 2; i++)
         LIST_FOR_EACH (lists[i], node)
-            count += write_inventory_line(&lines, target_of_log(disk_log_in_dir(node)), listing_of(disk_log_in_dir(node)));
+            count += write_inventory_line(&lines, disk_log_in_dir(node)->target, listing_of(disk_log_in_dir(node)));
     MAP_FOR_EACH (&dir->absent, struct absent_log, absent) count += write_inventory_line(&lines, absent->target, absent->listed);
     checkpoint_write_head(w, count);
     writer_bytes(w, writer_slice(&lines));
@@ -176,7 +171,7 @@ static bool strike_found_logs(struct log_dir *dir)
     bool is_outdated = false;
     for (size_t i = 0; i < dir->disks->dir_count; i++)
         LIST_FOR_EACH (&dir->disks->dirs[i]->unclaimed, node)
-            is_outdated |= forget_absent(dir, target_of_log(disk_log_in_dir(node))) && dir->disks->dirs[i] != dir;
+            is_outdated |= forget_absent(dir, disk_log_in_dir(node)->target) && dir->disks->dirs[i] != dir;
     MAP_FOR_EACH (&dir->absent, struct absent_log, absent)
         if (is_listed_later(dir, absent->target)) is_outdated |= forget_absent(dir, absent->target);
     return is_outdated;
@@ -231,7 +226,7 @@ static size_t list_held(struct log_dir *dir)
     size_t count = 0;
     dir->held = mem_realloc(dir->held, dir->log_count + 1, sizeof *dir->held);
     for (size_t i = 0; i < 2; i++)
-        LIST_FOR_EACH (lists[i], node) dir->held[count++] = target_of_log(disk_log_in_dir(node));
+        LIST_FOR_EACH (lists[i], node) dir->held[count++] = disk_log_in_dir(node)->target;
     MAP_FOR_EACH (&dir->absent, struct absent_log, absent)
         if (absent->listed == LISTED_UNUSED) dir->held[count++] = absent->target;
     ASSERT(count <= dir->log_count);

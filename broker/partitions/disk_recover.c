@@ -154,7 +154,8 @@ static enum err open_damaged(struct disks *disks, struct log_dir *dir, const cha
 
 static void keep_unclaimed(struct disks *disks, struct log_dir *dir, struct plog *plog, int64_t high_watermark)
 {
-    struct disk_log *log = disk_log_create(dir, plog);
+    struct disk_log *log = disk_log_create(dir, (struct fetch_target){plog_topic_id(plog), plog_partition(plog)});
+    log->log = plog;
     log->high_watermark = high_watermark;
     list_push_back(&dir->unclaimed, &log->in_dir);
     if (map_get(&disks->unclaimed, slice_str(plog_name(plog))))

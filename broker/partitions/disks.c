@@ -22,6 +22,15 @@ void disks_watch_suspects(struct disks *disks, void (*on_suspect)(void *user, st
 }
 
 struct plog *disk_log_plog(const struct disk_log *log) { return log->log; }
+const struct plog *disk_log_view(const struct disk_log *log) { return log->log ? log->log : log->dir->disks->blank; }
+
+struct plog *disk_log_use(struct disk_log *log, const char *topic, const struct plog_config *config)
+{
+    if (!log->log)
+        log->log = plog_create(&log->dir->disks->logs, log->dir->path, topic, log->target.partition, log->target.topic_id, config);
+    return log->log;
+}
+
 struct log_dir *disk_log_dir(const struct disk_log *log) { return log->dir; }
 int64_t disk_log_high_watermark(const struct disk_log *log) { return log->high_watermark; }
 
@@ -66,7 +75,7 @@ void disk_log_on_error(struct disk_log *log, const char *what, enum err err)
 {
     /* If only space was missing, the log was cut back to its last good batch and is usable. After any other error, nobody knows what is on
      * the medium. */
-    if (err == ERR_NO_SPACE && !plog_is_failed(log->log))
+    if (err == ERR_NO_SPACE && !plog_is_failed(disk_log_view(log)))
         log_dir_on_no_space(log->dir);
     else
         log_dir_fail(log->dir, what, err);
@@ -74,10 +83,10 @@ void disk_log_on_error(struct disk_log *log, const char *what, enum err err)
 
 /* ---- logs come and go ---- */
 
-struct disk_log *disk_log_create(struct log_dir *dir, struct plog *plog)
+struct disk_log *disk_log_create(struct log_dir *dir, struct fetch_target target)
 {
     struct disk_log *log = mem_alloc(sizeof *log);
-    log->log = plog;
+    log->target = target;
     log->dir = dir;
     dir->log_count++;
     return log;
@@ -184,12 +193,13 @@ struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t pa
     } else {
         struct log_dir *dir = dir_of_new_log(disks, topic, (struct fetch_target){topic_id, partition});
         ASSERT(dir != NULL);
-        log = disk_log_create(dir, plog_create(&disks->logs, dir->path, topic, partition, topic_id, config));
+        log = disk_log_create(dir, (struct fetch_target){topic_id, partition});
+        if (map_count(&disks->wishes) > 0) (void)disk_log_use(log, topic, config); /* wishes go by name */
     }
     log->owner = owner;
     list_push_back(&log->dir->attached, &log->in_dir);
     disk_log_note_present(log);
-    disk_log_follow_wish(log);
+    if (log->log) disk_log_follow_wish(log);
     return log;
 }
 
@@ -217,6 +227,7 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
     disks->journaled_max = options->journal_bytes == 0 ? 0 : options->open_files_max / 2;
     plog_shared_init(&disks->logs, env, options->open_files_max - disks->journaled_max, options->tail_bytes_max);
     disks->logs.journal_append_max = options->journal_bytes == 0 ? 0 : (size_t)options->journal_append_max;
+    disks->blank = plog_create(&disks->logs, "", "blank", 0, UUID_ZERO, &plog_config_default);
     env_timer_init(&disks->checkpoint, disks_on_checkpoint_timer);
     env_timer_init(&disks->space, disks_on_space_timer);
     env_timer_set(env, &disks->checkpoint, saturating_add_i64(env_now_us(env), options->checkpoint_interval_ms * 1000));
@@ -300,7 +311,7 @@ static void abandon_dir(struct log_dir *dir)
     for (size_t i = 0; i < 3; i++)
         LIST_FOR_EACH (lists[i], node) {
             struct disk_log *log = disk_log_in_dir(node);
-            plog_abandon(log->log);
+            if (log->log) plog_abandon(log->log);
             disk_log_free(log);
         }
     for (size_t i = 0; i < LOG_DIR_CHECKPOINTS; i++)
@@ -317,6 +328,7 @@ void disks_destroy(struct disks *disks)
     disks_forget_discarded(disks);
     disks_forget_wishes(disks);
     for (size_t i = 0; i < disks->dir_count; i++) abandon_dir(disks->dirs[i]);
+    plog_destroy(disks->blank);
     plog_shared_deinit(&disks->logs);
     map_deinit(&disks->unclaimed);
     mem_free(disks->damaged);

@@ -157,6 +157,11 @@ void disks_set_unclaimed_aside(struct disks *disks);
 /* Sets plog_shared.on_suspect for all logs. */
 void disks_watch_suspects(struct disks *disks, void (*on_suspect)(void *user, struct uuid topic_id, int32_t partition), void *user);
 
+/* A new log has no struct plog, which would be half of the memory of a partition, until something wants to change it.
+ * Meanwhile disk_log_view() gives an empty log that all share. Truncations, moves and deletions need disk_log_use() first. */
+const struct plog *disk_log_view(const struct disk_log *log);
+struct plog *disk_log_use(struct disk_log *log, const char *topic, const struct plog_config *config);
+/* NULL before that. */
 struct plog *disk_log_plog(const struct disk_log *log);
 struct log_dir *disk_log_dir(const struct disk_log *log);
 /* As the checkpoint had it at the start; 0 for a new log. */

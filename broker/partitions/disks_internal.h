@@ -12,7 +12,8 @@
 #include "common/patience.h"
 
 struct disk_log {
-    struct plog *log;
+    struct plog *log; /* NULL until disk_log_use() */
+    struct fetch_target target;
     struct log_dir *dir;
     void *owner;                    /* the replica that gets the events; NULL: none */
     int64_t high_watermark;         /* the last known one; only used while there is no owner to ask */
@@ -149,6 +150,7 @@ struct log_dir {
 struct disks {
     struct env *env;
     struct disks_options options;
+    struct plog *blank; /* is read in place of each log that is not in use yet, and never written */
     struct plog_shared logs;
     struct log_dir *dirs[LOG_DIRS_MAX];
     size_t dir_count;
@@ -188,7 +190,7 @@ static inline struct disk_log *disk_log_to_write_back(struct list_node *node) { 
 
 /* ---- disks.c ---- */
 
-struct disk_log *disk_log_create(struct log_dir *dir, struct plog *log);
+struct disk_log *disk_log_create(struct log_dir *dir, struct fetch_target target);
 void disk_log_free(struct disk_log *log);
 /* Takes the directory offline. */
 void log_dir_fail(struct log_dir *dir, const char *what, enum err err);

@@ -97,7 +97,8 @@ void replica_manager_delete_records(struct replica_manager *m, struct replica_de
         return;
     }
     if (request->offset == DELETE_RECORDS_TO_WATERMARK) request->offset = replica_deletable_end(replica);
-    if (plog_advance_start(replica->log, request->offset)) replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
+    if (plog_advance_start(replica_use_log(replica), request->offset))
+        replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
     ASSERT(replica->partition.log_start >= request->offset);
     if (replica->durable_start < request->offset) disk_log_want_durable_start(replica->disk);
     list_push_back(&admin_part(replica)->deletions, &request->node);

@@ -150,7 +150,7 @@ static void on_gaps_answer(struct peer_call *call, const Skiff__ReplicaResponse 
     agreement->missed_end = answer->purged_end;
     if (may_miss_tombstones(agreement, answer->purged_end)) return;
     env_mark(replica->manager->env, "a follower copied a compacted log");
-    enum err err = plog_allow_gaps(replica->log, answer->gaps_end, answer->purged_end);
+    enum err err = plog_allow_gaps(replica_use_log(replica), answer->gaps_end, answer->purged_end);
     if (err) disk_log_on_error(replica->disk, "noting the gaps of compaction", err);
 }
 
@@ -159,7 +159,7 @@ bool replica_ask_about_gaps(const struct replica *replica)
     struct agreement *agreement = agreement_of(replica);
     if (may_miss_tombstones(agreement, agreement->missed_end)) {
         log_line(env_logger(replica->manager->env), LOG_INFO, "cleaner",
-                 "%s: the leader has removed tombstones below offset %lld that this log has not seen", plog_name(replica->log),
+                 "%s: the leader has removed tombstones below offset %lld that this log has not seen", REPLICA_NAME(replica),
                  (long long)agreement->missed_end);
         agreement->restarted_end = agreement->missed_end;
         return false;

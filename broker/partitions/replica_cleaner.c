@@ -90,7 +90,7 @@ static struct plog_dirt dirt_of(const struct replica *replica)
 {
     struct plog_clean_policy policy = replica->settings->cleaning;
     policy.wanted_end = replica_wanted_end(replica);
-    struct plog_dirt dirt = plog_look_for_dirt(replica->log, &policy, replica->partition.high_watermark);
+    struct plog_dirt dirt = plog_look_for_dirt(replica_use_log(replica), &policy, replica->partition.high_watermark);
     if (plog_is_failed(replica->log)) disk_log_on_error(replica->disk, "compaction", ERR_IO);
     if (dirt.needs_flush) disk_log_flush(replica->disk);
     return dirt;
@@ -102,7 +102,7 @@ static void tell_cleaned(const struct running_cleaning *run, int64_t now_us)
 {
     const struct plog_cleaning *cleaning = &run->cleaning;
     const struct logger *logger = env_logger(run->cleaner->manager->env);
-    const char *name = plog_name(run->replica->log);
+    const char *name = REPLICA_NAME(run->replica);
     log_line(logger, LOG_INFO, "cleaner", "%s: compacted up to offset %lld: %.1f MiB became %.1f MiB in %.3f s", name,
              (long long)plog_cleaned_end(run->replica->log), MEBIBYTES(cleaning->bytes_before), MEBIBYTES(cleaning->bytes_after),
              (double)(now_us - run->began_us) / 1e6);
@@ -114,7 +114,7 @@ static void tell_cleaned(const struct running_cleaning *run, int64_t now_us)
 static void tell_uncleanable(const struct running_cleaning *run, enum err err)
 {
     const struct logger *logger = env_logger(run->cleaner->manager->env);
-    const char *name = plog_name(run->replica->log);
+    const char *name = REPLICA_NAME(run->replica);
     if (err == ERR_NO_SPACE)
         log_line(logger, LOG_WARN, "cleaner",
                  "%s cannot be compacted now: %s needs free space for twice a cleaned segment (segment.bytes=%lld at most) for each of "
@@ -142,7 +142,7 @@ static void count_cleaning(const struct running_cleaning *run, int64_t now_us)
     env_mark(cleaner->manager->env, "a log was compacted");
     if (is_stuck)
         log_line(env_logger(cleaner->manager->env), LOG_WARN, "cleaner",
-                 "%s: compaction waits for the end of the transaction at offset %lld", plog_name(run->replica->log),
+                 "%s: compaction waits for the end of the transaction at offset %lld", REPLICA_NAME(run->replica),
                  (long long)run->cleaned_before);
     else
         tell_cleaned(run, now_us);
@@ -219,7 +219,7 @@ static void start_cleaning(struct cleaner *cleaner, const struct replica *replic
                                .done = on_cleaning_done};
     list_push_back(&cleaner->running, &run->node);
     cleaner->running_count++;
-    plog_clean(replica->log, &run->cleaning);
+    plog_clean(replica_use_log(replica), &run->cleaning);
 }
 
 static void start_due_cleanings(struct cleaner *cleaner)
@@ -283,7 +283,7 @@ void replica_cleaner_forget(const struct replica *replica)
     LIST_FOR_EACH (&replica->manager->cleaner->running, node) {
         struct running_cleaning *run = CONTAINER_OF(node, struct running_cleaning, node);
         if (run->replica != replica) continue;
-        plog_stop_cleaning(replica->log);
+        plog_stop_cleaning(replica_use_log(replica));
         run->replica = NULL;
     }
 }
@@ -297,7 +297,7 @@ void cleaner_configure(struct cleaner *cleaner)
     /* Cleanings under way would keep their memory and their pauses. They begin again. */
     LIST_FOR_EACH (&cleaner->running, node) {
         const struct running_cleaning *run = CONTAINER_OF(node, struct running_cleaning, node);
-        if (run->replica) plog_stop_cleaning(run->replica->log);
+        if (run->replica) plog_stop_cleaning(replica_use_log(run->replica));
     }
     env_timer_set(m->env, &cleaner->look, env_now_us(m->env) + look_interval_us(cleaner));
 }

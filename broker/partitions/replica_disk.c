@@ -27,11 +27,12 @@ void replica_truncate(const struct replica *replica, int64_t offset)
 {
     if (offset < replica->partition.high_watermark) {
         log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: the leader's log ends below our high watermark: %lld < %lld",
-                 plog_name(replica->log), (long long)offset, (long long)replica->partition.high_watermark);
+                 REPLICA_NAME(replica), (long long)offset, (long long)replica->partition.high_watermark);
         env_mark(replica->manager->env, "a follower truncated below its high watermark");
     }
     env_mark(replica->manager->env, "a follower truncated");
     ASSERT(!partition_is_leader(&replica->partition));
+    (void)replica_use_log(replica);
     disk_log_truncate(replica->disk, offset);
     replica_feed_log(replica, PARTITION_TRUNCATED, plog_end(replica->log));
 }
@@ -40,6 +41,7 @@ void replica_restart_log(const struct replica *replica, int64_t offset)
 {
     env_mark(replica->manager->env, "a follower fell behind its leader's log start");
     ASSERT(!partition_is_leader(&replica->partition));
+    (void)replica_use_log(replica);
     disk_log_restart(replica->disk, offset);
     replica_feed_log(replica, PARTITION_RESET, offset);
 }
@@ -85,7 +87,7 @@ void replica_on_read_error(struct replica_manager *m, struct fetch_target target
 {
     const struct replica *replica = replica_find(m, target.topic_id, target.partition);
     if (!replica || replica->partition.role == PARTITION_OFFLINE) return;
-    log_line(env_logger(m->env), LOG_ERROR, "log", "%s cannot be read: %s", plog_name(replica->log), err_text(err));
+    log_line(env_logger(m->env), LOG_ERROR, "log", "%s cannot be read: %s", REPLICA_NAME(replica), err_text(err));
     /* After a read error the directory goes offline. A damaged batch says nothing about its other logs. */
     if (err == ERR_IO) disk_log_on_error(replica->disk, "a read", err);
 }

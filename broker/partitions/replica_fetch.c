@@ -190,7 +190,7 @@ static int64_t measure_fetch(const struct replica_fetch *request, const struct r
     if (read.limit <= read.offset || is_without_space(request, position)) return 0;
     if (request->min_bytes <= 1) return 1;
     read.is_first_whole = true;
-    enum err err = plog_read(replica->log, &read);
+    enum err err = plog_read(replica_use_log(replica), &read);
     /* Waiting helps only if the read got to the end. It stops earlier at an error, a cold range, a batch with zstd that this client cannot
      * get, the end of a segment, or the partition's limit. */
     int64_t bytes = err == ERR_OK && read.next_offset >= read.limit ? read.bytes : max_i64(read.bytes, position->bytes_max);
@@ -355,8 +355,9 @@ static enum finding read_records(struct replica_fetch *request, const struct rep
     read.bytes_max = (int32_t)max_i64(min_i64(read.bytes_max, *left), 0);
     read.is_first_whole = is_first;
     bool wants_all = is_follower(request) || request->replica_id == DEBUGGING_CONSUMER;
-    enum err err = wants_all ? plog_read(replica->log, &read) : plog_read_records(replica->log, &read);
-    if (!err && request->is_read_committed && !is_follower(request)) err = plog_find_aborted(replica->log, &read, &draft->result.aborted);
+    enum err err = wants_all ? plog_read(replica_use_log(replica), &read) : plog_read_records(replica_use_log(replica), &read);
+    if (!err && request->is_read_committed && !is_follower(request))
+        err = plog_find_aborted(replica_use_log(replica), &read, &draft->result.aborted);
     if (err == ERR_AGAIN) {
         start_cold_read(request, replica, &read.want);
         plog_read_release(&read);

@@ -323,7 +323,7 @@ static void send_fetch(struct replica_fetcher *f)
 static void start_over(const struct replica *replica, int64_t leader_start)
 {
     log_line(env_logger(replica->manager->env), LOG_INFO, "replica", "%s: our log ends at %lld, the leader's starts at %lld: starting over",
-             plog_name(replica->log), (long long)replica->partition.log_end, (long long)leader_start);
+             REPLICA_NAME(replica), (long long)replica->partition.log_end, (long long)leader_start);
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     replica_restart_log(replica, leader_start);
     if (fetcher_part(replica)->state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
@@ -363,7 +363,7 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
     }
     log_line(env_logger(replica->manager->env), LOG_INFO, "replica",
              "%s: our log, %lld to %lld, last epoch %d, leaves that of leader %d, whose epoch %d ends at %lld: cut at %lld",
-             plog_name(replica->log), (long long)p->log_start, (long long)p->log_end, plog_last_epoch(replica->log), p->leader_id,
+             REPLICA_NAME(replica), (long long)p->log_start, (long long)p->log_end, plog_last_epoch(replica->log), p->leader_id,
              leader->epoch, (long long)leader->end_offset, (long long)target);
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     replica_truncate(replica, target);
@@ -394,7 +394,7 @@ static void on_error(const struct replica *replica, const struct fetch_response_
     struct replica_manager *m = replica->manager;
     if (fetcher_part(replica)->failures == FAILURES_TO_WARN)
         log_line_limited(env_logger(m->env), &m->fetchers->error_limit, env_now_us(m->env), "errors in answers of leaders", "replica",
-                         "%s: leader %d, epoch %d answers %s", plog_name(replica->log), replica->partition.leader_id,
+                         "%s: leader %d, epoch %d answers %s", REPLICA_NAME(replica), replica->partition.leader_id,
                          replica->partition.leader_epoch, kafka_error_name(part->error_code));
     delay(replica);
 }
@@ -405,7 +405,7 @@ static void follow_start(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
     int64_t start = min_i64(fetcher_part(replica)->leader_start, min_i64(p->high_watermark, partition_held_end(p)));
-    if (start > p->log_start && plog_advance_start(replica->log, start))
+    if (start > p->log_start && plog_advance_start(replica_use_log(replica), start))
         replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
 }
 
@@ -429,7 +429,7 @@ static bool cut_last_epoch(const struct replica *replica)
     env_mark(replica->manager->env, "a follower cut an epoch that was too high");
     plog_epoch_end(replica->log, last - 1, &found, &start);
     log_line(env_logger(replica->manager->env), LOG_WARN, "replica",
-             "%s: the leader goes on with an epoch below our last one, %d: cut at %lld", plog_name(replica->log), last, (long long)start);
+             "%s: the leader goes on with an epoch below our last one, %d: cut at %lld", REPLICA_NAME(replica), last, (long long)start);
     if (start <= replica->partition.log_start) {
         replica_begin_anew(replica);
         return true;
@@ -444,7 +444,7 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
 {
     struct plog_follower_append appended = {0};
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
-    enum err err = plog_append_follower(replica->log, frame, (size_t)(part->records.p - frame->data), part->records.n,
+    enum err err = plog_append_follower(replica_use_log(replica), frame, (size_t)(part->records.p - frame->data), part->records.n,
                                         fetcher_part(replica)->asked_leader_epoch, &appended);
     if (plog_end(replica->log) > replica->partition.log_end) replica_feed_log(replica, PARTITION_APPENDED, plog_end(replica->log));
     bool is_gap = err == ERR_CORRUPT && appended.gap_end > 0;
@@ -470,7 +470,7 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
     if (appended.is_epoch_older && cut_last_epoch(replica)) return;
     if (!is_gap || fetcher_part(replica)->failures >= FAILURES_TO_WARN)
         log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: records of leader %d at %lld do not fit: %s",
-                 plog_name(replica->log), replica->partition.leader_id, (long long)replica->partition.log_end,
+                 REPLICA_NAME(replica), replica->partition.leader_id, (long long)replica->partition.log_end,
                  err_text(err == ERR_OK ? ERR_LIMIT : err));
     delay(replica);
     if (err == ERR_IO || err == ERR_NO_SPACE) disk_log_on_error(replica->disk, "an append", err);

@@ -38,8 +38,8 @@ struct retention;
 /* One partition on this node. It is passed as a pointer to const: only replica_manager.c changes these fields. */
 struct replica {
     struct partition partition;
-    struct disk_log *disk; /* the log and its directory, for calls to disks.h */
-    struct plog *log;
+    struct disk_log *disk;  /* the log and its directory, for calls to disks.h */
+    const struct plog *log; /* for reading; see replica_use_log() */
     const struct log_dir *dir;
     struct replica_manager *manager;
     struct fetch_target target;
@@ -111,6 +111,14 @@ void replica_feed_log(const struct replica *replica, enum partition_event_type t
 /* Creates a replica, with the log that was found at the start or with a new one. NULL: this is not possible yet, and
  * replica_manager_apply_all() will be called when it is. */
 const struct replica *replica_create(struct replica_manager *manager, const struct image_topic *topic, int32_t partition);
+/* The log, for a change. An unused replica gets its own only now (disk_log_use()), so periodic work should leave it alone. */
+struct plog *replica_use_log(const struct replica *replica);
+/* NULL: the replica is unused. */
+static inline struct plog *replica_used_log(const struct replica *replica) { return disk_log_plog(replica->disk); }
+/* TOPIC-PARTITION, for messages. It lives until the end of the block. */
+#define REPLICA_NAME_SIZE     (TOPIC_NAME_MAX + 16)
+#define REPLICA_NAME(replica) replica_write_name(replica, (char[REPLICA_NAME_SIZE]){0})
+const char *replica_write_name(const struct replica *replica, char name[static REPLICA_NAME_SIZE]);
 /* To be called when settings of the topic or the node have changed. */
 void replica_reconfigure(const struct replica *replica, const struct image_topic *topic);
 /* To be called when a checkpoint with this log start has been written. */

@@ -168,7 +168,7 @@ static void log_changes(const struct replica *replica, unsigned changed)
     if (!(changed & (PARTITION_ISR_CHANGED | PARTITION_ROLE_CHANGED)) || logger->level > LOG_DEBUG) return;
     list_isr(p, isr, sizeof isr);
     log_line(logger, LOG_DEBUG, "replica",
-             "%s: %s, leader %d, epoch %d/%d, in sync %s, offsets %lld to %lld, high watermark %lld, durable %lld", plog_name(replica->log),
+             "%s: %s, leader %d, epoch %d/%d, in sync %s, offsets %lld to %lld, high watermark %lld, durable %lld", REPLICA_NAME(replica),
              partition_role_name(p->role), p->leader_id, p->leader_epoch, p->partition_epoch, isr, (long long)p->log_start,
              (long long)p->log_end, (long long)p->high_watermark, (long long)p->durable_end);
 }
@@ -187,7 +187,7 @@ void replica_feed(const struct replica *replica, const struct partition_event *e
     log_changes(replica, actions.changed);
     if (actions.changed & PARTITION_ISR_CHANGED) replica_count_isr(replica, in_sync);
     if (actions.propose) send_proposal(replica, &actions.proposal);
-    if (actions.changed) plog_note_watermark(replica->log, replica->partition.high_watermark);
+    if (actions.changed && replica_used_log(replica)) plog_note_watermark(replica_used_log(replica), replica->partition.high_watermark);
     if (actions.changed || (was_truncating && replica->partition.is_truncation_durable)) replica_fetch_wake(replica);
     if (actions.changed & PARTITION_START_MOVED) replica_retain_soon(replica);
     /* DeleteRecords waits at the leader until the start is durable on every replica. */
@@ -215,8 +215,21 @@ static void attach_log(struct replica *replica, const struct image_topic *topic)
 {
     replica->disk =
         disks_attach(replica->manager->disks, topic->name, replica->target.partition, topic->id, &replica->settings->log, replica);
-    replica->log = disk_log_plog(replica->disk);
+    replica->log = disk_log_view(replica->disk);
     replica->dir = disk_log_dir(replica->disk);
+}
+
+struct plog *replica_use_log(const struct replica *replica)
+{
+    struct plog *log = disk_log_use(replica->disk, replica->traffic->topic_name, &replica->settings->log);
+    writable(replica)->log = log;
+    return log;
+}
+
+const char *replica_write_name(const struct replica *replica, char name[static REPLICA_NAME_SIZE])
+{
+    (void)snprintf(name, REPLICA_NAME_SIZE, "%s-%d", replica->traffic->topic_name, replica->target.partition);
+    return name;
 }
 
 static void configure(const struct replica *replica)
@@ -241,7 +254,7 @@ void replica_reconfigure(const struct replica *replica, const struct image_topic
     bool lacked_space = replica_lacks_space(replica);
     replica_settings_unref(replica->settings);
     writable(replica)->settings = replica_settings_ref(replica->manager, topic);
-    plog_configure(replica->log, &replica->settings->log);
+    if (replica_used_log(replica)) plog_configure(replica_used_log(replica), &replica->settings->log);
     take_throttles(writable(replica), topic);
     replica_fetcher_on_throttle(replica);
     if (lacked_space != replica_lacks_space(replica)) replica_on_space_change(replica);
@@ -278,13 +291,13 @@ const struct replica *replica_create(struct replica_manager *m, const struct ima
     replica_admin_init(replica);
     replica->settings = replica_settings_ref(m, topic);
     take_throttles(replica, topic);
+    replica->traffic = topic_traffic_ref(&m->counters, topic->id, topic->name);
     attach_log(replica, topic);
-    struct plog *log = replica->log;
+    const struct plog *log = replica->log;
     replica->durable_start = plog_start(log);
     partition_init(&replica->partition, &m->set->settings, topic->id, partition, plog_start(log), plog_end(log), plog_flushed_end(log),
                    max_i64(disk_log_high_watermark(replica->disk), plog_committed_end(log)));
     replica_table_add(m->table, replica);
-    replica->traffic = topic_traffic_ref(&m->counters, topic->id);
     list_push_back(&m->set->all, &manager_part(replica)->in_manager);
     m->set->is_full_stale |= replica_lacks_space(replica);
     replica_repair_init(replica);
@@ -321,6 +334,7 @@ void replica_delete(const struct replica *replica)
 {
     retire(replica, PARTITION_REMOVED);
     replica->manager->set->is_full_stale |= replica_lacks_space(replica);
+    (void)replica_use_log(replica);
     disk_log_delete(replica->disk);
     free_replica(writable(replica));
 }

@@ -92,7 +92,7 @@ void replica_begin_anew(const struct replica *replica)
     struct fetch_target target = replica->target;
     ASSERT(replica->partition.role == PARTITION_FOLLOWER);
     log_line(env_logger(m->env), LOG_WARN, "replica", "%s: our log starts at %lld, which is no part of leader %d's history: beginning anew",
-             plog_name(replica->log), (long long)replica->partition.log_start, replica->partition.leader_id);
+             REPLICA_NAME(replica), (long long)replica->partition.log_start, replica->partition.leader_id);
     env_mark(m->env, "a follower began anew");
     replica_delete(replica);
     const struct image_topic *topic = image_topic_by_id(m->image, target.topic_id);

@@ -23,11 +23,13 @@ void replica_counters_deinit(struct replica_counters *counters)
     map_deinit(&counters->topics);
 }
 
-struct topic_traffic *topic_traffic_ref(struct replica_counters *counters, struct uuid topic_id)
+struct topic_traffic *topic_traffic_ref(struct replica_counters *counters, struct uuid topic_id, const char *topic_name)
 {
     struct topic_traffic *traffic = map_get(&counters->topics, MAP_KEY(&topic_id));
     if (!traffic) {
-        traffic = mem_alloc(sizeof *traffic);
+        size_t name_size = strlen(topic_name) + 1;
+        traffic = mem_alloc(sizeof *traffic + name_size);
+        memcpy(traffic->topic_name, topic_name, name_size);
         traffic->topic_id = topic_id;
         map_put(&counters->topics, MAP_KEY(&traffic->topic_id), traffic);
     }

@@ -18,6 +18,7 @@ struct topic_traffic {
     uint32_t references;  /* replicas */
     struct traffic traffic;
     int64_t log_bytes; /* only used while a page of metrics is written */
+    char topic_name[]; /* the image may have lost the topic already */
 };
 
 struct replica_counters {
@@ -33,7 +34,7 @@ struct replica_counters {
 void replica_counters_init(struct replica_counters *counters, uint64_t seed);
 /* Asserts that no topic is in use. */
 void replica_counters_deinit(struct replica_counters *counters);
-struct topic_traffic *topic_traffic_ref(struct replica_counters *counters, struct uuid topic_id);
+struct topic_traffic *topic_traffic_ref(struct replica_counters *counters, struct uuid topic_id, const char *topic_name);
 void topic_traffic_unref(struct replica_counters *counters, struct topic_traffic *traffic);
 
 /* Counts a producer's batch that was appended. */

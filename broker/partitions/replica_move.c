@@ -14,6 +14,7 @@ enum kafka_error replica_manager_move(struct replica_manager *m, struct slice to
     const struct replica *replica = topic ? replica_find(m, topic->id, partition) : NULL;
     /* Naming the replica's own directory cancels a move. Kafka refuses that in a cordoned one, which is where most moves begin. */
     if (log_dir_is_cordoned(dir) && !(replica && replica->dir == dir)) return KAFKA_INVALID_REPLICA_ASSIGNMENT;
+    if (replica) (void)replica_use_log(replica);
     if (replica) return disk_log_move(replica->disk, dir) == ERR_OK ? KAFKA_NONE : KAFKA_KAFKA_STORAGE_ERROR;
     if (partition < 0) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     log_dir_wish(dir, slice_str(name));

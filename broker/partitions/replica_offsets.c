@@ -87,8 +87,9 @@ static void search_time(struct replica_list_offset *request, const struct replic
 {
     struct plog_found_offset result = {.offset = -1};
     int64_t limit = search_limit(request, replica);
-    enum err err = request->timestamp == LIST_OFFSETS_MAX_TIMESTAMP ? plog_find_max_timestamp(replica->log, &result)
-                                                                    : plog_find_timestamp(replica->log, request->timestamp, limit, &result);
+    enum err err = request->timestamp == LIST_OFFSETS_MAX_TIMESTAMP
+                       ? plog_find_max_timestamp(replica_use_log(replica), &result)
+                       : plog_find_timestamp(replica_use_log(replica), request->timestamp, limit, &result);
     if (err == ERR_AGAIN) {
         wait_for_disk(request, &result.want);
         return;

@@ -98,7 +98,7 @@ static void report_trim(const struct trim *trim)
     log_line(env_logger(replica->manager->env), LOG_WARN, "log",
              "%s: trimmed offsets %lld to %lld (%lld bytes), because log directory %s is short of space and the topic has "
              "disk.priority=expendable",
-             plog_name(replica->log), (long long)trim->start, (long long)plog_start(replica->log) - 1, (long long)bytes,
+             REPLICA_NAME(replica), (long long)trim->start, (long long)plog_start(replica->log) - 1, (long long)bytes,
              log_dir_path(replica->dir));
 }
 

@@ -473,7 +473,7 @@ static void append_some(const struct replica *replica, int64_t now_us)
     struct plog_batch batches[APPEND_BATCHES_MAX] NOT_ZEROED;
     size_t count = collect_produce(replica, parts, batches);
     if (count == 0) return;
-    enum err err = plog_append_leader(replica->log, batches, count, replica->partition.leader_epoch);
+    enum err err = plog_append_leader(replica_use_log(replica), batches, count, replica->partition.leader_epoch);
     if (plog_end(replica->log) > replica->partition.log_end) replica_feed_log(replica, PARTITION_APPENDED, plog_end(replica->log));
     for (size_t i = 0; i < count; i++) {
         buf_unref(batches[i].buf);

@@ -113,7 +113,7 @@ static void tell_unrepaired(const struct replica *replica, const struct plog_fla
     log_line(env_logger(replica->manager->env), LOG_ERROR, "replica",
              "%s: offsets %lld to %lld in %020lld.log are not repaired: %s. All other records are served. If no good copy comes back, stop "
              "the node and restore that file from a copy, or move consumers on to offset %lld, or delete the records below it",
-             plog_name(replica->log), (long long)flaw->offset, (long long)flaw->next_offset - 1, (long long)flaw->segment,
+             REPLICA_NAME(replica), (long long)flaw->offset, (long long)flaw->next_offset - 1, (long long)flaw->segment,
              replica->partition.replica_count > 1 ? "no copy from another replica could be put there yet, and this node keeps trying"
                                                   : "the partition has no other replica",
              (long long)flaw->next_offset);
@@ -126,7 +126,7 @@ static void update_resignation(struct repairs *r, struct repair_ticket *ticket, 
     bool should = replica && partition_is_leader(&replica->partition) && r->has_successor && ticket->failed_rounds >= FAILED_ROUNDS_MAX;
     if (should && now_us - ticket->resigned_us >= RESIGN_AGAIN_US) {
         log_line(env_logger(r->manager->env), LOG_WARN, "replica",
-                 "%s: this leader resigns, because it has damage that it cannot repair now", plog_name(replica->log));
+                 "%s: this leader resigns, because it has damage that it cannot repair now", REPLICA_NAME(replica));
         env_mark(r->manager->env, "a damaged leader resigned");
         ticket->resigned_us = now_us;
         ticket->rounds = 0;
@@ -172,11 +172,11 @@ static void on_flaw_patched(struct plog_care *care, enum err err, int64_t now_us
         disk_log_flush(replica->disk); /* a splice waits for that */
     } else if (err && r->ticket->failed_rounds < FAILED_ROUNDS_MAX) {
         log_line(env_logger(r->manager->env), LOG_WARN, "replica", "%s: the copy of broker %d cannot replace offset %lld: %s",
-                 plog_name(replica->log), r->peer_id, (long long)r->flaw.offset, err_text(err));
+                 REPLICA_NAME(replica), r->peer_id, (long long)r->flaw.offset, err_text(err));
     }
     if (err) return;
     log_line(env_logger(r->manager->env), LOG_INFO, "replica", "%s: offsets %lld to %lld in %020lld.log are repaired from broker %d",
-             plog_name(replica->log), (long long)r->flaw.offset, (long long)care->next_offset - 1, (long long)r->flaw.segment, r->peer_id);
+             REPLICA_NAME(replica), (long long)r->flaw.offset, (long long)care->next_offset - 1, (long long)r->flaw.segment, r->peer_id);
     r->repaired += care->next_offset == r->flaw.next_offset;
     r->next_peer = 0;
     if (r->ticket->failed_rounds > 0) r->ticket->rounds = 0;
@@ -201,11 +201,11 @@ static void take_repair_answer(struct repairs *r, const struct replica *replica,
     if (!answer || answer->error_code != KAFKA_NONE || answer->records.n == 0) return;
     r->has_successor |= is_in_sync;
     if (backs_disputed_epoch(replica->log, &r->flaw, answer->records)) {
-        plog_believe_batch(replica->log, &r->flaw);
+        plog_believe_batch(replica_use_log(replica), &r->flaw);
         return;
     }
     r->care.done = on_flaw_patched;
-    enum err err = plog_patch(replica->log, r->flaw.offset, answer->records, &r->care);
+    enum err err = plog_patch(replica_use_log(replica), r->flaw.offset, answer->records, &r->care);
     if (err) on_flaw_patched(&r->care, err, env_now_us(r->manager->env));
 }
 
@@ -303,7 +303,7 @@ static bool ask_next_peer_for_flaw(struct repairs *r, const struct replica *repl
 {
     const struct partition *p = &replica->partition;
     bool is_asked = false;
-    if (p->replica_count == 1 && r->flaw.dispute != PLOG_UNDISPUTED) plog_believe_batch(replica->log, &r->flaw);
+    if (p->replica_count == 1 && r->flaw.dispute != PLOG_UNDISPUTED) plog_believe_batch(replica_use_log(replica), &r->flaw);
     for (; !is_asked && r->next_peer < p->replica_count; r->next_peer++) {
         r->peer_id = p->replicas[r->next_peer].id;
         if (r->next_peer == p->local || !image_is_active(r->manager->image, r->peer_id)) continue;
@@ -337,7 +337,7 @@ static void on_producers_remade(struct plog_care *care, enum err err, int64_t no
     replica_fetch_wake(replica); /* the last stable offset may have risen */
     if (!err || r->ticket->rounds == FAILED_ROUNDS_MAX)
         log_line(env_logger(r->manager->env), err ? LOG_ERROR : LOG_INFO, "replica",
-                 "%s: the state of the producers came from a damaged segment, and %s%s", plog_name(replica->log),
+                 "%s: the state of the producers came from a damaged segment, and %s%s", REPLICA_NAME(replica),
                  err ? "cannot be made again yet: " : "is made again", err ? err_text(err) : "");
 }
 
@@ -346,7 +346,7 @@ static bool remake_doubted_producers(struct repairs *r, const struct replica *re
     if (r->has_tried_producers || !plog_doubts_producers(replica->log)) return false;
     r->has_tried_producers = true;
     r->care.done = on_producers_remade;
-    return plog_remake_producers(replica->log, &r->care) == ERR_OK;
+    return plog_remake_producers(replica_use_log(replica), &r->care) == ERR_OK;
 }
 
 static void on_aborts_rebuilt(struct plog_care *care, enum err err, int64_t now_us)
@@ -359,7 +359,7 @@ static void on_aborts_rebuilt(struct plog_care *care, enum err err, int64_t now_
     log_line(env_logger(r->manager->env), LOG_ERROR, "replica",
              "%s: %020lld.txnindex cannot be made again: %s. Consumers with read_committed that need it wait until the log is repaired, or "
              "the damaged records are deleted",
-             plog_name(replica->log), (long long)r->rebuilt_end - 1, err_text(err));
+             REPLICA_NAME(replica), (long long)r->rebuilt_end - 1, err_text(err));
 }
 
 static bool rebuild_next_doubted(struct repairs *r, const struct replica *replica, int64_t now_us)
@@ -368,7 +368,7 @@ static bool rebuild_next_doubted(struct repairs *r, const struct replica *replic
     if (doubted < 0) return false;
     r->rebuilt_end = doubted + 1;
     r->care.done = on_aborts_rebuilt;
-    enum err err = plog_rebuild_aborts(replica->log, doubted, &r->care);
+    enum err err = plog_rebuild_aborts(replica_use_log(replica), doubted, &r->care);
     if (err) on_aborts_rebuilt(&r->care, err, now_us);
     return true;
 }
@@ -379,7 +379,7 @@ static bool begin_repair_step(struct repairs *r, const struct replica *replica, 
     int64_t suspect = plog_next_suspect(replica->log, r->inspected_end);
     if (suspect >= 0) {
         r->care.done = on_suspect_inspected;
-        enum err err = plog_inspect(replica->log, suspect, &r->care);
+        enum err err = plog_inspect(replica_use_log(replica), suspect, &r->care);
         if (err) on_suspect_inspected(&r->care, err, now_us);
         return true;
     }

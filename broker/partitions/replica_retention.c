@@ -50,14 +50,15 @@ static void confirm_oldest_age(struct retention *r, const struct replica *replic
 {
     struct list_node *node = &retention_part(replica)->to_retain;
     if (r->care.job && !list_is_linked(node)) list_push_back(&r->to_confirm, node);
-    if (!r->care.job && plog_confirm_age(replica->log, &r->care) == ERR_OK) r->confirming = replica->target;
+    if (!r->care.job && plog_confirm_age(replica_use_log(replica), &r->care) == ERR_OK) r->confirming = replica->target;
 }
 
 static void retain(const struct replica *replica)
 {
     const struct replica_manager *m = replica->manager;
-    if (m->is_closing || replica->partition.role == PARTITION_OFFLINE || plog_is_busy(replica->log)) return;
-    delete_old(m, replica->log, replica->settings, replica_deletable_end(replica));
+    struct plog *log = replica_used_log(replica);
+    if (!log || m->is_closing || replica->partition.role == PARTITION_OFFLINE || plog_is_busy(log)) return;
+    delete_old(m, log, replica->settings, replica_deletable_end(replica));
     if (plog_awaits_age(replica->log)) confirm_oldest_age(m->retention, replica);
     tell_start(replica);
 }
@@ -75,7 +76,7 @@ static void on_age_confirmed(struct plog_care *care, enum err err, int64_t now_u
 
 void replica_retain_bytes(const struct replica *replica, int64_t bytes)
 {
-    (void)plog_delete_old_segments(replica->log, -1, bytes, env_wall_ms(replica->manager->env), replica_deletable_end(replica));
+    (void)plog_delete_old_segments(replica_use_log(replica), -1, bytes, env_wall_ms(replica->manager->env), replica_deletable_end(replica));
     tell_start(replica);
 }
 
@@ -106,7 +107,8 @@ void replica_retain_dir(void *manager, struct log_dir *dir)
 
 static void expire_producers(const struct replica *replica)
 {
-    if (replica->partition.role != PARTITION_OFFLINE && !plog_is_busy(replica->log)) plog_expire_producers(replica->log);
+    struct plog *log = replica_used_log(replica);
+    if (log && replica->partition.role != PARTITION_OFFLINE && !plog_is_busy(log)) plog_expire_producers(log);
 }
 
 static void on_producer_check(struct env_timer *timer, int64_t now_us)
@@ -153,7 +155,7 @@ enum kafka_error replica_manager_advance_start(struct replica_manager *m, struct
     enum kafka_error error = partition_check_leader(&replica->partition, -1);
     if (error == KAFKA_NONE) error = replica_check_new_start(replica, offset);
     if (error == KAFKA_NONE && plog_is_busy(replica->log)) error = KAFKA_NOT_LEADER_OR_FOLLOWER;
-    if (error == KAFKA_NONE && plog_advance_start(replica->log, offset)) tell_start(replica);
+    if (error == KAFKA_NONE && plog_advance_start(replica_use_log(replica), offset)) tell_start(replica);
     return error;
 }
 

@@ -108,7 +108,7 @@ static void take_scrub_note(struct scrubber *s, struct slice line)
     if (slice_equal_str(word, "began") && str_parse_i64(line, &began_ms) && began_ms >= 0) s->began_ms = began_ms;
     if (!parse_scrub_place(line, &place)) return;
     const struct replica *replica = replica_find(s->manager, place.target.topic_id, place.target.partition);
-    if (slice_equal_str(word, "damaged") && replica) plog_suspect(replica->log, place.offset);
+    if (slice_equal_str(word, "damaged") && replica) plog_suspect(replica_use_log(replica), place.offset);
     if (!slice_equal_str(word, "next")) return;
     s->is_in_pass = true;
     s->next = place;
@@ -176,7 +176,7 @@ static void on_scrub_timer(struct env_timer *timer, int64_t now_us)
     } else if (segment < 0) {
         leave_scrubbed_replica(s);
     } else {
-        enum err err = plog_scrub(replica->log, segment, s->manager->options.scrub_bytes_per_second, &s->care);
+        enum err err = plog_scrub(replica_use_log(replica), segment, s->manager->options.scrub_bytes_per_second, &s->care);
         if (err) on_segment_scrubbed(&s->care, err, now_us);
     }
 }

@@ -294,7 +294,7 @@ START_TEST(an_inspection_that_cannot_read_leaves_the_directory_online)
     struct fixture *f = start_with_segments(SMALL, 1, 1);
     rot_batch(f, 0, 3, IN_RECORD);
     lead_after_restart(f);
-    plog_suspect(replica_find(first_replicas(f->nodes[0].broker), fixture_topic(f, 0, "events")->id, 0)->log, 0);
+    plog_suspect(replica_use_log(replica_find(first_replicas(f->nodes[0].broker), fixture_topic(f, 0, "events")->id, 0)), 0);
     sim_disk_fail_reads(f->nodes[0].host.node, 4);
     sim_run_for(f->sim, SIM_SECOND);
     CHECK(damage_metric(f, 0, "scrub_errors_total") > 0);

@@ -239,6 +239,7 @@ START_TEST(a_topic_that_is_made_again_while_its_directory_is_offline_keeps_its_n
     disk_log_release(rig->logs[0].disk);
     rig->logs[0].topic_id.bytes[0]++;
     rig->logs[0].disk = disks_attach(rig->disks, "topic", 0, rig->logs[0].topic_id, &rig->config, &rig->logs[0]);
+    (void)disk_log_use(rig->logs[0].disk, "topic", &rig->config);
     CHECK(rig_recreate(rig, 0, rig->logs[0].topic_id));
     fill_first_log(rig, 2);
     rig_cut_power(rig, SIM_DISK_KEEP_ALL);

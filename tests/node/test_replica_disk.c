@@ -45,7 +45,7 @@ static void fail_log_silently(struct world *w, const char *topic, int32_t partit
     int64_t end = world_info(w, topic, partition).log_end;
     sim_disk_fail_commits(w->host.node, 1);
     ck_assert_int_eq(replica_manager_advance_start(w->manager, world_topic_id(w, topic), partition, end - 1), KAFKA_NONE);
-    ck_assert(sim_wait(w->sim, is_log_failed, replica_find(w->manager, world_topic_id(w, topic), partition)->log, SIM_SECOND));
+    ck_assert(sim_wait(w->sim, is_log_failed, replica_use_log(replica_find(w->manager, world_topic_id(w, topic), partition)), SIM_SECOND));
     ck_assert(!w->has_failed);
 }
 
@@ -366,6 +366,28 @@ START_TEST(a_paused_leader_does_not_blame_its_followers)
 }
 END_TEST
 
+START_TEST(a_replica_gets_a_log_of_its_own_with_its_first_record)
+{
+    struct world w;
+    struct producing p;
+    struct fetching f;
+    world_begin(&w, 1, 1);
+    world_create_topic(&w, "t", 2, 1, 1);
+    world_fetch(&w, &f, "t", 1, 0);
+    world_send(&w, &f);
+    world_fetched(&w, &f);
+    replica_manager_release_fetch(&f.request);
+    world_produce(&w, &p, "t", 0, -1, 3);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
+    sim_run_for(w.sim, 700 * SIM_SECOND); /* checkpoints, retention, the expiry of producers */
+    ck_assert_ptr_nonnull(replica_used_log(replica_find(w.manager, world_topic_id(&w, "t"), 0)));
+    ck_assert_ptr_null(replica_used_log(replica_find(w.manager, world_topic_id(&w, "t"), 1)));
+    ck_assert_int_eq(world_info(&w, "t", 1).log_end, 0);
+    world_delete_topic(&w, "t");
+    world_end(&w);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -381,6 +403,7 @@ int main(void)
         TEST_LOOP(a_paused_leader_does_not_blame_its_followers, 0, 8),
         TEST(records_are_not_deleted_before_they_are_durable),
         TEST(producers_expire_by_a_clock_of_their_own),
+        TEST(a_replica_gets_a_log_of_its_own_with_its_first_record),
     };
     return check_main("replica_disk", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -354,7 +354,7 @@ static struct disks *start_lab_disks(struct recovery_progress *progress)
 
 static struct plog *attach_lab_log(struct disks *disks, int32_t partition)
 {
-    return disk_log_plog(disks_attach(disks, "many", partition, TOPIC_ID, &plog_config_default, &lab));
+    return disk_log_use(disks_attach(disks, "many", partition, TOPIC_ID, &plog_config_default, &lab), "many", &plog_config_default);
 }
 
 static void end_lab_process(struct disks *disks)
