@@ -49,7 +49,7 @@ bool plog_parse_name(struct slice name, struct slice *topic, int32_t *partition)
     return str_parse_i64(number, &value) && checked_narrow_i32(value, partition);
 }
 
-static bool is_named(const char *name, const char *prefix, const char *suffix)
+static bool has_name_parts(const char *name, const char *prefix, const char *suffix)
 {
     size_t size = strlen(name);
     return strncmp(name, prefix, strlen(prefix)) == 0 && size >= strlen(suffix) && strcmp(name + size - strlen(suffix), suffix) == 0;
@@ -57,7 +57,7 @@ static bool is_named(const char *name, const char *prefix, const char *suffix)
 
 bool plog_is_skiffs_note(const char *name)
 {
-    return is_named(name, GENERATION_PREFIX, "") || is_named(name, MARKS_PREFIX, "") || is_named(name, "", SEAL_SUFFIX) ||
+    return has_name_parts(name, GENERATION_PREFIX, "") || has_name_parts(name, MARKS_PREFIX, "") || has_name_parts(name, "", SEAL_SUFFIX) ||
            strcmp(name, ABORT_LIST_FILE) == 0 || strcmp(name, SAVED_INDEX_FILE) == 0 || strcmp(name, RECOVERY_LIMIT_FILE) == 0;
 }
 
@@ -67,7 +67,7 @@ bool log_dir_is_skiffs_note(const char *name)
            strcmp(name, KEPT_SPACE_FILE) == 0;
 }
 
-bool plog_is_unfinished_work(const char *name) { return is_named(name, "", ".swap") || is_named(name, "", SKIPPED_SUFFIX); }
+bool plog_is_unfinished_work(const char *name) { return has_name_parts(name, "", ".swap") || has_name_parts(name, "", SKIPPED_SUFFIX); }
 
 static char *join_name(const char *directory, const char *name)
 {

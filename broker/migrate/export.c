@@ -52,11 +52,12 @@ static struct voters_record *list_exported_voters(struct migration *migration)
     return record;
 }
 
-/* Returns the name of the snapshot. Kafka's broker epochs are offsets of its log, so that goes on above them. */
+/* Returns the name of the snapshot. Kafka's broker epochs are offsets of its log, so that goes on above them. It also grows
+ * with our index: a node that was given older files then takes the snapshot of Kafka's leader, and does not keep a different one. */
 static const char *make_kafka_snapshot(struct migration *migration, struct kraft_snapshot *snapshot, struct findings *findings)
 {
     const Skiff__Handover *newest = migration->handovers.newest;
-    kraft_snapshot_begin(snapshot, migration->image.last_broker_epoch + 1, newest->saved_ms,
+    kraft_snapshot_begin(snapshot, migration->image.last_broker_epoch + newest->index, newest->saved_ms,
                          newest->has_static_quorum ? NULL : list_exported_voters(migration));
     translate_to_kafka(&migration->image, snapshot, findings);
     return kraft_snapshot_end(snapshot, &migration->arena);

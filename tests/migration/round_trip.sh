@@ -63,12 +63,16 @@ check "a failed write says what to do" shows "run the same command again" eval '
 check "the node does not start meanwhile" shows "skiff adopt. has not ended" eval '! "$ours" server --config "$(config_of 3)"'
 refuses "nor does it go back" "skiff adopt. was interrupted" export-kafka 3 "$work"/*.handover
 rmdir "$work/cluster/3/data-2/meta.properties.tmp"
-must "the nodes are adopted, in any order of the files" eval '"$ours" adopt --config "$(config_of 0)" "$work"/{2,0,1}.handover && give_files adopt 1 2 3 4'
+must "the nodes are adopted, in any order of the files" eval '"$ours" adopt --config "$(config_of 0)" "$work"/{2,0,1}.handover && give_files adopt 1 2 4'
+must "one of them with fewer files" "$ours" adopt --config "$(config_of 3)" "$work"/{1,2}.handover
 mv "$work"/cluster/2/data/{adopted,adopting}-from-kafka
 must "a second run ends one that was interrupted in its last step" give_files adopt 2
 
 must "the controllers start, and the broker that lacks records" eval 'cluster restart 0 && cluster restart 1 && cluster restart 4'
 check "it does not lead them" await 60 eval '"$probe" topic "$(address_of 4)" late | grep "leader=-1"'
+must "the node with other files starts" cluster restart 3
+check "it does not join" await 60 shows "generation 1 of the quorum, this node of 1" node_log 3
+must "its metadata is removed" eval 'cluster kill 3 && rm -r "$work/cluster/3/data/controller"'
 must "all start" start_as "$ours" 3
 check_cluster Skiff first
 same "the topic that one controller missed is whole" 3000 "$(kcat -b "$bootstrap" -C -t late -e -q | wc -l)"
