@@ -89,10 +89,29 @@ struct log_dir *disks_find_home(const struct disks *disks, struct fetch_target t
 
 void disk_log_note_present(const struct disk_log *log) { forget_absent(log->dir, log->target); }
 
-void disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t partition)
+bool disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t partition)
 {
-    for (size_t i = 0; i < disks->dir_count; i++)
-        if (!disks->dirs[i]->is_online) note_absent(disks->dirs[i], (struct fetch_target){topic_id, partition}, LISTED_NOT);
+    bool has_offline = false;
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        if (disks->dirs[i]->is_online) continue;
+        note_absent(disks->dirs[i], (struct fetch_target){topic_id, partition}, LISTED_NOT);
+        has_offline = true;
+    }
+    return has_offline;
+}
+
+bool disks_vouch_for(const struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id)
+{
+    struct fetch_target target = {topic_id, partition};
+    char name[TOPIC_NAME_MAX + 16];
+    (void)snprintf(name, sizeof name, "%s-%d", topic, target.partition);
+    const struct disk_log *log = map_get(&disks->unclaimed, slice_str(name));
+    bool is_held = log && uuid_equal(log->target.topic_id, target.topic_id);
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        const struct absent_log *absent = map_get(&disks->dirs[i]->absent, MAP_KEY(&target));
+        is_held |= absent && absent->listed == LISTED_UNUSED;
+    }
+    return is_held;
 }
 
 /* ---- writing ---- */

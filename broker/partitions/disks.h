@@ -147,8 +147,11 @@ bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition,
  * another topic id is set aside (D-RESURRECT). */
 struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id,
                               const struct plog_config *config, void *owner);
-/* To be called before disks_attach() for a replica that metadata calls offline. Unless its log is found, it gets an offline directory. */
-void disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t partition);
+/* To be called before disks_attach() for a replica that metadata calls offline. Unless its log is found, it gets an offline directory.
+ * Returns false if there is none. */
+bool disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t partition);
+/* Whether the start has found that log, or has found it listed as unused. */
+bool disks_vouch_for(const struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id);
 /* `cordoned` is a value of cordoned.log.dirs. These directories get a new log only if no other one is online. */
 void disks_cordon(struct disks *disks, struct slice cordoned);
 bool log_dir_is_cordoned(const struct log_dir *dir);

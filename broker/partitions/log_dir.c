@@ -90,18 +90,31 @@ enum err log_dir_check(struct env *env, const char *path, int32_t node_id, char 
     return err == ERR_CORRUPT || err == ERR_INVALID ? err : ERR_OK;
 }
 
+/* With another number, shards would look for their logs in the wrong folders, and begin empty ones. */
+static enum err check_shard_count(const struct log_dir *dir, const struct log_dir_meta *meta, char *reason, size_t reason_size)
+{
+    if (!meta->is_resharding && meta->more_shards == dir->disks->options.more_shards) return ERR_OK;
+    (void)snprintf(reason, reason_size, "%s is not divided among %u shards like this node; the log lines before this one say why",
+                   dir->entry, dir->disks->options.more_shards + 1);
+    return ERR_CORRUPT;
+}
+
+/* A shard whose folder is missing has only the entry of log.dirs to tell whether it may make one. */
+static enum err check_entry_of_shard(const struct log_dir *dir, int32_t node_id, char *reason, size_t reason_size)
+{
+    struct log_dir_meta meta;
+    enum err err = log_dir_read_meta(dir->env, dir->entry, node_id, &meta, reason, reason_size);
+    return err == ERR_NOT_FOUND ? ERR_OK : err ? err : check_shard_count(dir, &meta, reason, reason_size);
+}
+
 /* Reads meta.properties. A directory without that file becomes ours. Returns an error if it belongs to another node. */
 static enum err read_identity(struct log_dir *dir, int32_t node_id, char *reason, size_t reason_size)
 {
     enum err err = log_dir_read_meta(dir->env, dir->path, node_id, &dir->meta, reason, reason_size);
     if (err == ERR_NOT_FOUND) return begin_identity(dir, node_id);
     if (err != ERR_OK) return err;
-    /* With another number, shards would look for their logs in the wrong folders, and begin empty ones. */
-    if (dir->meta.is_resharding || dir->meta.more_shards != dir->disks->options.more_shards) {
-        (void)snprintf(reason, reason_size, "%s is not divided among %u shards like this node; the log lines before this one say why",
-                       dir->path, dir->disks->options.more_shards + 1);
-        return ERR_CORRUPT;
-    }
+    err = check_shard_count(dir, &dir->meta, reason, reason_size);
+    if (err != ERR_OK) return err;
     if (!uuid_is_zero(dir->meta.directory_id)) return ERR_OK;
     dir->meta.directory_id = log_dir_draw_id(dir);
     return log_dir_write_meta_wait(dir);
@@ -147,7 +160,8 @@ static enum err lock_dir(struct log_dir *dir, char *reason, size_t reason_size)
 
 static enum err open_steps(struct log_dir *dir, int32_t node_id, char *reason, size_t reason_size)
 {
-    enum err err = env_mkdir_durable(dir->env, dir->path);
+    enum err err = dir->disks->options.shard > 0 ? check_entry_of_shard(dir, node_id, reason, reason_size) : ERR_OK;
+    if (err == ERR_OK) err = env_mkdir_durable(dir->env, dir->path);
     bool is_locked = dir->disks->options.locked_dirs >> dir->disks->dir_count & 1;
     if (err == ERR_OK && !is_locked) err = lock_dir(dir, reason, reason_size);
     if (err == ERR_OK) err = read_identity(dir, node_id, reason, reason_size);

@@ -69,6 +69,14 @@ static bool is_ours(const struct replica_manager *m, const struct image_topic *t
            replica_share_has(m->options.share, topic->id, partition);
 }
 
+/* The controller takes a missing replica for one in the node's offline directory, and leaves it its claim. So it must not get an empty log
+ * that would count at the next start. If that directory is another shard's, it gets none at all. */
+static bool must_stay_away(struct replica_manager *m, const struct image_topic *topic, int32_t partition)
+{
+    if (!offline_note_is_away(topic, partition, m->options.node_id) || disks_note_offline(m->disks, topic->id, partition)) return false;
+    return m->options.share.count > 1 && !disks_vouch_for(m->disks, topic->name, partition, topic->id);
+}
+
 static void apply_metadata_partition(struct replica_manager *m, const struct image_topic *topic, int32_t partition)
 {
     const struct image_partition *now = &topic->partitions[partition];
@@ -77,7 +85,7 @@ static void apply_metadata_partition(struct replica_manager *m, const struct ima
         if (replica) replica_delete(replica);
         return;
     }
-    if (!replica && offline_note_is_away(topic, partition, m->options.node_id)) disks_note_offline(m->disks, topic->id, partition);
+    if (!replica && must_stay_away(m, topic, partition)) return;
     if (!replica) replica = replica_create(m, topic, partition);
     if (!replica) return;
     if (replica->partition.role == PARTITION_OFFLINE)
@@ -113,6 +121,13 @@ static void apply_topic_config(struct replica_manager *m, const struct image_top
         const struct replica *replica = replica_find(m, topic->id, i);
         if (replica && replica->partition.role != PARTITION_OFFLINE) replica_reconfigure(replica, topic);
     }
+}
+
+/* The note of must_stay_away() is stored among the settings, and can go without a change of the partition. */
+static void create_returned_replicas(struct replica_manager *m, const struct image_topic *topic)
+{
+    for (int32_t i = 0; i < topic->partition_count; i++)
+        if (!replica_find(m, topic->id, i)) apply_metadata_partition(m, topic, i);
 }
 
 /* Rates are set for the node, and each shard gets its part. */
@@ -169,6 +184,8 @@ void replica_manager_apply(struct replica_manager *m, const struct image_delta *
     if (delta->broker_configs.count) apply_broker_configs(m);
     for (uint32_t i = 0; i < delta->partition_count; i++)
         apply_metadata_partition(m, delta->partitions[i].topic, delta->partitions[i].partition);
+    for (uint32_t i = 0; m->options.share.count > 1 && i < delta->topics_configured.count; i++)
+        create_returned_replicas(m, delta->topics_configured.items[i]);
     if (delta->brokers.count) apply_brokers(m, &delta->brokers);
 }
 

@@ -6,6 +6,8 @@
 #include "common/metrics.h"
 #include "tests/unit/suite.h"
 
+#include <stdio.h>
+
 #define PARTITIONS 9
 #define TOPIC      "events"
 
@@ -443,6 +445,52 @@ START_TEST(d_shards_a_power_cut_at_each_step_of_the_change_loses_nothing)
 }
 END_TEST
 
+START_TEST(d_shards_a_directory_with_another_number_is_offline_in_all_shards)
+{
+    struct fixture *f = create_with_history("num.shards=1\nlog.dirs=/data,/other");
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    start_with(f, 0, "num.shards=1");
+    restart_with(f, 0, "num.shards=3");
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    start_with(f, 0, "num.shards=3\nlog.dirs=/data,/other");
+    CHECK_EQ(shard_count_of(f), 3);
+    for (uint32_t i = 0; i < 3; i++) CHECK(replica_manager_claims(broker_shard_replicas(broker_node_shard(f->broker, i))).has_offline);
+    fixture_end(f);
+}
+END_TEST
+
+/* The controller takes a missing replica for one in the offline directory, and leaves it its claim. */
+START_TEST(d_claim_a_shard_makes_no_empty_log_while_another_has_an_offline_directory)
+{
+    const char *settings = "num.shards=3\nlog.dirs=/data,/other", *broken = "/other/shard2/" CHECKPOINT_META;
+    const char foreign[] = "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAg\n";
+    struct fixture *f = create_with_history(settings);
+    struct sim_node *node = f->nodes[0].host.node;
+    char meta[512], path[100];
+    size_t meta_size = 0;
+    int32_t lost = 1;
+    while (shard_of(f, lost) != 1) lost++;
+    stop_cleanly(f, 0);
+    for (int i = 0; i < 2; i++) {
+        (void)snprintf(path, sizeof path, "%s/shard1/" TOPIC "-%d/" CHECKPOINT_PARTITION, i ? "/other" : "/data", lost);
+        if (has_file(f, path)) sim_disk_write(node, path, foreign, sizeof foreign - 1);
+    }
+    CHECK(sim_disk_read(node, broken, meta, sizeof meta, &meta_size));
+    sim_disk_write(node, broken, "rot", 3);
+    start_with(f, 0, settings);
+    sim_run_for(f->sim, 6 * SIM_SECOND); /* for the inventory */
+    sim_node_crash(node, SIM_CRASH_PROCESS);
+    sim_disk_write(node, broken, meta, meta_size);
+    start_with(f, 0, settings);
+    sim_run_for(f->sim, SIM_SECOND);
+    const struct image_topic *topic = fixture_topic(f, 0, TOPIC);
+    struct replica_info info;
+    for (int32_t i = 0; i < PARTITIONS; i++) CHECK_EQ(topic->partitions[i].leader, i == lost ? NO_LEADER : 0);
+    CHECK(replica_manager_info(broker_shard_replicas(broker_node_shard(f->broker, 1)), topic->id, lost, &info));
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -461,6 +509,8 @@ int main(void)
         TEST(d_shards_the_number_stays_after_a_crash),
         TEST(d_shards_one_stays_until_the_directory_has_seen_the_version),
         TEST(d_shards_a_power_cut_at_each_step_of_the_change_loses_nothing),
+        TEST(d_shards_a_directory_with_another_number_is_offline_in_all_shards),
+        TEST(d_claim_a_shard_makes_no_empty_log_while_another_has_an_offline_directory),
     };
     return check_main("shards", tests, COUNT_OF(tests), NULL, NULL);
 }
