@@ -195,14 +195,14 @@ static struct shard_fetch *start_shard_fetch(struct dispatch *home, struct repli
     f->whole = whole;
     f->shards = shards;
     f->deadline_us = saturating_add_i64(env_now_us(home->env), max_i64(whole->max_wait_ms, 0) * 1000);
-    struct fetch_position *positions = arena_calloc(&f->arena, whole->partition_count, sizeof *positions);
-    struct fetch_target *forgotten = arena_calloc(&f->arena, whole->forgotten_count, sizeof *forgotten);
+    struct fetch_position *positions = arena_calloc(&f->arena, whole->partition_count + 1, sizeof *positions);
+    struct fetch_target *forgotten = arena_calloc(&f->arena, whole->forgotten_count + 1, sizeof *forgotten);
     struct slice rack = arena_copy(&f->arena, whole->rack);
     for (size_t position_at = 0, forgotten_at = 0; shards;) {
         struct fetch_leg *leg = &f->legs[f->leg_count++];
         leg->shard = shard_set_pop(home, &shards);
         errand_add(&f->errand, &leg->leg, leg->shard->env);
-        pack_fetch_leg(f, whole, leg, positions ? positions + position_at : NULL, forgotten ? forgotten + forgotten_at : NULL);
+        pack_fetch_leg(f, whole, leg, positions + position_at, forgotten + forgotten_at);
         leg->fetch.rack = rack;
         position_at += leg->fetch.partition_count;
         forgotten_at += leg->fetch.forgotten_count;

@@ -37,8 +37,8 @@ static void add_folder_entry(void *context, const char *name, bool is_directory)
 
 enum err folder_list(struct env *env, struct arena *arena, const char *path, struct folder *folder)
 {
-    struct folder_listing listing = {arena, folder, 0};
     *folder = (struct folder){0};
+    struct folder_listing listing = {arena, folder, 0};
     return env_list(env, path, add_folder_entry, &listing);
 }
 
