@@ -104,7 +104,8 @@ bool batch_walk_step(struct batch_walk *walk)
     walk->offset = record_batch_next_offset(&walk->head);
     for (; walk->entry < index->offset_count && index->offsets[walk->entry].position < walk->position; walk->entry++) {
         const struct offset_entry *entry = &index->offsets[walk->entry];
-        agrees &= entry->position == position && walk->base_offset + entry->relative == walk->offset - 1;
+        int64_t ahead = walk->base_offset + entry->relative - (walk->offset - 1);
+        agrees &= entry->position == position && (ahead == 0 || (ahead > 0 && walk->has_loose_index));
     }
     return agrees;
 }

@@ -28,6 +28,7 @@ struct batch_walk {
     int64_t base_offset, next_offset, size; /* of the segment */
     int64_t gaps_end;
     bool may_end_early;               /* as a segment does that Apache Kafka has compacted */
+    bool has_loose_index;             /* Kafka 3 may give the position of a batch with the offset of a later one */
     const struct epoch_cache *epochs; /* NULL: any epoch is right */
     const struct segment_index *index;
 

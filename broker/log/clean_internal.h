@@ -37,6 +37,7 @@ struct segment_pass {
     struct pass_source {
         struct env_file *file; /* counted */
         int64_t size, next_offset;
+        bool may_end_early; /* plog_may_end_early() */
     } sources[PASS_SOURCES_MAX];
     uint32_t source_count, source_at;
     int64_t position; /* in that source */
@@ -47,6 +48,7 @@ struct segment_pass {
     struct producer_state *kept_txns; /* follows the kept batches from the first segment on, for the index of aborted transactions */
     struct env_file *file;            /* counted */
     int64_t bytes_max;
+    int32_t last_epoch; /* at the last offset of the last source */
     struct writer out;
     bool is_changed;      /* the target differs from the first source */
     int64_t same, copied; /* so many of its first bytes do not, and so many of those have been written */

@@ -57,7 +57,7 @@ static bool has_name_parts(const char *name, const char *prefix, const char *suf
 
 bool plog_is_skiffs_note(const char *name)
 {
-    return has_name_parts(name, GENERATION_PREFIX, "") || has_name_parts(name, MARKS_PREFIX, "") || has_name_parts(name, "", SEAL_SUFFIX) ||
+    return has_name_parts(name, GENERATION_PREFIX, "") || has_name_parts(name, KAFKA_PREFIX, "") || has_name_parts(name, "", SEAL_SUFFIX) ||
            strcmp(name, ABORT_LIST_FILE) == 0 || strcmp(name, SAVED_INDEX_FILE) == 0 || strcmp(name, RECOVERY_LIMIT_FILE) == 0;
 }
 

@@ -102,7 +102,7 @@ void plog_take_over(struct plog *log);
 /* Splits "TOPIC-PARTITION". False for any other name, also for those that end in -delete, -stray or -future. */
 bool plog_parse_name(struct slice name, struct slice *topic, int32_t *partition);
 /* Whether that file of a log, or of a log directory, is one that Kafka does not have. After a clean stop all records are there without it.
- */
+ * The marks of compaction are not among them: they tell a later adoption that the log has gaps. */
 bool plog_is_skiffs_note(const char *name);
 bool log_dir_is_skiffs_note(const char *name);
 /* Whether that file of a log shows a compaction or a repair that only its own program can end. */

@@ -226,7 +226,8 @@ static enum err open_pass_sources(struct cleaning_job *job, int64_t end)
         if (pass->source_count > 0 && (room < 0 || segment->next_offset - job->from > SEGMENT_POSITION_MAX)) break;
         enum err err = segment_open(segment, false, &is_created, &file);
         if (err) return err;
-        pass->sources[pass->source_count++] = (struct pass_source){env_file_ref(file), segment->size, segment->next_offset};
+        pass->sources[pass->source_count++] = (struct pass_source){env_file_ref(file), segment->size, segment->next_offset,
+                                                                   plog_may_end_early(log, segment->base_offset, segment->next_offset)};
         job->to = segment->next_offset;
     }
     return ERR_OK;
@@ -244,6 +245,7 @@ static enum err open_pass_target(struct cleaning_job *job)
     bool knows_space = env_space(pass->env, log->directory, &free_bytes, &total_bytes) == ERR_OK && total_bytes > 0;
     pass->bytes_max = knows_space ? free_bytes / 2 / (job->cleaning->others_max + 1) : INT64_MAX;
     pass->is_changed = pass->source_count > 1;
+    pass->last_epoch = max_i32(epoch_cache_at(&log->epochs, job->to - 1), 0);
     pass->target = segment_create(log->shared, log->directory, job->from);
     for (uint32_t i = 0; i < pass->source_count; i++) job->cleaning->bytes_before += pass->sources[i].size;
     job->has_new_files = true;

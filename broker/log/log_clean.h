@@ -13,6 +13,10 @@
 int64_t plog_gaps_end(const struct plog *log);
 /* The same from the name of a file in a log's directory; 0 if it is not the file that tells. */
 int64_t plog_gaps_end_of_name(const char *file_name);
+/* For a log that is not open: notes in its directory that Apache Kafka has written it up to `end`. Kafka's offset indexes are less exact,
+ * and its compaction leaves gaps, also at the ends of segments. `old_marks` is NULL or the name of a file with plog_gaps_end_of_name()
+ * above 0, which is replaced. The caller makes all that durable. */
+NODISCARD enum err plog_mark_as_kafkas(struct env *env, const char *directory, int64_t end, bool is_compacted, const char *old_marks);
 /* Below this offset each key has one record at most, and no record belongs to an aborted transaction. */
 int64_t plog_cleaned_end(const struct plog *log);
 /* The batches below this offset are durable in their files. They may have other places there than the journal says. */

@@ -16,8 +16,8 @@ struct batch_walk plog_walk_of(const struct plog *log, const struct segment *seg
                                .next_offset = segment->next_offset,
                                .size = segment->size,
                                .gaps_end = plog_tolerated_gaps_end(log),
-                               .may_end_early =
-                                   segment->base_offset < log->kafka_cleaned_end && segment->next_offset > plog_rewritten_end(log),
+                               .may_end_early = plog_may_end_early(log, segment->base_offset, segment->next_offset),
+                               .has_loose_index = segment->base_offset < log->kafka_end,
                                .epochs = log->doubts_epochs ? NULL : &log->epochs,
                                .index = &segment->index,
                                .offset = segment->base_offset};

@@ -19,6 +19,7 @@
 #include "broker/log/segment.h"
 
 #define MARKS_PREFIX     "compacted-"
+#define KAFKA_PREFIX     "written-by-kafka-"
 #define SKIPPED_SUFFIX   ".skipped"
 #define SWAP_SUFFIX      ".log.swap"
 #define ABORT_LIST_FILE  "segments-with-aborts"
@@ -99,6 +100,7 @@ struct plog {
     struct log_marks *marks;       /* log_marks.c; NULL: never compacted */
     struct cleaning_job *cleaning; /* log_clean.c; under way, or NULL */
     int64_t kafka_cleaned_end;     /* from plog_claims */
+    int64_t kafka_end;             /* plog_mark_as_kafkas() */
     uint32_t clean_holds;
 
     /* -- failure -- */
@@ -157,6 +159,11 @@ NODISCARD enum err plog_open_active(struct plog *log, struct env_file **file);
 NODISCARD enum err plog_roll(struct plog *log);
 /* Notes that leader-epoch-checkpoint is out of date from `offset` on. */
 void plog_epochs_changed(struct plog *log, int64_t offset);
+
+/* ---- log_marks.c --------------------------------------------------------------------------------------------------- */
+
+/* Whether the closed segment with these offsets may lack its last batches, as one does that Apache Kafka has compacted. */
+bool plog_may_end_early(const struct plog *log, int64_t base_offset, int64_t next_offset);
 
 /* ---- log_producers.c ----------------------------------------------------------------------------------------------- */
 

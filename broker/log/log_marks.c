@@ -76,23 +76,54 @@ int64_t plog_gaps_end_of_name(const char *file_name)
 void plog_note_marks(struct plog *log, const char *file_name)
 {
     struct compaction_marks marks;
+    int64_t end = 0;
+    if (strncmp(file_name, KAFKA_PREFIX, strlen(KAFKA_PREFIX)) == 0 && str_parse_i64(slice_str(file_name + strlen(KAFKA_PREFIX)), &end))
+        log->kafka_end = max_i64(log->kafka_end, end);
     /* A directory that was copied over an older copy of itself has two such files. */
     if (parse_marks(file_name, &marks) && marks.gaps_end >= plog_gaps_end(log)) keep_marks(log, marks);
+}
+
+static enum err create_empty_file(struct env *env, const char *path)
+{
+    struct env_file *file = NULL;
+    enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
+    env_file_unref(file);
+    return err;
 }
 
 enum err plog_set_marks(struct plog *log, struct compaction_marks marks)
 {
     struct env *env = log->shared->env;
-    struct env_file *file = NULL;
     char from[PATH_BYTES_MAX], to[PATH_BYTES_MAX];
     path_of_marks(log, plog_marks(log), from);
     path_of_marks(log, marks, to);
     if (strcmp(from, to) == 0) return ERR_OK;
     enum err err = log->marks ? env_rename(env, from, to) : ERR_NOT_FOUND;
-    if (err == ERR_NOT_FOUND) err = env_open(env, to, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
-    env_file_unref(file);
+    if (err == ERR_NOT_FOUND) err = create_empty_file(env, to);
     if (!err) keep_marks(log, marks);
     return err;
+}
+
+/* ---- logs from Kafka ---- */
+
+enum err plog_mark_as_kafkas(struct env *env, const char *directory, int64_t end, bool is_compacted, const char *old_marks)
+{
+    char name[MARKS_NAME_MAX], path[PATH_BYTES_MAX], old[PATH_BYTES_MAX];
+    (void)snprintf(path, sizeof path, "%s/" KAFKA_PREFIX "%lld", directory, (long long)end);
+    enum err err = create_empty_file(env, path);
+    if (err || !(is_compacted || old_marks)) return err;
+    name_marks((struct compaction_marks){.gaps_end = end}, name);
+    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
+    if (!old_marks) return create_empty_file(env, path);
+    (void)snprintf(old, sizeof old, "%s/%s", directory, old_marks);
+    return env_rename(env, old, path);
+}
+
+/* Our own cleaning gives each segment that it passes its last offset back. */
+bool plog_may_end_early(const struct plog *log, int64_t base_offset, int64_t next_offset)
+{
+    int64_t end = max_i64(log->kafka_cleaned_end, min_i64(log->kafka_end, plog_gaps_end(log)));
+    return base_offset < end && next_offset > plog_marks(log).cleaned_end;
 }
 
 /* ---- changes ---- */

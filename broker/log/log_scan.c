@@ -289,6 +289,14 @@ enum err recovery_look_behind(struct recovery *recovery, const struct damage *da
     return err;
 }
 
+static void stretch_kafkas_segment(struct plog *log, uint32_t i)
+{
+    struct segment *segment = log->segments[i];
+    int64_t next_offset = log->segments[i + 1]->base_offset;
+    if (segment->size > 0 && plog_may_end_early(log, segment->base_offset, next_offset))
+        segment->next_offset = max_i64(segment->next_offset, next_offset);
+}
+
 enum err recovery_scan(struct recovery *recovery, struct damage *damage)
 {
     struct plog *log = recovery->log;
@@ -311,6 +319,7 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
         else if (!trusts || needs_scan) {
             reset_segment(segment);
             err = trusts ? scan_segment(recovery, segment, false, damage) : scan_untrusted(recovery, i, damage);
+            if (!err && !is_last && !damage->is_found) stretch_kafkas_segment(log, i);
             if (!err && trusts && !is_last) keep_as_suspect(log, i, damage);
         }
         if (err) return err;

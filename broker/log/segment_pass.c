@@ -34,8 +34,8 @@ static bool is_pass_batch_good(const struct segment_pass *pass, const struct rec
     bool is_last = pass->position + (int64_t)record_batch_size(batch) == source->size;
     if (batch->base_offset < pass->offset || batch->base_offset > max_i64(pass->offset, pass->gaps_end)) return false;
     int64_t delta_max = source->next_offset - batch->base_offset - 1;
-    if (batch->last_offset_delta < 0 || batch->last_offset_delta > delta_max || is_last != (batch->last_offset_delta == delta_max))
-        return false;
+    if (batch->last_offset_delta < 0 || batch->last_offset_delta > delta_max) return false;
+    if (batch->last_offset_delta == delta_max ? !is_last : is_last && !source->may_end_early) return false;
     return record_batch_is_crc_valid(batch);
 }
 
@@ -92,6 +92,22 @@ static enum err write_pass_batches(struct segment_pass *pass)
     return ERR_OK;
 }
 
+/* Where Kafka's compaction has removed the last batches, an empty one takes the last offset: our segments end where the next begins. */
+static enum err close_pass_target(struct segment_pass *pass)
+{
+    struct record_batch head;
+    int64_t end = pass->sources[pass->source_count - 1].next_offset;
+    if (pass->target->next_offset == end) return ERR_OK;
+    struct buf *gap = record_batch_make_gap(1);
+    record_batch_stamp(gap->data, end - 1, pass->last_epoch);
+    enum err err = record_batch_parse(buf_slice(gap), &head);
+    if (!err) segment_add(pass->target, &head, gap->size, pass->index_interval_bytes);
+    if (!err) writer_bytes(&pass->out, buf_slice(gap));
+    pass->is_changed = true;
+    buf_unref(gap);
+    return err;
+}
+
 static enum err walk_pass_piece(struct segment_pass *pass)
 {
     struct record_batch batch;
@@ -106,7 +122,9 @@ static enum err walk_pass_piece(struct segment_pass *pass)
         pass->source_at++;
         pass->position = 0;
     }
-    return pass->target ? write_pass_batches(pass) : ERR_OK;
+    if (!pass->target) return ERR_OK;
+    err = pass->source_at == pass->source_count ? close_pass_target(pass) : ERR_OK;
+    return err ? err : write_pass_batches(pass);
 }
 
 static enum err copy_same_piece(struct segment_pass *pass)

@@ -63,7 +63,7 @@ static void check_adopted_min_isr(struct migration *migration)
 static void check_adoption(struct migration *migration)
 {
     size_t unclean = 0;
-    if (!folder_has(migration->dirs[0].path, NODE_DIRS_ADOPTING) && quorum_has_metadata(migration->node_dirs.controller))
+    if (!migration->is_resumed && quorum_has_metadata(migration->node_dirs.controller))
         findings_refuse(&migration->findings, "Skiff has already run here: if %s is of no use, remove it", migration->node_dirs.controller);
     check_adopted_min_isr(migration);
     MAP_FOR_EACH (&migration->image.topics, const struct image_topic, topic)
@@ -98,6 +98,7 @@ static enum err write_adoption(struct migration *migration)
 {
     const struct image_broker *broker = image_broker_get(&migration->image, migration->raft.node_id);
     enum err err = plant_adopted_quorum(migration);
+    if (!err) err = kafka_logs_prepare(migration);
     for (struct migrated_dir *dir = migration->dirs; !err && dir < migration->dirs + migration->dir_count; dir++) {
         dir->meta.broker_epoch = broker && dir->has_logs ? broker->epoch : 0;
         err = migration_write_meta(migration, dir);

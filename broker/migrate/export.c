@@ -1,8 +1,10 @@
 /* From Skiff to Kafka. */
+#include "broker/log/abort_index.h"
 #include "broker/log/log.h"
 #include "broker/migrate/migration.h"
 #include "broker/migrate/migration_internal.h"
 #include "broker/migrate/translate.h"
+#include "common/str.h"
 #include "controller/node/raft_recovery.h"
 
 #include <inttypes.h>
@@ -63,6 +65,33 @@ static const char *make_kafka_snapshot(struct migration *migration, struct kraft
     return kraft_snapshot_end(snapshot, &migration->arena);
 }
 
+/* Kafka believes each index of aborted transactions. One without a fitting seal is still to be made again, and may lack some. */
+static enum err check_aborts_of_log(struct migration *migration, const struct surveyed_log *log)
+{
+    for (size_t i = 0; log->topic && i < log->files.count; i++) {
+        const char *name = log->files.entries[i].name;
+        struct slice base = slice_make(name, strcspn(name, ".")), entries, seal;
+        int64_t base_offset = 0;
+        if (!name_ends_with(name, ABORTS_SUFFIX) || !str_parse_i64(base, &base_offset)) continue;
+        enum err err = file_map(folder_join(&migration->arena, log->path, name), &entries);
+        enum err seal_err =
+            file_map((const char *)arena_printf(&migration->arena, "%s/%.*s" SEAL_SUFFIX, log->path, SLICE_ARG(base)).p, &seal);
+        if (err || seal_err || abort_seal_end(seal, entries, base_offset) < 0)
+            findings_refuse(&migration->findings, "%s/%s may be incomplete: let Skiff run until it logs that it has made it again",
+                            log->path, name);
+        file_unmap(entries);
+        file_unmap(seal);
+    }
+    return ERR_OK;
+}
+
+static bool has_skiff_served(const struct migration *migration)
+{
+    bool has_served = false;
+    for (size_t i = 0; i < migration->dir_count; i++) has_served |= migration->dirs[i].meta.has_inventory;
+    return has_served;
+}
+
 static void check_export(struct migration *migration)
 {
     struct kraft_snapshot snapshot;
@@ -73,6 +102,7 @@ static void check_export(struct migration *migration)
         findings_refuse(&migration->findings,
                         "Kafka would not start with this config: it needs process.roles, controller.listener.names, and "
                         "controller.quorum.voters or controller.quorum.bootstrap.servers");
+    if (!migration->is_resumed && has_skiff_served(migration)) (void)survey_each_log(migration, check_aborts_of_log);
     (void)make_kafka_snapshot(migration, &snapshot, &migration->findings);
     writer_deinit(&snapshot.bytes);
 }

@@ -95,7 +95,7 @@ static void adopt_broker(struct adoption *adoption, struct register_broker_recor
     body.registered_index = 1;
     body.incarnation_id = pb_uuid_data(&broker->incarnation_id);
     body.rack = adopted_text(adoption, broker->rack);
-    body.flush_policy = SKIFF__FLUSH_POLICY__FLUSH_POLICY_OS;
+    body.flush_policy = SKIFF__FLUSH_POLICY__FLUSH_POLICY_FSYNC; /* only a broker that has flushed everything is adopted */
     adopt_listeners(adoption, broker, &body);
     body.n_directory_ids = (size_t)max_i32(broker->log_dirs_count, 0);
     body.directory_ids = arena_calloc(&adoption->kafka.arena, body.n_directory_ids, sizeof *body.directory_ids);
@@ -185,10 +185,19 @@ static void adopt_quota(struct adoption *adoption, const struct client_quota_rec
 
 static struct node_ids kraft_ids(const int32_t *ids, int32_t count) { return (struct node_ids){ids, (uint32_t)max_i32(count, 0)}; }
 
-/* A broker without a registration cannot prove that it has the same disks. */
-static bool is_adopted_broker(const struct adoption *adoption, int32_t id)
+/* Whether the replica's broker can prove that it still has it. It cannot without a registration, or if the replica's directory has failed,
+ * which Kafka then takes out of the registration. Ids below 100 stand for "not known yet", except that of a lost directory. */
+static bool can_prove_replica(const struct adoption *adoption, const struct partition_record *p, int32_t index)
 {
-    return map_get(&adoption->kafka.brokers, MAP_KEY(&id)) != NULL;
+    enum { RESERVED_IDS = 100, LOST_DIRECTORY = 2 };
+    const struct register_broker_record *broker = map_get(&adoption->kafka.brokers, MAP_KEY(&p->replicas[index]));
+    if (!broker || p->directories_count != p->replicas_count) return broker != NULL;
+    struct uuid directory = p->directories[index];
+    uint64_t high = big_endian_load(directory.bytes, 8), low = big_endian_load(directory.bytes + 8, 8);
+    if (high == 0 && low < RESERVED_IDS) return low != LOST_DIRECTORY;
+    for (int32_t i = 0; i < broker->log_dirs_count; i++)
+        if (uuid_equal(broker->log_dirs[i], directory)) return true;
+    return false;
 }
 
 static void adopt_partition(struct adoption *adoption, const struct topic_record *topic, const struct partition_record *p)
@@ -202,10 +211,12 @@ static void adopt_partition(struct adoption *adoption, const struct topic_record
     struct partition_state state = {.leader = NO_LEADER,
                                     .leader_epoch = p->leader_epoch + 1,
                                     .partition_epoch = max_i32(p->partition_epoch, p->leader_epoch) + 1,
-                                    .last_known_leader = is_adopted_broker(adoption, last) ? last : NO_BROKER};
+                                    .last_known_leader = NO_BROKER};
     for (uint32_t i = 0; i < replicas.count; i++) {
         int32_t id = replicas.ids[i];
-        if ((node_ids_contain(isr, id) || node_ids_contain(elr, id)) && is_adopted_broker(adoption, id)) state.elr[state.elr_count++] = id;
+        if (!can_prove_replica(adoption, p, (int32_t)i)) continue;
+        if (node_ids_contain(isr, id) || node_ids_contain(elr, id)) state.elr[state.elr_count++] = id;
+        if (id == last) state.last_known_leader = id;
     }
     if (state.elr_count == 0)
         findings_remark(adoption->findings, "no replica of %.*s-%d is known to have all its records, so it may need an unclean election",

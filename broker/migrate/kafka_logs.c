@@ -1,6 +1,10 @@
-/* Looks into the partitions of a Kafka broker for what Skiff cannot serve. */
+/* The partitions of a Kafka broker: what Skiff cannot serve, and what it must know of the rest. */
 #include "broker/dump/coordinator_record.h"
+#include "broker/log/epoch_cache.h"
+#include "broker/log/log_clean.h"
 #include "broker/migrate/migration_internal.h"
+#include "common/checked.h"
+#include "common/str.h"
 #include "proto/records/record_batch.h"
 
 #define OPENED_BYTES_MAX ((size_t)256 << 20)
@@ -116,5 +120,94 @@ enum err kafka_log_check(struct migration *migration, const struct surveyed_log 
     }
     refuse_foreign_records(&scan, log->path);
     map_deinit(&scan.foreign);
+    return err;
+}
+
+/* ---- making them ours ---- */
+
+static void note_cleaned_log(void *context, struct slice topic, int32_t partition, int64_t offset)
+{
+    struct migration *migration = context;
+    struct slice name = arena_printf(&migration->arena, "%.*s-%d", SLICE_ARG(topic), partition);
+    if (offset > 0 && !map_get(&migration->cleaned_logs, name)) map_put(&migration->cleaned_logs, name, migration);
+}
+
+static bool has_compacting_policy(const struct migration *migration, const struct image_topic *topic)
+{
+    const char *policy = image_configs_get(&topic->configs, "cleanup.policy");
+    if (!policy) policy = image_configs_get(image_broker_configs(&migration->image, migration->raft.node_id), "log.cleanup.policy");
+    if (!policy) policy = image_configs_get(image_broker_configs(&migration->image, NO_BROKER), "log.cleanup.policy");
+    return strstr(policy ? policy : config_text(&migration->config, CONFIG_LOG_CLEANUP_POLICY), "compact") != NULL;
+}
+
+static int64_t offset_in_file_name(const char *name)
+{
+    int64_t offset = 0;
+    return str_parse_i64(slice_make(name, strcspn(name, ".")), &offset) ? offset : 0;
+}
+
+static enum err write_gap_segment(struct env *env, const char *folder, const char *name, int64_t last_offset)
+{
+    struct epoch_cache epochs;
+    struct buf *text = NULL, *gap = record_batch_make_gap(1);
+    epoch_cache_init(&epochs);
+    bool has_epochs =
+        !file_read_wait(env, folder, LEADER_EPOCH_FILE, SMALL_FILE_BYTES_MAX, &text) && epoch_cache_parse(&epochs, buf_slice(text));
+    record_batch_stamp(gap->data, last_offset, has_epochs ? max_i32(epoch_cache_at(&epochs, last_offset), 0) : 0);
+    enum err err = file_replace_wait(env, folder, name, buf_slice(gap));
+    epoch_cache_deinit(&epochs);
+    buf_unref(text);
+    buf_unref(gap);
+    return err;
+}
+
+/* Kafka's compaction can leave a closed segment empty. Our recovery would remove it, and so move the log's start past the positions of
+ * consumers. So it gets a batch without records. */
+static enum err fill_empty_segments(struct migration *migration, const struct surveyed_log *log)
+{
+    const char *empty = NULL;
+    enum err err = ERR_OK;
+    for (size_t i = 0; !err && i < log->files.count; i++) {
+        const char *name = log->files.entries[i].name;
+        uint8_t head[RECORD_BATCH_HEADER];
+        size_t size = 0;
+        if (!name_ends_with(name, ".log")) continue;
+        if (empty) err = write_gap_segment(migration->env, log->path, empty, offset_in_file_name(name) - 1);
+        if (!err) err = read_first_bytes(migration->env, folder_join(&migration->arena, log->path, name), head, &size);
+        empty = size == 0 ? name : NULL;
+    }
+    return err;
+}
+
+/* A clean stop leaves a snapshot of the producers, whose name is the log's end. */
+static enum err mark_adopted_log(struct migration *migration, const struct surveyed_log *log)
+{
+    const char *old_marks = NULL;
+    int64_t end = 0;
+    for (size_t i = 0; i < log->files.count; i++) {
+        const char *name = log->files.entries[i].name;
+        if (name_ends_with(name, ".log") || name_ends_with(name, ".snapshot")) end = max_i64(end, offset_in_file_name(name));
+        if (plog_gaps_end_of_name(name) > 0) old_marks = name;
+    }
+    if (!log->topic || end == 0) return ERR_OK;
+    bool is_compacted =
+        has_compacting_policy(migration, log->topic) || map_get(&migration->cleaned_logs, slice_str(strrchr(log->path, '/') + 1));
+    enum err err = is_compacted || old_marks ? fill_empty_segments(migration, log) : ERR_OK;
+    return err ? err : plog_mark_as_kafkas(migration->env, log->path, end, is_compacted, old_marks);
+}
+
+/* Kafka's list of what it has cleaned also has logs whose policy has changed since. */
+enum err kafka_logs_prepare(struct migration *migration)
+{
+    map_init(&migration->cleaned_logs, env_random64(migration->env));
+    for (size_t i = 0; i < migration->dir_count; i++) {
+        struct buf *text = NULL;
+        bool is_read = !file_read_wait(migration->env, migration->dirs[i].path, CHECKPOINT_KAFKA_CLEANER, SMALL_FILE_BYTES_MAX, &text);
+        if (is_read && text->size > 0 && !offset_checkpoint_parse(buf_slice(text), note_cleaned_log, migration))
+            findings_remark(&migration->findings, "%s/" CHECKPOINT_KAFKA_CLEANER " cannot be read as a whole", migration->dirs[i].path);
+        buf_unref(text);
+    }
+    enum err err = survey_each_log(migration, mark_adopted_log);
+    map_deinit(&migration->cleaned_logs);
     return err;
 }

@@ -71,6 +71,7 @@ static bool change_kraft_partition(struct kraft_state *state, const struct parti
     struct partition_record *partition = topic ? map_get(&topic->partitions, MAP_KEY(&change->partition_id)) : NULL;
     if (!partition || partition->partition_epoch == INT32_MAX || partition->leader_epoch == INT32_MAX) return false;
     TAKE_CHANGED_LIST(partition, change, replicas);
+    TAKE_CHANGED_LIST(partition, change, directories);
     TAKE_CHANGED_LIST(partition, change, isr);
     TAKE_CHANGED_LIST(partition, change, adding_replicas);
     TAKE_CHANGED_LIST(partition, change, removing_replicas);

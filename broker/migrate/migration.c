@@ -84,7 +84,7 @@ static bool check_own_file(struct migration *migration)
     const Skiff__Handover *given = handovers_find(&migration->handovers, migration->raft.node_id);
     if (!given && config_has_role(&migration->config, "controller"))
         findings_remark(&migration->findings, "no file is from this controller, so it may have to be given a vote afterwards");
-    if (!given) return true;
+    if (!given || migration->is_resumed) return true;
     struct findings kept = migration->findings; /* only the newest file's findings matter */
     findings_init(&migration->findings);
     const Skiff__Handover *own = read_own_handover(migration);
@@ -217,8 +217,10 @@ static int migrate_node(struct migration *migration, const struct cli_command *c
     const struct direction *direction = migration->direction;
     bool is_open = survey_open_dirs(migration);
     const char *first = migration->dirs[0].path;
-    if (is_open && !migration->is_dry && folder_has(first, direction->marker) && !folder_has(first, direction->old_metadata))
-        return end_migration(migration, command, ERR_OK);
+    migration->is_resumed = folder_has(first, direction->marker);
+    bool has_moved_metadata = folder_has(folder_join(&migration->arena, first, direction->marker), direction->old_metadata) ||
+                              !folder_has(first, direction->old_metadata);
+    if (is_open && !migration->is_dry && migration->is_resumed && has_moved_metadata) return end_migration(migration, command, ERR_OK);
     (void)snprintf(migration->node_dirs.controller, sizeof migration->node_dirs.controller, "%s/controller", first);
     if (is_open && check_whose_dirs(migration) && gather_handovers(migration, command) && load_newest_state(migration)) {
         print_migration_summary(migration);

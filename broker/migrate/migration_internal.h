@@ -1,6 +1,7 @@
 /* What the two directions of a migration share. After all checks a node is changed in these steps:
  *
- *  1. Each directory gets a *marker*, a folder whose name is that of no partition. Neither Kafka nor Skiff starts beside it.
+ *  1. Each directory gets a *marker*, a folder whose name is that of no partition. Neither Skiff nor a Kafka broker starts beside it.
+ *     Kafka does remove its mark of a clean stop when it tries, and its controller may write to its log.
  *
  *  2. The new metadata and the small files of the directories are written. This can be repeated: it leaves all that the checks read.
  *
@@ -19,6 +20,8 @@
 /* Keeps Kafka's metadata, and keeps Kafka from starting without it. */
 #define ADOPTED_FOLDER "adopted-from-kafka"
 
+#define SMALL_FILE_BYTES_MAX ((size_t)64 << 20)
+
 struct migrated_dir {
     const char *path;
     bool has_logs; /* it is in the log.dirs of a broker */
@@ -32,6 +35,7 @@ struct migration {
     struct arena arena;
     struct findings findings;
     bool is_dry;
+    bool is_resumed; /* an earlier run has passed the checks, and has got beyond step 1 */
     struct config config;
     struct listeners listeners;
     struct node_dirs node_dirs;
@@ -39,7 +43,8 @@ struct migration {
     struct migrated_dir dirs[LOG_DIRS_MAX + 1]; /* the first one has the metadata */
     size_t dir_count;
     struct handovers handovers;
-    struct image image; /* of the newest handover */
+    struct image image;      /* of the newest handover */
+    struct map cleaned_logs; /* kafka_logs.c: the names in Kafka's cleaner-offset-checkpoint */
 };
 
 struct direction {
@@ -83,5 +88,7 @@ enum err survey_each_log(struct migration *migration, enum err (*visit)(struct m
 
 /* Refuses what Kafka may have in a partition and Skiff cannot serve. */
 NODISCARD enum err kafka_log_check(struct migration *migration, const struct surveyed_log *log);
+/* A part of step 2: notes in each log how far Kafka has written and compacted it. */
+NODISCARD enum err kafka_logs_prepare(struct migration *migration);
 
 #endif

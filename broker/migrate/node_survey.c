@@ -12,8 +12,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SMALL_FILE_BYTES_MAX ((size_t)64 << 20)
-
 /* ---- opening ---- */
 
 static void add_surveyed_dir(struct migration *migration, struct slice path, bool has_logs)
@@ -231,7 +229,7 @@ static void check_log_dir(struct migration *migration, const struct migrated_dir
     struct checkpoint_survey survey = {migration, dir};
     struct folder folder;
     struct buf *text = NULL;
-    check_dir_is_current(migration, dir, broker);
+    if (!migration->is_resumed) check_dir_is_current(migration, dir, broker);
     if (dir->meta.more_shards > 0 || dir->meta.is_resharding)
         findings_refuse(&migration->findings, "%s is divided among shards: start and stop the node once with num.shards=1", dir->path);
     if (!file_read_wait(migration->env, dir->path, CHECKPOINT_RECOVERY_POINT, SMALL_FILE_BYTES_MAX, &text) && text->size > 0 &&

@@ -33,7 +33,8 @@ stop_nodes() { # NODE...
   kill "${pids[@]}"
   for node in "${pids[@]}"; do await 400 has_ended "$node" || return; done
 }
-record_files() { find "$work"/cluster/*/data* -name '*.log' -regex '.*/[^/]*-[0-9]+/[^/]*' ! -path '*/__cluster_metadata-0/*' -exec sha256sum {} + | sort; }
+# A segment that Kafka has left empty gets a batch header of 61 bytes.
+record_files() { find "$work"/cluster/*/data* -name '*.log' -size +61c -regex '.*/[^/]*-[0-9]+/[^/]*' ! -path '*/__cluster_metadata-0/*' -exec sha256sum {} + | sort; }
 save_files() { # COMMAND CONTROLLER...
   local node
   rm -f "$work"/*.handover
@@ -59,7 +60,7 @@ configure_extras() {
     file=$(config_of "$node") address=127.0.0.1:$(free_port)
     printf '%s\n' authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS \
       offsets.topic.num.partitions=3 transaction.state.log.num.partitions=3 group.initial.rebalance.delay.ms=0 \
-      broker.heartbeat.interval.ms=200 >>"$file"
+      broker.heartbeat.interval.ms=200 log.cleaner.backoff.ms=200 >>"$file"
     grep -q '^process.roles=broker' "$file" || continue
     sed -i -e "s|^\(advertised.\)\?listeners=.*|&,SASL_PLAINTEXT://$address|" -e 's|^listener.security.protocol.map=.*|&,SASL_PLAINTEXT:SASL_PLAINTEXT|' \
       -e 's|^log.dirs=\(.*\)|&,\1-2|' "$file"
@@ -113,6 +114,25 @@ list_topics_as() { # USER
 group_goes_on() { # NAME
   kcat -b "$bootstrap" -G "$1" -X auto.offset.reset=earliest -e -f '%p %o\n' "$1" >>"$work/$1.read" &&
     diff <(kcat -b "$bootstrap" -C -t "$1" -e -q -f '%p %o\n' | sort) <(sort "$work/$1.read")
+}
+
+# ---- a table that the cluster has compacted ---------------------------------------------------------------------------
+# Its first segment has only old values, and each of the others ends with one.
+write_table() {
+  awk 'BEGIN { large = sprintf("%05000d", 0); for (i = 0; i < 900; i++) print (i < 300 ? "hot" : "key" i) ":" large "\nhot:" i }' |
+    kcat -b "$bootstrap" -P -t table -K : -X batch.num.messages=1 -X max.in.flight=20
+}
+read_table() { kcat -b "$bootstrap" -C -t table -o 0 -e -q -X auto.offset.reset=error -f '%k %o\n'; }
+table_content() { read_table | awk '{ last[$1] = $2 } END { for (key in last) print key, last[key] }' | sort | sha256sum; }
+is_table_compacted() { # No replica has more than the 601 keys and the 410 records of an active segment.
+  local folder
+  for folder in "$work"/cluster/*/data*/table-0; do
+    (($("$ours" dump-log --files "$(echo "$folder"/*.log | tr ' ' ,)" 2>/dev/null | grep -c ' count: 1 ') <= 601 + 410)) || return
+  done
+}
+begin_table() {
+  "$tools/admin" "$bootstrap" create table 1 3 segment.bytes=1048576 min.cleanable.dirty.ratio=0 && write_table &&
+    tool configs --alter --topic table --add-config cleanup.policy=compact && await 120 is_table_compacted
 }
 
 # ---- transactions ----------------------------------------------------------------------------------------------------

@@ -24,6 +24,7 @@ must "Skiff starts" start_as "$ours" 3
 begin_cluster first
 matches "a running node is left alone" "a node runs there" "$("$ours" export-kafka --config "$(config_of 0)" --dry-run 2>&1)"
 
+must "a transaction is aborted" leave_transaction_open $((++transfer_runs)) 2>/dev/null
 must "a controller stops early" stop_nodes 0
 must "so it misses a topic" "$tools/admin" "$bootstrap" create late 1 3 disk.priority=low
 must "and a broker misses its records" eval 'stop_nodes 4 && write_numbers late'
@@ -34,6 +35,10 @@ refuses "one node cannot decide alone" "another controller may have newer metada
 must "the controllers save their files" save_files export-kafka 0 1 2
 check "what Kafka lacks is named" shows "disk.priority=low of late is left out" "$ours" export-kafka --config "$(config_of 1)" --dry-run
 same "only their owner can read them" 600 "$(stat -c %a "$work/0.handover")"
+seal=$(find "$work/cluster/3" -name '*.seal' | head -n 1)
+mv "$seal" "$work/seal"
+refuses "an index of aborts that is still to be made again" "txnindex may be incomplete" export-kafka 3 "$work"/*.handover
+mv "$work/seal" "$seal"
 refuses "a minority is not enough" "not from a majority of the 3 voters" export-kafka 3 "$work/0.handover"
 refuses "nor one file twice" "two of the files are from node 1" export-kafka 3 "$work"/{1,1}.handover
 head -c 100 "$work/1.handover" >"$work/cut"
@@ -63,6 +68,7 @@ check "a failed write says what to do" shows "run the same command again" eval '
 check "the node does not start meanwhile" shows "skiff adopt. has not ended" eval '! "$ours" server --config "$(config_of 3)"'
 refuses "nor does it go back" "skiff adopt. was interrupted" export-kafka 3 "$work"/*.handover
 rmdir "$work/cluster/3/data-2/meta.properties.tmp"
+rm "$work/cluster/3/data/.kafka_cleanshutdown" # as a Kafka does that tries to start
 must "the nodes are adopted, in any order of the files" eval '"$ours" adopt --config "$(config_of 0)" "$work"/{2,0,1}.handover && give_files adopt 1 2 4'
 must "one of them with fewer files" "$ours" adopt --config "$(config_of 3)" "$work"/{1,2}.handover
 mv "$work"/cluster/2/data/{adopted,adopting}-from-kafka

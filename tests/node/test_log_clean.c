@@ -1,4 +1,5 @@
 /* Compaction of one log. tests/node/fixture/keyed.h explains the letters. */
+#include "broker/log/damage.h"
 #include "tests/node/fixture/keyed.h"
 #include "tests/unit/suite.h"
 
@@ -337,9 +338,43 @@ START_TEST(random_steps_against_the_full_history)
 }
 END_TEST
 
+/* Leaves only the first of the segment's three batches, which have one size. */
+static void cut_as_kafka_does(struct keyed *k, int base_offset)
+{
+    char path[256], bytes[1024];
+    size_t size = 0;
+    (void)snprintf(path, sizeof path, LOG_PATH "/%020d.log", base_offset);
+    CHECK(sim_disk_read(k->bench.host.node, path, bytes, sizeof bytes, &size));
+    sim_disk_write(k->bench.host.node, path, bytes, size / 3);
+}
+
+/* With each recovery point, and in one pass or one for each segment. */
+START_TEST(segments_that_kafka_has_compacted_survive_a_crash_and_are_cleaned)
+{
+    struct keyed *k = log_of("a x x / b x x / c x x / x /");
+    for (int base = 0; base < 9; base += 3) cut_as_kafka_does(k, base);
+    CHECK_EQ(plog_mark_as_kafkas(k->bench.host.env, LOG_PATH, 10, true, NULL), ERR_OK);
+    k->claims.recovery_point = 3 * (_i % 4);
+    if (_i >= 4) k->bench.config.segment_bytes = 150;
+    keyed_restart(k, SIM_CRASH_PROCESS);
+    CHECK_EQ(plog_next_damaged(k->bench.log, 0), -1);
+    write_script(k, "^ c /");
+    CHECK(keyed_begin_cleaning(k));
+    CHECK_EQ(keyed_end_cleaning(k), ERR_OK);
+    CHECK_EQ(plog_cleaned_end(k->bench.log), 11);
+    ck_assert_str_eq(keyed_check(k), _i >= 4 ? "a . b . . x c" : "a b x c");
+    keyed_check_copy(k);
+    k->claims.recovery_point = 0;
+    keyed_restart(k, SIM_CRASH_POWER);
+    CHECK_EQ(plog_next_damaged(k->bench.log, 0), -1);
+    keyed_destroy(k);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
+        TEST_LOOP(segments_that_kafka_has_compacted_survive_a_crash_and_are_cleaned, 0, 8),
         TEST_LOOP(c_latest_what_a_cleaning_keeps_in_every_codec, 0, COUNT_OF(cases)),
         TEST(c_agree_a_tombstone_waits_for_the_other_replicas),
         TEST(c_agree_the_active_segment_is_closed_when_another_replica_waits_for_it),

@@ -135,6 +135,19 @@ START_TEST(an_unregistered_broker_cannot_prove_its_replica)
 }
 END_TEST
 
+START_TEST(a_replica_in_a_failed_directory_is_not_complete)
+{
+    const struct uuid lost = {{[15] = 2}}, unassigned = {{[15] = 1}}, unregistered = {{9}};
+    struct uuid directories[] = {_i ? lost : unregistered, {{2}}, unassigned};
+    struct partition_change_record change = no_change();
+    change.directories = directories, change.directories_count = 3;
+    kraft_snapshot_add(&written, KMSG_PARTITION_CHANGE_RECORD, 2, &change);
+    ck_assert(adopt_written());
+    ck_assert(node_ids_equal(image_elr(the_partition()), NODES(1, 2)));
+    ck_assert_int_eq(the_partition()->last_known_leader, NO_BROKER);
+}
+END_TEST
+
 START_TEST(a_metadata_transaction_counts_only_when_it_has_ended)
 {
     enum { OPEN, ABORTED, ENDED };
@@ -341,6 +354,7 @@ int main(void)
         TEST(only_complete_replicas_may_lead),
         TEST_LOOP(a_cleared_elr_stays_empty, 0, 2),
         TEST(an_unregistered_broker_cannot_prove_its_replica),
+        TEST_LOOP(a_replica_in_a_failed_directory_is_not_complete, 0, 2),
         TEST_LOOP(a_metadata_transaction_counts_only_when_it_has_ended, 0, 3),
         TEST(a_topic_that_is_made_again_has_no_old_settings),
         TEST_LOOP(a_stored_min_isr_wins_over_the_file, 0, 2),
