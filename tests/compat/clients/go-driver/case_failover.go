@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 	"unicode/utf16"
 )
@@ -90,6 +91,9 @@ func (r *run) leaderKilled(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.limits().NoIdempotence {
+		return r.leaderKilledAtLeastOnce(ctx, topic)
+	}
 	var got []Record
 	reader := make(chan error, 1)
 	go func() {
@@ -109,6 +113,42 @@ func (r *run) leaderKilled(ctx context.Context) error {
 		return fmt.Errorf("%d records were acknowledged, %d read", len(sent), len(got))
 	}
 	return errors.Join(sameRecords(sent, got), r.holds(ctx, topic, failoverPartitions, failoverRecords))
+}
+
+// leaderKilledAtLeastOnce: every record is read at the offset of its acknowledgement. Whatever else is read is a copy of one.
+func (r *run) leaderKilledAtLeastOnce(ctx context.Context, topic string) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var lock sync.Mutex
+	var got []Record
+	go r.library.Consume(ctx, topic, upTo(failoverPartitions), Earliest, func(record Record) bool {
+		lock.Lock()
+		defer lock.Unlock()
+		got = append(got, record)
+		return true
+	})
+	sent, err := r.sendThroughDeath(ctx, topic)
+	if err != nil {
+		return err
+	}
+	var stored int64
+	for _, end := range endsOf(sent) {
+		stored += end
+	}
+	var read []Record
+	err = await(ctx, func() string { return fmt.Sprintf("%d records are read; %d were", stored, len(read)) }, func() bool {
+		lock.Lock()
+		defer lock.Unlock()
+		read = got
+		return len(read) >= int(stored)
+	})
+	if err == nil {
+		err = errors.Join(inOrder(read), sameRecords(sent, withoutCopies(sent, read)), r.holds(ctx, topic, failoverPartitions, len(read)))
+	}
+	if err != nil {
+		return err
+	}
+	return note("at least once, for the library has no idempotent producer")
 }
 
 func (r *run) sendThroughDeath(ctx context.Context, topic string) ([]Record, error) {

@@ -127,6 +127,9 @@ func (c *crew) completeAgain(ctx context.Context, sent []Record, kept map[int32]
 			seen[placeOf(record)] = true
 		}
 		c.read = nil
+		if c.run.limits().NoIdempotence {
+			once = withoutCopies(sent, once)
+		}
 		return len(once) >= len(sent), nil
 	}
 	var taken error
@@ -140,10 +143,7 @@ func (c *crew) completeAgain(ctx context.Context, sent []Record, kept map[int32]
 
 // committed says where the group's offsets are not the ends of what was sent.
 func (c *crew) committed(ctx context.Context, sent []Record) error {
-	ends := map[int32]int64{}
-	for _, s := range sent {
-		ends[s.Partition] = max(ends[s.Partition], s.Offset+1)
-	}
+	ends := endsOf(sent)
 	offsets, err := c.run.library.Committed(ctx, c.group, c.topic)
 	if err == nil && !maps.Equal(offsets, ends) {
 		err = fmt.Errorf("the group's offsets are %v, the partitions end at %v", offsets, ends)

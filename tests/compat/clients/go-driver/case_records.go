@@ -21,7 +21,29 @@ func (r *run) roundTrip(ctx context.Context, name string, partitions int, option
 	if err != nil {
 		return nil, err
 	}
+	if r.limits().ReadsEmptyAsNull {
+		sent = emptyAsNull(sent)
+	}
 	return got, errors.Join(sameRecords(sent, got), r.holds(ctx, topic, partitions, len(records)))
+}
+
+func emptyAsNull(records []Record) []Record {
+	asRead := func(b []byte) []byte { return append([]byte(nil), b...) } // nil, if there is nothing to append
+	for i, record := range records {
+		records[i].Key, records[i].Value, records[i].Headers = asRead(record.Key), asRead(record.Value), nil
+		for _, h := range record.Headers {
+			records[i].Headers = append(records[i].Headers, Header{h.Key, asRead(h.Value)})
+		}
+	}
+	return records
+}
+
+// notingEmpty is the result of a case that has sent empty bytes.
+func (r *run) notingEmpty(err error) error {
+	if err == nil && r.limits().ReadsEmptyAsNull {
+		return note("the library reads empty as null")
+	}
+	return err
 }
 
 // holds checks by its offsets how many records a topic has.
@@ -56,6 +78,9 @@ func codec(name string) func(*run, context.Context) error {
 }
 
 func (r *run) idempotence(ctx context.Context) error {
+	if r.limits().NoIdempotence {
+		return Skip("the library has no idempotent producer")
+	}
 	_, err := r.roundTrip(ctx, "idempotence", 3, ProducerOptions{Idempotent: true}, numbered(5000))
 	return err
 }
@@ -66,7 +91,7 @@ func (r *run) headers(ctx context.Context) error {
 		{"", []byte("no name")}, {"ünïcode", []byte{0, 0xff, 0x80}},
 	}}
 	_, err := r.roundTrip(ctx, "headers", 1, ProducerOptions{}, []Record{record, {Value: []byte("without")}})
-	return err
+	return r.notingEmpty(err)
 }
 
 func (r *run) nullKeyValue(ctx context.Context) error {
@@ -75,7 +100,7 @@ func (r *run) nullKeyValue(ctx context.Context) error {
 		{Key: nil, Value: text}, {Key: text, Value: nil}, {Key: text, Value: empty}, {Key: empty, Value: text},
 		{Key: nil, Value: nil}, {Key: empty, Value: empty},
 	})
-	return err
+	return r.notingEmpty(err)
 }
 
 const (

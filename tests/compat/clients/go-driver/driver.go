@@ -71,6 +71,13 @@ type run struct {
 	library Library
 }
 
+func (r *run) limits() Limits {
+	if library, has := r.library.(LimitedLibrary); has {
+		return library.Limits()
+	}
+	return Limits{}
+}
+
 type testCase struct {
 	name  string
 	run   func(*run, context.Context) error

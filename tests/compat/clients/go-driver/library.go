@@ -62,6 +62,17 @@ type CopyingLibrary interface {
 	NewCopier(ctx context.Context, input, output string) (Copier, error)
 }
 
+// Limits is what a library cannot do, where a case has to expect less of it.
+type Limits struct {
+	NoIdempotence    bool // ProducerOptions.Idempotent has no effect, so a record that is sent again may be stored twice
+	ReadsEmptyAsNull bool // of keys, values and the values of headers
+}
+
+// LimitedLibrary is a Library that has Limits.
+type LimitedLibrary interface {
+	Limits() Limits
+}
+
 type MemberOptions struct {
 	Group, Topic string
 	Cooperative  bool

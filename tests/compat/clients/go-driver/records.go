@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -148,6 +149,30 @@ func sameRecords(sent, got []Record) error {
 		return fmt.Errorf("%d records of %d were not read", len(want), len(sent))
 	}
 	return nil
+}
+
+// withoutCopies drops what a producer without idempotence leaves: a record of a try that was stored, but not acknowledged.
+// Such a copy is equal to a record that was sent, and lies before it in the same partition.
+func withoutCopies(sent, got []Record) []Record {
+	acknowledged, byValue := map[place]bool{}, map[string][]Record{}
+	for _, s := range sent {
+		acknowledged[placeOf(s)] = true
+		byValue[string(s.Value)] = append(byValue[string(s.Value)], s)
+	}
+	return slices.DeleteFunc(slices.Clone(got), func(g Record) bool {
+		return !acknowledged[placeOf(g)] && slices.ContainsFunc(byValue[string(g.Value)], func(s Record) bool {
+			return s.Partition == g.Partition && g.Offset < s.Offset && sameRecord(s, g) == nil
+		})
+	})
+}
+
+// endsOf gives the offset behind the last record of each partition.
+func endsOf(records []Record) map[int32]int64 {
+	ends := map[int32]int64{}
+	for _, r := range records {
+		ends[r.Partition] = max(ends[r.Partition], r.Offset+1)
+	}
+	return ends
 }
 
 func sameRecord(sent, got Record) error {
