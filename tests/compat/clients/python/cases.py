@@ -274,6 +274,7 @@ def group_static(lib):
     group.join("b", instance_id="instance-b")
     group.await_owned(a=2, b=2)
     identity = group.members["a"].identity()
+    expect(identity, "a member with partitions has no identity")
     group.leave("b")
     deadline = time.monotonic() + 2  # more than a few heartbeats
     while time.monotonic() < deadline:
