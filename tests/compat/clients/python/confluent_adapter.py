@@ -45,10 +45,13 @@ def partitions_of(topic):
     return len(admin_client().list_topics(topic, WAIT_S).topics[topic].partitions)
 
 
+def producer_settings(codec="none", idempotent=False, record_bytes_max=1000000, **settings):
+    return {"acks": "all", "compression.type": codec, "enable.idempotence": idempotent, "message.max.bytes": record_bytes_max, **settings}
+
+
 class Producer:
-    def __init__(self, codec="none", idempotent=False, record_bytes_max=1000000, **settings):
-        basic = {"acks": "all", "compression.type": codec, "enable.idempotence": idempotent, "message.max.bytes": record_bytes_max}
-        self.client = ck.Producer(conf(**basic, **settings))
+    def __init__(self, **options):
+        self.client = ck.Producer(conf(**producer_settings(**options)))
 
     def send(self, topic, record, done):
         partition = {} if record.partition is None else {"partition": record.partition}
@@ -112,15 +115,19 @@ def first_and_last(topic, partition):
     return found
 
 
+def member_settings(group, cooperative=False, instance_id=None, modern=False):
+    classic = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 300,
+               "partition.assignment.strategy": "cooperative-sticky" if cooperative else "range"}
+    settings = {"group.id": group, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 200,
+                **({"group.protocol": "consumer"} if modern else classic)}
+    if instance_id:
+        settings["group.instance.id"] = instance_id
+    return settings
+
+
 class Member:
-    def __init__(self, group, topic, cooperative=False, instance_id=None, modern=False):
-        classic = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 300,
-                   "partition.assignment.strategy": "cooperative-sticky" if cooperative else "range"}
-        settings = {"group.id": group, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 200,
-                    **({"group.protocol": "consumer"} if modern else classic)}
-        if instance_id:
-            settings["group.instance.id"] = instance_id
-        self.topic, self.client = topic, ck.Consumer(conf(**settings))
+    def __init__(self, group, topic, modern=False, **options):
+        self.topic, self.client = topic, ck.Consumer(conf(**member_settings(group, modern=modern, **options)))
         self.client.subscribe([f"^{topic}$" if modern else topic])  # the broker resolves the expression
 
     def poll(self):
@@ -162,10 +169,13 @@ def transactional(transactional_id):
     return made
 
 
+def source_settings(group):
+    return {"group.id": group, "group.protocol": "consumer", "auto.offset.reset": "earliest", "enable.auto.commit": False}
+
+
 class Source:
     def __init__(self, group, topic):
-        settings = {"group.id": group, "group.protocol": "consumer", "auto.offset.reset": "earliest", "enable.auto.commit": False}
-        self.client = ck.Consumer(conf(**settings))
+        self.client = ck.Consumer(conf(**source_settings(group)))
         self.client.subscribe([topic])
 
     def take(self, most):
