@@ -97,12 +97,12 @@ describe_cluster() { # NAME...
   for name; do
     tool configs --describe --topic "$name" | sed 's/ synonyms=.*//' && tool configs --describe --user "$name" && tool configs --describe --user "$name" --client "$name" &&
       tool consumer-groups --describe --group "$name" 2>/dev/null | awk '{ print $1, $2, $3, $4, $5 }' | sort &&
-      kcat -b "$bootstrap" -C -t "$name" -e -q -f '%p %o %T %k %s\n' | sort | sha256sum || return
+      kcat -b "$bootstrap" -C -t "$name" -e -q -f '%p %o %T %k %s\n' | sort || return
   done
 }
 are_all_in_sync() { [[ -z $(tool topics --describe --under-replicated-partitions 2>&1) ]]; }
 remember_cluster() { await 60 are_all_in_sync && describe_cluster "$@" >"$work/remembered"; }
-is_as_remembered() { describe_cluster "$@" | diff "$work/remembered" -; }
+is_as_remembered() { describe_cluster "$@" | diff "$work/remembered" - >"$work/difference" || ! head -n 20 "$work/difference"; }
 
 # Not with kcat: Kafka 4 refuses the SCRAM of librdkafka before 2.6.1.
 list_topics_as() { # USER
