@@ -27,7 +27,7 @@ static enum kafka_error check_classic_join(const struct group_shard *shard, cons
     if (in->member_id.n > 0 && !slice_is_null(in->group_instance_id))
         return consumer_check_member(group, in->member_id, in->group_instance_id);
     if (consumer_find_member(group, in->member_id) || consumer_find_instance(group, in->group_instance_id)) return KAFKA_NONE;
-    return consumer_check_room(shard, group);
+    return consumer_check_room(shard, group, shard->config->group_consumer_max_size);
 }
 
 /* The caller frees the topics and the protocols. */
@@ -54,7 +54,7 @@ static enum kafka_error take_join_profile(struct group_shard *shard, struct grou
                                           const struct consumer_protocol_subscription *subscription)
 {
     struct consumer_profile profile = profile_of_join(group, request, subscription);
-    struct slice bytes = consumer_encode_profile(&profile, &request->arena);
+    struct slice bytes = consumer_encode_profile(GROUP_KIND_CONSUMER, &profile, &request->arena);
     const struct consumer_member *known = consumer_find_member(group, id);
     struct consumer_member *holder = consumer_find_instance(group, request->in.join->group_instance_id);
     enum kafka_error error = slice_is_null(bytes) ? KAFKA_INVALID_REQUEST : KAFKA_NONE;
@@ -214,7 +214,10 @@ static enum kafka_error leave_consumer_group(struct group_shard *shard, struct g
 
 void on_classic_member(struct group_shard *shard, struct group *group, struct group_request *request)
 {
-    if (consumer_defers(shard, group, request)) {
+    if (group->consumer->kind == GROUP_KIND_SHARE) {
+        if (request->type == GROUP_JOIN) request->out.join.member_id = request->in.join->member_id;
+        request_fail(shard, request, request->type == GROUP_JOIN ? KAFKA_INCONSISTENT_GROUP_PROTOCOL : KAFKA_UNKNOWN_MEMBER_ID);
+    } else if (consumer_defers(shard, group, request)) {
         struct consumer_member *member =
             request->type == GROUP_HEARTBEAT ? consumer_find_member(group, request->in.heartbeat->member_id) : NULL;
         if (member) consumer_member_heard(shard, member); /* it is alive, though it cannot be served */

@@ -1,5 +1,7 @@
 /* A group of the consumer protocol (KIP-848): the coordinator assigns the partitions, and each member moves to its share by heartbeats.
  *
+ * A share group (KIP-932) is one of these, too, of another kind. Its members may have the same partitions, and revoke nothing.
+ *
  * It hangs at a struct group (group.h), which keeps the offsets and has no classic members meanwhile. Code outside this folder only reads
  * it. One owner thread: the shard's.
  *
@@ -15,6 +17,8 @@
  *
  *   profile           What a member has said about itself: subscription, rack, timeouts. Kafka's ConsumerGroupMemberMetadataValue.
  *
+ *   ledger            The partitions of a share group that have a state in __share_group_state (share_ledger.c).
+ *
  *   classic member    One that speaks JoinGroup, SyncGroup and Heartbeat while the group migrates. Its generation is its member epoch.
  *
  * Memory is ahead of the log: a change is a record that takes effect at once, and answers wait until it is committed (consumer_log.c). */
@@ -23,6 +27,7 @@
 
 #include "broker/coordinator/consumer_sets.h"
 #include "broker/coordinator/group.h"
+#include "broker/coordinator/group_cluster.h"
 
 #include "proto/codec.h"
 
@@ -95,13 +100,22 @@ struct consumer_logged {
     uint32_t snapshot_serial; /* of the last snapshot that has it */
 };
 
+/* Stands in the since_epoch of a partition of the ledger. */
+enum ledger_status {
+    LEDGER_MAKING,  /* its state may exist */
+    LEDGER_READY,   /* its state exists, and members may get it */
+    LEDGER_ERASING, /* the states of its topic are being deleted; the partition is -1 */
+};
+
 struct consumer_group {
     /* What the records say. */
+    enum group_kind kind;
     int32_t epoch, assignment_epoch;
     int64_t topics_hash;      /* of the subscribed topics as they were when the epoch began */
     int64_t assigned_wall_ms; /* when the targets were made, or the last member went */
     struct map members;       /* id -> struct consumer_member */
     struct map regexes;       /* text -> struct consumer_regex */
+    struct held_set ledger;
     /* What follows from that. */
     struct map instances;               /* instance id -> struct consumer_member */
     struct counted_set held;            /* partitions that a member holds */
@@ -113,6 +127,8 @@ struct consumer_group {
     int64_t resume_ms;      /* after a refused batch requests are turned away until then */
     bool is_downgrading;    /* the records that make it a classic group are on their way; nothing else is written meanwhile */
     bool is_too_large_to_downgrade;
+    uint64_t errand_token;   /* of the share group's last errand */
+    int64_t errand_until_ms; /* no other one leaves before its report, or this time */
     /* The way to the log. */
     struct map logged;         /* key -> struct consumer_logged */
     struct list queue;         /* records that are not committed, and the answers behind them */
@@ -133,7 +149,13 @@ enum consumer_group_state consumer_group_state(const struct consumer_group *cons
 /* As ConsumerGroupDescribe names it. */
 const char *consumer_group_state_name(enum consumer_group_state state);
 
-/* The members of a group of either kind. */
+/* `group` may be NULL. */
+static inline bool group_is_of_kind(const struct group *group, enum group_kind kind)
+{
+    return group && group->consumer && group->consumer->kind == kind;
+}
+
+/* The members of a group of any kind. */
 static inline uint32_t group_size(const struct group *group)
 {
     return group->consumer ? map_count(&group->consumer->members) : group_member_count(group);

@@ -32,7 +32,7 @@ struct beat {
 
 /* ---- the request by itself ---- */
 
-static bool is_blank_field(struct slice text) { return !slice_is_null(text) && str_trim(text).n == 0; }
+bool is_blank_field(struct slice text) { return !slice_is_null(text) && str_trim(text).n == 0; }
 
 static const char *heartbeat_flaw(const struct consumer_group_heartbeat_request *in, int16_t version)
 {
@@ -68,6 +68,11 @@ enum kafka_error group_check_consumer_heartbeat(const struct group_config *confi
 
 /* ---- the request and the group ---- */
 
+static enum kafka_error refuse_other_kind(const struct beat *beat)
+{
+    return EXPLAINED(beat->request, KAFKA_GROUP_ID_NOT_FOUND, "Group %.*s is not a consumer group.", SLICE_ARG(beat->in->group_id));
+}
+
 static enum kafka_error check_beat_member(const struct beat *beat)
 {
     const struct consumer_group_heartbeat_request *in = beat->in;
@@ -75,8 +80,7 @@ static enum kafka_error check_beat_member(const struct beat *beat)
     if (!beat->group)
         return EXPLAINED(request, KAFKA_GROUP_ID_NOT_FOUND, "%s %.*s not found.", in->member_epoch < 0 ? "Group" : "Consumer group",
                          SLICE_ARG(in->group_id));
-    if (!beat->group->consumer)
-        return EXPLAINED(request, KAFKA_GROUP_ID_NOT_FOUND, "Group %.*s is not a consumer group.", SLICE_ARG(in->group_id));
+    if (!beat->group->consumer) return refuse_other_kind(beat);
     enum kafka_error error = consumer_check_member(beat->group, in->member_id, in->instance_id);
     if (error == KAFKA_NONE) return error;
     const struct consumer_member *holder = consumer_find_instance(beat->group, in->instance_id);
@@ -112,7 +116,7 @@ static enum kafka_error check_beat_join(const struct beat *beat)
     if (beat->group && group_find_member(beat->group, beat->member_id))
         return EXPLAINED(beat->request, KAFKA_INVALID_REQUEST, "MemberId %.*s belongs to a classic member. Choose another one.",
                          SLICE_ARG(beat->member_id));
-    enum kafka_error error = consumer_check_room(beat->shard, beat->group);
+    enum kafka_error error = consumer_check_room(beat->shard, beat->group, beat->shard->config->group_consumer_max_size);
     if (error != KAFKA_GROUP_MAX_SIZE_REACHED) return error;
     return EXPLAINED(beat->request, error, "The consumer group has reached its maximum capacity of %u members.",
                      beat->group ? group_size(beat->group) : 0);
@@ -183,7 +187,7 @@ static enum kafka_error take_beat_profile(struct beat *beat, bool *is_resubscrib
     const struct consumer_member *member = consumer_find_member(beat->group, beat->member_id);
     if (!tells_profile(beat, member)) return KAFKA_NONE;
     struct consumer_profile profile = profile_after_beat(beat, member);
-    struct slice bytes = consumer_encode_profile(&profile, &beat->request->arena);
+    struct slice bytes = consumer_encode_profile(GROUP_KIND_CONSUMER, &profile, &beat->request->arena);
     enum kafka_error error = check_beat_regex(beat);
     if (!error && slice_is_null(bytes))
         error = EXPLAINED(beat->request, KAFKA_INVALID_REQUEST,
@@ -223,13 +227,12 @@ static bool reports_exactly(struct consumer_owned owned, const struct held_set *
 static void fill_beat_answer(const struct beat *beat, struct consumer_member *member)
 {
     const struct consumer_group_heartbeat_request *in = beat->in;
-    const struct group_cluster *cluster = beat->shard->config->cluster;
     struct consumer_group_heartbeat_response *out = &beat->request->out.consumer_heartbeat;
     bool has_subscription = in->subscribed_topic_names_count >= 0 || !slice_is_null(in->subscribed_topic_regex);
     bool is_full = in->rebalance_timeout_ms != -1 && has_subscription && beat->owned.count >= 0;
     out->member_id = beat->member_id;
     out->member_epoch = member->holding.epoch;
-    out->heartbeat_interval_ms = cluster->setting(cluster, beat->group->id, CONSUMER_HEARTBEAT_INTERVAL_MS);
+    out->heartbeat_interval_ms = consumer_setting_of(beat->shard, beat->group, CONSUMER_HEARTBEAT_INTERVAL_MS);
     bool is_due = in->member_epoch != out->member_epoch || beat->shard->now_ms >= member->tell_again_ms;
     if (!is_full && (member->knows_assignment || !is_due)) return;
     member->tell_again_ms = beat->shard->now_ms + out->heartbeat_interval_ms;
@@ -308,6 +311,10 @@ void on_consumer_heartbeat(struct group_shard *shard, struct group_request *requ
     const struct consumer_group_heartbeat_request *in = request->in.consumer_heartbeat;
     struct beat beat = {
         shard, group_get(shard, request->group_id), request, in, in->member_id, {in->topic_partitions, in->topic_partitions_count}};
+    if (beat.group && beat.group->consumer && beat.group->consumer->kind != GROUP_KIND_CONSUMER) {
+        request_fail(shard, request, refuse_other_kind(&beat));
+        return;
+    }
     struct consumer_member *member = consumer_find_member(beat.group, in->member_id);
     if (beat.group && beat.group->consumer ? consumer_defers(shard, beat.group, request) : classic_group_defers(&beat)) {
         if (member) consumer_member_heard(shard, member); /* it is alive, though it cannot be served */

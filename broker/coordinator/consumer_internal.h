@@ -11,7 +11,7 @@
 
 /* ---- records become state (consumer_state.c) ---- */
 
-void consumer_create(struct group_shard *shard, struct group *group);
+void consumer_create(struct group_shard *shard, struct group *group, enum group_kind kind);
 /* Does nothing for a classic group. No answer may wait. */
 void consumer_destroy(struct group_shard *shard, struct group *group);
 /* Lets a record take effect; a null value is a tombstone. Returns false if it is malformed. It may free the member or regex of the key. */
@@ -22,6 +22,9 @@ void consumer_invariants(const struct group *group);
 
 /* ---- state becomes records (consumer_records.c); each takes effect at once ---- */
 
+/* For values without long strings, which can always be encoded. */
+void consumer_write_value(struct group_shard *shard, struct group *group, enum consumer_record kind, struct slice name,
+                          const union consumer_value *value);
 void consumer_write_epoch(struct group_shard *shard, struct group *group, int32_t epoch, int64_t topics_hash);
 void consumer_write_assignment_epoch(struct group_shard *shard, struct group *group, int32_t epoch);
 void consumer_write_target(struct group_shard *shard, struct group *group, struct slice member_id, const struct held_set *target);
@@ -30,7 +33,7 @@ void consumer_write_member_tombstones(struct group_shard *shard, struct consumer
 /* Returns false, and writes nothing, if the record would be too large. */
 bool consumer_write_regex(struct group_shard *shard, struct consumer_regex *regex, const struct name_set *topics);
 /* The value of the record, in the arena; SLICE_NULL if it would be too large. */
-struct slice consumer_encode_profile(const struct consumer_profile *profile, struct arena *arena);
+struct slice consumer_encode_profile(enum group_kind kind, const struct consumer_profile *profile, struct arena *arena);
 /* Calls `take` with the key of each record that the group may have, in the order in which Kafka needs their tombstones. */
 void consumer_each_key(const struct group *group, void (*take)(void *context, struct slice key), void *context);
 
@@ -89,13 +92,14 @@ struct consumer_owned {
 size_t consumer_owned_count(struct consumer_owned owned);
 size_t consumer_owned_in(struct consumer_owned owned, const struct held_set *set);
 
+int32_t consumer_setting_of(const struct group_shard *shard, const struct group *group, enum consumer_setting setting);
 /* They return NULL also if `group` is NULL or classic. */
 struct consumer_member *consumer_find_member(const struct group *group, struct slice id);
 struct consumer_member *consumer_find_instance(const struct group *group, struct slice instance_id);
 /* NONE, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID. */
 enum kafka_error consumer_check_member(const struct group *group, struct slice id, struct slice instance_id);
 /* Whether the group, which may be NULL or classic, has room for another member. */
-enum kafka_error consumer_check_room(const struct group_shard *shard, const struct group *group);
+enum kafka_error consumer_check_room(const struct group_shard *shard, const struct group *group, int32_t size_max);
 /* The same for a subscription to these names. */
 bool consumer_has_room_for_topics(const struct group *group, const struct name_set *names);
 struct slice consumer_new_member_id(struct group_request *request);
@@ -104,6 +108,8 @@ void consumer_replace_member(struct group_shard *shard, struct consumer_member *
 /* Adds the member or changes its profile; `bytes` is that encoded. Returns whether its subscription has changed. */
 bool consumer_set_profile(struct group_shard *shard, struct group *group, struct slice id, const struct consumer_profile *profile,
                           struct slice bytes);
+/* Leaves out the topics that are gone, or to which the member no longer subscribes: the next targets may be a while away. */
+struct held_set consumer_wanted_part(const struct group_cluster *cluster, const struct consumer_member *member, const struct held_set *set);
 /* Moves the member as near to its target as is safe. `is_resubscribed`: its target may have topics that it no longer wants. */
 void consumer_reconcile(struct group_shard *shard, struct consumer_member *member, struct consumer_owned owned, bool is_resubscribed);
 /* Whether another member holds a part of this one's target. */
@@ -144,6 +150,8 @@ void consumer_downgrade(struct group_shard *shard, struct group *group, bool mus
 
 /* ---- requests (consumer_heartbeat.c, consumer_classic.c, consumer_query.c) ---- */
 
+/* Whether a field of a request is there, and has only blanks. */
+bool is_blank_field(struct slice text);
 void on_consumer_heartbeat(struct group_shard *shard, struct group_request *request);
 /* JoinGroup, SyncGroup, Heartbeat or LeaveGroup for a consumer group. */
 void on_classic_member(struct group_shard *shard, struct group *group, struct group_request *request);

@@ -92,7 +92,11 @@ static void keep_logged_record(const struct group_shard *shard, struct consumer_
 
 bool consumer_replay(struct group_shard *shard, struct group *group, const struct group_record_key *key, const struct group_record *record)
 {
-    if (!group->consumer) consumer_create(shard, group);
+    if (group->consumer && group->consumer->kind != key->group_kind) { /* a group that had this name before, or has it now */
+        if (slice_is_null(record->value)) return true;
+        consumer_destroy(shard, group);
+    }
+    if (!group->consumer) consumer_create(shard, group, key->group_kind);
     bool is_sound = consumer_apply(shard, group, key, record->value);
     if (is_sound) keep_logged_record(shard, group->consumer, record);
     if (map_count(&group->consumer->logged) == 0) consumer_destroy(shard, group);
@@ -120,7 +124,7 @@ void consumer_write(struct group_shard *shard, struct group *group, enum consume
 {
     struct writer key;
     writer_init(&key, 128);
-    group_record_write_consumer_key(&key, kind, group->id, name);
+    group_record_write_consumer_key(&key, group->consumer->kind, kind, group->id, name);
     consumer_queue_record(group, writer_slice(&key), value);
     apply_own_record(shard, group, writer_slice(&key), value);
     writer_deinit(&key);
@@ -252,8 +256,10 @@ void consumer_on_refused(struct group_shard *shard, struct group_batch *batch, e
         consumer->is_too_large_to_downgrade = true;
         error = error_of_others;
     }
+    bool has_lost_errand = false;
     LIST_FOR_EACH (&consumer->queue, node) {
         if (queued_of(node)->request) {
+            has_lost_errand |= queued_of(node)->request->errand.count > 0;
             fail_queued_answer(shard, consumer, queued_of(node), error);
             error = error_of_others;
         } else
@@ -261,6 +267,7 @@ void consumer_on_refused(struct group_shard *shard, struct group_batch *batch, e
     }
     consumer->is_downgrading = false;
     consumer->assigned_ms = -1;
+    if (has_lost_errand) consumer->errand_until_ms = 0;
     consumer->resume_ms = shard->now_ms + map_count(&consumer->members) / CONSUMER_MEMBERS_PER_MS;
     consumer_start_timers(shard, group);
     go_on_after_batch(shard, group);

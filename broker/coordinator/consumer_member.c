@@ -21,6 +21,11 @@
 
 /* ---- questions ---- */
 
+int32_t consumer_setting_of(const struct group_shard *shard, const struct group *group, enum consumer_setting setting)
+{
+    return shard->config->cluster->setting(shard->config->cluster, group->id, group->consumer->kind, setting);
+}
+
 struct consumer_member *consumer_find_member(const struct group *group, struct slice id)
 {
     return group && group->consumer && !slice_is_null(id) ? map_get(&group->consumer->members, id) : NULL;
@@ -39,10 +44,10 @@ enum kafka_error consumer_check_member(const struct group *group, struct slice i
     return slice_equal(member->id, id) ? KAFKA_NONE : KAFKA_FENCED_INSTANCE_ID;
 }
 
-enum kafka_error consumer_check_room(const struct group_shard *shard, const struct group *group)
+enum kafka_error consumer_check_room(const struct group_shard *shard, const struct group *group, int32_t size_max)
 {
     int64_t size = group ? group_size(group) : 0, topics = group && group->consumer ? map_count(&group->consumer->topics.keys) : 0;
-    if (size >= shard->config->group_consumer_max_size || size * topics >= MEMBERS_TIMES_TOPICS_MAX) return KAFKA_GROUP_MAX_SIZE_REACHED;
+    if (size >= size_max || size * topics >= MEMBERS_TIMES_TOPICS_MAX) return KAFKA_GROUP_MAX_SIZE_REACHED;
     return shard_is_full(shard) ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE;
 }
 
@@ -83,11 +88,10 @@ size_t consumer_owned_in(struct consumer_owned owned, const struct held_set *set
 
 void consumer_member_heard(struct group_shard *shard, struct consumer_member *member)
 {
-    const struct group_cluster *cluster = shard->config->cluster;
     member->heard_ms = shard->now_ms;
     timer_set(shard, &member->session,
               consumer_member_is_classic(member) ? member->profile.session_timeout_ms
-                                                 : cluster->setting(cluster, member->group->id, CONSUMER_SESSION_TIMEOUT_MS));
+                                                 : consumer_setting_of(shard, member->group, CONSUMER_SESSION_TIMEOUT_MS));
 }
 
 void consumer_start_deadline(struct group_shard *shard, struct consumer_member *member)
@@ -230,8 +234,7 @@ static bool member_wants_topic(const struct group_cluster *cluster, const struct
     return regex && name_set_has(&regex->topics, topic.name);
 }
 
-/* Leaves out the topics that are gone, or to which the member no longer subscribes: the next targets may be a while away. */
-static struct held_set wanted_part_of(const struct group_cluster *cluster, const struct consumer_member *member, const struct held_set *set)
+struct held_set consumer_wanted_part(const struct group_cluster *cluster, const struct consumer_member *member, const struct held_set *set)
 {
     struct held_set wanted = {0};
     bool is_wanted = false;
@@ -303,7 +306,7 @@ void consumer_reconcile(struct group_shard *shard, struct consumer_member *membe
     bool is_busy = may_still_own(owned, &now->revoking);
     bool is_there = now->progress == CONSUMER_SETTLED && now->epoch == member->group->consumer->assignment_epoch;
     if ((is_busy || is_there) && !is_resubscribed) return;
-    struct held_set wanted = wanted_part_of(shard->config->cluster, member, is_busy ? &now->assigned : &member->target);
+    struct held_set wanted = consumer_wanted_part(shard->config->cluster, member, is_busy ? &now->assigned : &member->target);
     struct consumer_holding next = {.epoch = now->epoch, .previous_epoch = now->epoch, .progress = CONSUMER_REVOKING};
     keep_or_revoke(&now->assigned, &wanted, &next);
     if (is_busy) keep_or_revoke(&now->revoking, &(struct held_set){0}, &next);

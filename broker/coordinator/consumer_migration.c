@@ -134,7 +134,7 @@ static const char *read_migrant(const struct group_shard *shard, const struct gr
         .protocol_count = member->protocol_count,
     };
     out->id = member->id;
-    out->profile = consumer_encode_profile(&profile, arena);
+    out->profile = consumer_encode_profile(GROUP_KIND_CONSUMER, &profile, arena);
     out->owned = consumer_owned_by(shard, &subscription, arena);
     name_set_deinit(&profile.topics);
     return slice_is_null(out->profile) ? "the protocols of a member are too many or too large" : NULL;
@@ -229,7 +229,7 @@ static void take_migrants_over(struct group_shard *shard, struct group *group, s
     for (uint32_t i = 0; i < count; i++) claim_assigned(&claims, &migrants[i]);
     for (uint32_t i = 0; i < count; i++) claim_still_owned(&claims, &migrants[i]);
     map_deinit(&claims.taken);
-    consumer_create(shard, group);
+    consumer_create(shard, group, GROUP_KIND_CONSUMER);
     write_migrants(shard, group, migrants, count);
     consumer_start_timers(shard, group);
     MAP_FOR_EACH (&group->members, struct group_member, member) {
@@ -255,6 +255,7 @@ const char *consumer_upgrade(struct group_shard *shard, struct group *group)
 bool consumer_can_downgrade(const struct group_shard *shard, const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
+    if (consumer->kind != GROUP_KIND_CONSUMER) return false;
     if (!shard->config->may_downgrade || consumer->classic_count != group_size(group)) return false;
     if ((int64_t)group_size(group) > shard->config->group_max_size || consumer->is_too_large_to_downgrade) return false;
     if (consumer->bytes > GROUP_BATCH_BYTES_MAX) return false;

@@ -10,6 +10,7 @@ enum { MEMBER_TYPE_CLASSIC, MEMBER_TYPE_CONSUMER };
 enum consumer_group_state consumer_group_state(const struct consumer_group *consumer)
 {
     if (map_count(&consumer->members) == 0) return CONSUMER_GROUP_EMPTY;
+    if (consumer->kind == GROUP_KIND_SHARE) return CONSUMER_GROUP_STABLE;
     if (consumer->assignment_epoch != consumer->epoch) return CONSUMER_GROUP_ASSIGNING;
     MAP_FOR_EACH (&consumer->members, const struct consumer_member, member)
         if (member->holding.progress != CONSUMER_SETTLED || member->holding.epoch != consumer->epoch) return CONSUMER_GROUP_RECONCILING;
@@ -76,7 +77,7 @@ void group_shard_describe_consumer(const struct group_shard *shard, struct slice
     const struct group *group = group_shard_find(shard, group_id);
     CODEC_INIT(consumer_group_describe_response_groups, out);
     out->group_id = group_id;
-    if (!group || !group->consumer) {
+    if (!group_is_of_kind(group, GROUP_KIND_CONSUMER)) {
         out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
         out->error_message = arena_explain(arena, "Group %.*s %s.", SLICE_ARG(group_id), group ? "is not a consumer group" : "not found");
         return;
@@ -123,6 +124,7 @@ static bool is_commit_epoch_good(const struct group_cluster *cluster, const stru
 enum kafka_error consumer_check_commit(const struct group_shard *shard, const struct group *group, const struct group_request *request)
 {
     const struct offset_commit_request *in = request->in.commit;
+    if (group->consumer->kind == GROUP_KIND_SHARE) return KAFKA_GROUP_ID_NOT_FOUND;
     if (in->generation_id_or_member_epoch < 0 && group_size(group) == 0) return KAFKA_NONE;
     bool is_nameless = in->generation_id_or_member_epoch == -1 && in->member_id.n == 0 && slice_is_null(in->group_instance_id);
     if (request->is_transactional && is_nameless) return KAFKA_NONE; /* a producer from before KIP-447 */
@@ -136,6 +138,7 @@ enum kafka_error consumer_check_commit(const struct group_shard *shard, const st
 
 enum kafka_error consumer_check_fetch(const struct group *group, const struct offset_fetch_request_groups *in)
 {
+    if (group->consumer->kind == GROUP_KIND_SHARE) return KAFKA_GROUP_ID_NOT_FOUND;
     if (slice_is_null(in->member_id) && in->member_epoch < 0) return KAFKA_NONE;
     const struct consumer_member *member = consumer_find_member(group, in->member_id);
     if (!member) return KAFKA_UNKNOWN_MEMBER_ID;

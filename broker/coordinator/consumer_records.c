@@ -4,24 +4,23 @@
 #include "common/assert.h"
 
 /* Returns SLICE_NULL if the value has more than `bytes_max`. */
-static struct slice encode_consumer_value(enum consumer_record kind, const union consumer_value *value, size_t bytes_max,
-                                          struct arena *arena)
+static struct slice encode_consumer_value(enum group_kind group_kind, enum consumer_record kind, const union consumer_value *value,
+                                          size_t bytes_max, struct arena *arena)
 {
     struct writer w;
     writer_init(&w, 256);
-    bool fits = group_record_write_consumer(&w, kind, value) == ERR_OK && writer_size(&w) <= bytes_max;
+    bool fits = group_record_write_consumer(&w, group_kind, kind, value) == ERR_OK && writer_size(&w) <= bytes_max;
     struct slice bytes = fits ? arena_copy(arena, writer_slice(&w)) : SLICE_NULL;
     writer_deinit(&w);
     return bytes;
 }
 
-/* For values without strings, which can always be encoded. */
-static void write_consumer_value(struct group_shard *shard, struct group *group, enum consumer_record kind, struct slice name,
-                                 const union consumer_value *value)
+void consumer_write_value(struct group_shard *shard, struct group *group, enum consumer_record kind, struct slice name,
+                          const union consumer_value *value)
 {
     struct writer w;
     writer_init(&w, 256);
-    enum err err = group_record_write_consumer(&w, kind, value);
+    enum err err = group_record_write_consumer(&w, group->consumer->kind, kind, value);
     ASSERT(err == ERR_OK);
     consumer_write(shard, group, kind, name, writer_slice(&w));
     writer_deinit(&w);
@@ -30,13 +29,13 @@ static void write_consumer_value(struct group_shard *shard, struct group *group,
 void consumer_write_epoch(struct group_shard *shard, struct group *group, int32_t epoch, int64_t topics_hash)
 {
     union consumer_value value = {.epoch = {epoch, topics_hash}};
-    write_consumer_value(shard, group, CONSUMER_RECORD_EPOCH, SLICE_NULL, &value);
+    consumer_write_value(shard, group, CONSUMER_RECORD_EPOCH, SLICE_NULL, &value);
 }
 
 void consumer_write_assignment_epoch(struct group_shard *shard, struct group *group, int32_t epoch)
 {
     union consumer_value value = {.assignment_epoch = {epoch, shard->wall_ms}};
-    write_consumer_value(shard, group, CONSUMER_RECORD_ASSIGNMENT_EPOCH, SLICE_NULL, &value);
+    consumer_write_value(shard, group, CONSUMER_RECORD_ASSIGNMENT_EPOCH, SLICE_NULL, &value);
 }
 
 void consumer_write_target(struct group_shard *shard, struct group *group, struct slice member_id, const struct held_set *target)
@@ -50,7 +49,7 @@ void consumer_write_target(struct group_shard *shard, struct group *group, struc
         out[i] =
             (struct consumer_group_target_assignment_member_value_topic_partitions){topics[i].id, topics[i].partitions, topics[i].count};
     union consumer_value value = {.target = {out, count}};
-    write_consumer_value(shard, group, CONSUMER_RECORD_TARGET, member_id, &value);
+    consumer_write_value(shard, group, CONSUMER_RECORD_TARGET, member_id, &value);
     arena_deinit(&arena);
 }
 
@@ -74,7 +73,7 @@ void consumer_write_holding(struct group_shard *shard, struct group *group, stru
     struct consumer_group_current_member_assignment_value *out = &value.holding;
     out->assigned_partitions = held_set_to_record(&holding->assigned, &arena, &out->assigned_partitions_count);
     out->partitions_pending_revocation = held_set_to_record(&holding->revoking, &arena, &out->partitions_pending_revocation_count);
-    write_consumer_value(shard, group, CONSUMER_RECORD_HOLDING, member_id, &value);
+    consumer_write_value(shard, group, CONSUMER_RECORD_HOLDING, member_id, &value);
     arena_deinit(&arena);
 }
 
@@ -93,14 +92,14 @@ bool consumer_write_regex(struct group_shard *shard, struct consumer_regex *rege
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     union consumer_value value = {.regex = {topics->items, topics->count, shard->config->cluster->version, shard->wall_ms}};
-    struct slice bytes = encode_consumer_value(CONSUMER_RECORD_REGEX, &value, CONSUMER_RECORD_BYTES_MAX, &arena);
+    struct slice bytes = encode_consumer_value(GROUP_KIND_CONSUMER, CONSUMER_RECORD_REGEX, &value, CONSUMER_RECORD_BYTES_MAX, &arena);
     bool fits = !slice_is_null(bytes);
     if (fits) consumer_write(shard, regex->group, CONSUMER_RECORD_REGEX, regex->text, bytes);
     arena_deinit(&arena);
     return fits;
 }
 
-struct slice consumer_encode_profile(const struct consumer_profile *profile, struct arena *arena)
+struct slice consumer_encode_profile(enum group_kind kind, const struct consumer_profile *profile, struct arena *arena)
 {
     struct consumer_group_member_metadata_value_supported_protocols protocols[CONSUMER_PROTOCOLS_MAX];
     if (profile->protocol_count > CONSUMER_PROTOCOLS_MAX) return SLICE_NULL;
@@ -122,7 +121,7 @@ struct slice consumer_encode_profile(const struct consumer_profile *profile, str
         .server_assignor = profile->assignor,
         .classic_member_metadata = profile->protocol_count ? &classic : NULL,
     };
-    return encode_consumer_value(CONSUMER_RECORD_PROFILE, &value, CONSUMER_RECORD_BYTES_MAX, arena);
+    return encode_consumer_value(kind, CONSUMER_RECORD_PROFILE, &value, CONSUMER_RECORD_BYTES_MAX, arena);
 }
 
 struct key_walk {
@@ -134,8 +133,9 @@ struct key_walk {
 static void walk_consumer_key(const struct key_walk *walk, enum consumer_record kind, struct slice name)
 {
     struct writer w;
+    if (!group_kind_has_record(walk->group->consumer->kind, kind)) return;
     writer_init(&w, 128);
-    group_record_write_consumer_key(&w, kind, walk->group->id, name);
+    group_record_write_consumer_key(&w, walk->group->consumer->kind, kind, walk->group->id, name);
     walk->take(walk->context, writer_slice(&w));
     writer_deinit(&w);
 }
@@ -152,5 +152,6 @@ void consumer_each_key(const struct group *group, void (*take)(void *context, st
         walk_consumer_key(&walk, CONSUMER_RECORD_REGEX, regex->text);
     walk_consumer_key(&walk, CONSUMER_RECORD_ASSIGNMENT_EPOCH, SLICE_NULL);
     walk_consumer_key(&walk, CONSUMER_RECORD_OLD_TOPICS, SLICE_NULL);
+    walk_consumer_key(&walk, CONSUMER_RECORD_LEDGER, SLICE_NULL);
     walk_consumer_key(&walk, CONSUMER_RECORD_EPOCH, SLICE_NULL);
 }

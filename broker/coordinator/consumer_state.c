@@ -2,7 +2,7 @@
  *
  * The state depends only on the newest value of each key, not on the order of the keys. So a compacted log and a snapshot load like any
  * log, and a change is taken back by applying the older values of its keys. */
-#include "broker/coordinator/consumer_internal.h"
+#include "broker/coordinator/share_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -244,7 +244,9 @@ static void apply_consumer_value(struct group_shard *shard, struct group *group,
         consumer->assignment_epoch = value ? value->assignment_epoch.assignment_epoch : CONSUMER_FIRST_EPOCH;
         consumer->assigned_wall_ms = value ? value->assignment_epoch.assignment_timestamp : 0;
         break;
-    case CONSUMER_RECORD_OLD_TOPICS: break;
+    case CONSUMER_RECORD_OLD_TOPICS:
+    case CONSUMER_RECORDS: break;
+    case CONSUMER_RECORD_LEDGER: share_apply_ledger(consumer, value ? &value->ledger : NULL); break;
     case CONSUMER_RECORD_REGEX: apply_regex_record(shard, group, key->name, value ? &value->regex : NULL, bytes); break;
     case CONSUMER_RECORD_PROFILE:
         member = open_consumer_member(group, key->name);
@@ -273,7 +275,7 @@ bool consumer_apply(struct group_shard *shard, struct group *group, const struct
     union consumer_value parsed;
     struct arena arena;
     arena_init(&arena, SIZE_MAX); /* the codec compares each count with the bytes that are left */
-    bool is_sound = group_record_parse_consumer(key->kind, bytes, &arena, &parsed) == ERR_OK;
+    bool is_sound = group_record_parse_consumer(key->group_kind, key->kind, bytes, &arena, &parsed) == ERR_OK;
     if (is_sound)
         apply_consumer_value(shard, group, key, &parsed, bytes);
     else if (is_kept)
@@ -284,12 +286,12 @@ bool consumer_apply(struct group_shard *shard, struct group *group, const struct
 
 /* ---- life ---- */
 
-void consumer_create(struct group_shard *shard, struct group *group)
+void consumer_create(struct group_shard *shard, struct group *group, enum group_kind kind)
 {
     ASSERT(!group->consumer);
     struct consumer_group *consumer = mem_alloc(sizeof *consumer);
     *consumer = (struct consumer_group){
-        .epoch = CONSUMER_FIRST_EPOCH, .assignment_epoch = CONSUMER_FIRST_EPOCH, .hashed_version = -1, .assigned_ms = -1};
+        .kind = kind, .epoch = CONSUMER_FIRST_EPOCH, .assignment_epoch = CONSUMER_FIRST_EPOCH, .hashed_version = -1, .assigned_ms = -1};
     map_init(&consumer->members, shard->seed);
     map_init(&consumer->regexes, shard->seed);
     map_init(&consumer->instances, shard->seed);
@@ -312,6 +314,7 @@ void consumer_destroy(struct group_shard *shard, struct group *group)
         close_consumer_member(shard, member);
     }
     MAP_FOR_EACH (&consumer->regexes, const struct consumer_regex, regex) apply_regex_record(shard, group, regex->text, NULL, SLICE_NULL);
+    share_apply_ledger(consumer, NULL);
     consumer_forget_log(consumer);
     ASSERT(consumer_bytes(consumer) == sizeof *consumer);
     map_deinit(&consumer->members);

@@ -1,5 +1,5 @@
 /* When the epoch of a consumer group rises, and how its members get their targets. See consumer_group.h, assignor.h. */
-#include "broker/coordinator/consumer_internal.h"
+#include "broker/coordinator/share_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -30,7 +30,8 @@ static int64_t hash_subscribed_topics(const struct group_cluster *cluster, const
         struct known_topic topic;
         if (!cluster->topic_by_name(cluster, counted_key_text(name), &topic)) continue;
         uint64_t racks = consumer->rack_count > 0 ? hash_topic_racks(cluster, &topic) : 0;
-        hash += map_hash((uint64_t)topic.partition_count + racks, MAP_KEY(&topic.id));
+        uint64_t ready = (uint64_t)share_ready_count(consumer, &topic) << 32;
+        hash += map_hash((uint64_t)topic.partition_count + ready + racks, MAP_KEY(&topic.id));
     }
     return (int64_t)hash;
 }
@@ -92,6 +93,7 @@ enum assignor consumer_assignor(const struct group_shard *shard, const struct co
 {
     const struct group_config *config = shard->config;
     uint32_t votes[ASSIGNOR_COUNT + 1] = {0};
+    if (consumer->kind == GROUP_KIND_SHARE) return ASSIGNOR_UNIFORM;
     MAP_FOR_EACH (&consumer->members, const struct consumer_member, member)
         if (member->profile.assignor.n) votes[assignor_find(member->profile.assignor)]++;
     enum assignor winner = config->assignors[0];
@@ -123,9 +125,8 @@ static void plan_subscribed_topics(struct target_plan *plan, const struct consum
     plan->spec_topics = arena_calloc(&plan->arena, plan->topic_count, sizeof *plan->spec_topics);
     for (uint32_t t = 0; t < plan->topic_count; t++) {
         struct known_topic *topic = &plan->topics[t];
-        int32_t *owners = arena_calloc(&plan->arena, (size_t)topic->partition_count, sizeof *owners);
-        for (int32_t p = 0; p < topic->partition_count; p++) owners[p] = ASSIGNOR_NOBODY;
-        plan->spec_topics[t] = (struct assignor_topic){.partition_count = topic->partition_count, .owners = owners};
+        if (consumer->kind == GROUP_KIND_SHARE) topic->partition_count = share_ready_count(consumer, topic);
+        plan->spec_topics[t].partition_count = topic->partition_count;
         map_put(&plan->by_name, topic->name, topic);
         map_put(&plan->by_id, MAP_KEY(&topic->id), topic);
     }
@@ -141,10 +142,10 @@ static uint64_t planned_rack_bit(const struct target_plan *plan, struct slice ra
 static void plan_topic_racks(struct target_plan *plan, uint32_t t)
 {
     const struct known_topic *topic = &plan->topics[t];
-    uint64_t *racks = arena_calloc(&plan->arena, (size_t)topic->partition_count, sizeof *racks);
-    for (int32_t p = 0; p < topic->partition_count; p++) {
+    uint64_t *racks = arena_calloc(&plan->arena, (size_t)plan->spec_topics[t].partition_count, sizeof *racks);
+    for (int32_t p = 0; p < plan->spec_topics[t].partition_count; p++) {
         struct slice rack;
-        for (uint32_t r = 0; !slice_is_null(rack = plan->cluster->replica_rack(plan->cluster, topic, p, r)); r++)
+        for (uint32_t r = 0; !slice_is_null(rack = plan->cluster->replica_rack(plan->cluster, topic, p % topic->partition_count, r)); r++)
             racks[p] |= planned_rack_bit(plan, rack);
     }
     plan->spec_topics[t].racks = racks;
@@ -180,18 +181,46 @@ static void plan_member_topics(struct target_plan *plan, uint32_t m)
     if (!first) map_put(&plan->subscriptions, member->profile.regex, out);
 }
 
+/* A partition of a share group may have several owners. The assignor gives each partition to one member, so it is told of several copies of
+ * it, a topic's partition count apart. There are just enough copies for every member to get one: each member claims an equal part of all
+ * partitions that it could get, and a partition has as many copies as the claims on it come to. */
+static void plan_shared_copies(struct target_plan *plan)
+{
+    const uint64_t whole = (uint64_t)1 << 32;
+    uint64_t *claims = arena_calloc(&plan->arena, plan->topic_count, sizeof *claims);
+    for (const struct assignor_member *member = plan->spec_members; member < plan->spec_members + plan->member_count; member++) {
+        uint64_t partitions = 0;
+        for (uint32_t i = 0; i < member->topic_count; i++) partitions += (uint64_t)plan->topics[member->topics[i]].partition_count;
+        for (uint32_t i = 0; partitions > 0 && i < member->topic_count; i++) claims[member->topics[i]] += whole / partitions;
+    }
+    for (uint32_t t = 0; t < plan->topic_count; t++) plan->spec_topics[t].partition_count *= (int32_t)((claims[t] + whole - 1) / whole);
+}
+
+static void plan_no_owners(struct target_plan *plan, struct assignor_topic *topic)
+{
+    topic->owners = arena_calloc(&plan->arena, (size_t)topic->partition_count, sizeof *topic->owners);
+    for (int32_t p = 0; p < topic->partition_count; p++) topic->owners[p] = ASSIGNOR_NOBODY;
+}
+
+/* The member keeps the first copy that is free, or else takes the last one. */
+static void plan_last_owner(const struct known_topic *topic, const struct assignor_topic *copies, int32_t partition, uint32_t m)
+{
+    int32_t at = partition;
+    while (at + topic->partition_count < copies->partition_count && copies->owners[at] != ASSIGNOR_NOBODY) at += topic->partition_count;
+    if (at < copies->partition_count) copies->owners[at] = (int32_t)m;
+}
+
 static void plan_one_member(struct target_plan *plan, uint32_t m)
 {
     const struct consumer_member *member = plan->members[m];
     struct slice rack = member->profile.rack;
-    plan_member_topics(plan, m);
     if (rack.n && !planned_rack_bit(plan, rack) && plan->rack_count < ASSIGNOR_RACKS_MAX) plan->racks[plan->rack_count++] = rack;
     plan->spec_members[m].rack = planned_rack_bit(plan, rack);
     for (uint32_t i = 0; i < member->target.count; i++) {
         const struct held_partition *held = &member->target.items[i];
         const struct known_topic *topic = map_get(&plan->by_id, MAP_KEY(&held->topic_id));
         if (topic && held->partition >= 0 && held->partition < topic->partition_count)
-            plan->spec_topics[topic - plan->topics].owners[held->partition] = (int32_t)m;
+            plan_last_owner(topic, &plan->spec_topics[topic - plan->topics], held->partition, m);
     }
 }
 
@@ -201,6 +230,9 @@ static void plan_all_members(struct target_plan *plan, const struct consumer_gro
     MAP_FOR_EACH (&consumer->members, struct consumer_member, member) plan->members[plan->member_count++] = member;
     qsort(plan->members, plan->member_count, sizeof(struct consumer_member *), compare_planned_members);
     plan->spec_members = arena_calloc(&plan->arena, plan->member_count, sizeof *plan->spec_members);
+    for (uint32_t m = 0; m < plan->member_count; m++) plan_member_topics(plan, m);
+    if (consumer->kind == GROUP_KIND_SHARE) plan_shared_copies(plan);
+    for (uint32_t t = 0; t < plan->topic_count; t++) plan_no_owners(plan, &plan->spec_topics[t]);
     for (uint32_t m = 0; m < plan->member_count; m++) plan_one_member(plan, m);
     for (uint32_t t = 0; plan->rack_count > 0 && t < plan->topic_count; t++) plan_topic_racks(plan, t);
 }
@@ -214,8 +246,8 @@ static void write_planned_targets(struct group_shard *shard, struct group *group
     struct held_set *targets = arena_calloc(&plan->arena, plan->member_count, sizeof *targets);
     for (uint32_t t = 0; t < plan->topic_count; t++) {
         const int32_t *owners = plan->spec_topics[t].owners;
-        for (int32_t p = 0; p < plan->topics[t].partition_count; p++)
-            if (owners[p] != ASSIGNOR_NOBODY) held_set_add(&targets[owners[p]], plan->topics[t].id, p, 0);
+        for (int32_t p = 0; p < plan->spec_topics[t].partition_count; p++)
+            if (owners[p] != ASSIGNOR_NOBODY) held_set_add(&targets[owners[p]], plan->topics[t].id, p % plan->topics[t].partition_count, 0);
     }
     for (uint32_t m = 0; m < plan->member_count; m++) {
         const struct consumer_member *member = plan->members[m];
@@ -253,11 +285,10 @@ static void make_group_targets(struct group_shard *shard, struct group *group)
 static bool are_targets_due(const struct group_shard *shard, const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
-    const struct group_cluster *cluster = shard->config->cluster;
     if (consumer->assignment_epoch == consumer->epoch) return false;
     if (consumer->assigned_ms < 0) return true;
     int64_t members = map_count(&consumer->members), pairs = members * map_count(&consumer->topics.keys);
-    int64_t pause_ms = max_i64(cluster->setting(cluster, group->id, CONSUMER_ASSIGNMENT_INTERVAL_MS),
+    int64_t pause_ms = max_i64(consumer_setting_of(shard, group, CONSUMER_ASSIGNMENT_INTERVAL_MS),
                                max_i64(members / CONSUMER_MEMBERS_PER_MS, pairs / ASSIGNED_PAIRS_PER_MS));
     return shard->now_ms >= consumer->assigned_ms + pause_ms && !shard_is_exhausted(shard);
 }

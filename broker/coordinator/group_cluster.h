@@ -12,6 +12,10 @@ struct known_topic {
     const void *source; /* for replica_rack() */
 };
 
+/* The groups whose members only send heartbeats (consumer_group.h). */
+enum group_kind { GROUP_KIND_CONSUMER, GROUP_KIND_SHARE, GROUP_KIND_STREAMS, GROUP_KINDS };
+
+/* Each kind has its own. */
 enum consumer_setting {
     CONSUMER_SESSION_TIMEOUT_MS,
     CONSUMER_HEARTBEAT_INTERVAL_MS,
@@ -30,7 +34,7 @@ struct group_cluster {
     bool (*may_see)(const struct group_cluster *cluster, struct slice subscriber, struct slice topic);
     /* Empty for a broker without a rack; SLICE_NULL behind the last replica. */
     struct slice (*replica_rack)(const struct group_cluster *cluster, const struct known_topic *topic, int32_t partition, uint32_t replica);
-    int32_t (*setting)(const struct group_cluster *cluster, struct slice group_id, enum consumer_setting setting);
+    int32_t (*setting)(const struct group_cluster *cluster, struct slice group_id, enum group_kind kind, enum consumer_setting setting);
 };
 
 #endif

@@ -2,7 +2,7 @@
  *
  * An OffsetCommit takes effect when its record is committed in the log (G-OFFMON). Several commits of a group may be on their way, and take
  * effect in the order of the log. Requests that delete offsets also delete those that are still on their way or staged. */
-#include "broker/coordinator/consumer_internal.h"
+#include "broker/coordinator/share_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -253,7 +253,7 @@ void on_offset_fetch(struct group_shard *shard, struct group_request *request)
 
 static enum kafka_error check_offset_delete(const struct group *group)
 {
-    if (!group) return KAFKA_GROUP_ID_NOT_FOUND;
+    if (!group || group_is_of_kind(group, GROUP_KIND_SHARE)) return KAFKA_GROUP_ID_NOT_FOUND;
     return group->state == GROUP_EMPTY || group_is_consumer(group) ? KAFKA_NONE : KAFKA_NON_EMPTY_GROUP;
 }
 
@@ -380,6 +380,7 @@ void on_delete(struct group_shard *shard, struct group_request *request)
         request_waits_for_batch(shard, group->consumer->batch, request);
         return;
     }
+    if (group_is_of_kind(group, GROUP_KIND_SHARE) && share_erases_states_first(shard, group, request)) return;
     shard->counters.groups_deleted++;
     batch_submit(shard, add_all_tombstones(shard, group), request);
 }

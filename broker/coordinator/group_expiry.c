@@ -113,7 +113,7 @@ static size_t expire_offsets(struct group_shard *shard, struct group *group, con
 static size_t expire_group(struct group_shard *shard, struct group *group)
 {
     size_t count = 0;
-    if (group->batch_count > 0 || group->is_deleting) return 0;
+    if (group->batch_count > 0 || group->is_deleting || group_is_of_kind(group, GROUP_KIND_SHARE)) return 0;
     struct expired expired;
     find_expired(shard, group, &expired);
     bool is_over = group->state == GROUP_EMPTY && group_size(group) == 0 && map_count(&group->pending) == 0 &&

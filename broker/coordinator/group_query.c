@@ -92,7 +92,11 @@ static const char *listed_state(const struct group *group)
     return group->consumer ? consumer_group_state_name(consumer_group_state(group->consumer)) : group_state_name(group->state);
 }
 
-static const char *listed_type(const struct group *group) { return group->consumer ? "consumer" : "classic"; }
+static const char *listed_type(const struct group *group)
+{
+    static const char *const names[GROUP_KINDS] = {"consumer", "share", "streams"};
+    return group->consumer ? names[group->consumer->kind] : "classic";
+}
 
 bool group_matches_filters(const struct group *group, const struct slice *states, int32_t states_count, const struct slice *types,
                            int32_t types_count)
@@ -104,7 +108,7 @@ void group_list_entry(const struct group *group, struct list_groups_response_gro
 {
     CODEC_INIT(list_groups_response_groups, out);
     out->group_id = group->id;
-    out->protocol_type = group->consumer ? SLICE_LITERAL("consumer") : or_empty(group->protocol_type);
+    out->protocol_type = group->consumer ? slice_str(listed_type(group)) : or_empty(group->protocol_type);
     out->group_state = slice_str(listed_state(group));
     out->group_type = slice_str(listed_type(group));
 }

@@ -14,6 +14,7 @@ void group_request_init(struct group_request *request, enum group_request_type t
 
 void group_request_clear_answer(struct group_request *request)
 {
+    request->errand = (struct share_errand){0};
     switch (request->type) {
     case GROUP_JOIN: CODEC_INIT(join_group_response, &request->out.join); break;
     case GROUP_SYNC: CODEC_INIT(sync_group_response, &request->out.sync); break;
@@ -22,8 +23,12 @@ void group_request_clear_answer(struct group_request *request)
     case GROUP_OFFSET_COMMIT: CODEC_INIT(offset_commit_response, &request->out.commit); break;
     case GROUP_OFFSET_FETCH: CODEC_INIT(offset_fetch_response_groups, &request->out.fetch); break;
     case GROUP_OFFSET_DELETE: CODEC_INIT(offset_delete_response, &request->out.offset_delete); break;
+    case GROUP_SHARE_REPORT:
     case GROUP_DELETE: request->out.deleted = KAFKA_NONE; break;
     case GROUP_CONSUMER_HEARTBEAT: CODEC_INIT(consumer_group_heartbeat_response, &request->out.consumer_heartbeat); break;
+    case GROUP_SHARE_HEARTBEAT: CODEC_INIT(share_group_heartbeat_response, &request->out.share_heartbeat); break;
+    case GROUP_SHARE_ALTER: CODEC_INIT(alter_share_group_offsets_response, &request->out.share_alter); break;
+    case GROUP_SHARE_ERASE: CODEC_INIT(delete_share_group_offsets_response, &request->out.share_erase); break;
     }
 }
 
@@ -102,7 +107,11 @@ void group_request_fail(struct group_request *request, enum kafka_error error)
     case GROUP_OFFSET_COMMIT: fail_commit(request, error); break;
     case GROUP_OFFSET_FETCH: fail_fetch(request, error); break;
     case GROUP_OFFSET_DELETE: request->out.offset_delete = (struct offset_delete_response){.error_code = (int16_t)error}; break;
+    case GROUP_SHARE_REPORT:
     case GROUP_DELETE: request->out.deleted = error; break;
     case GROUP_CONSUMER_HEARTBEAT: request->out.consumer_heartbeat.error_code = (int16_t)error; break;
+    case GROUP_SHARE_HEARTBEAT: request->out.share_heartbeat.error_code = (int16_t)error; break;
+    case GROUP_SHARE_ALTER: request->out.share_alter.error_code = (int16_t)error; break;
+    case GROUP_SHARE_ERASE: request->out.share_erase.error_code = (int16_t)error; break;
     }
 }

@@ -20,6 +20,26 @@ enum group_request_type {
     GROUP_OFFSET_DELETE,
     GROUP_DELETE,
     GROUP_CONSUMER_HEARTBEAT,
+    GROUP_SHARE_HEARTBEAT,
+    GROUP_SHARE_ALTER,  /* AlterShareGroupOffsets */
+    GROUP_SHARE_ERASE,  /* DeleteShareGroupOffsets */
+    GROUP_SHARE_REPORT, /* how an errand has ended */
+};
+
+/* States of a share group's partitions that the caller is to make or to delete at their coordinators. A GROUP_SHARE_REPORT must follow
+ * within SHARE_ERRAND_MS. */
+#define SHARE_ERRAND_MS 15000
+struct share_errand {
+    uint64_t token;
+    bool is_erasing;
+    int32_t state_epoch;
+    struct errand_partition {
+        struct uuid topic_id;
+        int32_t partition;
+        int64_t start_offset;   /* -1: the partition's leader decides by share.auto.offset.reset */
+        enum kafka_error error; /* in the report */
+    } * partitions;
+    uint32_t count;
 };
 
 struct group_request {
@@ -31,7 +51,7 @@ struct group_request {
      * record in the log go on, since the log of a replaced coordinator commits nothing. */
     bool is_unsure;
     struct slice group_id;
-    /* JOIN, CONSUMER_HEARTBEAT: the client as tools show it. The host is an address as text in Kafka's form: "/10.0.0.7". */
+    /* JOIN and the heartbeats that join: the client as tools show it. The host is an address as text in Kafka's form: "/10.0.0.7". */
     struct slice client_id, client_host;
     struct slice subscriber; /* of a consumer's heartbeat, for group_cluster.may_see(); null: it may see every topic */
     uint64_t random[2];      /* of the event; kept because the request may wait, and each new member id needs its own */
@@ -48,6 +68,10 @@ struct group_request {
         const struct offset_fetch_request_groups *fetch; /* topics_count -1: all; with names */
         const struct offset_delete_request *offset_delete;
         const struct consumer_group_heartbeat_request *consumer_heartbeat;
+        const struct share_group_heartbeat_request *share_heartbeat;
+        const struct alter_share_group_offsets_request *share_alter;
+        const struct delete_share_group_offsets_request *share_erase;
+        const struct share_errand *share_report;
     } in;
     union {
         struct join_group_response join;
@@ -57,9 +81,14 @@ struct group_request {
         struct offset_commit_response commit;      /* the topics of the input, in its order */
         struct offset_fetch_response_groups fetch; /* error_code: of the group */
         struct offset_delete_response offset_delete;
-        enum kafka_error deleted; /* DELETE: one group of a DeleteGroups */
+        enum kafka_error deleted; /* DELETE: one group of a DeleteGroups; also SHARE_REPORT */
         struct consumer_group_heartbeat_response consumer_heartbeat;
+        struct share_group_heartbeat_response share_heartbeat;
+        struct alter_share_group_offsets_response share_alter;
+        struct delete_share_group_offsets_response share_erase;
     } out;
+    /* It is part of the answer, if its count is above 0. A DELETE has then deleted nothing yet, and must be sent again after the report. */
+    struct share_errand errand;
     /* OFFSET_FETCH of all topics: the topic id with which each offset of out.fetch was committed, in the same order; zero: without one. */
     const struct uuid *fetched_ids;
     struct arena arena;

@@ -21,7 +21,7 @@
  *   TOPIC_DELETED   -                        tombstones                          -                   on_topic_deleted
  *   SNAPSHOT        asserts                  its state again, in batches         asserts             on_snapshot
  *   UNLOADED        UNLOADED                 all who wait: NOT_COORDINATOR       -                   on_unloaded */
-#include "broker/coordinator/consumer_internal.h"
+#include "broker/coordinator/share_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -145,6 +145,10 @@ void request_route(struct group_shard *shard, struct group_request *request)
     case GROUP_OFFSET_DELETE: on_offset_delete(shard, request); break;
     case GROUP_DELETE: on_delete(shard, request); break;
     case GROUP_CONSUMER_HEARTBEAT: on_consumer_heartbeat(shard, request); break;
+    case GROUP_SHARE_HEARTBEAT: on_share_heartbeat(shard, request); break;
+    case GROUP_SHARE_ALTER: on_share_alter(shard, request); break;
+    case GROUP_SHARE_ERASE: on_share_erase(shard, request); break;
+    case GROUP_SHARE_REPORT: on_share_report(shard, request); break;
     }
 }
 

@@ -48,9 +48,9 @@ struct group_config {
     int64_t offsets_retention_ms;
     int64_t offsets_retention_check_interval_ms;
     size_t bytes_max; /* memory of one shard: GROUP_SHARD_BYTES_MAX, less in tests */
-    /* For groups of the consumer protocol. */
+    /* For groups whose members only send heartbeats. */
     const struct group_cluster *cluster;
-    int32_t group_consumer_max_size;
+    int32_t group_consumer_max_size, group_share_max_size;
     bool may_upgrade, may_downgrade;         /* group.consumer.migration.policy */
     enum assignor assignors[ASSIGNOR_COUNT]; /* the first one is the default */
     uint32_t assignor_count;
@@ -189,6 +189,10 @@ void group_shard_describe_consumer(const struct group_shard *shard, struct slice
                                    struct consumer_group_describe_response_groups *out);
 /* Checks a GROUP_CONSUMER_HEARTBEAT by itself, and gives a bad one its error message. Only a good one may go to a shard. */
 enum kafka_error group_check_consumer_heartbeat(const struct group_config *config, struct group_request *request);
+/* The same two for share groups. */
+void group_shard_describe_share(const struct group_shard *shard, struct slice group_id, struct arena *arena,
+                                struct share_group_describe_response_groups *out);
+enum kafka_error group_check_share_heartbeat(struct group_request *request);
 /* Does ListGroups with these filters name the group? Case does not count, as in Kafka. */
 bool group_matches_filters(const struct group *group, const struct slice *states, int32_t states_count, const struct slice *types,
                            int32_t types_count);

@@ -235,10 +235,15 @@ static enum kafka_error soften(enum group_request_type type, enum kafka_error er
     return type == GROUP_SYNC ? KAFKA_REBALANCE_IN_PROGRESS : error;
 }
 
+static enum kafka_error check_heartbeat_alone(const struct group_coordinator *c, struct group_request *request)
+{
+    if (request->type == GROUP_CONSUMER_HEARTBEAT) return group_check_consumer_heartbeat(&c->config, request);
+    return request->type == GROUP_SHARE_HEARTBEAT ? group_check_share_heartbeat(request) : KAFKA_NONE;
+}
+
 void group_coordinator_send(struct group_coordinator *c, struct group_call *call, int64_t now_us)
 {
-    bool is_consumer = call->request.type == GROUP_CONSUMER_HEARTBEAT;
-    enum kafka_error error = is_consumer ? group_check_consumer_heartbeat(&c->config, &call->request) : KAFKA_NONE;
+    enum kafka_error error = check_heartbeat_alone(c, &call->request);
     struct office *office = error ? NULL : shell_office_of(&c->shell, call->request.group_id, &error);
     if (!office) {
         error = soften(call->request.type, error);

@@ -54,14 +54,18 @@ static struct slice tell_replica_rack(const struct group_cluster *cluster, const
     return slice_str(broker ? broker->rack : "");
 }
 
-static int32_t tell_group_setting(const struct group_cluster *cluster, struct slice group_id, enum consumer_setting setting)
+static int32_t tell_group_setting(const struct group_cluster *cluster, struct slice group_id, enum group_kind kind,
+                                  enum consumer_setting setting)
 {
-    static const enum group_config_key keys[] = {
-        [CONSUMER_SESSION_TIMEOUT_MS] = GROUP_CONFIG_CONSUMER_SESSION_TIMEOUT_MS,
-        [CONSUMER_HEARTBEAT_INTERVAL_MS] = GROUP_CONFIG_CONSUMER_HEARTBEAT_INTERVAL_MS,
-        [CONSUMER_ASSIGNMENT_INTERVAL_MS] = GROUP_CONFIG_CONSUMER_ASSIGNMENT_INTERVAL_MS,
+    static const enum group_config_key keys[][GROUP_KINDS] = {
+        [CONSUMER_SESSION_TIMEOUT_MS] = {GROUP_CONFIG_CONSUMER_SESSION_TIMEOUT_MS, GROUP_CONFIG_SHARE_SESSION_TIMEOUT_MS,
+                                         GROUP_CONFIG_STREAMS_SESSION_TIMEOUT_MS},
+        [CONSUMER_HEARTBEAT_INTERVAL_MS] = {GROUP_CONFIG_CONSUMER_HEARTBEAT_INTERVAL_MS, GROUP_CONFIG_SHARE_HEARTBEAT_INTERVAL_MS,
+                                            GROUP_CONFIG_STREAMS_HEARTBEAT_INTERVAL_MS},
+        [CONSUMER_ASSIGNMENT_INTERVAL_MS] = {GROUP_CONFIG_CONSUMER_ASSIGNMENT_INTERVAL_MS, GROUP_CONFIG_SHARE_ASSIGNMENT_INTERVAL_MS,
+                                             GROUP_CONFIG_STREAMS_ASSIGNMENT_INTERVAL_MS},
     };
-    return group_settings_number(group_image_of(cluster)->image, group_image_of(cluster)->config, group_id, keys[setting]);
+    return group_settings_number(group_image_of(cluster)->image, group_image_of(cluster)->config, group_id, keys[setting][kind]);
 }
 
 static bool setting_has_word(const struct config *config, enum config_key key, const char *word)
@@ -89,6 +93,7 @@ void group_image_init(struct group_image *view, const struct image *image, const
     bool is_both_ways = setting_has_word(config, CONFIG_GROUP_CONSUMER_MIGRATION_POLICY, "bidirectional");
     shards->cluster = &view->cluster;
     shards->group_consumer_max_size = (int32_t)config_number(config, CONFIG_GROUP_CONSUMER_MAX_SIZE);
+    shards->group_share_max_size = (int32_t)config_number(config, CONFIG_GROUP_SHARE_MAX_SIZE);
     shards->may_upgrade = is_both_ways || setting_has_word(config, CONFIG_GROUP_CONSUMER_MIGRATION_POLICY, "upgrade");
     shards->may_downgrade = is_both_ways || setting_has_word(config, CONFIG_GROUP_CONSUMER_MIGRATION_POLICY, "downgrade");
     shards->assignor_count = assignor_list(slice_str(config_text(config, CONFIG_GROUP_CONSUMER_ASSIGNORS)), shards->assignors);

@@ -52,8 +52,6 @@ static void adopt_features(struct adoption *adoption)
     records_add_feature(&adoption->records, FEATURE_SKIFF, SKIFF_LEVEL_MAX);
     MAP_FOR_EACH (&adoption->kafka.features, const struct feature_level_record, record) {
         const struct feature *feature = feature_find(record->name);
-        /* New clusters have these. Groups that use them are found in __consumer_offsets. */
-        if (is_one_of(record->name, "share.version streams.version")) continue;
         if (feature && record->feature_level > 0 && (uint32_t)record->feature_level <= feature->level_max)
             records_add_feature(&adoption->records, feature->name, (uint32_t)record->feature_level);
         else

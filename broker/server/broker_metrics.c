@@ -44,7 +44,7 @@ static void put_topic(const struct group_page *page, const struct group_topic *t
 
 static void put_group(struct group_page *page, const struct group *group)
 {
-    if (group->consumer) page->consumer_groups[consumer_group_state(group->consumer)]++;
+    if (group_is_of_kind(group, GROUP_KIND_CONSUMER)) page->consumer_groups[consumer_group_state(group->consumer)]++;
     if (metrics_is_full(page->metrics, METRIC_GROUP_MEMBERS)) {
         metrics_leave_out(page->metrics, 1 + group->offsets.count);
         return;

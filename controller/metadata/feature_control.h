@@ -12,13 +12,16 @@
 #define SKIFF_LEVEL_STORAGE       4 /* logs are compacted, and replicas ask each other (proto/replica_rpc.proto) */
 #define SKIFF_LEVEL_TRANSACTIONS  5 /* transactions, groups of the consumer protocol, settings of groups and of client metrics */
 #define SKIFF_LEVEL_SECURITY      6 /* ACLs, SCRAM users, delegation tokens, stored settings of single listeners */
-#define SKIFF_LEVEL_MAX           6
+#define SKIFF_LEVEL_QUEUES        7 /* share groups and streams groups */
+#define SKIFF_LEVEL_MAX           7
 
-/* Names for image_feature_level(). The last two are 0 below SKIFF_LEVEL_TRANSACTIONS, and can be lowered at any time. */
+/* Names for image_feature_level(). The last four are 0 below their level of skiff.version, and can be lowered at any time. */
 #define FEATURE_METADATA    "metadata.version"
 #define FEATURE_SKIFF       "skiff.version"
 #define FEATURE_TRANSACTION "transaction.version" /* 1: flexible records in __transaction_state; 2: KIP-890 */
 #define FEATURE_GROUP       "group.version"       /* 1: the consumer protocol (KIP-848) */
+#define FEATURE_SHARE       "share.version"       /* 1: share groups (KIP-932); 2: with dead-letter topics (KIP-1191) */
+#define FEATURE_STREAMS     "streams.version"     /* 1: streams groups (KIP-1071) */
 
 struct feature {
     const char *name;

@@ -107,8 +107,9 @@ struct registered {
 static inline struct registered meta_register(struct meta *meta, const struct claim *claim, enum previous_session previous)
 {
     static char cluster[] = "", host[] = "127.0.0.1", name[] = "PLAINTEXT", rack[] = "";
-    static char features[][40] = {"metadata.version", "eligible.leader.replicas.version", "skiff.version", "transaction.version",
-                                  "group.version"};
+    static char features[][40] = {
+        "metadata.version", "eligible.leader.replicas.version", "skiff.version", "transaction.version", "group.version", "share.version",
+        "streams.version"};
     enum { RANGES = sizeof features / sizeof *features };
     struct uuid incarnation = meta_uuid(claim->incarnation), directory_id = meta_uuid(claim->directory);
     Skiff__Sender sender;

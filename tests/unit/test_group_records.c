@@ -53,7 +53,7 @@ END_TEST
 START_TEST(keys_of_others_are_known_as_such_and_damage_is_noticed)
 {
     struct group_record_key key;
-    ck_assert_int_eq(group_record_parse_key(from_hex("000b00086d792d67726f7570"), &key), ERR_OK);
+    ck_assert_int_eq(group_record_parse_key(from_hex("006300086d792d67726f7570"), &key), ERR_OK);
     ck_assert_int_eq(key.type, GROUP_RECORD_OTHER);
     ck_assert_int_eq(group_record_parse_key(from_hex("ffff"), &key), ERR_OK);
     ck_assert_int_eq(key.type, GROUP_RECORD_OTHER);

@@ -59,8 +59,10 @@ static inline struct slice world_rack(const struct group_cluster *cluster, const
     return replica > 0 ? SLICE_NULL : slice_str(partition % 2 ? "b" : "a");
 }
 
-static inline int32_t world_setting(const struct group_cluster *cluster, struct slice group_id, enum consumer_setting setting)
+static inline int32_t world_setting(const struct group_cluster *cluster, struct slice group_id, enum group_kind kind,
+                                    enum consumer_setting setting)
 {
+    (void)kind;
     (void)cluster, (void)group_id;
     return world.settings[setting];
 }

@@ -1,0 +1,338 @@
+/* Which partitions of a share group have a state, and the errands that make and delete states. See share_internal.h.
+ *
+ * The states are in another log, perhaps on another broker. So each change has three steps, and may be broken off after any of them:
+ *
+ *  1. The ledger notes what is about to happen. So it names every state that may exist, and the group's deletion finds them all.
+ *
+ *  2. When that is committed, the errand leaves with the answer to the request. It has the group epoch, so a state refuses an older errand
+ *     that comes late. A group has one errand at a time.
+ *
+ *  3. Its report makes partitions ready, or takes topics out of the ledger. Without a report, the next such request tries again. */
+#include "broker/coordinator/share_internal.h"
+
+#include "common/assert.h"
+#include "common/mem.h"
+
+#define WHOLE_TOPIC           (-1)
+#define LEDGER_PARTITIONS_MAX 100000 /* the record must fit into max.message.bytes */
+
+/* ---- the record ---- */
+
+static void add_ledger_topics(struct held_set *ledger,
+                              const struct share_group_state_partition_metadata_value_topic_partitions_info *topics, int32_t count,
+                              enum ledger_status status)
+{
+    for (int32_t i = 0; i < count; i++)
+        for (int32_t k = 0; k < topics[i].partitions_count; k++)
+            if (topics[i].partitions[k] >= 0) held_set_add(ledger, topics[i].topic_id, topics[i].partitions[k], (int32_t)status);
+}
+
+/* Adds the partitions of `from` that `to`, which is sorted, lacks. */
+static void add_other_partitions(struct held_set *to, const struct held_set *from)
+{
+    uint32_t count = to->count;
+    for (const struct held_partition *held = from->items; held < from->items + from->count; held++)
+        if (!held_set_find(&(struct held_set){.items = to->items, .count = count}, held->topic_id, held->partition))
+            held_set_add(to, held->topic_id, held->partition, held->since_epoch);
+    held_set_sort(to);
+}
+
+/* Kafka has a partition in both lists while its offset is being set. Then it is ready. */
+void share_apply_ledger(struct consumer_group *consumer, const struct share_group_state_partition_metadata_value *value)
+{
+    struct held_set *ledger = &consumer->ledger, making = {0};
+    consumer->bytes -= held_set_bytes(ledger);
+    consumer->hashed_version = -1;
+    held_set_deinit(ledger);
+    if (!value) return;
+    add_ledger_topics(ledger, value->initialized_topics, value->initialized_topics_count, LEDGER_READY);
+    for (int32_t i = 0; i < value->deleting_topics_count; i++)
+        held_set_add(ledger, value->deleting_topics[i].topic_id, WHOLE_TOPIC, LEDGER_ERASING);
+    held_set_sort(ledger);
+    add_ledger_topics(&making, value->initializing_topics, value->initializing_topics_count, LEDGER_MAKING);
+    add_other_partitions(ledger, &making);
+    held_set_deinit(&making);
+    consumer->bytes += held_set_bytes(ledger);
+}
+
+static struct share_group_state_partition_metadata_value_topic_partitions_info *ledger_topics(const struct group_cluster *cluster,
+                                                                                              const struct held_set *ledger,
+                                                                                              enum ledger_status status,
+                                                                                              struct arena *arena, int32_t *count)
+{
+    struct held_set part = {0};
+    int32_t topic_count = 0;
+    for (const struct held_partition *held = ledger->items; held < ledger->items + ledger->count; held++)
+        if (held->since_epoch == (int32_t)status) held_set_add(&part, held->topic_id, held->partition, 0);
+    const struct held_topic *topics = held_set_by_topic(&part, arena, &topic_count);
+    struct share_group_state_partition_metadata_value_topic_partitions_info *out = arena_calloc(arena, (size_t)topic_count, sizeof *out);
+    for (int32_t i = 0; i < topic_count; i++) {
+        struct known_topic topic;
+        if (cluster->topic_by_id(cluster, topics[i].id, &topic))
+            out[(*count)++] = (struct share_group_state_partition_metadata_value_topic_partitions_info){
+                topic.id, topic.name, topics[i].partitions, topics[i].count};
+    }
+    held_set_deinit(&part);
+    return out;
+}
+
+/* Leaves out topics that are gone: their states go with them. */
+static void write_ledger(struct group_shard *shard, struct group *group, struct held_set *ledger)
+{
+    const struct group_cluster *cluster = shard->config->cluster;
+    union consumer_value value = {.ledger = {0}};
+    struct share_group_state_partition_metadata_value *out = &value.ledger;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    held_set_sort(ledger);
+    out->initializing_topics = ledger_topics(cluster, ledger, LEDGER_MAKING, &arena, &out->initializing_topics_count);
+    out->initialized_topics = ledger_topics(cluster, ledger, LEDGER_READY, &arena, &out->initialized_topics_count);
+    const struct share_group_state_partition_metadata_value_topic_partitions_info *erasing =
+        ledger_topics(cluster, ledger, LEDGER_ERASING, &arena, &out->deleting_topics_count);
+    out->deleting_topics = arena_calloc(&arena, (size_t)out->deleting_topics_count, sizeof *out->deleting_topics);
+    for (int32_t i = 0; i < out->deleting_topics_count; i++)
+        out->deleting_topics[i] =
+            (struct share_group_state_partition_metadata_value_deleting_topics){erasing[i].topic_id, erasing[i].topic_name};
+    consumer_write_value(shard, group, CONSUMER_RECORD_LEDGER, SLICE_NULL, &value);
+    arena_deinit(&arena);
+    held_set_deinit(ledger);
+}
+
+static bool is_ready_in(const struct held_set *ledger, struct uuid topic_id, int32_t partition)
+{
+    const struct held_partition *held = held_set_find(ledger, topic_id, partition);
+    return held && held->since_epoch == LEDGER_READY;
+}
+
+int32_t share_ready_count(const struct consumer_group *consumer, const struct known_topic *topic)
+{
+    const struct held_partition *first = held_set_find(&consumer->ledger, topic->id, 0),
+                                *end = consumer->ledger.items + consumer->ledger.count;
+    int32_t count = 0;
+    while (first && first + count < end && count < topic->partition_count && first[count].partition == count &&
+           first[count].since_epoch == LEDGER_READY)
+        count++;
+    return count;
+}
+
+/* ---- errands ---- */
+
+static bool is_errand_out(const struct group_shard *shard, const struct group *group)
+{
+    return shard->now_ms < group->consumer->errand_until_ms;
+}
+
+static void add_to_errand(struct group_request *request, struct uuid topic_id, int32_t partition, int64_t start_offset)
+{
+    struct share_errand *errand = &request->errand;
+    if ((errand->count & (errand->count - 1)) == 0) { /* the array is full at each power of two */
+        struct errand_partition *more = arena_calloc(&request->arena, errand->count ? 2 * errand->count : 1, sizeof *more);
+        if (errand->count) memcpy(more, errand->partitions, errand->count * sizeof *more);
+        errand->partitions = more;
+    }
+    errand->partitions[errand->count++] = (struct errand_partition){topic_id, partition, start_offset, KAFKA_NONE};
+}
+
+/* The topics of the errand as a set of WHOLE_TOPIC; with `is_failed`, only those of which a partition has failed. */
+static struct held_set errand_topics(const struct share_errand *errand, bool is_failed)
+{
+    struct held_set topics = {0};
+    for (uint32_t i = 0; i < errand->count; i++)
+        if (!is_failed || errand->partitions[i].error) held_set_add(&topics, errand->partitions[i].topic_id, WHOLE_TOPIC, LEDGER_ERASING);
+    held_set_sort(&topics);
+    return topics;
+}
+
+/* Step 1. A topic whose deletion was broken off is made anew: the errand's epoch overwrites what is left. */
+static void begin_errand(struct group_shard *shard, struct group *group, struct group_request *request, bool is_erasing)
+{
+    struct consumer_group *consumer = group->consumer;
+    struct share_errand *errand = &request->errand;
+    struct held_set topics = errand_topics(errand, false), ledger = {0}, added = {0};
+    for (const struct held_partition *held = consumer->ledger.items; held < consumer->ledger.items + consumer->ledger.count; held++)
+        if (!held_set_find(&topics, held->topic_id, WHOLE_TOPIC) || (!is_erasing && held->partition != WHOLE_TOPIC))
+            held_set_add(&ledger, held->topic_id, held->partition, held->since_epoch);
+    for (uint32_t i = 0; !is_erasing && i < errand->count; i++)
+        held_set_add(&added, errand->partitions[i].topic_id, errand->partitions[i].partition, LEDGER_MAKING);
+    add_other_partitions(&ledger, is_erasing ? &topics : &added);
+    write_ledger(shard, group, &ledger);
+    held_set_deinit(&topics);
+    held_set_deinit(&added);
+    errand->is_erasing = is_erasing;
+    errand->state_epoch = consumer->epoch;
+    errand->token = consumer->errand_token = request->random[0];
+    consumer->errand_until_ms = shard->now_ms + SHARE_ERRAND_MS;
+}
+
+/* Partitions that were added to a topic of the group begin at their first record, so that none is skipped. */
+bool share_make_states(struct group_shard *shard, struct group *group, struct group_request *request)
+{
+    const struct group_cluster *cluster = shard->config->cluster;
+    struct consumer_group *consumer = group->consumer;
+    bool is_any_missing = false;
+    MAP_FOR_EACH (&consumer->topics.keys, const struct counted_key, name) {
+        struct known_topic topic;
+        if (!cluster->topic_by_name(cluster, counted_key_text(name), &topic)) continue;
+        int32_t ready = share_ready_count(consumer, &topic);
+        if (ready == topic.partition_count) continue;
+        is_any_missing = true;
+        if (is_errand_out(shard, group)) break;
+        for (int32_t p = ready; p < topic.partition_count && consumer->ledger.count + request->errand.count < LEDGER_PARTITIONS_MAX; p++)
+            if (!is_ready_in(&consumer->ledger, topic.id, p)) add_to_errand(request, topic.id, p, ready > 0 ? 0 : -1);
+    }
+    if (request->errand.count > 0) begin_errand(shard, group, request, false);
+    return is_any_missing;
+}
+
+static void note_errand_done(struct group_shard *shard, struct group *group, const struct share_errand *errand)
+{
+    const struct held_set *before = &group->consumer->ledger;
+    struct held_set ledger = {0}, topics = errand_topics(errand, false), failed = errand_topics(errand, true);
+    for (const struct errand_partition *done = errand->partitions; !errand->is_erasing && done < errand->partitions + errand->count; done++)
+        if (!done->error) held_set_add(&ledger, done->topic_id, done->partition, LEDGER_READY);
+    held_set_sort(&ledger);
+    struct held_set kept = {0};
+    for (const struct held_partition *held = before->items; held < before->items + before->count; held++)
+        if (!errand->is_erasing || !held_set_find(&topics, held->topic_id, WHOLE_TOPIC) ||
+            held_set_find(&failed, held->topic_id, WHOLE_TOPIC))
+            held_set_add(&kept, held->topic_id, held->partition, held->since_epoch);
+    add_other_partitions(&ledger, &kept);
+    write_ledger(shard, group, &ledger);
+    held_set_deinit(&kept);
+    held_set_deinit(&topics);
+    held_set_deinit(&failed);
+}
+
+void on_share_report(struct group_shard *shard, struct group_request *request)
+{
+    struct group *group = group_get(shard, request->group_id);
+    if (!group_is_of_kind(group, GROUP_KIND_SHARE) || group->consumer->errand_token != request->in.share_report->token) {
+        request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        return;
+    }
+    group->consumer->errand_until_ms = 0;
+    if (consumer_defers(shard, group, request)) return;
+    note_errand_done(shard, group, request->in.share_report);
+    consumer_answer(shard, group, request, KAFKA_NONE);
+}
+
+/* ---- requests of tools ---- */
+
+static enum kafka_error check_share_is_idle(const struct group_shard *shard, const struct group *group)
+{
+    if (group_size(group) > 0) return KAFKA_NON_EMPTY_GROUP;
+    return is_errand_out(shard, group) ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_NONE;
+}
+
+static void erase_whole_topic(struct group_request *request, const struct known_topic *topic)
+{
+    for (int32_t p = 0; p < topic->partition_count; p++) add_to_errand(request, topic->id, p, -1);
+}
+
+bool share_erases_states_first(struct group_shard *shard, struct group *group, struct group_request *request)
+{
+    const struct group_cluster *cluster = shard->config->cluster;
+    const struct held_set *ledger = &group->consumer->ledger;
+    if (consumer_defers(shard, group, request)) return true;
+    enum kafka_error error = check_share_is_idle(shard, group);
+    for (uint32_t i = 0; !error && i < ledger->count; i++) {
+        struct known_topic topic;
+        bool is_first = i == 0 || !uuid_equal(ledger->items[i].topic_id, ledger->items[i - 1].topic_id);
+        if (is_first && cluster->topic_by_id(cluster, ledger->items[i].topic_id, &topic)) erase_whole_topic(request, &topic);
+    }
+    if (!error && request->errand.count == 0) return false;
+    if (!error) begin_errand(shard, group, request, true);
+    consumer_answer(shard, group, request, error);
+    return true;
+}
+
+static bool has_ledger_topic(const struct held_set *ledger, const struct known_topic *topic)
+{
+    for (int32_t p = WHOLE_TOPIC; p < topic->partition_count; p++)
+        if (held_set_find(ledger, topic->id, p)) return true;
+    return false;
+}
+
+static void erase_named_topics(const struct group_shard *shard, const struct group *group, struct group_request *request)
+{
+    const struct delete_share_group_offsets_request *in = request->in.share_erase;
+    struct delete_share_group_offsets_response *out = &request->out.share_erase;
+    struct map seen;
+    map_init(&seen, shard->seed);
+    out->responses = CODEC_NEW(&request->arena, delete_share_group_offsets_response_responses, (size_t)in->topics_count);
+    for (int32_t i = 0; i < in->topics_count; i++) {
+        struct known_topic topic;
+        if (map_get(&seen, in->topics[i].topic_name)) continue;
+        struct delete_share_group_offsets_response_responses *to = &out->responses[out->responses_count++];
+        to->topic_name = in->topics[i].topic_name;
+        map_put(&seen, to->topic_name, to);
+        bool exists = shard->config->cluster->topic_by_name(shard->config->cluster, to->topic_name, &topic);
+        if (exists && has_ledger_topic(&group->consumer->ledger, &topic)) {
+            to->topic_id = topic.id;
+            erase_whole_topic(request, &topic);
+            continue;
+        }
+        to->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        if (exists) to->error_message = SLICE_LITERAL("There is no offset information to delete.");
+    }
+    map_deinit(&seen);
+}
+
+void on_share_erase(struct group_shard *shard, struct group_request *request)
+{
+    struct group *group = group_get(shard, request->group_id);
+    if (share_turns_away(shard, group, request, &request->out.share_erase.error_message)) return;
+    if (!group) {
+        request->out.share_erase.error_message = arena_explain(&request->arena, "Group %.*s not found.", SLICE_ARG(request->group_id));
+        request_fail(shard, request, KAFKA_GROUP_ID_NOT_FOUND);
+        return;
+    }
+    enum kafka_error error = check_share_is_idle(shard, group);
+    if (!error) erase_named_topics(shard, group, request);
+    if (request->errand.count > 0) begin_errand(shard, group, request, true);
+    consumer_answer(shard, group, request, error);
+}
+
+static void alter_named_topic(const struct group_cluster *cluster, const struct alter_share_group_offsets_request_topics *from,
+                              struct group_request *request, struct alter_share_group_offsets_response_responses *to)
+{
+    struct known_topic topic = {0};
+    (void)cluster->topic_by_name(cluster, from->topic_name, &topic);
+    to->topic_name = from->topic_name;
+    to->topic_id = topic.id;
+    to->partitions_count = from->partitions_count;
+    to->partitions = CODEC_NEW(&request->arena, alter_share_group_offsets_response_partitions, (size_t)to->partitions_count);
+    for (int32_t k = 0; k < from->partitions_count; k++) {
+        int32_t index = to->partitions[k].partition_index = from->partitions[k].partition_index;
+        if (index < 0 || index >= topic.partition_count)
+            to->partitions[k].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        else if (from->partitions[k].start_offset < -1)
+            to->partitions[k].error_code = KAFKA_INVALID_REQUEST;
+        else
+            add_to_errand(request, topic.id, index, from->partitions[k].start_offset);
+    }
+}
+
+/* It creates the group, as in Kafka. The epoch rises, so that the new states are newer than those that leaders still have in memory. */
+void on_share_alter(struct group_shard *shard, struct group_request *request)
+{
+    const struct alter_share_group_offsets_request *in = request->in.share_alter;
+    struct alter_share_group_offsets_response *out = &request->out.share_alter;
+    struct group *group = group_get(shard, request->group_id);
+    if (share_turns_away(shard, group, request, &out->error_message)) return;
+    if (shard_is_full(shard)) {
+        request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        return;
+    }
+    if (!group) group = share_create(shard, request->group_id);
+    enum kafka_error error = check_share_is_idle(shard, group);
+    if (!error) {
+        out->responses_count = in->topics_count;
+        out->responses = CODEC_NEW(&request->arena, alter_share_group_offsets_response_responses, (size_t)in->topics_count);
+        for (int32_t i = 0; i < in->topics_count; i++)
+            alter_named_topic(shard->config->cluster, &in->topics[i], request, &out->responses[i]);
+        consumer_raise_epoch(shard, group);
+        if (request->errand.count > 0) begin_errand(shard, group, request, false);
+    }
+    consumer_answer(shard, group, request, error);
+}
