@@ -3,7 +3,8 @@ fetch() {
   if ! cmp -s "$1/pom.xml" "$2/resolved"; then
     mkdir -p "$2"
     rm -rf "$2/libs"
-    if ! mvn -q -B -f "$1/pom.xml" dependency:copy-dependencies -DoutputDirectory="$2/libs" >"$2/maven.log" 2>&1; then
+    if ! mvn -q -B --global-settings "$(dirname "${BASH_SOURCE[0]}")/central-only.xml" -f "$1/pom.xml" dependency:copy-dependencies \
+      -DoutputDirectory="$2/libs" >"$2/maven.log" 2>&1; then
       echo "Maven could not fetch what $1/pom.xml asks for (see $2/maven.log)"
       exit 77
     fi
