@@ -6,16 +6,8 @@ once_file=$WORK/numbers once_input=$once-input once_output=$once-output
 case_limit=$((360 * patience)) # Kafka takes its time to replace and to restart a node
 
 # start_class CLASS: a program of this client, with the arguments BOOTSTRAP NAME INPUT OUTPUT FOLDER.
-start_class() {
-  start program java -Xmx512M -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$build/classes:$build/libs/*" -Djava.io.tmpdir="$WORK" \
-    -Dorg.slf4j.simpleLogger.defaultLogLevel=warn "$1" "$BOOTSTRAP" "$once" "$once_input" "$once_output" "$WORK/once-state"
-}
+start_class() { start_java program "$1" "$BOOTSTRAP" "$once" "$once_input" "$once_output" "$WORK/once-state"; }
 
-skiff_tool() { "$root/build/release/skiff" "$1" --bootstrap-server "$BOOTSTRAP" "${@:2}"; }
-some_numbers() {
-  is_running $$ || exit # the case has failed
-  seq $((5 * $1)) $((5 * $1 + 4))
-}
 feed_numbers() {
   stream_past "$WORK/enough" some_numbers | tee "$once_file" | sed -u 's/.*/&\t&/' |
     on_cluster kafka-console-producer --topic "$once_input" --reader-property parse.key=true \
@@ -28,7 +20,7 @@ has_committed() { (($(committed | wc -l) >= $1)); }
 catch_up() { # WHEN MORE
   local count=$(($(wc -l <"$once_file") + $2))
   await 120 has_committed "$count" ||
-    fail "$1: $(committed | wc -l) of $count numbers are committed; $(grep -iE 'error|exception' "$WORK/program.errors" | tail -n 1)"
+    fail "$1: $(committed | wc -l) of $count numbers are committed; $(last_error program)"
 }
 
 # Sets `coordinator` to the node that coordinates an open transaction of the program.
@@ -54,11 +46,10 @@ kill_coordinator() {
 
 # exactly_once COMMAND...: COMMAND starts the program under the name `program`, and sets `pid`.
 exactly_once() {
-  local topic feeder i
-  "$KILL_LEADER" >&2 || fail "not all nodes come back"
-  for topic in "$once_input" "$once_output"; do
-    "$root/build/release/admin" "$BOOTSTRAP" create "$topic" "$once_partitions" 3 min.insync.replicas=2 || fail "cannot create $topic"
-  done
+  local feeder i
+  revive_nodes
+  create_replicated "$once_input" "$once_partitions"
+  create_replicated "$once_output" "$once_partitions"
   touch "$once_file"
   start feeder feed_numbers && feeder=$pid
   for ((i = 0; i < once_partitions; i++)); do # without a group, in which a rebalance could repeat records

@@ -1,5 +1,5 @@
-# Sourced by the drivers of the client matrix that run Apache Kafka's own programs. A case is a function case_NAME, with _ for -; it runs
-# as a process of its own with a time limit, and what it prints is its note or its reason.
+# Sourced by the drivers of the client matrix that run Apache Kafka's own programs or a Java framework.
+# A case is a function case_NAME, with _ for -; it runs as a process of its own with a time limit, and what it prints is its note or its reason.
 
 client_dir=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$client_dir/../../../.." && pwd)
@@ -21,6 +21,8 @@ await() { # SECONDS COMMAND...
   done
 }
 
+jar_version() { basename "$build/libs/$1"-[0-9]*.jar .jar | sed "s/^$1-//"; } # ARTIFACT
+
 tool() { "$root/tests/compat/kafka-tool.sh" "$@"; }
 on_cluster() { local name=$1; shift; tool "$name" --bootstrap-server "$BOOTSTRAP" "$@"; }
 create() { # TOPIC PARTITIONS [ARGUMENT...]
@@ -28,6 +30,13 @@ create() { # TOPIC PARTITIONS [ARGUMENT...]
   said=$(on_cluster kafka-topics --create --topic "$1" --partitions "$2" --replication-factor 3 "${@:3}" 2>&1)
   [[ $said == *"Created topic $1."* ]] || fail "create $1: $said"
 }
+# These start no JVM. They are for steps that are not under test.
+skiff_tool() { "$root/build/release/skiff" "$1" --bootstrap-server "$BOOTSTRAP" "${@:2}"; }
+create_replicated() { "$root/build/release/admin" "$BOOTSTRAP" create "$1" "$2" 3 min.insync.replicas=2 || fail "cannot create $1"; } # TOPIC PARTITIONS
+revive_nodes() { "$KILL_LEADER" >&2 || fail "not all nodes come back"; }
+
+free_port() { python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'; }
+rest() { curl -sf "http://127.0.0.1:$1$2" "${@:3}"; } # PORT PATH [OPTION]...
 
 # start NAME COMMAND...: in the background; sets `pid`. What it prints goes to $WORK/NAME.
 start() {
@@ -37,6 +46,11 @@ start() {
   pid=$!
 }
 start_tool() { local name=$1; shift; start "$name" "$root/tests/compat/kafka-tool.sh" "$@"; }
+# Java with the classes and jars of this client.
+client_java=(java -Xmx512M -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$build/classes:$build/libs/*" -Djava.io.tmpdir="${WORK-}"
+  -Dorg.slf4j.simpleLogger.defaultLogLevel=warn)
+start_java() { start "$1" "${client_java[@]}" "${@:2}"; } # NAME [OPTION]... CLASS [ARGUMENT]...
+last_error() { grep -ihE '^\S.*(error|exception)' "$WORK/$1" "$WORK/$1.errors" | tail -n 1; } # NAME
 stop() { # PID [SIGNAL]
   kill "-${2:-TERM}" "$1" 2>/dev/null
   wait "$1" 2>/dev/null || true # it ends by the signal
@@ -50,6 +64,10 @@ stream_past() {
     [[ ! -e $file ]] || left=$((left - 1))
     sleep 0.2
   done
+}
+some_numbers() { # a COMMAND for stream_past
+  is_running $$ || exit # the case has failed
+  seq $((5 * $1)) $((5 * $1 + 4))
 }
 is_running() { kill -0 "$1" 2>/dev/null; }
 
