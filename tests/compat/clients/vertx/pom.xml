@@ -1,0 +1,19 @@
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <!-- The Kafka client of Vert.x. Only resolved, nothing is built from this. -->
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>skiff.tests</groupId>
+  <artifactId>vertx</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency>
+      <groupId>io.vertx</groupId>
+      <artifactId>vertx-kafka-client</artifactId>
+      <version>5.2.3</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-simple</artifactId>
+      <version>2.0.17</version>
+    </dependency>
+  </dependencies>
+</project>
