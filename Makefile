@@ -91,8 +91,8 @@ endif
 
 # ---- layers: name, folder, what it may include -----------------------------------------------------------------------
 # From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
-LAYERS := common crypto io config proto records auth net raft metadata security cnode compaction log replica coordinator transactions \
-          settings control partitions groups handlers server client command survey dashboard admin tools dump console doctor backup process \
+LAYERS := common crypto io config proto records auth net raft metadata security cnode compaction log replica coordinator transactions share \
+          settings control partitions groups queues handlers server client command survey dashboard admin tools dump console doctor backup process \
           migrate cli
 DIR_common      := common
 DIR_crypto      := common/crypto
@@ -111,10 +111,12 @@ DIR_log         := broker/log
 DIR_replica     := broker/replica
 DIR_coordinator := broker/coordinator
 DIR_transactions := broker/transactions
+DIR_share       := broker/share
 DIR_settings    := broker/settings
 DIR_control     := broker/control
 DIR_partitions  := broker/partitions
 DIR_groups      := broker/groups
+DIR_queues      := broker/queues
 DIR_handlers    := broker/handlers
 DIR_server      := broker/server
 DIR_client      := broker/client
@@ -147,11 +149,13 @@ SEES_log         := common proto proto/records broker/compaction
 SEES_replica     := common proto
 SEES_coordinator := common proto
 SEES_transactions := common proto
+SEES_share       := common proto proto/records
 SEES_settings    := common common/config proto proto/records controller/metadata broker/log
 SEES_control     := common common/config proto proto/net controller/metadata broker/replica
 SEES_partitions  := $(SEES_control) proto/records broker/log broker/settings broker/control
 SEES_groups      := $(SEES_partitions) controller/security broker/coordinator broker/transactions broker/partitions
-SEES_handlers    := $(SEES_groups) broker/groups
+SEES_queues      := $(SEES_groups) broker/groups broker/share
+SEES_handlers    := $(SEES_queues) broker/queues
 SEES_server      := $(SEES_handlers) broker/handlers
 SEES_client      := $(SEES_net) common/io proto/net
 SEES_command     := $(SEES_net) proto/net broker/client

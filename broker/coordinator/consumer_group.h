@@ -127,8 +127,8 @@ struct consumer_group {
     int64_t resume_ms;      /* after a refused batch requests are turned away until then */
     bool is_downgrading;    /* the records that make it a classic group are on their way; nothing else is written meanwhile */
     bool is_too_large_to_downgrade;
-    uint64_t errand_token;   /* of the share group's last errand */
-    int64_t errand_until_ms; /* no other one leaves before its report, or this time */
+    uint64_t order_token;   /* of the share group's last order */
+    int64_t order_until_ms; /* no other one leaves before its report, or this time */
     /* The way to the log. */
     struct map logged;         /* key -> struct consumer_logged */
     struct list queue;         /* records that are not committed, and the answers behind them */

@@ -256,10 +256,10 @@ void consumer_on_refused(struct group_shard *shard, struct group_batch *batch, e
         consumer->is_too_large_to_downgrade = true;
         error = error_of_others;
     }
-    bool has_lost_errand = false;
+    bool has_lost_order = false;
     LIST_FOR_EACH (&consumer->queue, node) {
         if (queued_of(node)->request) {
-            has_lost_errand |= queued_of(node)->request->errand.count > 0;
+            has_lost_order |= queued_of(node)->request->order.count > 0;
             fail_queued_answer(shard, consumer, queued_of(node), error);
             error = error_of_others;
         } else
@@ -267,7 +267,7 @@ void consumer_on_refused(struct group_shard *shard, struct group_batch *batch, e
     }
     consumer->is_downgrading = false;
     consumer->assigned_ms = -1;
-    if (has_lost_errand) consumer->errand_until_ms = 0;
+    if (has_lost_order) consumer->order_until_ms = 0;
     consumer->resume_ms = shard->now_ms + map_count(&consumer->members) / CONSUMER_MEMBERS_PER_MS;
     consumer_start_timers(shard, group);
     go_on_after_batch(shard, group);

@@ -14,7 +14,7 @@ void group_request_init(struct group_request *request, enum group_request_type t
 
 void group_request_clear_answer(struct group_request *request)
 {
-    request->errand = (struct share_errand){0};
+    request->order = (struct share_order){0};
     switch (request->type) {
     case GROUP_JOIN: CODEC_INIT(join_group_response, &request->out.join); break;
     case GROUP_SYNC: CODEC_INIT(sync_group_response, &request->out.sync); break;

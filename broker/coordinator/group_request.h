@@ -23,17 +23,17 @@ enum group_request_type {
     GROUP_SHARE_HEARTBEAT,
     GROUP_SHARE_ALTER,  /* AlterShareGroupOffsets */
     GROUP_SHARE_ERASE,  /* DeleteShareGroupOffsets */
-    GROUP_SHARE_REPORT, /* how an errand has ended */
+    GROUP_SHARE_REPORT, /* how an order has ended */
 };
 
 /* States of a share group's partitions that the caller is to make or to delete at their coordinators. A GROUP_SHARE_REPORT must follow
- * within SHARE_ERRAND_MS. */
-#define SHARE_ERRAND_MS 15000
-struct share_errand {
+ * within SHARE_ORDER_MS. */
+#define SHARE_ORDER_MS 15000
+struct share_order {
     uint64_t token;
     bool is_erasing;
     int32_t state_epoch;
-    struct errand_partition {
+    struct order_partition {
         struct uuid topic_id;
         int32_t partition;
         int64_t start_offset;   /* -1: the partition's leader decides by share.auto.offset.reset */
@@ -71,7 +71,7 @@ struct group_request {
         const struct share_group_heartbeat_request *share_heartbeat;
         const struct alter_share_group_offsets_request *share_alter;
         const struct delete_share_group_offsets_request *share_erase;
-        const struct share_errand *share_report;
+        const struct share_order *share_report;
     } in;
     union {
         struct join_group_response join;
@@ -88,7 +88,7 @@ struct group_request {
         struct delete_share_group_offsets_response share_erase;
     } out;
     /* It is part of the answer, if its count is above 0. A DELETE has then deleted nothing yet, and must be sent again after the report. */
-    struct share_errand errand;
+    struct share_order order;
     /* OFFSET_FETCH of all topics: the topic id with which each offset of out.fetch was committed, in the same order; zero: without one. */
     const struct uuid *fetched_ids;
     struct arena arena;

@@ -193,6 +193,9 @@ enum kafka_error group_check_consumer_heartbeat(const struct group_config *confi
 void group_shard_describe_share(const struct group_shard *shard, struct slice group_id, struct arena *arena,
                                 struct share_group_describe_response_groups *out);
 enum kafka_error group_check_share_heartbeat(struct group_request *request);
+/* Gives the question all partitions of its share group that have a state; none if there is no such group. */
+void group_shard_share_topics(const struct group_shard *shard, struct arena *arena,
+                              struct describe_share_group_offsets_request_groups *question);
 /* Does ListGroups with these filters name the group? Case does not count, as in Kafka. */
 bool group_matches_filters(const struct group *group, const struct slice *states, int32_t states_count, const struct slice *types,
                            int32_t types_count);

@@ -18,9 +18,9 @@ struct group *share_create(struct group_shard *shard, struct slice id);
 void share_apply_ledger(struct consumer_group *consumer, const struct share_group_state_partition_metadata_value *value);
 /* How many partitions of the topic are ready, from 0 on without a gap. 0 for a group of another kind. */
 int32_t share_ready_count(const struct consumer_group *consumer, const struct known_topic *topic);
-/* Gives the request an errand if subscribed partitions lack their states. Returns whether any are not ready. */
+/* Gives the request an order if subscribed partitions lack their states. Returns whether any are not ready. */
 bool share_make_states(struct group_shard *shard, struct group *group, struct group_request *request);
-/* For a GROUP_DELETE of an empty group. Returns true if states are left: then the request is answered, with an errand or an error. */
+/* For a GROUP_DELETE of an empty group. Returns true if states are left: then the request is answered, with an order or an error. */
 bool share_erases_states_first(struct group_shard *shard, struct group *group, struct group_request *request);
 void on_share_alter(struct group_shard *shard, struct group_request *request);
 void on_share_erase(struct group_shard *shard, struct group_request *request);

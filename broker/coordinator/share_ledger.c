@@ -1,17 +1,16 @@
-/* Which partitions of a share group have a state, and the errands that make and delete states. See share_internal.h.
+/* Which partitions of a share group have a state, and the orders that make and delete states. See share_internal.h.
  *
  * The states are in another log, perhaps on another broker. So each change has three steps, and may be broken off after any of them:
  *
  *  1. The ledger notes what is about to happen. So it names every state that may exist, and the group's deletion finds them all.
  *
- *  2. When that is committed, the errand leaves with the answer to the request. It has the group epoch, so a state refuses an older errand
- *     that comes late. A group has one errand at a time.
+ *  2. When that is committed, the order leaves with the answer to the request. It has the group epoch, so a state refuses an older order
+ *     that comes late. A group has one order at a time.
  *
  *  3. Its report makes partitions ready, or takes topics out of the ledger. Without a report, the next such request tries again. */
 #include "broker/coordinator/share_internal.h"
 
 #include "common/assert.h"
-#include "common/mem.h"
 
 #define WHOLE_TOPIC           (-1)
 #define LEDGER_PARTITIONS_MAX 100000 /* the record must fit into max.message.bytes */
@@ -115,53 +114,67 @@ int32_t share_ready_count(const struct consumer_group *consumer, const struct kn
     return count;
 }
 
-/* ---- errands ---- */
-
-static bool is_errand_out(const struct group_shard *shard, const struct group *group)
+void group_shard_share_topics(const struct group_shard *shard, struct arena *arena,
+                              struct describe_share_group_offsets_request_groups *question)
 {
-    return shard->now_ms < group->consumer->errand_until_ms;
+    const struct group *group = group_shard_find(shard, question->group_id);
+    question->topics_count = 0;
+    if (!group_is_of_kind(group, GROUP_KIND_SHARE)) return;
+    const struct share_group_state_partition_metadata_value_topic_partitions_info *topics =
+        ledger_topics(shard->config->cluster, &group->consumer->ledger, LEDGER_READY, arena, &question->topics_count);
+    question->topics = arena_calloc(arena, (size_t)question->topics_count, sizeof *question->topics);
+    for (int32_t i = 0; i < question->topics_count; i++)
+        question->topics[i] =
+            (struct describe_share_group_offsets_request_topics){topics[i].topic_name, topics[i].partitions, topics[i].partitions_count};
 }
 
-static void add_to_errand(struct group_request *request, struct uuid topic_id, int32_t partition, int64_t start_offset)
+/* ---- orders ---- */
+
+static bool is_order_out(const struct group_shard *shard, const struct group *group)
 {
-    struct share_errand *errand = &request->errand;
-    if ((errand->count & (errand->count - 1)) == 0) { /* the array is full at each power of two */
-        struct errand_partition *more = arena_calloc(&request->arena, errand->count ? 2 * errand->count : 1, sizeof *more);
-        if (errand->count) memcpy(more, errand->partitions, errand->count * sizeof *more);
-        errand->partitions = more;
+    return shard->now_ms < group->consumer->order_until_ms;
+}
+
+static void add_to_order(struct group_request *request, struct uuid topic_id, int32_t partition, int64_t start_offset)
+{
+    struct share_order *order = &request->order;
+    if ((order->count & (order->count - 1)) == 0) { /* the array is full at each power of two */
+        struct order_partition *more = arena_calloc(&request->arena, order->count ? 2 * order->count : 1, sizeof *more);
+        if (order->count) memcpy(more, order->partitions, order->count * sizeof *more);
+        order->partitions = more;
     }
-    errand->partitions[errand->count++] = (struct errand_partition){topic_id, partition, start_offset, KAFKA_NONE};
+    order->partitions[order->count++] = (struct order_partition){topic_id, partition, start_offset, KAFKA_NONE};
 }
 
-/* The topics of the errand as a set of WHOLE_TOPIC; with `is_failed`, only those of which a partition has failed. */
-static struct held_set errand_topics(const struct share_errand *errand, bool is_failed)
+/* The topics of the order as a set of WHOLE_TOPIC; with `is_failed`, only those of which a partition has failed. */
+static struct held_set order_topics(const struct share_order *order, bool is_failed)
 {
     struct held_set topics = {0};
-    for (uint32_t i = 0; i < errand->count; i++)
-        if (!is_failed || errand->partitions[i].error) held_set_add(&topics, errand->partitions[i].topic_id, WHOLE_TOPIC, LEDGER_ERASING);
+    for (uint32_t i = 0; i < order->count; i++)
+        if (!is_failed || order->partitions[i].error) held_set_add(&topics, order->partitions[i].topic_id, WHOLE_TOPIC, LEDGER_ERASING);
     held_set_sort(&topics);
     return topics;
 }
 
-/* Step 1. A topic whose deletion was broken off is made anew: the errand's epoch overwrites what is left. */
-static void begin_errand(struct group_shard *shard, struct group *group, struct group_request *request, bool is_erasing)
+/* Step 1. A topic whose deletion was broken off is made anew: the order's epoch overwrites what is left. */
+static void begin_order(struct group_shard *shard, struct group *group, struct group_request *request, bool is_erasing)
 {
     struct consumer_group *consumer = group->consumer;
-    struct share_errand *errand = &request->errand;
-    struct held_set topics = errand_topics(errand, false), ledger = {0}, added = {0};
+    struct share_order *order = &request->order;
+    struct held_set topics = order_topics(order, false), ledger = {0}, added = {0};
     for (const struct held_partition *held = consumer->ledger.items; held < consumer->ledger.items + consumer->ledger.count; held++)
         if (!held_set_find(&topics, held->topic_id, WHOLE_TOPIC) || (!is_erasing && held->partition != WHOLE_TOPIC))
             held_set_add(&ledger, held->topic_id, held->partition, held->since_epoch);
-    for (uint32_t i = 0; !is_erasing && i < errand->count; i++)
-        held_set_add(&added, errand->partitions[i].topic_id, errand->partitions[i].partition, LEDGER_MAKING);
+    for (uint32_t i = 0; !is_erasing && i < order->count; i++)
+        held_set_add(&added, order->partitions[i].topic_id, order->partitions[i].partition, LEDGER_MAKING);
     add_other_partitions(&ledger, is_erasing ? &topics : &added);
     write_ledger(shard, group, &ledger);
     held_set_deinit(&topics);
     held_set_deinit(&added);
-    errand->is_erasing = is_erasing;
-    errand->state_epoch = consumer->epoch;
-    errand->token = consumer->errand_token = request->random[0];
-    consumer->errand_until_ms = shard->now_ms + SHARE_ERRAND_MS;
+    order->is_erasing = is_erasing;
+    order->state_epoch = consumer->epoch;
+    order->token = consumer->order_token = request->random[0];
+    consumer->order_until_ms = shard->now_ms + SHARE_ORDER_MS;
 }
 
 /* Partitions that were added to a topic of the group begin at their first record, so that none is skipped. */
@@ -176,24 +189,24 @@ bool share_make_states(struct group_shard *shard, struct group *group, struct gr
         int32_t ready = share_ready_count(consumer, &topic);
         if (ready == topic.partition_count) continue;
         is_any_missing = true;
-        if (is_errand_out(shard, group)) break;
-        for (int32_t p = ready; p < topic.partition_count && consumer->ledger.count + request->errand.count < LEDGER_PARTITIONS_MAX; p++)
-            if (!is_ready_in(&consumer->ledger, topic.id, p)) add_to_errand(request, topic.id, p, ready > 0 ? 0 : -1);
+        if (is_order_out(shard, group)) break;
+        for (int32_t p = ready; p < topic.partition_count && consumer->ledger.count + request->order.count < LEDGER_PARTITIONS_MAX; p++)
+            if (!is_ready_in(&consumer->ledger, topic.id, p)) add_to_order(request, topic.id, p, ready > 0 ? 0 : -1);
     }
-    if (request->errand.count > 0) begin_errand(shard, group, request, false);
+    if (request->order.count > 0) begin_order(shard, group, request, false);
     return is_any_missing;
 }
 
-static void note_errand_done(struct group_shard *shard, struct group *group, const struct share_errand *errand)
+static void note_order_done(struct group_shard *shard, struct group *group, const struct share_order *order)
 {
     const struct held_set *before = &group->consumer->ledger;
-    struct held_set ledger = {0}, topics = errand_topics(errand, false), failed = errand_topics(errand, true);
-    for (const struct errand_partition *done = errand->partitions; !errand->is_erasing && done < errand->partitions + errand->count; done++)
+    struct held_set ledger = {0}, topics = order_topics(order, false), failed = order_topics(order, true);
+    for (const struct order_partition *done = order->partitions; !order->is_erasing && done < order->partitions + order->count; done++)
         if (!done->error) held_set_add(&ledger, done->topic_id, done->partition, LEDGER_READY);
     held_set_sort(&ledger);
     struct held_set kept = {0};
     for (const struct held_partition *held = before->items; held < before->items + before->count; held++)
-        if (!errand->is_erasing || !held_set_find(&topics, held->topic_id, WHOLE_TOPIC) ||
+        if (!order->is_erasing || !held_set_find(&topics, held->topic_id, WHOLE_TOPIC) ||
             held_set_find(&failed, held->topic_id, WHOLE_TOPIC))
             held_set_add(&kept, held->topic_id, held->partition, held->since_epoch);
     add_other_partitions(&ledger, &kept);
@@ -206,13 +219,13 @@ static void note_errand_done(struct group_shard *shard, struct group *group, con
 void on_share_report(struct group_shard *shard, struct group_request *request)
 {
     struct group *group = group_get(shard, request->group_id);
-    if (!group_is_of_kind(group, GROUP_KIND_SHARE) || group->consumer->errand_token != request->in.share_report->token) {
+    if (!group_is_of_kind(group, GROUP_KIND_SHARE) || group->consumer->order_token != request->in.share_report->token) {
         request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
-    group->consumer->errand_until_ms = 0;
+    group->consumer->order_until_ms = 0;
     if (consumer_defers(shard, group, request)) return;
-    note_errand_done(shard, group, request->in.share_report);
+    note_order_done(shard, group, request->in.share_report);
     consumer_answer(shard, group, request, KAFKA_NONE);
 }
 
@@ -221,12 +234,12 @@ void on_share_report(struct group_shard *shard, struct group_request *request)
 static enum kafka_error check_share_is_idle(const struct group_shard *shard, const struct group *group)
 {
     if (group_size(group) > 0) return KAFKA_NON_EMPTY_GROUP;
-    return is_errand_out(shard, group) ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_NONE;
+    return is_order_out(shard, group) ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_NONE;
 }
 
 static void erase_whole_topic(struct group_request *request, const struct known_topic *topic)
 {
-    for (int32_t p = 0; p < topic->partition_count; p++) add_to_errand(request, topic->id, p, -1);
+    for (int32_t p = 0; p < topic->partition_count; p++) add_to_order(request, topic->id, p, -1);
 }
 
 bool share_erases_states_first(struct group_shard *shard, struct group *group, struct group_request *request)
@@ -240,8 +253,8 @@ bool share_erases_states_first(struct group_shard *shard, struct group *group, s
         bool is_first = i == 0 || !uuid_equal(ledger->items[i].topic_id, ledger->items[i - 1].topic_id);
         if (is_first && cluster->topic_by_id(cluster, ledger->items[i].topic_id, &topic)) erase_whole_topic(request, &topic);
     }
-    if (!error && request->errand.count == 0) return false;
-    if (!error) begin_errand(shard, group, request, true);
+    if (!error && request->order.count == 0) return false;
+    if (!error) begin_order(shard, group, request, true);
     consumer_answer(shard, group, request, error);
     return true;
 }
@@ -289,7 +302,7 @@ void on_share_erase(struct group_shard *shard, struct group_request *request)
     }
     enum kafka_error error = check_share_is_idle(shard, group);
     if (!error) erase_named_topics(shard, group, request);
-    if (request->errand.count > 0) begin_errand(shard, group, request, true);
+    if (request->order.count > 0) begin_order(shard, group, request, true);
     consumer_answer(shard, group, request, error);
 }
 
@@ -309,7 +322,7 @@ static void alter_named_topic(const struct group_cluster *cluster, const struct 
         else if (from->partitions[k].start_offset < -1)
             to->partitions[k].error_code = KAFKA_INVALID_REQUEST;
         else
-            add_to_errand(request, topic.id, index, from->partitions[k].start_offset);
+            add_to_order(request, topic.id, index, from->partitions[k].start_offset);
     }
 }
 
@@ -332,7 +345,7 @@ void on_share_alter(struct group_shard *shard, struct group_request *request)
         for (int32_t i = 0; i < in->topics_count; i++)
             alter_named_topic(shard->config->cluster, &in->topics[i], request, &out->responses[i]);
         consumer_raise_epoch(shard, group);
-        if (request->errand.count > 0) begin_errand(shard, group, request, false);
+        if (request->order.count > 0) begin_order(shard, group, request, false);
     }
     consumer_answer(shard, group, request, error);
 }

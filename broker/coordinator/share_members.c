@@ -17,7 +17,6 @@ static const char *share_heartbeat_flaw(const struct share_group_heartbeat_reque
     if (is_blank_field(in->group_id)) return "GroupId can't be empty.";
     if (is_blank_field(in->rack_id)) return "RackId can't be empty.";
     if (in->member_epoch < CONSUMER_EPOCH_LEAVE) return "MemberEpoch is invalid.";
-    if (in->member_id.n > INT16_MAX) return "MemberId is longer than 32767 bytes.";
     return in->member_epoch == CONSUMER_EPOCH_JOIN && in->subscribed_topic_names_count <= 0
                ? "SubscribedTopicNames must be set in first request."
                : NULL;

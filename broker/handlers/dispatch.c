@@ -1,5 +1,6 @@
 #include "broker/handlers/handler.h"
 #include "broker/handlers/shards.h"
+#include "broker/handlers/share_calls.h"
 #include "common/assert.h"
 #include "common/metrics.h"
 #include "common/reader.h"
@@ -319,6 +320,7 @@ enum request_progress dispatch_request(void *user, struct request *request)
         return REQUEST_DONE;
     }
     call->arena.cap = RESPONSE_BYTES_MAX;
+    if (request->api_key == API_SHARE_FETCH) share_tag_connection(dispatch, request);
     shard_set home = shard_set_of_home(dispatch);
     shard_set shards = dispatch->shard_count > 1 && !request->stand_in ? shard_route(call, message) : home;
     if (shards != home) return shard_relay(dispatch, request, call, shards);

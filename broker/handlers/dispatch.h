@@ -17,6 +17,7 @@ struct replica_manager;
 struct controller_channel;
 struct group_coordinator;
 struct txn_coordinator;
+struct queues;
 struct hanging_watch;
 
 enum handler_scope { SCOPE_WHOLE, SCOPE_EACH, SCOPE_NONE };
@@ -47,6 +48,7 @@ struct dispatch {
     struct controller_channel *controller;
     struct group_coordinator *groups;
     struct txn_coordinator *transactions;
+    struct queues *queues;
     const struct hanging_watch *hanging;
     struct node_security *security;
     struct authorizer *authorizer;
@@ -71,6 +73,7 @@ struct dispatch {
     struct histogram *times;    /* one for each API, in the order of handlers[], then one for the fetches of followers */
     uint64_t *throttled;        /* in the same order: answers after which the client had to be silent for a while */
     struct call *running;       /* the call whose handler runs now; NULL as soon as it has ended */
+    uint64_t tag_count;         /* of connections that have got a tag */
     uint64_t refused_count;     /* requests that no handler served, or whose connection was closed for them */
 };
 

@@ -1,14 +1,16 @@
 /* FindCoordinator: the coordinator of a group is the leader of the partition of __consumer_offsets that has the group. For a transactional
- * id the topic is __transaction_state. The first request creates the topic. */
+ * id the topic is __transaction_state, for the state of a share group __share_group_state. The first request creates the topic. */
 #include "broker/groups/txn_coordinator.h"
 #include "broker/handlers/group_call.h"
 #include "broker/handlers/leader_hold.h"
+#include "broker/handlers/share_calls.h"
 #include "broker/handlers/topic_creation.h"
 
-#define BATCHES_FROM       4  /* the version from which a request may have several keys (KIP-699) */
+#define BATCHES_FROM       4 /* the version from which a request may have several keys (KIP-699) */
+#define STATES_FROM        6
 #define GROUPS_AWAITED_MAX 16 /* a request with more groups is not held, because each group is checked after every change of metadata */
 
-enum coordinator_key_type { COORDINATOR_OF_GROUP = 0, COORDINATOR_OF_TRANSACTION = 1 };
+enum coordinator_key_type { COORDINATOR_OF_GROUP = 0, COORDINATOR_OF_TRANSACTION = 1, COORDINATOR_OF_STATE = 2 };
 
 static void refuse_coordinator(struct find_coordinator_response_coordinators *to, enum kafka_error error, const char *text)
 {
@@ -20,19 +22,26 @@ static void refuse_coordinator(struct find_coordinator_response_coordinators *to
 
 static bool has_coordinators(const struct call *call, int8_t type)
 {
+    if (type == COORDINATOR_OF_STATE) return call->api_version >= STATES_FROM && has_share_groups(call);
     return type == COORDINATOR_OF_GROUP || (type == COORDINATOR_OF_TRANSACTION && txn_coordinator_is_enabled(call->dispatch->transactions));
+}
+
+static const char *coordinator_topic_name(int8_t type)
+{
+    return type == COORDINATOR_OF_GROUP ? OFFSETS_TOPIC : type == COORDINATOR_OF_STATE ? SHARE_STATE_TOPIC : TRANSACTIONS_TOPIC;
 }
 
 /* The topic that has keys of this type, if it is still to be created; otherwise null. */
 static struct slice missing_coordinator_topic(const struct call *call, int8_t type)
 {
-    struct slice name = slice_str(type == COORDINATOR_OF_GROUP ? OFFSETS_TOPIC : TRANSACTIONS_TOPIC);
+    struct slice name = slice_str(coordinator_topic_name(type));
     return has_coordinators(call, type) && !image_topic_by_name(call_image(call), name) ? name : SLICE_NULL;
 }
 
 static int32_t leader_of(const struct call *call, int8_t type, struct slice key)
 {
-    return type == COORDINATOR_OF_GROUP ? coordinator_of_group(call, key) : txn_coordinator_leader(call->dispatch->transactions, key);
+    const struct image_topic *topic = image_topic_by_name(call_image(call), slice_str(coordinator_topic_name(type)));
+    return topic ? topic->partitions[partition_of_key(topic, key)].leader : NO_LEADER;
 }
 
 static void name_coordinator(struct call *call, int8_t type, struct find_coordinator_response_coordinators *to)
@@ -42,7 +51,8 @@ static void name_coordinator(struct call *call, int8_t type, struct find_coordin
     if (!slice_is_null(missing)) {
         topic_creation_start(call->dispatch, missing);
         refuse_coordinator(to, KAFKA_COORDINATOR_NOT_AVAILABLE,
-                           is_group ? "The offsets topic is being created." : TRANSACTIONS_TOPIC " is being created.");
+                           is_group ? "The offsets topic is being created."
+                                    : (const char *)arena_printf(&call->arena, "%s is being created.", coordinator_topic_name(type)).p);
         return;
     }
     const struct image_broker *leader = image_broker_get(call_image(call), leader_of(call, type, to->key));
@@ -50,7 +60,9 @@ static void name_coordinator(struct call *call, int8_t type, struct find_coordin
     if (!listener) {
         refuse_coordinator(to, KAFKA_COORDINATOR_NOT_AVAILABLE,
                            is_group ? "The partition of the offsets topic that has this group has no leader."
-                                    : "The partition of " TRANSACTIONS_TOPIC " that has this id has no leader.");
+                                    : (const char *)arena_printf(&call->arena, "The partition of %s that has this id has no leader.",
+                                                                 coordinator_topic_name(type))
+                                          .p);
         return;
     }
     to->node_id = leader->id;
@@ -59,12 +71,22 @@ static void name_coordinator(struct call *call, int8_t type, struct find_coordin
     to->error_message = call->api_version < BATCHES_FROM ? SLICE_LITERAL("NONE") : SLICE_LITERAL(""); /* as Kafka answers */
 }
 
-static enum acl_resource resource_of_key(int8_t type) { return type == COORDINATOR_OF_GROUP ? ACL_GROUP : ACL_TRANSACTIONAL_ID; }
+static enum acl_resource resource_of_key(int8_t type)
+{
+    return type == COORDINATOR_OF_GROUP ? ACL_GROUP : type == COORDINATOR_OF_STATE ? ACL_CLUSTER : ACL_TRANSACTIONAL_ID;
+}
+
+static bool may_find_coordinator(const struct call *call, int8_t type, struct slice key, bool is_logged)
+{
+    if (type == COORDINATOR_OF_STATE)
+        return (is_logged ? access_allows_cluster : access_would_allow_cluster)(&call->access, ACL_CLUSTER_ACTION);
+    return (is_logged ? access_allows : access_would_allow)(&call->access, ACL_DESCRIBE, resource_of_key(type), key);
+}
 
 static void find_coordinator_of(struct call *call, int8_t type, struct slice key, struct find_coordinator_response_coordinators *to)
 {
     *to = (struct find_coordinator_response_coordinators){.key = key};
-    if (has_coordinators(call, type) && !access_allows(&call->access, ACL_DESCRIBE, resource_of_key(type), key))
+    if (has_coordinators(call, type) && !may_find_coordinator(call, type, key, true))
         refuse_coordinator(to, access_error(resource_of_key(type)), NULL);
     else if (has_coordinators(call, type))
         name_coordinator(call, type, to);
@@ -74,7 +96,8 @@ static void find_coordinator_of(struct call *call, int8_t type, struct slice key
         refuse_coordinator(to, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
                            "Transactions need skiff.version 5: upgrade all nodes, then run `skiff features upgrade`.");
     else
-        refuse_coordinator(to, KAFKA_INVALID_REQUEST, "Only groups (0) and transactions (1) have coordinators here.");
+        refuse_coordinator(to, KAFKA_INVALID_REQUEST,
+                           "Only groups (0), transactions (1) and, with share.version, the states of share groups (2) have coordinators.");
 }
 
 static int8_t coordinator_type_of(const struct call *call, const struct find_coordinator_request *request)
@@ -143,7 +166,7 @@ enum request_progress handle_find_coordinator(struct call *call, const void *mes
     int8_t type = coordinator_type_of(call, request);
     struct slice first = request->coordinator_keys_count > 0 ? request->coordinator_keys[0] : request->key;
     /* A client without the right must not cause the topic to be created. */
-    if (!access_would_allow(&call->access, ACL_DESCRIBE, resource_of_key(type), first)) {
+    if (!may_find_coordinator(call, type, first, false)) {
         answer_coordinator(call, message);
         return REQUEST_DONE;
     }

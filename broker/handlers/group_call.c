@@ -1,5 +1,7 @@
 #include "broker/handlers/group_call.h"
 
+#include "broker/queues/queues.h"
+#include "broker/queues/share_order.h"
 #include "common/assert.h"
 
 struct group_fan *group_fan_create(struct call *call, size_t count, group_fan_fn *answer)
@@ -33,10 +35,34 @@ static void finish_one_group_call(struct group_fan *fan)
     destroy_group_call(fan);
 }
 
+static void on_done(struct group_call *group, int64_t now_us);
+
+/* A share group is deleted after its states. */
+static void on_order_carried_out(struct group_call *group, int64_t now_us)
+{
+    struct group_fan *fan = CONTAINER_OF(group, struct group_fan_item, group)->fan;
+    struct group_request *request = &group->request;
+    for (uint32_t i = 0; request->type == GROUP_DELETE && i < request->order.count; i++)
+        if (request->order.partitions[i].error) request->out.deleted = KAFKA_COORDINATOR_NOT_AVAILABLE;
+    if (request->type != GROUP_DELETE || request->out.deleted) {
+        finish_one_group_call(fan);
+        return;
+    }
+    group_request_clear_answer(request);
+    group->done = on_done;
+    group_coordinator_send(fan->call->dispatch->groups, group, now_us);
+}
+
+/* A heartbeat does not wait for its order. */
 static void on_done(struct group_call *group, int64_t now_us)
 {
+    struct group_fan *fan = CONTAINER_OF(group, struct group_fan_item, group)->fan;
+    struct dispatch *dispatch = fan->call->dispatch;
+    bool is_awaited = group->request.order.count > 0 && group->request.type != GROUP_SHARE_HEARTBEAT;
     (void)now_us;
-    finish_one_group_call(CONTAINER_OF(group, struct group_fan_item, group)->fan);
+    group->done = on_order_carried_out;
+    if (group->request.order.count > 0) share_order_run(queues_states(dispatch->queues), dispatch->groups, group, is_awaited);
+    if (!is_awaited) finish_one_group_call(fan);
 }
 
 struct group_request *group_fan_ask(struct group_fan *fan, size_t item, enum group_request_type type, struct slice group_id)

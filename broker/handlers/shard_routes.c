@@ -2,6 +2,8 @@
  * controller, which every shard has. */
 #include "broker/groups/txn_coordinator.h"
 #include "broker/handlers/shards.h"
+#include "broker/queues/state_call.h"
+#include "broker/queues/state_wire.h"
 #include "common/checked.h"
 #include "proto/answer_merge.h"
 #include "proto/api.h"
@@ -86,6 +88,47 @@ static shard_set route_consumer_group_describe(const struct call *call, const vo
 {
     const struct consumer_group_describe_request *request = message;
     return owners_of_keys(call, owner_of_group, request->group_ids, request->group_ids_count);
+}
+
+static shard_set route_share_group_describe(const struct call *call, const void *message)
+{
+    const struct share_group_describe_request *request = message;
+    return owners_of_keys(call, owner_of_group, request->group_ids, request->group_ids_count);
+}
+
+static shard_set route_share_offsets(const struct call *call, const void *message)
+{
+    const struct describe_share_group_offsets_request *request = message;
+    shard_set owners = 0;
+    for (int32_t i = 0; i < request->groups_count; i++) owners |= owner_of_group(call, request->groups[i].group_id);
+    return owners;
+}
+
+/* One shard has all queues of a group, whichever has their partitions. It must not depend on a topic that may be created meanwhile. */
+static shard_set route_to_queues(const struct call *call, const void *request)
+{
+    struct slice group = codec_find_string(api_request(call->api_key), call->api_version, request, "group_id");
+    return group.n > 0 ? 1u << (map_hash(0, group) % call->dispatch->shard_count) : 0;
+}
+
+struct state_route {
+    const struct call *call;
+    const struct image_topic *topic;
+    shard_set owners;
+};
+
+static void add_state_owner(void *context, struct state_request request)
+{
+    struct state_route *route = context;
+    route->owners |= shard_set_of_owner(route->call->dispatch, route->topic->id, state_partition_of(route->topic, &request.key));
+    share_progress_deinit(&request.progress);
+}
+
+static shard_set route_share_states(const struct call *call, const void *message)
+{
+    struct state_route route = {call, image_topic_by_name(call_image(call), SLICE_LITERAL(SHARE_STATE_TOPIC)), 0};
+    if (route.topic) state_wire_each(call->api_key, message, add_state_owner, &route);
+    return route.owners;
 }
 
 static shard_set route_delete_groups(const struct call *call, const void *message)
@@ -268,6 +311,18 @@ static const struct {
     [API_CONSUMER_GROUP_DESCRIBE] = {route_consumer_group_describe, NULL},
     [API_DELETE_GROUPS] = {route_delete_groups, NULL},
     [API_LIST_GROUPS] = {route_to_all, merge_listed_groups},
+    [API_SHARE_GROUP_HEARTBEAT] = {route_by_group, NULL},
+    [API_SHARE_GROUP_DESCRIBE] = {route_share_group_describe, NULL},
+    [API_DESCRIBE_SHARE_GROUP_OFFSETS] = {route_share_offsets, NULL},
+    [API_ALTER_SHARE_GROUP_OFFSETS] = {route_by_group, NULL},
+    [API_DELETE_SHARE_GROUP_OFFSETS] = {route_by_group, NULL},
+    [API_SHARE_FETCH] = {route_to_queues, NULL},
+    [API_SHARE_ACKNOWLEDGE] = {route_to_queues, NULL},
+    [API_INITIALIZE_SHARE_GROUP_STATE] = {route_share_states, NULL},
+    [API_READ_SHARE_GROUP_STATE] = {route_share_states, NULL},
+    [API_WRITE_SHARE_GROUP_STATE] = {route_share_states, NULL},
+    [API_DELETE_SHARE_GROUP_STATE] = {route_share_states, NULL},
+    [API_READ_SHARE_GROUP_STATE_SUMMARY] = {route_share_states, NULL},
     [API_INIT_PRODUCER_ID] = {route_by_txn, NULL},
     [API_ADD_OFFSETS_TO_TXN] = {route_by_txn, NULL},
     [API_END_TXN] = {route_by_txn, NULL},

@@ -1,7 +1,9 @@
 #include "broker/handlers/topic_creation.h"
 
 #include "broker/groups/txn_coordinator.h"
+#include "broker/queues/state_coordinator.h"
 #include "common/checked.h"
+#include "common/config/topic_config.h"
 #include "controller/metadata/cordon.h"
 
 #define CREATE_TOPICS_VERSION 5       /* in this version -1 partitions or replicas ask for the cluster's default */
@@ -88,6 +90,20 @@ static void describe_transactions_topic(const struct dispatch *dispatch, struct 
         (int16_t)min_i64(config_number(config, CONFIG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR), count_nodes(dispatch));
 }
 
+/* The same. Its coordinators delete what they no longer need. */
+static void describe_share_state_topic(const struct dispatch *dispatch, struct create_topics_request_topics *topic)
+{
+    const struct config *config = dispatch->config;
+    add_creation_config(topic, "cleanup.policy", "delete");
+    add_creation_config(topic, "compression.type", "producer");
+    add_creation_config(topic, "min.insync.replicas", config_text(config, CONFIG_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR));
+    add_creation_config(topic, "segment.bytes", config_text(config, CONFIG_SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES));
+    add_creation_config(topic, "retention.ms", "-1");
+    topic->num_partitions = (int32_t)config_number(config, CONFIG_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS);
+    topic->replication_factor =
+        (int16_t)min_i64(config_number(config, CONFIG_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR), count_nodes(dispatch));
+}
+
 /* Takes num.partitions and default.replication.factor from this broker's server.properties. If they are not set there, the controller
  * decides. */
 static void describe_topic(const struct config *config, struct create_topics_request_topics *topic)
@@ -97,7 +113,7 @@ static void describe_topic(const struct config *config, struct create_topics_req
         topic->replication_factor = (int16_t)config_number(config, CONFIG_DEFAULT_REPLICATION_FACTOR);
 }
 
-static struct buf *encode_request(const struct dispatch *dispatch, struct slice name)
+static struct buf *encode_request(const struct dispatch *dispatch, struct slice name, bool is_for_letters)
 {
     struct create_topics_request_configs configs[CREATION_CONFIGS_MAX];
     struct create_topics_request_topics topic = {.name = name, .num_partitions = -1, .replication_factor = -1, .configs = configs};
@@ -107,15 +123,19 @@ static struct buf *encode_request(const struct dispatch *dispatch, struct slice 
         describe_offsets_topic(dispatch, &topic);
     else if (slice_equal_str(name, TRANSACTIONS_TOPIC))
         describe_transactions_topic(dispatch, &topic);
-    else
+    else if (slice_equal_str(name, SHARE_STATE_TOPIC))
+        describe_share_state_topic(dispatch, &topic);
+    else {
         describe_topic(dispatch->config, &topic);
+        if (is_for_letters) add_creation_config(&topic, topic_config_table[TOPIC_CONFIG_ERRORS_DEADLETTERQUEUE_GROUP_ENABLE].name, "true");
+    }
     writer_init(&w, 256);
     enum err err = codec_encode(KMSG_CREATE_TOPICS_REQUEST, CREATE_TOPICS_VERSION, &request, &w);
     ASSERT(err == ERR_OK);
     return writer_take(&w);
 }
 
-void topic_creation_start(struct dispatch *dispatch, struct slice name)
+static void begin_topic_creation(struct dispatch *dispatch, struct slice name, bool is_for_letters)
 {
     ASSERT(name.n <= TOPIC_NAME_MAX);
     if (dispatch->creation_count >= CREATIONS_MAX || dispatch->is_stopping) return;
@@ -128,7 +148,7 @@ void topic_creation_start(struct dispatch *dispatch, struct slice name)
     creation->dispatch = dispatch;
     creation->name_size = name.n;
     memcpy(creation->name, name.p, name.n);
-    creation->request = encode_request(dispatch, name);
+    creation->request = encode_request(dispatch, name, is_for_letters);
     list_push_back(&dispatch->creations, &creation->node);
     dispatch->creation_count++;
     creation->forward = (struct forward){.api_key = API_CREATE_TOPICS,
@@ -139,6 +159,10 @@ void topic_creation_start(struct dispatch *dispatch, struct slice name)
                                          .user = creation};
     controller_channel_forward(dispatch->controller, &creation->forward);
 }
+
+void topic_creation_start(struct dispatch *dispatch, struct slice name) { begin_topic_creation(dispatch, name, false); }
+
+void topic_creation_for_queues(struct dispatch *dispatch, struct slice name) { begin_topic_creation(dispatch, name, true); }
 
 void dispatch_deinit(struct dispatch *dispatch)
 {

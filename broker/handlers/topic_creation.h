@@ -8,4 +8,7 @@
 /* `name` must be valid, and not the name of a topic in the image. Does nothing if that topic or too many others are being created. */
 void topic_creation_start(struct dispatch *dispatch, struct slice name);
 
+/* The same for __share_group_state, or for a dead-letter topic. */
+void topic_creation_for_queues(struct dispatch *dispatch, struct slice name);
+
 #endif

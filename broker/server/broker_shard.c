@@ -1,6 +1,8 @@
 /* One loop of a broker, put together. See server_internal.h. */
 #include "broker/groups/hanging_watch.h"
 #include "broker/groups/txn_coordinator.h"
+#include "broker/handlers/share_calls.h"
+#include "broker/handlers/topic_creation.h"
 #include "broker/server/broker_metrics.h"
 #include "broker/server/server_internal.h"
 #include "broker/settings/dynamic_config.h"
@@ -107,6 +109,11 @@ static enum request_progress on_broker_request(void *user, struct request *reque
     return shard->state == BROKER_STARTING ? keep_early(shard, request) : dispatch_request(&shard->dispatch, request);
 }
 
+static void on_broker_connection_closed(void *shard, struct connection *connection)
+{
+    share_on_closed(&((struct broker_shard *)shard)->dispatch, connection);
+}
+
 /* Kafka's connection_creation_rate (KIP-612). */
 static int64_t on_connecting(void *user, const char *address, int64_t now_us)
 {
@@ -174,6 +181,7 @@ static void apply_broker(struct broker_shard *shard, const struct metadata_updat
     if (is_first_shard(shard) && shard->delta.partition_count >= MANY_PARTITIONS) env_timer_set(shard->env, &shard->calm, now_us + CALM_US);
     group_coordinator_apply(shard->groups, &shard->delta, now_us);
     txn_coordinator_apply(shard->transactions, &shard->delta, now_us);
+    queues_apply(shard->queues, &shard->delta, now_us);
     note_late_brokers(shard, now_us);
     image_delta_clear(&shard->delta, &shard->image);
     controller_channel_on_applied(shard->controller, announce);
@@ -321,8 +329,11 @@ static enum err open_broker_security(struct broker_shard *shard, char *reason)
 static enum err open_server(struct broker_shard *shard, char *reason)
 {
     struct server_limits limits = broker_server_limits(shard->config);
-    struct server_handler handler = {
-        .on_request = on_broker_request, .on_connecting = on_connecting, .gate_of = gate_of_broker, .user = shard};
+    struct server_handler handler = {.on_request = on_broker_request,
+                                     .on_closed = on_broker_connection_closed,
+                                     .on_connecting = on_connecting,
+                                     .gate_of = gate_of_broker,
+                                     .user = shard};
     char why[SETTING_REASON_MAX];
     server_init(&shard->server, shard->env, &limits, &handler);
     if (take_overrides(shard, why)) return ERR_OK;
@@ -346,12 +357,25 @@ enum err broker_shard_create(struct broker_node *node, struct env *env, uint32_t
     return err ? err : open_broker_security(shard, reason);
 }
 
+static struct replica_manager *replicas_of_shard(void *user, uint32_t index, struct env **env)
+{
+    const struct broker_shard *other = ((struct broker_shard *)user)->node->shards[index];
+    *env = other->env;
+    return other->replicas;
+}
+
+static void create_topic_of_queues(void *shard, struct slice name)
+{
+    topic_creation_for_queues(&((struct broker_shard *)shard)->dispatch, name);
+}
+
 static void open_dispatch(struct broker_shard *shard)
 {
     struct dispatch *dispatch = &shard->dispatch;
     dispatch_init(dispatch, shard->env, shard->config, &shard->image, shard->replicas, shard->controller, shard->groups,
                   config_node_id(shard->config));
     dispatch->transactions = shard->transactions;
+    dispatch->queues = shard->queues;
     dispatch->hanging = shard->hanging;
     dispatch->security = shard->security;
     dispatch->authorizer = node_security_authorizer(shard->security);
@@ -375,6 +399,9 @@ enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_name
     shard->transactions = txn_coordinator_create(shard->env, shard->config, &shard->image, shard->replicas, shard->controller,
                                                  shard->groups, node->options.first_producer_epoch);
     shard->hanging = hanging_watch_create(shard->env, shard->config, &shard->image, shard->replicas, shard->groups);
+    shard->queues =
+        queues_create(&(struct queues_options){shard->env, shard->config, &shard->image, shard->replicas, shard->controller,
+                                               config_node_id(shard->config), replicas_of_shard, create_topic_of_queues, shard});
     open_dispatch(shard);
     group_coordinator_set_authorizer(shard->groups, shard->dispatch.authorizer);
     shard->server.memory.limit /= node->layout.count;
@@ -389,6 +416,7 @@ void broker_shard_stop_coordinators(struct broker_shard *shard)
     hanging_watch_stop(shard->hanging);
     txn_coordinator_stop(shard->transactions, env_now_us(shard->env));
     group_coordinator_stop(shard->groups, env_now_us(shard->env));
+    queues_stop(shard->queues, env_now_us(shard->env));
 }
 
 void broker_shard_close_connections(struct broker_shard *shard)
@@ -408,6 +436,7 @@ void broker_shard_destroy(struct broker_shard *shard)
     }
     if (shard->replicas) replica_manager_destroy(shard->replicas);
     group_coordinator_destroy(shard->groups);
+    queues_destroy(shard->queues);
     hanging_watch_destroy(shard->hanging);
     txn_coordinator_destroy(shard->transactions);
     node_security_destroy(shard->security);
@@ -468,6 +497,7 @@ void broker_shard_measure(const struct broker_shard *shard, struct metrics *metr
     hanging_watch_measure(shard->hanging, metrics);
     txn_coordinator_measure(shard->transactions, metrics);
     measure_groups(shard->groups, metrics);
+    queues_measure(shard->queues, metrics);
     if (shard->node->layout.count == 1) broker_shard_measure_lags(shard, metrics);
 }
 

@@ -35,6 +35,7 @@ struct broker_shard {
     struct controller_channel *controller;
     struct group_coordinator *groups;
     struct txn_coordinator *transactions;
+    struct queues *queues;
     struct hanging_watch *hanging;
     struct node_security *security;
     struct dispatch dispatch;

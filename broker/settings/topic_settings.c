@@ -71,9 +71,18 @@ int32_t topic_settings_compression_level(const struct topic_settings *settings)
     return 0;
 }
 
+int64_t topic_own_number(const struct image_topic *topic, enum topic_config key)
+{
+    const char *own = image_configs_get(&topic->configs, topic_config_table[key].name);
+    char reason[SETTING_REASON_MAX];
+    int64_t number = 0;
+    return own && setting_parse(&topic_config_table[key], slice_str(own), &number, reason) ? number : 0;
+}
+
 static bool is_of_coordinators(const struct image_topic *topic)
 {
-    return strcmp(topic->name, "__consumer_offsets") == 0 || strcmp(topic->name, "__transaction_state") == 0;
+    return strcmp(topic->name, "__consumer_offsets") == 0 || strcmp(topic->name, "__transaction_state") == 0 ||
+           strcmp(topic->name, "__share_group_state") == 0;
 }
 
 /* Only the topic's own value counts, so that no default of a broker can make records expendable. The oldest segments of a topic that is

@@ -3,6 +3,7 @@
 #define SKIFF_BROKER_SETTINGS_TOPIC_SETTINGS_H
 
 #include "broker/log/log_clean.h"
+#include "common/config/topic_config.h"
 #include "controller/metadata/image.h"
 #include "proto/records/compression.h"
 
@@ -31,6 +32,9 @@ extern const struct topic_settings topic_settings_default;
  * for `topic`. Ignores a value that does not parse: a newer node may have written it. */
 void topic_settings_resolve(const struct topic_settings *node, const struct image *image, int32_t broker_id,
                             const struct image_topic *topic, struct topic_settings *out);
+
+/* For a number or flag that only a topic can have; 0 if it has none. */
+int64_t topic_own_number(const struct image_topic *topic, enum topic_config key);
 
 /* `type` is a value of compression.type. */
 void topic_settings_set_compression(struct topic_settings *settings, const char *type);

@@ -202,6 +202,10 @@ static struct refusal check_topic_value(struct control *control, struct slice na
         struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_STORAGE, "Topics with a disk.priority");
         if (is_refused(refusal)) return refusal;
     }
+    if (topic_config_is_of_delays(setting)) {
+        struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_QUEUES, "Topics with delayed records");
+        if (is_refused(refusal)) return refusal;
+    }
     return check_value(control, setting, value);
 }
 
@@ -214,6 +218,19 @@ static struct refusal check_client_metrics_value(const struct config_edit *edit,
     struct refusal refusal = check_value(edit->control, setting, value);
     if (is_refused(refusal) && setting->type == SETTING_INT && str_parse_i64(value, &number)) refusal.error = KAFKA_INVALID_REQUEST;
     return refusal;
+}
+
+/* Kafka takes these settings at any share.version, and then drops the records without a letter. */
+static struct refusal check_dead_letter_value(struct control *control, const struct setting *setting, struct slice value)
+{
+    struct slice name = str_trim(value);
+    if (image_feature_level(control->image, FEATURE_SHARE) < 2)
+        return REFUSE(control, INVALID_CONFIG, "%s needs share.version 2: run `skiff features upgrade --feature share.version=2`.",
+                      setting->name);
+    if (setting->type == SETTING_STRING && name.n > 0 && (name.n > TOPIC_NAME_MAX || (name.n >= 2 && memcmp(name.p, "__", 2) == 0)))
+        return REFUSE(control, INVALID_CONFIG, "%s: DLQ topic name must not start with '__', and has at most 249 characters.",
+                      setting->name);
+    return check_value(control, setting, value);
 }
 
 /* Only a broker knows its directories. A controller can lift cordons, also those of a broker that is down. */
@@ -232,6 +249,9 @@ static struct refusal check_named(const struct config_edit *edit, struct slice n
     const struct setting *setting = setting_of(edit, name);
     if (!setting && edit->type == CONFIG_RESOURCE_GROUP)
         return REFUSE(edit->control, INVALID_CONFIG, "Unknown group config name: %.*s", SLICE_ARG(name));
+    if (setting == &group_config_table[GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME] ||
+        setting == &group_config_table[GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE])
+        return check_dead_letter_value(edit->control, setting, value);
     struct listener_key of_listener;
     if (listener_key_parse(name, &of_listener))
         return feature_check_level(edit->control, SKIFF_LEVEL_SECURITY, "Settings of single listeners");

@@ -131,8 +131,9 @@ static void describe_config_topic(const struct asked_node *node, const struct de
         if (!is_config_wanted(resource, &topic_config_table[i])) continue;
         topic_chain(&chain, node, topic, (enum topic_config)i);
         if (chain.count == 0 && topic_config_table[i].use == SETTING_INTERNAL) continue;
-        /* MirrorMaker copies no read-only setting. Kafka would refuse a topic with this one, and a copy must not become expendable. */
-        describe_one_config(node, request, &topic_config_table[i], &chain, i == TOPIC_CONFIG_DISK_PRIORITY, out);
+        /* MirrorMaker copies no read-only setting. Kafka would refuse a topic with one of these, and a copy must not become expendable. */
+        describe_one_config(node, request, &topic_config_table[i], &chain,
+                            i == TOPIC_CONFIG_DISK_PRIORITY || topic_config_is_of_delays(&topic_config_table[i]), out);
     }
 }
 
@@ -238,6 +239,7 @@ static void describe_named_configs(const struct asked_node *node, const struct d
         if (!is_config_wanted(resource, setting)) continue;
         chain_add_stored(&chain, node, setting, image_configs_get(own, setting->name),
                          is_group ? CONFIG_SOURCE_GROUP : CONFIG_SOURCE_CLIENT_METRICS);
+        if (chain.count == 0 && setting->use == SETTING_INTERNAL) continue;
         if (is_group) group_default_chain(&chain, node, (enum group_config_key)i);
         describe_one_config(node, request, setting, &chain, false, out);
     }

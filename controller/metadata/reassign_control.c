@@ -191,8 +191,10 @@ static bool grow_partition(struct control *control, const struct image_topic *to
 
 static uint32_t internal_topic_factor(const struct control *control, const struct image_topic *topic, uint32_t otherwise)
 {
-    if (!control->settings->file || strcmp(topic->name, "__transaction_state") != 0) return otherwise;
-    int64_t factor = config_number(control->settings->file, CONFIG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR);
+    bool is_of_shares = strcmp(topic->name, "__share_group_state") == 0;
+    if (!control->settings->file || (!is_of_shares && strcmp(topic->name, "__transaction_state") != 0)) return otherwise;
+    int64_t factor = config_number(control->settings->file, is_of_shares ? CONFIG_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR
+                                                                         : CONFIG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR);
     return factor < REPLICAS_MAX ? (uint32_t)factor : REPLICAS_MAX;
 }
 

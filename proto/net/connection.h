@@ -95,6 +95,7 @@ enum connection_proof connection_proof(const struct connection *connection);
 struct request_origin {
     const char *principal, *peer;
     enum connection_proof proof;
+    uint64_t tag;   /* of its notes */
     bool is_repeat; /* another stand-in for the same request tells the logs about it */
 };
 struct request_origin request_origin(const struct request *request);
@@ -106,6 +107,7 @@ struct connection_notes {
     int64_t asked_us; /* when it last asked who leads; at first, when the connection was opened */
     bool needs_late_brokers;
     uint32_t fetched_shards; /* a bit for each shard whose partitions it has wanted in a fetch session */
+    uint64_t tag;            /* names it to other shards; 0: it needs no name */
 };
 struct connection_notes *connection_notes(struct connection *connection);
 /* Marks the connection as another node's. Its frames are charged to a reserve, so that clients cannot starve replication. */

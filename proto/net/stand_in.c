@@ -7,11 +7,13 @@
 
 struct request_origin request_origin(const struct request *request)
 {
-    const struct connection *connection = request->connection;
+    struct connection *connection = request->connection;
     if (request->stand_in) return request->stand_in->origin;
     if (!connection) return (struct request_origin){.principal = "", .peer = ""};
-    return (struct request_origin){
-        .principal = connection_principal(connection), .peer = connection_peer(connection), .proof = connection_proof(connection)};
+    return (struct request_origin){.principal = connection_principal(connection),
+                                   .peer = connection_peer(connection),
+                                   .proof = connection_proof(connection),
+                                   .tag = connection_notes(connection)->tag};
 }
 
 void stand_in_init(struct stand_in *stand_in, const struct request *original)
@@ -27,7 +29,8 @@ void stand_in_init(struct stand_in *stand_in, const struct request *original)
                                 .frame = buf_ref(original->frame),
                                 .received_us = original->received_us};
     *stand_in = (struct stand_in){
-        .origin = {.principal = mem_strdup(origin.principal), .peer = mem_strdup(origin.peer), .proof = origin.proof}, .request = request};
+        .origin = {.principal = mem_strdup(origin.principal), .peer = mem_strdup(origin.peer), .proof = origin.proof, .tag = origin.tag},
+        .request = request};
 }
 
 void stand_in_abandon(struct stand_in *stand_in)
