@@ -13,7 +13,8 @@ static void work_on_queues(struct soon *soon, int64_t now_us)
     for (struct list_node *node; (node = list_pop_front(&queues->awake));) list_push_back(&awake, node);
     for (struct list_node *node; (node = list_pop_front(&awake));) work_on_queue(CONTAINER_OF(node, struct queue, in_awake), now_us);
     share_calls_answer(queues, now_us);
-    if (list_is_empty(&queues->awake)) soon_cancel(soon);
+    soon_cancel(soon); /* so that the next round comes after the reads that this one has begun */
+    if (!list_is_empty(&queues->awake) || !list_is_empty(&queues->due)) soon_ask(soon);
 }
 
 struct queues *queues_create(const struct queues_options *options)

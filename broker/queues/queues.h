@@ -106,7 +106,7 @@ struct share_call {
     struct env_timer timer;
     size_t fetching, saving; /* parts */
     int64_t bytes;
-    bool has_waited;
+    bool has_waited, has_lingered;
 };
 
 /* Takes the acknowledgements, and then acquires records. done() comes when the first are stored, and the wait for the second is over. */

@@ -48,15 +48,22 @@ void share_call_stop_fetching(struct share_call *call)
     env_timer_clear(call->queues->env, &call->timer);
 }
 
+/* A fetch that has room for more stays for one more round. The reads that its queues have just begun are back by then, unless they need the
+ * disk or new records. */
 void share_calls_answer(struct queues *queues, int64_t now_us)
 {
+    struct list lingering;
+    list_init(&lingering);
     for (struct list_node *node; (node = list_first(&queues->due));) {
         struct share_call *call = CONTAINER_OF(node, struct share_call, in_due);
-        bool has_enough = call->bytes > 0 && (call->bytes >= call->min_bytes || call->wish.records <= 0);
-        if (has_enough || call->has_waited || call->fetching == 0) share_call_stop_fetching(call);
+        bool is_full = call->bytes > 0 && call->wish.records <= 0, has_enough = call->bytes > 0 && call->bytes >= call->min_bytes;
+        if (is_full || (has_enough && call->has_lingered) || call->has_waited || call->fetching == 0) share_call_stop_fetching(call);
         list_remove(node);
+        call->has_lingered = has_enough;
+        if (call->fetching > 0 && has_enough) list_push_back(&lingering, node);
         if (call->fetching == 0 && call->saving == 0) call->done(call, now_us);
     }
+    for (struct list_node *node; (node = list_pop_front(&lingering));) list_push_back(&queues->due, node);
 }
 
 static void on_share_wait_over(struct env_timer *timer, int64_t now_us)

@@ -42,13 +42,13 @@ struct handout {
     int64_t now_ms;
     struct window_room room;
     struct share_progress changes;
-    uint32_t first_range; /* in the grant */
-    int64_t lot_first;    /* of the last records that were taken */
-    int64_t cautious;     /* how many more records of a failing lot it takes; -1: it has none */
+    int64_t from;      /* the grant's records below it were acquired before */
+    int64_t lot_first; /* of the last records that were taken */
+    int64_t cautious;  /* how many more records of a failing lot it takes; -1: it has none */
     bool has_changed;
 };
 
-static bool has_taken_any(const struct handout *out) { return out->grant->acquired.count > out->first_range; }
+static bool has_taken_any(const struct handout *out) { return out->grant->next > out->from; }
 
 /* How many records of the span the fetch takes at most. */
 static int64_t count_to_take(struct handout *out, const struct share_span *span)
@@ -90,7 +90,7 @@ static bool grant_batch(struct handout *out, const struct share_run *run, const 
 static void grant_range(struct handout *out, const struct share_span *span, int64_t first, int64_t last)
 {
     struct share_progress *acquired = &out->grant->acquired;
-    struct share_range *before = has_taken_any(out) ? &acquired->ranges[acquired->count - 1] : NULL;
+    struct share_range *before = acquired->count > 0 ? &acquired->ranges[acquired->count - 1] : NULL;
     struct share_range range = {first, last, DELIVERY_ACQUIRED, (int16_t)min_i32(span->deliveries + 1, INT16_MAX)};
     bool follows = before && before->last_offset + 1 == first && before->delivery_count == range.delivery_count;
     if (follows && (span->deliveries > 0 ? span->lot_first == out->lot_first
@@ -141,7 +141,7 @@ static int64_t hand_out_next(struct handout *out, const struct share_run *run, c
 
 static void lock_granted(const struct handout *out, const struct share_range *range)
 {
-    for (int64_t offset = range->first_offset; offset <= range->last_offset;) {
+    for (int64_t offset = max_i64(range->first_offset, out->from); offset <= range->last_offset;) {
         struct share_span *span = spans_cut(out->window, offset, range->last_offset);
         if (span->deliveries == 0) {
             span->lot_first = range->first_offset;
@@ -173,8 +173,7 @@ static uint32_t find_run(const struct share_run *runs, uint32_t low, uint32_t hi
 bool share_window_acquire(struct share_window *window, const struct share_rules *rules, const struct share_run *runs, uint32_t run_count,
                           struct share_wish *wish, struct share_grant *grant, int64_t now_ms)
 {
-    struct handout out = {window,        rules, wish, grant, now_ms, room_of_window(window, rules), .first_range = grant->acquired.count,
-                          .cautious = -1};
+    struct handout out = {window, rules, wish, grant, now_ms, room_of_window(window, rules), .from = grant->next, .cautious = -1};
     int64_t offset = share_window_next(window, rules, grant->next);
     ASSERT(run_count > 0 && runs[0].first <= offset && offset <= runs[run_count - 1].last);
     for (uint32_t at = 0; (at = find_run(runs, at, run_count, offset)) < run_count;) {
@@ -182,7 +181,7 @@ bool share_window_acquire(struct share_window *window, const struct share_rules 
         if (next == offset) break;
         offset = next;
     }
-    for (uint32_t i = out.first_range; i < grant->acquired.count; i++) lock_granted(&out, &grant->acquired.ranges[i]);
+    for (uint32_t i = 0; i < grant->acquired.count; i++) lock_granted(&out, &grant->acquired.ranges[i]);
     if (out.cautious >= 0 && has_taken_any(&out)) grant->next = INT64_MAX;
     spans_tidy(window, &out.changes);
     return out.has_changed;
