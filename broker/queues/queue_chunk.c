@@ -39,6 +39,7 @@ static struct share_run *runs_of_outcome(const struct queue *queue, int64_t from
                                           outcome->aborted->count,
                                           queue->delay_ms,
                                           queue->heeds_headers,
+                                          queue->rules.has_dead_letters,
                                           env_now_us(env) / 1000,
                                           env_wall_ms(env),
                                           queue->queues->seed};

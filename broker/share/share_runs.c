@@ -94,11 +94,12 @@ static void add_batch_runs(struct run_list *list, const struct record_batch *bat
     const struct share_reading *reading = list->reading;
     struct share_run run = {.last = record_batch_last_offset(batch)};
     add_share_run(list, (struct share_run){.last = batch->base_offset - 1});
-    if (!is_aborted_batch(list, batch) && !record_batch_is_control(batch) && batch->count > 0) {
+    bool is_marker = record_batch_is_control(batch);
+    if (!is_aborted_batch(list, batch) && !(is_marker && reading->skips_markers) && batch->count > 0) {
         run.at = (uint32_t)(batch->bytes.p - reading->batches.p);
         run.size = (uint32_t)batch->bytes.n;
-        run.due_ms = due_after(reading, batch->max_timestamp, reading->delay_ms);
-        if (reading->heeds_headers && !add_record_runs(list, batch, run)) return;
+        run.due_ms = is_marker ? 0 : due_after(reading, batch->max_timestamp, reading->delay_ms);
+        if (reading->heeds_headers && !is_marker && !add_record_runs(list, batch, run)) return;
     }
     add_share_run(list, run);
 }

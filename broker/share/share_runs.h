@@ -19,6 +19,8 @@ struct share_reading {
     size_t aborted_count;
     int64_t delay_ms; /* the topic's share.delay.ms */
     bool heeds_headers;
+    /* Kafka hands out the markers of transactions, and clients acknowledge them as gaps. A marker must not become a dead letter. */
+    bool skips_markers;
     int64_t now_ms, wall_ms;
     uint64_t seed;
 };
