@@ -223,11 +223,23 @@ static bool list_entities(struct tool *tool, const struct entity_type *type, str
     return true;
 }
 
+/* Kafka before 4.1 cannot. */
+static bool can_list_entities(struct tool *tool)
+{
+    const struct api_versions_response *answer = tool->bootstrap.controllers ? NULL : tool_ask_versions(tool, tool_node_ids(tool).at[0]);
+    for (int32_t i = 0; answer && i < answer->api_keys_count; i++)
+        if (answer->api_keys[i].api_key == API_LIST_CONFIG_RESOURCES)
+            return answer->api_keys[i].max_version >= LIST_CONFIG_RESOURCES_VERSION;
+    return !answer;
+}
+
 /* `name` NULL: all of that type. */
 static bool describe_entities(struct tool *tool, const struct entity_type *type, const char *name)
 {
     struct names all = {.arena = tool->arena};
-    if (!tool_connect(tool) || !list_entities(tool, type, &all)) return false;
+    if (!tool_connect(tool)) return false;
+    if (name && !is_broker_entity(type) && !can_list_entities(tool)) return describe_entity(tool, type, name);
+    if (!list_entities(tool, type, &all)) return false;
     if (name && tool->bootstrap.controllers && is_broker_entity(type) && !names_contain(&all, name))
         return TOOL_FAIL(tool, "node %s is no controller: ask it with --bootstrap-server", name);
     if (name && (tool_has(tool, "--all") || names_contain(&all, name))) return describe_entity(tool, type, name);
