@@ -33,6 +33,7 @@ static enum attempt list_groups_of(struct job *job, const struct topic_route *ro
     const struct list_groups_response *answer = job_ask(job, broker, API_LIST_GROUPS, &request);
     if (!answer || !agrees_on_coordinators(job, route, broker)) return ATTEMPT_AGAIN;
     for (int32_t i = 0; i < answer->groups_count; i++) {
+        if (slice_equal_str(answer->groups[i].protocol_type, "share")) continue; /* it has no committed offsets, and refuses the question */
         writer_uvarint(names, answer->groups[i].group_id.n);
         writer_bytes(names, answer->groups[i].group_id);
     }

@@ -60,7 +60,8 @@ static bool is_topic_wanted(struct receiver *receiver, const rd_kafka_metadata_t
 {
     if (told->err || told->partition_cnt <= receiver->partition) return false;
     if (receiver->topic) return strcmp(told->topic, receiver->topic) == 0;
-    bool is_internal = strcmp(told->topic, "__consumer_offsets") == 0 || strcmp(told->topic, "__transaction_state") == 0;
+    bool is_internal = strcmp(told->topic, "__consumer_offsets") == 0 || strcmp(told->topic, "__transaction_state") == 0 ||
+                       strcmp(told->topic, "__share_group_state") == 0;
     if (is_internal && pairs_flag(&receiver->console->settings, "exclude.internal.topics", true)) return false;
     return regexec(&receiver->expression, told->topic, 0, NULL, 0) == (receiver->is_negated ? REG_NOMATCH : 0);
 }

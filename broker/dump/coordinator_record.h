@@ -1,11 +1,11 @@
-/* The records of __consumer_offsets and __transaction_state as the JSON that Kafka's tools print. */
+/* The records of the coordinators' topics as the JSON that Kafka's tools print. */
 #ifndef SKIFF_BROKER_DUMP_COORDINATOR_RECORD_H
 #define SKIFF_BROKER_DUMP_COORDINATOR_RECORD_H
 
 #include "broker/command/json.h"
 #include "proto/codec.h"
 
-enum coordinator_topic { TOPIC_OF_GROUPS, TOPIC_OF_TRANSACTIONS };
+enum coordinator_topic { TOPIC_OF_GROUPS, TOPIC_OF_TRANSACTIONS, TOPIC_OF_SHARE_STATES };
 const char *coordinator_topic_name(enum coordinator_topic topic);
 
 struct stored_message {

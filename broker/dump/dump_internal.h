@@ -15,7 +15,8 @@
 
 struct dump {
     const struct cli_command *command;
-    bool is_json, shows_records, shows_data, skips_metadata, decodes_offsets, decodes_transactions, only_verifies, only_checks_sanity;
+    bool is_json, shows_records, shows_data, skips_metadata, decodes_offsets, decodes_transactions, decodes_share_states, only_verifies,
+        only_checks_sanity;
     int64_t bytes_max;
     const struct value_type *key_type, *value_type;
     /* Of the file that is being dumped: */

@@ -75,8 +75,8 @@ static int run_dump_log(struct dump *dump, const char *key_class, const char *va
                 "%s is for a log of Kafka's that Skiff does not write; skiff topics, skiff configs and skiff node list show the metadata",
                 command->options[i].name);
     if (!cli_has(command, "--files")) return cli_misused(command, "say with --files what to read");
-    dump->shows_data =
-        cli_count(command, "--print-data-log --offsets-decoder --transaction-log-decoder --key-decoder-class --value-decoder-class") > 0;
+    dump->shows_data = cli_count(command, "--print-data-log --offsets-decoder --transaction-log-decoder --share-group-state-decoder "
+                                          "--key-decoder-class --value-decoder-class") > 0;
     dump->shows_records |= dump->shows_data;
     dump->json = (struct json){.out = stdout, .is_inline = true};
     dump->key_type = value_type_find(command, key_class);
@@ -99,6 +99,8 @@ int command_dump_log(int argc, char **argv)
         {"--offsets-decoder", NULL, "the records are those of __consumer_offsets", .flag = &dump.decodes_offsets},
         {"--transaction-log-decoder", NULL, "or those of __transaction_state", .flag = &dump.decodes_transactions,
          .not_with = "--offsets-decoder"},
+        {"--share-group-state-decoder", NULL, "or those of __share_group_state", .flag = &dump.decodes_share_states,
+         .not_with = "--offsets-decoder --transaction-log-decoder"},
         {"--key-decoder-class", "[CLASS]", "StringDecoder, LongDecoder or IntegerDecoder", .text = &key_class},
         {"--value-decoder-class", "[CLASS]", "the same for values", .text = &value_class},
         {"--max-bytes", "N", "read only so much of each .log file", .integer = &dump.bytes_max, .max = INT32_MAX},
@@ -107,7 +109,6 @@ int command_dump_log(int argc, char **argv)
         CLI_OPTION_JSON(&dump.is_json),
         {"--max-message-size", "N", .help = "has no effect: batches of any size are read"},
         {"--cluster-metadata-decoder", NULL, .help = FOREIGN_DECODER},
-        {"--share-group-state-decoder", NULL, .help = FOREIGN_DECODER},
         {"--remote-log-metadata-decoder", NULL, .help = FOREIGN_DECODER},
     };
     struct cli_command command = {.name = "dump-log",

@@ -104,7 +104,9 @@ static void dump_decoded_parts(struct dump *dump, struct coordinator_record *dec
 static bool dump_coordinator_record(struct dump *dump, const struct record *record)
 {
     struct coordinator_record decoded;
-    enum coordinator_topic topic = dump->decodes_offsets ? TOPIC_OF_GROUPS : TOPIC_OF_TRANSACTIONS;
+    enum coordinator_topic topic = dump->decodes_offsets        ? TOPIC_OF_GROUPS
+                                   : dump->decodes_transactions ? TOPIC_OF_TRANSACTIONS
+                                                                : TOPIC_OF_SHARE_STATES;
     char why[128];
     long long offset = record->offset;
     if (slice_is_null(record->key)) {
@@ -136,7 +138,7 @@ static void dump_value(struct dump *dump, const char *name, const struct value_t
 
 static bool dump_record_data(struct dump *dump, const struct record *record)
 {
-    if (dump->decodes_offsets || dump->decodes_transactions) return dump_coordinator_record(dump, record);
+    if (dump->decodes_offsets || dump->decodes_transactions || dump->decodes_share_states) return dump_coordinator_record(dump, record);
     if (!value_check(dump->command, dump->key_type, record->key, "key", record->offset)) return false;
     if (!value_check(dump->command, dump->value_type, record->value, "value", record->offset)) return false;
     dump_value(dump, "key", dump->key_type, record->key);

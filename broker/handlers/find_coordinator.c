@@ -26,7 +26,7 @@ static bool has_coordinators(const struct call *call, int8_t type)
     return type == COORDINATOR_OF_GROUP || (type == COORDINATOR_OF_TRANSACTION && txn_coordinator_is_enabled(call->dispatch->transactions));
 }
 
-static const char *coordinator_topic_name(int8_t type)
+static const char *topic_of_key_type(int8_t type)
 {
     return type == COORDINATOR_OF_GROUP ? OFFSETS_TOPIC : type == COORDINATOR_OF_STATE ? SHARE_STATE_TOPIC : TRANSACTIONS_TOPIC;
 }
@@ -34,13 +34,13 @@ static const char *coordinator_topic_name(int8_t type)
 /* The topic that has keys of this type, if it is still to be created; otherwise null. */
 static struct slice missing_coordinator_topic(const struct call *call, int8_t type)
 {
-    struct slice name = slice_str(coordinator_topic_name(type));
+    struct slice name = slice_str(topic_of_key_type(type));
     return has_coordinators(call, type) && !image_topic_by_name(call_image(call), name) ? name : SLICE_NULL;
 }
 
 static int32_t leader_of(const struct call *call, int8_t type, struct slice key)
 {
-    const struct image_topic *topic = image_topic_by_name(call_image(call), slice_str(coordinator_topic_name(type)));
+    const struct image_topic *topic = image_topic_by_name(call_image(call), slice_str(topic_of_key_type(type)));
     return topic ? topic->partitions[partition_of_key(topic, key)].leader : NO_LEADER;
 }
 
@@ -52,7 +52,7 @@ static void name_coordinator(struct call *call, int8_t type, struct find_coordin
         topic_creation_start(call->dispatch, missing);
         refuse_coordinator(to, KAFKA_COORDINATOR_NOT_AVAILABLE,
                            is_group ? "The offsets topic is being created."
-                                    : (const char *)arena_printf(&call->arena, "%s is being created.", coordinator_topic_name(type)).p);
+                                    : (const char *)arena_printf(&call->arena, "%s is being created.", topic_of_key_type(type)).p);
         return;
     }
     const struct image_broker *leader = image_broker_get(call_image(call), leader_of(call, type, to->key));
@@ -61,7 +61,7 @@ static void name_coordinator(struct call *call, int8_t type, struct find_coordin
         refuse_coordinator(to, KAFKA_COORDINATOR_NOT_AVAILABLE,
                            is_group ? "The partition of the offsets topic that has this group has no leader."
                                     : (const char *)arena_printf(&call->arena, "The partition of %s that has this id has no leader.",
-                                                                 coordinator_topic_name(type))
+                                                                 topic_of_key_type(type))
                                           .p);
         return;
     }

@@ -65,10 +65,9 @@ static void refuse_foreign_records(struct coordinator_scan *scan, const char *pa
         if (!reader_ok(&r)) name = SLICE_LITERAL("");
         if (map_get(&named, name)) continue;
         map_put(&named, name, key);
-        findings_refuse(
-            &scan->migration->findings,
-            "%s has a record of type %d for '%.*s', which Skiff cannot read. Share groups and streams groups must be deleted first", path,
-            type, SLICE_ARG(name));
+        findings_refuse(&scan->migration->findings,
+                        "%s has a record of type %d for '%.*s', which Skiff cannot read. Streams groups must be deleted first", path, type,
+                        SLICE_ARG(name));
     }
     map_deinit(&named);
 }

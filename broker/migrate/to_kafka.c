@@ -1,5 +1,6 @@
 /* See translate.h. Records have the versions of METADATA_VERSION_WITH_DIRECTORIES, which every later Kafka reads. */
 #include "broker/migrate/translate.h"
+#include "common/config/group_config.h"
 #include "common/config/topic_config.h"
 #include "controller/metadata/config_control.h"
 #include "controller/metadata/feature_control.h"
@@ -20,9 +21,18 @@ struct exporting {
 
 /* ---- the cluster ---- */
 
+static bool has_dead_letter_topics(const struct image *image)
+{
+    MAP_FOR_EACH (&image->named[NAMED_GROUP], const struct image_named_configs, group)
+        if (image_configs_get(&group->configs, group_config_table[GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME].name)) return true;
+    return false;
+}
+
+/* Kafka 4.3 does not start with share.version 2, which brings only dead-letter topics. */
 static void export_feature(const struct exporting *out, const char *name)
 {
     struct feature_level_record record = {slice_str(name), (int16_t)image_feature_level(out->image, name)};
+    if (strcmp(name, FEATURE_SHARE) == 0 && !has_dead_letter_topics(out->image)) record.feature_level = 1;
     kraft_snapshot_add(out->snapshot, KMSG_FEATURE_LEVEL_RECORD, 0, &record);
 }
 

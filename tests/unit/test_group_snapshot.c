@@ -139,7 +139,7 @@ END_TEST
 START_TEST(a_log_with_records_of_others_is_not_written_again)
 {
     struct fixture other;
-    static const uint8_t key[] = {0, 11, 0, 1, 'g'}; /* a share group */
+    static const uint8_t key[] = {0, 99, 0, 1, 'g'}; /* of a type that is not known */
     fixture_init_loading(&other);
     step(&other, (struct group_event){.type = GROUP_EVENT_RECORD, .record = {slice_make(key, sizeof key), SLICE_NULL}});
     step(&other, (struct group_event){.type = GROUP_EVENT_LOADED});
