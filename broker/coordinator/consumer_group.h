@@ -127,6 +127,7 @@ struct consumer_group {
     int64_t resume_ms;      /* after a refused batch requests are turned away until then */
     bool is_downgrading;    /* the records that make it a classic group are on their way; nothing else is written meanwhile */
     bool is_too_large_to_downgrade;
+    bool has_new_ledger;    /* its targets were not yet compared with it */
     uint64_t order_token;   /* of the share group's last order */
     int64_t order_until_ms; /* no other one leaves before its report, or this time */
     /* The way to the log. */

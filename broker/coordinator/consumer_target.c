@@ -30,8 +30,7 @@ static int64_t hash_subscribed_topics(const struct group_cluster *cluster, const
         struct known_topic topic;
         if (!cluster->topic_by_name(cluster, counted_key_text(name), &topic)) continue;
         uint64_t racks = consumer->rack_count > 0 ? hash_topic_racks(cluster, &topic) : 0;
-        uint64_t ready = (uint64_t)share_ready_count(consumer, &topic) << 32;
-        hash += map_hash((uint64_t)topic.partition_count + ready + racks, MAP_KEY(&topic.id));
+        hash += map_hash((uint64_t)topic.partition_count + racks, MAP_KEY(&topic.id));
     }
     return (int64_t)hash;
 }

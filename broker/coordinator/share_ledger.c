@@ -41,7 +41,7 @@ void share_apply_ledger(struct consumer_group *consumer, const struct share_grou
 {
     struct held_set *ledger = &consumer->ledger, making = {0};
     consumer->bytes -= held_set_bytes(ledger);
-    consumer->hashed_version = -1;
+    consumer->has_new_ledger = true;
     held_set_deinit(ledger);
     if (!value) return;
     add_ledger_topics(ledger, value->initialized_topics, value->initialized_topics_count, LEDGER_READY);

@@ -132,11 +132,36 @@ static int32_t share_heartbeat_interval(const struct group_shard *shard, const s
     return (int32_t)min_i64(interval_ms, max_i64(due_ms + 1, SHARE_HASTY_HEARTBEAT_MS));
 }
 
+static bool is_in_any_target(const struct consumer_group *consumer, struct uuid topic_id, int32_t partition)
+{
+    MAP_FOR_EACH (&consumer->members, const struct consumer_member, member)
+        if (held_set_find(&member->target, topic_id, partition)) return true;
+    return false;
+}
+
+/* Raises the epoch if partitions have become ready, unless new targets are due anyway. */
+static void look_at_ledger(struct group_shard *shard, struct group *group)
+{
+    struct consumer_group *consumer = group->consumer;
+    const struct group_cluster *cluster = shard->config->cluster;
+    if (!consumer->has_new_ledger || consumer->assignment_epoch != consumer->epoch) return;
+    consumer->has_new_ledger = false;
+    MAP_FOR_EACH (&consumer->topics.keys, const struct counted_key, name) {
+        struct known_topic topic;
+        int32_t ready = cluster->topic_by_name(cluster, counted_key_text(name), &topic) ? share_ready_count(consumer, &topic) : 0;
+        if (ready == 0 || is_in_any_target(consumer, topic.id, ready - 1)) continue;
+        consumer_remember(shard, group, REBALANCE_TOPICS_CHANGED, NULL);
+        consumer_raise_epoch(shard, group);
+        return;
+    }
+}
+
 static void serve_share_member(struct group_shard *shard, struct consumer_member *member, struct group_request *request)
 {
     const struct share_group_heartbeat_request *in = request->in.share_heartbeat;
     bool is_full = in->subscribed_topic_names_count >= 0;
     consumer_member_heard(shard, member);
+    look_at_ledger(shard, member->group);
     consumer_update_targets(shard, member->group);
     /* With an older epoch it has missed an answer. */
     if (move_share_member(shard, member, is_full) || is_full || in->member_epoch != member->holding.epoch)

@@ -9,19 +9,19 @@ bool has_share_groups(const struct call *call) { return image_feature_level(call
 enum request_progress refuse_share_call(struct call *call, const void *message, enum kafka_error error, struct slice text)
 {
     void *response = arena_alloc(&call->arena, codec_struct_size(api_response(call->api_key)));
-    if (!call_fill_refusal(call, message, error, slice_is_null(text) ? error_text(error) : text, response))
-        return call_refuse_too_much(call);
+    if (!call_fill_refusal(call, message, error, text, response)) return call_refuse_too_much(call);
     call_respond(call, response);
     return REQUEST_DONE;
 }
 
+/* Where they are switched off as in Kafka, the answer has no message, as Kafka's has none. */
 enum request_progress refuse_without_share_groups(struct call *call, const void *message)
 {
     bool is_upgraded = image_feature_level(call_image(call), FEATURE_SKIFF) >= SKIFF_LEVEL_QUEUES;
-    return refuse_share_call(call, message, KAFKA_UNSUPPORTED_VERSION,
-                             slice_str(is_upgraded
-                                           ? "Share groups are switched off: run `skiff features upgrade --feature share.version=1`."
-                                           : "Share groups need skiff.version 7: upgrade all nodes, then run `skiff features upgrade`."));
+    return refuse_share_call(
+        call, message, KAFKA_UNSUPPORTED_VERSION,
+        is_upgraded ? SLICE_NULL
+                    : SLICE_LITERAL("Share groups need skiff.version 7: upgrade all nodes, then run `skiff features upgrade`."));
 }
 
 void *call_grow(struct call *call, const void *items, size_t count, size_t capacity, size_t size)

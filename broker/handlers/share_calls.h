@@ -7,7 +7,7 @@
 
 /* Whether share.version is above 0. */
 bool has_share_groups(const struct call *call);
-/* Answers the whole request with the error, and ends the call. A null text stands for that of the error. */
+/* Answers the whole request with the error, and ends the call. */
 enum request_progress refuse_share_call(struct call *call, const void *message, enum kafka_error error, struct slice text);
 /* The same because has_share_groups() is false. */
 enum request_progress refuse_without_share_groups(struct call *call, const void *message);
