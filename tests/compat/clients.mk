@@ -14,7 +14,7 @@ compat: ## Kafka's own programs, the same requests, three clients (CLIENTS=NAME,
 	@$(MAKE) --no-print-directory MODE=release all $(CHECK_NEEDS)
 	COMPAT_CLIENTS=$(CLIENTS) tests/run.sh -t 7200 $(COMPAT) $(COMPAT_LOG) $(COMPAT_LONG) tests/compat/clients/matrix.sh; status=$$?; \
 	  tests/compat/clients/report.py && exit $$status
-compat-all: ## the same with all clients (needs Python, Go and Node, too)
+compat-all: ## the same with all clients (needs Python, Go, Node, Rust, MariaDB and Terraform, too)
 	@$(MAKE) --no-print-directory compat CLIENTS=
 NIGHTLY_CLIENTS += compat-all
 .PHONY: compat compat-all

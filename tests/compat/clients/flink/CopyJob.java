@@ -27,7 +27,8 @@ public final class CopyJob {
     public static void main(String[] arguments) throws Exception {
         Path folder = Files.createDirectories(Path.of(arguments[4]));
         Configuration settings = Configuration.fromMap(Map.of("execution.checkpointing.interval", "1s",
-            "execution.checkpointing.dir", folder.toUri().toString(), "rest.bind-address", "127.0.0.1"));
+            "execution.checkpointing.dir", folder.toUri().toString(), "rest.bind-address", "127.0.0.1",
+            "jobmanager.bind-host", "127.0.0.1", "taskmanager.bind-host", "127.0.0.1"));
         Optional<Path> checkpoint = newestCheckpoint(folder);
         checkpoint.ifPresent(path -> settings.setString("execution.state-recovery.path", path.toUri().toString()));
         KafkaSource<String> source = KafkaSource.<String>builder().setBootstrapServers(arguments[0]).setGroupId(arguments[1])
