@@ -232,8 +232,8 @@ static void fill(struct run *run, struct ask *ask)
         fill_offsets(run, ask);
         ask->in.offset_delete = (struct offset_delete_request){.topics = &ask->delete_topic, .topics_count = 1};
         break;
-    case GROUP_DELETE: break;
     case GROUP_CONSUMER_HEARTBEAT: fill_consumer_heartbeat(run, ask, generation); break;
+    default: break;
     }
     ask->request.in.join = &ask->in.join; /* the first member of each union is where all begin */
 }
