@@ -91,7 +91,7 @@ endif
 
 # ---- layers: name, folder, what it may include -----------------------------------------------------------------------
 # From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
-LAYERS := common crypto io config proto records auth net raft metadata security cnode compaction log replica coordinator transactions share \
+LAYERS := common crypto io config proto records auth net raft metadata security cnode compaction log tier replica coordinator transactions share \
           settings control partitions groups queues handlers server client command survey dashboard admin tools dump console doctor backup process \
           migrate cli
 DIR_common      := common
@@ -108,6 +108,7 @@ DIR_security    := controller/security
 DIR_cnode       := controller/node
 DIR_compaction  := broker/compaction
 DIR_log         := broker/log
+DIR_tier        := broker/tier
 DIR_replica     := broker/replica
 DIR_coordinator := broker/coordinator
 DIR_transactions := broker/transactions
@@ -146,13 +147,14 @@ SEES_security    := $(SEES_net) proto/net controller/metadata
 SEES_cnode       := $(SEES_security) controller/raft controller/security
 SEES_compaction  := common proto proto/records
 SEES_log         := common proto proto/records broker/compaction
+SEES_tier        := common proto proto/records broker/log
 SEES_replica     := common proto
 SEES_coordinator := common proto
 SEES_transactions := common proto
 SEES_share       := common proto proto/records
 SEES_settings    := common common/config proto proto/records controller/metadata broker/log
 SEES_control     := common common/config proto proto/net controller/metadata broker/replica
-SEES_partitions  := $(SEES_control) proto/records broker/log broker/settings broker/control
+SEES_partitions  := $(SEES_control) proto/records broker/log broker/tier broker/settings broker/control
 SEES_groups      := $(SEES_partitions) controller/security broker/coordinator broker/transactions broker/partitions
 SEES_queues      := $(SEES_groups) broker/groups broker/share
 SEES_handlers    := $(SEES_queues) broker/queues
@@ -171,7 +173,8 @@ SEES_process     := $(SEES_server) broker/server common/io controller/raft contr
 SEES_migrate     := $(SEES_cnode) common/io proto/records controller/node broker/log broker/command broker/dump broker/process
 SEES_cli         := common common/crypto proto/auth common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata controller/security broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process broker/migrate
 # Headers that only their own folder sees.
-PRIVATE := *_internal.h login.h batch_check.h disks.h fill_forecast.h replica_cleaner.h replica_damage.h replica_fetcher.h replica_metrics.h replica_peers.h
+PRIVATE := *_internal.h login.h batch_check.h disks.h fill_forecast.h replica_cleaner.h replica_damage.h replica_fetcher.h replica_metrics.h replica_peers.h \
+           replica_tier.h
 # Layers that may touch the system; the others are linked into the simulator, too.
 IMPURE := io dashboard admin client command survey tools dump console doctor backup process migrate cli
 PURE := $(filter-out $(IMPURE),$(LAYERS))

@@ -27,6 +27,8 @@ struct env_file;
 struct env_stream;
 struct env_listener;
 struct env_tls;
+struct store;
+struct store_options;
 
 /* ---- time and randomness ------------------------------------------------------------------------------------------- */
 
@@ -337,6 +339,7 @@ struct env_ops {
     void (*hand_over)(struct env_stream *stream, struct env *target, struct env_handover *handover);
     const char *(*peer)(const struct env_stream *stream);
     const struct env_tls_ops *tls; /* NULL: there is no TLS */
+    struct store *(*store_open)(struct env *env, const struct store_options *options, char *reason); /* common/store.h */
     void (*work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*chore)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*parallel)(size_t count, void (*fn)(void *arg, size_t number), void *arg); /* NULL: there are no threads */

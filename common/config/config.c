@@ -30,7 +30,7 @@ static const struct {
 } families[] = {
     {"zookeeper.", NULL}, /* finish_zookeeper() has one line for all of them */
     {"listener.name.", "single listeners have only settings of TLS and SASL"},
-    {"remote.log.", "tiered storage is not available"},
+    {"remote.log.", "tiered storage is built in, and has no such setting"},
     {"confluent.", "a vendor's extension"},
     {"group.share.", NULL},
     {"group.consumer.", NULL},

@@ -1,0 +1,78 @@
+/* An object store: a bucket of S3, or a directory that all brokers share. Like the disk and the network it is reached through the env, and
+ * the simulator has one of its own.
+ *
+ * An object appears whole or not at all, and is durable when its PUT has succeeded. A call that failed or was cancelled may take effect all
+ * the same, also later. No call waits for the store, and neither does store_close(). One owner thread: the env's. */
+#ifndef SKIFF_COMMON_STORE_H
+#define SKIFF_COMMON_STORE_H
+
+#include "common/env.h"
+
+#define STORE_KEY_MAX    160 /* with its NUL. Keys have only letters, digits, '-', '_', '.' and '/' */
+#define STORE_REASON_MAX 400
+
+/* Texts are copied. NULL: not set. */
+struct store_options {
+    const char *url;                          /* s3://BUCKET/PREFIX, or file:///DIRECTORY */
+    const char *endpoint, *region;            /* of S3 */
+    const char *access_key_id, *secret_key;   /* without them: the places where Amazon's tools look */
+    uint32_t awaited_max, background_max;     /* calls of each kind that run at a time; further ones wait their turn */
+};
+
+enum store_verb {
+    STORE_PUT,    /* replaces an object of the same key */
+    STORE_GET,    /* ERR_NOT_FOUND: the store works, and has no such object */
+    STORE_DELETE, /* a missing object is no error */
+    STORE_LIST,   /* the keys that begin with `key`, which ends with '/', in byte order */
+};
+
+/* Belongs to the caller, and must live until done() or store_cancel(). */
+struct store_call {
+    /* In. */
+    enum store_verb verb;
+    char key[STORE_KEY_MAX];
+    bool is_awaited;           /* a client waits for it: it does not wait behind uploads */
+    struct env_piece body;     /* PUT. The store takes its own reference */
+    uint32_t crc;              /* CRC-32C. PUT: of the body; other bytes are not stored. After a GET: of `bytes` */
+    int64_t position, size;    /* GET. ERR_CORRUPT: the object ends before */
+    bool is_whole;             /* GET: the whole object instead. ERR_LIMIT: it has more than `size` bytes */
+    char after[STORE_KEY_MAX]; /* LIST: only keys above this one */
+    /* Never comes from inside a call. The store has not tried again: that is up to the caller. */
+    void (*done)(struct store_call *call, enum err err, int64_t now_us);
+
+    /* Out, one reference: the bytes of a GET; the keys of a LIST, each with a newline behind it. NULL after an error. Before a GET the caller
+     * may put a buffer here that nobody else refers to: the store takes it over, and uses it if it is large enough. */
+    struct buf *bytes;
+    bool has_more;                 /* LIST: ask again, after the last key */
+    char reason[STORE_REASON_MAX]; /* after an error: what the store said, for an operator. Has no secret */
+
+    void *internal; /* the store's; NULL while the call is not under way */
+};
+
+/* The first member of each implementation's struct. */
+struct store {
+    const struct store_ops {
+        void (*begin)(struct store *store, struct store_call *call);
+        void (*cancel)(struct store *store, struct store_call *call);
+        void (*close)(struct store *store);
+    } *ops;
+};
+
+/* Checks only the options: the store may be down. NULL: see `reason`. */
+static inline struct store *store_open(struct env *env, const struct store_options *options, char reason[static STORE_REASON_MAX])
+{
+    return env->ops->store_open(env, options, reason);
+}
+static inline void store_begin(struct store *store, struct store_call *call) { store->ops->begin(store, call); }
+/* done() does not come. Does nothing if the call is not under way. */
+static inline void store_cancel(struct store *store, struct store_call *call)
+{
+    if (call->internal) store->ops->cancel(store, call);
+}
+/* No call may be under way. Takes NULL. */
+static inline void store_close(struct store *store)
+{
+    if (store) store->ops->close(store);
+}
+
+#endif
