@@ -243,6 +243,7 @@ static const struct env_ops ops = {
     .hand_over = io_hand_over,
     .peer = io_stream_peer,
     .tls = &IO_TLS_OPS,
+    .store_open = io_store_open,
     .work = io_later_work,
     .chore = io_later_chore,
     .post = post,
@@ -295,8 +296,8 @@ struct io *io_create(const struct logger *logger)
     init_loop(io);
     env_init(&io->env, &ops, logger, clock_us());
     io->deadline_us = io->armed_us = INT64_MAX;
-    struct list *lists[] = {&io->messages, &io->finished_jobs, &io->streams, &io->listeners,
-                            &io->unsent,   &io->dead,          &io->locks,   &io->durable_writes};
+    struct list *lists[] = {&io->messages, &io->finished_jobs, &io->streams,        &io->listeners, &io->unsent,
+                            &io->dead,     &io->locks,         &io->durable_writes, &io->stores};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) list_init(lists[i]);
     lane_init(&io->commit_lane, io, "commit", COMMIT_THREADS);
     lane_init(&io->durable_lane, io, "journal", COMMIT_THREADS);
@@ -355,6 +356,7 @@ static void each_lane(struct io *io, void (*fn)(struct lane *lane))
 
 void io_drop_operations(struct io *io)
 {
+    io_cancel_store_calls(io);
     each_lane(io, lane_drain);
     take_all(&io->durable_writes, &io->finished_jobs);
     for (struct list_node *node; (node = list_pop_front(&io->finished_jobs));) {
@@ -367,6 +369,7 @@ void io_destroy(struct io *io)
 {
     io_drop_operations(io);
     each_lane(io, lane_deinit);
+    LIST_FOR_EACH (&io->stores, node) list_remove(node); /* their owners may close them later */
     env_drop_messages(&io->messages);
     io_listeners_close_all(io);
     LIST_FOR_EACH (&io->streams, node) io_stream_release(CONTAINER_OF(node, struct io_stream, io_link));

@@ -65,7 +65,7 @@ struct io {
     struct list streams, listeners, unsent;
     struct list dead; /* streams to free when the turn is over */
     int spare_fd;     /* when descriptors run out this one is closed, so that one more connection can be accepted and closed */
-    struct list locks;
+    struct list locks, stores;
     uint64_t random[32];
     unsigned random_left;
     struct io_signal {
@@ -127,6 +127,11 @@ void io_later_rewrite(struct env *env, struct env_op *op, struct env_file *file,
 void io_later_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 void io_parallel(size_t count, void (*fn)(void *arg, size_t number), void *arg);
 void io_later_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+
+/* ---- store_pool.c -------------------------------------------------------------------------------------------------- */
+
+struct store *io_store_open(struct env *env, const struct store_options *options, char *reason);
+void io_cancel_store_calls(struct io *io);
 
 /* ---- stream.c, connect.c, listen.c --------------------------------------------------------------------------------- */
 

@@ -1,0 +1,387 @@
+/* A store in a directory, which many machines may share: an object is a file, and its key is the path below the root.
+ *
+ * A PUT writes a draft in the root, flushes it and renames it. Directories come with their first object and go with their last one.
+ *
+ * The root is never made here, and each call opens it anew. If it is missing, its file system is probably not mounted: the call fails, and
+ * says nothing about which objects exist. */
+#include "common/checked.h"
+#include "common/io/store_internal.h"
+#include "common/str.h"
+#include "common/writer.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DRAFT_PREFIX     ".put~" /* no key has a '~' */
+#define DRAFT_AGE_MAX_S  3600    /* a draft that nobody has written to for so long is left from a crash */
+#define SWEEP_EVERY_S    600
+#define COPY_BYTES       ((size_t)256 << 10)
+#define WRITE_BACK_BYTES ((int64_t)8 << 20)
+#define RENAME_TRIES_MAX 100
+#define PAGE_KEYS_MAX    10000 /* each page reads its directories again */
+#define OPEN_DIRECTORY   (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+
+struct directory_store {
+    struct store_backend backend;
+    char *path;
+    _Atomic int64_t swept_s;
+};
+
+/* One call. */
+struct visit {
+    struct directory_store *store;
+    struct store_task *task;
+    int root;
+};
+
+static bool is_absent(int error_number) { return error_number == ENOENT || error_number == ENOTDIR; }
+
+/* For the errno of the call before. Never ERR_NOT_FOUND. */
+static enum err fail_visit(const struct visit *visit, const char *action)
+{
+    struct store_call *call = &visit->task->call;
+    char text[128];
+    enum err err = io_err(errno);
+    if (err != ERR_NO_SPACE && err != ERR_DENIED) err = ERR_IO;
+    return store_fail(call->reason, err, "cannot %s %s/%s: %s", action, visit->store->path, call->key,
+                      strerror_r(errno, text, sizeof text));
+}
+
+static enum err fail_without_root(const struct visit *visit)
+{
+    char text[128];
+    return store_fail(visit->task->call.reason, errno == EACCES ? ERR_DENIED : ERR_IO,
+                      "cannot open the store's directory %s: %s. Mount its file system, or create it for the user that runs Skiff",
+                      visit->store->path, strerror_r(errno, text, sizeof text));
+}
+
+static void close_keeping_errno(int fd)
+{
+    int error_number = errno;
+    close(fd);
+    errno = error_number;
+}
+
+/* Opens each directory on the way. That makes an NFS client ask its server, instead of remembering that a name was missing. */
+static int open_step_by_step(int root, const char *path, int flags)
+{
+    int at = openat(root, ".", OPEN_DIRECTORY);
+    struct slice rest = slice_str(path);
+    for (struct slice part; at >= 0 && str_split(&rest, '/', &part) && part.n > 0;) {
+        char name[STORE_KEY_MAX];
+        (void)snprintf(name, sizeof name, "%.*s", SLICE_ARG(part));
+        int next = openat(at, name, slice_is_null(rest) ? flags : OPEN_DIRECTORY);
+        close_keeping_errno(at);
+        at = next;
+    }
+    return at;
+}
+
+/* Cuts off the last part of a path. False: that was the only one. */
+static bool go_to_parent(char *path)
+{
+    char *slash = strrchr(path, '/');
+    if (slash) *slash = 0;
+    return slash != NULL;
+}
+
+/* A directory that is gone has no object left that would need it. */
+static bool flush_directory_at(int root, const char *path)
+{
+    int fd = openat(root, path, OPEN_DIRECTORY);
+    if (fd < 0) return is_absent(errno);
+    bool is_flushed = fsync(fd) == 0 || errno == EINVAL; /* SMB has no such call: its server changes names at once */
+    close_keeping_errno(fd);
+    return is_flushed;
+}
+
+/* All of them, because whoever has made one may not have flushed it yet. */
+static bool flush_parents(int root, const char *key)
+{
+    char path[STORE_KEY_MAX];
+    (void)snprintf(path, sizeof path, "%s", key);
+    while (go_to_parent(path))
+        if (!flush_directory_at(root, path)) return false;
+    return flush_directory_at(root, ".");
+}
+
+static void remove_empty_parents(int root, const char *key)
+{
+    char path[STORE_KEY_MAX];
+    (void)snprintf(path, sizeof path, "%s", key);
+    while (go_to_parent(path))
+        if (unlinkat(root, path, AT_REMOVEDIR) != 0 && errno != ENOENT) return;
+}
+
+/* ---- PUT ----------------------------------------------------------------------------------------------------------- */
+
+/* A new draft tells the time of the file server, whose clock may differ from ours. If a PUT that only hangs loses its draft, it fails. */
+static void sweep_old_drafts(const struct visit *visit, int new_draft)
+{
+    struct stat now, status;
+    if (fstat(new_draft, &now) != 0 || llabs(now.st_mtime - atomic_load(&visit->store->swept_s)) < SWEEP_EVERY_S) return;
+    atomic_store(&visit->store->swept_s, now.st_mtime);
+    DIR *directory = opendir(visit->store->path);
+    if (!directory) return;
+    for (const struct dirent *entry; (entry = readdir(directory));)
+        if (strncmp(entry->d_name, DRAFT_PREFIX, strlen(DRAFT_PREFIX)) == 0 && fstatat(visit->root, entry->d_name, &status, 0) == 0 &&
+            now.st_mtime - status.st_mtime > DRAFT_AGE_MAX_S)
+            (void)unlinkat(visit->root, entry->d_name, 0);
+    closedir(directory);
+}
+
+static bool write_to_draft(int draft, const uint8_t *bytes, size_t size)
+{
+    for (size_t at = 0; at < size;) {
+        ssize_t written = write(draft, bytes + at, size - at);
+        if (written == 0) errno = ENOSPC;
+        if (written <= 0) return false;
+        at += (size_t)written;
+    }
+    return true;
+}
+
+/* Waits for the piece before, and sends off the newest one. Gigabytes of dirty pages would make the kernel slow down the writes of the
+ * logs, too. An error that is reported here is not reported again by fsync(). */
+static bool write_back_draft(int draft)
+{
+    return sync_file_range(draft, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0 || errno == ENOSYS || errno == EOPNOTSUPP;
+}
+
+static enum err fill_draft(const struct visit *visit, int draft)
+{
+    struct store_task *task = visit->task;
+    struct buf *piece = buf_create(min_size(COPY_BYTES, (size_t)task->call.body.length));
+    enum err err = ERR_OK;
+    while (!err && task->body_read < task->call.body.length) {
+        err = atomic_load(&task->is_cancelled) ? ERR_CLOSED : store_read_body(task, piece->data, piece->capacity, &piece->size);
+        if (!err && !write_to_draft(draft, piece->data, piece->size)) err = fail_visit(visit, "write");
+        if (!err && task->body_read % WRITE_BACK_BYTES == 0 && !write_back_draft(draft)) err = fail_visit(visit, "write");
+    }
+    buf_unref(piece);
+    if (!err && fsync(draft) != 0) err = fail_visit(visit, "flush");
+    /* The page cache is better spent on the local logs. */
+    if (!err) (void)posix_fadvise(draft, 0, 0, POSIX_FADV_DONTNEED);
+    return err;
+}
+
+static bool make_parents(int root, const char *key)
+{
+    char path[STORE_KEY_MAX];
+    for (const char *slash = strchr(key, '/'); slash; slash = strchr(slash + 1, '/')) {
+        (void)snprintf(path, sizeof path, "%.*s", (int)(slash - key), key);
+        if (mkdirat(root, path, 0777) != 0 && errno != EEXIST) return false;
+    }
+    return true;
+}
+
+/* A DELETE may remove an empty directory between its making and the renaming. */
+static bool rename_draft(int root, const char *draft, const char *key)
+{
+    for (int i = 0; i < RENAME_TRIES_MAX; i++) {
+        if ((i == 0 || make_parents(root, key)) && renameat(root, draft, root, key) == 0) return true;
+        if (errno != ENOENT && errno != ESTALE) break;
+    }
+    return false;
+}
+
+static enum err put_file(const struct visit *visit)
+{
+    const char *key = visit->task->call.key;
+    char name[32];
+    uint64_t token = 0;
+    if (getrandom(&token, sizeof token, 0) < 0) return fail_visit(visit, "name");
+    (void)snprintf(name, sizeof name, DRAFT_PREFIX "%016" PRIx64, token);
+    int draft = openat(visit->root, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    if (draft < 0) return fail_visit(visit, "create");
+    sweep_old_drafts(visit, draft);
+    enum err err = fill_draft(visit, draft);
+    if (close(draft) != 0 && !err) err = fail_visit(visit, "write");
+    if (!err && !rename_draft(visit->root, name, key)) err = fail_visit(visit, "create");
+    if (!err) return flush_parents(visit->root, key) ? ERR_OK : fail_visit(visit, "flush the directories of");
+    (void)unlinkat(visit->root, name, 0);
+    remove_empty_parents(visit->root, key);
+    return err;
+}
+
+/* ---- GET and DELETE ------------------------------------------------------------------------------------------------ */
+
+static enum err fail_without_file(const struct visit *visit)
+{
+    struct store_call *call = &visit->task->call;
+    return store_fail(call->reason, ERR_NOT_FOUND, "there is no file %s/%s", visit->store->path, call->key);
+}
+
+static enum err read_object_file(const struct visit *visit, int fd)
+{
+    struct store_call *call = &visit->task->call;
+    struct stat status;
+    if (fstat(fd, &status) != 0) return fail_visit(visit, "read");
+    if (S_ISDIR(status.st_mode)) return fail_without_file(visit);
+    if (call->is_whole && status.st_size > call->size) return store_fail_large(visit->task);
+    if (call->is_whole) call->size = status.st_size;
+    if (call->position + call->size > status.st_size) return store_fail_short(visit->task);
+    store_make_room(visit->task, (size_t)call->size);
+    for (struct buf *bytes = call->bytes; bytes->size < (size_t)call->size;) {
+        ssize_t got = pread(fd, bytes->data + bytes->size, (size_t)call->size - bytes->size, call->position + (int64_t)bytes->size);
+        if (got < 0) return fail_visit(visit, "read");
+        if (got == 0) return store_fail_short(visit->task);
+        bytes->size += (size_t)got;
+    }
+    return ERR_OK;
+}
+
+static enum err get_file(const struct visit *visit)
+{
+    const char *key = visit->task->call.key;
+    int fd = openat(visit->root, key, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno != EACCES) fd = open_step_by_step(visit->root, key, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return is_absent(errno) ? fail_without_file(visit) : fail_visit(visit, "open");
+    enum err err = read_object_file(visit, fd);
+    close(fd);
+    return err;
+}
+
+static enum err delete_file(const struct visit *visit)
+{
+    const char *key = visit->task->call.key;
+    if (unlinkat(visit->root, key, 0) != 0 && !is_absent(errno) && errno != EISDIR) return fail_visit(visit, "delete");
+    remove_empty_parents(visit->root, key);
+    return flush_parents(visit->root, key) ? ERR_OK : fail_visit(visit, "flush the directories of");
+}
+
+/* ---- LIST ---------------------------------------------------------------------------------------------------------- */
+
+/* The paths that a page has yet to look at, the smallest last. That of a directory ends with '/', and so sorts where its keys do. */
+struct path_stack {
+    char **paths;
+    size_t count, capacity;
+};
+
+static void push_path(struct path_stack *stack, const char *path)
+{
+    if (stack->count == stack->capacity) {
+        stack->capacity = max_size(64, stack->capacity * 2);
+        stack->paths = (char **)mem_realloc((void *)stack->paths, stack->capacity, sizeof *stack->paths);
+    }
+    stack->paths[stack->count++] = mem_strdup(path);
+}
+
+static int compare_paths_falling(const void *a, const void *b) { return strcmp(*(char *const *)b, *(char *const *)a); }
+
+/* Returns false after an error. */
+static bool push_entry(struct path_stack *stack, DIR *directory, const struct dirent *entry, const char *parent, const char *after)
+{
+    char path[STORE_KEY_MAX + 1];
+    size_t size = (size_t)snprintf(path, sizeof path, "%s%s", parent, entry->d_name);
+    if (!store_is_key(slice_make(path, size))) return true;
+    struct stat status = {.st_mode = (mode_t)DTTOIF(entry->d_type)};
+    bool is_unclear = entry->d_type == DT_UNKNOWN || entry->d_type == DT_LNK;
+    if (is_unclear && fstatat(dirfd(directory), entry->d_name, &status, 0) != 0) return is_absent(errno);
+    if (S_ISDIR(status.st_mode)) {
+        memcpy(path + size, "/", 2);
+        if (strncmp(path, after, size + 1) >= 0) push_path(stack, path);
+    } else if (S_ISREG(status.st_mode) && strcmp(path, after) > 0) {
+        push_path(stack, path);
+    }
+    return true;
+}
+
+static enum err push_directory(const struct visit *visit, struct path_stack *stack, const char *path)
+{
+    int fd = open_step_by_step(visit->root, path, OPEN_DIRECTORY);
+    if (fd < 0) return is_absent(errno) ? ERR_OK : fail_visit(visit, "list");
+    DIR *directory = fdopendir(fd);
+    if (!directory) {
+        close_keeping_errno(fd);
+        return fail_visit(visit, "list");
+    }
+    size_t first = stack->count;
+    const struct dirent *entry = NULL;
+    do {
+        errno = 0;
+        entry = readdir(directory);
+    } while (entry && push_entry(stack, directory, entry, path, visit->task->call.after));
+    enum err err = errno ? fail_visit(visit, "list") : ERR_OK;
+    closedir(directory);
+    if (stack->count > first) qsort((void *)(stack->paths + first), stack->count - first, sizeof *stack->paths, compare_paths_falling);
+    return err;
+}
+
+static enum err list_files(const struct visit *visit)
+{
+    struct store_call *call = &visit->task->call;
+    struct path_stack stack = {0};
+    struct writer keys = {0};
+    enum err err = push_directory(visit, &stack, call->key);
+    for (size_t count = 0; !err && !call->has_more && stack.count > 0;) {
+        char *path = stack.paths[--stack.count];
+        if (path[strlen(path) - 1] == '/') {
+            err = atomic_load(&visit->task->is_cancelled) ? ERR_CLOSED : push_directory(visit, &stack, path);
+        } else if (count++ == PAGE_KEYS_MAX) {
+            call->has_more = true;
+        } else {
+            writer_bytes(&keys, slice_str(path));
+            writer_u8(&keys, '\n');
+        }
+        mem_free(path);
+    }
+    while (stack.count > 0) mem_free(stack.paths[--stack.count]);
+    mem_free((void *)stack.paths);
+    call->bytes = writer_take(&keys);
+    return err;
+}
+
+/* ---- the backend --------------------------------------------------------------------------------------------------- */
+
+static enum err run_visit(const struct visit *visit)
+{
+    switch (visit->task->call.verb) {
+    case STORE_PUT: return put_file(visit);
+    case STORE_GET: return get_file(visit);
+    case STORE_DELETE: return delete_file(visit);
+    case STORE_LIST: return list_files(visit);
+    }
+    return ERR_INVALID;
+}
+
+static enum err run_in_directory(struct store_backend *backend, struct store_task *task, void **session)
+{
+    struct directory_store *store = CONTAINER_OF(backend, struct directory_store, backend);
+    struct visit visit = {.store = store, .task = task, .root = open(store->path, OPEN_DIRECTORY)};
+    (void)session;
+    if (visit.root < 0) return fail_without_root(&visit);
+    enum err err = run_visit(&visit);
+    close(visit.root);
+    /* A root that went away during the call has taken its objects along. */
+    bool tells_absence = err == ERR_NOT_FOUND || (!err && task->call.verb != STORE_GET);
+    return tells_absence && access(store->path, F_OK) != 0 ? fail_without_root(&visit) : err;
+}
+
+static void destroy_directory_store(struct store_backend *backend)
+{
+    struct directory_store *store = CONTAINER_OF(backend, struct directory_store, backend);
+    mem_free(store->path);
+    mem_free(store);
+}
+
+struct store_backend *store_directory_create(const char *path, char reason[static STORE_REASON_MAX])
+{
+    size_t size = strlen(path);
+    while (size > 0 && path[size - 1] == '/') size--;
+    if (path[0] != '/' || size == 0 || size >= PATH_BYTES_MAX) {
+        (void)store_fail(reason, ERR_INVALID, "a directory's URL has three slashes and then its path, as in file:///mnt/nfs/skiff");
+        return NULL;
+    }
+    struct directory_store *store = mem_alloc(sizeof *store);
+    store->backend = (struct store_backend){.run = run_in_directory, .destroy = destroy_directory_store};
+    store->path = mem_strndup(path, size);
+    return &store->backend;
+}

@@ -1,0 +1,41 @@
+/* What the parts of the real object stores share. store_pool.c has the threads; a backend does one call at a time on each, and may wait. */
+#ifndef SKIFF_COMMON_IO_STORE_INTERNAL_H
+#define SKIFF_COMMON_IO_STORE_INTERNAL_H
+
+#include "common/io/io_internal.h"
+#include "common/store.h"
+
+/* A call as its thread sees it. It is a copy, because the caller may cancel the call and free it while the thread still waits. */
+struct store_task {
+    struct store_call call; /* `body` and `bytes` are counted. The backend fills in `bytes`, `has_more` and `reason` */
+    _Atomic bool is_cancelled;
+    int64_t body_read; /* by store_read_body() */
+    uint32_t body_crc;
+};
+
+/* The first member of a backend's struct. Many threads use it at once. */
+struct store_backend {
+    /* `session` is what a thread keeps from one task to the next. It begins as NULL. */
+    enum err (*run)(struct store_backend *backend, struct store_task *task, void **session);
+    void (*end_session)(void *session); /* optional */
+    void (*destroy)(struct store_backend *backend);
+};
+/* Does not wait for anything. NULL: see `reason`. */
+struct store_backend *store_directory_create(const char *path, char reason[static STORE_REASON_MAX]);
+
+/* ---- store_task.c -------------------------------------------------------------------------------------------------- */
+
+/* Writes the reason, and returns `err`. */
+PRINTF_LIKE(3, 4) enum err store_fail(char reason[static STORE_REASON_MAX], enum err err, const char *format, ...);
+/* Whether a caller could have stored an object under this key. Lists leave out all others. */
+bool store_is_key(struct slice key);
+NODISCARD enum err store_check_call(struct store_call *call);
+/* Reads the next bytes of a PUT's body, `size` at most. The last ones come only if the whole has the caller's CRC. */
+NODISCARD enum err store_read_body(struct store_task *task, void *into, size_t size, size_t *got);
+/* Makes call.bytes an empty buffer with room for `size` bytes. */
+void store_make_room(struct store_task *task, size_t size);
+/* The two ways in which a GET does not fit an object. */
+enum err store_fail_short(struct store_task *task);
+enum err store_fail_large(struct store_task *task);
+
+#endif
