@@ -354,6 +354,7 @@ void controller_calls_pump(struct controller_channel *cc, int64_t now_us)
     if (!controller_is_registered(cc)) return;
     if (!list_is_empty(&cc->proposals) && controller_rpc_may_go(&cc->alteration, now_us)) send_proposals(cc);
     if (!list_is_empty(&cc->id_requests) && controller_rpc_may_go(&cc->allocation, now_us)) send_allocation(cc);
+    if (!list_is_empty(&cc->tier_changes) && controller_rpc_may_go(&cc->tiering, now_us)) controller_send_tier_changes(cc);
 }
 
 int64_t controller_calls_next_us(const struct controller_channel *cc)
@@ -363,6 +364,7 @@ int64_t controller_calls_next_us(const struct controller_channel *cc)
     bool is_known = controller_is_registered(cc); /* a registration sends them on */
     if (is_known && !list_is_empty(&cc->proposals) && !cc->alteration.is_out) at_us = min_i64(at_us, cc->alteration.not_before_us);
     if (is_known && !list_is_empty(&cc->id_requests) && !cc->allocation.is_out) at_us = min_i64(at_us, cc->allocation.not_before_us);
+    if (is_known && !list_is_empty(&cc->tier_changes) && !cc->tiering.is_out) at_us = min_i64(at_us, cc->tiering.not_before_us);
     LIST_FOR_EACH (&cc->forwards, node) {
         const struct forward *forward = CONTAINER_OF(node, struct forward, node);
         if (!channel_call_is_pending(&forward->call)) at_us = min_i64(at_us, forward->not_before_us);
@@ -380,5 +382,6 @@ void controller_calls_drop(struct controller_channel *cc)
 {
     while (!list_is_empty(&cc->forwards)) end_forward(CONTAINER_OF(list_first(&cc->forwards), struct forward, node));
     while (list_pop_front(&cc->proposals) != NULL) continue;
+    while (list_pop_front(&cc->tier_changes) != NULL) continue;
     while (list_pop_front(&cc->id_requests) != NULL) continue;
 }

@@ -137,6 +137,21 @@ void controller_channel_alter_partition(struct controller_channel *channel, stru
 /* Forgets the item. Does nothing if it is not under way. */
 void controller_channel_cancel_alter(struct controller_channel *channel, struct alter_partition *item);
 
+/* ---- tiered storage ---- */
+
+/* TierChange of proto/controller_rpc.proto. Begins as zeros. */
+struct alter_tier {
+    struct list_node node;
+    int32_t leader_epoch;
+    int64_t prior_sequence;
+    struct image_tier wanted;
+    bool is_topic_cleared; /* in place of all that: the store has nothing of the deleted topic in wanted.key */
+};
+/* Sends the item once, as it is when it leaves. There is no answer: the caller repeats it until the metadata shows the change. */
+void controller_channel_alter_tier(struct controller_channel *channel, struct alter_tier *item);
+/* Does nothing if the item has left. */
+void controller_channel_cancel_tier(struct alter_tier *item);
+
 /* ---- producer ids ---- */
 
 struct producer_id_request {

@@ -58,7 +58,7 @@ struct controller_channel {
     bool is_active;
     bool is_gathering;   /* the claims for the next registration */
     bool is_damage_told; /* damaged replicas are named once: when this process registers again, they may be whole again */
-    struct controller_rpc registration, heartbeat, alteration, allocation;
+    struct controller_rpc registration, heartbeat, alteration, allocation, tiering;
     bool is_heartbeat_due;
     int64_t next_heartbeat_us;
     int64_t heartbeat_left_us;        /* when the last heartbeat left */
@@ -77,7 +77,8 @@ struct controller_channel {
     void (*on_left)(void *user, bool is_moved);
     void *on_left_user;
 
-    struct list proposals; /* struct alter_partition; those with is_sent are in the request under way */
+    struct list proposals;    /* struct alter_partition; those with is_sent are in the request under way */
+    struct list tier_changes; /* struct alter_tier */
     struct list id_requests;
     int64_t next_id, ids_left;
     struct list forwards;
@@ -136,6 +137,10 @@ void controller_tell_followers(const struct controller_channel *cc, struct lease
 /* What a follower does in place of registering and sending heartbeats. */
 void controller_tell_first(struct controller_channel *cc);
 void controller_speak_for_followers(const struct controller_channel *cc, struct arena *arena, Skiff__BrokerHeartbeatRequest *request);
+
+/* ---- controller_tier.c ---- */
+
+void controller_send_tier_changes(struct controller_channel *cc);
 
 /* ---- controller_calls.c ---- */
 

@@ -46,7 +46,7 @@ struct office {
     struct replica_fetch fetch;
     struct fetch_position position;
     struct env_timer load_again, doubt_poll, deadline;
-    struct list unsent, sent;  /* struct store, in the order of the log */
+    struct list unsent, sent;  /* struct shell_store, in the order of the log */
     struct list_node to_store; /* in shell->to_store */
 };
 
@@ -86,7 +86,7 @@ struct coordinator_shell {
     struct handover *handovers; /* [partition_count]: the last one */
     int32_t partition_count;
     struct list to_store; /* struct office with appends of this turn */
-    struct list orphans;  /* struct store of closed offices, until the replica manager gives them back */
+    struct list orphans;  /* struct shell_store of closed offices, until the replica manager gives them back */
     struct env_turn_end turn_end;
     bool is_stopped;
 };

@@ -11,7 +11,7 @@
 #define STORE_API_VERSION 11
 
 /* One record batch on its way into the log. */
-struct store {
+struct shell_store {
     struct list_node node;
     struct office *office; /* NULL: it was closed meanwhile, and nothing waits for the outcome */
     enum { STORE_PLAIN, STORE_IN_TXN, STORE_MARKER } kind;
@@ -30,9 +30,9 @@ struct store {
     bool is_abort;
 };
 
-static struct store *store_of(struct list_node *node) { return node ? CONTAINER_OF(node, struct store, node) : NULL; }
+static struct shell_store *store_of(struct list_node *node) { return node ? CONTAINER_OF(node, struct shell_store, node) : NULL; }
 
-static void store_destroy(struct store *store)
+static void store_destroy(struct shell_store *store)
 {
     list_remove(&store->node);
     if (store->records)
@@ -45,7 +45,7 @@ static void store_destroy(struct store *store)
 
 /* ---- the outcome ---- */
 
-static void answer_marker_asker(struct store *store, enum kafka_error error, int64_t now_us)
+static void answer_marker_asker(struct shell_store *store, enum kafka_error error, int64_t now_us)
 {
     struct replica_marker *asker = store->asker;
     if (!asker) return;
@@ -55,7 +55,7 @@ static void answer_marker_asker(struct store *store, enum kafka_error error, int
     asker->done(asker, now_us);
 }
 
-static void tell_binding(struct store *store, enum kafka_error error, int64_t now_us)
+static void tell_binding(struct shell_store *store, enum kafka_error error, int64_t now_us)
 {
     struct office *office = store->office;
     const struct shell_binding *binding = office->shell->binding;
@@ -73,7 +73,7 @@ static bool is_in_doubt(enum kafka_error error)
 }
 
 /* `until` is committed, and so is everything that was appended before it: ends the doubt about those batches. */
-static void settle_before(const struct store *until, int64_t now_us)
+static void settle_before(const struct shell_store *until, int64_t now_us)
 {
     LIST_FOR_EACH (&until->office->sent, node) {
         if (node == &until->node) break;
@@ -83,7 +83,7 @@ static void settle_before(const struct store *until, int64_t now_us)
 
 static void on_stored(struct replica_produce *produce, int64_t now_us)
 {
-    struct store *store = CONTAINER_OF(produce, struct store, produce);
+    struct shell_store *store = CONTAINER_OF(produce, struct shell_store, produce);
     struct office *office = store->office;
     struct replica_info info;
     if (!office) {
@@ -108,7 +108,7 @@ static void on_doubt_poll(struct env_timer *timer, int64_t now_us)
     struct replica_info info;
     bool is_here = replica_manager_info(office->shell->replicas, office->topic_id, office->partition, &info);
     LIST_FOR_EACH (&office->sent, node) {
-        struct store *store = store_of(node);
+        struct shell_store *store = store_of(node);
         if (store->doubt_end == NO_OFFSET) continue;
         if (!is_here || info.high_watermark < store->doubt_end || node != list_first(&office->sent)) {
             env_timer_set(office->shell->env, timer, now_us + DOUBT_POLL_US);
@@ -120,10 +120,10 @@ static void on_doubt_poll(struct env_timer *timer, int64_t now_us)
 
 /* ---- appending ---- */
 
-static struct store *store_create(struct office *office)
+static struct shell_store *store_create(struct office *office)
 {
     struct coordinator_shell *shell = office->shell;
-    struct store *store = mem_alloc(sizeof *store);
+    struct shell_store *store = mem_alloc(sizeof *store);
     ASSERT(office->is_serving);
     store->office = office;
     store->doubt_end = NO_OFFSET;
@@ -143,7 +143,7 @@ static struct store *store_create(struct office *office)
     return store;
 }
 
-static void store_add_token(struct store *store, uint64_t token)
+static void store_add_token(struct shell_store *store, uint64_t token)
 {
     if (store->count == store->capacity) {
         store->capacity = max_size(2 * store->capacity, 4);
@@ -154,7 +154,7 @@ static void store_add_token(struct store *store, uint64_t token)
 
 void office_append(struct office *office, uint64_t token, size_t bytes)
 {
-    struct store *store = store_of(list_last(&office->unsent));
+    struct shell_store *store = store_of(list_last(&office->unsent));
     if (!store || store->kind != STORE_PLAIN || store->bytes + bytes > STORE_BYTES_MAX) {
         struct record_batch_spec spec;
         record_batch_spec_init(&spec);
@@ -166,7 +166,7 @@ void office_append(struct office *office, uint64_t token, size_t bytes)
 
 void office_append_in_txn(struct office *office, uint64_t token, const struct office_txn *txn)
 {
-    struct store *store = store_create(office);
+    struct shell_store *store = store_create(office);
     struct record_batch_spec spec;
     record_batch_spec_init(&spec);
     spec.is_transactional = true;
@@ -182,7 +182,7 @@ void office_append_in_txn(struct office *office, uint64_t token, const struct of
 
 void office_write_marker(struct office *office, struct replica_marker *marker)
 {
-    struct store *store = store_create(office);
+    struct shell_store *store = store_create(office);
     struct txn_marker content = {.is_abort = marker->is_abort, .coordinator_epoch = marker->coordinator_epoch};
     store->kind = STORE_MARKER;
     store->records = record_batch_make_marker(marker->producer_id, marker->producer_epoch, content, store->wall_ms);
@@ -195,13 +195,13 @@ void office_write_marker(struct office *office, struct replica_marker *marker)
 
 void office_add_record(struct office *office, struct slice key, struct slice value)
 {
-    struct store *store = store_of(list_last(&office->unsent));
+    struct shell_store *store = store_of(list_last(&office->unsent));
     ASSERT(store != NULL);
     store->bytes += key.n + value.n;
     record_batch_builder_add(&store->builder, store->wall_ms, key, value, NULL, 0);
 }
 
-static void store_send(struct store *store)
+static void store_send(struct shell_store *store)
 {
     list_push_back(&store->office->sent, &store->node);
     if (store->kind != STORE_MARKER) store->records = record_batch_builder_finish(&store->builder);
@@ -217,7 +217,7 @@ static void on_shell_turn_end(struct env_turn_end *turn_end, int64_t now_us)
     (void)now_us;
     for (struct list_node *node; (node = list_pop_front(&shell->to_store));) {
         struct office *office = CONTAINER_OF(node, struct office, to_store);
-        for (struct store *store; (store = store_of(list_pop_front(&office->unsent)));) store_send(store);
+        for (struct shell_store *store; (store = store_of(list_pop_front(&office->unsent)));) store_send(store);
     }
 }
 
@@ -238,7 +238,7 @@ void office_end_storing(struct office *office, int64_t now_us)
         answer_marker_asker(store_of(node), KAFKA_NOT_LEADER_OR_FOLLOWER, now_us);
         store_destroy(store_of(node));
     }
-    for (struct store *store; (store = store_of(list_pop_front(&office->sent)));) {
+    for (struct shell_store *store; (store = store_of(list_pop_front(&office->sent)));) {
         answer_marker_asker(store, KAFKA_NOT_LEADER_OR_FOLLOWER, now_us);
         store->office = NULL;
         list_push_back(&office->shell->orphans, &store->node);

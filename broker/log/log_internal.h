@@ -121,6 +121,7 @@ struct plog {
     int64_t truncation_kept;                 /* the log end after the truncation; 0 when everything is removed */
     struct truncation_wait *truncation_wait; /* while the truncation waits for space on the disk */
     bool must_replay;                        /* records were cut off: the state of the producers must be made again */
+    bool has_new_seed;                       /* plog_seed_producers() has written a snapshot that is not durable yet */
     struct segment_copy *copy;               /* log_copy.c */
     struct producer_replay *replay;          /* log_replay.c */
     struct deletion *deletion;               /* NULL before plog_delete() */
@@ -201,6 +202,9 @@ void plog_cut_unstable(struct plog *log);
 /* segment_write_aborts() for all segments. */
 NODISCARD enum err plog_write_aborts(struct plog *log, struct file_set *set);
 void plog_doubt_aborts(struct plog *log, struct segment *segment);
+/* As plog_find_aborted() for the offsets from `from` up to `end`, but with the markers, and in their order. The caller frees *txns. */
+NODISCARD enum err plog_list_aborted(struct plog *log, int64_t from, int64_t end, struct plog_want *want, struct ended_txn **txns,
+                                     size_t *count);
 /* log_abort_list.c. To be called when a segment may have got or lost its index files. */
 void plog_update_abort_list(struct plog *log);
 

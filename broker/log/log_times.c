@@ -1,5 +1,6 @@
 /* Finds offsets by time. */
 #include "broker/log/damage_internal.h"
+#include "broker/log/log_export.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -8,9 +9,7 @@
 #define DECOMPRESSED_MAX ((size_t)128 * 1024 * 1024)
 #define WANT_BYTES       ((size_t)128 * 1024)
 
-/* Finds the first record of the batch that is not below offset `start` and has a timestamp of at least `timestamp_ms`. There may be none
- * though the header has such a timestamp: the header may be wrong, or its record may lie below `start`. */
-static bool find_in_batch(const struct record_batch *batch, int64_t start, int64_t timestamp_ms, struct plog_found_offset *out)
+bool plog_find_in_batch(const struct record_batch *batch, int64_t start, int64_t timestamp_ms, struct plog_found_offset *out)
 {
     struct record_iterator it;
     struct record record;
@@ -40,7 +39,7 @@ static enum err search_batch(struct segment_cursor *cursor, int64_t position, si
     struct record_batch batch;
     enum err err = env_pread_now(segment->shared->env, segment->file, buf->data, size, position, &buf->size);
     if (!err && record_batch_parse(buf_slice(buf), &batch)) err = ERR_CORRUPT;
-    if (!err) *is_found = find_in_batch(&batch, start, timestamp_ms, out);
+    if (!err) *is_found = plog_find_in_batch(&batch, start, timestamp_ms, out);
     if (err == ERR_AGAIN) out->want = (struct plog_want){.file = env_file_ref(segment->file), .position = position, .size = size};
     buf_unref(buf);
     return err;

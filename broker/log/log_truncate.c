@@ -5,6 +5,7 @@
  *   WRITE_BACK   Waits until no record is durable in the journal alone, because the next step makes the log's entries outdated.
  *
  *   LIMIT        Raises the log's generation. Writes RECOVERY_LIMIT_FILE, if a checkpoint file may have a recovery point above the cut.
+ *                Makes the snapshot of plog_seed_producers() durable.
  *
  *   REMOVE       Deletes the segments above the cut, the last one first.
  *
@@ -164,7 +165,8 @@ static void commit_step(struct plog *log, enum truncation_step step, struct env_
     log->truncation = step;
     if (file) file_set_add_file(&set, file);
     if (log->has_directory) file_set_add_directory(&set, log->directory);
-    enum err err = step == TRUNCATION_LAST ? plog_add_unsynced(log, &set) : ERR_OK;
+    enum err err = step == TRUNCATION_LAST || log->has_new_seed ? plog_add_unsynced(log, &set) : ERR_OK;
+    log->has_new_seed = false;
     if (err) plog_fail(log, err);
     file_set_commit(&set, log->shared->env, &log->truncation_op);
     file_set_deinit(&set);
@@ -290,6 +292,10 @@ void plog_continue_truncation(struct plog *log, enum err err, int64_t now_us)
     switch (log->truncation) {
     case TRUNCATION_WRITE_BACK: write_limit_step(log); return;
     case TRUNCATION_LIMIT:
+        if (log->has_new_seed) {
+            commit_step(log, TRUNCATION_LIMIT, NULL);
+            return;
+        }
         log->truncation = TRUNCATION_REMOVE;
         if (list_is_empty(&log->removals))
             cut_file(log, now_us);

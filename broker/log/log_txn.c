@@ -142,18 +142,27 @@ static enum err load_aborts_to_read(struct plog *log, struct segment *segment, s
 }
 
 /* Returns true if no later segment can have more. */
-static bool collect_aborted(struct slice entries, const struct plog_read *read, struct plog_aborted *found)
+static bool collect_aborted(struct slice entries, int64_t from, int64_t end, struct ended_txn **txns, size_t *count)
 {
-    for (size_t i = abort_entries_below(entries, read->offset); i < abort_entries_count(entries); i++) {
+    for (size_t i = abort_entries_below(entries, from); i < abort_entries_count(entries); i++) {
         struct ended_txn ended = abort_entries_get(entries, i);
-        if (ended.first_offset < read->next_offset) {
-            bool is_full = (found->count & (found->count - 1)) == 0; /* the capacity is a power of two */
-            if (is_full) found->txns = mem_realloc(found->txns, max_size(2 * found->count, 1), sizeof *found->txns);
-            found->txns[found->count++] = (struct plog_aborted_txn){ended.producer_id, ended.first_offset};
+        if (ended.first_offset < end) {
+            bool is_full = (*count & (*count - 1)) == 0; /* the capacity is a power of two */
+            if (is_full) *txns = mem_realloc(*txns, max_size(2 * *count, 1), sizeof **txns);
+            (*txns)[(*count)++] = ended;
         }
-        if (ended.stable_offset >= read->next_offset) return true;
+        if (ended.stable_offset >= end) return true;
     }
     return false;
+}
+
+enum err plog_list_aborted(struct plog *log, int64_t from, int64_t end, struct plog_want *want, struct ended_txn **txns, size_t *count)
+{
+    for (uint32_t i = plog_segment_at(log, from); log->txns && i < log->segment_count; i++) {
+        enum err err = log->segments[i]->aborts ? load_aborts_to_read(log, log->segments[i], want) : ERR_OK;
+        if (err || collect_aborted(segment_aborts(log->segments[i]), from, end, txns, count)) return err;
+    }
+    return ERR_OK;
 }
 
 static int compare_aborted_txns(const void *left, const void *right)
@@ -166,15 +175,14 @@ enum err plog_find_aborted(struct plog *log, struct plog_read *read, struct plog
 {
     *found = (struct plog_aborted){0};
     if (!log->txns || read->bytes == 0) return ERR_OK;
-    for (uint32_t i = plog_segment_at(log, read->offset); i < log->segment_count; i++) {
-        enum err err = log->segments[i]->aborts ? load_aborts_to_read(log, log->segments[i], &read->want) : ERR_OK;
-        if (err) {
-            mem_free(found->txns);
-            *found = (struct plog_aborted){0};
-            return err;
-        }
-        if (collect_aborted(segment_aborts(log->segments[i]), read, found)) break;
+    struct ended_txn *txns = NULL;
+    size_t count = 0;
+    enum err err = plog_list_aborted(log, read->offset, read->next_offset, &read->want, &txns, &count);
+    if (!err && count > 0) {
+        *found = (struct plog_aborted){mem_calloc(count, sizeof *found->txns), count};
+        for (size_t i = 0; i < count; i++) found->txns[i] = (struct plog_aborted_txn){txns[i].producer_id, txns[i].first_offset};
+        qsort(found->txns, count, sizeof *found->txns, compare_aborted_txns);
     }
-    if (found->count > 1) qsort(found->txns, found->count, sizeof *found->txns, compare_aborted_txns);
-    return ERR_OK;
+    mem_free(txns);
+    return err;
 }

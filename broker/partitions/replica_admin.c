@@ -2,6 +2,7 @@
  *
  *   delete_records --> log start moves --> checkpoint written --> followers learn it by fetch, write theirs, report it --> done(). */
 #include "broker/partitions/replica_fetcher.h"
+#include "broker/partitions/replica_tier.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -37,7 +38,7 @@ static void check_one(struct replica_delete_records *request)
         finish_deletion(request, error);
         return;
     }
-    request->low_watermark = partition_low_watermark(&replica->partition, replica->durable_start);
+    request->low_watermark = min_i64(partition_low_watermark(&replica->partition, replica->durable_start), replica_first_offset(replica));
     if (request->low_watermark >= request->offset)
         finish_deletion(request, KAFKA_NONE);
     else if (request->is_late && replica->durable_start >= request->offset)
@@ -97,9 +98,8 @@ void replica_manager_delete_records(struct replica_manager *m, struct replica_de
         return;
     }
     if (request->offset == DELETE_RECORDS_TO_WATERMARK) request->offset = replica_deletable_end(replica);
-    if (plog_advance_start(replica_use_log(replica), request->offset))
+    if (!replica_tier_raise_start(replica, request->offset) && plog_advance_start(replica_use_log(replica), request->offset))
         replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
-    ASSERT(replica->partition.log_start >= request->offset);
     if (replica->durable_start < request->offset) disk_log_want_durable_start(replica->disk);
     list_push_back(&admin_part(replica)->deletions, &request->node);
     env_timer_set(m->env, &request->timer, saturating_add_i64(env_now_us(m->env), max_i64(request->timeout_ms, 0) * 1000));

@@ -4,6 +4,7 @@
  * than delete.retention.ms never gets the tombstone, and the deleted key is back when that replica leads. */
 #include "broker/partitions/replica_cleaner.h"
 
+#include "broker/partitions/replica_tier.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -49,6 +50,7 @@ void replica_agreement_forget(const struct replica *replica)
 int64_t replica_agreed_end(const struct replica *replica)
 {
     const struct agreement *agreement = agreement_part(replica)->agreement;
+    if (replica_is_offloaded(replica)) return 0; /* the object store may have older values, which no cleaner sees */
     if (replica->partition.replica_count == 1) return INT64_MAX;
     return agreement && agreement->agreed_epoch == replica->partition.partition_epoch ? agreement->agreed_end : 0;
 }
@@ -87,6 +89,7 @@ void replica_answer_cleaner(const struct replica *replica, struct request *reque
     answer.gaps_end = plog_gaps_end(replica->log);
     if (question->wanted_end > answer.cleaned_end)
         agreement_of(replica)->wanted_end = min_i64(question->wanted_end, plog_end(replica->log));
+    if (replica_is_offloaded(replica)) answer.cleaned_end = 0;
     response.body_case = SKIFF__REPLICA_RESPONSE__BODY_CLEANER;
     response.cleaner = &answer;
     peer_respond(request, &response);

@@ -3,6 +3,7 @@
 #include "broker/partitions/replica_damage.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
+#include "broker/partitions/replica_tier.h"
 #include "common/mem.h"
 
 #include <stdio.h>
@@ -53,6 +54,7 @@ void replica_fail(const struct replica *replica)
     replica_refuse_queued(replica, KAFKA_KAFKA_STORAGE_ERROR);
     replica_fetcher_forget(replica);
     replica_cleaner_forget(replica);
+    replica_tier_forget(replica);
     struct partition_event event = {.type = PARTITION_FAILED, .now_us = env_now_us(replica->manager->env)};
     replica_feed(replica, &event);
 }

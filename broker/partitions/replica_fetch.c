@@ -7,6 +7,7 @@
  * Q-REPEAT: a consumer gets nothing at or above the high watermark, nor with read_committed the last stable offset. Only bytes below the
  * high watermark are sent as file ranges, which never change. */
 #include "broker/partitions/replica_damage.h"
+#include "broker/partitions/replica_tier.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -62,6 +63,18 @@ static bool is_without_space(const struct replica_fetch *request, const struct f
     return is_follower(request) && position->bytes_max == FETCH_WITHOUT_SPACE;
 }
 
+/* Followers copy only what is on this node's disk. */
+static int64_t first_offset_for(const struct replica_fetch *request, const struct replica *replica)
+{
+    return is_follower(request) ? replica->partition.log_start : replica_first_offset(replica);
+}
+
+/* For a position that is in range. */
+static bool is_in_store(const struct replica *replica, const struct fetch_position *position)
+{
+    return position->offset < replica->partition.log_start;
+}
+
 static enum kafka_error check_access(const struct replica_fetch *request, const struct replica *replica,
                                      const struct fetch_position *position)
 {
@@ -75,7 +88,7 @@ static enum kafka_error check_access(const struct replica_fetch *request, const 
         error = partition_check_leader(p, position->current_leader_epoch);
     if (error != KAFKA_NONE) return error;
     /* This is checked before the epochs (KAFKA-12996). An offset above the log end is not an error here, because it may be a divergence. */
-    return position->offset < p->log_start ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NONE;
+    return position->offset < first_offset_for(request, replica) ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NONE;
 }
 
 /* A consumer without a rack asks a follower only because it takes it for the leader. That follower may have lost its disk and be catching
@@ -122,7 +135,7 @@ static int32_t preferred_replica(const struct replica_fetch *request, const stru
 /* Whether the client's log diverges from ours: its last epoch ended earlier in our log, or is not there. The answer is that of KIP-595. */
 static bool find_divergence(const struct replica *replica, const struct fetch_position *position, struct fetch_result *result)
 {
-    if (position->last_fetched_epoch < 0) return false;
+    if (position->last_fetched_epoch < 0 || is_in_store(replica, position)) return false;
     plog_epoch_end(replica->log, position->last_fetched_epoch, &result->diverging_epoch, &result->diverging_end_offset);
     /* A compacted log may start in a gap, whose epochs it has never seen. So it cannot confirm what a follower has there. */
     bool is_in_first_gap = plog_gaps_end(replica->log) > 0 && plog_epoch_at(replica->log, result->diverging_end_offset - 1) < 0;
@@ -155,11 +168,11 @@ static const struct replica *begin_result(struct replica_fetch *request, const s
     result->error = error;
     replica_leader_hint(m, result->topic_id, result->partition, result->error, &result->leader_id, &result->leader_epoch);
     /* A follower whose log ends below this offset empties it, and starts again from here. */
-    if (error == KAFKA_OFFSET_OUT_OF_RANGE) result->log_start_offset = replica->partition.log_start;
+    if (error == KAFKA_OFFSET_OUT_OF_RANGE) result->log_start_offset = first_offset_for(request, replica);
     if (error != KAFKA_NONE) return NULL;
     result->high_watermark = replica->partition.high_watermark;
     result->last_stable_offset = replica_visible_end(replica, true);
-    result->log_start_offset = replica->partition.log_start;
+    result->log_start_offset = first_offset_for(request, replica);
     if (!is_diverging && !is_follower(request)) result->preferred_replica = preferred_replica(request, replica, position->offset);
     return is_diverging || result->preferred_replica >= 0 ? NULL : replica;
 }
@@ -188,6 +201,7 @@ static int64_t measure_fetch(const struct replica_fetch *request, const struct r
 {
     struct plog_read read = read_of(request, replica, position);
     if (read.limit <= read.offset || is_without_space(request, position)) return 0;
+    if (is_in_store(replica, position)) return replica_tier_must_wait(replica, read.offset) ? 0 : max_i64(position->bytes_max, 1);
     if (request->min_bytes <= 1) return 1;
     read.is_first_whole = true;
     enum err err = plog_read(replica_use_log(replica), &read);
@@ -219,6 +233,7 @@ struct prospect {
     int64_t bytes;
     int64_t held_back_us; /* the longest time that a partition must wait for its throttle; 0: none must wait */
     bool is_urgent, is_news;
+    bool awaits_store;
 };
 
 static void look_at_entry(struct replica_fetch *request, struct fetch_entry *entry, struct prospect *prospect)
@@ -232,6 +247,8 @@ static void look_at_entry(struct replica_fetch *request, struct fetch_entry *ent
     prospect->held_back_us = max_i64(prospect->held_back_us, held_us);
     if (!replica)
         prospect->is_urgent = true;
+    else if (bytes == 0 && is_in_store(replica, &entry->position))
+        prospect->awaits_store = true;
     else if (is_news(entry, &result))
         prospect->is_news = true;
     else if (bytes == 0 && !held_us)
@@ -342,6 +359,20 @@ static void report_failed_reads(struct replica_manager *m, const struct draft *d
     }
 }
 
+static enum err read_from_tiers(const struct replica_fetch *request, const struct replica *replica, struct plog_read *read,
+                                struct plog_aborted *aborted)
+{
+    bool wants_aborted = request->is_read_committed && !is_follower(request);
+    if (read->offset < replica->partition.log_start) {
+        enum err err = replica_tier_read(replica, read, wants_aborted ? aborted : NULL);
+        if (err != ERR_NOT_FOUND) return err;
+        read->offset = replica->partition.log_start;
+    }
+    bool wants_all = is_follower(request) || request->replica_id == DEBUGGING_CONSUMER;
+    enum err err = wants_all ? plog_read(replica_use_log(replica), read) : plog_read_records(replica_use_log(replica), read);
+    return !err && wants_aborted ? plog_find_aborted(replica_use_log(replica), read, aborted) : err;
+}
+
 static enum finding read_records(struct replica_fetch *request, const struct replica *replica, struct draft *draft, int64_t *left)
 {
     struct plog_read read = read_of(request, replica, &draft->entry->position);
@@ -354,10 +385,7 @@ static enum finding read_records(struct replica_fetch *request, const struct rep
     if (*left <= 0 && !is_first) return FINDING_LATER;
     read.bytes_max = (int32_t)max_i64(min_i64(read.bytes_max, *left), 0);
     read.is_first_whole = is_first;
-    bool wants_all = is_follower(request) || request->replica_id == DEBUGGING_CONSUMER;
-    enum err err = wants_all ? plog_read(replica_use_log(replica), &read) : plog_read_records(replica_use_log(replica), &read);
-    if (!err && request->is_read_committed && !is_follower(request))
-        err = plog_find_aborted(replica_use_log(replica), &read, &draft->result.aborted);
+    enum err err = read_from_tiers(request, replica, &read, &draft->result.aborted);
     if (err == ERR_AGAIN) {
         start_cold_read(request, replica, &read.want);
         plog_read_release(&read);
@@ -534,6 +562,7 @@ static void run_request(struct replica_fetch *request, int64_t now_us)
     struct prospect prospect = look(request);
     if (prospect.is_news && is_follower(request)) request->deadline_us = min_i64(request->deadline_us, now_us + NEWS_DELAY_US);
     prospect.bytes = add_bytes_of_others(request, prospect.bytes);
+    if (prospect.awaits_store && prospect.bytes == 0) request->deadline_us = max_i64(request->deadline_us, request->store_deadline_us);
     bool is_due = prospect.is_urgent || prospect.bytes >= max_i64(request->min_bytes, 1) || now_us >= request->deadline_us;
     if (!is_due)
         park(request, prospect.held_back_us ? min_i64(request->deadline_us, now_us + prospect.held_back_us) : request->deadline_us);
@@ -568,7 +597,7 @@ static void on_fetch_timeout(struct env_timer *timer, int64_t now_us)
 void replica_manager_hurry_fetch(struct replica_fetch *request)
 {
     if (!request->session) return; /* done() is due */
-    request->deadline_us = request->disk_deadline_us = INT64_MIN;
+    request->deadline_us = request->disk_deadline_us = request->store_deadline_us = INT64_MIN;
     on_fetch_timeout(&request->timer, env_now_us(request->manager->env));
 }
 
@@ -623,6 +652,7 @@ void replica_manager_fetch(struct replica_manager *m, struct replica_fetch *requ
     env_timer_init(&request->timer, on_fetch_timeout);
     request->deadline_us = saturating_add_i64(now_us, max_i64(request->max_wait_ms, 0) * 1000);
     request->disk_deadline_us = saturating_add_i64(request->deadline_us, m->options.flush_stall_ms * 1000);
+    request->store_deadline_us = now_us + m->options.tier.fetch_wait_ms * 1000;
     struct fetch_session_request begin = {
         .session_id = request->session_id,
         .session_epoch = request->session_epoch,

@@ -2,6 +2,7 @@
 #include "broker/partitions/replica_fetcher.h"
 
 #include "broker/partitions/replica_cleaner.h"
+#include "broker/partitions/replica_tier.h"
 #include "common/checked.h"
 #include "common/log_limit.h"
 #include "common/mem.h"
@@ -320,14 +321,21 @@ static void send_fetch(struct replica_fetcher *f)
 
 /* ---- the answer ---- */
 
-static void start_over(const struct replica *replica, int64_t leader_start)
+static void start_over_at(const struct replica *replica, int64_t offset, int64_t leader_start)
 {
-    log_line(env_logger(replica->manager->env), LOG_INFO, "replica", "%s: our log ends at %lld, the leader's starts at %lld: starting over",
-             REPLICA_NAME(replica), (long long)replica->partition.log_end, (long long)leader_start);
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
-    replica_restart_log(replica, leader_start);
+    enum tier_restart restart = replica_tier_restart(replica, offset, leader_start);
+    if (restart == TIER_RESTART_LATER) delay(replica);
+    if (restart == TIER_RESTART_PLAIN) {
+        log_line(env_logger(replica->manager->env), LOG_INFO, "replica",
+                 "%s: our log ends at %lld, the leader's starts at %lld: starting over", REPLICA_NAME(replica),
+                 (long long)replica->partition.log_end, (long long)leader_start);
+        replica_restart_log(replica, offset);
+    }
     if (fetcher_part(replica)->state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
 }
+
+static void start_over(const struct replica *replica, int64_t leader_start) { start_over_at(replica, leader_start, leader_start); }
 
 static void on_divergence(const struct replica *replica, const struct fetch_response_diverging_epoch *leader, int64_t leader_start)
 {
@@ -339,7 +347,7 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
     /* An empty log has its last epoch only from a checkpoint, which is old if the disk was full when the records were deleted. A replica
      * that may be elected has the partition's history, and must keep its end: it forgets the epoch instead. */
     if (p->log_start == p->log_end && partition_is_vouched_for(p) && !disk_log_is_truncating(replica->disk)) {
-        start_over(replica, max_i64(p->log_start, leader_start));
+        start_over_at(replica, max_i64(p->log_start, leader_start), leader_start);
         return;
     }
     /* A log without records has nothing to cut, but its start belongs to another history. The same may be true if the cut leaves nothing,
@@ -749,7 +757,7 @@ void replica_fetcher_on_space(const struct replica *replica)
     if (state == REPLICA_FETCH_ASKED || state == REPLICA_FETCH_DELAYED) make_ready_or_busy(replica);
 }
 
-void replica_fetcher_on_throttle(const struct replica *replica)
+void replica_fetcher_end_delay(const struct replica *replica)
 {
     if (fetcher_part(replica)->fetcher && fetcher_part(replica)->state == REPLICA_FETCH_DELAYED) make_ready_or_busy(replica);
 }

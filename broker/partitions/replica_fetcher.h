@@ -30,8 +30,8 @@ void replica_fetcher_forget(const struct replica *replica);
 void replica_fetcher_remind(const struct replica *replica);
 /* To be called when the replica's log directory has become full, or has space again. */
 void replica_fetcher_on_space(const struct replica *replica);
-/* To be called when the throttle of the replica may have changed. */
-void replica_fetcher_on_throttle(const struct replica *replica);
+/* To be called when the replica may no longer have to wait: its throttle has changed, or its seed has come (replica_tier.h). */
+void replica_fetcher_end_delay(const struct replica *replica);
 /* To be called when a broker has registered again, has another address, or is gone. */
 void replica_fetchers_on_broker(struct replica_manager *manager, int32_t broker_id);
 /* follower.replication.throttled.rate, and the rate of the controller's own moves, in bytes a second; 0: no limit. */

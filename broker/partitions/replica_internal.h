@@ -16,6 +16,7 @@
  *   replica_peers.c       questions to other replicas                      struct replica_peers
  *   replica_repair.c      repairs damaged logs from other replicas         struct repairs
  *   replica_scrub.c       looks for damage                                 struct scrubber
+ *   replica_tier.h        tiered storage                                   struct tiers
  *   disks.h               log directories, and the logs in them            struct disks
  *   replica_disk.c        between replicas and disks                       nothing
  *   replica_metrics.c     counters */
@@ -53,7 +54,7 @@ struct replica {
      * here and not behind pointers, so that they cost neither allocations nor cache misses. */
     struct {
         uint64_t manager[3], produce[4], fetch[3], fetcher[12], admin[2], retention[2];
-        uint64_t cleaner[5], agreement[1];
+        uint64_t cleaner[5], agreement[1], tier[1];
     } parts;
 };
 
@@ -89,6 +90,7 @@ struct replica_manager {
     struct cleaner *cleaner;          /* replica_cleaner.c */
     struct repairs *repairs;          /* replica_repair.c */
     struct scrubber *scrubber;        /* replica_scrub.c */
+    struct tiers *tiers;              /* replica_tier.c */
     struct replica_fetchers *fetchers;
     struct replica_peers *peers;
 };
@@ -125,6 +127,8 @@ void replica_reconfigure(const struct replica *replica, const struct image_topic
 void replica_on_start_durable(void *owner, int64_t log_start);
 /* See on_moved() in disks.h. */
 void replica_on_moved(void *owner);
+/* Ends the role of the replica until its next assignment. */
+void replica_stand_by(const struct replica *replica);
 /* Deletes the replica and its log. */
 void replica_delete(const struct replica *replica);
 /* Asks for a call at the end of this loop turn. */
@@ -147,6 +151,8 @@ void replica_table_destroy(struct replica_table *table);
 /* For a follower whose log start is not part of its leader's history, because an unclean election has thrown away records. If it went on
  * from its start, it would lack acknowledged records below. So this deletes the replica and its log, and creates an empty one. */
 void replica_begin_anew(const struct replica *replica);
+/* Gives the replica the role that the image has for it. */
+void replica_apply_assignment(const struct replica *replica);
 
 /* ---- replica_settings.c ---- */
 
@@ -163,6 +169,8 @@ void settings_cache_destroy(struct settings_cache *cache);
  * unclean election it may be above what is durable on the leader's disk. And when all records are deleted, the log start alone says which
  * records this replica had. */
 int64_t replica_deletable_end(const struct replica *replica);
+/* The same for retention, which must also leave what the object store has yet to get. */
+int64_t replica_retained_from(const struct replica *replica);
 /* Whether the log may start at `offset`. NOT_LEADER_OR_FOLLOWER: not yet, because the records below are not durable here. Clients then try
  * again. */
 enum kafka_error replica_check_new_start(const struct replica *replica, int64_t offset);
@@ -242,8 +250,10 @@ void fetch_queue_destroy(struct fetch_queue *queue);
 
 /* ---- replica_offsets.c ---- */
 
+/* To be called when something has come from the object store. */
+void replica_offsets_wake(struct replica_manager *manager);
 void replica_offsets_answer(struct replica_manager *manager, int64_t now_us);
-struct offset_queue *offset_queue_create(void);
+struct offset_queue *offset_queue_create(struct replica_manager *manager);
 void offset_queue_destroy(struct offset_queue *queue);
 
 /* ---- replica_admin.c ---- */

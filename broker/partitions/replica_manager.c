@@ -4,6 +4,7 @@
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "broker/partitions/replica_peers.h"
+#include "broker/partitions/replica_tier.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "controller/metadata/feature_control.h"
@@ -256,9 +257,10 @@ void replica_reconfigure(const struct replica *replica, const struct image_topic
     writable(replica)->settings = replica_settings_ref(replica->manager, topic);
     if (replica_used_log(replica)) plog_configure(replica_used_log(replica), &replica->settings->log);
     take_throttles(writable(replica), topic);
-    replica_fetcher_on_throttle(replica);
+    replica_fetcher_end_delay(replica);
     if (lacked_space != replica_lacks_space(replica)) replica_on_space_change(replica);
     configure(replica);
+    replica_tier_update(replica);
 }
 
 void replica_on_start_durable(void *owner, int64_t log_start)
@@ -306,15 +308,21 @@ const struct replica *replica_create(struct replica_manager *m, const struct ima
     return replica;
 }
 
-/* Ends everything that the replica does, but keeps the log. */
-static void retire(const struct replica *replica, enum partition_event_type why)
+void replica_stand_by(const struct replica *replica)
 {
+    struct partition_event event = {.type = PARTITION_REMOVED, .now_us = env_now_us(replica->manager->env)};
     replica_refuse_queued(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     replica_fetcher_forget(replica);
-    replica_cleaner_forget(replica);
-    struct partition_event event = {.type = why, .now_us = env_now_us(replica->manager->env)};
     replica_feed(replica, &event);
     cancel_proposal(replica);
+}
+
+/* Ends everything that the replica does, but keeps the log. */
+static void retire(const struct replica *replica)
+{
+    replica_cleaner_forget(replica);
+    replica_tier_forget(replica);
+    replica_stand_by(replica);
     disk_log_release(replica->disk);
 }
 
@@ -332,7 +340,7 @@ static void free_replica(struct replica *replica)
 
 void replica_delete(const struct replica *replica)
 {
-    retire(replica, PARTITION_REMOVED);
+    retire(replica);
     replica->manager->set->is_full_stale |= replica_lacks_space(replica);
     (void)replica_use_log(replica);
     disk_log_delete(replica->disk);
@@ -438,11 +446,13 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     replica_counters_init(&m->counters, env_random64(env));
     m->produces = produce_queue_create(env);
     m->fetches = fetch_queue_create(m);
-    m->offsets = offset_queue_create();
+    m->offsets = offset_queue_create(m);
     m->deletions = deletion_queue_create();
     m->cleaner = cleaner_create(m);
     m->retention = retention_create(m);
-    enum err err = disks_recover(m->disks, reason, REPLICA_REASON_MAX);
+    m->tiers = tiers_create(m);
+    enum err err = tiers_open(m->tiers, reason);
+    if (!err) err = disks_recover(m->disks, reason, REPLICA_REASON_MAX);
     if (err != ERR_OK) {
         replica_manager_destroy(m);
         return err;
@@ -461,6 +471,7 @@ static void stop_timers(struct replica_manager *m)
     repairs_stop(m->repairs);
     scrubber_stop(m->scrubber);
     retention_stop(m->retention);
+    tiers_stop(m->tiers);
     disks_stop(m->disks);
 }
 
@@ -487,7 +498,7 @@ void replica_manager_stop(struct replica_manager *m, void (*done)(void *user, bo
     stop_timers(m);
     LIST_FOR_EACH (&m->set->all, node) {
         const struct replica *replica = replica_in_set(node);
-        if (replica->partition.role != PARTITION_OFFLINE) retire(replica, PARTITION_REMOVED);
+        if (replica->partition.role != PARTITION_OFFLINE) retire(replica);
     }
     replica_fetch_finish_all(m);
     replica_manager_schedule(m);
@@ -502,6 +513,7 @@ static void destroy_replica(const struct replica *replica)
     LIST_FOR_EACH (&replica->partition.produce.waiters, node) list_remove(node);
     cancel_proposal(replica);
     replica_drop_deletions(replica);
+    replica_tier_forget(replica);
     free_replica(writable(replica));
 }
 
@@ -521,6 +533,7 @@ void replica_manager_destroy(struct replica_manager *m)
     scrubber_destroy(m->scrubber);
     deletion_queue_destroy(m->deletions);
     retention_destroy(m->retention);
+    tiers_destroy(m->tiers);
     env_cancel_turn_end(m->env, &m->turn_end);
     disks_destroy(m->disks);
     replica_peers_destroy(m->peers);
@@ -541,7 +554,8 @@ static struct replica_info info_of(const struct replica *replica)
         .leader_id = p->leader_id,
         .leader_epoch = p->leader_epoch,
         .partition_epoch = p->partition_epoch,
-        .log_start = p->log_start,
+        .local_start = p->log_start,
+        .log_start = replica_first_offset(replica),
         .log_end = p->log_end,
         .durable_end = p->durable_end,
         .high_watermark = p->high_watermark,

@@ -21,6 +21,7 @@
 #include "broker/replica/partition.h"
 #include "broker/settings/cleaner_settings.h"
 #include "broker/settings/topic_settings.h"
+#include "common/store.h"
 #include "controller/metadata/delta.h"
 
 struct replica_manager;
@@ -42,6 +43,17 @@ static inline bool replica_share_has(struct replica_share share, struct uuid top
 }
 struct replica_share replica_manager_share(const struct replica_manager *manager);
 
+/* Tiered storage. */
+struct tier_options {
+    struct store_options store; /* without a url there is none. The texts are used only while the manager is created */
+    int64_t interval_ms;        /* remote.log.manager.task.interval.ms */
+    int64_t fetch_wait_ms;      /* remote.fetch.max.wait.ms */
+    int64_t look_up_timeout_ms; /* remote.list.offsets.request.timeout.ms */
+    int64_t cache_bytes;        /* remote.log.cache.bytes */
+    int64_t chunk_bytes;
+    int64_t copy_rate, fetch_rate; /* remote.log.manager.copy., fetch.max.bytes.per.second */
+};
+
 struct replica_manager_options {
     int32_t node_id;
     struct replica_share share;
@@ -52,6 +64,7 @@ struct replica_manager_options {
     const char *listener_name; /* inter.broker.listener.name: the listener of other brokers to connect to; NULL: their first one */
     struct topic_settings topic_defaults;
     struct cleaner_settings cleaner;
+    struct tier_options tier;
     bool counts_unflushed;                   /* log.flush.policy=os */
     bool trusts_producers;                   /* produce.records.check=headers */
     int64_t flush_stall_ms;                  /* log.flush.stall.ms */
@@ -98,6 +111,8 @@ NODISCARD enum err replica_manager_create(struct env *env, const struct replica_
 void replica_manager_set_channel(struct replica_manager *manager, struct controller_channel *channel);
 /* The address at which this node reaches another broker, and the epoch of that broker's registration. NULL: it is not registered. */
 const struct image_listener *replica_manager_endpoint(const struct replica_manager *manager, int32_t broker_id, int64_t *broker_epoch);
+/* The object store. NULL: this node has none. Calls to it must have ended before the manager is destroyed. */
+struct store *replica_manager_store(const struct replica_manager *manager);
 /* For channel_open() to such an endpoint. */
 struct dialer *replica_manager_dialer(const struct replica_manager *manager);
 /* To be called when the image has changed by `delta`, or was replaced by a snapshot. Both do nothing before replica_manager_start(),
@@ -229,7 +244,7 @@ struct replica_fetch {
     struct fetch_session *session;
     struct env_timer timer;
     struct list_node node;
-    int64_t deadline_us, disk_deadline_us;
+    int64_t deadline_us, disk_deadline_us, store_deadline_us;
     int64_t told_bytes; /* its part of *found_bytes */
     struct fetch_cold_read *cold;
 };
@@ -253,7 +268,7 @@ void replica_manager_abandon_fetch(struct replica_fetch *request);
 #define LIST_OFFSETS_LATEST_TIERED           (-5)
 #define LIST_OFFSETS_EARLIEST_PENDING_UPLOAD (-6)
 
-/* One partition of ListOffsets. May wait for the disk. */
+/* One partition of ListOffsets. May wait for the disk, or for the object store. */
 struct replica_list_offset {
     /* In. */
     struct uuid topic_id;
@@ -273,6 +288,7 @@ struct replica_list_offset {
     struct replica_manager *manager;
     struct list_node node;
     struct offset_cold_read *cold;
+    int64_t store_deadline_us;
 };
 void replica_manager_list_offset(struct replica_manager *manager, struct replica_list_offset *request);
 /* To be called when the connection broke. done() does not come. */
@@ -371,6 +387,7 @@ void replica_manager_on_refused(struct replica_manager *m);
 struct replica_info {
     enum partition_role role;
     int32_t leader_id, leader_epoch, partition_epoch;
+    int64_t local_start; /* above log_start if only the object store has the first records */
     int64_t log_start, log_end, durable_end, high_watermark, last_stable_offset;
     int64_t size_bytes;
     size_t replica_count, isr_count;

@@ -3,6 +3,7 @@
 #include "broker/partitions/replica_damage.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
+#include "broker/partitions/replica_tier.h"
 #include "common/big_endian.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/move_control.h"
@@ -11,7 +12,7 @@
 /* Until this process is registered, the image may contain the roles of an earlier process of this node. */
 static bool is_started(const struct replica_manager *m) { return m->broker_epoch >= 0; }
 
-static void assign(const struct replica *replica, const struct image_partition *now)
+static void feed_assignment(const struct replica *replica, const struct image_partition *now)
 {
     struct replica_manager *m = replica->manager;
     struct partition_member members[REPLICAS_MAX];
@@ -40,6 +41,21 @@ static void assign(const struct replica *replica, const struct image_partition *
         replica_refuse_queued(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     replica_feed(replica, &event);
     replica_fetcher_assign(replica);
+}
+
+static void assign(const struct replica *replica, const struct image_partition *now)
+{
+    bool takes_office = now->leader == replica->manager->options.node_id && now->leader_epoch > replica->partition.leader_epoch;
+    replica_tier_update(replica);
+    if (takes_office && !replica_tier_may_lead(replica)) return;
+    feed_assignment(replica, now);
+    if (tier_part(replica)->tier) replica_tier_update(replica);
+}
+
+void replica_apply_assignment(const struct replica *replica)
+{
+    const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
+    if (now) assign(replica, now);
 }
 
 /* Tells the controller again that the replica is offline. It was told when the directory failed, but an older fetch that arrived late may
@@ -157,6 +173,7 @@ static void apply_broker_configs(struct replica_manager *m)
     take_rates(m);
     take_cordons(m);
     cleaner_configure(m->cleaner);
+    tiers_configure(m->tiers);
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
         const struct image_topic *topic = image_topic_by_id(m->image, replica->target.topic_id);
         if (topic && replica->partition.role != PARTITION_OFFLINE) replica_reconfigure(replica, topic);
@@ -204,6 +221,7 @@ void replica_manager_apply_all(struct replica_manager *m)
     take_rates(m);
     take_cordons(m);
     cleaner_configure(m->cleaner);
+    tiers_configure(m->tiers);
     delete_unknown_replicas(m);
     const struct image_topic *topic = NULL;
     for (uint32_t at = 0; (topic = image_next_topic(m->image, &at)) != NULL;) {

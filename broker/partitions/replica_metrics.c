@@ -3,6 +3,7 @@
 #include "broker/partitions/replica_cleaner.h"
 #include "broker/partitions/replica_damage.h"
 #include "broker/partitions/replica_internal.h"
+#include "broker/partitions/replica_tier.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/metrics.h"
@@ -187,6 +188,7 @@ void replica_manager_measure(const struct replica_manager *m, struct metrics *me
 {
     disks_measure(m->disks, metrics);
     cleaner_measure(m->cleaner, metrics);
+    tiers_measure(m->tiers, metrics);
     put_counters(metrics, &m->counters);
     scrubber_measure(m->scrubber, metrics);
     put_totals(metrics, m);

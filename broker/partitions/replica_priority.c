@@ -56,7 +56,7 @@ struct trim {
 static int64_t trimmable_bytes(const struct replica *replica)
 {
     if (replica->settings->disk_priority != DISK_PRIORITY_EXPENDABLE || replica->partition.role == PARTITION_OFFLINE) return 0;
-    return plog_oldest_bytes(replica->log, replica_deletable_end(replica));
+    return plog_oldest_bytes(replica->log, replica_retained_from(replica));
 }
 
 /* Returns their number. `trims` may be NULL. */

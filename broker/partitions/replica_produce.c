@@ -3,6 +3,7 @@
  * the batches of a producer keep their order. */
 #include "broker/partitions/batch_check.h"
 #include "broker/partitions/replica_internal.h"
+#include "broker/partitions/replica_tier.h"
 #include "broker/replica/producer_gaps.h"
 #include "common/arena.h"
 #include "common/checked.h"
@@ -406,7 +407,7 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
     if (batch->verdict == PLOG_APPENDED && has_records) replica_count_appended(replica, part->last_offset_delta + 1, (int64_t)batch->size);
     part->base_offset = batch->base_offset;
     part->append_time_ms = batch->append_time_ms;
-    part->log_start_offset = replica->partition.log_start;
+    part->log_start_offset = replica_first_offset(replica);
     if (part->request->acks != -1) {
         settle_produce(part);
         return;

@@ -1,8 +1,9 @@
 /* Deletes old records: by age and size, and below log starts that were moved up. Also forgets old producers. */
 #include "broker/log/damage.h"
-#include "broker/partitions/replica_internal.h"
+#include "broker/partitions/replica_tier.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 struct retention_part {
     struct list_node to_retain;
@@ -28,16 +29,35 @@ static void tell_start(const struct replica *replica)
         replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
 }
 
-static void delete_old(const struct replica_manager *m, struct plog *log, const struct topic_settings *settings, int64_t limit)
+static int64_t limit_by_tier(const struct plog *log, const struct image_tier *tier, int64_t limit)
+{
+    bool has_records = tier->is_on && tier->start < tier->end;
+    return has_records && !MUTANT("tier_deletes_uncopied") ? min_i64(limit, max_i64(tier->end, plog_start(log))) : limit;
+}
+
+/* While the object store has records, its leader applies retention.ms and retention.bytes to both, and the local limits count here. A
+ * compacted log stays whole, because the cleaner must see every key. */
+static void delete_old(const struct replica_manager *m, struct plog *log, const struct topic_settings *settings,
+                       const struct image_tier *tier, int64_t limit)
 {
     int64_t retention_ms = settings->is_deleted_by_age ? settings->retention_ms : -1;
     int64_t retention_bytes = settings->is_deleted_by_age ? settings->retention_bytes : -1;
-    (void)plog_delete_old_segments(log, retention_ms, retention_bytes, env_wall_ms(m->env), limit);
+    if (tier->is_on && tier->start < tier->end) {
+        bool stays_whole = settings->log.is_compacted || !settings->is_tiered;
+        retention_ms = stays_whole ? -1 : settings->local_retention_ms == -2 ? retention_ms : settings->local_retention_ms;
+        retention_bytes = stays_whole ? -1 : settings->local_retention_bytes == -2 ? retention_bytes : settings->local_retention_bytes;
+    }
+    (void)plog_delete_old_segments(log, retention_ms, retention_bytes, env_wall_ms(m->env), limit_by_tier(log, tier, limit));
 }
 
 int64_t replica_deletable_end(const struct replica *replica)
 {
     return min_i64(replica->partition.high_watermark, partition_held_end(&replica->partition));
+}
+
+int64_t replica_retained_from(const struct replica *replica)
+{
+    return limit_by_tier(replica->log, replica_tier_state(replica), replica_deletable_end(replica));
 }
 
 enum kafka_error replica_check_new_start(const struct replica *replica, int64_t offset)
@@ -58,7 +78,10 @@ static void retain(const struct replica *replica)
     const struct replica_manager *m = replica->manager;
     struct plog *log = replica_used_log(replica);
     if (!log || m->is_closing || replica->partition.role == PARTITION_OFFLINE || plog_is_busy(log)) return;
-    delete_old(m, log, replica->settings, replica_deletable_end(replica));
+    const struct image_tier *tier = replica_tier_state(replica);
+    if (tier->is_on && plog_advance_start(log, min_i64(tier->start, replica_deletable_end(replica))))
+        disk_log_want_durable_start(replica->disk);
+    delete_old(m, log, replica->settings, tier, replica_deletable_end(replica));
     if (plog_awaits_age(replica->log)) confirm_oldest_age(m->retention, replica);
     tell_start(replica);
 }
@@ -76,7 +99,7 @@ static void on_age_confirmed(struct plog_care *care, enum err err, int64_t now_u
 
 void replica_retain_bytes(const struct replica *replica, int64_t bytes)
 {
-    (void)plog_delete_old_segments(replica_use_log(replica), -1, bytes, env_wall_ms(replica->manager->env), replica_deletable_end(replica));
+    (void)plog_delete_old_segments(replica_use_log(replica), -1, bytes, env_wall_ms(replica->manager->env), replica_retained_from(replica));
     tell_start(replica);
 }
 
@@ -94,7 +117,7 @@ static void retain_unclaimed(void *manager, struct plog *log, int64_t high_water
     struct topic_settings settings;
     if (!topic || plog_is_busy(log)) return;
     topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, &settings);
-    delete_old(m, log, &settings, min_i64(high_watermark, plog_flushed_end(log)));
+    delete_old(m, log, &settings, image_tier_get(m->image, topic->id, plog_partition(log)), min_i64(high_watermark, plog_flushed_end(log)));
 }
 
 void replica_retain_dir(void *manager, struct log_dir *dir)

@@ -127,7 +127,7 @@ enum partition_event_type {
     PARTITION_WAITING,      /* leader: an acks=all produce was appended and waits for the high watermark */
     PARTITION_ISR_ANSWERED, /* leader: the controller has answered a proposal */
     PARTITION_TICK,         /* leader: look for lagging followers. To be fed several times in lag_max_us. */
-    PARTITION_REMOVED,      /* this node no longer has the replica: waiters fail. The last event. */
+    PARTITION_REMOVED,      /* this node no longer has the replica, or has no role until the next assignment: waiters fail */
     PARTITION_FAILED,       /* the log directory has failed */
 };
 

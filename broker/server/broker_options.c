@@ -1,6 +1,7 @@
 #include "broker/server/broker_options.h"
 
 #include "broker/partitions/log_dir.h"
+#include "broker/tier/tier_cache.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -15,6 +16,7 @@
 #define REQUESTS_OF_THE_LARGEST_SIZE 4
 #define MEMORY_SHARE                 8
 #define REQUEST_MEMORY_MIN           (4 << 20) /* a few batches of the usual largest size */
+#define CHUNKS_IN_CACHE_MIN          32        /* a node with a small cache cuts the segments that it copies into smaller chunks */
 
 void log_dir_names_init(struct log_dir_names *dirs, const struct config *config)
 {
@@ -91,6 +93,8 @@ static struct topic_settings topic_defaults(const struct config *config)
     settings.timestamp_after_max_ms = config_number(config, CONFIG_LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS);
     settings.retention_ms = config_retention_ms(config);
     settings.retention_bytes = config_number(config, CONFIG_LOG_RETENTION_BYTES);
+    settings.local_retention_ms = config_number(config, CONFIG_LOG_LOCAL_RETENTION_MS);
+    settings.local_retention_bytes = config_number(config, CONFIG_LOG_LOCAL_RETENTION_BYTES);
     settings.is_deleted_by_age = broker_list_has(policy, "delete");
     settings.min_insync = config_number(config, CONFIG_MIN_INSYNC_REPLICAS);
     topic_settings_set_compression(&settings, config_text(config, CONFIG_COMPRESSION_TYPE));
@@ -102,6 +106,32 @@ static struct topic_settings topic_defaults(const struct config *config)
     return settings;
 }
 
+static const char *text_if_set(const struct config *config, enum config_key key)
+{
+    return config->values[key].text.n > 0 ? config_text(config, key) : NULL;
+}
+
+static struct tier_options tier_options_of(const struct config *config)
+{
+    bool is_enabled = config_number(config, CONFIG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
+    return (struct tier_options){
+        .store = {.url = is_enabled ? text_if_set(config, CONFIG_REMOTE_LOG_STORAGE_URL) : NULL,
+                  .endpoint = text_if_set(config, CONFIG_REMOTE_LOG_STORAGE_S3_ENDPOINT),
+                  .region = text_if_set(config, CONFIG_REMOTE_LOG_STORAGE_S3_REGION),
+                  .access_key_id = text_if_set(config, CONFIG_REMOTE_LOG_STORAGE_S3_ACCESS_KEY_ID),
+                  .secret_key = text_if_set(config, CONFIG_REMOTE_LOG_STORAGE_S3_SECRET_ACCESS_KEY),
+                  .awaited_max = (uint32_t)config_number(config, CONFIG_REMOTE_LOG_READER_THREADS),
+                  .background_max = (uint32_t)config_number(config, CONFIG_REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE)},
+        .interval_ms = min_i64(config_number(config, CONFIG_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS), INT32_MAX),
+        .fetch_wait_ms = config_number(config, CONFIG_REMOTE_FETCH_MAX_WAIT_MS),
+        .look_up_timeout_ms = min_i64(config_number(config, CONFIG_REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS), INT32_MAX),
+        .cache_bytes = config_number(config, CONFIG_REMOTE_LOG_CACHE_BYTES),
+        .chunk_bytes = min_i64(TIER_CHUNK_BYTES, config_number(config, CONFIG_REMOTE_LOG_CACHE_BYTES) / CHUNKS_IN_CACHE_MIN),
+        .copy_rate = config_number(config, CONFIG_REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND),
+        .fetch_rate = config_number(config, CONFIG_REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND),
+    };
+}
+
 struct replica_manager_options broker_replica_options(const struct config *config, const struct listeners *listeners,
                                                       uint32_t open_files_max)
 {
@@ -110,6 +140,7 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.listener_name = listeners->items[listeners->inter_broker].name;
     options.topic_defaults = topic_defaults(config);
     options.cleaner = cleaner_settings_of_file(config);
+    options.tier = tier_options_of(config);
     options.counts_unflushed = strcmp(config_text(config, CONFIG_LOG_FLUSH_POLICY), "os") == 0;
     options.trusts_producers = strcmp(config_text(config, CONFIG_PRODUCE_RECORDS_CHECK), "headers") == 0;
     options.flush_stall_ms = config_number(config, CONFIG_LOG_FLUSH_STALL_MS);

@@ -18,6 +18,8 @@ const struct topic_settings topic_settings_default = {
     .cleaning = {.max_lag_ms = INT64_MAX, .delete_retention_ms = 86400000, .dirty_ratio = 0.5},
     .retention_ms = 604800000,
     .retention_bytes = -1,
+    .local_retention_ms = -2,
+    .local_retention_bytes = -2,
     .min_insync = 1,
     .max_message_bytes = 1048588,
     .timestamp_before_max_ms = INT64_MAX,
@@ -116,6 +118,8 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
         {TOPIC_CONFIG_DELETE_RETENTION_MS, CONFIG_LOG_CLEANER_DELETE_RETENTION_MS, &out->cleaning.delete_retention_ms},
         {TOPIC_CONFIG_RETENTION_MS, CONFIG_LOG_RETENTION_MS, &out->retention_ms},
         {TOPIC_CONFIG_RETENTION_BYTES, CONFIG_LOG_RETENTION_BYTES, &out->retention_bytes},
+        {TOPIC_CONFIG_LOCAL_RETENTION_MS, CONFIG_LOG_LOCAL_RETENTION_MS, &out->local_retention_ms},
+        {TOPIC_CONFIG_LOCAL_RETENTION_BYTES, CONFIG_LOG_LOCAL_RETENTION_BYTES, &out->local_retention_bytes},
         {TOPIC_CONFIG_MAX_MESSAGE_BYTES, CONFIG_MESSAGE_MAX_BYTES, &out->max_message_bytes},
         {TOPIC_CONFIG_COMPRESSION_GZIP_LEVEL, CONFIG_COMPRESSION_GZIP_LEVEL, &out->gzip_level},
         {TOPIC_CONFIG_COMPRESSION_LZ4_LEVEL, CONFIG_COMPRESSION_LZ4_LEVEL, &out->lz4_level},
@@ -140,5 +144,7 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
         out->is_deleted_by_age = topic_list_has(policy, "delete");
     }
     if (is_of_coordinators(topic)) out->cleaning.active_bytes_max = node->offsets_active_bytes;
+    out->is_tiered = topic_own_number(topic, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE) && !is_of_coordinators(topic);
+    out->is_copy_disabled = topic_own_number(topic, TOPIC_CONFIG_REMOTE_LOG_COPY_DISABLE);
     out->disk_priority = disk_priority_of(topic, out->is_deleted_by_age);
 }

@@ -12,13 +12,16 @@ enum disk_priority { DISK_PRIORITY_NORMAL, DISK_PRIORITY_LOW, DISK_PRIORITY_EXPE
 struct topic_settings {
     struct plog_config log;
     struct plog_clean_policy cleaning;
-    int64_t retention_ms;    /* -1: no limit */
-    int64_t retention_bytes; /* -1: no limit */
-    int64_t min_insync;      /* min.insync.replicas */
+    int64_t retention_ms;                              /* -1: no limit */
+    int64_t retention_bytes;                           /* -1: no limit */
+    int64_t local_retention_ms, local_retention_bytes; /* the same for what a tiered topic keeps on the brokers; -2: as above */
+    int64_t min_insync;                                /* min.insync.replicas */
     int64_t max_message_bytes;
     int64_t offsets_active_bytes; /* cleaning.active_bytes_max of the coordinators' topics: a load reads all that is not compacted */
     int64_t timestamp_before_max_ms, timestamp_after_max_ms;
     bool is_deleted_by_age; /* cleanup.policy has delete */
+    bool is_tiered;         /* remote.storage.enable */
+    bool is_copy_disabled;  /* remote.log.copy.disable */
     bool is_recompressed;   /* compression.type is not "producer" */
     enum compression compression;
     enum disk_priority disk_priority;

@@ -50,7 +50,7 @@ void tier_object_key(struct tier_place place, struct tier_object object, char ke
 static uint64_t token_of_digits(struct slice digits)
 {
     uint64_t token = 0;
-    for (size_t i = 0; i < digits.n; i++) token = token << 4 | ((digits.p[i] >= 'a' ? digits.p[i] - 'a' + 10U : digits.p[i]) & 15U);
+    for (size_t i = 0; i < digits.n; i++) token = token << 4 | (uint64_t)((digits.p[i] >= 'a' ? digits.p[i] - 'a' + 10 : digits.p[i]) & 15);
     return token;
 }
 

@@ -69,7 +69,8 @@ static void edit_tier_segments(const Skiff__TierManifest *old, Skiff__TierSegmen
     }
 }
 
-static void edit_tier_epochs(const Skiff__TierManifest *old, const struct epoch_cache *added, Skiff__TierManifest *next, Skiff__TierEpoch *room)
+static void edit_tier_epochs(const Skiff__TierManifest *old, const struct epoch_cache *added, Skiff__TierManifest *next,
+                             Skiff__TierEpoch *room)
 {
     for (size_t i = 0; i < old->n_epochs; i++)
         if (i + 1 == old->n_epochs || old->epochs[i + 1]->start > next->start) next->epochs[next->n_epochs++] = old->epochs[i];
@@ -119,13 +120,23 @@ void tier_objects_deinit(struct tier_objects *objects)
     *objects = (struct tier_objects){0};
 }
 
+static void add_segment_objects(struct tier_objects *objects, const Skiff__TierSegment *segment)
+{
+    tier_objects_add(objects, tier_object_of(segment, TIER_LOG));
+    tier_objects_add(objects, tier_object_of(segment, TIER_INDEX));
+    if (segment->snapshot_bytes > 0) tier_objects_add(objects, tier_object_of(segment, TIER_SNAPSHOT));
+}
+
 void tier_objects_add_segments(struct tier_objects *objects, const Skiff__TierManifest *manifest)
 {
-    for (size_t i = 0; i < manifest->n_segments; i++) {
-        const Skiff__TierSegment *segment = manifest->segments[i];
-        tier_objects_add(objects, tier_object_of(segment, TIER_LOG));
-        tier_objects_add(objects, tier_object_of(segment, TIER_INDEX));
-        if (segment->snapshot_bytes > 0) tier_objects_add(objects, tier_object_of(segment, TIER_SNAPSHOT));
+    for (size_t i = 0; i < manifest->n_segments; i++) add_segment_objects(objects, manifest->segments[i]);
+}
+
+void tier_objects_add_dropped(struct tier_objects *objects, const Skiff__TierManifest *old, const Skiff__TierManifest *next)
+{
+    for (size_t i = 0; i < old->n_segments; i++) {
+        size_t at = tier_segment_at(next, old->segments[i]->end - 1);
+        if (at == next->n_segments || next->segments[at]->token != old->segments[i]->token) add_segment_objects(objects, old->segments[i]);
     }
 }
 

@@ -15,9 +15,9 @@ int32_t tier_epoch_at(const Skiff__TierManifest *manifest, int64_t offset);
 bool tier_epoch_end(const Skiff__TierManifest *manifest, int32_t epoch, int32_t *found_epoch, int64_t *end_offset);
 
 struct tier_edit {
-    int64_t start, end;                /* neither goes back */
-    Skiff__TierSegment *segment;       /* takes the place of all that has its offsets; NULL: none */
-    const struct epoch_cache *epochs;  /* of that segment */
+    int64_t start, end;               /* neither goes back */
+    Skiff__TierSegment *segment;      /* takes the place of all that has its offsets; NULL: none */
+    const struct epoch_cache *epochs; /* of that segment */
 };
 /* The encoded manifest after the edit. Returns one reference. */
 struct buf *tier_edit_manifest(const Skiff__TierManifest *manifest, const struct tier_edit *edit);
@@ -31,6 +31,8 @@ void tier_objects_add(struct tier_objects *objects, struct tier_object object);
 void tier_objects_deinit(struct tier_objects *objects);
 /* Adds the objects of all segments. */
 void tier_objects_add_segments(struct tier_objects *objects, const Skiff__TierManifest *manifest);
+/* Adds the objects of the segments that `old` has and `next` has not. */
+void tier_objects_add_dropped(struct tier_objects *objects, const Skiff__TierManifest *old, const Skiff__TierManifest *next);
 /* Whether the list has every object of every segment. Sorts the list. */
 bool tier_objects_cover(struct tier_objects *objects, const Skiff__TierManifest *manifest);
 /* Keeps only what the leader of `epoch` may delete when `name` is the partition's manifest: not that, not its segments, and nothing of a

@@ -294,6 +294,14 @@ static void finish_zookeeper(struct config *config)
     }
 }
 
+/* Not an error: released versions took the settings of Kafka's plugins, and ignored them. */
+static void warn_of_missing_store(struct config *config)
+{
+    if (config_number(config, CONFIG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE) && config->values[CONFIG_REMOTE_LOG_STORAGE_URL].text.n == 0 &&
+        config_has_role(config, "broker"))
+        warn_config(config, "remote.log.storage.system.enable=true has no effect without remote.log.storage.url: see docs/TIERED.md");
+}
+
 /* Names all settings without effect in one line: pasted files have many of them, and they do no harm. */
 static void name_those_without_effect(struct config *config)
 {
@@ -321,6 +329,7 @@ enum err config_finish(struct config *config)
     if (err) return err;
     finish_old_listeners(config);
     finish_zookeeper(config);
+    warn_of_missing_store(config);
     if (!is_known_authorizer(config_text(config, CONFIG_AUTHORIZER_CLASS_NAME)))
         return fail_config(config,
                            "authorizer.class.name=%s: Java classes cannot be loaded. For Kafka's own ACLs write " STANDARD_AUTHORIZER,

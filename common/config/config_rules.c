@@ -100,6 +100,13 @@ static bool check_share_assignors(const struct config *config, char *reason)
     return !memchr(list.p, ',', list.n);
 }
 
+static bool check_object_store(const struct config *config, char *reason)
+{
+    (void)snprintf(reason, CONFIG_LINE_MAX,
+                   "remote.log.storage.url is set, but nothing would use it: set remote.log.storage.system.enable=true");
+    return config->values[CONFIG_REMOTE_LOG_STORAGE_URL].text.n == 0 || config_number(config, CONFIG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
+}
+
 static const struct rule {
     enum config_key keys[RULE_KEYS_MAX]; /* the settings that the rule compares; the last one may be repeated */
     bool (*check)(const struct config *config, char *reason);
@@ -115,6 +122,7 @@ static const struct rule {
       CONFIG_GROUP_COORDINATOR_REBALANCE_PROTOCOLS},
      check_protocols},
     {{CONFIG_GROUP_SHARE_ASSIGNORS, CONFIG_GROUP_SHARE_ASSIGNORS, CONFIG_GROUP_SHARE_ASSIGNORS}, check_share_assignors},
+    {{CONFIG_REMOTE_LOG_STORAGE_URL, CONFIG_REMOTE_LOG_STORAGE_URL, CONFIG_REMOTE_LOG_STORAGE_URL}, check_object_store},
 };
 
 bool config_rules_check(const struct config *config, const bool *changed, char reason[static CONFIG_LINE_MAX])
@@ -144,6 +152,32 @@ static const struct {
 #undef TOPIC_AT_MOST
 };
 
+static bool check_local_retention(const struct slice values[static TOPIC_CONFIG_COUNT], enum topic_config local_key,
+                                  enum topic_config total_key, char reason[static CONFIG_LINE_MAX])
+{
+    const char *local_name = topic_config_table[local_key].name, *total_name = topic_config_table[total_key].name;
+    int64_t local = 0, total = 0;
+    if (!str_parse_i64(str_trim(values[local_key]), &local) || !str_parse_i64(str_trim(values[total_key]), &total)) return true;
+    if (local == -2 || local == total) return true;
+    if (topic_flag_is_on(values[TOPIC_CONFIG_REMOTE_LOG_COPY_DISABLE])) {
+        (void)snprintf(reason, CONFIG_LINE_MAX,
+                       "With remote.log.copy.disable=true new records are only on the brokers: set %s to -2, or to %s=%lld", local_name,
+                       total_name, (long long)total);
+        return false;
+    }
+    (void)snprintf(reason, CONFIG_LINE_MAX, "%s=%lld must not keep more than %s=%lld: change one of them", local_name, (long long)local,
+                   total_name, (long long)total);
+    return total < 0 || (local >= 0 && local < total);
+}
+
+bool topic_flag_is_on(struct slice value)
+{
+    char reason[SETTING_REASON_MAX];
+    int64_t flag = 0;
+    return !slice_is_null(value) &&
+           setting_parse(&topic_config_table[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE], str_trim(value), &flag, reason) && flag;
+}
+
 bool topic_rules_check(const struct slice values[static TOPIC_CONFIG_COUNT], char reason[static CONFIG_LINE_MAX])
 {
     for (size_t i = 0; i < sizeof topic_orders / sizeof *topic_orders; i++) {
@@ -155,6 +189,10 @@ bool topic_rules_check(const struct slice values[static TOPIC_CONFIG_COUNT], cha
                        (long long)numbers[0], topic_config_table[large].name, (long long)numbers[1]);
         return false;
     }
+    if (topic_flag_is_on(values[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE]) &&
+        (!check_local_retention(values, TOPIC_CONFIG_LOCAL_RETENTION_MS, TOPIC_CONFIG_RETENTION_MS, reason) ||
+         !check_local_retention(values, TOPIC_CONFIG_LOCAL_RETENTION_BYTES, TOPIC_CONFIG_RETENTION_BYTES, reason)))
+        return false;
     *reason = '\0';
     return true;
 }

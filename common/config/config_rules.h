@@ -12,5 +12,7 @@
 NODISCARD bool config_rules_check(const struct config *config, const bool *changed, char reason[static CONFIG_LINE_MAX]);
 /* The same for a topic. `values` are the topic's own ones or, where it has none, the defaults. */
 NODISCARD bool topic_rules_check(const struct slice values[static TOPIC_CONFIG_COUNT], char reason[static CONFIG_LINE_MAX]);
+/* For the value of a BOOLEAN setting of topics. Null is off. */
+bool topic_flag_is_on(struct slice value);
 
 #endif

@@ -194,6 +194,16 @@ static struct refusal check_value(struct control *control, const struct setting 
     return NOT_REFUSED;
 }
 
+static struct refusal check_tiering(struct control *control)
+{
+    const struct config *file = control->settings->file;
+    if (!file || !config_number(file, CONFIG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
+        return REFUSE(control, INVALID_CONFIG,
+                      "remote.storage.enable=true needs tiered storage: set remote.log.storage.system.enable=true on all nodes, and "
+                      "remote.log.storage.url on all brokers.");
+    return feature_check_level(control, SKIFF_LEVEL_TIERS, "Topics with tiered storage");
+}
+
 static struct refusal check_topic_value(struct control *control, struct slice name, struct slice value)
 {
     const struct setting *setting = setting_find(topic_config_table, TOPIC_CONFIG_COUNT, name);
@@ -202,6 +212,7 @@ static struct refusal check_topic_value(struct control *control, struct slice na
         struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_STORAGE, "Topics with a disk.priority");
         if (is_refused(refusal)) return refusal;
     }
+    if (setting == &topic_config_table[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE] && topic_flag_is_on(value)) return check_tiering(control);
     if (topic_config_is_of_delays(setting)) {
         struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_QUEUES, "Topics with delayed records");
         if (is_refused(refusal)) return refusal;
@@ -359,6 +370,11 @@ static struct refusal check_config_changes(struct config_edit *edit)
     if (!edit->topic) return NOT_REFUSED;
     if (!edit->alteration->defaults) edit->alteration->defaults = topic_defaults_find(edit->control);
     read_stored(edit, before);
+    if (topic_flag_is_on(before[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE]) && !topic_flag_is_on(edit->own[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE]) &&
+        !topic_flag_is_on(edit->own[TOPIC_CONFIG_REMOTE_LOG_DELETE_ON_DISABLE]))
+        return REFUSE(edit->control, INVALID_CONFIG,
+                      "Without remote.storage.enable the records that only the object store has are deleted. To keep them, set "
+                      "remote.log.copy.disable=true instead. To delete them, also set remote.log.delete.on.disable=true.");
     if (go_together(edit->own, edit->alteration->defaults, after)) return NOT_REFUSED;
     if (!go_together(before, edit->alteration->defaults, now) && strcmp(now, after) == 0) return NOT_REFUSED;
     return REFUSE(edit->control, INVALID_CONFIG, "%s", after);

@@ -21,6 +21,8 @@ void image_init(struct image *image, uint64_t seed)
     map_init(&image->brokers, seed);
     map_init(&image->broker_configs, seed);
     map_init(&image->reassignments, seed);
+    map_init(&image->tiers, seed);
+    map_init(&image->leftovers, seed);
     map_init(&image->quotas, seed);
     map_init(&image->scram_users[0], seed);
     map_init(&image->scram_users[1], seed);
@@ -106,6 +108,8 @@ void image_deinit(struct image *image)
     }
     MAP_FOR_EACH (&image->quotas, struct image_quota, quota) quota_destroy(quota);
     MAP_FOR_EACH (&image->reassignments, struct image_reassignment, reassignment) mem_free(reassignment);
+    MAP_FOR_EACH (&image->tiers, struct image_tier, tier) mem_free(tier);
+    MAP_FOR_EACH (&image->leftovers, struct uuid, id) mem_free(id);
     for (uint32_t i = 0; i < image->feature_count; i++) mem_free(image->features[i].name);
     mem_free(image->features);
     mem_free(image->cluster_id);
@@ -114,6 +118,8 @@ void image_deinit(struct image *image)
     map_deinit(&image->brokers);
     map_deinit(&image->broker_configs);
     map_deinit(&image->reassignments);
+    map_deinit(&image->tiers);
+    map_deinit(&image->leftovers);
     map_deinit(&image->quotas);
     credentials_deinit(&image->scram_users[0]);
     credentials_deinit(&image->scram_users[1]);
@@ -238,6 +244,7 @@ static void drop_reassignments(struct image *image, const struct image_topic *to
 void image_take_topic(struct image *image, struct image_topic *topic)
 {
     drop_reassignments(image, topic);
+    image_drop_tiers(image, topic);
     void *by_name = map_remove(&image->topics, slice_make(topic->name, topic->name_size));
     void *by_id = map_remove(&image->topics_by_id, MAP_KEY(&topic->id));
     ASSERT(by_name == topic && by_id == topic);

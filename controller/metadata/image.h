@@ -77,6 +77,19 @@ static inline struct node_ids image_removing(const struct image_reassignment *r)
     return (struct node_ids){r ? r->ids + r->adding_count : NULL, r ? r->removing_count : 0};
 }
 
+/* What the object store has of a partition (broker/tier/README.md). */
+struct image_tier {
+    struct image_partition_key key;
+    bool is_on;
+    int64_t start;      /* the partition's first offset */
+    int64_t end;        /* the store has the records from `start` up to here */
+    int32_t last_epoch; /* of the record before `end`; -1: unknown */
+    /* The name of the manifest. Token 0: there is none. */
+    int64_t sequence;
+    int32_t manifest_epoch;
+    uint64_t manifest_token;
+};
+
 /* Settings of one resource that differ from the defaults, in order of their first setting. */
 struct image_config {
     char *name, *value;
@@ -173,6 +186,8 @@ struct image {
     struct map broker_configs;     /* id -> struct image_broker_configs */
     struct map named[NAMED_KINDS]; /* name -> struct image_named_configs */
     struct map reassignments;      /* key -> struct image_reassignment */
+    struct map tiers;              /* key -> struct image_tier */
+    struct map leftovers;          /* id -> struct uuid: deleted topics that the object store may still have */
     struct map quotas;             /* entity -> struct image_quota */
     struct map scram_users[2];     /* for each mechanism: name -> Skiff__ScramRecord */
     struct map tokens;             /* id -> Skiff__TokenRecord */
@@ -197,6 +212,8 @@ struct image_topic *image_topic_by_id(const struct image *image, struct uuid id)
 const struct image_partition *image_partition_get(const struct image *image, struct uuid topic_id, int32_t partition);
 /* NULL: no reassignment is under way. */
 const struct image_reassignment *image_reassignment_get(const struct image *image, struct uuid topic_id, int32_t partition);
+/* Never NULL: all zeros for a partition that was never tiered. */
+const struct image_tier *image_tier_get(const struct image *image, struct uuid topic_id, int32_t partition);
 struct image_broker *image_broker_get(const struct image *image, int32_t id);
 bool image_is_active(const struct image *image, int32_t broker_id);
 /* Iterate: `for (uint32_t at = 0; (topic = image_next_topic(image, &at));)`. */

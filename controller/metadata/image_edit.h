@@ -20,6 +20,12 @@ void image_partition_set_isr(struct image_partition *partition, struct node_ids 
 /* Two empty lists end the reassignment. */
 void image_set_reassignment(struct image *image, struct uuid topic_id, int32_t partition, struct node_ids adding, struct node_ids removing);
 
+/* -- tiered storage -- */
+void image_set_tier(struct image *image, const struct image_tier *tier);
+void image_set_leftovers(struct image *image, struct uuid topic_id, bool has_some);
+/* Forgets the tiers of a topic, which has leftovers if there were any. */
+void image_drop_tiers(struct image *image, const struct image_topic *topic);
+
 /* -- brokers -- */
 struct image_broker *image_add_broker(struct image *image, int32_t id);
 void image_remove_broker(struct image *image, struct image_broker *broker);

@@ -5,6 +5,7 @@
 #include "common/mem.h"
 #include "common/str.h"
 #include "controller/metadata/image_edit.h"
+#include "controller/metadata/tier_control.h"
 #include "gen/metadata.pb-c.h"
 #include "proto/auth/scram.h"
 #include "proto/pb.h"
@@ -134,6 +135,25 @@ static const char *apply_remove_topic(struct replay *replay, const Skiff__Metada
     if (!topic) return "a removal of an unknown topic";
     image_take_topic(replay->image, topic);
     image_delta_topic_removed(replay->delta, topic);
+    return NULL;
+}
+
+static const char *apply_tier(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    struct image_topic *topic = topic_of(replay, record->tier->topic_id);
+    struct image_tier tier;
+    if (!tier_from_record(record->tier, &tier)) return "a tier without valid offsets";
+    if (!topic || tier.key.partition < 0 || tier.key.partition >= topic->partition_count) return "a tier of an unknown partition";
+    image_set_tier(replay->image, &tier);
+    image_delta_touch(replay->delta, topic, tier.key.partition, false);
+    return NULL;
+}
+
+static const char *apply_leftovers(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    struct uuid id;
+    if (!pb_uuid(record->leftovers->topic_id, &id) || image_topic_by_id(replay->image, id)) return "leftovers of no deleted topic";
+    image_set_leftovers(replay->image, id, !record->leftovers->removed);
     return NULL;
 }
 
@@ -355,6 +375,8 @@ static apply_fn *const APPLY[] = {
     [SKIFF__METADATA_RECORD__BODY_ACL] = apply_acl,
     [SKIFF__METADATA_RECORD__BODY_SCRAM] = apply_scram,
     [SKIFF__METADATA_RECORD__BODY_TOKEN] = apply_token,
+    [SKIFF__METADATA_RECORD__BODY_TIER] = apply_tier,
+    [SKIFF__METADATA_RECORD__BODY_LEFTOVERS] = apply_leftovers,
 };
 
 /* A record that this build does not fully understand must not be applied: a newer feature level wrote it. */

@@ -5,6 +5,7 @@
 #include "common/reader.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/records.h"
+#include "controller/metadata/tier_control.h"
 #include "proto/pb.h"
 
 #include <stdio.h>
@@ -146,6 +147,8 @@ void snapshot_write(const struct image *image, struct writer *out)
     write_named_configs(&image->named[NAMED_GROUP], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP, &records);
     write_named_configs(&image->named[NAMED_CLIENT_METRICS], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_CLIENT_METRICS, &records);
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) write_topic(image, topic, &records);
+    MAP_FOR_EACH (&image->tiers, struct image_tier, tier) records_add_tier(&records, *tier);
+    MAP_FOR_EACH (&image->leftovers, struct uuid, id) records_add_leftovers(&records, *id, false);
     MAP_FOR_EACH (&image->quotas, struct image_quota, quota) write_quota(quota, &records);
     write_security(image, &records);
     if (image->next_producer_id) records_add_producer_ids(&records, image->next_producer_id);
@@ -229,6 +232,16 @@ static void diff_topic(struct image_topic *now, const struct image_topic *before
     if (before ? !configs_equal(&now->configs, &before->configs) : now->configs.count > 0) image_delta_configured(delta, now);
 }
 
+/* After the topics, whose rows also say what was before. */
+static void diff_tiers(const struct image *now, const struct image *before, struct image_delta *delta)
+{
+    MAP_FOR_EACH (&now->tiers, const struct image_tier, tier) {
+        const struct image_tier *old = image_tier_get(before, tier->key.topic_id, tier->key.partition);
+        if (old->sequence != tier->sequence || old->start != tier->start)
+            image_delta_touch(delta, image_topic_by_id(now, tier->key.topic_id), tier->key.partition, false);
+    }
+}
+
 static void diff_brokers(const struct image *now, const struct image *before, struct image_delta *delta)
 {
     MAP_FOR_EACH (&now->brokers, struct image_broker, broker) {
@@ -278,6 +291,7 @@ enum err snapshot_load(struct image *image, struct slice bytes, int64_t index, s
     take_removed_topics(image, &fresh, delta);
     image_delta_rebase(delta, &fresh);
     MAP_FOR_EACH (&fresh.topics, struct image_topic, topic) diff_topic(topic, image_topic_by_id(image, topic->id), delta);
+    diff_tiers(&fresh, image, delta);
     diff_brokers(&fresh, image, delta);
     diff_broker_configs(&fresh, image, delta);
     delta->cluster_changed = strcmp(fresh.cluster_id, image->cluster_id) != 0;

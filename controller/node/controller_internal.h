@@ -4,7 +4,7 @@
  *
  *   controller_node.c       construction; Raft's callbacks; what the broker is told
  *   controller_operation.c  operations: locks, proposals, commits, answers
- *   controller_requests.c   requests of brokers (20100-20103)
+ *   controller_requests.c   requests of brokers (20100-20103, 20106)
  *   controller_forward.c    clients' admin requests (20104)
  *   controller_tools.c      Kafka's own APIs, for tools
  *   controller_security.c   those of them about ACLs and credentials

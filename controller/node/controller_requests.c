@@ -4,6 +4,7 @@
 #include "common/mem.h"
 #include "controller/metadata/producer_ids.h"
 #include "controller/metadata/replication_control.h"
+#include "controller/metadata/tier_control.h"
 #include "controller/node/controller_internal.h"
 #include "proto/api.h"
 #include "proto/pb.h"
@@ -244,7 +245,7 @@ static void on_request_heartbeat(struct operation *operation)
     controller_retry_held(node);
 }
 
-/* ---- ALTER_PARTITION, ALLOCATE_PRODUCER_IDS -------------------------------------------------------------------------- */
+/* ---- ALTER_PARTITION, ALLOCATE_PRODUCER_IDS, ALTER_TIER -------------------------------------------------------------- */
 
 static void lock_altered(struct operation *operation)
 {
@@ -279,6 +280,26 @@ static void decide_producer_ids(struct operation *operation)
     operation->answer = pb_pack(&response.base);
 }
 
+static void lock_tiers(struct operation *operation)
+{
+    const Skiff__AlterTierRequest *request = operation->message;
+    operation_lock_brokers(operation, LOCK_SHARED);
+    for (size_t i = 0; i < request->n_changes; i++)
+        if (request->changes[i]->wanted) operation_lock_topic_id(operation, request->changes[i]->wanted->topic_id);
+}
+
+static void decide_tiers(struct operation *operation)
+{
+    struct control control = operation_control(operation);
+    Skiff__Outcome outcome;
+    Skiff__AlterTierResponse response = SKIFF__ALTER_TIER_RESPONSE__INIT;
+    skiff__outcome__init(&outcome);
+    response.outcome = &outcome;
+    tier_alter(&control, operation->message);
+    operation->answer = pb_pack(&response.base);
+}
+
+static const struct operation_kind ALTER_TIER = {"alter tier", lock_tiers, decide_tiers, NULL, false};
 static const struct operation_kind ALTER_PARTITION = {"alter partition", lock_altered, decide_alter, NULL, false};
 static const struct operation_kind PRODUCER_IDS = {"producer ids", lock_producer_ids, decide_producer_ids, NULL, false};
 
@@ -304,6 +325,7 @@ static const struct rpc RPCS[] = {
     {PRIVATE_API_BROKER_HEARTBEAT, &skiff__broker_heartbeat_request__descriptor, &HEARTBEAT, on_request_heartbeat},
     {PRIVATE_API_ALTER_PARTITION, &skiff__alter_partition_request__descriptor, &ALTER_PARTITION, operation_submit},
     {PRIVATE_API_ALLOCATE_PRODUCER_IDS, &skiff__allocate_producer_ids_request__descriptor, &PRODUCER_IDS, operation_submit},
+    {PRIVATE_API_ALTER_TIER, &skiff__alter_tier_request__descriptor, &ALTER_TIER, operation_submit},
     {PRIVATE_API_FORWARD, &skiff__forward_request__descriptor, NULL, controller_on_forward},
     {PRIVATE_API_WATCH, &skiff__watch_request__descriptor, NULL, watch_on_request},
 };

@@ -1,0 +1,133 @@
+/* Deletes the objects of deleted topics. The active broker with the lowest id does that; two at once would do no harm.
+ *
+ * Only topics that the metadata names as deleted are touched. One that it merely does not know may be new, or lost by `skiff recover`. */
+#include "broker/partitions/tier_internal.h"
+#include "common/mem.h"
+#include "common/str.h"
+
+#include <stdio.h>
+
+/* A deleted topic, as long as the image has it among its leftovers. */
+struct reaped_topic {
+    struct alter_tier cleared; /* its key has the topic's id */
+    int64_t look_at_us;
+    bool was_empty; /* at the last look. A write that was under way then has arrived by the next one */
+};
+
+struct tier_reaper {
+    struct tiers *tiers;
+    struct map topics;
+    struct env_timer timer;
+    struct reaped_topic *current; /* NULL: no call is under way */
+    struct store_call call;
+    struct buf *page;  /* the keys of the last LIST */
+    struct slice rest; /* those that are not deleted yet */
+};
+
+static void pause_reaper(struct tier_reaper *reaper, int64_t pause_us)
+{
+    struct env *env = reaper->tiers->manager->env;
+    buf_unref(reaper->page);
+    reaper->page = NULL;
+    reaper->current = NULL;
+    env_timer_set(env, &reaper->timer, env_now_us(env) + pause_us);
+}
+
+static void on_topic_found_empty(struct tier_reaper *reaper, int64_t now_us)
+{
+    struct reaped_topic *topic = reaper->current;
+    if (topic->was_empty) controller_channel_alter_tier(reaper->tiers->manager->channel, &topic->cleared);
+    topic->was_empty = true;
+    topic->look_at_us = now_us + TIER_GRACE_INTERVALS * tier_interval_us(reaper->tiers);
+}
+
+/* Keys come in byte order, so a partition's segments may go before its manifest. Nobody reads them any more. */
+static void on_reaper_call(struct store_call *call, enum err err, int64_t now_us)
+{
+    struct tier_reaper *reaper = CONTAINER_OF(call, struct tier_reaper, call);
+    struct slice key;
+    if (err) {
+        tiers_report(reaper->tiers, call->key, call->reason);
+        pause_reaper(reaper, tier_backoff_us(2));
+        return;
+    }
+    if (call->verb == STORE_LIST) {
+        reaper->page = call->bytes;
+        reaper->rest = buf_slice(call->bytes);
+        if (reaper->rest.n == 0) on_topic_found_empty(reaper, now_us);
+    }
+    if (!str_split(&reaper->rest, '\n', &key) || key.n == 0) {
+        pause_reaper(reaper, 0);
+        return;
+    }
+    reaper->current->was_empty = false;
+    *call = (struct store_call){.verb = STORE_DELETE, .done = on_reaper_call};
+    (void)snprintf(call->key, sizeof call->key, "%.*s", SLICE_ARG(key));
+    store_begin(reaper->tiers->store, call);
+}
+
+static bool is_first_active_broker(const struct replica_manager *m)
+{
+    MAP_FOR_EACH (&m->image->brokers, const struct image_broker, broker)
+        if (broker->id < m->options.node_id && image_broker_is_active(broker)) return false;
+    return m->broker_epoch >= 0 && image_is_active(m->image, m->options.node_id);
+}
+
+static void forget_reaped(struct tier_reaper *reaper, struct reaped_topic *topic)
+{
+    controller_channel_cancel_tier(&topic->cleared);
+    mem_free(map_remove(&reaper->topics, MAP_KEY(&topic->cleared.wanted.key.topic_id)));
+}
+
+/* NULL: none is due. */
+static struct reaped_topic *next_reaped(struct tier_reaper *reaper, int64_t now_us)
+{
+    const struct map *leftovers = &reaper->tiers->manager->image->leftovers;
+    MAP_FOR_EACH (&reaper->topics, struct reaped_topic, topic)
+        if (!map_get(leftovers, MAP_KEY(&topic->cleared.wanted.key.topic_id))) forget_reaped(reaper, topic);
+    if (map_count(leftovers) == 0 || !is_first_active_broker(reaper->tiers->manager)) return NULL;
+    MAP_FOR_EACH (leftovers, const struct uuid, id) {
+        struct reaped_topic *topic = map_get(&reaper->topics, MAP_KEY(id));
+        if (!topic) {
+            topic = mem_alloc(sizeof *topic);
+            topic->cleared = (struct alter_tier){.wanted.key.topic_id = *id, .is_topic_cleared = true};
+            map_put(&reaper->topics, MAP_KEY(&topic->cleared.wanted.key.topic_id), topic);
+        }
+        if (topic->look_at_us <= now_us) return topic;
+    }
+    return NULL;
+}
+
+static void on_reaper_timer(struct env_timer *timer, int64_t now_us)
+{
+    struct tier_reaper *reaper = CONTAINER_OF(timer, struct tier_reaper, timer);
+    reaper->current = next_reaped(reaper, now_us);
+    if (!reaper->current) {
+        pause_reaper(reaper, tier_interval_us(reaper->tiers));
+        return;
+    }
+    reaper->call = (struct store_call){.verb = STORE_LIST, .done = on_reaper_call};
+    tier_topic_prefix(reaper->tiers->manager->image->cluster_id, reaper->current->cleared.wanted.key.topic_id, reaper->call.key);
+    store_begin(reaper->tiers->store, &reaper->call);
+}
+
+struct tier_reaper *tier_reaper_create(struct tiers *tiers)
+{
+    struct tier_reaper *reaper = mem_alloc(sizeof *reaper);
+    reaper->tiers = tiers;
+    map_init(&reaper->topics, image_seed(tiers->manager->image));
+    env_timer_init(&reaper->timer, on_reaper_timer);
+    pause_reaper(reaper, tier_interval_us(tiers));
+    return reaper;
+}
+
+void tier_reaper_destroy(struct tier_reaper *reaper)
+{
+    if (!reaper) return;
+    store_cancel(reaper->tiers->store, &reaper->call);
+    env_timer_clear(reaper->tiers->manager->env, &reaper->timer);
+    MAP_FOR_EACH (&reaper->topics, struct reaped_topic, topic) forget_reaped(reaper, topic);
+    map_deinit(&reaper->topics);
+    buf_unref(reaper->page);
+    mem_free(reaper);
+}

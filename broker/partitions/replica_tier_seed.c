@@ -1,0 +1,132 @@
+/* A replica that begins where the store ends: a follower that needs records which its leader has only there, or a leader that lacks some of
+ * them after an unclean election. It copies no records. It takes only the *seed*: the snapshot of the producers at that offset. */
+#include "broker/partitions/replica_fetcher.h"
+#include "broker/partitions/tier_internal.h"
+#include "common/mem.h"
+#include "common/mutant.h"
+
+struct tier_seed {
+    struct replica_tier *tier;
+    int64_t offset;
+    bool is_ready;
+    struct store_call call; /* call.bytes: the snapshot, if there is one */
+    uint32_t failures;
+    int64_t again_us;
+    struct env_timer lead; /* while the replica waits to lead */
+};
+
+void tier_seed_destroy(struct replica_tier *tier)
+{
+    struct tier_seed *seed = tier->seed;
+    if (!seed) return;
+    store_cancel(tier->tiers->store, &seed->call);
+    env_timer_clear(tier->tiers->manager->env, &seed->lead);
+    buf_unref(seed->call.bytes);
+    mem_free(seed);
+    tier->seed = NULL;
+}
+
+void tier_seed_wake(struct replica_tier *tier)
+{
+    if (tier->seed) replica_fetcher_end_delay(tier->replica);
+}
+
+static void on_seed_loaded(struct store_call *call, enum err err, int64_t now_us)
+{
+    struct tier_seed *seed = CONTAINER_OF(call, struct tier_seed, call);
+    seed->is_ready = !err;
+    if (!err) {
+        tier_seed_wake(seed->tier);
+        return;
+    }
+    tiers_report(seed->tier->tiers, call->key, call->reason);
+    seed->again_us = now_us + tier_backoff_us(seed->failures++);
+}
+
+static void load_seed(struct tier_seed *seed, const Skiff__TierManifest *manifest)
+{
+    const Skiff__TierSegment *last = manifest->n_segments > 0 ? manifest->segments[manifest->n_segments - 1] : NULL;
+    buf_unref(seed->call.bytes);
+    seed->call =
+        (struct store_call){.verb = STORE_GET, .is_awaited = true, .size = last ? last->snapshot_bytes : 0, .done = on_seed_loaded};
+    seed->offset = manifest->end;
+    seed->is_ready = !last || last->end < manifest->end || last->snapshot_bytes == 0 || MUTANT("tier_seeds_no_producers");
+    if (seed->is_ready) return;
+    tier_object_key(tier_place_of(seed->tier), tier_object_of(last, TIER_SNAPSHOT), seed->call.key);
+    store_begin(seed->tier->tiers->store, &seed->call);
+}
+
+static void on_lead_again(struct env_timer *timer, int64_t now_us)
+{
+    (void)now_us;
+    replica_apply_assignment(CONTAINER_OF(timer, struct tier_seed, lead)->tier->replica);
+}
+
+static struct tier_seed *seed_of(struct replica_tier *tier)
+{
+    if (tier->seed) return tier->seed;
+    tier->seed = mem_alloc(sizeof *tier->seed);
+    tier->seed->tier = tier;
+    env_timer_init(&tier->seed->lead, on_lead_again);
+    return tier->seed;
+}
+
+/* Whether the seed is for `offset` or a later one. If not, it is loaded. */
+static bool has_seed_from(struct tier_seed *seed, int64_t offset)
+{
+    bool is_good = seed->is_ready && seed->offset >= offset;
+    if (is_good || seed->call.internal || env_now_us(seed->tier->tiers->manager->env) < seed->again_us) return is_good;
+    const Skiff__TierManifest *manifest = tier_manifest_beyond(seed->tier, offset - 1);
+    if (manifest) load_seed(seed, manifest);
+    return manifest && seed->is_ready;
+}
+
+/* False: later. */
+static bool restart_from_seed(struct replica_tier *tier, int64_t offset)
+{
+    const struct replica *replica = tier->replica;
+    struct tier_seed *seed = seed_of(tier);
+    if (!has_seed_from(seed, offset) || plog_is_busy(replica->log)) return false;
+    log_line(env_logger(replica->manager->env), LOG_INFO, "tier",
+             "%s: our log ends at %lld; it begins again at %lld, where the object store ends", REPLICA_NAME(replica),
+             (long long)replica->partition.log_end, (long long)seed->offset);
+    env_mark(replica->manager->env, "a replica began where the object store ends");
+    replica_restart_log(replica, seed->offset);
+    if (seed->call.bytes) plog_seed_producers(replica_use_log(replica), buf_slice(seed->call.bytes));
+    tier_seed_destroy(tier);
+    return true;
+}
+
+enum tier_restart replica_tier_restart(const struct replica *replica, int64_t offset, int64_t leader_start)
+{
+    const struct image_tier *state = replica_tier_state(replica);
+    /* The leader knows of a later end than this node's metadata, or is about to commit one. */
+    if (state->is_on && leader_start > state->end) return TIER_RESTART_LATER;
+    if (!tier_has_records(state) || offset <= state->start || offset > state->end) return TIER_RESTART_PLAIN;
+    return restart_from_seed(tier_part(replica)->tier, offset) ? TIER_RESTART_DONE : TIER_RESTART_LATER;
+}
+
+/* A replica that was in sync always does. */
+static bool continues_store(const struct replica *replica, const struct image_tier *state)
+{
+    if (replica->partition.log_end < state->end) return false;
+    if (state->last_epoch < 0 || replica->partition.log_start >= state->end) return true;
+    int32_t epoch = plog_epoch_at(replica->log, state->end - 1);
+    return epoch < 0 || epoch == state->last_epoch;
+}
+
+bool replica_tier_may_lead(const struct replica *replica)
+{
+    struct replica_tier *tier = tier_part(replica)->tier;
+    struct env *env = replica->manager->env;
+    if (!tier || !tier->state.is_on || continues_store(replica, &tier->state) || MUTANT("tier_leader_has_other_history")) return true;
+    env_mark(env, "a new leader lacked records of the object store");
+    replica_stand_by(replica);
+    if (tier_has_records(&tier->state) && restart_from_seed(tier, tier->state.end)) return true;
+    if (!tier_has_records(&tier->state) && !plog_is_busy(replica->log)) {
+        replica_restart_log(replica, tier->state.end);
+        return true;
+    }
+    env_timer_set(env, &seed_of(tier)->lead, env_now_us(env) + TIER_AGAIN_US);
+    return false;
+}

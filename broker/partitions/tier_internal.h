@@ -1,0 +1,129 @@
+/* Shared by the files behind replica_tier.h. */
+#ifndef SKIFF_BROKER_PARTITIONS_TIER_INTERNAL_H
+#define SKIFF_BROKER_PARTITIONS_TIER_INTERNAL_H
+
+#include "broker/log/log_export.h"
+#include "broker/partitions/replica_tier.h"
+#include "broker/tier/tier_manifest.h"
+#include "broker/tier/tier_read.h"
+#include "common/log_limit.h"
+
+#define TIER_AGAIN_US 100000 /* after the first error; see tier_backoff_us() */
+/* A write that failed, or that an earlier leader began, is expected to have arrived or not after so many task intervals. */
+#define TIER_GRACE_INTERVALS 20
+
+/* One for each replica manager. */
+struct tiers {
+    struct replica_manager *manager;
+    struct store *store; /* NULL: this node has none; then there is no cache and no reaper */
+    struct tier_cache *cache;
+    struct tier_reaper *reaper;
+    struct list replicas; /* struct replica_tier */
+    struct list waiting;  /* keepers that have work, and wait for their turn */
+    uint32_t job_count;
+    struct clock_trust clock;
+    struct replica_throttle copy_throttle;
+    uint64_t copied_bytes, errors;
+    struct log_limit error_limit;
+};
+
+/* A manifest in memory. */
+struct held_manifest {
+    struct tier_name name;
+    const Skiff__TierManifest *message; /* NULL: none is held */
+    struct arena arena;
+};
+
+struct replica_tier {
+    const struct replica *replica;
+    struct tiers *tiers;
+    struct list_node node;
+    struct image_tier state;       /* as in the image */
+    struct held_manifest manifest; /* loaded on first use; may be older than `state` */
+    struct manifest_load *load;    /* under way, or NULL */
+    uint32_t load_failures;
+    int64_t load_again_us;
+    uint64_t lost_token;        /* the store has said that it has no manifest with this token */
+    struct tier_seed *seed;     /* replica_tier_seed.c */
+    struct tier_keeper *keeper; /* only a leader has one */
+};
+
+/* ---- replica_tier.c ---- */
+
+static inline struct tier_place tier_place_of(const struct replica_tier *tier)
+{
+    return (struct tier_place){tier->tiers->manager->image->cluster_id, tier->replica->target.topic_id, tier->replica->target.partition};
+}
+static inline struct tier_name tier_manifest_name(const struct image_tier *state)
+{
+    return (struct tier_name){state->sequence, state->manifest_epoch, state->manifest_token};
+}
+static inline bool tier_has_records(const struct image_tier *state) { return state->is_on && state->start < state->end; }
+static inline int64_t tier_interval_us(const struct tiers *tiers) { return tiers->manager->options.tier.interval_ms * 1000; }
+/* The manifest that `state` names. NULL: it is being loaded. */
+const Skiff__TierManifest *tier_current_manifest(struct replica_tier *tier);
+/* The same, but an older one will do if it reaches beyond `offset`. */
+const Skiff__TierManifest *tier_manifest_beyond(struct replica_tier *tier, int64_t offset);
+/* False: the bytes are damaged, and nothing is held. */
+NODISCARD bool held_manifest_decode(struct held_manifest *held, struct tier_name name, struct slice bytes);
+void held_manifest_clear(struct held_manifest *held);
+/* Counts and logs an error. `subject` is a key or a partition. */
+void tiers_report(struct tiers *tiers, const char *subject, const char *reason);
+int64_t tier_backoff_us(uint32_t failures);
+
+/* ---- replica_tier_seed.c ---- */
+
+/* To be called when a manifest or a snapshot has come. */
+void tier_seed_wake(struct replica_tier *tier);
+void tier_seed_destroy(struct replica_tier *tier);
+
+/* ---- replica_tier_keep.c ---- */
+
+/* What the leader of a partition keeps for one leader epoch. It runs one job at a time. */
+struct tier_keeper {
+    struct replica_tier *tier;
+    int32_t epoch;
+    struct env_timer look, resend;
+    struct list_node waiting;
+    struct tier_job *job;
+    uint32_t failures; /* of jobs, in a row */
+    int64_t not_before_us;
+    /* What the controller is asked for. */
+    struct alter_tier change;
+    int64_t wanted_start;
+    bool is_proposing;         /* `change` has the next state, and no job begins until the metadata shows it */
+    struct held_manifest next; /* its manifest */
+    struct tier_objects garbage;
+    int64_t sweep_at_us, sweep_pause_us;
+    int64_t seen_end, seen_us; /* the segments up to this offset existed at this time */
+};
+/* Creates, tells or ends the keeper, as the replica's role and state are now. */
+void tier_keeper_update(struct replica_tier *tier);
+void tier_keeper_destroy(struct replica_tier *tier);
+void tier_keeper_look_soon(struct tier_keeper *keeper);
+/* Asks the controller for the state that keeper->next leads to. */
+void tier_keeper_propose(struct tier_keeper *keeper, int64_t start, int64_t end);
+/* To be called by a job when it has ended. */
+void tier_keeper_on_job_end(struct tier_keeper *keeper, bool has_failed);
+
+/* ---- replica_tier_job.c ---- */
+
+enum tier_job_kind {
+    TIER_JOB_NONE,
+    TIER_JOB_RESUME,  /* find out whether the store knows more than the metadata, and let it end where the local log starts at least */
+    TIER_JOB_RESTATE, /* write a manifest with the new start */
+    TIER_JOB_COPY,    /* copy a segment from an offset on */
+    TIER_JOB_SWEEP,   /* list the partition's objects to find garbage */
+    TIER_JOB_DELETE,  /* delete the garbage */
+};
+void tier_job_begin(struct tier_keeper *keeper, enum tier_job_kind kind, int64_t from);
+/* Without tier_keeper_on_job_end(). */
+void tier_job_cancel(struct tier_keeper *keeper);
+
+/* ---- replica_tier_reap.c ---- */
+
+struct tier_reaper *tier_reaper_create(struct tiers *tiers);
+/* Takes NULL. */
+void tier_reaper_destroy(struct tier_reaper *reaper);
+
+#endif
