@@ -48,7 +48,7 @@ void store_operation_forget(struct operation *operation)
     if (!operation->is_under_way) mem_free(operation);
 }
 
-void store_fail(struct raft_store *store, enum err err, const char *what, int64_t now_us)
+void raft_store_fail(struct raft_store *store, enum err err, const char *what, int64_t now_us)
 {
     if (store->has_failed) return;
     store->has_failed = true;
@@ -309,7 +309,7 @@ static void on_store_committed(struct env_op *op, enum err err, int64_t now_us)
     ASSERT(write > 0);
     store->write_under_way = 0;
     if (err != ERR_OK) {
-        store_fail(store, err, "making the metadata log durable", now_us);
+        raft_store_fail(store, err, "making the metadata log durable", now_us);
         return;
     }
     if (store->has_state_under_way) store_state_durable(&store->state);
@@ -365,7 +365,7 @@ void raft_store_flush(struct raft_store *store)
         return;
     }
     if (err != ERR_OK) {
-        store_fail(store, err, "writing the metadata log", now_us);
+        raft_store_fail(store, err, "writing the metadata log", now_us);
         return;
     }
     begin_commit(store);

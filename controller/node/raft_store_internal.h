@@ -72,7 +72,7 @@ struct raft_store *store_operation_end(struct env_op *op);
 void store_operation_forget(struct operation *operation);
 
 /* Calls `failed`. No callback follows. */
-void store_fail(struct raft_store *store, enum err err, const char *what, int64_t now_us);
+void raft_store_fail(struct raft_store *store, enum err err, const char *what, int64_t now_us);
 /* Free space of the volume; -1: unknown. */
 int64_t store_free_bytes(const struct raft_store *store);
 

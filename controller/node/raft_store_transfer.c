@@ -21,7 +21,7 @@ static void on_snapshot_named(struct env_op *op, enum err err, int64_t now_us)
     if (!store) return;
     struct snapshot_job *job = job_of(store, op);
     if (err != ERR_OK) {
-        store_fail(store, err, "making a snapshot's name durable", now_us);
+        raft_store_fail(store, err, "making a snapshot's name durable", now_us);
         return;
     }
     store_snapshot_switch(&job->writer);
@@ -43,7 +43,7 @@ static void on_snapshot_written(struct env_op *op, enum err err, int64_t now_us)
     struct snapshot_job *job = job_of(store, op);
     if (err == ERR_OK) err = store_snapshot_rename(&job->writer);
     if (err != ERR_OK) {
-        store_fail(store, err, "writing a snapshot", now_us);
+        raft_store_fail(store, err, "writing a snapshot", now_us);
         return;
     }
     const char *directory = store->directory;
@@ -85,7 +85,7 @@ bool raft_store_take_snapshot(struct raft_store *store, const struct raft_snapsh
         tell_no_snapshot(store, job, err, snapshot.size);
         store_snapshot_give_up(&job->writer);
     } else if (err != ERR_OK) {
-        store_fail(store, err, "writing a snapshot", env_now_us(store->env));
+        raft_store_fail(store, err, "writing a snapshot", env_now_us(store->env));
     }
     return err == ERR_OK;
 }
@@ -120,13 +120,13 @@ void raft_store_chunk(struct raft_store *store, const struct raft_snapshot_chunk
     if (store_log_is_passing(err))
         refuse_snapshot(store, err, chunk);
     else if (err != ERR_OK)
-        store_fail(store, err, "writing the leader's snapshot", env_now_us(store->env));
+        raft_store_fail(store, err, "writing the leader's snapshot", env_now_us(store->env));
 }
 
 enum err raft_store_load_snapshot(struct raft_store *store, struct buf **bytes)
 {
     enum err err = store_snapshot_load(&store->snapshot, bytes);
-    if (err != ERR_OK) store_fail(store, err, "reading a snapshot", env_now_us(store->env));
+    if (err != ERR_OK) raft_store_fail(store, err, "reading a snapshot", env_now_us(store->env));
     return err;
 }
 

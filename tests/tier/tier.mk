@@ -2,3 +2,5 @@
 $(B)/store-contract: $(B)/store-%: $(B)/tests/tier/store_%.o $(B)/libio.a $(B)/libcrypto.a $(B)/libcommon.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ $(LIBS) $(CHECK_LIBS)
+
+CHECK_RUN += tests/tier/life.sh
