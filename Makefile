@@ -91,7 +91,7 @@ endif
 
 # ---- layers: name, folder, what it may include -----------------------------------------------------------------------
 # From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
-LAYERS := common crypto io config proto records auth net raft metadata security cnode compaction log replica coordinator transactions share \
+LAYERS := common crypto io config proto records auth net raft metadata security cnode compaction log replica coordinator transactions share schemas \
           settings control partitions groups queues handlers server client command survey dashboard admin tools dump console doctor backup process \
           migrate cli
 DIR_common      := common
@@ -112,6 +112,7 @@ DIR_replica     := broker/replica
 DIR_coordinator := broker/coordinator
 DIR_transactions := broker/transactions
 DIR_share       := broker/share
+DIR_schemas     := broker/schemas
 DIR_settings    := broker/settings
 DIR_control     := broker/control
 DIR_partitions  := broker/partitions
@@ -150,6 +151,7 @@ SEES_replica     := common proto
 SEES_coordinator := common proto
 SEES_transactions := common proto
 SEES_share       := common proto proto/records
+SEES_schemas     := common
 SEES_settings    := common common/config proto proto/records controller/metadata broker/log
 SEES_control     := common common/config proto proto/net controller/metadata broker/replica
 SEES_partitions  := $(SEES_control) proto/records broker/log broker/settings broker/control
