@@ -1,6 +1,6 @@
 # The benchmark beside Apache Kafka: no part of `make check`.
-LOAD_OBJ := $(patsubst %,$(B)/tests/bench/%.o,load load_closed load_consumers load_groups load_scale load_sparse load_storage load_transactions \
-  load_txn_failover open_loop members process raw transactor)
+LOAD_OBJ := $(patsubst %,$(B)/tests/bench/%.o,load load_closed load_consumers load_groups load_scale load_share load_sparse load_storage \
+  load_transactions load_txn_failover open_loop members process raw receipts sharers transactor)
 $(B)/load: $(LOAD_OBJ) $(B)/tests/integration/wire.o $(B)/libcommon.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^

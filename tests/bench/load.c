@@ -34,6 +34,13 @@
  *                                                    transactions are committed, from the kill and from the naming of a successor
  *   load consumers ADDRESS TOPIC [PID...]            a KIP-848 group with a member for each partition: milliseconds and CPU milliseconds
  *                                                    until it has settled. Two lines: all members join, and one joins
+ *   load share-fill ADDRESS TOPIC PARTITIONS RECORDS so many records of 100 bytes to each partition, in batches of ten
+ *   load share-rate ADDRESS TOPIC GROUP MEMBERS RECORDS SECONDS [PID...]
+ *                                                    members of a share group accept ten records a fetch, for so long or until they have
+ *                                                    the RECORDS of one partition: confirmed records/s, and CPU microseconds for one
+ *   load share-check ADDRESS,... TOPIC GROUP MEMBERS such members and a producer, with a check of each record. An empty line on stdin
+ *                                                    gets "done" when the group has made progress. Other input ends the run: records,
+ *                                                    confirmed ones, failed fetches, and the most deliveries of a record
  *
  * ADDRESS is any node; leaders and coordinators are looked up. The following commands are for a cluster of one node.
  *
@@ -166,8 +173,7 @@ static struct buf *fetch(struct wire *w, int16_t version, const char *topic, int
     return frame;
 }
 
-/* Moves past the whole batches in `records`. */
-static int64_t next_offset(struct slice records, int64_t offset)
+int64_t load_next_offset(struct slice records, int64_t offset)
 {
     struct reader r = reader_make(records);
     while (r.left >= 61) {
@@ -200,7 +206,7 @@ bool load_read_fetched(struct reader *r, int16_t version, int64_t *offset, int64
     int32_t size = reader_i32(r);
     struct slice records = reader_bytes(r, size > 0 ? (size_t)size : 0);
     *bytes += records.n;
-    *offset = next_offset(records, *offset);
+    *offset = load_next_offset(records, *offset);
     return reader_ok(r);
 }
 
@@ -305,6 +311,9 @@ static const struct command {
     {"txn-read", 4, 99, load_txn_read},
     {"txn-failover", 5, 5, load_txn_failover},
     {"consumers", 2, 99, load_consumers},
+    {"share-fill", 4, 4, load_share_fill},
+    {"share-rate", 6, 99, load_share_rate},
+    {"share-check", 4, 4, load_share_check},
     {"fill", 4, 4, load_fill},
     {"seal", 3, 3, load_seal},
     {"compact", 2, 2, load_compact},

@@ -12,6 +12,8 @@ int64_t load_number(const char *text);
 int load_fail(const char *what);
 /* Receives the answer to a Produce. Returns false on an error. */
 bool load_take_ack(struct wire *w);
+/* The offset behind the whole batches in `records`; `offset` if there is none. */
+int64_t load_next_offset(struct slice records, int64_t offset);
 /* Reads the answer to a Fetch. Returns false on an error. *end is the high watermark. */
 bool load_read_fetched(struct reader *r, int16_t version, int64_t *offset, int64_t *end, size_t *bytes);
 bool load_all_serve(const char *address, const char *topic, int32_t partitions);
@@ -33,6 +35,11 @@ int load_txn_fill(char **arguments, int count);
 int load_txn_read(char **arguments, int count);
 int load_txn_failover(char **arguments, int count);
 int load_consumers(char **arguments, int count);
+
+/* ---- load_share.c ---- */
+int load_share_fill(char **arguments, int count);
+int load_share_rate(char **arguments, int count);
+int load_share_check(char **arguments, int count);
 
 /* ---- load_scale.c ---- */
 int load_metadata(char **arguments, int count);

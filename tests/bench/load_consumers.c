@@ -166,16 +166,6 @@ static bool time_joins(struct swept_group *g, int32_t joining, char **pids, int 
     return true;
 }
 
-/* Waiting for an answer keeps the server's queue of new connections from overflowing. */
-static bool connect_and_greet(struct wire *w, const char *address)
-{
-    struct reader r;
-    struct buf *frame = wire_open(w, address, PATIENCE_US / 1000) ? wire_call(w, WIRE_API_VERSIONS, 0, false, slice_str(""), &r) : NULL;
-    bool is_answered = frame != NULL;
-    buf_unref(frame);
-    return is_answered;
-}
-
 int load_consumers(char **arguments, int count)
 {
     struct raw_topic about;
@@ -188,7 +178,8 @@ int load_consumers(char **arguments, int count)
     g.owners = mem_calloc((size_t)g.partitions, sizeof *g.owners);
     for (; ok && g.count < g.partitions; g.count++) {
         writer_init(&g.members[g.count].assignment, 32);
-        ok = connect_and_greet(&g.members[g.count].wire, coordinator);
+        ok = raw_open_and_greet(&g.members[g.count].wire, coordinator);
+        g.members[g.count].wire.timeout_ms = PATIENCE_US / 1000;
     }
     ok = ok && sweep_until_settled(&g, 0) && time_joins(&g, g.count, arguments + 2, count - 2) &&
          time_joins(&g, 1, arguments + 2, count - 2);

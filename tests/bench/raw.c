@@ -26,6 +26,15 @@ static struct buf *ask(const char *address, int16_t key, int16_t version, struct
     return frame;
 }
 
+bool raw_open_and_greet(struct wire *w, const char *address)
+{
+    struct reader r;
+    struct buf *frame = wire_open(w, address, RAW_TIMEOUT_MS) ? wire_call(w, WIRE_API_VERSIONS, 0, false, slice_str(""), &r) : NULL;
+    bool is_answered = frame != NULL;
+    buf_unref(frame);
+    return is_answered;
+}
+
 struct buf *raw_frame(int16_t key, int16_t version, struct slice body)
 {
     struct writer w;
@@ -301,7 +310,7 @@ bool raw_is_coming_up(int error)
 }
 
 /* v1. */
-static bool find_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX])
+bool raw_find_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX])
 {
     struct writer body;
     struct reader r;
@@ -326,7 +335,7 @@ static bool find_coordinator(const char *address, enum raw_key_type type, const 
 bool raw_await_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX])
 {
     int64_t deadline_us = raw_now_us() + (int64_t)RAW_TIMEOUT_MS * 1000;
-    while (!find_coordinator(address, type, key, coordinator)) {
+    while (!raw_find_coordinator(address, type, key, coordinator)) {
         if (raw_now_us() > deadline_us) return false;
         (void)usleep(1000);
     }

@@ -23,6 +23,8 @@ struct raw_topic {
 };
 
 int64_t raw_now_us(void);
+/* Connects, and waits for the answer to an ApiVersions. That keeps the server's queue of new connections from overflowing. */
+bool raw_open_and_greet(struct wire *w, const char *address);
 /* Wraps a body in a whole frame, to be sent many times. Non-flexible versions. */
 struct buf *raw_frame(int16_t key, int16_t version, struct slice body);
 /* False when the node does not answer.  A topic that does not exist has no partitions. */
@@ -46,6 +48,7 @@ void raw_put_fetch(struct writer *body, int16_t version, const char *topic, int3
 void raw_set_isolation(struct writer *fetch, enum raw_isolation isolation);
 /* Whether the error is that of a coordinator that is named already, but has not loaded its state yet. */
 bool raw_is_coming_up(int error);
+bool raw_find_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX]);
 /* Asks for the key's coordinator until there is one. Returns false when the time is up. */
 bool raw_await_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX]);
 /* How many of the partitions that the broker at `address` leads answer ListOffsets without an error. */

@@ -31,7 +31,7 @@ $(B)/hostile: $(B)/tests/integration/hostile.o $(B)/tests/integration/wire.o $(A
 $(B)/request-limits: $(B)/tests/integration/request_limits.o $(B)/tests/integration/wire.o $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $(filter %.o,$^) $(call GROUP,$(ARCHIVES)) $(LIBS)
-INTEGRATION_NEEDS := $(B)/limits $(B)/hostile $(B)/request-limits $(B)/scrape $(B)/group-watch $(B)/probe $(B)/admin $(B)/tear $(B)/bad-input $(B)/failover-client $(B)/disk-fault.so $(B)/write-log $(B)/txn-client
+INTEGRATION_NEEDS := $(B)/limits $(B)/hostile $(B)/request-limits $(B)/scrape $(B)/group-watch $(B)/probe $(B)/admin $(B)/tear $(B)/bad-input $(B)/failover-client $(B)/disk-fault.so $(B)/write-log $(B)/txn-client $(B)/load
 INTEGRATION := $(filter-out %/lib.sh %/crowd.sh %/cgroup.sh %/voters.sh %/machines.sh %/bank.sh %/transactions_cut_off.sh,$(sort $(wildcard tests/integration/*.sh)))
 INTEGRATION += tests/integration/nodes/add_and_drain.sh
 CHECK_NEEDS += $(INTEGRATION_NEEDS)
