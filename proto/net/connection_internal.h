@@ -94,7 +94,7 @@ void admission_uncount(struct server_listener *listener, struct server_address *
 bool colleagues_take(struct server_listener *listener, struct server_address *address, struct env_stream *stream);
 void seat_give_back(struct seat *seat);
 
-/* stand_in.c. Takes over the reference of the piece, of which there is at most one. */
+/* stand_in.c. Takes over the references of the pieces, which are in memory. */
 void stand_in_finish(struct stand_in *stand_in, const struct env_piece *pieces, size_t count);
 
 /* Without a socket. */

@@ -45,10 +45,26 @@ static void free_stood_in_request(struct stand_in *stand_in)
     stand_in->request = NULL;
 }
 
+/* Only a ShareFetch with records is answered in several pieces. */
+static struct buf *join_answer_pieces(const struct env_piece *pieces, size_t count)
+{
+    size_t size = 0;
+    for (size_t i = 0; i < count; i++) {
+        ASSERT(pieces[i].buf != NULL);
+        size += (size_t)pieces[i].length;
+    }
+    if (count == 1 && size == pieces->buf->size) return pieces->buf;
+    struct buf *answer = buf_create(size);
+    for (size_t i = 0; i < count; answer->size += (size_t)pieces[i++].length) {
+        memcpy(answer->data + answer->size, pieces[i].buf->data + pieces[i].position, (size_t)pieces[i].length);
+        buf_unref(pieces[i].buf);
+    }
+    return answer;
+}
+
 void stand_in_finish(struct stand_in *stand_in, const struct env_piece *pieces, size_t count)
 {
-    ASSERT(count == 0 || (count == 1 && pieces->buf && pieces->length == (int64_t)pieces->buf->size));
-    if (count > 0) stand_in->answer = pieces->buf;
+    if (count > 0) stand_in->answer = join_answer_pieces(pieces, count);
     free_stood_in_request(stand_in);
     stand_in->on_finished(stand_in);
 }
