@@ -14,7 +14,7 @@
 #define READ_PAUSE_US    100000
 #define FOREIGN_CHUNK_US 1000000 /* how long a chunk from another shard is used, whose log may have lost those records since */
 
-static size_t chunk_heap_bytes(const struct queue_chunk *chunk) { return chunk->buf->size + chunk->run_count * sizeof *chunk->runs; }
+static size_t chunk_heap_bytes(const struct queue_chunk *chunk) { return chunk->buf->capacity + chunk->run_count * sizeof *chunk->runs; }
 
 void queue_drop_chunk(struct queue *queue)
 {

@@ -65,8 +65,8 @@ static struct buf *join_fetched_pieces(const struct fetch_result *result, struct
     const struct env_piece *pieces = result->pieces;
     struct buf *buf = result->piece_count == 1 ? buf_ref(pieces->buf) : buf_create((size_t)result->bytes);
     *batches = slice_make(buf->data + (result->piece_count == 1 ? pieces->position : 0), (size_t)result->bytes);
-    for (size_t i = 0, at = 0; result->piece_count > 1 && i < result->piece_count; at += (size_t)pieces[i++].length)
-        memcpy(buf->data + at, pieces[i].buf->data + pieces[i].position, (size_t)pieces[i].length);
+    for (size_t i = 0; result->piece_count > 1 && i < result->piece_count; buf->size += (size_t)pieces[i++].length)
+        memcpy(buf->data + buf->size, pieces[i].buf->data + pieces[i].position, (size_t)pieces[i].length);
     return buf;
 }
 
