@@ -1,6 +1,6 @@
 /* The life of a queue: its settings, and the way of its state from and to the coordinator. See queues_internal.h.
  *
- * No record is accepted twice (Q-ONCE):
+ * No record is accepted twice (S-ONCE):
  *
  *  1. An acceptance is answered when the coordinator has committed it, and it is never taken back there (share_progress_merge()).
  *

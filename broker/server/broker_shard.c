@@ -453,6 +453,7 @@ bool broker_shard_is_active(const struct broker_shard *shard)
 }
 
 struct replica_manager *broker_shard_replicas(const struct broker_shard *shard) { return shard->replicas; }
+const struct image *broker_shard_image(const struct broker_shard *shard) { return &shard->image; }
 
 bool broker_shard_is_ready(const struct broker_shard *shard, char reason[static BROKER_REASON_MAX])
 {

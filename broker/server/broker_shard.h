@@ -5,6 +5,7 @@
 #include "common/env.h"
 
 struct broker_shard;
+struct image;
 struct metrics;
 struct replica_manager;
 
@@ -17,5 +18,6 @@ void broker_shard_measure(const struct broker_shard *shard, struct metrics *metr
 void broker_shard_measure_lags(const struct broker_shard *shard, struct metrics *metrics);
 /* For the tests' checkers. */
 struct replica_manager *broker_shard_replicas(const struct broker_shard *shard);
+const struct image *broker_shard_image(const struct broker_shard *shard);
 
 #endif

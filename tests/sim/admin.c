@@ -130,8 +130,9 @@ const struct workload_topic *admin_draw_internal_topic(struct client *client)
 {
     static const struct workload_topic topics[] = {
         {.name = "__consumer_offsets", .is_created = true, .partition_count = 2, .min_insync = 3},
-        {.name = "__transaction_state", .is_created = true, .partition_count = 2, .min_insync = 3}};
-    return &topics[prng_below(&client->prng, 2)];
+        {.name = "__transaction_state", .is_created = true, .partition_count = 2, .min_insync = 3},
+        {.name = "__share_group_state", .is_created = true, .partition_count = 2, .min_insync = 3}};
+    return &topics[prng_below(&client->prng, client->workload->shares ? 3 : 2)];
 }
 
 static void maybe_move(struct client *client)
@@ -143,7 +144,7 @@ static void maybe_move(struct client *client)
     bool is_first = client->move_at_us == 0;
     client->move_at_us = now_us + client_pause_us(client, workload->move_us);
     const struct workload_topic *topic = &workload->topics[prng_below(&client->prng, workload->topic_count)];
-    if (workload->txns && prng_chance(&client->prng, 1, 2)) topic = admin_draw_internal_topic(client);
+    if ((workload->txns || workload->shares) && prng_chance(&client->prng, 1, 2)) topic = admin_draw_internal_topic(client);
     if (!is_first && topic->is_created && !topic->is_deleted) move_replicas(client, topic);
 }
 

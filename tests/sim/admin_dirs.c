@@ -18,7 +18,7 @@ void admin_move_between_dirs(struct client *client)
     if (env_now_us(client->env) < client->dirs_at_us || client_call_is_pending(&client->dirs_call)) return;
     const char *name = workload->topics[prng_below(&client->prng, workload->topic_count)].name;
     if (workload->groups && prng_chance(&client->prng, 1, 2)) name = "__consumer_offsets";
-    if (workload->txns && prng_chance(&client->prng, 1, 2)) name = admin_draw_internal_topic(client)->name;
+    if ((workload->txns || workload->shares) && prng_chance(&client->prng, 1, 2)) name = admin_draw_internal_topic(client)->name;
     const char *path = workload->directories[prng_below(&client->prng, workload->directory_count)];
     int32_t broker = (int32_t)prng_range(&client->prng, workload->first_broker, workload->node_count - 1), partitions[] = {0, 1, 2};
     struct alter_replica_log_dirs_request_topics topic = {

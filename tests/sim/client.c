@@ -81,14 +81,19 @@ struct env_piece client_encode(struct channel_call *call, int16_t api_key, int16
     return env_piece_buf(writer_take(&w));
 }
 
-void client_send(struct client_call *call, int32_t broker, int16_t api_key, int16_t version, const void *request, int64_t timeout_us)
+void client_send_on(struct client_call *call, struct channel *channel, int16_t api_key, int16_t version, const void *request,
+                    int64_t timeout_us)
 {
-    struct client *client = call->client;
     ASSERT(!client_call_is_pending(call));
-    if (broker < 0) broker = draw_broker(client);
     struct env_piece piece = client_encode(&call->call, api_key, version, request);
     call->call.done = on_answer;
-    channel_send(channel_to(client, broker), &call->call, &piece, 1, timeout_us);
+    channel_send(channel, &call->call, &piece, 1, timeout_us);
+}
+
+void client_send(struct client_call *call, int32_t broker, int16_t api_key, int16_t version, const void *request, int64_t timeout_us)
+{
+    if (broker < 0) broker = draw_broker(call->client);
+    client_send_on(call, channel_to(call->client, broker), api_key, version, request, timeout_us);
 }
 
 /* ---- metadata ------------------------------------------------------------------------------------------------------ */
@@ -194,6 +199,7 @@ static void on_setup_timer(struct env_timer *timer, int64_t now_us)
         client_refresh(client);
         if (client->workload->groups) member_begin(&client->member);
         if (client->workload->txns) txn_client_begin(client);
+        if (client->workload->shares) share_client_begin(client);
     }
     client->is_set_up = true;
     if (client->index == 0) again_soon(client, now_us);

@@ -107,7 +107,8 @@ struct client {
     struct model_producer producers[WORKLOAD_PARTITIONS_MAX];
     struct consumer consumers[WORKLOAD_PARTITIONS_MAX];
     struct member member;
-    struct txn_client *txns; /* NULL: none, or not yet */
+    struct txn_client *txns;     /* NULL: none, or not yet */
+    struct share_client *shares; /* the same */
 };
 
 struct channel *client_connect(struct client *client, int32_t broker, const struct channel_handler *handler);
@@ -115,6 +116,9 @@ struct channel *client_connect(struct client *client, int32_t broker, const stru
 struct env_piece client_encode(struct channel_call *call, int16_t api_key, int16_t version, const void *request);
 /* `broker` -1: any. The call must not be under way. */
 void client_send(struct client_call *call, int32_t broker, int16_t api_key, int16_t version, const void *request, int64_t timeout_us);
+/* The same on a connection of the caller's own. */
+void client_send_on(struct client_call *call, struct channel *channel, int16_t api_key, int16_t version, const void *request,
+                    int64_t timeout_us);
 static inline bool client_call_is_pending(const struct client_call *call) { return channel_call_is_pending(&call->call); }
 /* What we know of leaders is wrong: ask again soon. */
 void client_refresh(struct client *client);
@@ -141,6 +145,7 @@ void consumer_init(struct consumer *consumer, struct client *client, uint32_t pa
 void consumer_begin(struct consumer *consumer);
 void consumer_begin_final(struct consumer *consumer);
 void txn_client_begin(struct client *client);
+void share_client_begin(struct client *client);
 
 /* member.c, for both protocols */
 void member_ask(struct member *member, int16_t api_key, int16_t version, const void *request);

@@ -150,7 +150,7 @@ static bool has_failed(void *context) { return ((struct cluster *)context)->verd
 static bool is_born(void *context)
 {
     struct cluster *cluster = context;
-    return has_failed(cluster) || cluster_is_converged(cluster);
+    return has_failed(cluster) || (cluster_is_converged(cluster) && (!cluster->workload.shares || cluster->shares.is_set_up));
 }
 static bool is_settled(void *context)
 {
@@ -170,6 +170,7 @@ static enum outcome run_phases(struct cluster *cluster, const struct cluster_opt
     struct prng prng = sim_prng(sim, "phases");
     if (!sim_wait(sim, is_born, cluster, BIRTH_US)) return OUTCOME_NO_PROGRESS;
     cluster->injects = !options->is_calm;
+    cluster->shares.is_open = true;
     sim_wait(sim, has_failed, cluster, prng_range(&prng, 5, 20) * SIM_SECOND);
     faults_heal(cluster);
     cluster->workload.is_stopping = true;
@@ -179,7 +180,9 @@ static enum outcome run_phases(struct cluster *cluster, const struct cluster_opt
     if (!is_read) return has_failed(cluster) ? OUTCOME_FAIL : OUTCOME_NO_PROGRESS;
     if (!sim_wait(sim, is_settled, cluster, CONVERGE_US)) return OUTCOME_NO_PROGRESS;
     if (!has_failed(cluster)) cluster_check_logs(cluster);
+    if (!has_failed(cluster) && options->has_shares) cluster_finish_shares(cluster);
     if (has_failed(cluster)) return OUTCOME_FAIL;
+    if (options->has_shares) return cluster->shares.counts.accepted < ACKED_MIN ? OUTCOME_VACUOUS : OUTCOME_PASS;
     if (options->has_transactions)
         return cluster->txns.counts.commits < COMMITS_MIN || !cluster->txns.counts.aborts ? OUTCOME_VACUOUS : OUTCOME_PASS;
     return cluster->workload.history.acked < ACKED_MIN ? OUTCOME_VACUOUS : OUTCOME_PASS;
@@ -253,6 +256,7 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
         cluster->workload.records_max = ACKED_MIN;
     }
     if (options->has_transactions) cluster_draw_txns(cluster);
+    if (options->has_shares) cluster_draw_shares(cluster, options);
     draw_compaction(cluster);
     if (!options->has_groups) draw_retention(cluster);
     cluster->workload.directories = cluster_directories;
@@ -318,11 +322,14 @@ void cluster_run(const struct cluster_options *options, struct cluster_result *r
     result->rebalances = cluster->groups.rebalances;
     result->consumer_heartbeats = cluster->groups.heartbeats;
     result->txns = cluster->txns.counts;
+    result->shares = cluster->shares.counts;
+    result->shares.rewrites = sim_mark_count(cluster->sim, "queues: the log of states was written again");
     result->standstill = cluster->standstill;
     memcpy(result->faults, cluster->fault_counts, sizeof result->faults);
     sim_after_each_event(cluster->sim, NULL, NULL);
     sim_destroy(cluster->sim);
     checker_deinit(&cluster->checker);
     history_deinit(&cluster->workload.history);
+    cluster_free_shares(cluster);
     sim_free(cluster);
 }

@@ -7,6 +7,7 @@
 
 #include "tests/sim/checker.h"
 #include "tests/sim/member.h"
+#include "tests/sim/share_history.h"
 #include "tests/sim/txn_history.h"
 #include "tests/sim/workload.h"
 
@@ -45,8 +46,8 @@ enum fault {
     FAULT_SETTING,    /* a topic's setting is changed */
     FAULT_UNREGISTER, /* a broker's registration is removed while it lives; a loss as that of a disk */
     FAULT_ROT,        /* a bit flips in a closed segment: faults_rot.c */
-    FAULT_USURP,      /* with groups or transactions only */
-    FAULT_AMBUSH,     /* with transactions only */
+    FAULT_USURP,      /* with groups, share groups or transactions only */
+    FAULT_AMBUSH,     /* with share groups or transactions only */
     FAULT_COUNT
 };
 #define FAULT_BIT(fault) (UINT64_C(1) << (fault))
@@ -65,7 +66,7 @@ struct cluster_options {
     bool is_calm;    /* no faults */
     bool has_groups; /* the clients are members of a group, too; with faults of group_faults only */
     enum member_protocols protocols;
-    bool has_transactions;
+    bool has_transactions, has_shares;
     bool has_shards; /* otherwise a third of the seeds has */
     uint64_t faults; /* the kinds to choose from, as bits; 0: drawn from the seed */
 };
@@ -79,6 +80,7 @@ struct cluster_result {
     uint64_t faults[FAULT_COUNT];
     uint64_t group_commits, group_reads, rebalances, consumer_heartbeats, offsets_cleanings;
     struct txn_counts txns;
+    struct share_counts shares;
     int64_t virtual_us;
     struct sim_standstill standstill;
 };
@@ -120,6 +122,7 @@ struct cluster {
     struct workload workload;
     struct group_history groups;
     struct txn_history txns;
+    struct share_history shares;
     struct checker checker;
     int32_t members_epoch[WORKLOAD_PARTITIONS_MAX]; /* the partition epoch whose members' logs were read */
     uint32_t node_count;                            /* workload has the other two of its shape */
@@ -177,11 +180,20 @@ void cluster_check_members(struct cluster *cluster);
 bool cluster_has_twins(const struct cluster *cluster);
 /* L-MATCH: the replicas of each partition hold the same bytes. All nodes must run, and the clients be quiet. */
 void cluster_check_logs(struct cluster *cluster);
+/* Each record in the files of a partition's leader, markers too. All nodes must run. */
+typedef void cluster_record_fn(void *context, const struct record_batch *batch, const struct record *record);
+void cluster_read_leader(struct cluster *cluster, const char *topic_name, int32_t index, cluster_record_fn *each, void *context);
 
 /* cluster_txns.c */
 void cluster_draw_txns(struct cluster *cluster);
 /* Waits until no transaction is open, reads everything and checks it. Drives the simulation; false: it did not get that far. */
 bool cluster_finish_txns(struct cluster *cluster);
+
+/* cluster_shares.c */
+void cluster_draw_shares(struct cluster *cluster, const struct cluster_options *options);
+/* When all records are written: waits until the groups are through, and checks what became of each record. Drives the simulation. */
+void cluster_finish_shares(struct cluster *cluster);
+void cluster_free_shares(struct cluster *cluster);
 
 #define TICK_MS 10 /* between two faults_tick() */
 

@@ -62,6 +62,26 @@ static bool read_log(struct cluster_node *node, const struct workload_topic *top
     return found <= 1;
 }
 
+void cluster_read_leader(struct cluster *cluster, const char *topic_name, int32_t index, cluster_record_fn *each, void *context)
+{
+    const struct image_topic *found = image_topic_by_name(cluster_newest_image(cluster), slice_str(topic_name));
+    struct workload_topic topic = {0};
+    struct log_bytes log;
+    (void)snprintf(topic.name, sizeof topic.name, "%s", topic_name);
+    bool is_one = read_log(&cluster->nodes[found->partitions[index].leader], &topic, index, 0, &log);
+    ASSERT(is_one);
+    struct record_batch batch;
+    for (size_t at = 0; at < log.bytes.size && record_batch_parse(slice_make(log.bytes.p + at, log.bytes.size - at), &batch) == ERR_OK;
+         at += record_batch_size(&batch)) {
+        struct record_iterator it;
+        enum err err = record_iterator_init(&it, &batch, 1 << 20);
+        ASSERT(err == ERR_OK);
+        for (struct record record; record_iterator_next(&it, &record);) each(context, &batch, &record);
+        record_iterator_deinit(&it);
+    }
+    bytes_free(&log.bytes);
+}
+
 /* ---- Q-LOST: a member of the ISR holds what was acknowledged, and not only as much --------------------------------------- */
 
 struct reading {

@@ -92,6 +92,20 @@ static void print_config(const struct cluster_node *node, char *text, size_t siz
     }
 }
 
+static void configure_share_groups(struct config *config, const struct cluster *cluster)
+{
+    config->values[CONFIG_MIN_INSYNC_REPLICAS].number = 2;
+    config->values[CONFIG_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS].number = 2;
+    config->values[CONFIG_SHARE_COORDINATOR_WRITE_TIMEOUT_MS].number = 1000;
+    config->values[CONFIG_GROUP_SHARE_ASSIGNMENT_INTERVAL_MS].number = 100;
+    config->values[CONFIG_GROUP_SHARE_SESSION_TIMEOUT_MS].number = SHARE_SESSION_MS;
+    config->values[CONFIG_GROUP_SHARE_MIN_SESSION_TIMEOUT_MS].number = SHARE_SESSION_MS;
+    config->values[CONFIG_GROUP_SHARE_RECORD_LOCK_DURATION_MS].number = cluster->shares.lock_ms;
+    config->values[CONFIG_GROUP_SHARE_MIN_RECORD_LOCK_DURATION_MS].number = cluster->shares.lock_ms;
+    config->values[CONFIG_GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS].number = cluster->shares.locks_max;
+    config->values[CONFIG_GROUP_SHARE_MIN_PARTITION_MAX_RECORD_LOCKS].number = cluster->shares.locks_max;
+}
+
 /* Times of seconds, so that they pass within a run. */
 static void configure_coordinators(struct config *config, const struct cluster *cluster)
 {
@@ -99,6 +113,7 @@ static void configure_coordinators(struct config *config, const struct cluster *
     config->values[CONFIG_GROUP_CONSUMER_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
     config->values[CONFIG_GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
     config->values[CONFIG_GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS].number = 100;
+    if (cluster->workload.shares) configure_share_groups(config, cluster);
     if (!txns) return;
     config->values[CONFIG_MIN_INSYNC_REPLICAS].number = 2; /* so that the offsets outlast a lost disk */
     config->values[CONFIG_TRANSACTION_STATE_LOG_NUM_PARTITIONS].number = 2;
@@ -183,7 +198,7 @@ static void start_controller(struct process *process)
         .session_timeout_ms = node->cluster->session_timeout_ms,
         .rebalance_interval_ms = node->cluster->rebalance_interval_ms,
         .settings = {.default_partitions = 1, .default_replication_factor = 1, .is_topic_deletion_enabled = true},
-        .defaults = {.min_insync_replicas = node->cluster->workload.txns ? 2 : 1, .is_flushing = true},
+        .defaults = {.min_insync_replicas = node->cluster->workload.txns || node->cluster->workload.shares ? 2 : 1, .is_flushing = true},
         .broker_env = cluster_is_broker(node) ? node->broker_env : NULL,
         .on_update = broker_node_on_update,
         .receiver = node->broker,

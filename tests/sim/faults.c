@@ -34,7 +34,7 @@ static const uint64_t faults_of_media = FAULT_BIT(FAULT_POWER) | FAULT_BIT(FAULT
 
 static uint64_t count_kinds(const struct cluster *cluster)
 {
-    return cluster->workload.txns ? FAULT_COUNT : cluster->workload.groups ? FAULT_AMBUSH : FAULT_USURP;
+    return cluster->workload.txns || cluster->workload.shares ? FAULT_COUNT : cluster->workload.groups ? FAULT_AMBUSH : FAULT_USURP;
 }
 
 void faults_init(struct cluster *cluster, uint64_t wanted)

@@ -232,6 +232,8 @@ static struct cluster_node *choose_victim(struct cluster_node *node)
     const struct image_topic *topic = offsets_topic(cluster);
     if (topic && cluster->workload.txns && prng_chance(&cluster->faults, 2, 3))
         topic = image_topic_by_name(cluster_newest_image(cluster), SLICE_LITERAL("__transaction_state"));
+    if (topic && cluster->workload.shares && prng_chance(&cluster->faults, 1, 2))
+        topic = image_topic_by_name(cluster_newest_image(cluster), SLICE_LITERAL("__share_group_state"));
     if (!topic || prng_chance(&cluster->faults, 1, 3)) return node;
     int32_t leader = topic->partitions[prng_below(&cluster->faults, (uint64_t)topic->partition_count)].leader;
     return leader == NO_LEADER ? node : &cluster->nodes[leader];

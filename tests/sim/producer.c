@@ -3,6 +3,9 @@
 #include "tests/sim/client.h"
 
 #include "proto/records/record_batch.h"
+#include "tests/sim/share_history.h"
+
+#include <stdio.h>
 
 #define RECORDS_PER_BATCH_MAX 4
 #define PADDING_MAX           200
@@ -10,6 +13,17 @@
 #define BACKOFF_US            (30 * SIM_MS)
 
 static void on_produced(struct client_call *call, enum err err, const void *message, int64_t now_us);
+
+/* Where share groups heed such headers, a third of the records has one. */
+static bool draw_delay_header(struct client *client, struct record_header *header, char text[static 24])
+{
+    const struct share_history *shares = client->workload->shares;
+    if (!shares || !shares->heeds_headers || !prng_chance(&client->prng, 1, 3)) return false;
+    bool is_time = prng_chance(&client->prng, 1, 2);
+    (void)snprintf(text, 24, "%lld", (long long)(prng_range(&client->prng, 0, 3000) + (is_time ? env_wall_ms(client->env) : 0)));
+    *header = (struct record_header){slice_str(is_time ? "deliver-at" : "delay-ms"), slice_str(text)};
+    return true;
+}
 
 static struct buf *build_records(struct model_producer *producer, const struct batch *batch)
 {
@@ -31,10 +45,12 @@ static struct buf *build_records(struct model_producer *producer, const struct b
         memset(bytes, 'x', sizeof bytes);
         memcpy(bytes, &value, sizeof value);
         uint64_t key = record_key(value);
-        const struct record_header header = {SLICE_LITERAL("id"), slice_make(bytes, sizeof value + padding)};
+        struct record_header headers[2] = {{SLICE_LITERAL("id"), slice_make(bytes, sizeof value + padding)}};
+        char delay[24];
         bool is_tombstone = is_compacted && record_is_tombstone(value);
+        int32_t header_count = draw_delay_header(client, &headers[1], delay) ? 2 : is_tombstone;
         record_batch_builder_add(&builder, env_wall_ms(client->env), is_compacted ? slice_make(&key, sizeof key) : SLICE_NULL,
-                                 is_tombstone ? SLICE_NULL : header.value, &header, is_tombstone);
+                                 is_tombstone ? SLICE_NULL : headers[0].value, headers, header_count);
     }
     return record_batch_builder_finish(&builder);
 }

@@ -31,7 +31,7 @@ JOURNAL_MUTANTS := journal_released_before_write_back journal_reuses_before_rele
 # One make builds them all: with -j, several would write the same archives at once.
 MUTANT_PROGRAMS := sim tests/sim/programs/raft_sim tests/sim/programs/group_sim tests/node/test_raft_voters \
                    tests/node/test_raft_store tests/node/test_journal_crash tests/node/test_log_clean tests/unit/test_partition \
-                   tests/unit/test_group_snapshot tests/sim/programs/txn_sim tests/node/test_shards
+                   tests/unit/test_group_snapshot tests/sim/programs/txn_sim tests/node/test_shards tests/sim/programs/share_sim
 mutant-programs:
 	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS $(MUTANT_PROGRAMS:%=build/mutants/%)
 # $(call HUNT_IN_TEST,PROGRAM,MUTANTS): the test program passes as it is, and fails with each mutant.
@@ -49,7 +49,7 @@ nightly-sim:
 	@$(MAKE) --no-print-directory MODE=asan check-sim SIM_SEEDS=2000 TEST_TIMEOUT=10800
 NIGHTLY_COMPUTING += check-mutants nightly-sim
 .PHONY: nightly-sim sim check-sim check-mutants check-mutants-journal mutant-programs
-WORKLOAD_SIMS := $(B)/tests/sim/programs/group_sim $(B)/tests/sim/programs/txn_sim
+WORKLOAD_SIMS := $(B)/tests/sim/programs/group_sim $(B)/tests/sim/programs/txn_sim $(B)/tests/sim/programs/share_sim
 $(WORKLOAD_SIMS): %: %.o $(B)/libsim.a $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a) $(LIBS)
@@ -72,8 +72,11 @@ check-mutants-txn-sim: mutant-programs ## planted bugs in transactions, in whole
 check-mutants: check-mutants-txn-sim
 check-sim-txn: $(B)/tests/sim/programs/txn_sim ## transactions under faults, 40 seeds
 	tests/run.sh $<
+check-sim-share: $(B)/tests/sim/programs/share_sim ## share groups under faults, 24 seeds
+	tests/run.sh $<
 nightly-sim-coordinators: mutant-programs
+	build/mutants/tests/sim/programs/share_sim --seeds 1-3000 --seconds 900
 	build/mutants/tests/sim/programs/txn_sim --seeds 1-3000 --seconds 1200
 	build/mutants/tests/sim/programs/group_sim --seeds 1-1000 --seconds 600
 NIGHTLY_COMPUTING += nightly-sim-coordinators
-.PHONY: check-sim-groups check-mutants-groups check-sim-txn check-mutants-txn-sim nightly-sim-coordinators
+.PHONY: check-sim-share check-sim-groups check-mutants-groups check-sim-txn check-mutants-txn-sim nightly-sim-coordinators

@@ -125,6 +125,7 @@ struct workload_topic {
 /* A replica that never had a producer's last batches cannot recognize their retries: so it is after a loss, and after they expired. */
 static inline bool topic_is_idempotent(const struct workload_topic *topic) { return !topic->is_unclean && topic->retention_ms == 0; }
 struct group_history;
+struct share_history;
 struct txn_history;
 struct workload {
     struct sim *sim;
@@ -149,6 +150,7 @@ struct workload {
     void *context;
     struct group_history *groups; /* NULL: no group; else every client is a member (member.h) */
     struct txn_history *txns;     /* not NULL: the clients write and read only transactions (txn_history.h) */
+    struct share_history *shares; /* not NULL: every client has members of share groups, too (share_history.h) */
     int64_t move_us;              /* mean pause between reassignments of replicas; 0: none */
     bool reads_only_at_end;       /* no Fetch that waits holds up the requests behind it */
     bool wants_change;            /* of some topic's setting */
