@@ -2,6 +2,8 @@
  *
  * A share group (KIP-932) is one of these, too, of another kind. Its members may have the same partitions, and revoke nothing.
  *
+ * So is a streams group (KIP-1071). Its members hold tasks where others hold partitions (streams_topology.h).
+ *
  * It hangs at a struct group (group.h), which keeps the offsets and has no classic members meanwhile. Code outside this folder only reads
  * it. One owner thread: the shard's.
  *
@@ -60,6 +62,11 @@ struct consumer_profile {
     int32_t session_timeout_ms;
     struct member_protocol *protocols;
     uint32_t protocol_count;
+    /* Of a member of a streams group. */
+    struct slice process_id;
+    struct slice endpoint_host; /* SLICE_NULL: none */
+    uint16_t endpoint_port;
+    int32_t topology_epoch;
 };
 
 /* It exists while one of its three records does. */
@@ -71,6 +78,7 @@ struct consumer_member {
     struct held_set target;
     struct consumer_holding holding;
     bool has_target, has_holding;
+    uint64_t endpoint_hash; /* streams_endpoint_hash() */
     /* In memory only. */
     bool knows_assignment; /* it has reported exactly the assigned partitions as its own */
     int64_t tell_again_ms; /* until it has, answers from this time on have them again */
@@ -107,6 +115,19 @@ enum ledger_status {
     LEDGER_ERASING, /* the states of its topic are being deleted; the partition is -1 */
 };
 
+/* What only a streams group has. */
+struct streams_state {
+    /* What the records say. */
+    struct topology *topology; /* owned; NULL: none */
+    int32_t validated_epoch;   /* that of the topology if it was ready when the group epoch began; else -1 */
+    int32_t standby_count;     /* streams.num.standby.replicas at that time; -1: not known */
+    /* In memory only. */
+    int64_t delayed_until_ms; /* streams.initial.rebalance.delay.ms */
+    uint64_t endpoints_hash;  /* the sum over the members */
+    bool is_endpoints_hash_known;
+    char shutdown_by[GROUP_REASON_MEMBER_BYTES]; /* the member that has asked all to stop, cut; empty: none */
+};
+
 struct consumer_group {
     /* What the records say. */
     enum group_kind kind;
@@ -116,10 +137,11 @@ struct consumer_group {
     struct map members;       /* id -> struct consumer_member */
     struct map regexes;       /* text -> struct consumer_regex */
     struct held_set ledger;
+    struct streams_state streams;
     /* What follows from that. */
     struct map instances;               /* instance id -> struct consumer_member */
     struct counted_set held;            /* partitions that a member holds */
-    struct counted_set topics;          /* names to which a member subscribes, also by a regex */
+    struct counted_set topics;          /* names to which a member subscribes, also by a regex; the inputs of a topology */
     uint32_t classic_count, rack_count; /* of members */
     /* In memory only. */
     int64_t hashed_version; /* of the cluster when topics_hash was last compared; -1: never */
@@ -143,6 +165,7 @@ enum consumer_group_state {
     CONSUMER_GROUP_ASSIGNING, /* the targets are of an older group epoch */
     CONSUMER_GROUP_RECONCILING,
     CONSUMER_GROUP_STABLE,
+    CONSUMER_GROUP_NOT_READY, /* only a streams group: its topology does not fit the topics */
     CONSUMER_GROUP_STATES
 };
 /* Looks at every member. */

@@ -173,7 +173,7 @@ static struct consumer_profile profile_after_beat(const struct beat *beat, const
 static enum kafka_error make_place_for_member(struct beat *beat)
 {
     if (!beat->group) beat->group = group_create(beat->shard, beat->request->group_id);
-    const char *obstacle = beat->group->consumer ? NULL : consumer_upgrade(beat->shard, beat->group);
+    const char *obstacle = beat->group->consumer ? NULL : consumer_upgrade(beat->shard, beat->group, GROUP_KIND_CONSUMER);
     if (obstacle)
         return EXPLAINED(beat->request, KAFKA_GROUP_ID_NOT_FOUND, "Cannot upgrade classic group %.*s to consumer group because %s.",
                          SLICE_ARG(beat->group->id), obstacle);
@@ -218,11 +218,6 @@ static void fill_beat_assignment(struct group_request *request, const struct hel
     request->out.consumer_heartbeat.assignment = out;
 }
 
-static bool reports_exactly(struct consumer_owned owned, const struct held_set *set)
-{
-    return owned.count >= 0 && consumer_owned_count(owned) == set->count && consumer_owned_in(owned, set) == set->count;
-}
-
 /* A client sends all fields when it joins, and after an error. */
 static void fill_beat_answer(const struct beat *beat, struct consumer_member *member)
 {
@@ -257,7 +252,7 @@ static enum kafka_error move_beat_member(struct beat *beat)
     consumer_update_targets(beat->shard, beat->group);
     bool is_repeat = beat->in->member_epoch != CONSUMER_EPOCH_JOIN && beat->in->member_epoch != member->holding.epoch;
     if (!is_repeat || MUTANT("consumer_trusts_repeat")) {
-        if (beat->owned.count >= 0) member->knows_assignment = reports_exactly(beat->owned, &member->holding.assigned);
+        if (beat->owned.count >= 0) member->knows_assignment = consumer_owns_exactly(beat->owned, &member->holding.assigned);
         consumer_reconcile(beat->shard, member, beat->owned, is_resubscribed);
     }
     fill_beat_answer(beat, member);
@@ -293,16 +288,17 @@ static enum kafka_error handle_beat(struct beat *beat)
 }
 
 /* An upgrade that the log refuses goes back to the committed classic record. So it waits until no newer one is on its way. */
-static bool classic_group_defers(const struct beat *beat)
+bool consumer_heartbeat_defers(struct group_shard *shard, struct group *group, struct group_request *request)
 {
-    if (beat->request->is_unsure) {
-        request_fail(beat->shard, beat->request, KAFKA_NOT_COORDINATOR);
+    if (group && group->consumer) return consumer_defers(shard, group, request);
+    if (request->is_unsure) {
+        request_fail(shard, request, KAFKA_NOT_COORDINATOR);
         return true;
     }
-    if (!beat->group) return false;
-    if (request_waits(beat->shard, beat->group, beat->request)) return true;
-    struct group_batch *batch = batch_with_classic_record(beat->shard, beat->group);
-    if (batch) request_waits_for_batch(beat->shard, batch, beat->request);
+    if (!group) return false;
+    if (request_waits(shard, group, request)) return true;
+    struct group_batch *batch = batch_with_classic_record(shard, group);
+    if (batch) request_waits_for_batch(shard, batch, request);
     return batch != NULL;
 }
 
@@ -316,7 +312,7 @@ void on_consumer_heartbeat(struct group_shard *shard, struct group_request *requ
         return;
     }
     struct consumer_member *member = consumer_find_member(beat.group, in->member_id);
-    if (beat.group && beat.group->consumer ? consumer_defers(shard, beat.group, request) : classic_group_defers(&beat)) {
+    if (consumer_heartbeat_defers(shard, beat.group, request)) {
         if (member) consumer_member_heard(shard, member); /* it is alive, though it cannot be served */
         return;
     }

@@ -32,7 +32,9 @@ void consumer_write_holding(struct group_shard *shard, struct group *group, stru
 void consumer_write_member_tombstones(struct group_shard *shard, struct consumer_member *member);
 /* Returns false, and writes nothing, if the record would be too large. */
 bool consumer_write_regex(struct group_shard *shard, struct consumer_regex *regex, const struct name_set *topics);
-/* The value of the record, in the arena; SLICE_NULL if it would be too large. */
+/* These two return the value of the record, in the arena; SLICE_NULL if it would be too large. */
+struct slice consumer_encode_value(enum group_kind group_kind, enum consumer_record kind, const union consumer_value *value,
+                                   size_t bytes_max, struct arena *arena);
 struct slice consumer_encode_profile(enum group_kind kind, const struct consumer_profile *profile, struct arena *arena);
 /* Calls `take` with the key of each record that the group may have, in the order in which Kafka needs their tombstones. */
 void consumer_each_key(const struct group *group, void (*take)(void *context, struct slice key), void *context);
@@ -65,7 +67,8 @@ void consumer_remember(struct group_shard *shard, struct group *group, enum reba
 void consumer_raise_epoch(struct group_shard *shard, struct group *group);
 /* Raises the epoch if subscribed topics have changed. */
 void consumer_look_at_topics(struct group_shard *shard, struct group *group);
-/* The same, and then makes new targets if they are due. */
+void consumer_make_due_targets(struct group_shard *shard, struct group *group);
+/* Both. */
 void consumer_update_targets(struct group_shard *shard, struct group *group);
 /* The one that most members ask for. */
 enum assignor consumer_assignor(const struct group_shard *shard, const struct consumer_group *consumer);
@@ -91,6 +94,8 @@ struct consumer_owned {
 /* How many of them there are, and how many are in the set. */
 size_t consumer_owned_count(struct consumer_owned owned);
 size_t consumer_owned_in(struct consumer_owned owned, const struct held_set *set);
+/* Whether they are the set. */
+bool consumer_owns_exactly(struct consumer_owned owned, const struct held_set *set);
 
 int32_t consumer_setting_of(const struct group_shard *shard, const struct group *group, enum consumer_setting setting);
 /* They return NULL also if `group` is NULL or classic. */
@@ -141,8 +146,8 @@ struct slice consumer_protocol_metadata(const struct consumer_member *member, st
 bool consumer_all_support(const struct consumer_group *consumer, struct slice protocol);
 /* The first member's first protocol that all support; SLICE_NULL: none. */
 struct slice consumer_common_protocol(const struct consumer_group *consumer);
-/* Makes a classic group a consumer group, and returns NULL; or changes nothing, and returns why. */
-const char *consumer_upgrade(struct group_shard *shard, struct group *group);
+/* Gives a classic group this kind, and returns NULL; or changes nothing, and returns why. Only a consumer group can take members over. */
+const char *consumer_upgrade(struct group_shard *shard, struct group *group, enum group_kind kind);
 /* Whether only classic members are left, and the group may become a classic one. */
 bool consumer_can_downgrade(const struct group_shard *shard, const struct group *group);
 /* Queues the records. The group becomes classic when they are committed. */
@@ -152,6 +157,8 @@ void consumer_downgrade(struct group_shard *shard, struct group *group, bool mus
 
 /* Whether a field of a request is there, and has only blanks. */
 bool is_blank_field(struct slice text);
+/* consumer_defers() for a group that may also be NULL, or a classic one that the heartbeat is to take over. */
+bool consumer_heartbeat_defers(struct group_shard *shard, struct group *group, struct group_request *request);
 void on_consumer_heartbeat(struct group_shard *shard, struct group_request *request);
 /* JoinGroup, SyncGroup, Heartbeat or LeaveGroup for a consumer group. */
 void on_classic_member(struct group_shard *shard, struct group *group, struct group_request *request);

@@ -10,7 +10,7 @@
  *     member epoch name one member, for all time.
  *
  *  4. It learns of a partition after all that is committed (consumer_log.c). */
-#include "broker/coordinator/consumer_internal.h"
+#include "broker/coordinator/streams_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -82,6 +82,11 @@ size_t consumer_owned_in(struct consumer_owned owned, const struct held_set *set
         for (int32_t k = 0; k < owned.topics[i].partitions_count; k++)
             count += held_set_find(set, owned.topics[i].topic_id, owned.topics[i].partitions[k]) != NULL;
     return count;
+}
+
+bool consumer_owns_exactly(struct consumer_owned owned, const struct held_set *set)
+{
+    return owned.count >= 0 && consumer_owned_count(owned) == set->count && consumer_owned_in(owned, set) == set->count;
 }
 
 /* ---- timers ---- */
@@ -228,6 +233,7 @@ void consumer_members_removed(struct group_shard *shard, struct group *group)
 static bool member_wants_topic(const struct group_cluster *cluster, const struct consumer_member *member, struct uuid id)
 {
     struct known_topic topic;
+    if (member->group->consumer->kind == GROUP_KIND_STREAMS) return topology_find(member->group->consumer->streams.topology, id) != NULL;
     if (!cluster->topic_by_id(cluster, id, &topic)) return false;
     if (name_set_has(&member->profile.topics, topic.name)) return true;
     const struct consumer_regex *regex = consumer_regex_of(member);
@@ -277,19 +283,32 @@ static void keep_or_revoke(const struct held_set *set, const struct held_set *wa
     held_set_sort(&next->revoking);
 }
 
+/* A task may have many standbys. But the threads of a process share the task's files, so only one of them may hold it, in any role. */
+static bool is_task_unreleased(const struct consumer_member *member, const struct held_set *beside, const struct held_partition *task)
+{
+    if (held_set_find(beside, task_key_as(task->topic_id, TASK_ACTIVE), task->partition) && !MUTANT("streams_shares_task_in_process"))
+        return true;
+    return task_key_role(task->topic_id) == TASK_ACTIVE && is_held_by_other(member, task) && !MUTANT("streams_takes_held");
+}
+
 static void take_free_partitions(const struct consumer_member *member, const struct held_set *wanted, struct consumer_holding *next)
 {
+    bool is_streams = member->group->consumer->kind == GROUP_KIND_STREAMS;
+    struct held_set beside = is_streams ? streams_tasks_beside(member) : (struct held_set){0};
     held_set_deinit(&next->revoking);
     next->epoch = member->group->consumer->assignment_epoch;
     next->progress = CONSUMER_SETTLED;
     for (uint32_t i = 0; i < wanted->count; i++) {
         const struct held_partition *partition = &wanted->items[i];
-        if (is_held_by_other(member, partition) && !MUTANT("consumer_takes_held"))
+        if (held_set_find(&member->holding.assigned, partition->topic_id, partition->partition)) continue;
+        if (is_streams ? is_task_unreleased(member, &beside, partition)
+                       : is_held_by_other(member, partition) && !MUTANT("consumer_takes_held"))
             next->progress = CONSUMER_AWAITING;
-        else if (!held_set_find(&member->holding.assigned, partition->topic_id, partition->partition))
+        else
             held_set_add(&next->assigned, partition->topic_id, partition->partition, next->epoch);
     }
     held_set_sort(&next->assigned);
+    held_set_deinit(&beside);
 }
 
 static bool is_same_holding(const struct consumer_holding *a, const struct consumer_holding *b)

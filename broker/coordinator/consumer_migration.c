@@ -221,7 +221,8 @@ static void write_migrants(struct group_shard *shard, struct group *group, struc
     }
 }
 
-static void take_migrants_over(struct group_shard *shard, struct group *group, struct arena *arena, struct migrant *migrants)
+static void take_migrants_over(struct group_shard *shard, struct group *group, enum group_kind kind, struct arena *arena,
+                               struct migrant *migrants)
 {
     uint32_t count = group_member_count(group);
     struct claims claims = {.cluster = shard->config->cluster, .arena = arena, .generation = group->generation};
@@ -229,7 +230,7 @@ static void take_migrants_over(struct group_shard *shard, struct group *group, s
     for (uint32_t i = 0; i < count; i++) claim_assigned(&claims, &migrants[i]);
     for (uint32_t i = 0; i < count; i++) claim_still_owned(&claims, &migrants[i]);
     map_deinit(&claims.taken);
-    consumer_create(shard, group, GROUP_KIND_CONSUMER);
+    consumer_create(shard, group, kind);
     write_migrants(shard, group, migrants, count);
     consumer_start_timers(shard, group);
     MAP_FOR_EACH (&group->members, struct group_member, member) {
@@ -239,13 +240,13 @@ static void take_migrants_over(struct group_shard *shard, struct group *group, s
     group_forget_classic(shard, group);
 }
 
-const char *consumer_upgrade(struct group_shard *shard, struct group *group)
+const char *consumer_upgrade(struct group_shard *shard, struct group *group, enum group_kind kind)
 {
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     struct migrant *migrants = arena_calloc(&arena, group_member_count(group), sizeof *migrants);
     const char *obstacle = read_migrants(shard, group, &arena, migrants);
-    if (!obstacle) take_migrants_over(shard, group, &arena, migrants);
+    if (!obstacle) take_migrants_over(shard, group, kind, &arena, migrants);
     arena_deinit(&arena);
     return obstacle;
 }

@@ -1,5 +1,5 @@
 /* Questions to a consumer group that change nothing: its state, ConsumerGroupDescribe, and who may commit or fetch offsets. */
-#include "broker/coordinator/consumer_internal.h"
+#include "broker/coordinator/streams_internal.h"
 
 #include "common/assert.h"
 #include "common/mutant.h"
@@ -11,6 +11,7 @@ enum consumer_group_state consumer_group_state(const struct consumer_group *cons
 {
     if (map_count(&consumer->members) == 0) return CONSUMER_GROUP_EMPTY;
     if (consumer->kind == GROUP_KIND_SHARE) return CONSUMER_GROUP_STABLE;
+    if (consumer->kind == GROUP_KIND_STREAMS && consumer->streams.validated_epoch < 0) return CONSUMER_GROUP_NOT_READY;
     if (consumer->assignment_epoch != consumer->epoch) return CONSUMER_GROUP_ASSIGNING;
     MAP_FOR_EACH (&consumer->members, const struct consumer_member, member)
         if (member->holding.progress != CONSUMER_SETTLED || member->holding.epoch != consumer->epoch) return CONSUMER_GROUP_RECONCILING;
@@ -19,7 +20,7 @@ enum consumer_group_state consumer_group_state(const struct consumer_group *cons
 
 const char *consumer_group_state_name(enum consumer_group_state state)
 {
-    static const char *const names[] = {"Empty", "Assigning", "Reconciling", "Stable"};
+    static const char *const names[] = {"Empty", "Assigning", "Reconciling", "Stable", "NotReady"};
     ASSERT((size_t)state < sizeof names / sizeof *names);
     return names[state];
 }
@@ -96,11 +97,14 @@ void group_shard_describe_consumer(const struct group_shard *shard, struct slice
 
 /* ---- offsets ---- */
 
-static bool holds_topic_since(const struct group_cluster *cluster, const struct consumer_holding *holding,
+static bool holds_topic_since(const struct group_cluster *cluster, const struct consumer_member *member,
                               const struct offset_commit_request_topics *in, int32_t epoch)
 {
+    const struct consumer_group *consumer = member->group->consumer;
+    const struct consumer_holding *holding = &member->holding;
     struct known_topic topic;
     if (!cluster->topic_by_name(cluster, in->name, &topic)) return false;
+    if (consumer->kind == GROUP_KIND_STREAMS && !streams_key_of_input(consumer, in->name, &topic.id)) return false;
     for (int32_t i = 0; i < in->partitions_count; i++) {
         const struct held_partition *held = held_set_find(&holding->assigned, topic.id, in->partitions[i].partition_index);
         if (!held) held = held_set_find(&holding->revoking, topic.id, in->partitions[i].partition_index);
@@ -111,13 +115,13 @@ static bool holds_topic_since(const struct group_cluster *cluster, const struct 
 
 /* A heartbeat may raise the epoch while a commit is on its way. So an older epoch is good for partitions that the member has held ever
  * since (KIP-1251). */
-static bool is_commit_epoch_good(const struct group_cluster *cluster, const struct consumer_holding *holding,
+static bool is_commit_epoch_good(const struct group_cluster *cluster, const struct consumer_member *member,
                                  const struct offset_commit_request *in)
 {
     int32_t epoch = in->generation_id_or_member_epoch;
-    if (epoch >= holding->epoch) return epoch == holding->epoch;
+    if (epoch >= member->holding.epoch) return epoch == member->holding.epoch;
     for (int32_t i = 0; i < in->topics_count && !MUTANT("consumer_commits_stale"); i++)
-        if (!holds_topic_since(cluster, holding, &in->topics[i], epoch)) return false;
+        if (!holds_topic_since(cluster, member, &in->topics[i], epoch)) return false;
     return true;
 }
 
@@ -132,7 +136,7 @@ enum kafka_error consumer_check_commit(const struct group_shard *shard, const st
     if (!member || slice_is_null(member->profile_bytes)) return KAFKA_UNKNOWN_MEMBER_ID;
     bool knows_generations_only = request->is_transactional || consumer_member_is_classic(member);
     if (!knows_generations_only && request->version < MEMBER_EPOCH_TOLD_FROM) return KAFKA_UNSUPPORTED_VERSION;
-    if (is_commit_epoch_good(shard->config->cluster, &member->holding, in)) return KAFKA_NONE;
+    if (is_commit_epoch_good(shard->config->cluster, member, in)) return KAFKA_NONE;
     return knows_generations_only ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
 }
 

@@ -1,11 +1,10 @@
 /* Writes the state of a consumer group as Kafka 4.3's records. See consumer_internal.h; consumer_state.c reads them. */
-#include "broker/coordinator/consumer_internal.h"
+#include "broker/coordinator/streams_internal.h"
 
 #include "common/assert.h"
 
-/* Returns SLICE_NULL if the value has more than `bytes_max`. */
-static struct slice encode_consumer_value(enum group_kind group_kind, enum consumer_record kind, const union consumer_value *value,
-                                          size_t bytes_max, struct arena *arena)
+struct slice consumer_encode_value(enum group_kind group_kind, enum consumer_record kind, const union consumer_value *value,
+                                   size_t bytes_max, struct arena *arena)
 {
     struct writer w;
     writer_init(&w, 256);
@@ -29,7 +28,10 @@ void consumer_write_value(struct group_shard *shard, struct group *group, enum c
 void consumer_write_epoch(struct group_shard *shard, struct group *group, int32_t epoch, int64_t topics_hash)
 {
     union consumer_value value = {.epoch = {epoch, topics_hash}};
-    consumer_write_value(shard, group, CONSUMER_RECORD_EPOCH, SLICE_NULL, &value);
+    if (group->consumer->kind == GROUP_KIND_STREAMS)
+        streams_write_epoch(shard, group, epoch, topics_hash);
+    else
+        consumer_write_value(shard, group, CONSUMER_RECORD_EPOCH, SLICE_NULL, &value);
 }
 
 void consumer_write_assignment_epoch(struct group_shard *shard, struct group *group, int32_t epoch)
@@ -40,6 +42,10 @@ void consumer_write_assignment_epoch(struct group_shard *shard, struct group *gr
 
 void consumer_write_target(struct group_shard *shard, struct group *group, struct slice member_id, const struct held_set *target)
 {
+    if (group->consumer->kind == GROUP_KIND_STREAMS) {
+        streams_write_target(shard, group, member_id, target);
+        return;
+    }
     struct arena arena;
     int32_t count = 0;
     arena_init(&arena, SIZE_MAX);
@@ -66,6 +72,10 @@ static struct consumer_group_current_member_assignment_value_topic_partitions *h
 
 void consumer_write_holding(struct group_shard *shard, struct group *group, struct slice member_id, const struct consumer_holding *holding)
 {
+    if (group->consumer->kind == GROUP_KIND_STREAMS) {
+        streams_write_holding(shard, group, member_id, holding);
+        return;
+    }
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     union consumer_value value = {
@@ -92,7 +102,7 @@ bool consumer_write_regex(struct group_shard *shard, struct consumer_regex *rege
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     union consumer_value value = {.regex = {topics->items, topics->count, shard->config->cluster->version, shard->wall_ms}};
-    struct slice bytes = encode_consumer_value(GROUP_KIND_CONSUMER, CONSUMER_RECORD_REGEX, &value, CONSUMER_RECORD_BYTES_MAX, &arena);
+    struct slice bytes = consumer_encode_value(GROUP_KIND_CONSUMER, CONSUMER_RECORD_REGEX, &value, CONSUMER_RECORD_BYTES_MAX, &arena);
     bool fits = !slice_is_null(bytes);
     if (fits) consumer_write(shard, regex->group, CONSUMER_RECORD_REGEX, regex->text, bytes);
     arena_deinit(&arena);
@@ -121,7 +131,7 @@ struct slice consumer_encode_profile(enum group_kind kind, const struct consumer
         .server_assignor = profile->assignor,
         .classic_member_metadata = profile->protocol_count ? &classic : NULL,
     };
-    return encode_consumer_value(kind, CONSUMER_RECORD_PROFILE, &value, CONSUMER_RECORD_BYTES_MAX, arena);
+    return consumer_encode_value(kind, CONSUMER_RECORD_PROFILE, &value, CONSUMER_RECORD_BYTES_MAX, arena);
 }
 
 struct key_walk {
@@ -154,4 +164,5 @@ void consumer_each_key(const struct group *group, void (*take)(void *context, st
     walk_consumer_key(&walk, CONSUMER_RECORD_OLD_TOPICS, SLICE_NULL);
     walk_consumer_key(&walk, CONSUMER_RECORD_LEDGER, SLICE_NULL);
     walk_consumer_key(&walk, CONSUMER_RECORD_EPOCH, SLICE_NULL);
+    walk_consumer_key(&walk, CONSUMER_RECORD_TOPOLOGY, SLICE_NULL);
 }

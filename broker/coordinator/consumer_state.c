@@ -3,6 +3,7 @@
  * The state depends only on the newest value of each key, not on the order of the keys. So a compacted log and a snapshot load like any
  * log, and a change is taken back by applying the older values of its keys. */
 #include "broker/coordinator/share_internal.h"
+#include "broker/coordinator/streams_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -68,8 +69,11 @@ static void apply_regex_record(struct group_shard *shard, struct group *group, s
 
 struct consumer_profile consumer_blank_profile(void)
 {
-    return (struct consumer_profile){
-        .client_id = SLICE_LITERAL(""), .client_host = SLICE_LITERAL(""), .regex = SLICE_LITERAL(""), .rebalance_timeout_ms = -1};
+    return (struct consumer_profile){.client_id = SLICE_LITERAL(""),
+                                     .client_host = SLICE_LITERAL(""),
+                                     .regex = SLICE_LITERAL(""),
+                                     .rebalance_timeout_ms = -1,
+                                     .process_id = SLICE_LITERAL("")};
 }
 
 static size_t consumer_member_heap_bytes(const struct consumer_member *m)
@@ -245,6 +249,7 @@ static void apply_consumer_value(struct group_shard *shard, struct group *group,
         consumer->assigned_wall_ms = value ? value->assignment_epoch.assignment_timestamp : 0;
         break;
     case CONSUMER_RECORD_OLD_TOPICS:
+    case CONSUMER_RECORD_TOPOLOGY:
     case CONSUMER_RECORDS: break;
     case CONSUMER_RECORD_LEDGER: share_apply_ledger(consumer, value ? &value->ledger : NULL); break;
     case CONSUMER_RECORD_REGEX: apply_regex_record(shard, group, key->name, value ? &value->regex : NULL, bytes); break;
@@ -266,9 +271,10 @@ static void apply_consumer_value(struct group_shard *shard, struct group *group,
 
 bool consumer_apply(struct group_shard *shard, struct group *group, const struct group_record_key *key, struct slice value)
 {
+    bool is_streams = key->group_kind == GROUP_KIND_STREAMS;
     if (slice_is_null(value)) {
         apply_consumer_value(shard, group, key, NULL, SLICE_NULL);
-        return true;
+        return !is_streams || streams_apply(shard, group, key, NULL);
     }
     bool is_kept = key->kind == CONSUMER_RECORD_PROFILE || key->kind == CONSUMER_RECORD_REGEX;
     struct slice bytes = is_kept ? text_copy(value) : value;
@@ -276,9 +282,11 @@ bool consumer_apply(struct group_shard *shard, struct group *group, const struct
     struct arena arena;
     arena_init(&arena, SIZE_MAX); /* the codec compares each count with the bytes that are left */
     bool is_sound = group_record_parse_consumer(key->group_kind, key->kind, bytes, &arena, &parsed) == ERR_OK;
-    if (is_sound)
-        apply_consumer_value(shard, group, key, &parsed, bytes);
-    else if (is_kept)
+    if (is_sound) {
+        union consumer_value common = is_streams ? streams_widen(key->kind, &parsed, &arena) : parsed;
+        apply_consumer_value(shard, group, key, &common, bytes);
+        is_sound = !is_streams || streams_apply(shard, group, key, &parsed);
+    } else if (is_kept)
         text_free(bytes);
     arena_deinit(&arena);
     return is_sound;
@@ -290,8 +298,12 @@ void consumer_create(struct group_shard *shard, struct group *group, enum group_
 {
     ASSERT(!group->consumer);
     struct consumer_group *consumer = mem_alloc(sizeof *consumer);
-    *consumer = (struct consumer_group){
-        .kind = kind, .epoch = CONSUMER_FIRST_EPOCH, .assignment_epoch = CONSUMER_FIRST_EPOCH, .hashed_version = -1, .assigned_ms = -1};
+    *consumer = (struct consumer_group){.kind = kind,
+                                        .epoch = CONSUMER_FIRST_EPOCH,
+                                        .assignment_epoch = CONSUMER_FIRST_EPOCH,
+                                        .hashed_version = -1,
+                                        .assigned_ms = -1,
+                                        .streams = {.validated_epoch = -1, .standby_count = -1}};
     map_init(&consumer->members, shard->seed);
     map_init(&consumer->regexes, shard->seed);
     map_init(&consumer->instances, shard->seed);
@@ -315,6 +327,7 @@ void consumer_destroy(struct group_shard *shard, struct group *group)
     }
     MAP_FOR_EACH (&consumer->regexes, const struct consumer_regex, regex) apply_regex_record(shard, group, regex->text, NULL, SLICE_NULL);
     share_apply_ledger(consumer, NULL);
+    streams_forget_topology(consumer);
     consumer_forget_log(consumer);
     ASSERT(consumer_bytes(consumer) == sizeof *consumer);
     map_deinit(&consumer->members);

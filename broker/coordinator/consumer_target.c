@@ -1,5 +1,6 @@
 /* When the epoch of a consumer group rises, and how its members get their targets. See consumer_group.h, assignor.h. */
 #include "broker/coordinator/share_internal.h"
+#include "broker/coordinator/streams_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -7,6 +8,7 @@
 #include <stdlib.h>
 
 #define ASSIGNED_PAIRS_PER_MS 1000 /* of member and topic: the assignor pauses about five times as long as its worst run takes */
+#define PAIRS_PER_TASK        10   /* a task of a streams group counts as this many */
 
 /* ---- the group epoch ---- */
 
@@ -24,6 +26,7 @@ static uint64_t hash_topic_racks(const struct group_cluster *cluster, const stru
 /* Covers all that an assignor is told about topics. It is a sum with fixed seeds, so each coordinator finds the same. */
 static int64_t hash_subscribed_topics(const struct group_cluster *cluster, const struct consumer_group *consumer)
 {
+    if (consumer->kind == GROUP_KIND_STREAMS) return streams_topics_hash(cluster, consumer);
     if (consumer->hashed_version == cluster->version && !consumer->topics.is_changed) return consumer->topics_hash;
     uint64_t hash = 0;
     MAP_FOR_EACH (&consumer->topics.keys, const struct counted_key, name) {
@@ -58,7 +61,7 @@ void consumer_raise_epoch(struct group_shard *shard, struct group *group)
     int32_t epoch = consumer->epoch == INT32_MAX ? CONSUMER_FIRST_EPOCH : consumer->epoch + 1;
     consumer_write_epoch(shard, group, epoch, hash_subscribed_topics(shard->config->cluster, consumer));
     note_topics_hashed(shard->config->cluster, consumer);
-    shard->counters.consumer_epochs++;
+    shard->counters.epochs[consumer->kind]++;
 }
 
 void consumer_look_at_topics(struct group_shard *shard, struct group *group)
@@ -223,11 +226,15 @@ static void plan_one_member(struct target_plan *plan, uint32_t m)
     }
 }
 
-static void plan_all_members(struct target_plan *plan, const struct consumer_group *consumer)
+static void sort_planned_members(struct target_plan *plan, const struct consumer_group *consumer)
 {
     plan->members = arena_calloc(&plan->arena, map_count(&consumer->members), sizeof(struct consumer_member *));
     MAP_FOR_EACH (&consumer->members, struct consumer_member, member) plan->members[plan->member_count++] = member;
     qsort(plan->members, plan->member_count, sizeof(struct consumer_member *), compare_planned_members);
+}
+
+static void plan_all_members(struct target_plan *plan, const struct consumer_group *consumer)
+{
     plan->spec_members = arena_calloc(&plan->arena, plan->member_count, sizeof *plan->spec_members);
     for (uint32_t m = 0; m < plan->member_count; m++) plan_member_topics(plan, m);
     if (consumer->kind == GROUP_KIND_SHARE) plan_shared_copies(plan);
@@ -238,16 +245,26 @@ static void plan_all_members(struct target_plan *plan, const struct consumer_gro
 
 /* ---- its answer ---- */
 
-/* Each target is a unit of its own, so any number of them fit into the log. The assignment epoch comes last: a coordinator that loads only
- * some of them sees that they are due, and makes them again before a member moves. */
-static void write_planned_targets(struct group_shard *shard, struct group *group, struct target_plan *plan)
+static struct held_set *assign_planned_topics(const struct group_shard *shard, const struct consumer_group *consumer,
+                                              struct target_plan *plan)
 {
+    plan_subscribed_topics(plan, consumer);
+    plan_all_members(plan, consumer);
+    struct assignor_spec spec = {plan->spec_topics, plan->spec_members, plan->topic_count, plan->member_count};
+    assignor_assign(consumer_assignor(shard, consumer), &spec);
     struct held_set *targets = arena_calloc(&plan->arena, plan->member_count, sizeof *targets);
     for (uint32_t t = 0; t < plan->topic_count; t++) {
         const int32_t *owners = plan->spec_topics[t].owners;
         for (int32_t p = 0; p < plan->spec_topics[t].partition_count; p++)
             if (owners[p] != ASSIGNOR_NOBODY) held_set_add(&targets[owners[p]], plan->topics[t].id, p % plan->topics[t].partition_count, 0);
     }
+    return targets;
+}
+
+/* Each target is a unit of its own, so any number of them fit into the log. The assignment epoch comes last: a coordinator that loads only
+ * some of them sees that they are due, and makes them again before a member moves. */
+static void write_planned_targets(struct group_shard *shard, struct group *group, const struct target_plan *plan, struct held_set *targets)
+{
     for (uint32_t m = 0; m < plan->member_count; m++) {
         const struct consumer_member *member = plan->members[m];
         held_set_sort(&targets[m]);
@@ -267,11 +284,11 @@ static void make_group_targets(struct group_shard *shard, struct group *group)
     map_init(&plan.by_name, shard->seed);
     map_init(&plan.by_id, shard->seed);
     map_init(&plan.subscriptions, shard->seed);
-    plan_subscribed_topics(&plan, group->consumer);
-    plan_all_members(&plan, group->consumer);
-    struct assignor_spec spec = {plan.spec_topics, plan.spec_members, plan.topic_count, plan.member_count};
-    assignor_assign(consumer_assignor(shard, group->consumer), &spec);
-    write_planned_targets(shard, group, &plan);
+    sort_planned_members(&plan, group->consumer);
+    bool is_streams = group->consumer->kind == GROUP_KIND_STREAMS;
+    write_planned_targets(shard, group, &plan,
+                          is_streams ? streams_make_targets(shard, group, plan.members, &plan.arena)
+                                     : assign_planned_topics(shard, group->consumer, &plan));
     group->consumer->assigned_ms = shard->now_ms;
     map_deinit(&plan.by_name);
     map_deinit(&plan.by_id);
@@ -287,13 +304,19 @@ static bool are_targets_due(const struct group_shard *shard, const struct group 
     if (consumer->assignment_epoch == consumer->epoch) return false;
     if (consumer->assigned_ms < 0) return true;
     int64_t members = map_count(&consumer->members), pairs = members * map_count(&consumer->topics.keys);
+    if (consumer->streams.topology) pairs += consumer->streams.topology->task_count * (int64_t)PAIRS_PER_TASK;
     int64_t pause_ms = max_i64(consumer_setting_of(shard, group, CONSUMER_ASSIGNMENT_INTERVAL_MS),
                                max_i64(members / CONSUMER_MEMBERS_PER_MS, pairs / ASSIGNED_PAIRS_PER_MS));
     return shard->now_ms >= consumer->assigned_ms + pause_ms && !shard_is_exhausted(shard);
 }
 
+void consumer_make_due_targets(struct group_shard *shard, struct group *group)
+{
+    if (are_targets_due(shard, group)) make_group_targets(shard, group);
+}
+
 void consumer_update_targets(struct group_shard *shard, struct group *group)
 {
     consumer_look_at_topics(shard, group);
-    if (are_targets_due(shard, group)) make_group_targets(shard, group);
+    consumer_make_due_targets(shard, group);
 }

@@ -106,7 +106,7 @@ struct slice group_member_metadata(const struct group_member *member, struct sli
 void group_mark_subscribed(const struct group *group, const struct map *topics)
 {
     bool is_clear = true;
-    if (group->consumer)
+    if (group->consumer && group_size(group) > 0)
         MAP_FOR_EACH (&group->consumer->topics.keys, const struct counted_key, name) {
             bool *is_subscribed = map_get(topics, counted_key_text(name));
             if (is_subscribed) *is_subscribed = true;

@@ -20,6 +20,9 @@ enum consumer_setting {
     CONSUMER_SESSION_TIMEOUT_MS,
     CONSUMER_HEARTBEAT_INTERVAL_MS,
     CONSUMER_ASSIGNMENT_INTERVAL_MS,
+    /* Only this kind has them. */
+    STREAMS_INITIAL_REBALANCE_DELAY_MS,
+    STREAMS_NUM_STANDBY_REPLICAS,
 };
 
 struct group_cluster {

@@ -101,7 +101,9 @@ static const char *listed_type(const struct group *group)
 bool group_matches_filters(const struct group *group, const struct slice *states, int32_t states_count, const struct slice *types,
                            int32_t types_count)
 {
-    return names_any(states, states_count, listed_state(group)) && names_any(types, types_count, listed_type(group));
+    const char *state = listed_state(group);
+    bool has_kafkas_spelling = strcmp(state, "NotReady") == 0 && names_any(states, states_count, "not_ready");
+    return (has_kafkas_spelling || names_any(states, states_count, state)) && names_any(types, types_count, listed_type(group));
 }
 
 void group_list_entry(const struct group *group, struct list_groups_response_groups *out)

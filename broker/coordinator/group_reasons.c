@@ -22,6 +22,7 @@ const char *rebalance_cause_text(enum rebalance_cause cause)
         [REBALANCE_RESUBSCRIBED] = "a member changed its subscription, rack or assignor",
         [REBALANCE_TOPICS_CHANGED] = "the subscribed topics or their partitions changed",
         [REBALANCE_NOT_REVOKED] = "a member did not give up partitions within the rebalance timeout",
+        [REBALANCE_TOPOLOGY_REFITTED] = "the topics of the topology, or the number of standbys changed",
     };
     ASSERT((size_t)cause < sizeof texts / sizeof *texts);
     return texts[cause];

@@ -23,6 +23,7 @@ enum rebalance_cause {
     REBALANCE_RESUBSCRIBED,
     REBALANCE_TOPICS_CHANGED,
     REBALANCE_NOT_REVOKED,
+    REBALANCE_TOPOLOGY_REFITTED,
 };
 const char *rebalance_cause_text(enum rebalance_cause cause);
 

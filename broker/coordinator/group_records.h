@@ -28,9 +28,10 @@ enum consumer_record {
     CONSUMER_RECORD_HOLDING,
     CONSUMER_RECORD_REGEX,
     CONSUMER_RECORD_LEDGER,
+    CONSUMER_RECORD_TOPOLOGY,
     CONSUMER_RECORDS
 };
-/* A share group's values have a part of the fields of a consumer group's, and are given as those. */
+/* A share group's values have a part of the fields of a consumer group's, and are given as those. A streams group has its own. */
 union consumer_value {
     struct consumer_group_metadata_value epoch;
     struct consumer_group_partition_metadata_value old_topics;
@@ -40,6 +41,11 @@ union consumer_value {
     struct consumer_group_current_member_assignment_value holding;
     struct consumer_group_regular_expression_value regex;
     struct share_group_state_partition_metadata_value ledger;
+    struct streams_group_metadata_value streams_epoch;
+    struct streams_group_member_metadata_value streams_profile;
+    struct streams_group_target_assignment_member_value streams_target;
+    struct streams_group_current_member_assignment_value streams_holding;
+    struct streams_group_topology_value topology;
 };
 
 struct group_record_key {

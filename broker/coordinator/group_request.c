@@ -15,6 +15,7 @@ void group_request_init(struct group_request *request, enum group_request_type t
 void group_request_clear_answer(struct group_request *request)
 {
     request->order = (struct share_order){0};
+    request->missing.topics_count = 0;
     switch (request->type) {
     case GROUP_JOIN: CODEC_INIT(join_group_response, &request->out.join); break;
     case GROUP_SYNC: CODEC_INIT(sync_group_response, &request->out.sync); break;
@@ -29,6 +30,7 @@ void group_request_clear_answer(struct group_request *request)
     case GROUP_SHARE_HEARTBEAT: CODEC_INIT(share_group_heartbeat_response, &request->out.share_heartbeat); break;
     case GROUP_SHARE_ALTER: CODEC_INIT(alter_share_group_offsets_response, &request->out.share_alter); break;
     case GROUP_SHARE_ERASE: CODEC_INIT(delete_share_group_offsets_response, &request->out.share_erase); break;
+    case GROUP_STREAMS_HEARTBEAT: CODEC_INIT(streams_group_heartbeat_response, &request->out.streams_heartbeat); break;
     }
 }
 
@@ -113,5 +115,6 @@ void group_request_fail(struct group_request *request, enum kafka_error error)
     case GROUP_SHARE_HEARTBEAT: request->out.share_heartbeat.error_code = (int16_t)error; break;
     case GROUP_SHARE_ALTER: request->out.share_alter.error_code = (int16_t)error; break;
     case GROUP_SHARE_ERASE: request->out.share_erase.error_code = (int16_t)error; break;
+    case GROUP_STREAMS_HEARTBEAT: request->out.streams_heartbeat.error_code = (int16_t)error; break;
     }
 }

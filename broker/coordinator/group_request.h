@@ -24,6 +24,7 @@ enum group_request_type {
     GROUP_SHARE_ALTER,  /* AlterShareGroupOffsets */
     GROUP_SHARE_ERASE,  /* DeleteShareGroupOffsets */
     GROUP_SHARE_REPORT, /* how an order has ended */
+    GROUP_STREAMS_HEARTBEAT,
 };
 
 /* States of a share group's partitions that the caller is to make or to delete at their coordinators. A GROUP_SHARE_REPORT must follow
@@ -72,6 +73,7 @@ struct group_request {
         const struct alter_share_group_offsets_request *share_alter;
         const struct delete_share_group_offsets_request *share_erase;
         const struct share_order *share_report;
+        const struct streams_group_heartbeat_request *streams_heartbeat;
     } in;
     union {
         struct join_group_response join;
@@ -86,9 +88,11 @@ struct group_request {
         struct share_group_heartbeat_response share_heartbeat;
         struct alter_share_group_offsets_response share_alter;
         struct delete_share_group_offsets_response share_erase;
+        struct streams_group_heartbeat_response streams_heartbeat;
     } out;
     /* It is part of the answer, if its count is above 0. A DELETE has then deleted nothing yet, and must be sent again after the report. */
     struct share_order order;
+    struct create_topics_request missing; /* STREAMS_HEARTBEAT: internal topics that the caller is to create */
     /* OFFSET_FETCH of all topics: the topic id with which each offset of out.fetch was committed, in the same order; zero: without one. */
     const struct uuid *fetched_ids;
     struct arena arena;

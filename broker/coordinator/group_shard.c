@@ -22,6 +22,7 @@
  *   SNAPSHOT        asserts                  its state again, in batches         asserts             on_snapshot
  *   UNLOADED        UNLOADED                 all who wait: NOT_COORDINATOR       -                   on_unloaded */
 #include "broker/coordinator/share_internal.h"
+#include "broker/coordinator/streams_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -149,6 +150,7 @@ void request_route(struct group_shard *shard, struct group_request *request)
     case GROUP_SHARE_ALTER: on_share_alter(shard, request); break;
     case GROUP_SHARE_ERASE: on_share_erase(shard, request); break;
     case GROUP_SHARE_REPORT: on_share_report(shard, request); break;
+    case GROUP_STREAMS_HEARTBEAT: on_streams_heartbeat(shard, request); break;
     }
 }
 

@@ -50,7 +50,7 @@ struct group_config {
     size_t bytes_max; /* memory of one shard: GROUP_SHARD_BYTES_MAX, less in tests */
     /* For groups whose members only send heartbeats. */
     const struct group_cluster *cluster;
-    int32_t group_consumer_max_size, group_share_max_size;
+    int32_t group_consumer_max_size, group_share_max_size, group_streams_max_size;
     bool may_upgrade, may_downgrade;         /* group.consumer.migration.policy */
     enum assignor assignors[ASSIGNOR_COUNT]; /* the first one is the default */
     uint32_t assignor_count;
@@ -76,7 +76,7 @@ struct group_append {
 struct group_counters {
     uint64_t records_loaded, records_skipped, records_malformed;
     uint64_t rebalances_started, rebalances_completed;
-    uint64_t consumer_epochs; /* how often a consumer group has raised its epoch */
+    uint64_t epochs[GROUP_KINDS]; /* how often groups of each kind have raised their epochs */
     uint64_t offset_commits, offsets_expired, offsets_deleted, groups_deleted;
 };
 
@@ -193,6 +193,10 @@ enum kafka_error group_check_consumer_heartbeat(const struct group_config *confi
 void group_shard_describe_share(const struct group_shard *shard, struct slice group_id, struct arena *arena,
                                 struct share_group_describe_response_groups *out);
 enum kafka_error group_check_share_heartbeat(struct group_request *request);
+/* And for streams groups. */
+void group_shard_describe_streams(const struct group_shard *shard, struct slice group_id, struct arena *arena,
+                                  struct streams_group_describe_response_groups *out);
+enum kafka_error group_check_streams_heartbeat(struct group_request *request);
 /* Gives the question all partitions of its share group that have a state; none if there is no such group. */
 void group_shard_share_topics(const struct group_shard *shard, struct arena *arena,
                               struct describe_share_group_offsets_request_groups *question);

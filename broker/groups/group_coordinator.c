@@ -13,7 +13,7 @@ struct group_coordinator {
     struct coordinator_shell shell;
     struct group_config config;
     struct group_image image;
-    uint64_t closed_consumer_epochs; /* what shards have counted that are gone */
+    uint64_t closed_epochs[GROUP_KINDS]; /* what shards have counted that are gone */
     int64_t snapshot_bytes_min;
 };
 
@@ -148,7 +148,8 @@ static void tick_groups(struct office *office, int64_t now_us) { step(office, &(
 static void close_groups(struct office *office, int64_t now_us)
 {
     step(office, &(struct group_event){.type = GROUP_EVENT_UNLOADED}, now_us);
-    groups_of(office)->closed_consumer_epochs += shard_in(office)->counters.consumer_epochs;
+    for (enum group_kind kind = 0; kind < GROUP_KINDS; kind++)
+        groups_of(office)->closed_epochs[kind] += shard_in(office)->counters.epochs[kind];
     group_shard_deinit(shard_in(office));
 }
 
@@ -238,6 +239,7 @@ static enum kafka_error soften(enum group_request_type type, enum kafka_error er
 static enum kafka_error check_heartbeat_alone(const struct group_coordinator *c, struct group_request *request)
 {
     if (request->type == GROUP_CONSUMER_HEARTBEAT) return group_check_consumer_heartbeat(&c->config, request);
+    if (request->type == GROUP_STREAMS_HEARTBEAT) return group_check_streams_heartbeat(request);
     return request->type == GROUP_SHARE_HEARTBEAT ? group_check_share_heartbeat(request) : KAFKA_NONE;
 }
 
@@ -307,11 +309,13 @@ void group_coordinator_set_authorizer(struct group_coordinator *c, struct author
 
 bool group_coordinator_serves_consumers(const struct group_coordinator *c) { return group_image_has_consumer_protocol(&c->image); }
 
-uint64_t group_coordinator_consumer_epochs(const struct group_coordinator *c)
+bool group_coordinator_serves_streams(const struct group_coordinator *c) { return group_image_has_streams_protocol(&c->image); }
+
+uint64_t group_coordinator_epochs(const struct group_coordinator *c, enum group_kind kind)
 {
-    uint64_t count = c->closed_consumer_epochs;
+    uint64_t count = c->closed_epochs[kind];
     uint32_t at = 0;
-    for (const struct group_shard *shard; (shard = group_coordinator_next(c, &at));) count += shard->counters.consumer_epochs;
+    for (const struct group_shard *shard; (shard = group_coordinator_next(c, &at));) count += shard->counters.epochs[kind];
     return count;
 }
 

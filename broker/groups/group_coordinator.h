@@ -52,8 +52,9 @@ const struct group_shard *group_coordinator_shard(const struct group_coordinator
 const struct group_shard *group_coordinator_next(const struct group_coordinator *coordinator, uint32_t *position);
 /* Whether group.version and group.coordinator.rebalance.protocols allow the consumer protocol. */
 bool group_coordinator_serves_consumers(const struct group_coordinator *coordinator);
+bool group_coordinator_serves_streams(const struct group_coordinator *coordinator);
 /* How often consumer groups have raised their epochs on this broker. */
-uint64_t group_coordinator_consumer_epochs(const struct group_coordinator *coordinator);
+uint64_t group_coordinator_epochs(const struct group_coordinator *coordinator, enum group_kind kind);
 /* NONE if all partitions of __consumer_offsets that this broker leads are loaded, and no other broker can have taken them over. */
 enum kafka_error group_coordinator_check_all(const struct group_coordinator *coordinator);
 

@@ -64,6 +64,8 @@ static int32_t tell_group_setting(const struct group_cluster *cluster, struct sl
                                             GROUP_CONFIG_STREAMS_HEARTBEAT_INTERVAL_MS},
         [CONSUMER_ASSIGNMENT_INTERVAL_MS] = {GROUP_CONFIG_CONSUMER_ASSIGNMENT_INTERVAL_MS, GROUP_CONFIG_SHARE_ASSIGNMENT_INTERVAL_MS,
                                              GROUP_CONFIG_STREAMS_ASSIGNMENT_INTERVAL_MS},
+        [STREAMS_INITIAL_REBALANCE_DELAY_MS] = {[GROUP_KIND_STREAMS] = GROUP_CONFIG_STREAMS_INITIAL_REBALANCE_DELAY_MS},
+        [STREAMS_NUM_STANDBY_REPLICAS] = {[GROUP_KIND_STREAMS] = GROUP_CONFIG_STREAMS_NUM_STANDBY_REPLICAS},
     };
     return group_settings_number(group_image_of(cluster)->image, group_image_of(cluster)->config, group_id, keys[setting][kind]);
 }
@@ -89,11 +91,13 @@ void group_image_init(struct group_image *view, const struct image *image, const
         .image = image,
         .config = config,
         .is_consumer_listed = setting_has_word(config, CONFIG_GROUP_COORDINATOR_REBALANCE_PROTOCOLS, "consumer"),
+        .is_streams_listed = setting_has_word(config, CONFIG_GROUP_COORDINATOR_REBALANCE_PROTOCOLS, "streams"),
     };
     bool is_both_ways = setting_has_word(config, CONFIG_GROUP_CONSUMER_MIGRATION_POLICY, "bidirectional");
     shards->cluster = &view->cluster;
     shards->group_consumer_max_size = (int32_t)config_number(config, CONFIG_GROUP_CONSUMER_MAX_SIZE);
     shards->group_share_max_size = (int32_t)config_number(config, CONFIG_GROUP_SHARE_MAX_SIZE);
+    shards->group_streams_max_size = (int32_t)config_number(config, CONFIG_GROUP_STREAMS_MAX_SIZE);
     shards->may_upgrade = is_both_ways || setting_has_word(config, CONFIG_GROUP_CONSUMER_MIGRATION_POLICY, "upgrade");
     shards->may_downgrade = is_both_ways || setting_has_word(config, CONFIG_GROUP_CONSUMER_MIGRATION_POLICY, "downgrade");
     shards->assignor_count = assignor_list(slice_str(config_text(config, CONFIG_GROUP_CONSUMER_ASSIGNORS)), shards->assignors);
@@ -110,4 +114,9 @@ void group_image_apply(struct group_image *view, const struct image_delta *delta
 bool group_image_has_consumer_protocol(const struct group_image *view)
 {
     return view->is_consumer_listed && image_feature_level(view->image, FEATURE_GROUP) > 0;
+}
+
+bool group_image_has_streams_protocol(const struct group_image *view)
+{
+    return view->is_streams_listed && image_feature_level(view->image, FEATURE_STREAMS) > 0;
 }

@@ -13,7 +13,7 @@ struct group_image {
     const struct config *config;
     struct authorizer *authorizer; /* set by the owner before any request has a subscriber */
     uint64_t acls_fingerprint;
-    bool is_consumer_listed; /* in group.coordinator.rebalance.protocols */
+    bool is_consumer_listed, is_streams_listed; /* in group.coordinator.rebalance.protocols */
 };
 
 /* Also fills what `shards` has for consumer groups. The image and the config must outlive it. */
@@ -21,5 +21,6 @@ void group_image_init(struct group_image *view, const struct image *image, const
 /* To be called when the image has changed by `delta`. */
 void group_image_apply(struct group_image *view, const struct image_delta *delta);
 bool group_image_has_consumer_protocol(const struct group_image *view);
+bool group_image_has_streams_protocol(const struct group_image *view);
 
 #endif

@@ -58,10 +58,11 @@ struct dispatch {
     /* For requests from other shards. It passes them to dispatch_request() when it would those of its own connections. */
     enum request_progress (*admit)(void *user, struct request *request);
     void *admit_user;
-    struct list visitors;  /* such requests that are not finished */
-    bool is_stopping;      /* no request may begin to wait any more */
-    struct list creations; /* struct topic_creation: topics that are being created because a client asked for them */
-    uint32_t creation_count;
+    struct list visitors;         /* such requests that are not finished */
+    bool is_stopping;             /* no request may begin to wait any more */
+    struct list creations;        /* struct topic_creation: topics that are being created because a client asked for them */
+    struct list failed_creations; /* struct failed_creation, the oldest first */
+    uint32_t creation_count, failed_creation_count;
     int64_t brokers_awaited_until_us; /* 0 before the first of them */
     struct log_limit creation_log;
     struct leader_hold hold;

@@ -96,6 +96,12 @@ static shard_set route_share_group_describe(const struct call *call, const void 
     return owners_of_keys(call, owner_of_group, request->group_ids, request->group_ids_count);
 }
 
+static shard_set route_streams_group_describe(const struct call *call, const void *message)
+{
+    const struct streams_group_describe_request *request = message;
+    return owners_of_keys(call, owner_of_group, request->group_ids, request->group_ids_count);
+}
+
 static shard_set route_share_offsets(const struct call *call, const void *message)
 {
     const struct describe_share_group_offsets_request *request = message;
@@ -313,6 +319,8 @@ static const struct {
     [API_LIST_GROUPS] = {route_to_all, merge_listed_groups},
     [API_SHARE_GROUP_HEARTBEAT] = {route_by_group, NULL},
     [API_SHARE_GROUP_DESCRIBE] = {route_share_group_describe, NULL},
+    [API_STREAMS_GROUP_HEARTBEAT] = {route_by_group, NULL},
+    [API_STREAMS_GROUP_DESCRIBE] = {route_streams_group_describe, NULL},
     [API_DESCRIBE_SHARE_GROUP_OFFSETS] = {route_share_offsets, NULL},
     [API_ALTER_SHARE_GROUP_OFFSETS] = {route_by_group, NULL},
     [API_DELETE_SHARE_GROUP_OFFSETS] = {route_by_group, NULL},

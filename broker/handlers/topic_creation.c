@@ -6,20 +6,51 @@
 #include "common/config/topic_config.h"
 #include "controller/metadata/cordon.h"
 
+#include <stdio.h>
+
 #define CREATE_TOPICS_VERSION 5       /* in this version -1 partitions or replicas ask for the cluster's default */
 #define BROKERS_WAIT_US       5000000 /* see count_nodes() */
 #define CREATIONS_MAX         1000    /* at once; clients that ask for another topic get "unknown" until some are done */
 #define CREATION_CONFIGS_MAX  5
 #define CREATION_TIMEOUT_MS   10000
+#define FAILURE_TEXT_MAX      256
 
 struct topic_creation {
     struct list_node node; /* dispatch->creations */
     struct dispatch *dispatch;
     struct forward forward;
     struct buf *request;
+    bool is_for_client;
     size_t name_size;
     char name[TOPIC_NAME_MAX];
 };
+
+/* The client does not wait for the outcome, so it is told with its next request. */
+struct failed_creation {
+    struct list_node node; /* dispatch->failed_creations */
+    int64_t failed_us;
+    char name[TOPIC_NAME_MAX + 1], reason[FAILURE_TEXT_MAX];
+};
+
+static void forget_failed_creation(struct dispatch *dispatch, struct list_node *node)
+{
+    ASSERT(node != NULL);
+    list_remove(node);
+    dispatch->failed_creation_count--;
+    mem_free(CONTAINER_OF(node, struct failed_creation, node));
+}
+
+static void note_failed_creation(const struct topic_creation *creation, struct slice reason, int64_t now_us)
+{
+    struct dispatch *dispatch = creation->dispatch;
+    if (dispatch->failed_creation_count == CREATIONS_MAX) forget_failed_creation(dispatch, list_first(&dispatch->failed_creations));
+    struct failed_creation *failed = mem_alloc(sizeof *failed);
+    failed->failed_us = now_us;
+    memcpy(failed->name, creation->name, creation->name_size);
+    (void)snprintf(failed->reason, sizeof failed->reason, "%.*s", SLICE_ARG(reason));
+    list_push_back(&dispatch->failed_creations, &failed->node);
+    dispatch->failed_creation_count++;
+}
 
 static void creation_destroy(struct topic_creation *creation)
 {
@@ -34,11 +65,16 @@ static void on_created(struct forward *forward, enum kafka_error error, struct b
     struct topic_creation *creation = forward->user;
     struct create_topics_response response;
     struct arena arena;
+    struct slice reason = SLICE_NULL;
     (void)frame;
     arena_init(&arena, codec_decode_budget(body.n));
     if (!error && !codec_decode_exact(KMSG_CREATE_TOPICS_RESPONSE, CREATE_TOPICS_VERSION, body, &arena, &response) &&
-        response.topics_count == 1)
+        response.topics_count == 1) {
         error = (enum kafka_error)response.topics[0].error_code;
+        reason = response.topics[0].error_message;
+    }
+    if (error && error != KAFKA_TOPIC_ALREADY_EXISTS && creation->is_for_client)
+        note_failed_creation(creation, reason.n ? reason : error_text(error), now_us);
     if (error && error != KAFKA_TOPIC_ALREADY_EXISTS)
         log_line_limited(env_logger(creation->dispatch->env), &creation->dispatch->creation_log, now_us, "topics that could not be created",
                          "handlers", "topic %.*s was asked for and could not be created: %s", (int)creation->name_size, creation->name,
@@ -113,12 +149,49 @@ static void describe_topic(const struct config *config, struct create_topics_req
         topic->replication_factor = (int16_t)config_number(config, CONFIG_DEFAULT_REPLICATION_FACTOR);
 }
 
-static struct buf *encode_request(const struct dispatch *dispatch, struct slice name, bool is_for_letters)
+static bool may_begin_creation(const struct dispatch *dispatch, struct slice name)
 {
+    ASSERT(name.n <= TOPIC_NAME_MAX);
+    if (dispatch->creation_count >= CREATIONS_MAX || dispatch->is_stopping) return false;
+    LIST_FOR_EACH (&dispatch->creations, node) {
+        const struct topic_creation *other = CONTAINER_OF(node, struct topic_creation, node);
+        if (slice_equal(name, slice_make(other->name, other->name_size))) return false;
+    }
+    return true;
+}
+
+/* `client` is NULL if the broker asks by its own right. */
+static void send_topic_creation(struct dispatch *dispatch, struct create_topics_request_topics *topic, const struct access *client)
+{
+    struct create_topics_request request = {.topics = topic, .topics_count = 1, .timeout_ms = CREATION_TIMEOUT_MS};
+    struct writer w;
+    writer_init(&w, 256);
+    enum err err = codec_encode(KMSG_CREATE_TOPICS_REQUEST, CREATE_TOPICS_VERSION, &request, &w);
+    ASSERT(err == ERR_OK);
+    struct topic_creation *creation = mem_alloc(sizeof *creation);
+    creation->dispatch = dispatch;
+    creation->is_for_client = client != NULL;
+    creation->name_size = topic->name.n;
+    memcpy(creation->name, topic->name.p, topic->name.n);
+    creation->request = writer_take(&w);
+    list_push_back(&dispatch->creations, &creation->node);
+    dispatch->creation_count++;
+    creation->forward = (struct forward){.client = client,
+                                         .api_key = API_CREATE_TOPICS,
+                                         .api_version = CREATE_TOPICS_VERSION,
+                                         .body = buf_slice(creation->request),
+                                         .timeout_ms = CREATION_TIMEOUT_MS,
+                                         .done = on_created,
+                                         .user = creation};
+    controller_channel_forward(dispatch->controller, &creation->forward);
+}
+
+static void begin_topic_creation(struct dispatch *dispatch, struct slice name, bool is_for_letters)
+{
+    if (!may_begin_creation(dispatch, name)) return;
+    if (dispatch->brokers_awaited_until_us == 0) dispatch->brokers_awaited_until_us = env_now_us(dispatch->env) + BROKERS_WAIT_US;
     struct create_topics_request_configs configs[CREATION_CONFIGS_MAX];
     struct create_topics_request_topics topic = {.name = name, .num_partitions = -1, .replication_factor = -1, .configs = configs};
-    struct create_topics_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = CREATION_TIMEOUT_MS};
-    struct writer w;
     if (slice_equal_str(name, OFFSETS_TOPIC))
         describe_offsets_topic(dispatch, &topic);
     else if (slice_equal_str(name, TRANSACTIONS_TOPIC))
@@ -129,40 +202,28 @@ static struct buf *encode_request(const struct dispatch *dispatch, struct slice 
         describe_topic(dispatch->config, &topic);
         if (is_for_letters) add_creation_config(&topic, topic_config_table[TOPIC_CONFIG_ERRORS_DEADLETTERQUEUE_GROUP_ENABLE].name, "true");
     }
-    writer_init(&w, 256);
-    enum err err = codec_encode(KMSG_CREATE_TOPICS_REQUEST, CREATE_TOPICS_VERSION, &request, &w);
-    ASSERT(err == ERR_OK);
-    return writer_take(&w);
-}
-
-static void begin_topic_creation(struct dispatch *dispatch, struct slice name, bool is_for_letters)
-{
-    ASSERT(name.n <= TOPIC_NAME_MAX);
-    if (dispatch->creation_count >= CREATIONS_MAX || dispatch->is_stopping) return;
-    LIST_FOR_EACH (&dispatch->creations, node) {
-        const struct topic_creation *other = CONTAINER_OF(node, struct topic_creation, node);
-        if (slice_equal(name, slice_make(other->name, other->name_size))) return;
-    }
-    if (dispatch->brokers_awaited_until_us == 0) dispatch->brokers_awaited_until_us = env_now_us(dispatch->env) + BROKERS_WAIT_US;
-    struct topic_creation *creation = mem_alloc(sizeof *creation);
-    creation->dispatch = dispatch;
-    creation->name_size = name.n;
-    memcpy(creation->name, name.p, name.n);
-    creation->request = encode_request(dispatch, name, is_for_letters);
-    list_push_back(&dispatch->creations, &creation->node);
-    dispatch->creation_count++;
-    creation->forward = (struct forward){.api_key = API_CREATE_TOPICS,
-                                         .api_version = CREATE_TOPICS_VERSION,
-                                         .body = buf_slice(creation->request),
-                                         .timeout_ms = CREATION_TIMEOUT_MS,
-                                         .done = on_created,
-                                         .user = creation};
-    controller_channel_forward(dispatch->controller, &creation->forward);
+    send_topic_creation(dispatch, &topic, NULL);
 }
 
 void topic_creation_start(struct dispatch *dispatch, struct slice name) { begin_topic_creation(dispatch, name, false); }
 
 void topic_creation_for_queues(struct dispatch *dispatch, struct slice name) { begin_topic_creation(dispatch, name, true); }
+
+/* Clients get half of the room, so that they cannot hold up the broker's own topics. */
+struct slice topic_creation_for_client(const struct call *call, struct create_topics_request_topics *topic, int64_t pause_ms)
+{
+    struct dispatch *dispatch = call->dispatch;
+    LIST_FOR_EACH (&dispatch->failed_creations, node) {
+        const struct failed_creation *failed = CONTAINER_OF(node, struct failed_creation, node);
+        if (!slice_equal_str(topic->name, failed->name)) continue;
+        if (env_now_us(dispatch->env) < failed->failed_us + pause_ms * 1000) return slice_str(failed->reason);
+        forget_failed_creation(dispatch, node);
+        break;
+    }
+    if (dispatch->creation_count < CREATIONS_MAX / 2 && may_begin_creation(dispatch, topic->name))
+        send_topic_creation(dispatch, topic, &call->access);
+    return SLICE_NULL;
+}
 
 void dispatch_deinit(struct dispatch *dispatch)
 {
@@ -173,6 +234,7 @@ void dispatch_deinit(struct dispatch *dispatch)
         controller_channel_cancel_forward(&creation->forward);
         creation_destroy(creation);
     }
+    for (struct list_node *node; (node = list_first(&dispatch->failed_creations));) forget_failed_creation(dispatch, node);
     leader_hold_deinit(&dispatch->hold);
     mem_free(dispatch->times);
 }

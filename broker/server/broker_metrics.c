@@ -28,7 +28,7 @@ void measure_request_memory(const struct server *server, struct metrics *metrics
 struct group_page {
     struct metrics *metrics;
     struct slice group;
-    uint32_t consumer_groups[CONSUMER_GROUP_STATES];
+    uint32_t in_state[GROUP_KINDS][CONSUMER_GROUP_STATES];
 };
 
 static void put_topic(const struct group_page *page, const struct group_topic *topic)
@@ -44,7 +44,7 @@ static void put_topic(const struct group_page *page, const struct group_topic *t
 
 static void put_group(struct group_page *page, const struct group *group)
 {
-    if (group_is_of_kind(group, GROUP_KIND_CONSUMER)) page->consumer_groups[consumer_group_state(group->consumer)]++;
+    if (group->consumer) page->in_state[group->consumer->kind][consumer_group_state(group->consumer)]++;
     if (metrics_is_full(page->metrics, METRIC_GROUP_MEMBERS)) {
         metrics_leave_out(page->metrics, 1 + group->offsets.count);
         return;
@@ -70,10 +70,13 @@ void measure_groups(const struct group_coordinator *groups, struct metrics *metr
     }
     metrics_put(metrics, METRIC_GROUPS, (double)group_count);
     metrics_put(metrics, METRIC_GROUP_OFFSETS, (double)offset_count);
-    metrics_put(metrics, METRIC_CONSUMER_GROUP_REBALANCES, (double)group_coordinator_consumer_epochs(groups));
+    metrics_put(metrics, METRIC_CONSUMER_GROUP_REBALANCES, (double)group_coordinator_epochs(groups, GROUP_KIND_CONSUMER));
+    metrics_put(metrics, METRIC_STREAMS_GROUP_REBALANCES, (double)group_coordinator_epochs(groups, GROUP_KIND_STREAMS));
     for (enum consumer_group_state state = 0; state < CONSUMER_GROUP_STATES; state++) {
         struct slice name = slice_str(consumer_group_state_name(state));
-        metrics_put_labelled(metrics, METRIC_CONSUMER_GROUPS, &name, page.consumer_groups[state]);
+        if (state != CONSUMER_GROUP_NOT_READY)
+            metrics_put_labelled(metrics, METRIC_CONSUMER_GROUPS, &name, page.in_state[GROUP_KIND_CONSUMER][state]);
+        metrics_put_labelled(metrics, METRIC_STREAMS_GROUPS, &name, page.in_state[GROUP_KIND_STREAMS][state]);
     }
 }
 

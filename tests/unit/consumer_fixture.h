@@ -4,6 +4,7 @@
 #ifndef SKIFF_TESTS_UNIT_CONSUMER_FIXTURE_H
 #define SKIFF_TESTS_UNIT_CONSUMER_FIXTURE_H
 
+#include "broker/coordinator/streams_topology.h"
 #include "tests/unit/group_fixture.h"
 #include "tests/unit/topics_fixture.h"
 
@@ -231,7 +232,8 @@ static inline void compare_consumers(const struct consumer_group *a, const struc
         ASSERT(held_set_equal(&member->holding.assigned, &other->holding.assigned));
         ASSERT(held_set_equal(&member->holding.revoking, &other->holding.revoking));
     }
-    MAP_FOR_EACH (&a->held.keys, const struct counted_key, held) ASSERT(held->count == 1);
+    MAP_FOR_EACH (&a->held.keys, const struct counted_key, held)
+        ASSERT(held->count == 1 || (a->kind == GROUP_KIND_STREAMS && held->bytes[0] == TASK_STANDBY));
 }
 
 /* With nothing on its way, memory has exactly what the log has. */

@@ -1,4 +1,4 @@
-/* A cluster for a shard of the group coordinator (broker/coordinator/group_cluster.h): topics in an array, and three settings. */
+/* A cluster for a shard of the group coordinator (broker/coordinator/group_cluster.h): topics in an array, and the settings. */
 #ifndef SKIFF_TESTS_UNIT_TOPICS_FIXTURE_H
 #define SKIFF_TESTS_UNIT_TOPICS_FIXTURE_H
 
@@ -17,7 +17,7 @@ static struct {
         char name[TOPIC_NAME_MAX + 1];
         int32_t partitions;
     } topics[TOPICS_MAX];
-    int32_t settings[3];
+    int32_t settings[STREAMS_NUM_STANDBY_REPLICAS + 1];
 } world;
 
 static inline struct uuid topic_id(uint32_t n) { return (struct uuid){{1, (uint8_t)(n >> 8), (uint8_t)n}}; }
@@ -93,8 +93,10 @@ static inline void world_init(struct group_config *config)
     world.settings[CONSUMER_SESSION_TIMEOUT_MS] = 45000;
     world.settings[CONSUMER_HEARTBEAT_INTERVAL_MS] = 5000;
     world.settings[CONSUMER_ASSIGNMENT_INTERVAL_MS] = 0;
+    world.settings[STREAMS_INITIAL_REBALANCE_DELAY_MS] = 0;
+    world.settings[STREAMS_NUM_STANDBY_REPLICAS] = 0;
     config->cluster = &world.cluster;
-    config->group_consumer_max_size = INT32_MAX;
+    config->group_consumer_max_size = config->group_share_max_size = config->group_streams_max_size = INT32_MAX;
     config->may_upgrade = config->may_downgrade = true;
     config->assignor_count = assignor_list(SLICE_LITERAL("uniform,range"), config->assignors);
 }
