@@ -34,7 +34,7 @@
  *                                                    transactions are committed, from the kill and from the naming of a successor
  *   load consumers ADDRESS TOPIC [PID...]            a KIP-848 group with a member for each partition: milliseconds and CPU milliseconds
  *                                                    until it has settled. Two lines: all members join, and one joins
- *   load share-fill ADDRESS TOPIC PARTITIONS RECORDS so many records of 100 bytes to each partition, in batches of ten
+ *   load share-fill ADDRESS TOPIC RECORDS            so many records of 100 bytes to each partition, in batches of ten
  *   load share-rate ADDRESS TOPIC GROUP MEMBERS RECORDS SECONDS [PID...]
  *                                                    members of a share group accept ten records a fetch, for so long or until they have
  *                                                    the RECORDS of one partition: confirmed records/s, and CPU microseconds for one
@@ -311,7 +311,7 @@ static const struct command {
     {"txn-read", 4, 99, load_txn_read},
     {"txn-failover", 5, 5, load_txn_failover},
     {"consumers", 2, 99, load_consumers},
-    {"share-fill", 4, 4, load_share_fill},
+    {"share-fill", 3, 3, load_share_fill},
     {"share-rate", 6, 99, load_share_rate},
     {"share-check", 4, 4, load_share_check},
     {"fill", 4, 4, load_fill},

@@ -14,25 +14,32 @@ enum { FEED_RECORDS = 25, FEED_BACKLOG = 500, STEP_RECORDS = 2000, RELEASED_EVER
 
 /* ---- the benchmark ---- */
 
-static bool fill_shared_partition(const char *address, const char *topic, int32_t partition, int64_t batches)
+/* Each request has a batch for each partition that the broker leads. */
+static bool fill_at_broker(const struct raw_topic *about, int32_t broker, const char *topic, int64_t batches)
 {
     struct wire w;
-    struct buf *frame = raw_spread_frame(topic, 1, partition, 1, SHARER_RECORDS, JOB_BYTES);
-    bool ok = raw_open_leader(address, topic, partition, &w);
-    for (int64_t i = 0; ok && i < batches + FILL_IN_FLIGHT; i++)
+    int32_t *led = mem_calloc((size_t)about->partitions, sizeof *led), count = 0;
+    for (int32_t p = 0; p < about->partitions; p++)
+        if (about->leaders[p] == about->broker[broker].id) led[count++] = p;
+    struct buf *frame = raw_listed_frame(topic, 1, led, count, SHARER_RECORDS, JOB_BYTES);
+    bool ok = wire_open(&w, about->broker[broker].address, RAW_TIMEOUT_MS);
+    for (int64_t i = 0; ok && count > 0 && i < batches + FILL_IN_FLIGHT; i++)
         ok = (i >= batches || wire_send(&w, buf_slice(frame))) && (i < FILL_IN_FLIGHT || load_take_ack(&w));
     buf_unref(frame);
     wire_close(&w);
+    mem_free(led);
     return ok;
 }
 
 int load_share_fill(char **arguments, int count)
 {
+    struct raw_topic about;
     (void)count;
-    for (int32_t p = 0; p < load_number(arguments[2]); p++)
-        if (!fill_shared_partition(arguments[0], arguments[1], p, load_number(arguments[3]) / SHARER_RECORDS))
-            return load_fail("a request was refused");
-    return 0;
+    bool ok = raw_describe(arguments[0], arguments[1], &about) && about.partitions > 0 && about.leaderless == 0;
+    for (int32_t i = 0; ok && i < about.brokers; i++)
+        ok = fill_at_broker(&about, i, arguments[1], load_number(arguments[2]) / SHARER_RECORDS);
+    raw_topic_deinit(&about);
+    return ok ? 0 : load_fail("a partition has no leader, or a request was refused");
 }
 
 struct share_tally {

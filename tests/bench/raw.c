@@ -198,6 +198,15 @@ struct buf *raw_produce_frame(const char *topic, int16_t acks, int32_t records, 
 
 struct buf *raw_spread_frame(const char *topic, int16_t acks, int32_t first, int32_t partitions, int32_t records, size_t size)
 {
+    int32_t *indexes = mem_calloc((size_t)partitions, sizeof *indexes);
+    for (int32_t i = 0; i < partitions; i++) indexes[i] = first + i;
+    struct buf *frame = raw_listed_frame(topic, acks, indexes, partitions, records, size);
+    mem_free(indexes);
+    return frame;
+}
+
+struct buf *raw_listed_frame(const char *topic, int16_t acks, const int32_t *indexes, int32_t partitions, int32_t records, size_t size)
+{
     struct writer w;
     writer_init(&w, (size_t)records * (size + 16) + 256);
     wire_put_string(&w, NULL); /* transactional id */
@@ -207,7 +216,7 @@ struct buf *raw_spread_frame(const char *topic, int16_t acks, int32_t first, int
     wire_put_string(&w, topic);
     writer_i32(&w, partitions);
     for (int32_t i = 0; i < partitions; i++) {
-        writer_i32(&w, first + i);
+        writer_i32(&w, indexes[i]);
         size_t length_at = writer_size(&w);
         writer_i32(&w, 0); /* of the records, patched */
         write_batch(&w, records, size);

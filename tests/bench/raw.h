@@ -40,6 +40,7 @@ void raw_put_record(struct writer *w, int32_t delta, size_t size);
 struct buf *raw_produce_frame(const char *topic, int16_t acks, int32_t records, size_t size);
 /* The same with such a batch for each of so many partitions from `first` on. */
 struct buf *raw_spread_frame(const char *topic, int16_t acks, int32_t first, int32_t partitions, int32_t records, size_t size);
+struct buf *raw_listed_frame(const char *topic, int16_t acks, const int32_t *indexes, int32_t partitions, int32_t records, size_t size);
 /* The first error in a Produce answer (a frame as wire_receive() gives it). */
 int raw_produce_error(const struct buf *answer);
 /* The body of a Fetch of one partition, v4 (before zstd, before sessions) or v11. */

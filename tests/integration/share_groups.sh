@@ -28,7 +28,7 @@ kill_leader_of() { # TOPIC WHO-THAT-IS
   must "the group goes on with $2" group_goes_on
 }
 
-start_cluster 3 --set offsets.topic.num.partitions=1 --set share.coordinator.state.topic.num.partitions=1 \
+start_cluster 3 --set log.retention.ms=-1 --set offsets.topic.num.partitions=1 --set share.coordinator.state.topic.num.partitions=1 \
   --set group.share.min.heartbeat.interval.ms=200 --set group.share.heartbeat.interval.ms=200 --set "group.share.delivery.count.limit=$delivery_limit"
 must "a topic is created" "$tools/load" create "$(address_of 0)" jobs 3 3
 must "the group begins at the first record" \
