@@ -47,7 +47,7 @@ void schema_destroy(struct schema *schema);
 
 enum schema_form {
     SCHEMA_CANONICAL,  /* what the registry stores, compares and returns */
-    SCHEMA_NORMALIZED, /* the same under normalize=true; parsing it gives a schema whose canonical text it is */
+    SCHEMA_NORMALIZED, /* the same under normalize=true */
     SCHEMA_RESOLVED,   /* format=resolved. Avro: with the referenced types written out. Others: canonical. */
     SCHEMA_SERIALIZED, /* format=serialized. Protobuf: a FileDescriptorProto in base64. Others: canonical. */
 };

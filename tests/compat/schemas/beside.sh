@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# broker/schemas gives the answers of the reference implementations, on generated schemas: of Apache Avro and of protoc, and of the classes
+# of Confluent's registry if SCHEMA_REGISTRY names a checkout of it. Maven Central does not have those.
+set -uo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+root=$here/../../..
+build=$root/build/compat/schemas
+ours=$root/build/release/schema-answers
+pairs=${SCHEMA_PAIRS:-5000}
+export PYTHONDONTWRITEBYTECODE=1
+. "$here/../java/fetch.sh"
+
+if ! missing=$(needs python3 java javac mvn && fetch "$here" "$build"); then
+  echo "1..0 # SKIP schemas: $missing"
+  exit 0
+fi
+status=0
+beside() { # TYPE CLASS [CLASSPATH]
+  "$here/beside.py" "$1" "$pairs" "$ours" java -Dslf4j.internal.verbosity=ERROR -cp "$build/classes:$build/libs/*:${3:-}" "$2" || status=1
+}
+
+javac -proc:none -d "$build/classes" -cp "$build/libs/*" "$here/Answers.java" || exit 1
+beside AVRO Answers
+
+if [[ -n ${SCHEMA_REGISTRY:-} ]]; then
+  sources=$(printf '%s:' "$SCHEMA_REGISTRY"/{client,{protobuf,json-schema}-provider,{avro,protobuf,schema}-types}/src/main/java)
+  javac -nowarn -proc:none -d "$build/classes" -cp "$build/libs/*" -sourcepath "$sources" "$here"/*.java || exit 1
+  for type in AVRO; do beside "$type" RegistryAnswers "$SCHEMA_REGISTRY/json-schema-provider/src/main/resources"; done
+else
+  echo "ok - schemas beside Confluent's registry # SKIP SCHEMA_REGISTRY names no checkout"
+fi
+exit "$status"
