@@ -233,7 +233,12 @@ static void fill(struct run *run, struct ask *ask)
         ask->in.offset_delete = (struct offset_delete_request){.topics = &ask->delete_topic, .topics_count = 1};
         break;
     case GROUP_CONSUMER_HEARTBEAT: fill_consumer_heartbeat(run, ask, generation); break;
-    default: break;
+    case GROUP_DELETE:
+    case GROUP_SHARE_HEARTBEAT:
+    case GROUP_SHARE_ALTER:
+    case GROUP_SHARE_ERASE:
+    case GROUP_SHARE_REPORT:
+    case GROUP_STREAMS_HEARTBEAT: break;
     }
     ask->request.in.join = &ask->in.join; /* the first member of each union is where all begin */
 }
