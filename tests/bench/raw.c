@@ -26,6 +26,15 @@ static struct buf *ask(const char *address, int16_t key, int16_t version, struct
     return frame;
 }
 
+bool raw_open_and_greet(struct wire *w, const char *address)
+{
+    struct reader r;
+    struct buf *frame = wire_open(w, address, RAW_TIMEOUT_MS) ? wire_call(w, WIRE_API_VERSIONS, 0, false, slice_str(""), &r) : NULL;
+    bool is_answered = frame != NULL;
+    buf_unref(frame);
+    return is_answered;
+}
+
 struct buf *raw_frame(int16_t key, int16_t version, struct slice body)
 {
     struct writer w;
@@ -189,6 +198,15 @@ struct buf *raw_produce_frame(const char *topic, int16_t acks, int32_t records, 
 
 struct buf *raw_spread_frame(const char *topic, int16_t acks, int32_t first, int32_t partitions, int32_t records, size_t size)
 {
+    int32_t *indexes = mem_calloc((size_t)partitions, sizeof *indexes);
+    for (int32_t i = 0; i < partitions; i++) indexes[i] = first + i;
+    struct buf *frame = raw_listed_frame(topic, acks, indexes, partitions, records, size);
+    mem_free(indexes);
+    return frame;
+}
+
+struct buf *raw_listed_frame(const char *topic, int16_t acks, const int32_t *indexes, int32_t partitions, int32_t records, size_t size)
+{
     struct writer w;
     writer_init(&w, (size_t)records * (size + 16) + 256);
     wire_put_string(&w, NULL); /* transactional id */
@@ -198,7 +216,7 @@ struct buf *raw_spread_frame(const char *topic, int16_t acks, int32_t first, int
     wire_put_string(&w, topic);
     writer_i32(&w, partitions);
     for (int32_t i = 0; i < partitions; i++) {
-        writer_i32(&w, first + i);
+        writer_i32(&w, indexes[i]);
         size_t length_at = writer_size(&w);
         writer_i32(&w, 0); /* of the records, patched */
         write_batch(&w, records, size);
@@ -301,7 +319,7 @@ bool raw_is_coming_up(int error)
 }
 
 /* v1. */
-static bool find_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX])
+bool raw_find_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX])
 {
     struct writer body;
     struct reader r;
@@ -326,7 +344,7 @@ static bool find_coordinator(const char *address, enum raw_key_type type, const 
 bool raw_await_coordinator(const char *address, enum raw_key_type type, const char *key, char coordinator[RAW_ADDRESS_MAX])
 {
     int64_t deadline_us = raw_now_us() + (int64_t)RAW_TIMEOUT_MS * 1000;
-    while (!find_coordinator(address, type, key, coordinator)) {
+    while (!raw_find_coordinator(address, type, key, coordinator)) {
         if (raw_now_us() > deadline_us) return false;
         (void)usleep(1000);
     }
