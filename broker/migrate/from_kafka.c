@@ -127,6 +127,8 @@ static const char *check_adopted_config(const struct config_record *record, cons
     if (!setting) return "Skiff does not have it";
     if (!setting_parse(setting, str_trim(record->value), &number, why)) return why;
     if (number && strcmp(setting->range, "false") == 0) return setting->doc;
+    if (number && setting == &topic_config_table[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE])
+        return "Skiff cannot read what Kafka's plugins have stored, so mirror the topic if those records are needed";
     if (is_of_broker && record->resource_name.n > 0 && dynamic_config_mode(setting) == DYNAMIC_CONFIG_CLUSTER)
         return "Skiff has it only for all brokers";
     return NULL;

@@ -1,5 +1,6 @@
 /* See translate.h. Records have the versions of METADATA_VERSION_WITH_DIRECTORIES, which every later Kafka reads. */
 #include "broker/migrate/translate.h"
+#include "common/config/config_rules.h"
 #include "common/config/group_config.h"
 #include "common/config/topic_config.h"
 #include "controller/metadata/config_control.h"
@@ -92,6 +93,8 @@ static void export_configs(const struct exporting *out, enum config_resource typ
         if (strncmp(config->name, NOTE_OFFLINE, strlen(NOTE_OFFLINE)) == 0)
             findings_refuse(out->findings, "a replica of %s is in a log directory that is offline: mend or remove that directory first",
                             owner);
+        else if (type == CONFIG_RESOURCE_TOPIC && strcmp(config->name, "remote.storage.enable") == 0 && topic_flag_is_on(record.value))
+            findings_refuse(out->findings, "%s is tiered, and Kafka cannot read Skiff's objects: mirror it, or switch that off", owner);
         else if (is_only_skiffs(type, config->name))
             findings_remark(out->findings, "%s=%s of %s is left out: Kafka has no such setting", config->name, config->value,
                             *owner ? owner : "all brokers");

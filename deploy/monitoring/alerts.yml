@@ -121,6 +121,14 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
           runbook: docs/RUNBOOK.md#skiffoutoffiles
 
+      - alert: SkiffStoreFailing
+        expr: increase(skiff_tier_errors_total[2m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Calls of {{ $labels.instance }} to the object store keep failing."
+          runbook: docs/RUNBOOK.md#skiffstorefailing
+
       - alert: SkiffGroupLag
         # Not skiff_group_lag, which lacks the partitions that have no replica on the coordinator.
         expr: sum by (job, group, topic) (max by (job, topic, partition) (skiff_partition_high_watermark) - on (job, topic, partition) group_right () max by (job, group, topic, partition) (skiff_group_committed_offset)) > 100000

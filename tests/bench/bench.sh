@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Skiff beside Apache Kafka on this machine, in one run:
 #
-#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--partitions 10000] [--only SYSTEM,...] [--quick] [--bytes | --small | --cost | --groups | --kills | --storage | --transactions | --share-groups | --million | --shards]
+#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--partitions 10000] [--only SYSTEM,...] [--quick] [--bytes | --small | --cost | --groups | --kills | --storage | --transactions | --share-groups | --tiered | --million | --shards]
 #
 # Four systems in turn, round by round: skiff-os and kafka (no flush before an acknowledgement: Kafka's default), skiff-fsync
 # (Skiff's default) and kafka-fsync (flush.messages=1). The load generator sends both the same bytes. Single results are in
@@ -10,7 +10,8 @@
 # with 200 MB, a few minutes with Kafka, no spread. The other options measure one part only. --bytes: large
 # batches; --small: small requests; --cost: both; --groups: consumer groups, many partitions and many connections; --kills: what a client sees of
 # a killed node; --storage: compaction, recovery, cold reads and a restart with so many --partitions, in one round unless --rounds
-# says more; --transactions: transactions and rebalances of KIP-848; --share-groups: groups of 10 and 1,000 members, in one round
+# says more; --transactions: transactions and rebalances of KIP-848; --tiered: copies to an object store and reads from there, in one round;
+# --share-groups: groups of 10 and 1,000 members, in one round
 # unless --rounds says more; --million: a million partitions, or so many --partitions, in one
 # round, only on Skiff, and only with this option: it takes 10 GB. --shards: one shard beside two, also only on Skiff and with this
 # option: it writes ten times --megabytes. SKIFF_SERVER names another program for Skiff's columns.
@@ -24,12 +25,13 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/build/release
 work=$root/build/bench
 client_program=$tools/failover-client
-rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts="bytes small groups kills storage transactions share-groups"
+rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts="bytes small groups kills storage transactions share-groups tiered" helper_pid=
 . "$root/deploy/demo/steer.sh"
 . "$root/tests/compat/kafka-env.sh"
 . "$root/tests/bench/storage.sh"
 . "$root/tests/bench/transactions.sh"
 . "$root/tests/bench/share_groups.sh"
+. "$root/tests/bench/tiered.sh"
 . "$root/tests/bench/million.sh"
 . "$root/tests/bench/shards.sh"
 . "$root/tests/bench/promise.sh"
@@ -43,22 +45,23 @@ while (($#)); do
     --quick) rounds=1 megabytes=200; shift ;;
     --cost) parts="bytes small"; shift ;;
     --cold) cold=1; shift ;;
-    --bytes | --small | --groups | --kills | --storage | --transactions | --share-groups | --million | --shards) parts=${1#--}; shift ;;
+    --bytes | --small | --groups | --kills | --storage | --transactions | --share-groups | --tiered | --million | --shards) parts=${1#--}; shift ;;
     *) sed -n '4p' "${BASH_SOURCE[0]}" | sed 's/^# *//' >&2; exit 2 ;;
   esac
 done
 restarted_partitions=${wanted_partitions:-10000} wide_partitions=${wanted_partitions:-1000000}
-if [[ $parts == storage || $parts == share-groups || $parts == million ]]; then rounds=${rounds:-1}; else rounds=${rounds:-3}; fi
+if [[ $parts == storage || $parts == share-groups || $parts == tiered || $parts == million ]]; then rounds=${rounds:-1}; else rounds=${rounds:-3}; fi
 
 measures() { [[ " $parts " == *" $1 "* ]]; } # PART
 cluster() { "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
 record() { echo "$system $1 $2" >>"$work/results"; printf '  %-12s %-38s %s\n' "$system" "$1" "$2"; }
 leave() {
   client_abort
+  [[ -z $helper_pid ]] || kill "$helper_pid"
   for pid_file in "$work"/cluster/*/pid; do
     [[ -e $pid_file ]] && cluster stop >/dev/null 2>&1 && break
   done
-  rm -rf "$work/cluster" "$work/holes"
+  rm -rf "$work/cluster" "$work/holes" "$tier_store"
 }
 
 # ---- the systems -----------------------------------------------------------------------------------------------------
@@ -328,9 +331,10 @@ run_system() { # NAME
   if measures storage && [[ $1 != kafka-fsync ]]; then measure_storage; fi
   if measures transactions; then measure_transactions; fi
   if measures share-groups; then measure_share_groups; fi
+  if measures tiered && [[ $1 == skiff-os || $1 == kafka ]]; then measure_tiered; fi
   if measures million && [[ $1 == skiff-* ]]; then measure_million; fi
   if measures shards && [[ $1 == skiff-* ]]; then measure_shards; fi
-  [[ $parts != storage && $parts != transactions && $parts != share-groups && $parts != million && $parts != shards ]] || return 0
+  [[ $parts != storage && $parts != transactions && $parts != share-groups && $parts != tiered && $parts != million && $parts != shards ]] || return 0
   choose_system "$1" 1
   if measures bytes; then measure_one_node; fi
   if measures small; then measure_small_requests; fi
@@ -397,6 +401,7 @@ ROWS
   storage_rows
   transaction_rows
   share_rows
+  tier_rows
   million_rows
   shard_rows
 }

@@ -226,6 +226,16 @@ page_skiffoutoffiles() {
   FILES=$(ulimit -Hn) step 2
 }
 
+page_skiffstorefailing() {
+  create_topic archive remote.storage.enable=true segment.ms=100 --partitions 1 --replication-factor 1
+  on_node "$(leader_of 0 archive 0)"
+  given mv "$work/bucket" "$work/unmounted"
+  given produce archive 10
+  fires "to the object store keep failing"
+  step 1 "$work/bucket" "lag_bytes [1-9]"
+  given mv "$work/unmounted" "$work/bucket"
+}
+
 page_skiffgrouplag() {
   export GROUP=reports
   create_topic clicks --partitions 1 --replication-factor 2
@@ -264,7 +274,11 @@ configure_nodes 3
 for i in 0 1 2; do
   given give_volume "$i" 200m
   set_setting "$i" log.dirs "$TEST_VOLUMES/$i/data,$TEST_VOLUMES/$i/second"
+  set_setting "$i" remote.log.storage.system.enable true
+  set_setting "$i" remote.log.storage.url "file://$work/bucket"
+  set_setting "$i" remote.log.manager.task.interval.ms 100
 done
+mkdir "$work/bucket"
 given cluster start --wait
 start_prometheus
 create_orders

@@ -164,6 +164,17 @@ page_back_up_and_restore() {
   step 3
 }
 
+page_keep_old_records_in_a_bucket() {
+  local -x STORE=file://$work/bucket TOPIC=orders MILLISECONDS=100
+  mkdir "$work/bucket"
+  begin 3 3 remote.log.manager.task.interval.ms 100
+  stream
+  for i in 0 1 2; do on_node "$i" && step 1; done
+  step 2
+  given await 60 shows orders:0:1000 admin get-offsets --topic orders --time earliest-local
+  step 3 orders:0:999 orders:0:1000
+}
+
 page_secure_a_cluster() {
   local new_key=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2) node
   local -x KEYSTORE=$work/node.pem TRUSTSTORE=$work/ca.crt PASSWORD=secret APP=app APP_PASSWORD=other TOPIC GROUP='*' SKIFF_COMMAND_CONFIG KCAT_CONFIG
