@@ -297,6 +297,13 @@ const struct group_shard *group_coordinator_shard(const struct group_coordinator
     return !office || *error ? NULL : shard_in(office);
 }
 
+const struct group_shard *group_coordinator_shard_at(const struct group_coordinator *c, int32_t partition)
+{
+    enum kafka_error error;
+    const struct office *office = shell_office_at(&c->shell, partition, &error);
+    return office ? shard_in(office) : NULL;
+}
+
 const struct group_shard *group_coordinator_next(const struct group_coordinator *c, uint32_t *position)
 {
     const struct office *office = shell_next_office(&c->shell, position);

@@ -48,6 +48,8 @@ NODISCARD enum kafka_error group_coordinator_write_marker(struct group_coordinat
 /* The shard that has the group, or NULL if this broker must not answer for it; then *error says why. */
 const struct group_shard *group_coordinator_shard(const struct group_coordinator *coordinator, struct slice group_id,
                                                   enum kafka_error *error);
+/* The shard of a partition of __consumer_offsets; NULL if it does not serve here. The caller checks the lease. */
+const struct group_shard *group_coordinator_shard_at(const struct group_coordinator *coordinator, int32_t partition);
 /* The shards that serve, one after the other: start with *position = 0; NULL at the end. */
 const struct group_shard *group_coordinator_next(const struct group_coordinator *coordinator, uint32_t *position);
 /* Whether group.version and group.coordinator.rebalance.protocols allow the consumer protocol. */

@@ -1,4 +1,5 @@
 /* One loop of a broker, put together. See server_internal.h. */
+#include "broker/groups/catalog.h"
 #include "broker/groups/hanging_watch.h"
 #include "broker/groups/txn_coordinator.h"
 #include "broker/handlers/share_calls.h"
@@ -402,6 +403,8 @@ enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_name
     shard->queues =
         queues_create(&(struct queues_options){shard->env, shard->config, &shard->image, shard->replicas, shard->controller,
                                                config_node_id(shard->config), replicas_of_shard, create_topic_of_queues, shard});
+    shard->catalog = catalog_create(
+        &(struct catalog_sources){shard->env, shard->config, &shard->image, shard->replicas, shard->controller, shard->groups});
     open_dispatch(shard);
     group_coordinator_set_authorizer(shard->groups, shard->dispatch.authorizer);
     shard->server.memory.limit /= node->layout.count;
@@ -413,6 +416,8 @@ enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_name
 
 void broker_shard_stop_coordinators(struct broker_shard *shard)
 {
+    catalog_destroy(shard->catalog);
+    shard->catalog = NULL;
     hanging_watch_stop(shard->hanging);
     txn_coordinator_stop(shard->transactions, env_now_us(shard->env));
     group_coordinator_stop(shard->groups, env_now_us(shard->env));

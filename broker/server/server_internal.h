@@ -37,6 +37,7 @@ struct broker_shard {
     struct txn_coordinator *transactions;
     struct queues *queues;
     struct hanging_watch *hanging;
+    struct catalog *catalog; /* NULL: there is no object store, or the shard has stopped */
     struct node_security *security;
     struct dispatch dispatch;
     struct server server;
