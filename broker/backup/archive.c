@@ -101,8 +101,7 @@ bool archive_file_add(struct job *job, struct archive_file *out, const struct re
     saved->bytes += (int64_t)batch->bytes.n;
     saved->crc = crc32c_extend(saved->crc, batch->bytes);
     saved->has_log_append_time |= record_batch_is_log_append_time(batch);
-    if (batch->max_timestamp > 0 && (saved->oldest_ms == 0 || batch->max_timestamp < saved->oldest_ms))
-        saved->oldest_ms = batch->max_timestamp;
+    manifest_note_time(saved, batch->max_timestamp);
     return write_archive_file(job, out, batch->bytes);
 }
 

@@ -10,7 +10,7 @@ struct backup_setting {
     struct slice name, value;
 };
 struct backup_options {
-    const char *directory;
+    const char *directory; /* NULL: store_url is the source of a restore */
     const char *bootstrap;
     int64_t timeout_ms;        /* how long one step is repeated */
     const char *const *topics; /* names or shell patterns; none: all topics */
@@ -21,6 +21,8 @@ struct backup_options {
     bool may_expire;            /* records that are older than retention.ms are no reason to refuse */
     const struct backup_setting *settings;
     size_t setting_count;
+    /* For a restore from the object store of tiered storage. NULL: not given. */
+    const char *store_url, *s3_endpoint, *s3_region, *cluster_id;
 };
 
 bool backup_save(const struct backup_options *options);

@@ -2,7 +2,13 @@
 #ifndef SKIFF_BROKER_BACKUP_BACKUP_INTERNAL_H
 #define SKIFF_BROKER_BACKUP_BACKUP_INTERNAL_H
 
-#include "broker/backup/archive.h"
+#include "broker/backup/bucket.h"
+
+/* Reads a partition from where the job restores. */
+static inline bool source_read(struct job *job, const Skiff__BackupTopic *topic, int32_t partition, archive_take_fn *take, void *context)
+{
+    return (job->store ? bucket_read : archive_read)(job, topic, partition, take, context);
+}
 
 /* committed.c */
 /* Adds what every group has committed for the topics of the manifest. */

@@ -85,17 +85,6 @@ static const struct offset_fetch_response_groups *ask_committed(struct job *job,
     return *attempt == ATTEMPT_DONE ? answer->groups : NULL;
 }
 
-/* The list doubles whenever its length is a power of two. */
-static void append_saved_group(struct job *job, Skiff__BackupTopic *topic, Skiff__BackupGroup *group)
-{
-    if ((topic->n_groups & (topic->n_groups - 1)) == 0) {
-        Skiff__BackupGroup **longer = manifest_list(job, max_size(1, 2 * topic->n_groups));
-        for (size_t i = 0; i < topic->n_groups; i++) longer[i] = topic->groups[i];
-        topic->groups = longer;
-    }
-    topic->groups[topic->n_groups++] = group;
-}
-
 /* Leaves out partitions that were added after the backup began. */
 static void note_committed(struct job *job, Skiff__BackupTopic *topic, struct slice name,
                            const struct offset_fetch_response_groups_topics *of)
@@ -112,7 +101,7 @@ static void note_committed(struct job *job, Skiff__BackupTopic *topic, struct sl
         saved->metadata = pb_lend_bytes(arena_copy(&job->arena, told->metadata));
         group->offsets[group->n_offsets++] = saved;
     }
-    if (group->n_offsets > 0) append_saved_group(job, topic, group);
+    if (group->n_offsets > 0) manifest_add_group(job, topic, group);
 }
 
 struct group_to_save {

@@ -49,7 +49,7 @@ char *job_keep(struct job *job, struct slice text)
 
 const char *job_printable(struct job *job, struct slice text)
 {
-    uint8_t *copy = arena_alloc(job_scratch(job), text.n + 1);
+    uint8_t *copy = arena_alloc(job->client ? job_scratch(job) : &job->arena, text.n + 1);
     for (size_t i = 0; i < text.n; i++) copy[i] = text.p[i] < ' ' || text.p[i] == 0x7f ? (uint8_t)'?' : text.p[i];
     return (const char *)copy;
 }

@@ -19,8 +19,9 @@ struct job {
     const struct backup_options *options;
     struct arena arena; /* lives as long as the job */
     struct client *client;
-    uint64_t connects; /* how often the brokers were looked up */
-    bool *is_silent;   /* for each of client_nodes(): it has not answered since the last look-up */
+    struct store_reader *store; /* NULL: the source is no object store */
+    uint64_t connects;          /* how often the brokers were looked up */
+    bool *is_silent;            /* for each of client_nodes(): it has not answered since the last look-up */
     const char *cluster_id;
     char reason[1024];
 };
@@ -31,7 +32,7 @@ void job_deinit(struct job *job);
 bool job_fail(struct job *job, const char *format, ...) PRINTF_LIKE(2, 3);
 /* A copy with a NUL at its end that lives as long as the job. */
 char *job_keep(struct job *job, struct slice text);
-/* A copy in job_scratch() without characters that could control a terminal. */
+/* A copy without characters that could control a terminal: in job_scratch(), or in the job's arena before job_connect(). */
 const char *job_printable(struct job *job, struct slice text);
 
 /* ---- steps ---- */

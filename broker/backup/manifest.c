@@ -24,7 +24,8 @@ void *manifest_list(struct job *job, size_t count) { return arena_calloc(&job->a
 bool manifest_has_room(struct job *job)
 {
     return job->arena.used <= MANIFEST_BYTES_MAX ||
-           job_fail(job, "settings and committed offsets take more than %zu MiB: make several backups with --topic",
+           job_fail(job,
+                    "settings, committed offsets and lists of segments take more than %zu MiB: take fewer topics at a time with --topic",
                     MANIFEST_BYTES_MAX >> 20);
 }
 
@@ -46,7 +47,7 @@ bool manifest_is_topic_name(const char *name)
     return size > 0 && size <= TOPIC_NAME_MAX && !name[size] && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 }
 
-static bool is_saved_group_sound(const Skiff__BackupGroup *group, size_t partition_count)
+bool manifest_is_group_sound(const Skiff__BackupGroup *group, size_t partition_count)
 {
     for (size_t i = 0; i < group->n_offsets; i++) {
         const Skiff__BackupOffset *saved = group->offsets[i];
@@ -55,7 +56,7 @@ static bool is_saved_group_sound(const Skiff__BackupGroup *group, size_t partiti
     return group->name.len <= INT16_MAX && group->n_offsets <= partition_count;
 }
 
-static bool is_saved_topic_sound(const Skiff__BackupTopic *topic)
+bool manifest_is_topic_sound(const Skiff__BackupTopic *topic)
 {
     for (size_t i = 0; i < topic->n_partitions; i++) {
         const Skiff__BackupPartition *saved = topic->partitions[i];
@@ -64,7 +65,7 @@ static bool is_saved_topic_sound(const Skiff__BackupTopic *topic)
     for (size_t i = 0; i < topic->n_settings; i++)
         if (strlen(topic->settings[i]->name) > INT16_MAX || strlen(topic->settings[i]->value) > INT16_MAX) return false;
     for (size_t i = 0; i < topic->n_groups; i++)
-        if (!is_saved_group_sound(topic->groups[i], topic->n_partitions)) return false;
+        if (!manifest_is_group_sound(topic->groups[i], topic->n_partitions)) return false;
     return manifest_is_topic_name(topic->name) && topic->n_partitions > 0 && topic->n_partitions <= TOPIC_PARTITIONS_MAX &&
            topic->replication_factor > 0 && topic->replication_factor <= INT16_MAX;
 }
@@ -74,7 +75,7 @@ static bool check_manifest(struct job *job, const Skiff__Backup *backup)
     if (!backup || pb_has_unknown(&backup->base))
         return job_fail(job, "the manifest has a newer format: use the version of skiff that made it");
     for (size_t i = 0; i < backup->n_topics; i++)
-        if (!is_saved_topic_sound(backup->topics[i]) || (i > 0 && strcmp(backup->topics[i - 1]->name, backup->topics[i]->name) >= 0))
+        if (!manifest_is_topic_sound(backup->topics[i]) || (i > 0 && strcmp(backup->topics[i - 1]->name, backup->topics[i]->name) >= 0))
             return job_fail(job, "the manifest is damaged: topic number %zu is not valid", i + 1);
     return true;
 }
@@ -128,6 +129,22 @@ Skiff__BackupTopic *manifest_find(const Skiff__Backup *backup, struct slice name
 {
     Skiff__BackupTopic **found = bsearch(&name, backup->topics, backup->n_topics, sizeof(void *), compare_with_saved_topic);
     return found ? *found : NULL;
+}
+
+/* The list doubles whenever its length is a power of two. */
+void manifest_add_group(struct job *job, Skiff__BackupTopic *topic, Skiff__BackupGroup *group)
+{
+    if ((topic->n_groups & (topic->n_groups - 1)) == 0) {
+        Skiff__BackupGroup **longer = manifest_list(job, max_size(1, 2 * topic->n_groups));
+        for (size_t i = 0; i < topic->n_groups; i++) longer[i] = topic->groups[i];
+        topic->groups = longer;
+    }
+    topic->groups[topic->n_groups++] = group;
+}
+
+void manifest_note_time(Skiff__BackupPartition *saved, int64_t max_timestamp)
+{
+    if (max_timestamp > 0 && (saved->oldest_ms == 0 || max_timestamp < saved->oldest_ms)) saved->oldest_ms = max_timestamp;
 }
 
 void manifest_print_topic(const char *verb, const Skiff__BackupTopic *topic)

@@ -21,11 +21,16 @@ struct buf *manifest_encode(const Skiff__Backup *backup);
 /* NULL: the job has the reason. The names of topics are safe in paths, and all numbers are in their ranges. */
 Skiff__Backup *manifest_decode(struct job *job, struct slice bytes);
 bool manifest_is_topic_name(const char *name);
+bool manifest_is_topic_sound(const Skiff__BackupTopic *topic);
+bool manifest_is_group_sound(const Skiff__BackupGroup *group, size_t partition_count);
 
 /* Sorts the topics, and keeps only what the options choose. Fails if a pattern matches no topic of `place`, which the message names. */
 bool manifest_choose(struct job *job, Skiff__Backup *backup, const char *place);
 /* NULL: the topic is not there. */
 Skiff__BackupTopic *manifest_find(const Skiff__Backup *backup, struct slice name);
+void manifest_add_group(struct job *job, Skiff__BackupTopic *topic, Skiff__BackupGroup *group);
+/* Keeps oldest_ms up to date with the newest timestamp of a batch. */
+void manifest_note_time(Skiff__BackupPartition *saved, int64_t max_timestamp);
 /* Prints one line with the numbers of the topic, after `verb`. */
 void manifest_print_topic(const char *verb, const Skiff__BackupTopic *topic);
 

@@ -88,3 +88,13 @@ bool repack_split(struct job *job, const struct record_batch *batch, int64_t fro
     record_iterator_deinit(&records);
     return ok && hand_over_run(job, &run, take, context);
 }
+
+bool repack_without_txn(struct job *job, const struct record_batch *batch, archive_take_fn *take, void *context)
+{
+    struct record_batch plain;
+    struct buf *bytes = buf_copy(batch->bytes);
+    record_batch_clear_transactional(bytes->data, bytes->size);
+    bool ok = record_batch_parse(buf_slice(bytes), &plain) == ERR_OK && take(job, context, &plain);
+    buf_unref(bytes);
+    return ok;
+}

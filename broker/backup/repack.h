@@ -16,5 +16,7 @@ bool repack_add(struct repack *repack, const struct record_batch *batch, size_t 
 struct buf *repack_take(struct repack *repack);
 /* Hands the records from offset `from` on to `take`, in batches as a producer makes them: without gaps and without a delete horizon. */
 bool repack_split(struct job *job, const struct record_batch *batch, int64_t from, archive_take_fn *take, void *context);
+/* Hands a batch of a committed transaction to `take` as a plain one. */
+bool repack_without_txn(struct job *job, const struct record_batch *batch, archive_take_fn *take, void *context);
 
 #endif

@@ -142,7 +142,7 @@ static bool upload_partition(struct job *job, struct upload *u, const Skiff__Bac
     const Skiff__BackupPartition *saved = topic->partitions[u->partition];
     u->next_offset = 0;
     u->count_max = saved->removed > 0 ? REQUEST_BATCHES_MAX : 1;
-    bool ok = upload_up_to(job, u, saved->start_offset) && archive_read(job, topic, u->partition, take_saved_batch, u) &&
+    bool ok = upload_up_to(job, u, saved->start_offset) && source_read(job, topic, u->partition, take_saved_batch, u) &&
               upload_up_to(job, u, saved->end_offset) && send_upload(job, u);
     buf_unref(repack_take(&u->merged));
     clear_upload(u);

@@ -142,24 +142,15 @@ static void end_if_copied_alike(struct download *d)
     d->is_doubtful = false;
 }
 
-static bool save_trimmed(struct job *job, void *out, const struct record_batch *batch) { return archive_file_add(job, out, batch); }
-
-static bool save_without_txn(struct job *job, struct download *d, const struct record_batch *batch)
-{
-    struct record_batch plain;
-    struct buf *bytes = buf_copy(batch->bytes);
-    record_batch_clear_transactional(bytes->data, bytes->size);
-    bool ok = record_batch_parse(buf_slice(bytes), &plain) == ERR_OK && archive_file_add(job, &d->out, &plain);
-    buf_unref(bytes);
-    return ok;
-}
+static bool save_repacked(struct job *job, void *out, const struct record_batch *batch) { return archive_file_add(job, out, batch); }
 
 /* The log may start inside this batch. The records before the start are deleted, and must not come back with a restore. */
 static bool save_live_records(struct job *job, struct download *d, const struct record_batch *batch)
 {
     if (!aborted_filter_passes(&d->aborted, batch) || batch->count == 0) return true;
-    if (batch->base_offset < d->next_offset) return repack_split(job, batch, d->next_offset, save_trimmed, &d->out);
-    return record_batch_is_transactional(batch) ? save_without_txn(job, d, batch) : archive_file_add(job, &d->out, batch);
+    if (batch->base_offset < d->next_offset) return repack_split(job, batch, d->next_offset, save_repacked, &d->out);
+    return record_batch_is_transactional(batch) ? repack_without_txn(job, batch, save_repacked, &d->out)
+                                                : archive_file_add(job, &d->out, batch);
 }
 
 static enum attempt save_batch(struct job *job, struct download *d, const struct record_batch *batch)

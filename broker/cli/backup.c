@@ -13,8 +13,9 @@ static const char BACKUP_USAGE[] =
     "usage: skiff backup DIR\n\n"
     "Copies topics with their settings, records and committed offsets into a new directory, while the cluster works.\n";
 static const char RESTORE_USAGE[] =
-    "usage: skiff restore DIR\n\n"
-    "Checks a backup, then creates its topics. Records keep their offsets. Nothing that exists is overwritten.\n";
+    "usage: skiff restore DIR | s3://BUCKET/PREFIX | file:///DIR\n\n"
+    "Checks a backup, or the object store of a cluster's tiered topics, then creates the topics. Records keep their offsets.\n"
+    "Nothing that exists is overwritten, and the store is only read.\n";
 
 struct backup_line {
     struct backup_options options;
@@ -24,9 +25,27 @@ struct backup_line {
     bool only_verifies;
 };
 
+static int take_backup_place(const struct cli_command *command, struct backup_options *options, bool is_restore)
+{
+    if (command->word_count != 1 || !*command->words[0])
+        return cli_misused(command, "name one directory%s", is_restore ? ", or the URL of an object store" : "");
+    const char *place = command->words[0], *id = options->cluster_id;
+    if (!strstr(place, "://"))
+        options->directory = place;
+    else if (is_restore)
+        options->store_url = place;
+    else
+        return cli_misused(command,
+                           "a backup goes to a directory; remote.storage.enable makes the brokers copy a topic to an object store");
+    if (options->directory && (id || options->s3_endpoint || options->s3_region))
+        return cli_misused(command,
+                           "--cluster-id, --s3-endpoint and --s3-region are for an object store: s3://BUCKET/PREFIX or file:///DIR");
+    if (id && (!*id || strchr(id, '/'))) return cli_misused(command, "'%.100s' is no cluster id", id);
+    return CLI_OK;
+}
+
 static int complete_backup_options(const struct cli_command *command, struct backup_line *line)
 {
-    if (command->word_count != 1 || !*command->words[0]) return cli_misused(command, "name one directory");
     if (line->replication_factor > INT16_MAX) return cli_misused(command, "--replication-factor is at most %d", INT16_MAX);
     for (size_t i = 0; i < line->configs.count; i++) {
         struct backup_setting *setting = &line->settings[i];
@@ -34,7 +53,6 @@ static int complete_backup_options(const struct cli_command *command, struct bac
         if (setting->value.n > INT16_MAX || !str_split(&setting->value, '=', &setting->name) || slice_is_null(setting->value))
             return cli_misused(command, "--config takes KEY=VALUE, not '%.100s'", line->configs.at[i]);
     }
-    line->options.directory = command->words[0];
     line->options.timeout_ms = line->timeout_s * 1000;
     line->options.topics = line->topics.at;
     line->options.topic_count = line->topics.count;
@@ -53,10 +71,13 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
         {"--topic", "NAME", "only this topic, or those that a pattern such as 'orders-*' matches; may be repeated", .texts = &line->topics},
         {"--no-offsets", NULL, "leave out what groups have committed", .flag = &line->options.is_without_offsets},
         {"--timeout", "SECONDS", "give up after this long without progress (60)", .number = &line->timeout_s},
-        {"--verify", NULL, "only check and list the backup; needs no cluster", .flag = &line->only_verifies},
+        {"--verify", NULL, "only check and list the topics; needs no cluster", .flag = &line->only_verifies},
         {"--replication-factor", "N", "instead of the one that each topic had", .number = &line->replication_factor},
         {"--config", "KEY=VALUE", "a setting for each restored topic; may be repeated", .texts = &line->configs},
         {"--let-expire", NULL, "go on although retention.ms will delete old records", .flag = &line->options.may_expire},
+        {"--cluster-id", "ID", "whose topics to take, if the store has those of several clusters", .text = &line->options.cluster_id},
+        {"--s3-endpoint", "URL", "http(s)://HOST:PORT of a store that is not Amazon's", .text = &line->options.s3_endpoint},
+        {"--s3-region", "REGION", "of the bucket, if the environment or the AWS profile has none", .text = &line->options.s3_region},
     };
     struct cli_command command = {.name = argv[0],
                                   .usage = is_restore ? RESTORE_USAGE : BACKUP_USAGE,
@@ -65,7 +86,8 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!client_config_use(&command, client_config)) return CLI_FAILED;
-    status = complete_backup_options(&command, line);
+    status = take_backup_place(&command, &line->options, is_restore);
+    if (status == CLI_OK) status = complete_backup_options(&command, line);
     if (status != CLI_OK) return status;
     if (line->only_verifies) return backup_verify(&line->options) ? CLI_OK : CLI_FAILED;
     return (is_restore ? backup_restore : backup_save)(&line->options) ? CLI_OK : CLI_FAILED;
