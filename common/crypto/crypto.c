@@ -23,7 +23,8 @@
     F(BN_bin2bn) F(BN_free) F(CRYPTO_memcmp) F(ECDSA_SIG_free) F(ECDSA_SIG_new) F(ECDSA_SIG_set0) F(ERR_clear_error) F(EVP_Digest) \
     F(EVP_DigestVerify) F(EVP_DigestVerifyInit) F(EVP_MD_CTX_free) F(EVP_MD_CTX_new) F(EVP_PKEY_CTX_free) F(EVP_PKEY_CTX_new_from_name) \
     F(EVP_PKEY_CTX_set_rsa_padding) F(EVP_PKEY_CTX_set_rsa_pss_saltlen) F(EVP_PKEY_free) F(EVP_PKEY_fromdata) F(EVP_PKEY_fromdata_init) \
-    F(EVP_sha256) F(EVP_sha384) F(EVP_sha512) F(HMAC) F(OSSL_PARAM_BLD_free) F(OSSL_PARAM_BLD_new) F(OSSL_PARAM_BLD_push_BN) \
+    F(EVP_sha256) F(EVP_sha384) F(EVP_sha512) F(HMAC) F(OPENSSL_init_crypto) \
+    F(OSSL_PARAM_BLD_free) F(OSSL_PARAM_BLD_new) F(OSSL_PARAM_BLD_push_BN) \
     F(OSSL_PARAM_BLD_push_octet_string) F(OSSL_PARAM_BLD_push_utf8_string) F(OSSL_PARAM_BLD_to_param) F(OSSL_PARAM_free) \
     F(PKCS5_PBKDF2_HMAC) F(i2d_ECDSA_SIG)
 /* clang-format on */
@@ -32,7 +33,12 @@ struct libcrypto {
 };
 LIBRARY_DEFINE(static, load_libcrypto, struct libcrypto, "libcrypto.so.3", CRYPTO_FUNCTIONS)
 
-bool crypto_load(void) { return load_libcrypto() != NULL; }
+/* By default OpenSSL frees its state at exit, when the threads of an object store may still be using it. */
+bool crypto_load(void)
+{
+    const struct libcrypto *lib = load_libcrypto();
+    return lib && lib->OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1;
+}
 
 static const struct libcrypto *libcrypto(void)
 {

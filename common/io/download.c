@@ -1,18 +1,10 @@
 /* env_download(), with libcurl, in a lane of its own. Redirects are not followed: only the URL of the config is ever asked. */
+#include "common/io/curl_library.h"
 #include "common/io/tls_internal.h"
 #include "common/writer.h"
 
-#define CURL_DISABLE_TYPECHECK
-#include <curl/curl.h>
-
 #define DOWNLOAD_TIMEOUT_MS 10000L
 #define HTTP_OK             200
-
-#define CURL_FUNCTIONS(F) F(curl_easy_cleanup) F(curl_easy_getinfo) F(curl_easy_init) F(curl_easy_perform) F(curl_easy_setopt)
-struct libcurl {
-    CURL_FUNCTIONS(LIBRARY_POINTER)
-};
-LIBRARY_DEFINE(static, load_libcurl, struct libcurl, "libcurl.so.4", CURL_FUNCTIONS)
 
 struct download_job {
     struct lane_job job;
@@ -75,11 +67,11 @@ static void transfer_download(const struct libcurl *lib, CURL *curl, struct down
 static void run_download(struct lane_job *base)
 {
     struct download_job *job = CONTAINER_OF(base, struct download_job, job);
-    const struct libcurl *lib = load_libcurl();
+    const struct libcurl *lib = libcurl();
     CURL *curl = lib ? lib->curl_easy_init() : NULL;
     struct tls_pem pem = {0};
     if (!curl) {
-        (void)tls_refuse(job->reason, "libcurl is not installed (Debian package libcurl4)");
+        (void)tls_refuse(job->reason, CURL_MISSING);
         return;
     }
     if (io_tls_export(&job->trust, &pem, job->reason)) transfer_download(lib, curl, job, pem.trusted);

@@ -44,7 +44,7 @@ struct visit {
 static bool is_absent(int error_number) { return error_number == ENOENT || error_number == ENOTDIR; }
 
 /* For the errno of the call before. Never ERR_NOT_FOUND. */
-static enum err fail_visit(const struct visit *visit, const char *action)
+static enum err fail_with_errno(const struct visit *visit, const char *action)
 {
     struct store_call *call = &visit->task->call;
     char text[128];
@@ -162,11 +162,11 @@ static enum err fill_draft(const struct visit *visit, int draft)
     enum err err = ERR_OK;
     while (!err && task->body_read < task->call.body.length) {
         err = atomic_load(&task->is_cancelled) ? ERR_CLOSED : store_read_body(task, piece->data, piece->capacity, &piece->size);
-        if (!err && !write_to_draft(draft, piece->data, piece->size)) err = fail_visit(visit, "write");
-        if (!err && task->body_read % WRITE_BACK_BYTES == 0 && !write_back_draft(draft)) err = fail_visit(visit, "write");
+        if (!err && !write_to_draft(draft, piece->data, piece->size)) err = fail_with_errno(visit, "write");
+        if (!err && task->body_read % WRITE_BACK_BYTES == 0 && !write_back_draft(draft)) err = fail_with_errno(visit, "write");
     }
     buf_unref(piece);
-    if (!err && fsync(draft) != 0) err = fail_visit(visit, "flush");
+    if (!err && fsync(draft) != 0) err = fail_with_errno(visit, "flush");
     /* The page cache is better spent on the local logs. */
     if (!err) (void)posix_fadvise(draft, 0, 0, POSIX_FADV_DONTNEED);
     return err;
@@ -197,15 +197,15 @@ static enum err put_file(const struct visit *visit)
     const char *key = visit->task->call.key;
     char name[32];
     uint64_t token = 0;
-    if (getrandom(&token, sizeof token, 0) < 0) return fail_visit(visit, "name");
+    if (getrandom(&token, sizeof token, 0) < 0) return fail_with_errno(visit, "name");
     (void)snprintf(name, sizeof name, DRAFT_PREFIX "%016" PRIx64, token);
     int draft = openat(visit->root, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    if (draft < 0) return fail_visit(visit, "create");
+    if (draft < 0) return fail_with_errno(visit, "create");
     sweep_old_drafts(visit, draft);
     enum err err = fill_draft(visit, draft);
-    if (close(draft) != 0 && !err) err = fail_visit(visit, "write");
-    if (!err && !rename_draft(visit->root, name, key)) err = fail_visit(visit, "create");
-    if (!err) return flush_parents(visit->root, key) ? ERR_OK : fail_visit(visit, "flush the directories of");
+    if (close(draft) != 0 && !err) err = fail_with_errno(visit, "write");
+    if (!err && !rename_draft(visit->root, name, key)) err = fail_with_errno(visit, "create");
+    if (!err) return flush_parents(visit->root, key) ? ERR_OK : fail_with_errno(visit, "flush the directories of");
     (void)unlinkat(visit->root, name, 0);
     remove_empty_parents(visit->root, key);
     return err;
@@ -223,7 +223,7 @@ static enum err read_object_file(const struct visit *visit, int fd)
 {
     struct store_call *call = &visit->task->call;
     struct stat status;
-    if (fstat(fd, &status) != 0) return fail_visit(visit, "read");
+    if (fstat(fd, &status) != 0) return fail_with_errno(visit, "read");
     if (S_ISDIR(status.st_mode)) return fail_without_file(visit);
     if (call->is_whole && status.st_size > call->size) return store_fail_large(visit->task);
     if (call->is_whole) call->size = status.st_size;
@@ -231,7 +231,7 @@ static enum err read_object_file(const struct visit *visit, int fd)
     store_make_room(visit->task, (size_t)call->size);
     for (struct buf *bytes = call->bytes; bytes->size < (size_t)call->size;) {
         ssize_t got = pread(fd, bytes->data + bytes->size, (size_t)call->size - bytes->size, call->position + (int64_t)bytes->size);
-        if (got < 0) return fail_visit(visit, "read");
+        if (got < 0) return fail_with_errno(visit, "read");
         if (got == 0) return store_fail_short(visit->task);
         bytes->size += (size_t)got;
     }
@@ -243,7 +243,7 @@ static enum err get_file(const struct visit *visit)
     const char *key = visit->task->call.key;
     int fd = openat(visit->root, key, O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno != EACCES) fd = open_step_by_step(visit->root, key, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return is_absent(errno) ? fail_without_file(visit) : fail_visit(visit, "open");
+    if (fd < 0) return is_absent(errno) ? fail_without_file(visit) : fail_with_errno(visit, "open");
     enum err err = read_object_file(visit, fd);
     close(fd);
     return err;
@@ -252,9 +252,9 @@ static enum err get_file(const struct visit *visit)
 static enum err delete_file(const struct visit *visit)
 {
     const char *key = visit->task->call.key;
-    if (unlinkat(visit->root, key, 0) != 0 && !is_absent(errno) && errno != EISDIR) return fail_visit(visit, "delete");
+    if (unlinkat(visit->root, key, 0) != 0 && !is_absent(errno) && errno != EISDIR) return fail_with_errno(visit, "delete");
     remove_empty_parents(visit->root, key);
-    return flush_parents(visit->root, key) ? ERR_OK : fail_visit(visit, "flush the directories of");
+    return flush_parents(visit->root, key) ? ERR_OK : fail_with_errno(visit, "flush the directories of");
 }
 
 /* ---- LIST ---------------------------------------------------------------------------------------------------------- */
@@ -297,11 +297,11 @@ static bool push_entry(struct path_stack *stack, DIR *directory, const struct di
 static enum err push_directory(const struct visit *visit, struct path_stack *stack, const char *path)
 {
     int fd = open_step_by_step(visit->root, path, OPEN_DIRECTORY);
-    if (fd < 0) return is_absent(errno) ? ERR_OK : fail_visit(visit, "list");
+    if (fd < 0) return is_absent(errno) ? ERR_OK : fail_with_errno(visit, "list");
     DIR *directory = fdopendir(fd);
     if (!directory) {
         close_keeping_errno(fd);
-        return fail_visit(visit, "list");
+        return fail_with_errno(visit, "list");
     }
     size_t first = stack->count;
     const struct dirent *entry = NULL;
@@ -309,7 +309,7 @@ static enum err push_directory(const struct visit *visit, struct path_stack *sta
         errno = 0;
         entry = readdir(directory);
     } while (entry && push_entry(stack, directory, entry, path, visit->task->call.after));
-    enum err err = errno ? fail_visit(visit, "list") : ERR_OK;
+    enum err err = errno ? fail_with_errno(visit, "list") : ERR_OK;
     closedir(directory);
     if (stack->count > first) qsort((void *)(stack->paths + first), stack->count - first, sizeof *stack->paths, compare_paths_falling);
     return err;
@@ -341,7 +341,7 @@ static enum err list_files(const struct visit *visit)
 
 /* ---- the backend --------------------------------------------------------------------------------------------------- */
 
-static enum err run_visit(const struct visit *visit)
+static enum err run_verb_on_files(const struct visit *visit)
 {
     switch (visit->task->call.verb) {
     case STORE_PUT: return put_file(visit);
@@ -358,7 +358,7 @@ static enum err run_in_directory(struct store_backend *backend, struct store_tas
     struct visit visit = {.store = store, .task = task, .root = open(store->path, OPEN_DIRECTORY)};
     (void)session;
     if (visit.root < 0) return fail_without_root(&visit);
-    enum err err = run_visit(&visit);
+    enum err err = run_verb_on_files(&visit);
     close(visit.root);
     /* A root that went away during the call has taken its objects along. */
     bool tells_absence = err == ERR_NOT_FOUND || (!err && task->call.verb != STORE_GET);

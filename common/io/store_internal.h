@@ -20,7 +20,8 @@ struct store_backend {
     void (*end_session)(void *session); /* optional */
     void (*destroy)(struct store_backend *backend);
 };
-/* Does not wait for anything. NULL: see `reason`. */
+/* Neither asks the store. NULL: see `reason`. */
+struct store_backend *store_s3_create(const struct store_options *options, char reason[static STORE_REASON_MAX]);
 struct store_backend *store_directory_create(const char *path, char reason[static STORE_REASON_MAX]);
 
 /* ---- store_task.c -------------------------------------------------------------------------------------------------- */

@@ -250,6 +250,7 @@ void io_cancel_store_calls(struct io *io)
 static struct store_backend *create_store_backend(const struct store_options *options, char *reason)
 {
     const char *url = options->url ? options->url : "";
+    if (strncmp(url, "s3://", strlen("s3://")) == 0) return store_s3_create(options, reason);
     if (strncmp(url, "file://", strlen("file://")) == 0) return store_directory_create(url + strlen("file://"), reason);
     (void)store_fail(reason, ERR_INVALID, "the URL of a store is s3://BUCKET/PREFIX or file:///DIRECTORY");
     return NULL;

@@ -215,7 +215,7 @@ static bool read_any_store(struct store_reading *reading, const struct tls_optio
 {
     reading->reason = reason;
     *reading->store = (struct tls_store){0};
-    reading->ssl = openssl();
+    reading->ssl = crypto_load() ? openssl() : NULL; /* libcrypto first, so that it starts with our options */
     if (!reading->ssl) return tls_refuse(reading->reason, CRYPTO_MISSING);
     if (read_store_once(reading, options)) return true;
     if (!reading->password && !reading->key_password) return false;

@@ -1,7 +1,18 @@
 # Tiered storage with real processes and real stores.
-$(B)/store-contract: $(B)/store-%: $(B)/tests/tier/store_%.o $(B)/libio.a $(B)/libcrypto.a $(B)/libcommon.a
+
+# The stores by themselves. Their programs are built with the sanitizers where the other C tests are.
+STORE_PROGRAMS := $(B)/store-contract $(B)/store-call
+STORE_TESTS := tests/tier/stores.py tests/tier/store_credentials.py
+$(STORE_PROGRAMS): $(B)/store-%: $(B)/tests/tier/store_%.o $(B)/libio.a $(B)/libcrypto.a $(B)/libcommon.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ $(LIBS) $(CHECK_LIBS)
+check-build: $(STORE_PROGRAMS)
+CHECK_RUN += $(STORE_TESTS)
+check-run check-stores: export STORE_TOOLS = $(B)
+check-stores: $(STORE_PROGRAMS) ## the directory and S3 as object stores: also timeouts, 2 GiB, and moto's S3
+	tests/run.sh -t 900 $(STORE_TESTS) tests/tier/stores_long.py
+NIGHTLY += check-stores
+.PHONY: check-stores
 
 CHECK_RUN += tests/tier/life.sh
 

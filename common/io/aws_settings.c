@@ -1,0 +1,195 @@
+/* Amazon's environment variables and profiles, and the address of a bucket that follows from them and from the options. */
+#include "common/io/aws_internal.h"
+#include "common/str.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define PROFILE_FILE_MAX ((size_t)1 << 20)
+#define NAME_MAX_BYTES   255 /* of a host, a bucket or a region */
+#define S3_KEY_MAX       1024
+
+const char *aws_variable(const char *name)
+{
+    const char *value = getenv(name);
+    return value && *value ? value : NULL;
+}
+
+struct slice aws_read_file(struct arena *arena, const char *path, size_t bytes_max)
+{
+    struct env_file *file = NULL;
+    int64_t size = 0;
+    size_t got = 0;
+    if (io_file_open(NULL, path, ENV_OPEN_READ, &file) != ERR_OK) return SLICE_NULL;
+    bool fits = io_file_size(file, &size) == ERR_OK && (uint64_t)size <= bytes_max;
+    char *text = fits ? arena_alloc(arena, (size_t)size + 1) : NULL;
+    bool is_read = fits && io_file_pread_wait(NULL, file, text, (size_t)size, 0, &got) == ERR_OK;
+    int error_number = fits ? errno : EFBIG;
+    env_file_unref(file);
+    errno = error_number;
+    return is_read ? slice_make(text, got) : SLICE_NULL;
+}
+
+/* ---- profiles ------------------------------------------------------------------------------------------------------ */
+
+/* A service that the init system starts may have no HOME. */
+static const char *find_home(struct arena *arena)
+{
+    enum { ENTRY_BYTES = 4096 };
+    struct passwd entry, *found = NULL;
+    if (aws_variable("HOME")) return aws_variable("HOME");
+    (void)getpwuid_r(geteuid(), &entry, arena_alloc(arena, ENTRY_BYTES), ENTRY_BYTES, &found);
+    return found ? found->pw_dir : "";
+}
+
+static struct slice read_shared_file(struct arena *arena, const char *variable, const char *name)
+{
+    const char *path = aws_variable(variable);
+    if (!path) path = AWS_FORMAT(arena, "~/.aws/%s", name);
+    if (strncmp(path, "~/", 2) == 0) path = AWS_FORMAT(arena, "%s%s", find_home(arena), path + 1);
+    return aws_read_file(arena, path, PROFILE_FILE_MAX);
+}
+
+/* The lines from behind [NAME] to the end of the file. The config file says [profile NAME], but needs no such word for `default`. */
+static struct slice find_profile_section(struct slice rest, const char *name, bool is_config)
+{
+    const struct slice word = SLICE_LITERAL("profile ");
+    for (struct slice line, title; str_split(&rest, '\n', &line);) {
+        line = str_trim(line);
+        if (line.n == 0 || line.p[0] != '[' || !str_split(&line, ']', &title)) continue;
+        title = str_trim(slice_make(title.p + 1, title.n - 1));
+        bool has_word = is_config && title.n > word.n && memcmp(title.p, word.p, word.n) == 0;
+        if (has_word) title = str_trim(slice_make(title.p + word.n, title.n - word.n));
+        if (slice_equal_str(title, name) && (has_word || !is_config || strcmp(name, "default") == 0)) return rest;
+    }
+    return SLICE_NULL;
+}
+
+struct aws_profile aws_profile_read(struct arena *arena)
+{
+    const char *name = aws_variable("AWS_PROFILE");
+    struct aws_profile profile = {.name = name ? name : "default", .is_named = name != NULL};
+    profile.credentials = find_profile_section(read_shared_file(arena, "AWS_SHARED_CREDENTIALS_FILE", "credentials"), profile.name, false);
+    profile.config = find_profile_section(read_shared_file(arena, "AWS_CONFIG_FILE", "config"), profile.name, true);
+    return profile;
+}
+
+static struct slice cut_off_remark(struct slice value)
+{
+    for (size_t i = 1; i < value.n; i++)
+        if ((value.p[i] == '#' || value.p[i] == ';') && (value.p[i - 1] == ' ' || value.p[i - 1] == '\t')) value.n = i;
+    return str_trim(value);
+}
+
+/* Indented lines below a name without a value, such as `s3 =`, belong to that name. */
+static struct slice find_profile_value(struct slice rest, const char *name)
+{
+    bool is_nested = false;
+    for (struct slice line, key; str_split(&rest, '\n', &line);) {
+        struct slice value = str_trim(line);
+        if (value.n == 0 || value.p[0] == '#' || value.p[0] == ';' || (is_nested && value.p != line.p)) continue;
+        if (value.p[0] == '[' || !str_split(&value, '=', &key)) break;
+        value = value.p ? cut_off_remark(value) : value;
+        is_nested = value.n == 0;
+        if (!is_nested && slice_equal_str(str_trim(key), name)) return value;
+    }
+    return SLICE_NULL;
+}
+
+const char *aws_profile_value(struct arena *arena, const struct aws_profile *profile, const char *name)
+{
+    struct slice value = find_profile_value(profile->credentials, name);
+    if (slice_is_null(value)) value = find_profile_value(profile->config, name);
+    return value.p && value.n <= AWS_TEXT_MAX ? AWS_FORMAT(arena, "%.*s", SLICE_ARG(value)) : NULL;
+}
+
+/* ---- the bucket's address ------------------------------------------------------------------------------------------ */
+
+struct slice aws_url_host(const char *url)
+{
+    if (strncmp(url, "http://", strlen("http://")) != 0 && strncmp(url, "https://", strlen("https://")) != 0) return SLICE_NULL;
+    const char *start = url + strcspn(url, "/") + 2;
+    struct slice host = slice_make(start, strcspn(start, "/"));
+    return host.n > 0 && host.n <= NAME_MAX_BYTES && aws_has_only(host, "-_.:[]") ? host : SLICE_NULL;
+}
+
+const char *aws_domain(const char *region)
+{
+    if (strncmp(region, "cn-", strlen("cn-")) == 0) return "amazonaws.com.cn";
+    return strncmp(region, "eusc-", strlen("eusc-")) == 0 ? "amazonaws.eu" : "amazonaws.com";
+}
+
+static const char *first_setting(const char *option, const char *variable, const char *other_variable, const char *of_profile)
+{
+    if (option && *option) return option;
+    if (aws_variable(variable)) return aws_variable(variable);
+    return aws_variable(other_variable) ? aws_variable(other_variable) : of_profile;
+}
+
+/* No reason repeats a URL that is refused: it may have a password in it. */
+static enum err parse_s3_url(struct arena *arena, const char *url, struct s3_place *place, char *reason)
+{
+    struct slice prefix = slice_str(url + strlen("s3://")), bucket = SLICE_NULL;
+    if (!str_split(&prefix, '/', &bucket) || bucket.n < 3 || bucket.n > NAME_MAX_BYTES || !aws_has_only(bucket, "-_."))
+        return store_fail(reason, ERR_INVALID, "in s3://BUCKET/PREFIX, the bucket has 3 or more letters, digits, '-', '_' and '.'");
+    while (prefix.n > 0 && prefix.p[prefix.n - 1] == '/') prefix.n--;
+    bool is_valid = prefix.n < S3_KEY_MAX - STORE_KEY_MAX;
+    for (struct slice rest = prefix, part; prefix.n > 0 && str_split(&rest, '/', &part);) is_valid = is_valid && store_is_key(part);
+    if (!is_valid)
+        return store_fail(reason, ERR_INVALID,
+                          "in s3://BUCKET/PREFIX, the prefix has names of letters, digits, '-', '_' and '.', with one "
+                          "'/' between them");
+    place->bucket = AWS_FORMAT(arena, "%.*s", SLICE_ARG(bucket));
+    place->prefix = AWS_FORMAT(arena, "%.*s%s", SLICE_ARG(prefix), prefix.n ? "/" : "");
+    return ERR_OK;
+}
+
+static enum err place_at_endpoint(struct arena *arena, const char *endpoint, struct s3_place *place, char *reason)
+{
+    struct slice host = aws_url_host(endpoint);
+    const char *path = host.p ? (const char *)host.p + host.n : NULL;
+    if (!path || strlen(path) > 1)
+        return store_fail(reason, ERR_INVALID, "the endpoint of S3 is http://HOST:PORT or https://HOST:PORT, without a user or a path");
+    place->host = AWS_FORMAT(arena, "%.*s", SLICE_ARG(host));
+    place->origin = AWS_FORMAT(arena, "%.*s", (int)(path - endpoint), endpoint);
+    place->bucket_path = AWS_FORMAT(arena, "/%s", place->bucket);
+    return ERR_OK;
+}
+
+/* Amazon's certificates do not cover a bucket with a dot as a part of the host's name. */
+static void place_at_amazon(struct arena *arena, struct s3_place *place)
+{
+    bool is_label = place->bucket[strspn(place->bucket, "abcdefghijklmnopqrstuvwxyz0123456789-")] == 0;
+    const char *service = AWS_FORMAT(arena, "s3.%s.%s", place->region, aws_domain(place->region));
+    place->host = is_label ? AWS_FORMAT(arena, "%s.%s", place->bucket, service) : service;
+    place->origin = AWS_FORMAT(arena, "https://%s", place->host);
+    place->bucket_path = is_label ? "" : AWS_FORMAT(arena, "/%s", place->bucket);
+}
+
+static enum err place_by_profile(struct arena *arena, struct arena *scratch, const struct store_options *options, struct s3_place *place,
+                                 char *reason)
+{
+    struct aws_profile profile = aws_profile_read(scratch);
+    const char *region = first_setting(options->region, "AWS_REGION", "AWS_DEFAULT_REGION", aws_profile_value(scratch, &profile, "region"));
+    const char *endpoint =
+        first_setting(options->endpoint, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", aws_profile_value(scratch, &profile, "endpoint_url"));
+    if (region && (strlen(region) > NAME_MAX_BYTES || !aws_has_only(slice_str(region), "-_")))
+        return store_fail(reason, ERR_INVALID, "'%.60s' is no region: give a name such as eu-west-1", region);
+    place->region = AWS_FORMAT(arena, "%s", region ? region : "us-east-1");
+    if (endpoint) return place_at_endpoint(arena, endpoint, place, reason);
+    place_at_amazon(arena, place);
+    return ERR_OK;
+}
+
+enum err s3_place_find(struct arena *arena, const struct store_options *options, struct s3_place *place,
+                       char reason[static STORE_REASON_MAX])
+{
+    struct arena scratch;
+    arena_init(&scratch, AWS_ARENA_BYTES);
+    enum err err = parse_s3_url(arena, options->url, place, reason);
+    if (!err) err = place_by_profile(arena, &scratch, options, place, reason);
+    arena_deinit(&scratch);
+    return err;
+}

@@ -1,0 +1,23 @@
+/* libcurl, loaded at its first use. Any thread. */
+#ifndef SKIFF_COMMON_IO_CURL_LIBRARY_H
+#define SKIFF_COMMON_IO_CURL_LIBRARY_H
+
+#include "common/library.h"
+
+#define CURL_DISABLE_TYPECHECK
+#include <curl/curl.h>
+
+#define CURL_MISSING "libcurl is not installed (Debian package libcurl4; an image is made with TLS=1)"
+
+/* clang-format off */
+#define CURL_FUNCTIONS(F) \
+    F(curl_easy_cleanup) F(curl_easy_getinfo) F(curl_easy_init) F(curl_easy_perform) F(curl_easy_reset) F(curl_easy_setopt) \
+    F(curl_easy_strerror) F(curl_getdate) F(curl_slist_append) F(curl_slist_free_all)
+/* clang-format on */
+struct libcurl {
+    CURL_FUNCTIONS(LIBRARY_POINTER)
+};
+/* NULL: it is not installed. */
+const struct libcurl *libcurl(void);
+
+#endif
