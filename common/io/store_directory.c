@@ -23,6 +23,7 @@
 #define DRAFT_AGE_MAX_S  3600    /* a draft that nobody has written to for so long is left from a crash */
 #define SWEEP_EVERY_S    600
 #define COPY_BYTES       ((size_t)256 << 10)
+#define READ_BYTES_MAX   ((size_t)8 << 20)
 #define WRITE_BACK_BYTES ((int64_t)8 << 20)
 #define RENAME_TRIES_MAX 100
 #define PAGE_KEYS_MAX    10000 /* each page reads its directories again */
@@ -31,6 +32,7 @@
 struct directory_store {
     struct store_backend backend;
     char *path;
+    char hang_reason[STORE_REASON_MAX];
     _Atomic int64_t swept_s;
 };
 
@@ -40,6 +42,13 @@ struct visit {
     struct store_task *task;
     int root;
 };
+
+/* Says that the file system has answered. False: nobody waits for the call any more. */
+static bool go_on_visiting(const struct visit *visit)
+{
+    atomic_store(&visit->task->has_moved, true);
+    return !atomic_load(&visit->task->is_cancelled);
+}
 
 static bool is_absent(int error_number) { return error_number == ENOENT || error_number == ENOTDIR; }
 
@@ -161,7 +170,7 @@ static enum err fill_draft(const struct visit *visit, int draft)
     struct buf *piece = buf_create(min_size(COPY_BYTES, (size_t)task->call.body.length));
     enum err err = ERR_OK;
     while (!err && task->body_read < task->call.body.length) {
-        err = atomic_load(&task->is_cancelled) ? ERR_CLOSED : store_read_body(task, piece->data, piece->capacity, &piece->size);
+        err = go_on_visiting(visit) ? store_read_body(task, piece->data, piece->capacity, &piece->size) : ERR_CLOSED;
         if (!err && !write_to_draft(draft, piece->data, piece->size)) err = fail_with_errno(visit, "write");
         if (!err && task->body_read % WRITE_BACK_BYTES == 0 && !write_back_draft(draft)) err = fail_with_errno(visit, "write");
     }
@@ -230,7 +239,9 @@ static enum err read_object_file(const struct visit *visit, int fd)
     if (call->position + call->size > status.st_size) return store_fail_short(visit->task);
     store_make_room(visit->task, (size_t)call->size);
     for (struct buf *bytes = call->bytes; bytes->size < (size_t)call->size;) {
-        ssize_t got = pread(fd, bytes->data + bytes->size, (size_t)call->size - bytes->size, call->position + (int64_t)bytes->size);
+        if (!go_on_visiting(visit)) return ERR_CLOSED;
+        ssize_t got = pread(fd, bytes->data + bytes->size, min_size((size_t)call->size - bytes->size, READ_BYTES_MAX),
+                            call->position + (int64_t)bytes->size);
         if (got < 0) return fail_with_errno(visit, "read");
         if (got == 0) return store_fail_short(visit->task);
         bytes->size += (size_t)got;
@@ -308,8 +319,9 @@ static enum err push_directory(const struct visit *visit, struct path_stack *sta
     do {
         errno = 0;
         entry = readdir(directory);
-    } while (entry && push_entry(stack, directory, entry, path, visit->task->call.after));
+    } while (go_on_visiting(visit) && entry && push_entry(stack, directory, entry, path, visit->task->call.after));
     enum err err = errno ? fail_with_errno(visit, "list") : ERR_OK;
+    if (!go_on_visiting(visit)) err = ERR_CLOSED;
     closedir(directory);
     if (stack->count > first) qsort((void *)(stack->paths + first), stack->count - first, sizeof *stack->paths, compare_paths_falling);
     return err;
@@ -324,7 +336,7 @@ static enum err list_files(const struct visit *visit)
     for (size_t count = 0; !err && !call->has_more && stack.count > 0;) {
         char *path = stack.paths[--stack.count];
         if (path[strlen(path) - 1] == '/') {
-            err = atomic_load(&visit->task->is_cancelled) ? ERR_CLOSED : push_directory(visit, &stack, path);
+            err = push_directory(visit, &stack, path);
         } else if (count++ == PAGE_KEYS_MAX) {
             call->has_more = true;
         } else {
@@ -383,5 +395,8 @@ struct store_backend *store_directory_create(const char *path, char reason[stati
     struct directory_store *store = mem_alloc(sizeof *store);
     store->backend = (struct store_backend){.run = run_in_directory, .destroy = destroy_directory_store};
     store->path = mem_strndup(path, size);
+    store->backend.hang_reason = store->hang_reason;
+    (void)store_fail(store->hang_reason, ERR_TIMEOUT, "the file system of %s has not answered for a minute: check its server or disk",
+                     store->path);
     return &store->backend;
 }

@@ -9,7 +9,8 @@
 struct store_task {
     struct store_call call; /* `body` and `bytes` are counted. The backend fills in `bytes`, `has_more` and `reason` */
     _Atomic bool is_cancelled;
-    int64_t body_read; /* by store_read_body() */
+    _Atomic bool has_moved; /* see `hang_reason` */
+    int64_t body_read;      /* by store_read_body() */
     uint32_t body_crc;
 };
 
@@ -19,6 +20,9 @@ struct store_backend {
     enum err (*run)(struct store_backend *backend, struct store_task *task, void **session);
     void (*end_session)(void *session); /* optional */
     void (*destroy)(struct store_backend *backend);
+    /* For a backend that cannot time out by itself; or NULL. It sets `has_moved` as a task goes on, and the pool fails one that does not.
+     */
+    const char *hang_reason;
 };
 /* Neither asks the store. NULL: see `reason`. */
 struct store_backend *store_s3_create(const struct store_options *options, char reason[static STORE_REASON_MAX]);

@@ -13,11 +13,15 @@
 
 #define IDLE_NS (15 * UINT64_C(1000000000)) /* S3 closes a connection that is idle for a little longer */
 
+#define WATCH_EVERY_US  5000000
+#define STILL_LOOKS_MAX 12 /* a minute. Looks are counted, not time, so that a process that was stopped fails no call */
+
 struct store_queue {
     struct store_pool *pool;
     uv_cond_t wake;
     struct list jobs;
     uint32_t waiting, idle, threads, threads_max;
+    bool has_moved; /* the loop's: some call has, since the last look */
 };
 
 struct store_pool {
@@ -26,6 +30,7 @@ struct store_pool {
     struct io *io;
     struct list_node io_link; /* the loop's */
     struct list under_way;    /* the loop's: the jobs that have a caller */
+    struct env_timer watch;   /* set only while there are some */
 
     uv_mutex_t mutex; /* guards what follows, and the `stage` of the jobs */
     struct store_queue awaited, background;
@@ -35,11 +40,12 @@ struct store_pool {
 struct store_job {
     struct lane_job job;
     struct store_queue *queue;
-    enum { STORE_JOB_WAITS, STORE_JOB_RUNS, STORE_JOB_IS_BACK } stage;
+    enum { STORE_JOB_WAITS, STORE_JOB_RUNS, STORE_JOB_IS_BACK, STORE_JOB_IS_REFUSED } stage;
     struct store_task task;
     enum err err;
     struct list_node pool_link; /* the loop's */
     struct store_call *caller;  /* the loop's; NULL: cancelled */
+    unsigned still_looks;       /* the loop's */
 };
 
 static struct store_pool *store_pool_of(struct store *store) { return CONTAINER_OF(store, struct store_pool, store); }
@@ -148,6 +154,8 @@ static void part_from_caller(struct store_job *job)
     job->caller->internal = NULL;
     job->caller = NULL;
     list_remove(&job->pool_link);
+    struct store_pool *pool = job->queue->pool;
+    if (list_is_empty(&pool->under_way)) env_timer_clear(&pool->io->env, &pool->watch);
 }
 
 static void finish_store_job(struct lane_job *base, bool tells)
@@ -162,7 +170,8 @@ static void finish_store_job(struct lane_job *base, bool tells)
     enum err err = job->err;
     int64_t now_us = job->queue->pool->io->env.now_us;
     part_from_caller(job);
-    call->crc = result->crc;
+    if (job->stage == STORE_JOB_IS_BACK) job->queue->has_moved = true;
+    if (!err) call->crc = result->crc;
     call->has_more = !err && result->has_more;
     if (err) {
         memcpy(call->reason, result->reason, sizeof call->reason);
@@ -177,7 +186,26 @@ static void finish_store_job(struct lane_job *base, bool tells)
 static struct store_job *create_store_job(struct store_pool *pool, struct store_call *call)
 {
     struct store_job *job = mem_alloc(sizeof *job);
-    struct store_call *copy = &job->task.call;
+    job->job.finish = finish_store_job;
+    job->queue = call->is_awaited ? &pool->awaited : &pool->background;
+    job->caller = call;
+    call->internal = job;
+    if (pool->backend->hang_reason && list_is_empty(&pool->under_way))
+        env_timer_set(&pool->io->env, &pool->watch, pool->io->env.now_us + WATCH_EVERY_US);
+    list_push_back(&pool->under_way, &job->pool_link);
+    return job;
+}
+
+/* For a job that no thread knows of. */
+static void refuse_store_job(struct store_job *job, enum err err, const char *reason)
+{
+    job->err = store_fail(job->task.call.reason, err, "%s", reason);
+    job->stage = STORE_JOB_IS_REFUSED;
+    io_finish_job(job->queue->pool->io, &job->job);
+}
+
+static void copy_store_call(struct store_call *copy, struct store_call *call)
+{
     call->has_more = false;
     call->reason[0] = 0;
     *copy = *call;
@@ -186,10 +214,6 @@ static struct store_job *create_store_job(struct store_pool *pool, struct store_
     if (call->verb != STORE_PUT) copy->body = (struct env_piece){0};
     if (copy->body.buf) buf_ref(copy->body.buf);
     if (copy->body.file) env_file_ref(copy->body.file);
-    job->job.finish = finish_store_job;
-    job->queue = call->is_awaited ? &pool->awaited : &pool->background;
-    job->caller = call;
-    return job;
 }
 
 static void begin_pool_call(struct store *store, struct store_call *call)
@@ -197,16 +221,13 @@ static void begin_pool_call(struct store *store, struct store_call *call)
     struct store_pool *pool = store_pool_of(store);
     ASSERT(!call->internal);
     struct store_job *job = create_store_job(pool, call);
-    call->internal = job;
-    list_push_back(&pool->under_way, &job->pool_link);
+    copy_store_call(&job->task.call, call);
     uv_mutex_lock(&pool->mutex);
     if (find_store_thread(job->queue)) {
         list_push_back(&job->queue->jobs, &job->job.node);
         job->queue->waiting++;
     } else {
-        job->err = store_fail(job->task.call.reason, ERR_LIMIT, "the system refuses another thread: raise the limit (TasksMax, ulimit -u)");
-        job->stage = STORE_JOB_IS_BACK;
-        io_finish_job(pool->io, &job->job);
+        refuse_store_job(job, ERR_IO, "the system refuses another thread: raise the limit (TasksMax, ulimit -u)");
     }
     uv_mutex_unlock(&pool->mutex);
 }
@@ -225,6 +246,36 @@ static void cancel_pool_call(struct store *store, struct store_call *call)
     }
     uv_mutex_unlock(&pool->mutex);
     if (was_waiting) free_store_job(job);
+}
+
+/* A call that waits its turn moves as long as any other of its queue does. */
+static void count_still_looks(struct store_pool *pool)
+{
+    uv_mutex_lock(&pool->mutex);
+    LIST_FOR_EACH (&pool->under_way, node) { /* the oldest first: those that run come before those that wait */
+        struct store_job *job = CONTAINER_OF(node, struct store_job, pool_link);
+        bool has_moved = atomic_exchange(&job->task.has_moved, false) || job->stage == STORE_JOB_IS_BACK;
+        job->queue->has_moved |= has_moved;
+        if (job->stage == STORE_JOB_WAITS) has_moved = job->queue->has_moved;
+        job->still_looks = has_moved ? 0 : job->still_looks + 1;
+    }
+    uv_mutex_unlock(&pool->mutex);
+    pool->awaited.has_moved = pool->background.has_moved = false;
+}
+
+/* The thread stays where it hangs, but the caller and the operator hear of it. */
+static void watch_store_calls(struct env_timer *timer, int64_t now_us)
+{
+    struct store_pool *pool = CONTAINER_OF(timer, struct store_pool, watch);
+    env_timer_set(&pool->io->env, timer, now_us + WATCH_EVERY_US);
+    count_still_looks(pool);
+    LIST_FOR_EACH (&pool->under_way, node) {
+        struct store_job *job = CONTAINER_OF(node, struct store_job, pool_link);
+        struct store_call *call = job->caller;
+        if (job->still_looks < STILL_LOOKS_MAX) continue;
+        cancel_pool_call(&pool->store, call);
+        refuse_store_job(create_store_job(pool, call), ERR_TIMEOUT, pool->backend->hang_reason);
+    }
 }
 
 static void close_store_pool(struct store *store)
@@ -272,6 +323,7 @@ struct store *io_store_open(struct env *env, const struct store_options *options
     struct store_pool *pool = mem_alloc(sizeof *pool);
     *pool = (struct store_pool){.store.ops = &POOL_OPS, .backend = backend, .io = io_of(env)};
     list_init(&pool->under_way);
+    env_timer_init(&pool->watch, watch_store_calls);
     list_push_back(&pool->io->stores, &pool->io_link);
     int failed = uv_mutex_init(&pool->mutex);
     ASSERT(!failed);

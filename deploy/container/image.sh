@@ -3,7 +3,7 @@
 #   base    bash, busybox and the C library, because test libraries start Kafka's images through shell scripts
 #   skiff   the program, its other libraries, and the folder root/ beside this script
 # CONSOLE=1 adds librdkafka, for the tools that send and read records. With OpenSSL, it makes the second layer half as large again.
-# TLS=1 adds what TLS and SASL need: OpenSSL, PCRE2 and libcurl.
+# TLS=1 adds what TLS, SASL and S3 need: OpenSSL, PCRE2, libcurl and the certificates of the public authorities.
 . deploy/package/stage.sh
 [[ -z $SYSROOT ]] || fail "the image is made of this machine's libraries: make it on an $ARCH machine, without CROSS"
 command -v busybox >/dev/null || fail "busybox is missing: install the package of that name"
@@ -53,6 +53,10 @@ make_top() {
     [[ $library ]] || fail "$name is missing: 'make deps' installs it"
     add_with_libraries "$top" "$library" "$library"
   done
+  if [[ ${TLS:-} == 1 ]]; then
+    install -D -m 644 {,"$top"}/etc/ssl/certs/ca-certificates.crt || fail "the package ca-certificates is missing: install it"
+    copied+=(/usr/share/ca-certificates/mozilla)
+  fi
   add_licences "$top"
   install -D -m 644 LICENSE "$top/usr/share/doc/skiff/LICENSE"
   # Apache's image has the tools in /opt/kafka/bin, Confluent's on the PATH.

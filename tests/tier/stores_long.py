@@ -67,6 +67,19 @@ def test_a_call_that_stalls_times_out_and_an_idle_thread_ends(kit):
     idle.expect("get k", "OK x")
 
 
+def test_calls_time_out_in_and_behind_a_file_system_that_hangs(kit):
+    os.mkfifo(f"{kit.folder}/hangs")
+    running, waiting = kit.store(f"file://{kit.folder}"), kit.store(f"file://{kit.folder}", "threads=1")
+    started = time.monotonic()
+    waiting.expect("&get hangs")
+    print("download k 1 1", file=waiting.process.stdin, flush=True)  # in the same queue
+    running.expect("get hangs", "TIMEOUT .*has not answered for a minute")
+    assert 55 < time.monotonic() - started < 90
+    waiting.expect("cancel", "TIMEOUT")  # the answer to the download
+    os.close(os.open(f"{kit.folder}/hangs", os.O_WRONLY))
+    running.expect("put k x")
+
+
 def test_an_object_of_two_gibibytes(kit):
     s3, size = kit.s3(), (2 << 30) + 5
     s3.checks_crc = False
