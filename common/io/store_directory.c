@@ -23,6 +23,7 @@
 #define DRAFT_AGE_MAX_S  3600    /* a draft that nobody has written to for so long is left from a crash */
 #define SWEEP_EVERY_S    600
 #define COPY_BYTES       ((size_t)256 << 10)
+#define READ_BYTES_MAX   ((size_t)8 << 20)
 #define WRITE_BACK_BYTES ((int64_t)8 << 20)
 #define RENAME_TRIES_MAX 100
 #define PAGE_KEYS_MAX    10000 /* each page reads its directories again */
@@ -31,6 +32,7 @@
 struct directory_store {
     struct store_backend backend;
     char *path;
+    char hang_reason[STORE_REASON_MAX];
     _Atomic int64_t swept_s;
 };
 
@@ -41,10 +43,17 @@ struct visit {
     int root;
 };
 
+/* Says that the file system has answered. False: nobody waits for the call any more. */
+static bool go_on_visiting(const struct visit *visit)
+{
+    atomic_store(&visit->task->has_moved, true);
+    return !atomic_load(&visit->task->is_cancelled);
+}
+
 static bool is_absent(int error_number) { return error_number == ENOENT || error_number == ENOTDIR; }
 
 /* For the errno of the call before. Never ERR_NOT_FOUND. */
-static enum err fail_visit(const struct visit *visit, const char *action)
+static enum err fail_with_errno(const struct visit *visit, const char *action)
 {
     struct store_call *call = &visit->task->call;
     char text[128];
@@ -161,12 +170,12 @@ static enum err fill_draft(const struct visit *visit, int draft)
     struct buf *piece = buf_create(min_size(COPY_BYTES, (size_t)task->call.body.length));
     enum err err = ERR_OK;
     while (!err && task->body_read < task->call.body.length) {
-        err = atomic_load(&task->is_cancelled) ? ERR_CLOSED : store_read_body(task, piece->data, piece->capacity, &piece->size);
-        if (!err && !write_to_draft(draft, piece->data, piece->size)) err = fail_visit(visit, "write");
-        if (!err && task->body_read % WRITE_BACK_BYTES == 0 && !write_back_draft(draft)) err = fail_visit(visit, "write");
+        err = go_on_visiting(visit) ? store_read_body(task, piece->data, piece->capacity, &piece->size) : ERR_CLOSED;
+        if (!err && !write_to_draft(draft, piece->data, piece->size)) err = fail_with_errno(visit, "write");
+        if (!err && task->body_read % WRITE_BACK_BYTES == 0 && !write_back_draft(draft)) err = fail_with_errno(visit, "write");
     }
     buf_unref(piece);
-    if (!err && fsync(draft) != 0) err = fail_visit(visit, "flush");
+    if (!err && fsync(draft) != 0) err = fail_with_errno(visit, "flush");
     /* The page cache is better spent on the local logs. */
     if (!err) (void)posix_fadvise(draft, 0, 0, POSIX_FADV_DONTNEED);
     return err;
@@ -197,15 +206,15 @@ static enum err put_file(const struct visit *visit)
     const char *key = visit->task->call.key;
     char name[32];
     uint64_t token = 0;
-    if (getrandom(&token, sizeof token, 0) < 0) return fail_visit(visit, "name");
+    if (getrandom(&token, sizeof token, 0) < 0) return fail_with_errno(visit, "name");
     (void)snprintf(name, sizeof name, DRAFT_PREFIX "%016" PRIx64, token);
     int draft = openat(visit->root, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    if (draft < 0) return fail_visit(visit, "create");
+    if (draft < 0) return fail_with_errno(visit, "create");
     sweep_old_drafts(visit, draft);
     enum err err = fill_draft(visit, draft);
-    if (close(draft) != 0 && !err) err = fail_visit(visit, "write");
-    if (!err && !rename_draft(visit->root, name, key)) err = fail_visit(visit, "create");
-    if (!err) return flush_parents(visit->root, key) ? ERR_OK : fail_visit(visit, "flush the directories of");
+    if (close(draft) != 0 && !err) err = fail_with_errno(visit, "write");
+    if (!err && !rename_draft(visit->root, name, key)) err = fail_with_errno(visit, "create");
+    if (!err) return flush_parents(visit->root, key) ? ERR_OK : fail_with_errno(visit, "flush the directories of");
     (void)unlinkat(visit->root, name, 0);
     remove_empty_parents(visit->root, key);
     return err;
@@ -223,15 +232,17 @@ static enum err read_object_file(const struct visit *visit, int fd)
 {
     struct store_call *call = &visit->task->call;
     struct stat status;
-    if (fstat(fd, &status) != 0) return fail_visit(visit, "read");
+    if (fstat(fd, &status) != 0) return fail_with_errno(visit, "read");
     if (S_ISDIR(status.st_mode)) return fail_without_file(visit);
     if (call->is_whole && status.st_size > call->size) return store_fail_large(visit->task);
     if (call->is_whole) call->size = status.st_size;
     if (call->position + call->size > status.st_size) return store_fail_short(visit->task);
     store_make_room(visit->task, (size_t)call->size);
     for (struct buf *bytes = call->bytes; bytes->size < (size_t)call->size;) {
-        ssize_t got = pread(fd, bytes->data + bytes->size, (size_t)call->size - bytes->size, call->position + (int64_t)bytes->size);
-        if (got < 0) return fail_visit(visit, "read");
+        if (!go_on_visiting(visit)) return ERR_CLOSED;
+        ssize_t got = pread(fd, bytes->data + bytes->size, min_size((size_t)call->size - bytes->size, READ_BYTES_MAX),
+                            call->position + (int64_t)bytes->size);
+        if (got < 0) return fail_with_errno(visit, "read");
         if (got == 0) return store_fail_short(visit->task);
         bytes->size += (size_t)got;
     }
@@ -243,7 +254,7 @@ static enum err get_file(const struct visit *visit)
     const char *key = visit->task->call.key;
     int fd = openat(visit->root, key, O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno != EACCES) fd = open_step_by_step(visit->root, key, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return is_absent(errno) ? fail_without_file(visit) : fail_visit(visit, "open");
+    if (fd < 0) return is_absent(errno) ? fail_without_file(visit) : fail_with_errno(visit, "open");
     enum err err = read_object_file(visit, fd);
     close(fd);
     return err;
@@ -252,9 +263,9 @@ static enum err get_file(const struct visit *visit)
 static enum err delete_file(const struct visit *visit)
 {
     const char *key = visit->task->call.key;
-    if (unlinkat(visit->root, key, 0) != 0 && !is_absent(errno) && errno != EISDIR) return fail_visit(visit, "delete");
+    if (unlinkat(visit->root, key, 0) != 0 && !is_absent(errno) && errno != EISDIR) return fail_with_errno(visit, "delete");
     remove_empty_parents(visit->root, key);
-    return flush_parents(visit->root, key) ? ERR_OK : fail_visit(visit, "flush the directories of");
+    return flush_parents(visit->root, key) ? ERR_OK : fail_with_errno(visit, "flush the directories of");
 }
 
 /* ---- LIST ---------------------------------------------------------------------------------------------------------- */
@@ -297,19 +308,20 @@ static bool push_entry(struct path_stack *stack, DIR *directory, const struct di
 static enum err push_directory(const struct visit *visit, struct path_stack *stack, const char *path)
 {
     int fd = open_step_by_step(visit->root, path, OPEN_DIRECTORY);
-    if (fd < 0) return is_absent(errno) ? ERR_OK : fail_visit(visit, "list");
+    if (fd < 0) return is_absent(errno) ? ERR_OK : fail_with_errno(visit, "list");
     DIR *directory = fdopendir(fd);
     if (!directory) {
         close_keeping_errno(fd);
-        return fail_visit(visit, "list");
+        return fail_with_errno(visit, "list");
     }
     size_t first = stack->count;
     const struct dirent *entry = NULL;
     do {
         errno = 0;
         entry = readdir(directory);
-    } while (entry && push_entry(stack, directory, entry, path, visit->task->call.after));
-    enum err err = errno ? fail_visit(visit, "list") : ERR_OK;
+    } while (go_on_visiting(visit) && entry && push_entry(stack, directory, entry, path, visit->task->call.after));
+    enum err err = errno ? fail_with_errno(visit, "list") : ERR_OK;
+    if (!go_on_visiting(visit)) err = ERR_CLOSED;
     closedir(directory);
     if (stack->count > first) qsort((void *)(stack->paths + first), stack->count - first, sizeof *stack->paths, compare_paths_falling);
     return err;
@@ -324,7 +336,7 @@ static enum err list_files(const struct visit *visit)
     for (size_t count = 0; !err && !call->has_more && stack.count > 0;) {
         char *path = stack.paths[--stack.count];
         if (path[strlen(path) - 1] == '/') {
-            err = atomic_load(&visit->task->is_cancelled) ? ERR_CLOSED : push_directory(visit, &stack, path);
+            err = push_directory(visit, &stack, path);
         } else if (count++ == PAGE_KEYS_MAX) {
             call->has_more = true;
         } else {
@@ -341,7 +353,7 @@ static enum err list_files(const struct visit *visit)
 
 /* ---- the backend --------------------------------------------------------------------------------------------------- */
 
-static enum err run_visit(const struct visit *visit)
+static enum err run_verb_on_files(const struct visit *visit)
 {
     switch (visit->task->call.verb) {
     case STORE_PUT: return put_file(visit);
@@ -358,7 +370,7 @@ static enum err run_in_directory(struct store_backend *backend, struct store_tas
     struct visit visit = {.store = store, .task = task, .root = open(store->path, OPEN_DIRECTORY)};
     (void)session;
     if (visit.root < 0) return fail_without_root(&visit);
-    enum err err = run_visit(&visit);
+    enum err err = run_verb_on_files(&visit);
     close(visit.root);
     /* A root that went away during the call has taken its objects along. */
     bool tells_absence = err == ERR_NOT_FOUND || (!err && task->call.verb != STORE_GET);
@@ -383,5 +395,8 @@ struct store_backend *store_directory_create(const char *path, char reason[stati
     struct directory_store *store = mem_alloc(sizeof *store);
     store->backend = (struct store_backend){.run = run_in_directory, .destroy = destroy_directory_store};
     store->path = mem_strndup(path, size);
+    store->backend.hang_reason = store->hang_reason;
+    (void)store_fail(store->hang_reason, ERR_TIMEOUT, "the file system of %s has not answered for a minute: check its server or disk",
+                     store->path);
     return &store->backend;
 }
