@@ -2,12 +2,13 @@
 #include "broker/schemas/schema.h"
 
 #include "broker/schemas/avro_internal.h"
+#include "broker/schemas/protobuf_internal.h"
 #include "common/mem.h"
 
 static const struct schema_format schema_formats[] = {
     [SCHEMA_AVRO] = {"AVRO", avro_parse, avro_print, avro_compare},
     [SCHEMA_JSON] = {"JSON", NULL, NULL, NULL},
-    [SCHEMA_PROTOBUF] = {"PROTOBUF", NULL, NULL, NULL},
+    [SCHEMA_PROTOBUF] = {"PROTOBUF", protobuf_parse, protobuf_print, protobuf_compare},
 };
 
 struct schema {

@@ -20,12 +20,8 @@ struct tree_parser {
 static void tree_refuse(const struct tree_parser *p, const char *what)
 {
     if (p->work->failed) return;
-    size_t line = 1, column = 1;
-    for (size_t i = 0; i < p->at; i++) {
-        column = p->text.p[i] == '\n' ? 1 : column + 1;
-        line += p->text.p[i] == '\n';
-    }
-    work_fail(p->work, "Invalid JSON at line %zu, column %zu: %s", line, column, what);
+    struct text_position position = text_position(p->text, p->at);
+    work_fail(p->work, "Invalid JSON at line %zu, column %zu: %s", position.line, position.column, what);
 }
 
 static int tree_peek(const struct tree_parser *p) { return p->at < p->text.n && !p->work->failed ? p->text.p[p->at] : -1; }

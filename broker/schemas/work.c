@@ -278,6 +278,16 @@ bool text_is_utf8(struct slice bytes)
     return true;
 }
 
+struct text_position text_position(struct slice text, size_t offset)
+{
+    struct text_position position = {1, 1};
+    for (size_t i = 0; i < offset; i++) {
+        position.column = text.p[i] == '\n' ? 1 : position.column + 1;
+        position.line += text.p[i] == '\n';
+    }
+    return position;
+}
+
 int text_hex_digit(int c)
 {
     if (c >= '0' && c <= '9') return c - '0';

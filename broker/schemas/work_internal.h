@@ -94,6 +94,10 @@ void text_number(struct text *text, int64_t number);
 void text_code_point(struct text *text, uint32_t code);
 struct slice text_slice(const struct text *text);
 bool text_is_utf8(struct slice bytes);
+struct text_position {
+    size_t line, column;
+};
+struct text_position text_position(struct slice text, size_t offset);
 /* The value of a hexadecimal digit, or -1. */
 int text_hex_digit(int c);
 

@@ -52,7 +52,7 @@ class Maker:
             return self.record(depth, space)
         if kind == "union":
             branches = [self.type(depth - 1, space) for _ in range(rng.randrange(1, 3))]
-            return ["null"] * rng.randrange(2) + [branch for branch in branches if not isinstance(branch, list)]
+            return ["null"] * rng.randrange(2) + [branch for branch in branches if not isinstance(branch, list) and branch != "null"] or ["int"]
         if kind in ("array", "map"):
             return self.decorated({"type": kind, "items" if kind == "array" else "values": self.type(depth - 1, space)})
         if kind == "logical":
@@ -65,14 +65,16 @@ class Maker:
             node.update({"size": rng.choice([4, 16])} if kind == "fixed" else {"symbols": ["A"] + rng.sample("BCD", rng.randrange(3))})
             self.sometimes(node, "default", ["A"], 0.3)
             return self.decorated(node)
-        return rng.choice(self.names if kind == "name" and self.names else list(PRIMITIVES))
+        visible = [name for name in self.names if "." in name or not space]
+        return rng.choice(visible if kind == "name" and visible else list(PRIMITIVES))
 
 
 def slots(node):
     """Every (container, key) that holds a type, a field or a symbol."""
     if isinstance(node, (dict, list)):
         for key in range(len(node)) if isinstance(node, list) else [k for k in ("type", "fields", "items", "values", "symbols") if k in node]:
-            yield node, key
+            if node[key] not in ("record", "enum", "fixed", "array", "map"):
+                yield node, key
             yield from slots(node[key])
 
 
@@ -108,4 +110,9 @@ def pair(rng):
 
 
 def may_differ(question, ours, theirs):
-    return False
+    """When the registry normalizes, it drops or stumbles over a default that is not for a union's first branch, and over an empty union.
+    It does not sort a type that it takes out of a reference."""
+    if ours[0] == theirs[0] == "texts":
+        drops_default = ours[1][1].count('"default"') > theirs[1][1].count('"default"')
+        return ours[1][0] == theirs[1][0] and theirs[1][1] != "" and (drops_default or question[0][1] and sorted(ours[1][1]) == sorted(theirs[1][1]))
+    return theirs[0] == "refused" and "IndexOutOfBounds" in theirs[1][0]

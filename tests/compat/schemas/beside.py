@@ -6,6 +6,7 @@
 Both must refuse the same schemas, print the same texts and give the same verdicts. GENERATED_SEED=N asks about other schemas."""
 import base64
 import collections
+import difflib
 import importlib
 import os
 import random
@@ -32,7 +33,8 @@ def difference(ours, theirs):
         return f"ours: {ours[0]} {ours[1][:2]}\ntheirs: {theirs[0]} {theirs[1][:2]}"
     for form, our_text, their_text in zip(FORMS, ours[1], theirs[1]) if ours[0] == "texts" else ():
         if their_text and our_text != their_text:
-            return f"{form}, ours:\n{our_text}\ntheirs:\n{their_text}"
+            lines = (text.replace(',"', ',\n"').split("\n") for text in (our_text, their_text))
+            return "\n".join(difflib.unified_diff(*lines, f"{form}, ours", "theirs", lineterm=""))
     return None
 
 

@@ -15,18 +15,24 @@ if ! missing=$(needs python3 java javac mvn && fetch "$here" "$build"); then
   exit 0
 fi
 status=0
-beside() { # TYPE CLASS [CLASSPATH]
-  "$here/beside.py" "$1" "$pairs" "$ours" java -Dslf4j.internal.verbosity=ERROR -cp "$build/classes:$build/libs/*:${3:-}" "$2" || status=1
-}
+answers=(java -Dslf4j.internal.verbosity=ERROR -cp "$build/classes:$build/libs/*:${SCHEMA_REGISTRY:-}/json-schema-provider/src/main/resources")
+registry=()
 
 javac -proc:none -d "$build/classes" -cp "$build/libs/*" "$here/Answers.java" || exit 1
-beside AVRO Answers
+"$here/beside.py" AVRO "$pairs" "$ours" "${answers[@]}" Answers || status=1
 
 if [[ -n ${SCHEMA_REGISTRY:-} ]]; then
   sources=$(printf '%s:' "$SCHEMA_REGISTRY"/{client,{protobuf,json-schema}-provider,{avro,protobuf,schema}-types}/src/main/java)
   javac -nowarn -proc:none -d "$build/classes" -cp "$build/libs/*" -sourcepath "$sources" "$here"/*.java || exit 1
-  for type in AVRO; do beside "$type" RegistryAnswers "$SCHEMA_REGISTRY/json-schema-provider/src/main/resources"; done
+  registry=("${answers[@]}" RegistryAnswers)
+  for type in AVRO PROTOBUF; do "$here/beside.py" "$type" "$pairs" "$ours" "${registry[@]}" || status=1; done
 else
   echo "ok - schemas beside Confluent's registry # SKIP SCHEMA_REGISTRY names no checkout"
+fi
+
+if command -v protoc >/dev/null && [[ -e /usr/include/google/protobuf/descriptor.proto ]]; then
+  "$here/protoc.py" $((pairs / 5)) "$ours" "${registry[@]}" || status=1
+else
+  echo "ok - schemas beside protoc # SKIP protobuf-compiler and libprotobuf-dev are not installed"
 fi
 exit "$status"
