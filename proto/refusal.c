@@ -24,7 +24,7 @@ static const struct schema_op *ops_of(uint16_t layout, size_t *count)
 
 static bool is_message(const struct schema_op *op)
 {
-    return op->type == SCHEMA_STRING && strcmp(schema_text + schema_fields[op->field].name, "error_message") == 0;
+    return op->type == SCHEMA_STRING && strcmp(schema_names + schema_fields[op->field].name, "error_message") == 0;
 }
 static bool is_list_of_structs(const struct schema_op *op) { return (op->flags & SCHEMA_ARRAY) && op->type == SCHEMA_STRUCT; }
 
@@ -103,10 +103,10 @@ static void copy_equal(struct const_part from, struct part to)
     const struct schema_op *theirs = ops_of(from.layout, &from_count), *ours = ops_of(to.layout, &to_count);
     for (size_t i = 0; i < to_count; i++) {
         if (ours[i].type == SCHEMA_STRUCT || (ours[i].flags & (SCHEMA_ARRAY | SCHEMA_ERROR))) continue;
-        const char *name = schema_text + schema_fields[ours[i].field].name;
+        const char *name = schema_names + schema_fields[ours[i].field].name;
         for (size_t k = 0; k < from_count; k++) {
             bool is_equal = theirs[k].type == ours[i].type && !(theirs[k].flags & SCHEMA_ARRAY) &&
-                            strcmp(schema_text + schema_fields[theirs[k].field].name, name) == 0;
+                            strcmp(schema_names + schema_fields[theirs[k].field].name, name) == 0;
             if (is_equal) memcpy(to.base + ours[i].offset, from.base + theirs[k].offset, op_element_size(&ours[i]));
         }
     }

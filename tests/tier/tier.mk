@@ -14,7 +14,11 @@ check-stores: $(STORE_PROGRAMS) ## the directory and S3 as object stores: also t
 NIGHTLY += check-stores
 .PHONY: check-stores
 
-CHECK_RUN += tests/tier/life.sh
+TIER_TESTS := tests/tier/life.sh tests/tier/outages.sh
+CHECK_RUN += $(TIER_TESTS)
+check-tiered: all $(B)/admin $(B)/probe ## tiered topics on real nodes, also while the store fails
+	tests/run.sh $(TIER_TESTS)
+.PHONY: check-tiered
 
 RESTORE_TESTS := tests/tier/restore.sh tests/tier/restore_cases.sh
 CHECK_RUN += tests/tier/restore.sh tests/tier/restore_cases.sh
