@@ -10,8 +10,9 @@
 
 #include <stdio.h>
 
-#define PAUSE_US_MIN 50000
-#define PAUSE_US_MAX 2000000
+#define PAUSE_US_MIN   50000
+#define PAUSE_US_NOTED (16 * PAUSE_US_MIN) /* before this pause the user hears why nothing happens */
+#define PAUSE_US_MAX   2000000
 /* Bytes can be damaged on their way. If that happens again and again, the object is. */
 #define DAMAGED_READS_MAX 5
 
@@ -21,6 +22,7 @@ struct store_reader {
     struct io *io;
     struct store *store;
     struct env_timer alarm;
+    bool has_worked; /* a call has succeeded */
 };
 
 static void on_reader_alarm(struct env_timer *timer, int64_t now_us)
@@ -84,6 +86,7 @@ static void on_store_read_done(struct store_call *call, enum err err, int64_t no
     struct store_read *read = CONTAINER_OF(call, struct store_read, call);
     (void)now_us;
     read->err = err;
+    read->reader->has_worked |= !err;
     if (!err && call->verb == STORE_GET && !are_read_bytes_intact(read)) {
         read->err = ERR_CORRUPT;
         (void)snprintf(call->reason, sizeof call->reason, "the checksum of the %zu bytes from byte %lld on does not match",
@@ -132,7 +135,9 @@ static bool judge_store_read(const struct store_read *read, int *damaged_count)
         return ++*damaged_count < DAMAGED_READS_MAX;
     }
     job_fail(job, "cannot read %s: %s", job->options->store_url, call->reason);
-    return read->err != ERR_DENIED && read->err != ERR_INVALID;
+    /* At first these mean wrong options. Hours later they may be credentials that are being renewed. */
+    bool is_refused = read->err == ERR_DENIED || read->err == ERR_LOGIN || read->err == ERR_TLS || read->err == ERR_INVALID;
+    return read->reader->has_worked || !is_refused;
 }
 
 struct slice store_read_await(struct store_read *read)
@@ -147,6 +152,7 @@ struct slice store_read_await(struct store_read *read)
         if (read->call.internal) break;
         if (!read->err) return buf_slice(read->call.bytes);
         if (!judge_store_read(read, &damaged_count)) return SLICE_NULL;
+        if (pause_us == PAUSE_US_NOTED) (void)fprintf(stderr, "note: %s (trying again)\n", job->reason);
         run_reader_loop(reader, NULL, min_i64(reader_now_us(reader) + pause_us, deadline_us));
         send_store_read(read);
     }

@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
 # Three nodes and their disks are lost, and a new cluster is made from the object store alone.
+# restore_s3.sh sources this file with another store, and its own versions of the three functions.
 . "$(dirname "${BASH_SOURCE[0]}")/../backup/lib.sh"
 . "$root/tests/compaction/keyed.sh"
 
 if ! declare -F open_store >/dev/null; then
   open_store() { mkdir "$work/store" && url=file://$work/store store_settings=() store_options=(); }
+  before_the_loss() { :; }
+  after_the_loss() { :; }
 fi
 tiered_cluster() {
   new_cluster 3 --set remote.log.storage.system.enable=true --set "remote.log.storage.url=$url" "${store_settings[@]}" \
@@ -46,7 +49,7 @@ fill() (
   send gone <<<old
   admin create untiered 1 3
   # Most of this topic is only in the store, and its open segment only on the brokers.
-  admin create large 1 3 remote.storage.enable=true segment.bytes=1048576 local.retention.bytes=1048576
+  admin create large 1 3 remote.storage.enable=true segment.bytes=1048576 local.retention.bytes=1000
   seq -f "%01000g" 6500 | send large -X batch.size=100000
 )
 
@@ -99,8 +102,10 @@ for topic in codecs table ledger trimmed idle twin; do contents $topic; done >"$
 contents large -c "$stored_end" >>"$work/before"
 ends=$(for topic in codecs table ledger trimmed; do offset_of $topic -1; done | xargs)
 old_id=$(from_store --verify --topic idle | sed -n 's/^The store of cluster \([^.]*\)\..*/\1/p')
+before_the_loss
 for node in 0 1 2; do cluster kill $node; done
 must "all nodes are killed, and their disks deleted" cluster clean
+after_the_loss
 
 # ---- a new cluster, on the same store --------------------------------------------------------------------------------
 tiered_cluster
@@ -108,13 +113,13 @@ refuses "records that would expire" "--let-expire.*Nothing was restored" from_st
 must "it is restored" from_store --cluster-id "$old_id" --topic '[c-i]*' --topic ledger --topic 't*'
 same "with the tiered topics that existed" "codecs idle ledger table trimmed twin" "$(topics | xargs)"
 
-raw throttle 1000000
+raw throttle 500000
 "$program" restore "$url" "${store_options[@]}" --cluster-id "$old_id" --topic large --bootstrap-server "$bootstrap" >"$work/said" 2>&1 &
 job=$!
 background+=("$job")
-is_filled_beyond() { (($(segments_of large | tail -n 1) > $1)); }
+has_closed_segment() { (($(segments_of large | tail -n 1) > 0)); }
 has_dropped_segment() { (($(segments_of large | head -n 1) > 0)); }
-must "the large topic is under way" await 60 is_filled_beyond 1500
+must "the large topic is under way" await 60 has_closed_segment
 kill -STOP $job
 check "it has its temporary settings" shows '^retention.ms=-1$' admin configs large
 check "and the brokers already leave its records to the store" await 60 has_dropped_segment

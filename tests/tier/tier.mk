@@ -16,8 +16,9 @@ NIGHTLY += check-stores
 
 CHECK_RUN += tests/tier/life.sh
 
-RESTORE_TESTS := tests/tier/restore.sh tests/tier/restore_cases.sh
+RESTORE_TESTS := tests/tier/restore.sh tests/tier/restore_cases.sh tests/tier/restore_s3.sh
 CHECK_RUN += tests/tier/restore.sh tests/tier/restore_cases.sh
+NIGHTLY += check-restore
 check-restore: all $(B)/admin ## restore a cluster from its object store alone
 	tests/run.sh $(RESTORE_TESTS)
 .PHONY: check-restore
