@@ -1,4 +1,5 @@
 /* Deletes old segments (retention) and whole logs, and what a crash left of a deleted log. */
+#include "broker/log/log_export.h"
 #include "broker/log/log_internal.h"
 
 #include "common/assert.h"
@@ -98,6 +99,19 @@ uint32_t plog_delete_old_segments(struct plog *log, int64_t retention_ms, int64_
     if (count > 0 && !log->is_failed) drop_front(log, count);
     plog_invariants(log);
     return count;
+}
+
+int64_t plog_expired_end(struct plog *log, int64_t retention_ms, int64_t retention_bytes, int64_t limit)
+{
+    int64_t excess = retention_bytes >= 0 ? plog_size(log) - retention_bytes : -1, end = log->start;
+    for (uint32_t i = 0; i < log->segment_count && !log->is_failed; i++) {
+        struct segment *segment = log->segments[i];
+        int64_t next = i + 1 < log->segment_count ? log->segments[i + 1]->base_offset : plog_end(log);
+        if (next > limit || !is_expendable(log, segment, retention_ms, excess)) break;
+        excess -= segment->size;
+        end = max_i64(end, next);
+    }
+    return end;
 }
 
 int64_t plog_oldest_bytes(const struct plog *log, int64_t high_watermark)

@@ -122,7 +122,11 @@ static enum err read_exported_snapshot(struct export_job *job)
     enum err err = env_file_size(job->snapshot_file, &size);
     if (err || size == 0 || size > PRODUCER_SNAPSHOT_BYTES_MAX) return err;
     struct buf *snapshot = job->export.snapshot = buf_create((size_t)size);
-    return env_pread_wait(job->env, job->snapshot_file, snapshot->data, (size_t)size, 0, &snapshot->size);
+    err = env_pread_wait(job->env, job->snapshot_file, snapshot->data, (size_t)size, 0, &snapshot->size);
+    if (err || plog_is_snapshot_whole(buf_slice(snapshot))) return err;
+    buf_unref(snapshot);
+    job->export.snapshot = NULL;
+    return ERR_OK;
 }
 
 static void run_export_step(void *arg)
@@ -200,7 +204,7 @@ static enum err prepare_export(struct plog *log, const struct segment *segment, 
     enum err err = plog_list_aborted(log, export->from, export->end, &job->want, &export->aborted, &export->aborted_count);
     if (!err && export->aborted_count > 1) qsort(export->aborted, export->aborted_count, sizeof *export->aborted, compare_ended_txns);
     if (!err) err = open_exported_file(log, segment->base_offset, ".log", &job->walk.file);
-    if (err) return err;
+    if (err || log->skipped_from < export->end) return err; /* the snapshot lacks the producers of damaged batches */
     err = open_exported_file(log, export->end, ".snapshot", &job->snapshot_file);
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -232,6 +236,15 @@ struct plog_export *plog_export_begin(struct plog *log, int64_t from, int64_t ch
 }
 
 /* ---- the other way ---- */
+
+bool plog_is_snapshot_whole(struct slice snapshot)
+{
+    struct producer_state state;
+    producer_state_init(&state, crc32c(snapshot));
+    bool is_whole = producer_snapshot_parse(&state, snapshot, 0);
+    producer_state_deinit(&state);
+    return is_whole;
+}
 
 void plog_seed_producers(struct plog *log, struct slice snapshot)
 {

@@ -16,6 +16,8 @@ bool plog_closed_segment_at(const struct plog *log, int64_t offset, struct plog_
 int64_t plog_closed_bytes_above(const struct plog *log, int64_t offset);
 /* The size of the segments that begin at or above `offset`. */
 int64_t plog_bytes_from(const struct plog *log, int64_t offset);
+/* Where the log would start after plog_delete_old_segments() with these limits. To be called right after that function. */
+int64_t plog_expired_end(struct plog *log, int64_t retention_ms, int64_t retention_bytes, int64_t limit);
 /* Closes the open segment after segment.ms even if nobody writes, or when its newest record is older than `idle_ms` (-1: never). */
 void plog_close_when_due(struct plog *log, int64_t idle_ms);
 
@@ -38,7 +40,7 @@ struct plog_export {
     uint32_t crc;
     struct plog_export_chunk *chunks;
     size_t chunk_count;
-    struct buf *snapshot; /* of the producers at `end`; NULL: the log has none */
+    struct buf *snapshot; /* of the producers at `end`; NULL: the log has none that can be trusted */
 };
 /* ERR_AGAIN: begin again. ERR_CORRUPT: a batch is damaged. */
 typedef void plog_export_done_fn(void *user, enum err err, int64_t now_us);
@@ -50,6 +52,7 @@ void plog_export_end(struct plog_export *export);
 
 /* ---- the other way ---- */
 
+bool plog_is_snapshot_whole(struct slice snapshot);
 /* To be called right after plog_truncate_fully(): the producers are as this snapshot says, durably before the log starts there. */
 void plog_seed_producers(struct plog *log, struct slice snapshot);
 /* Finds the first record of the batch that is not below offset `start` and has a timestamp of at least `timestamp_ms`. There may be none

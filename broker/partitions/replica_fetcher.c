@@ -412,7 +412,8 @@ static void on_error(const struct replica *replica, const struct fetch_response_
 static void follow_start(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
-    int64_t start = min_i64(fetcher_part(replica)->leader_start, min_i64(p->high_watermark, partition_held_end(p)));
+    int64_t wanted = replica_tier_followed_start(replica, fetcher_part(replica)->leader_start);
+    int64_t start = min_i64(wanted, min_i64(p->high_watermark, partition_held_end(p)));
     if (start > p->log_start && plog_advance_start(replica_use_log(replica), start))
         replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
 }

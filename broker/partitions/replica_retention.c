@@ -1,5 +1,6 @@
 /* Deletes old records: by age and size, and below log starts that were moved up. Also forgets old producers. */
 #include "broker/log/damage.h"
+#include "broker/log/log_export.h"
 #include "broker/partitions/replica_tier.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -31,18 +32,17 @@ static void tell_start(const struct replica *replica)
 
 static int64_t limit_by_tier(const struct plog *log, const struct image_tier *tier, int64_t limit)
 {
-    bool has_records = tier->is_on && tier->start < tier->end;
-    return has_records && !MUTANT("tier_deletes_uncopied") ? min_i64(limit, max_i64(tier->end, plog_start(log))) : limit;
+    return tier->is_on && !MUTANT("tier_deletes_uncopied") ? min_i64(limit, max_i64(tier->end, plog_start(log))) : limit;
 }
 
-/* While the object store has records, its leader applies retention.ms and retention.bytes to both, and the local limits count here. A
- * compacted log stays whole, because the cleaner must see every key. */
+/* With tiered storage only the local limits count here: the leader applies retention.ms and retention.bytes to the start in the metadata.
+ * A compacted log stays whole, because the cleaner must see every key. */
 static void delete_old(const struct replica_manager *m, struct plog *log, const struct topic_settings *settings,
                        const struct image_tier *tier, int64_t limit)
 {
     int64_t retention_ms = settings->is_deleted_by_age ? settings->retention_ms : -1;
     int64_t retention_bytes = settings->is_deleted_by_age ? settings->retention_bytes : -1;
-    if (tier->is_on && tier->start < tier->end) {
+    if (tier->is_on) {
         bool stays_whole = settings->log.is_compacted || !settings->is_tiered;
         retention_ms = stays_whole ? -1 : settings->local_retention_ms == -2 ? retention_ms : settings->local_retention_ms;
         retention_bytes = stays_whole ? -1 : settings->local_retention_bytes == -2 ? retention_bytes : settings->local_retention_bytes;
@@ -73,6 +73,18 @@ static void confirm_oldest_age(struct retention *r, const struct replica *replic
     if (!r->care.job && plog_confirm_age(replica_use_log(replica), &r->care) == ERR_OK) r->confirming = replica->target;
 }
 
+/* Records may expire before they are copied, for example while the store is down. If each replica deleted them by itself, a copy that is
+ * under way would bring older records back, and leave a hole behind them. */
+static void expire_uncopied(const struct replica *replica, struct plog *log)
+{
+    const struct topic_settings *settings = replica->settings;
+    const struct image_tier *tier = replica_tier_state(replica);
+    bool is_store_empty = tier->is_on && tier->start == tier->end && plog_start(log) <= tier->end;
+    if (!is_store_empty || !settings->is_deleted_by_age || !partition_is_leader(&replica->partition)) return;
+    (void)replica_tier_raise_start(
+        replica, plog_expired_end(log, settings->retention_ms, settings->retention_bytes, replica_deletable_end(replica)));
+}
+
 static void retain(const struct replica *replica)
 {
     const struct replica_manager *m = replica->manager;
@@ -82,6 +94,7 @@ static void retain(const struct replica *replica)
     if (tier->is_on && plog_advance_start(log, min_i64(tier->start, replica_deletable_end(replica))))
         disk_log_want_durable_start(replica->disk);
     delete_old(m, log, replica->settings, tier, replica_deletable_end(replica));
+    expire_uncopied(replica, log);
     if (plog_awaits_age(replica->log)) confirm_oldest_age(m->retention, replica);
     tell_start(replica);
 }

@@ -185,7 +185,16 @@ static void on_newer_manifest(struct tier_job *job)
 {
     struct replica_tier *tier = tier_of_job(job);
     struct held_manifest *next = &job->keeper->next;
-    bool is_whole = held_manifest_decode(next, job->name, buf_slice(job->call.bytes)) && tier_objects_cover(&job->listed, next->message);
+    bool is_sound = held_manifest_decode(next, job->name, buf_slice(job->call.bytes));
+    /* The bytes may have changed on their way. If an older manifest were taken, the next sweep would delete what only this one names. */
+    if (!is_sound && ++job->attempts < CALL_ATTEMPTS) {
+        tiers_report(tier->tiers, job->call.key, "the manifest is damaged");
+        buf_unref(job->call.bytes);
+        job->call.bytes = NULL;
+        env_timer_set(tier_job_env(job), &job->again, env_now_us(tier_job_env(job)) + tier_backoff_us(job->attempts));
+        return;
+    }
+    bool is_whole = is_sound && tier_objects_cover(&job->listed, next->message);
     bool is_here = is_whole && next->message->end <= replica_visible_end(tier->replica, false);
     if (!is_here) held_manifest_clear(next);
     if (!is_whole) {
@@ -304,7 +313,7 @@ static void on_exported(void *user, enum err err, int64_t now_us)
         return;
     }
     if (export->chunk_count == 0) { /* Kafka's compaction may leave a segment without its last batches */
-        store_manifest(job, export->end, NULL);
+        store_manifest(job, export->end, segment);
         return;
     }
     segment->bytes = export->batches.length;

@@ -88,8 +88,8 @@ static void raise_tier_start(struct tier_keeper *keeper, int64_t offset)
 bool replica_tier_raise_start(const struct replica *replica, int64_t offset)
 {
     const struct replica_tier *tier = tier_part(replica)->tier;
-    if (!tier || !tier->keeper || !tier->state.is_on || offset <= tier->state.start || MUTANT("tier_keeps_deleted_records")) return false;
-    raise_tier_start(tier->keeper, offset);
+    if (!tier || !tier->state.is_on || offset <= tier->state.start || MUTANT("tier_keeps_deleted_records")) return false;
+    if (tier->keeper) raise_tier_start(tier->keeper, offset); /* otherwise the replica is about to learn that it leads no more */
     return true;
 }
 
@@ -184,7 +184,7 @@ static enum tier_job_kind next_tier_job(struct tier_keeper *keeper, int64_t *fro
 {
     struct replica_tier *tier = keeper->tier;
     const struct replica *replica = tier->replica;
-    if (!replica->settings->is_tiered) return tier->state.sequence > 0 ? next_tidying(keeper) : TIER_JOB_NONE;
+    if (!replica->settings->is_tiered) return tier->state.sequence > 0 && !tier->state.is_on ? next_tidying(keeper) : TIER_JOB_NONE;
     if (!tier->state.is_on) return TIER_JOB_RESUME;
     const Skiff__TierManifest *manifest = tier_current_manifest(tier);
     if (!manifest) return tier->lost_token == tier->state.manifest_token ? TIER_JOB_RESUME : TIER_JOB_NONE;

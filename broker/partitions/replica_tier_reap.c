@@ -3,15 +3,20 @@
  * Only topics that the metadata names as deleted are touched. One that it merely does not know may be new, or lost by `skiff recover`. */
 #include "broker/partitions/tier_internal.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <stdio.h>
+
+/* A broker that is not active may not know of the deletion, and still write. But it may be gone for good: then so many looks must do. */
+#define EMPTY_LOOKS_MAX 144 /* a day, with the default task interval */
 
 /* A deleted topic, as long as the image has it among its leftovers. */
 struct reaped_topic {
     struct alter_tier cleared; /* its key has the topic's id */
     int64_t look_at_us;
-    bool was_empty; /* at the last look. A write that was under way then has arrived by the next one */
+    uint32_t empty_looks; /* in a row */
+    bool was_final;       /* the last look found nothing, and all brokers active. A write that was under way has arrived by the next one */
 };
 
 struct tier_reaper {
@@ -33,11 +38,20 @@ static void pause_reaper(struct tier_reaper *reaper, int64_t pause_us)
     env_timer_set(env, &reaper->timer, env_now_us(env) + pause_us);
 }
 
+static bool are_all_brokers_active(const struct image *image)
+{
+    MAP_FOR_EACH (&image->brokers, const struct image_broker, broker)
+        if (!image_broker_is_active(broker) && !MUTANT("tier_reaps_before_all_know")) return false;
+    return true;
+}
+
 static void on_topic_found_empty(struct tier_reaper *reaper, int64_t now_us)
 {
     struct reaped_topic *topic = reaper->current;
-    if (topic->was_empty) controller_channel_alter_tier(reaper->tiers->manager->channel, &topic->cleared);
-    topic->was_empty = true;
+    bool is_final = are_all_brokers_active(reaper->tiers->manager->image);
+    if (++topic->empty_looks >= EMPTY_LOOKS_MAX || (is_final && topic->was_final))
+        controller_channel_alter_tier(reaper->tiers->manager->channel, &topic->cleared);
+    topic->was_final = is_final;
     topic->look_at_us = now_us + TIER_GRACE_INTERVALS * tier_interval_us(reaper->tiers);
 }
 
@@ -60,7 +74,8 @@ static void on_reaper_call(struct store_call *call, enum err err, int64_t now_us
         pause_reaper(reaper, 0);
         return;
     }
-    reaper->current->was_empty = false;
+    reaper->current->empty_looks = 0;
+    reaper->current->was_final = false;
     *call = (struct store_call){.verb = STORE_DELETE, .done = on_reaper_call};
     (void)snprintf(call->key, sizeof call->key, "%.*s", SLICE_ARG(key));
     store_begin(reaper->tiers->store, call);

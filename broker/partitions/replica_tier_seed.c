@@ -5,12 +5,14 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 
+#define SNAPSHOT_READS_MAX 10 /* if it is damaged so many times, then it is so in the store */
+
 struct tier_seed {
     struct replica_tier *tier;
     int64_t offset;
     bool is_ready;
     struct store_call call; /* call.bytes: the snapshot, if there is one */
-    uint32_t failures;
+    uint32_t failures, damaged_reads;
     int64_t again_us;
     struct env_timer lead; /* while the replica waits to lead */
 };
@@ -34,23 +36,32 @@ void tier_seed_wake(struct replica_tier *tier)
 static void on_seed_loaded(struct store_call *call, enum err err, int64_t now_us)
 {
     struct tier_seed *seed = CONTAINER_OF(call, struct tier_seed, call);
-    seed->is_ready = !err;
-    if (!err) {
+    bool is_damaged = !err && !plog_is_snapshot_whole(buf_slice(call->bytes)) && !MUTANT("tier_believes_seed");
+    seed->is_ready = !err && (!is_damaged || ++seed->damaged_reads >= SNAPSHOT_READS_MAX);
+    if (seed->is_ready) {
         tier_seed_wake(seed->tier);
         return;
     }
-    tiers_report(seed->tier->tiers, call->key, call->reason);
+    tiers_report(seed->tier->tiers, call->key, err ? call->reason : "the snapshot of the producers is damaged");
     seed->again_us = now_us + tier_backoff_us(seed->failures++);
 }
 
-static void load_seed(struct tier_seed *seed, const Skiff__TierManifest *manifest)
+/* A leader whose disk was full has no snapshot for a segment. NULL: none that ends at or above `offset` has one. */
+static const Skiff__TierSegment *last_with_snapshot(const Skiff__TierManifest *manifest, int64_t offset)
 {
-    const Skiff__TierSegment *last = manifest->n_segments > 0 ? manifest->segments[manifest->n_segments - 1] : NULL;
+    for (size_t i = manifest->n_segments; i > 0 && manifest->segments[i - 1]->end >= offset; i--)
+        if (manifest->segments[i - 1]->snapshot_bytes > 0) return manifest->segments[i - 1];
+    return NULL;
+}
+
+static void load_seed(struct tier_seed *seed, const Skiff__TierManifest *manifest, int64_t offset)
+{
+    const Skiff__TierSegment *last = last_with_snapshot(manifest, offset);
     buf_unref(seed->call.bytes);
     seed->call =
         (struct store_call){.verb = STORE_GET, .is_awaited = true, .size = last ? last->snapshot_bytes : 0, .done = on_seed_loaded};
-    seed->offset = manifest->end;
-    seed->is_ready = !last || last->end < manifest->end || last->snapshot_bytes == 0 || MUTANT("tier_seeds_no_producers");
+    seed->offset = last ? last->end : manifest->end;
+    seed->is_ready = !last || MUTANT("tier_seeds_no_producers");
     if (seed->is_ready) return;
     tier_object_key(tier_place_of(seed->tier), tier_object_of(last, TIER_SNAPSHOT), seed->call.key);
     store_begin(seed->tier->tiers->store, &seed->call);
@@ -77,7 +88,7 @@ static bool has_seed_from(struct tier_seed *seed, int64_t offset)
     bool is_good = seed->is_ready && seed->offset >= offset;
     if (is_good || seed->call.internal || env_now_us(seed->tier->tiers->manager->env) < seed->again_us) return is_good;
     const Skiff__TierManifest *manifest = tier_manifest_beyond(seed->tier, offset - 1);
-    if (manifest) load_seed(seed, manifest);
+    if (manifest) load_seed(seed, manifest, offset);
     return manifest && seed->is_ready;
 }
 
@@ -99,11 +110,14 @@ static bool restart_from_seed(struct replica_tier *tier, int64_t offset)
 
 enum tier_restart replica_tier_restart(const struct replica *replica, int64_t offset, int64_t leader_start)
 {
+    struct replica_tier *tier = tier_part(replica)->tier;
     const struct image_tier *state = replica_tier_state(replica);
     /* The leader knows of a later end than this node's metadata, or is about to commit one. */
-    if (state->is_on && leader_start > state->end) return TIER_RESTART_LATER;
+    if (tier && (state->is_on || tier_awaits_state(tier)) && leader_start > state->end) return TIER_RESTART_LATER;
+    /* A compacted log takes all that the leader has: one that is partly in the store only lets no tombstone go. */
+    if (replica->settings->log.is_compacted) return TIER_RESTART_PLAIN;
     if (!tier_has_records(state) || offset <= state->start || offset > state->end) return TIER_RESTART_PLAIN;
-    return restart_from_seed(tier_part(replica)->tier, offset) ? TIER_RESTART_DONE : TIER_RESTART_LATER;
+    return restart_from_seed(tier, offset) ? TIER_RESTART_DONE : TIER_RESTART_LATER;
 }
 
 /* A replica that was in sync always does. */

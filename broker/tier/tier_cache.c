@@ -144,19 +144,28 @@ static struct cached *droppable_cached(const struct tier_cache *cache, int64_t n
     return oldest && now_us - oldest->used_us > UNUSED_US ? oldest : NULL;
 }
 
-/* Fresh memory costs more than the read itself, so the buffer of a dropped chunk is used again. One chunk always has room. */
+/* Fresh memory costs more than the read itself, so the buffer of a dropped chunk is used again. One chunk always has room,
+ * and so has one index in an empty cache. */
 static bool make_room_for(struct cached *cached, int64_t now_us)
 {
     struct tier_cache *cache = cached->cache;
     while (tier_cache_bytes(cache) + cached->cost > cache->options.bytes_max) {
         struct cached *dropped = droppable_cached(cache, now_us);
-        if (!dropped) return cache->held_chunks == 0;
+        if (!dropped) return cached->key.position >= 0 ? cache->held_chunks == 0 : tier_cache_bytes(cache) == 0;
         struct buf *old = dropped->item.batches;
         bool fits = old && (int64_t)old->capacity == cached->cost && atomic_load(&old->references) == 1;
         if (fits && !cached->call.bytes) cached->call.bytes = buf_ref(old);
         drop_cached(dropped);
     }
     return true;
+}
+
+/* While indexes fill the cache, their readers must get chunks, so that they come to an end and make room. */
+static struct cached *first_wanted_chunk(struct tier_cache *cache)
+{
+    LIST_FOR_EACH (&cache->lists[CACHED_WANTED], node)
+        if (CONTAINER_OF(node, struct cached, node)->key.position >= 0) return CONTAINER_OF(node, struct cached, node);
+    return NULL;
 }
 
 static bool begin_next_load(struct tier_cache *cache, int64_t now_us)
@@ -167,7 +176,8 @@ static bool begin_next_load(struct tier_cache *cache, int64_t now_us)
     if (!make_room_for(cached, now_us)) {
         buf_unref(cached->call.bytes);
         cached->call.bytes = NULL;
-        return false;
+        cached = cache->held_chunks == 0 ? first_wanted_chunk(cache) : NULL;
+        if (!cached) return false;
     }
     if (cache->rate > 0) token_bucket_take(&cache->bucket, cache->rate, cached->call.size, now_us);
     if (!cached->call.bytes && cached->key.position >= 0) cached->call.bytes = buf_create((size_t)cached->cost);

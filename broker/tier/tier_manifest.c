@@ -56,7 +56,7 @@ static void edit_tier_segments(const Skiff__TierManifest *old, Skiff__TierSegmen
     for (; i < old->n_segments && (!added || old->segments[i]->end <= added->from); i++)
         next->segments[next->n_segments++] = old->segments[i];
     if (!added) return;
-    if (added->end > next->start) next->segments[next->n_segments++] = added;
+    if (added->end > next->start && added->bytes > 0) next->segments[next->n_segments++] = added;
     for (; i < old->n_segments; i++) {
         Skiff__TierSegment *segment = old->segments[i];
         if (segment->end <= added->end) continue;

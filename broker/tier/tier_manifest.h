@@ -16,7 +16,7 @@ bool tier_epoch_end(const Skiff__TierManifest *manifest, int32_t epoch, int32_t 
 
 struct tier_edit {
     int64_t start, end;               /* neither goes back */
-    Skiff__TierSegment *segment;      /* takes the place of all that has its offsets; NULL: none */
+    Skiff__TierSegment *segment;      /* takes the place of all that has its offsets, and leaves a gap if it has no bytes; NULL: none */
     const struct epoch_cache *epochs; /* of that segment */
 };
 /* The encoded manifest after the edit. Returns one reference. */
