@@ -29,16 +29,29 @@ static void on_created(struct client_call *call, enum err err, const void *messa
                  err ? err_text(err) : kafka_error_name(response->topics[0].error_code));
 }
 
+static struct create_topics_request_configs config_of_topic(const char *name, const char *value)
+{
+    return (struct create_topics_request_configs){slice_str(name), slice_str(value)};
+}
+
 static void create_topic(struct client *client, const struct workload_topic *topic)
 {
-    char minimum[8], retention[12];
+    char minimum[8], retention[12], local_ms[12], local_bytes[12];
+    (void)snprintf(local_ms, sizeof local_ms, "%d", topic->local_retention_ms);
+    (void)snprintf(local_bytes, sizeof local_bytes, "%d", topic->local_retention_bytes);
     (void)snprintf(retention, sizeof retention, "%d", topic->retention_ms ? topic->retention_ms : WEEK_MS);
     (void)snprintf(minimum, sizeof minimum, "%d", topic->min_insync);
-    struct create_topics_request_configs configs[] = {
+    struct create_topics_request_configs configs[7] = {
         {SLICE_LITERAL("min.insync.replicas"), slice_str(minimum)},
         {SLICE_LITERAL("cleanup.policy"), slice_str(topic->is_compacted ? "compact,delete" : "delete")},
-        {SLICE_LITERAL("retention.ms"), slice_str(retention)},
-        {SLICE_LITERAL("unclean.leader.election.enable"), SLICE_LITERAL("true")}};
+        {SLICE_LITERAL("retention.ms"), slice_str(retention)}};
+    int32_t count = 3;
+    if (topic->is_unclean) configs[count++] = config_of_topic("unclean.leader.election.enable", "true");
+    if (topic->is_tiered) {
+        configs[count++] = config_of_topic("remote.storage.enable", "true");
+        configs[count++] = config_of_topic("local.retention.ms", local_ms);
+        configs[count++] = config_of_topic("local.retention.bytes", local_bytes);
+    }
     struct create_topics_request_topics wanted;
     struct create_topics_request request;
     codec_set_defaults(KMSG_CREATE_TOPICS_REQUEST, &request);
@@ -46,7 +59,7 @@ static void create_topic(struct client *client, const struct workload_topic *top
                                                    .num_partitions = topic->partition_count,
                                                    .replication_factor = topic->replication_factor,
                                                    .configs = configs,
-                                                   .configs_count = topic->is_unclean ? 4 : 3};
+                                                   .configs_count = count};
     request.topics = &wanted;
     request.topics_count = 1;
     request.timeout_ms = 3000;

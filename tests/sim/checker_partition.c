@@ -167,7 +167,7 @@ static void check_restart(struct checker *checker, uint32_t partition, const str
                           const struct replica_info *info, const struct image_partition *state)
 {
     /* Behind another history it may have begun anew in its last turn. */
-    bool is_empty = info->log_end == info->log_start;
+    bool is_empty = info->log_end == info->local_start;
     if (is_empty && state && !is_counted_on(state, checker->current_node)) return;
     bool is_owed = before->durable_end > checker->workload->history.partitions[partition].trim_asked;
     if (before->is_seen || !before->is_known || info->log_end >= before->durable_end || !is_owed) return;
@@ -267,7 +267,10 @@ static void look_at_one(void *context, struct uuid topic_id, int32_t index, cons
         checker->present |= 1u << (topic->first + (uint32_t)index);
         struct replica_info seen = *info;
         if (checker->counts_memory) seen.durable_end = info->log_end;
-        if (topic->retention_ms) allow_expiry(checker, topic->first + (uint32_t)index, info, topic->retention_ms);
+        /* A replica of a node that stops has forgotten the store, and serves nobody. */
+        if (topic->is_tiered && info->role == PARTITION_IDLE)
+            seen.log_start = min_i64(info->log_start, checker->history->partitions[topic->first + (uint32_t)index].trim_asked);
+        if (topic->retention_ms) allow_expiry(checker, topic->first + (uint32_t)index, &seen, topic->retention_ms);
         if (topic->is_unclean)
             trace_replica(checker, topic->first + (uint32_t)index, info);
         else

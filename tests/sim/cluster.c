@@ -134,6 +134,7 @@ static void after_event(void *context)
         const struct image *newest = cluster_newest_image(cluster);
         learn_topics(cluster, newest);
         checker_look(&cluster->checker, i, &view, newest);
+        if (cluster->tiers.is_on) tiers_look(cluster, &view, newest);
         cluster_check_members(cluster);
         if (view.raft) faults_on_event(&cluster->nodes[i], view.raft);
     }
@@ -143,6 +144,7 @@ static void on_tick(void *context)
 {
     struct cluster *cluster = context;
     faults_tick(cluster);
+    if (cluster->tiers.is_on) tiers_tick(cluster);
     sim_at(cluster->sim, sim_now_us(cluster->sim) + TICK_US, on_tick, cluster);
 }
 
@@ -179,6 +181,7 @@ static enum outcome run_phases(struct cluster *cluster, const struct cluster_opt
     if (!is_read) return has_failed(cluster) ? OUTCOME_FAIL : OUTCOME_NO_PROGRESS;
     if (!sim_wait(sim, is_settled, cluster, CONVERGE_US)) return OUTCOME_NO_PROGRESS;
     if (!has_failed(cluster)) cluster_check_logs(cluster);
+    if (!has_failed(cluster) && options->has_tiers) tiers_finish(cluster);
     if (has_failed(cluster)) return OUTCOME_FAIL;
     if (options->has_transactions)
         return cluster->txns.counts.commits < COMMITS_MIN || !cluster->txns.counts.aborts ? OUTCOME_VACUOUS : OUTCOME_PASS;
@@ -255,6 +258,7 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
     if (options->has_transactions) cluster_draw_txns(cluster);
     draw_compaction(cluster);
     if (!options->has_groups) draw_retention(cluster);
+    if (options->has_tiers) tiers_draw(cluster);
     cluster->workload.directories = cluster_directories;
     cluster->workload.directory_count = cluster->directory_count;
     cluster->workload.leads = leads;
@@ -318,6 +322,7 @@ void cluster_run(const struct cluster_options *options, struct cluster_result *r
     result->rebalances = cluster->groups.rebalances;
     result->consumer_heartbeats = cluster->groups.heartbeats;
     result->txns = cluster->txns.counts;
+    result->tiers = tiers_count(cluster);
     result->standstill = cluster->standstill;
     memcpy(result->faults, cluster->fault_counts, sizeof result->faults);
     sim_after_each_event(cluster->sim, NULL, NULL);

@@ -6,6 +6,7 @@
 #define SKIFF_TESTS_SIM_CLUSTER_H
 
 #include "tests/sim/checker.h"
+#include "tests/sim/cluster_tiers.h"
 #include "tests/sim/member.h"
 #include "tests/sim/txn_history.h"
 #include "tests/sim/workload.h"
@@ -66,6 +67,7 @@ struct cluster_options {
     bool has_groups; /* the clients are members of a group, too; with faults of group_faults only */
     enum member_protocols protocols;
     bool has_transactions;
+    bool has_tiers;
     bool has_shards; /* otherwise a third of the seeds has */
     uint64_t faults; /* the kinds to choose from, as bits; 0: drawn from the seed */
 };
@@ -79,6 +81,7 @@ struct cluster_result {
     uint64_t faults[FAULT_COUNT];
     uint64_t group_commits, group_reads, rebalances, consumer_heartbeats, offsets_cleanings;
     struct txn_counts txns;
+    struct tier_counts tiers;
     int64_t virtual_us;
     struct sim_standstill standstill;
 };
@@ -120,6 +123,7 @@ struct cluster {
     struct workload workload;
     struct group_history groups;
     struct txn_history txns;
+    struct cluster_tiers tiers;
     struct checker checker;
     int32_t members_epoch[WORKLOAD_PARTITIONS_MAX]; /* the partition epoch whose members' logs were read */
     uint32_t node_count;                            /* workload has the other two of its shape */
@@ -173,6 +177,8 @@ bool cluster_is_trimmed(struct cluster *cluster);
 /* cluster_logs.c
  * Q-LOST: the members of each ISR and ELR that has changed hold the records that were acknowledged. */
 void cluster_check_members(struct cluster *cluster);
+/* The records in that node's files of a compacted partition, by offset as in the history; 0: there is none. The caller frees them. */
+uint64_t *cluster_read_values(struct cluster *cluster, uint32_t partition, uint32_t node);
 /* Some node has a log in two directories, as for a moment at the end of a move. */
 bool cluster_has_twins(const struct cluster *cluster);
 /* L-MATCH: the replicas of each partition hold the same bytes. All nodes must run, and the clients be quiet. */

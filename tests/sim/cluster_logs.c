@@ -3,6 +3,7 @@
 
 #include "broker/server/broker_node.h"
 #include "common/assert.h"
+#include "common/checked.h"
 #include "proto/records/record_batch.h"
 #include "tests/sim/sim_internal.h"
 
@@ -111,15 +112,16 @@ static void check_batches(struct reading *reading, struct slice left)
     }
 }
 
-/* Below its first record nothing is missing that was acknowledged and not deleted. Who reads may have seen more: after an unclean election
- * deleted records are back on some replicas. */
+/* Below its first record nothing is missing that was acknowledged and not deleted or stored. Who reads may have seen more: after an unclean
+ * election deleted records are back on some replicas. */
 static void check_beginning(const struct reading *reading, int64_t first)
 {
     const struct history_partition *known = &reading->cluster->workload.history.partitions[reading->partition];
+    int64_t owed_from = max_i64(known->trim_asked, reading->cluster->tiers.states[reading->partition].end);
     for (uint32_t client = 0; client < reading->cluster->workload.client_count; client++) {
         const struct history_producer *producer = &known->producers[client];
         for (uint32_t i = 0; i < producer->count; i++) {
-            if (producer->offsets[i] < known->trim_asked || producer->offsets[i] >= first) continue;
+            if (producer->offsets[i] < owed_from || producer->offsets[i] >= first) continue;
             verdict_fail(&reading->cluster->verdict, "Q-LOST",
                          "partition %u: node %u is in the ISR and begins at offset %lld; %lld was acknowledged", reading->partition,
                          reading->node, (long long)first, (long long)producer->offsets[i]);
@@ -138,7 +140,11 @@ static void check_member(struct cluster *cluster, uint32_t partition, uint32_t n
     struct record_batch batch;
     struct log_bytes log;
     if (!broker || !broker_node_replica_info(broker, topic->id, index, &info) || info.role == PARTITION_OFFLINE) return;
-    bool is_known = read_log(&cluster->nodes[node], topic, index, cluster->workload.history.partitions[partition].trim_asked, &log);
+    /* The winner of an unclean election gives up what contradicts the store only as it takes office. */
+    bool has_its_role = info.role != PARTITION_IDLE && info.leader_epoch == cluster->checker.partitions[partition].leader_epoch;
+    if (topic->is_tiered && topic->is_unclean && !has_its_role) return;
+    int64_t start = max_i64(cluster->workload.history.partitions[partition].trim_asked, topic->is_tiered ? info.local_start : 0);
+    bool is_known = read_log(&cluster->nodes[node], topic, index, start, &log);
     struct slice left = slice_make(log.bytes.p, is_known ? log.bytes.size : 0);
     if (!topic->is_compacted && record_batch_parse(left, &batch) == ERR_OK) check_beginning(&reading, batch.base_offset);
     check_batches(&reading, left);
@@ -160,33 +166,41 @@ void cluster_check_members(struct cluster *cluster)
 
 /* ---- L-MATCH ------------------------------------------------------------------------------------------------------- */
 
-/* What all of them claim to hold. After an unclean election one may have deleted what another still has. */
+/* What all of them claim to hold. After an unclean election, or with a store, one may have deleted what another still has. */
 static int64_t start_of_all(struct cluster *cluster, const struct workload_topic *topic, int32_t index, struct node_ids replicas)
 {
     int64_t start = cluster->workload.history.partitions[topic->first + (uint32_t)index].trim_asked;
-    for (uint32_t i = 0; topic->is_unclean && i < replicas.count; i++) {
+    for (uint32_t i = 0; (topic->is_unclean || topic->is_tiered) && i < replicas.count; i++) {
         struct replica_info info;
         bool found = broker_node_replica_info(cluster->nodes[replicas.ids[i]].broker, topic->id, index, &info);
         ASSERT(found);
-        if (i == 0 || info.log_start > start) start = info.log_start;
+        if (i == 0 || info.local_start > start) start = info.local_start;
     }
     return start;
 }
 
-/* Replicas of a compacted partition differ in their bytes, but not in their map. */
-static void check_compacted(struct cluster *cluster, const struct workload_topic *topic, int32_t index, uint32_t node)
+uint64_t *cluster_read_values(struct cluster *cluster, uint32_t partition, uint32_t node)
 {
-    struct history *history = &cluster->workload.history;
-    struct reading reading = {.cluster = cluster, .node = node, .partition = topic->first + (uint32_t)index, .is_compacted = true};
-    const struct history_partition *known = &history->partitions[reading.partition];
+    const struct workload_topic *topic = workload_topic_of(&cluster->workload, partition);
+    struct reading reading = {.cluster = cluster, .node = node, .partition = partition, .is_compacted = true};
+    const struct history_partition *known = &cluster->workload.history.partitions[partition];
     struct log_bytes log;
-    bool is_one = read_log(&cluster->nodes[node], topic, index, known->trim_asked, &log);
+    bool is_one = read_log(&cluster->nodes[node], topic, (int32_t)(partition - topic->first), known->trim_asked, &log);
     ASSERT(is_one);
     reading.values = sim_alloc((size_t)(known->count + 1) * sizeof *reading.values);
     check_batches(&reading, slice_make(log.bytes.p, log.bytes.size));
-    history_fill_gaps(history, reading.partition, reading.values, known->trim_asked, known->count, cluster->workload.hosts[node]);
-    sim_free(reading.values);
     bytes_free(&log.bytes);
+    return reading.values;
+}
+
+/* Replicas of a compacted partition differ in their bytes, but not in their map. */
+static void check_compacted(struct cluster *cluster, uint32_t partition, uint32_t node)
+{
+    struct history *history = &cluster->workload.history;
+    const struct history_partition *known = &history->partitions[partition];
+    uint64_t *values = cluster_read_values(cluster, partition, node);
+    history_fill_gaps(history, partition, values, known->trim_asked, known->count, cluster->workload.hosts[node]);
+    sim_free(values);
 }
 
 static void compare_logs(struct cluster *cluster, const struct workload_topic *topic, int32_t index, const struct image_partition *state)
@@ -194,7 +208,7 @@ static void compare_logs(struct cluster *cluster, const struct workload_topic *t
     struct node_ids replicas = image_replicas(state);
     if (topic->is_compacted) {
         for (uint32_t i = 0; i < replicas.count && topic_is_idempotent(topic) && !cluster->workload.txns; i++)
-            check_compacted(cluster, topic, index, (uint32_t)replicas.ids[i]);
+            check_compacted(cluster, topic->first + (uint32_t)index, (uint32_t)replicas.ids[i]);
         return;
     }
     struct log_bytes first, other;

@@ -117,6 +117,7 @@ static void load_config(struct process *process)
     config_init(&process->config, NULL, NULL);
     enum err err = config_load(&process->config, "simulated", slice_str(text));
     ASSERT(err == ERR_OK);
+    if (node->cluster->tiers.is_on) tiers_configure_node(node->cluster, &process->config);
     err = config_finish(&process->config);
     ASSERT(err == ERR_OK);
     /* Smaller than a person may set: rolling segments must be frequent here. */
@@ -182,7 +183,10 @@ static void start_controller(struct process *process)
         .limits = broker_server_limits(config),
         .session_timeout_ms = node->cluster->session_timeout_ms,
         .rebalance_interval_ms = node->cluster->rebalance_interval_ms,
-        .settings = {.default_partitions = 1, .default_replication_factor = 1, .is_topic_deletion_enabled = true},
+        .settings = {.file = node->cluster->tiers.is_on ? config : NULL,
+                     .default_partitions = 1,
+                     .default_replication_factor = 1,
+                     .is_topic_deletion_enabled = true},
         .defaults = {.min_insync_replicas = node->cluster->workload.txns ? 2 : 1, .is_flushing = true},
         .broker_env = cluster_is_broker(node) ? node->broker_env : NULL,
         .on_update = broker_node_on_update,

@@ -253,6 +253,7 @@ void sim_destroy(struct sim *sim)
         if (sim->nodes[i]->is_running) sim_node_crash(sim->nodes[i], SIM_CRASH_PROCESS);
     }
     sim_net_free_connections(sim);
+    sim_store_free(sim);
     for (uint32_t i = 0; i < sim->node_count; i++) sim_node_free(sim->nodes[i]);
     for (uint32_t i = 0; i < sim->mark_count; i++) sim_free(sim->marks[i].name);
     /* What is left was scheduled with sim_at() and never came. */

@@ -292,6 +292,7 @@ static const struct env_ops ops = {
     .stream_close = sim_net_stream_close,
     .hand_over = sim_net_hand_over,
     .peer = sim_net_peer,
+    .store_open = sim_store_open,
     .work = node_work,
     .chore = node_work,
     .post = node_post,

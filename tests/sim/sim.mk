@@ -31,7 +31,8 @@ JOURNAL_MUTANTS := journal_released_before_write_back journal_reuses_before_rele
 # One make builds them all: with -j, several would write the same archives at once.
 MUTANT_PROGRAMS := sim tests/sim/programs/raft_sim tests/sim/programs/group_sim tests/node/test_raft_voters \
                    tests/node/test_raft_store tests/node/test_journal_crash tests/node/test_log_clean tests/unit/test_partition \
-                   tests/unit/test_group_snapshot tests/sim/programs/txn_sim tests/node/test_shards
+                   tests/unit/test_group_snapshot tests/sim/programs/txn_sim tests/node/test_shards \
+                   tests/sim/programs/tier_sim tests/unit/test_tier tests/node/test_tier_read tests/node/test_tiers
 mutant-programs:
 	$(MAKE) MODE=mutants CFLAGS=-DSKIFF_MUTANTS $(MUTANT_PROGRAMS:%=build/mutants/%)
 # $(call HUNT_IN_TEST,PROGRAM,MUTANTS): the test program passes as it is, and fails with each mutant.
@@ -49,7 +50,7 @@ nightly-sim:
 	@$(MAKE) --no-print-directory MODE=asan check-sim SIM_SEEDS=2000 TEST_TIMEOUT=10800
 NIGHTLY_COMPUTING += check-mutants nightly-sim
 .PHONY: nightly-sim sim check-sim check-mutants check-mutants-journal mutant-programs
-WORKLOAD_SIMS := $(B)/tests/sim/programs/group_sim $(B)/tests/sim/programs/txn_sim
+WORKLOAD_SIMS := $(B)/tests/sim/programs/group_sim $(B)/tests/sim/programs/txn_sim $(B)/tests/sim/programs/tier_sim
 $(WORKLOAD_SIMS): %: %.o $(B)/libsim.a $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a) $(LIBS)
@@ -77,3 +78,20 @@ nightly-sim-coordinators: mutant-programs
 	build/mutants/tests/sim/programs/group_sim --seeds 1-1000 --seconds 600
 NIGHTLY_COMPUTING += nightly-sim-coordinators
 .PHONY: check-sim-groups check-mutants-groups check-sim-txn check-mutants-txn-sim nightly-sim-coordinators
+TIER_MUTANTS := tier_copies_uncommitted tier_copies_open_transactions tier_deletes_uncopied tier_keeps_deleted_records \
+                tier_ignores_compaction tier_leader_has_other_history tier_follows_local_start
+TIER_UNIT_MUTANTS := tier_takes_old_leader tier_sweeps_later_leader
+TIER_READ_MUTANTS := tier_believes_store tier_serves_replaced_batches tier_forgets_aborts
+TIER_NODE_MUTANTS := tier_adopts_nothing tier_seeds_no_producers tier_believes_seed tier_trusts_follower_at_start tier_reaps_before_all_know
+check-mutants-tiers: mutant-programs ## planted bugs in tiered storage: each must be found
+	for m in $(TIER_MUTANTS); do build/mutants/tests/sim/programs/tier_sim --seeds 1-1000 --mutant $$m || exit 1; done
+	$(call HUNT_IN_TEST,tests/unit/test_tier,$(TIER_UNIT_MUTANTS))
+	$(call HUNT_IN_TEST,tests/node/test_tier_read,$(TIER_READ_MUTANTS))
+	$(call HUNT_IN_TEST,tests/node/test_tiers,$(TIER_NODE_MUTANTS))
+check-mutants: check-mutants-tiers
+check-sim-tiers: $(B)/tests/sim/programs/tier_sim ## tiered topics under faults, 40 seeds
+	tests/run.sh $<
+nightly-sim-tiers: mutant-programs
+	build/mutants/tests/sim/programs/tier_sim --seeds 1-3000 --seconds 900
+NIGHTLY_COMPUTING += nightly-sim-tiers
+.PHONY: check-mutants-tiers check-sim-tiers nightly-sim-tiers

@@ -59,6 +59,7 @@ struct sim {
     int64_t delay_least_us, delay_mean_us;
     size_t window_least, window_most;
     uint32_t reset_per_million;
+    struct sim_store *store; /* NULL until it is first used */
 };
 
 /* ---- node.c -------------------------------------------------------------------------------------------------------- */
@@ -167,6 +168,11 @@ void sim_net_free_connections(struct sim *sim);
 void sim_net_retry_stalled(struct sim *sim);
 /* The host of `node` has power again: what came meanwhile is sent once more, and what its dead connections wait for is refused. */
 void sim_net_host_is_up(struct sim_node *node);
+
+/* ---- sim_store.c --------------------------------------------------------------------------------------------------- */
+
+struct store *sim_store_open(struct env *env, const struct store_options *options, char *reason);
+void sim_store_free(struct sim *sim);
 
 /* ---- files.c ------------------------------------------------------------------------------------------------------- */
 

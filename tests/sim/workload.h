@@ -120,7 +120,9 @@ struct workload_topic {
     bool is_compacted;
     int32_t retention_ms; /* 0: nothing expires */
     bool is_kept;         /* retention was switched off, for the final read */
-    uint32_t first;       /* number of its partition 0 among all */
+    bool is_tiered;
+    int32_t local_retention_ms, local_retention_bytes; /* if it is */
+    uint32_t first;                                    /* number of its partition 0 among all */
 };
 /* A replica that never had a producer's last batches cannot recognize their retries: so it is after a loss, and after they expired. */
 static inline bool topic_is_idempotent(const struct workload_topic *topic) { return !topic->is_unclean && topic->retention_ms == 0; }

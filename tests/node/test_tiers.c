@@ -1,0 +1,434 @@
+/* Whole nodes with a tiered topic and the simulator's store: the stories that tests/sim/programs/tier_sim.c does not tell, or too rarely.
+ */
+#include "tests/node/fixture/nodes.h"
+
+#include "broker/tier/tier_manifest.h"
+#include "proto/errors.h"
+#include "tests/sim/sim_store.h"
+#include "tests/unit/suite.h"
+
+#define TOPIC          "cold"
+#define RESOURCE_TOPIC 2
+#define PRODUCER       7
+
+static const char settings[] = "remote.log.storage.system.enable=true\nremote.log.storage.url=s3://simulated\n"
+                               "remote.log.manager.task.interval.ms=100\nremote.log.cache.bytes=32768\n"
+                               "remote.list.offsets.request.timeout.ms=8000\nlog.retention.check.interval.ms=100\nmin.insync.replicas=1";
+
+static struct fixture *f;
+static struct uuid topic_id;
+static int32_t asked; /* the node that the client is connected to */
+static int64_t awaited;
+
+/* ---- looking and waiting ---- */
+
+static const struct image *asked_image(void) { return broker_node_image(f->nodes[asked].broker); }
+static struct image_tier tier_state(void) { return *image_tier_get(asked_image(), topic_id, 0); }
+static struct tier_place topic_place(void) { return (struct tier_place){asked_image()->cluster_id, topic_id, 0}; }
+
+static struct replica_info replica_on(int32_t node)
+{
+    struct replica_info info = {0};
+    (void)broker_node_replica_info(f->nodes[node].broker, topic_id, 0, &info);
+    return info;
+}
+
+static size_t object_count(void)
+{
+    char prefix[STORE_KEY_MAX];
+    size_t count = 0;
+    tier_partition_prefix(topic_place(), prefix);
+    (void)sim_store_list(f->sim, prefix, &count);
+    return count;
+}
+
+static struct sim_object *stored_object(struct tier_object object)
+{
+    char key[STORE_KEY_MAX];
+    tier_object_key(topic_place(), object, key);
+    struct sim_object *found = sim_store_find(f->sim, key);
+    CHECK(found);
+    return found;
+}
+
+static struct tier_object committed_manifest_object(void)
+{
+    struct image_tier state = tier_state();
+    return (struct tier_object){{state.sequence, state.manifest_epoch, state.manifest_token}, TIER_MANIFEST};
+}
+
+static bool has_only_needed_objects(void)
+{
+    struct arena arena;
+    const Skiff__TierManifest *manifest = tier_decode_manifest(sim_object_bytes(stored_object(committed_manifest_object())), &arena);
+    bool is_tidy = object_count() == 1 + 3 * manifest->n_segments;
+    arena_deinit(&arena);
+    return is_tidy;
+}
+
+#define AWAIT(condition)                                                                                                                   \
+    for (int64_t until_us = sim_now_us(f->sim) + 60 * SIM_SECOND; !(condition); sim_run_for(f->sim, 10 * SIM_MS))                          \
+    CHECK_THAT(sim_now_us(f->sim) < until_us, "waited in vain for %s", #condition)
+
+/* ---- requests ---- */
+
+static void set_topic(const char *name, const char *value)
+{
+    CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_TOPIC, TOPIC, name, 0, value), KAFKA_NONE);
+}
+
+static void ask_node(int32_t node)
+{
+    asked = node;
+    fixture_connect_to(f, node);
+}
+
+/* A segment is closed after 100 ms, and leaves the disks as soon as it is copied. */
+static void begin_tiered(int32_t node_count, int32_t *brokers, int32_t count)
+{
+    f = fixture_create_nodes(settings, node_count);
+    fixture_create_topic_on(f, TOPIC, brokers, count);
+    asked = brokers[0];
+    awaited = 0;
+    topic_id = fixture_topic(f, asked, TOPIC)->id;
+    set_topic("segment.ms", "100");
+    set_topic("local.retention.bytes", "0");
+    set_topic("remote.storage.enable", "true");
+    AWAIT(tier_state().is_on);
+}
+
+/* They go up and down. */
+static int64_t timestamp_at(int64_t offset) { return 1000 + offset * 37 % 101 + offset * 2; }
+
+/* Returns the offset of the record. */
+static int64_t produce_as(int64_t producer_id, int32_t sequence, int16_t acks)
+{
+    struct buf *batch = batch_make(&(struct batch_wish){
+        .records = 1, .value_bytes = 200, .timestamp_ms = timestamp_at(sequence), .producer_id = producer_id, .sequence = sequence});
+    const struct produce_response_partition_responses *answer = fixture_produce(f, 9, TOPIC, acks, batch)->responses->partition_responses;
+    buf_unref(batch);
+    CHECK_EQ(answer->error_code, KAFKA_NONE);
+    return answer->base_offset;
+}
+
+static void produce_more(int count)
+{
+    for (int i = 0; i < count; i++, awaited++) CHECK_EQ(produce_as(PRODUCER, (int32_t)awaited, -1), awaited);
+}
+
+static void produce_and_offload(int count)
+{
+    produce_more(count);
+    AWAIT(replica_on(asked).local_start == awaited);
+}
+
+/* Returns the offset after the answer's records, each of which must be the one that was produced there. */
+static int64_t fetch_once(int64_t offset)
+{
+    const struct fetch_response_partitions *answer = fixture_fetch(f, 11, TOPIC, offset, 100, "")->responses->partitions;
+    struct record_batch batch;
+    CHECK_EQ(answer->error_code, KAFKA_NONE);
+    for (size_t at = 0; at < answer->records.n; at += record_batch_size(&batch), offset++) {
+        CHECK_EQ(record_batch_parse(slice_make(answer->records.p + at, answer->records.n - at), &batch), ERR_OK);
+        CHECK(record_batch_is_crc_valid(&batch) && batch.producer_id == PRODUCER);
+        CHECK(batch.base_offset == offset && batch.base_sequence == offset);
+    }
+    return offset;
+}
+
+static void read_all_from(int64_t offset) { AWAIT((offset = fetch_once(offset)) == awaited); }
+
+static struct list_offsets_response_partitions look_up(int64_t timestamp)
+{
+    struct list_offsets_request_partitions partition = {0, -1, timestamp};
+    struct list_offsets_request_topics topic = {SLICE_LITERAL(TOPIC), &partition, 1};
+    struct list_offsets_request request = {.replica_id = -1, .topics = &topic, .topics_count = 1, .timeout_ms = 8000};
+    return *((const struct list_offsets_response *)fixture_ask(f, API_LIST_OFFSETS, 10, &request))->topics->partitions;
+}
+
+static void restart_asked_node(void)
+{
+    sim_node_crash(f->nodes[asked].host.node, SIM_CRASH_POWER);
+    sim_node_start(f->nodes[asked].host.node);
+    AWAIT(fixture_is_active(f) && replica_on(asked).role == PARTITION_LEADER);
+    ask_node(asked);
+}
+
+static void move_to_node(int32_t node)
+{
+    CHECK_EQ(fixture_reassign(f, TOPIC, &node, 1), KAFKA_NONE);
+    AWAIT(replica_on(node).role == PARTITION_LEADER);
+    ask_node(node);
+}
+
+/* ---- a store that is down ---- */
+
+START_TEST(o_apart_producers_and_recent_records_do_not_need_the_store)
+{
+    begin_tiered(3, (int32_t[]){0, 1, 2}, 3);
+    produce_and_offload(20);
+    struct sim_store_faults *faults = sim_store_faults(f->sim);
+    *(_i ? &faults->unanswered : &faults->refused) = SIM_STORE_EVERYBODY;
+    for (int round = 0; round < 20; round++) {
+        ck_assert_int_eq(fetch_once(0), 0);
+        int64_t began_us = sim_now_us(f->sim);
+        produce_more(1);
+        ck_assert_int_eq(fetch_once(20), awaited);
+        ck_assert_int_lt(sim_now_us(f->sim) - began_us, 50 * SIM_MS);
+    }
+    ck_assert_int_eq(look_up(1000).error_code, KAFKA_REQUEST_TIMED_OUT);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_node_start(f->nodes[0].host.node);
+    AWAIT(replica_on(1).role == PARTITION_LEADER && replica_on(1).isr_count == 3);
+    ask_node(1);
+    produce_more(1);
+    read_all_from(20);
+    faults->unanswered = faults->refused = 0;
+    produce_and_offload(1);
+    read_all_from(0);
+    fixture_end(f);
+}
+END_TEST
+
+/* The first segment is on its way to the store while it expires, and the next one with it. */
+START_TEST(o_local_records_that_expire_before_their_copy_stay_deleted)
+{
+    begin_tiered(3, (int32_t[]){0, 1, 2}, 3);
+    sim_store_faults(f->sim)->least_us = SIM_SECOND;
+    for (int segment = 0; segment < 3; segment++) {
+        produce_more(10);
+        sim_run_for(f->sim, segment < 2 ? 1200 * SIM_MS : 0);
+    }
+    set_topic("retention.bytes", "2000");
+    AWAIT(replica_on(0).log_start == 20);
+    ck_assert_int_eq(tier_state().start, 20);
+    set_topic("retention.bytes", "-1");
+    AWAIT((CHECK_EQ(replica_on(0).log_start, 20), replica_on(0).local_start == 30));
+    read_all_from(20);
+    AWAIT(has_only_needed_objects());
+    fixture_end(f);
+}
+END_TEST
+
+/* ---- by time ---- */
+
+static int64_t first_offset_from_time(int64_t start, int64_t timestamp_ms)
+{
+    while (start < awaited && timestamp_at(start) < timestamp_ms) start++;
+    return start < awaited ? start : -1;
+}
+
+static void check_look_ups(int64_t start)
+{
+    int64_t greatest_ms = 0;
+    for (int64_t offset = start; offset < awaited; offset++)
+        if (timestamp_at(offset) > greatest_ms) greatest_ms = timestamp_at(offset);
+    for (int64_t timestamp_ms = 990; timestamp_ms <= greatest_ms + 3; timestamp_ms += 3) {
+        struct list_offsets_response_partitions found = look_up(timestamp_ms);
+        ck_assert_int_eq(found.error_code, KAFKA_NONE);
+        ck_assert_int_eq(found.offset, first_offset_from_time(start, timestamp_ms));
+        if (found.offset >= 0) ck_assert_int_eq(found.timestamp, timestamp_at(found.offset));
+    }
+    ck_assert_int_eq(look_up(LIST_OFFSETS_MAX_TIMESTAMP).offset, first_offset_from_time(start, greatest_ms));
+    ck_assert_int_eq(look_up(LIST_OFFSETS_EARLIEST).offset, start);
+}
+
+START_TEST(a_look_up_by_time_finds_the_first_record_in_either_tier)
+{
+    begin_tiered(1, (int32_t[]){0}, 1);
+    for (int segment = 0; segment < 3; segment++) produce_and_offload(30);
+    check_look_ups(0);
+    sim_store_faults(f->sim)->wrong_percent = 20;
+    set_topic("local.retention.bytes", "-2");
+    produce_more(30);
+    AWAIT(tier_state().end == 120);
+    check_look_ups(0);
+    ck_assert_int_eq(look_up(LIST_OFFSETS_EARLIEST_LOCAL).offset, 90);
+    ck_assert_int_eq(look_up(LIST_OFFSETS_LATEST_TIERED).offset, 119);
+    sim_store_faults(f->sim)->wrong_percent = 0;
+    fixture_delete_records(f, TOPIC, 41);
+    restart_asked_node();
+    check_look_ups(41);
+    fixture_end(f);
+}
+END_TEST
+
+/* ---- metadata that is older than the store ---- */
+
+static void forge_manifest(int64_t sequence, const Skiff__TierManifest *manifest, const struct tier_edit *edit)
+{
+    char key[STORE_KEY_MAX];
+    struct buf *bytes = tier_edit_manifest(manifest, edit);
+    tier_object_key(topic_place(), (struct tier_object){{sequence, tier_state().manifest_epoch, 1}, TIER_MANIFEST}, key);
+    sim_store_put(f->sim, key, buf_slice(bytes));
+    buf_unref(bytes);
+}
+
+/* The store is as `skiff recover` finds it: the manifest that the metadata names is gone. The next ones lack the first segments, are whole,
+ * and name a segment whose upload had not ended. With `_i` the whole one is damaged when it is first read. */
+START_TEST(o_whole_a_leader_adopts_the_newest_manifest_that_has_its_objects)
+{
+    struct arena arena;
+    begin_tiered(1, (int32_t[]){0}, 1);
+    for (int segment = 0; segment < 3; segment++) produce_and_offload(10);
+    struct tier_object gone = committed_manifest_object(), whole = {{gone.name.number + 3, gone.name.epoch, 1}, TIER_MANIFEST};
+    const Skiff__TierManifest *manifest = tier_decode_manifest(sim_object_bytes(stored_object(gone)), &arena);
+    Skiff__TierSegment missing = *manifest->segments[0];
+    missing.token = 1;
+    sim_store_faults(f->sim)->refused = SIM_STORE_EVERYBODY;
+    restart_asked_node();
+    forge_manifest(gone.name.number + 2, manifest, &(struct tier_edit){.start = 20});
+    forge_manifest(gone.name.number + 3, manifest, &(struct tier_edit){0});
+    forge_manifest(gone.name.number + 4, manifest, &(struct tier_edit){.segment = &missing});
+    sim_store_delete(f->sim, stored_object(gone)->key);
+    arena_deinit(&arena);
+    stored_object(whole)->bytes[3] ^= (uint8_t)_i;
+    uint64_t gets = sim_store_call_count(f->sim, STORE_GET);
+    sim_store_faults(f->sim)->refused = 0;
+    AWAIT(sim_store_call_count(f->sim, STORE_GET) >= gets + 3);
+    sim_run_for(f->sim, 50 * SIM_MS);
+    stored_object(whole)->bytes[3] ^= (uint8_t)_i;
+    AWAIT(tier_state().sequence > gone.name.number);
+    ck_assert_int_eq(tier_state().sequence, whole.name.number);
+    produce_and_offload(10);
+    AWAIT(has_only_needed_objects());
+    read_all_from(0);
+    fixture_end(f);
+}
+END_TEST
+
+/* A wrong URL looks the same. So the leader must not begin with an empty store. */
+START_TEST(a_leader_whose_manifest_is_lost_deletes_nothing)
+{
+    begin_tiered(1, (int32_t[]){0}, 1);
+    produce_and_offload(10);
+    AWAIT(has_only_needed_objects());
+    size_t count = object_count();
+    struct tier_object lost = committed_manifest_object();
+    struct buf *bytes = buf_copy(sim_object_bytes(stored_object(lost)));
+    const struct sim_object kept = *stored_object(lost);
+    sim_store_delete(f->sim, kept.key);
+    restart_asked_node();
+    produce_more(10);
+    sim_run_for(f->sim, 30 * SIM_SECOND);
+    ck_assert(tier_state().sequence == lost.name.number && object_count() == count - 1 && replica_on(0).local_start == 10);
+    sim_store_put(f->sim, kept.key, buf_slice(bytes));
+    buf_unref(bytes);
+    produce_and_offload(1);
+    read_all_from(0);
+    fixture_end(f);
+}
+END_TEST
+
+/* ---- replicas that begin where the store ends ---- */
+
+static void flip_stored_snapshots(void)
+{
+    char prefix[STORE_KEY_MAX];
+    size_t count = 0;
+    tier_partition_prefix(topic_place(), prefix);
+    struct sim_object *objects = sim_store_list(f->sim, prefix, &count);
+    for (size_t i = 0; i < count; i++)
+        if (strstr(objects[i].key, ".snapshot")) objects[i].bytes[20] ^= 1;
+}
+
+/* 1: the snapshot is damaged for the first reads. 2: for all; then the replica must go on without it. */
+START_TEST(o_seed_a_new_replica_knows_a_retry_of_a_stored_batch)
+{
+    begin_tiered(3, (int32_t[]){0}, 1);
+    produce_and_offload(20);
+    if (_i > 0) flip_stored_snapshots();
+    CHECK_EQ(fixture_reassign(f, TOPIC, (int32_t[]){1}, 1), KAFKA_NONE);
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    if (_i == 1) flip_stored_snapshots();
+    sim_run_for(f->sim, _i == 2 ? 30 * SIM_SECOND : 0);
+    AWAIT(replica_on(1).role == PARTITION_LEADER);
+    ask_node(1);
+    ck_assert_int_eq(replica_on(1).local_start, 20);
+    restart_asked_node();
+    if (_i < 2) ck_assert_int_eq(produce_as(PRODUCER, 18, -1), 18);
+    produce_more(1);
+    read_all_from(0);
+    fixture_end(f);
+}
+END_TEST
+
+/* The old leader's log ends exactly where the new one's starts, so no epoch of the logs shows that their last records differ. */
+START_TEST(o_history_a_follower_does_not_keep_other_records_below_its_leaders_start)
+{
+    begin_tiered(3, (int32_t[]){0, 1}, 2);
+    produce_more(5);
+    sim_net_partition(f->sim, 1, 6);
+    for (int32_t i = 0; i < 5; i++) ck_assert_int_eq(produce_as(PRODUCER + 1, i, 1), 5 + i);
+    AWAIT(replica_on(1).role == PARTITION_LEADER);
+    ask_node(1);
+    produce_and_offload(5);
+    sim_net_heal(f->sim);
+    AWAIT(replica_on(1).isr_count == 2);
+    move_to_node(0);
+    ck_assert_int_eq(produce_as(PRODUCER, 9, -1), 9);
+    read_all_from(0);
+    fixture_end(f);
+}
+END_TEST
+
+/* ---- the end of tiering, and of the topic ---- */
+
+START_TEST(o_tidy_tiering_is_turned_off_and_on_again)
+{
+    begin_tiered(3, (int32_t[]){0, 1, 2}, 3);
+    produce_and_offload(10);
+    set_topic("remote.log.delete.on.disable", "true");
+    set_topic("remote.storage.enable", "false");
+    produce_more(10);
+    AWAIT(object_count() == 0);
+    ck_assert_int_eq(look_up(LIST_OFFSETS_EARLIEST).offset, 10);
+    read_all_from(10);
+    set_topic("remote.storage.enable", "true");
+    produce_and_offload(10);
+    ck_assert_int_eq(look_up(LIST_OFFSETS_EARLIEST).offset, 10);
+    read_all_from(10);
+    fixture_end(f);
+}
+END_TEST
+
+/* The leader is cut off with a segment to copy, and reaches the store again long after the topic was deleted. */
+START_TEST(o_tidy_a_leader_that_missed_the_deletion_leaves_nothing)
+{
+    struct slice name = SLICE_LITERAL(TOPIC);
+    begin_tiered(3, (int32_t[]){2}, 1);
+    produce_and_offload(10);
+    sim_store_faults(f->sim)->refused = 4;
+    produce_more(10);
+    sim_net_partition(f->sim, 3, 4);
+    ask_node(0);
+    AWAIT(!image_is_active(asked_image(), 2));
+    struct delete_topics_request request = {.topic_names = &name, .topic_names_count = 1, .timeout_ms = 10000};
+    const struct delete_topics_response *response = fixture_ask(f, API_DELETE_TOPICS, 5, &request);
+    ck_assert_int_eq(response->responses[0].error_code, KAFKA_NONE);
+    AWAIT(object_count() == 0);
+    sim_run_for(f->sim, 10 * SIM_SECOND);
+    sim_store_faults(f->sim)->refused = 0;
+    AWAIT(object_count() > 0);
+    sim_net_heal(f->sim);
+    AWAIT(map_count(&asked_image()->leftovers) == 0);
+    ck_assert_uint_eq(object_count(), 0);
+    fixture_end(f);
+}
+END_TEST
+
+int main(void)
+{
+    const struct test tests[] = {
+        TEST_LOOP(o_apart_producers_and_recent_records_do_not_need_the_store, 0, 2),
+        TEST(o_local_records_that_expire_before_their_copy_stay_deleted),
+        TEST(a_look_up_by_time_finds_the_first_record_in_either_tier),
+        TEST_LOOP(o_whole_a_leader_adopts_the_newest_manifest_that_has_its_objects, 0, 2),
+        TEST(a_leader_whose_manifest_is_lost_deletes_nothing),
+        TEST_LOOP(o_seed_a_new_replica_knows_a_retry_of_a_stored_batch, 0, 3),
+        TEST(o_history_a_follower_does_not_keep_other_records_below_its_leaders_start),
+        TEST(o_tidy_tiering_is_turned_off_and_on_again),
+        TEST(o_tidy_a_leader_that_missed_the_deletion_leaves_nothing),
+    };
+    return check_main("tiers", tests, COUNT_OF(tests), NULL, NULL);
+}
