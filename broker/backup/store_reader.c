@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #define PAUSE_US_MIN   50000
-#define PAUSE_US_NOTED (16 * PAUSE_US_MIN) /* before this pause the user hears why nothing happens */
+#define PAUSE_US_NOTED (INT64_C(16) * PAUSE_US_MIN) /* before this pause the user hears why nothing happens */
 #define PAUSE_US_MAX   2000000
 /* Bytes can be damaged on their way. If that happens again and again, the object is. */
 #define DAMAGED_READS_MAX 5
