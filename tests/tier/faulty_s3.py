@@ -250,12 +250,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 raise Refusal(416, "InvalidRange")
             status, headers = (206, {"Content-Range": f"bytes {first}-{end - 1}/{total}"}) if wanted else (200, {})
             size = self.begin_answer(status, end - first, headers)
-            if size and self.mode == "wrong_bytes":
-                data = os.pread(file.fileno(), size, first)
-                self.wfile.write(data[:size // 2] + flipped(data[size // 2:]))
-            elif size:
-                file.seek(first)
-                self.connection.sendfile(file, first, size)
+            for at in range(0, size, PIECE):
+                data = os.pread(file.fileno(), min(PIECE, size - at), first + at)
+                half = len(data) // 2
+                self.wfile.write(data[:half] + flipped(data[half:]) if self.mode == "wrong_bytes" and at == 0 else data)
 
     def serve_delete(self, path, _):
         with self.server.lock, contextlib.suppress(OSError):

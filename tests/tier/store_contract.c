@@ -3,6 +3,7 @@
 #include "tests/tier/store_rig.h"
 #include "tests/unit/suite.h"
 
+#include <glob.h>
 #include <unistd.h>
 
 #define LARGE_BYTES ((size_t)9 << 20 | 12345)
@@ -18,7 +19,29 @@ static void setup(void)
     (void)snprintf(own_prefix, sizeof own_prefix, "t%016llx/", (unsigned long long)env_random64(rig.env));
 }
 
-static void teardown(void) { rig_close(&rig); }
+static bool has_store_thread(void)
+{
+    glob_t names;
+    bool has = false;
+    ck_assert_int_eq(glob("/proc/self/task/*/comm", 0, NULL, &names), 0);
+    for (size_t i = 0; i < names.gl_pathc; i++) {
+        char name[16] = "";
+        FILE *file = fopen(names.gl_pathv[i], "r");
+        has |= file && fgets(name, sizeof name, file) && (strcmp(name, "store-read\n") == 0 || strcmp(name, "store-copy\n") == 0);
+        if (file) (void)fclose(file);
+    }
+    globfree(&names);
+    return has;
+}
+
+/* The threads of a closed store end by themselves. The loop is destroyed after that, because the thread sanitizer does not see libuv close
+ * its descriptors, and would report a thread that gets one of their numbers. */
+static void teardown(void)
+{
+    store_close(rig.store);
+    while (has_store_thread()) usleep(1000);
+    io_destroy(rig.io);
+}
 
 /* Lives until the next call. */
 static const char *own(const char *name)
@@ -241,6 +264,8 @@ END_TEST
 START_TEST(a_loop_that_ends_drops_its_calls)
 {
     struct rig_call calls[8];
+    /* Loads the libraries. The thread sanitizer does not see the lock that orders their loading and the exit. */
+    ck_assert_int_eq(rig_put(&rig, own("k"), "x"), ERR_OK);
     for (size_t i = 0; i < COUNT_OF(calls); i++) rig_begin_put(&rig, &calls[i], own("k"), SLICE_LITERAL("x"));
     io_drop_operations(rig.io);
     for (size_t i = 0; i < COUNT_OF(calls); i++) ck_assert(calls[i].answers == 0 && !calls[i].call.internal);

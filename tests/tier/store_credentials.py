@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """Where the S3 store finds credentials, and how it keeps them fresh. Servers on loopback stand in for STS, the container and the machine."""
 import json
+import sys
 import threading
 import time
 import urllib.parse
 
+sys.dont_write_bytecode = True
 from store_kit import KEY_ID, SECRET, response, run_tests, wait_until
 
 KEYS = f"aws_access_key_id = {KEY_ID}\naws_secret_access_key = {SECRET}\n"

@@ -6,8 +6,10 @@ import resource
 import shutil
 import socket
 import subprocess
+import sys
 import time
 
+sys.dont_write_bytecode = True
 from store_kit import KEY_ID, SECRET, TOOLS, Skip, response, run_tests, wait_until
 
 # ---- a directory ----
@@ -125,6 +127,17 @@ def test_each_fault_of_s3_is_an_error_and_passes(kit):
             store.expect(call, expected)
         s3.heal()
         store.expect("get k", "OK 0123456789$")
+    s3.fail(mode="wrong_bytes", count=1)
+    store.expect("get k", "OK 0123446789$")  # callers compare the checksum
+    s3.fail(mode="slow", seconds=0.1, count=1)
+    store.expect("get k", "OK 0123456789$")
+    s3.fail(mode="late", verbs="PUT")
+    store.expect("&put k late")
+    wait_until(lambda: s3.counts["hanging"] == 1)
+    store.expect("cancel")
+    store.expect("get k", "OK 0123456789$")
+    s3.heal()
+    wait_until(lambda: store.ask("get k") == "OK late")
 
 
 def test_a_wrong_body_is_not_completed_even_if_the_server_would_take_it(kit):

@@ -8,6 +8,7 @@ import time
 import urllib.parse
 import urllib.request
 
+sys.dont_write_bytecode = True
 from store_kit import ROOT, Skip, run_tests, wait_until
 
 MOTO = os.environ.get("MOTO_VENV", f"{ROOT}/build/moto")
