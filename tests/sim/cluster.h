@@ -6,6 +6,7 @@
 #define SKIFF_TESTS_SIM_CLUSTER_H
 
 #include "tests/sim/checker.h"
+#include "tests/sim/cluster_tiers.h"
 #include "tests/sim/member.h"
 #include "tests/sim/share_history.h"
 #include "tests/sim/txn_history.h"
@@ -66,7 +67,7 @@ struct cluster_options {
     bool is_calm;    /* no faults */
     bool has_groups; /* the clients are members of a group, too; with faults of group_faults only */
     enum member_protocols protocols;
-    bool has_transactions, has_shares;
+    bool has_transactions, has_shares, has_tiers;
     bool has_shards; /* otherwise a third of the seeds has */
     uint64_t faults; /* the kinds to choose from, as bits; 0: drawn from the seed */
 };
@@ -81,6 +82,7 @@ struct cluster_result {
     uint64_t group_commits, group_reads, rebalances, consumer_heartbeats, offsets_cleanings;
     struct txn_counts txns;
     struct share_counts shares;
+    struct tier_counts tiers;
     int64_t virtual_us;
     struct sim_standstill standstill;
 };
@@ -123,6 +125,7 @@ struct cluster {
     struct group_history groups;
     struct txn_history txns;
     struct share_history shares;
+    struct cluster_tiers tiers;
     struct checker checker;
     int32_t members_epoch[WORKLOAD_PARTITIONS_MAX]; /* the partition epoch whose members' logs were read */
     uint32_t node_count;                            /* workload has the other two of its shape */
@@ -176,6 +179,8 @@ bool cluster_is_trimmed(struct cluster *cluster);
 /* cluster_logs.c
  * Q-LOST: the members of each ISR and ELR that has changed hold the records that were acknowledged. */
 void cluster_check_members(struct cluster *cluster);
+/* The records in that node's files of a compacted partition, by offset as in the history; 0: there is none. The caller frees them. */
+uint64_t *cluster_read_values(struct cluster *cluster, uint32_t partition, uint32_t node);
 /* Some node has a log in two directories, as for a moment at the end of a move. */
 bool cluster_has_twins(const struct cluster *cluster);
 /* L-MATCH: the replicas of each partition hold the same bytes. All nodes must run, and the clients be quiet. */

@@ -20,8 +20,9 @@ check-tiered: all $(B)/admin $(B)/probe ## tiered topics on real nodes, also whi
 	tests/run.sh $(TIER_TESTS)
 .PHONY: check-tiered
 
-RESTORE_TESTS := tests/tier/restore.sh tests/tier/restore_cases.sh
+RESTORE_TESTS := tests/tier/restore.sh tests/tier/restore_cases.sh tests/tier/restore_s3.sh
 CHECK_RUN += tests/tier/restore.sh tests/tier/restore_cases.sh
+NIGHTLY += check-restore
 check-restore: all $(B)/admin ## restore a cluster from its object store alone
 	tests/run.sh $(RESTORE_TESTS)
 .PHONY: check-restore
