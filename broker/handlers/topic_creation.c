@@ -40,9 +40,21 @@ static void forget_failed_creation(struct dispatch *dispatch, struct list_node *
     mem_free(CONTAINER_OF(node, struct failed_creation, node));
 }
 
-static void note_failed_creation(const struct topic_creation *creation, struct slice reason, int64_t now_us)
+static struct failed_creation *find_failed_creation(const struct dispatch *dispatch, struct slice name)
+{
+    LIST_FOR_EACH (&dispatch->failed_creations, node) {
+        struct failed_creation *failed = CONTAINER_OF(node, struct failed_creation, node);
+        if (slice_equal_str(name, failed->name)) return failed;
+    }
+    return NULL;
+}
+
+static void note_creation_outcome(const struct topic_creation *creation, enum kafka_error error, struct slice reason, int64_t now_us)
 {
     struct dispatch *dispatch = creation->dispatch;
+    struct failed_creation *before = find_failed_creation(dispatch, slice_make(creation->name, creation->name_size));
+    if (before) forget_failed_creation(dispatch, &before->node);
+    if (!error || error == KAFKA_TOPIC_ALREADY_EXISTS) return;
     if (dispatch->failed_creation_count == CREATIONS_MAX) forget_failed_creation(dispatch, list_first(&dispatch->failed_creations));
     struct failed_creation *failed = mem_alloc(sizeof *failed);
     failed->failed_us = now_us;
@@ -73,8 +85,7 @@ static void on_created(struct forward *forward, enum kafka_error error, struct b
         error = (enum kafka_error)response.topics[0].error_code;
         reason = response.topics[0].error_message;
     }
-    if (error && error != KAFKA_TOPIC_ALREADY_EXISTS && creation->is_for_client)
-        note_failed_creation(creation, reason.n ? reason : error_text(error), now_us);
+    if (creation->is_for_client) note_creation_outcome(creation, error, reason.n ? reason : error_text(error), now_us);
     if (error && error != KAFKA_TOPIC_ALREADY_EXISTS)
         log_line_limited(env_logger(creation->dispatch->env), &creation->dispatch->creation_log, now_us, "topics that could not be created",
                          "handlers", "topic %.*s was asked for and could not be created: %s", (int)creation->name_size, creation->name,
@@ -213,16 +224,11 @@ void topic_creation_for_queues(struct dispatch *dispatch, struct slice name) { b
 struct slice topic_creation_for_client(const struct call *call, struct create_topics_request_topics *topic, int64_t pause_ms)
 {
     struct dispatch *dispatch = call->dispatch;
-    LIST_FOR_EACH (&dispatch->failed_creations, node) {
-        const struct failed_creation *failed = CONTAINER_OF(node, struct failed_creation, node);
-        if (!slice_equal_str(topic->name, failed->name)) continue;
-        if (env_now_us(dispatch->env) < failed->failed_us + pause_ms * 1000) return slice_str(failed->reason);
-        forget_failed_creation(dispatch, node);
-        break;
-    }
-    if (dispatch->creation_count < CREATIONS_MAX / 2 && may_begin_creation(dispatch, topic->name))
+    const struct failed_creation *failed = find_failed_creation(dispatch, topic->name);
+    bool is_due = !failed || env_now_us(dispatch->env) >= failed->failed_us + pause_ms * 1000;
+    if (is_due && dispatch->creation_count < CREATIONS_MAX / 2 && may_begin_creation(dispatch, topic->name))
         send_topic_creation(dispatch, topic, &call->access);
-    return SLICE_NULL;
+    return failed ? slice_str(failed->reason) : SLICE_NULL;
 }
 
 void dispatch_deinit(struct dispatch *dispatch)

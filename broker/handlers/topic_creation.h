@@ -11,8 +11,8 @@ void topic_creation_start(struct dispatch *dispatch, struct slice name);
 /* The same for __share_group_state, or for a dead-letter topic. */
 void topic_creation_for_queues(struct dispatch *dispatch, struct slice name);
 
-/* The same for an internal topic of a streams group, with the rights of the call's client. If such a creation has failed in the last
- * `pause_ms`, it is not tried again: then this returns why it failed, valid until the next call. Otherwise it returns SLICE_NULL. */
+/* The same for an internal topic of a streams group, with the rights of the call's client. Returns why the last try failed, valid until the
+ * handler returns; or SLICE_NULL. After a failure the next try waits for `pause_ms`. */
 struct slice topic_creation_for_client(const struct call *call, struct create_topics_request_topics *topic, int64_t pause_ms);
 
 #endif
