@@ -158,10 +158,12 @@ struct group_to_restore {
     size_t done; /* offsets that are committed */
 };
 
-/* DescribeGroups calls a group of the consumer protocol Dead. ListGroups knows its state, and every broker serves that. */
+/* DescribeGroups calls a group of the consumer protocol Dead. ListGroups knows its state, and every broker serves that. Kafka's filter
+ * spells one state of streams groups in a way of its own. */
 static enum attempt check_no_new_members(struct job *job, struct slice name)
 {
-    struct slice states[] = {SLICE_LITERAL("Assigning"), SLICE_LITERAL("Reconciling"), SLICE_LITERAL("Stable")};
+    struct slice states[] = {SLICE_LITERAL("Assigning"), SLICE_LITERAL("Reconciling"), SLICE_LITERAL("Stable"), SLICE_LITERAL("NotReady"),
+                             SLICE_LITERAL("not_ready")};
     struct list_groups_request request = {.states_filter = states, .states_filter_count = sizeof states / sizeof *states};
     const struct list_groups_response *answer = job_ask_coordinator(job, name, API_LIST_GROUPS, &request);
     if (!answer) return ATTEMPT_AGAIN;

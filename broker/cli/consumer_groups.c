@@ -43,14 +43,16 @@ int group_command_complain_of(struct client *client, struct slice name, int16_t 
                                   *reason ? "; " : "", reason);
 }
 
-/* --all-groups and --list leave out groups of Connect and the like. --describe shows such a group if it is named. */
-static bool is_consumers(const struct group_listing *listing)
+/* --all-groups and --list leave out groups of Connect and the like. --describe shows such a group if it is named. Kafka's tool also leaves
+ * out streams groups. */
+static bool is_consumers(const struct group_listing *listing, enum group_style style)
 {
+    if (style != GROUP_STYLE_KAFKA && group_has_readers(listing->protocol_type)) return true;
     return listing->protocol_type.n == 0 || slice_equal_str(listing->protocol_type, "consumer");
 }
 
 /* The groups of consumers, by name. False: some are missing, and stderr says why. */
-static bool list_consumers(struct client *client, struct group_listing **listings, size_t *count)
+static bool list_consumers(struct client *client, enum group_style style, struct group_listing **listings, size_t *count)
 {
     size_t all = 0;
     struct progress *progress = progress_begin("asking each broker for its groups");
@@ -58,7 +60,7 @@ static bool list_consumers(struct client *client, struct group_listing **listing
     progress_end(progress);
     *count = 0;
     for (size_t i = 0; i < all; i++)
-        if (is_consumers(&(*listings)[i])) (*listings)[(*count)++] = (*listings)[i];
+        if (is_consumers(&(*listings)[i], style)) (*listings)[(*count)++] = (*listings)[i];
     return is_whole || !group_command_complain("not every broker said which groups it coordinates: %s", client_reason(client));
 }
 
@@ -68,7 +70,7 @@ bool group_command_groups(struct client *client, const struct group_options *opt
     *groups = options->groups;
     *count = options->group_count;
     if (!options->has[GROUP_OPTION_ALL_GROUPS]) return true;
-    bool is_whole = list_consumers(client, &listings, count);
+    bool is_whole = list_consumers(client, options->style, &listings, count);
     *groups = arena_calloc(client_arena(client), *count, sizeof **groups);
     for (size_t i = 0; i < *count; i++) (*groups)[i] = listings[i].group;
     return is_whole;
@@ -102,7 +104,7 @@ int group_command_list(struct client *client, const struct group_options *option
     struct table table;
     size_t count = 0, columns = 1;
     bool has_type = options->has[GROUP_OPTION_TYPE], has_state = options->has[GROUP_OPTION_STATE];
-    int status = !list_consumers(client, &listings, &count);
+    int status = !list_consumers(client, options->style, &listings, &count);
     if (has_type) titles[columns++] = "TYPE";
     if (has_state) titles[columns++] = "STATE";
     bool is_bare = columns == 1 && options->style != GROUP_STYLE_JSON;

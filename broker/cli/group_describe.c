@@ -18,8 +18,7 @@ static void take_members(struct client *client, struct group_report *report)
     for (size_t i = 0; i < report->member_count; i++) {
         struct group_report_member *to = &report->members[i];
         to->member = &group->members[i];
-        if (slice_equal_str(group->protocol_type, "consumer"))
-            to->assignment = group_parse_assignment(client, to->member->member_assignment);
+        if (group_has_readers(group->protocol_type)) to->assignment = group_parse_assignment(client, to->member->member_assignment);
         if (report->consumer) to->target = group_convert_assignment(report->arena, &report->consumer->members[i].target_assignment);
     }
 }

@@ -64,12 +64,13 @@ static bool are_names(const char *text, const char *const *names, size_t count)
 
 static const char *check_list(const struct group_options *options)
 {
-    static const char *const states[] = {"PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty",
-                                         "Assigning",          "Reconciling"};
-    static const char *const types[] = {"classic", "consumer"};
+    static const char *const states[] = {"PreparingRebalance", "CompletingRebalance", "Stable",  "Dead", "Empty",
+                                         "Assigning",          "Reconciling",         "NotReady"};
+    static const char *const types[] = {"classic", "consumer", "streams"};
     if (!are_names(options->value[GROUP_OPTION_STATE], states, sizeof states / sizeof *states))
-        return "--state takes of PreparingRebalance, CompletingRebalance, Stable, Dead, Empty, Assigning and Reconciling";
-    if (!are_names(options->value[GROUP_OPTION_TYPE], types, sizeof types / sizeof *types)) return "--type takes of classic and consumer";
+        return "--state takes of PreparingRebalance, CompletingRebalance, Stable, Dead, Empty, Assigning, Reconciling and NotReady";
+    if (!are_names(options->value[GROUP_OPTION_TYPE], types, sizeof types / sizeof *types))
+        return "--type takes of classic, consumer and streams";
     return NULL;
 }
 

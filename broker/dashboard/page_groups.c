@@ -28,7 +28,7 @@ static int64_t unread_records(const struct group_row *row)
 
 static void add_assigned_rows(struct page_job *job, struct page_group *group)
 {
-    if (!group->described || !slice_equal_str(group->described->protocol_type, "consumer")) return;
+    if (!group->described || !group_has_readers(group->described->protocol_type)) return;
     for (int32_t m = 0; m < group->described->members_count; m++) {
         const struct describe_groups_response_members *member = &group->described->members[m];
         const struct consumer_protocol_assignment *assignment = group_parse_assignment(job->client, member->member_assignment);

@@ -66,8 +66,8 @@ static void refuse_foreign_records(struct coordinator_scan *scan, const char *pa
         if (map_get(&named, name)) continue;
         map_put(&named, name, key);
         findings_refuse(&scan->migration->findings,
-                        "%s has a record of type %d for '%.*s', which Skiff cannot read. Streams groups must be deleted first", path, type,
-                        SLICE_ARG(name));
+                        "%s has a record of type %d for '%.*s', which Skiff cannot read: delete that group or transactional id first", path,
+                        type, SLICE_ARG(name));
     }
     map_deinit(&named);
 }

@@ -123,6 +123,14 @@ static int16_t take_consumer_description(void *context, const void *response)
     return described->groups[0].error_code;
 }
 
+static int16_t take_streams_description(void *context, const void *response)
+{
+    const struct streams_group_describe_response *described = response;
+    if (described->groups_count != 1) return KAFKA_UNKNOWN_SERVER_ERROR;
+    *(const struct streams_group_describe_response_groups **)context = &described->groups[0];
+    return described->groups[0].error_code;
+}
+
 static int compare_assigned_topics(const void *left, const void *right)
 {
     const struct consumer_protocol_assignment_assigned_partitions *a = left, *b = right;
@@ -161,6 +169,19 @@ static struct describe_groups_response_members as_classic_member(struct arena *a
     return to;
 }
 
+/* Returns `otherwise` if it is no streams group either. */
+static int16_t describe_as_streams_group(struct client *client, struct slice name, int16_t otherwise, struct group_description *out)
+{
+    const struct streams_group_describe_response_groups *streams = NULL;
+    struct streams_group_describe_request request = {.group_ids = &name, .group_ids_count = 1};
+    struct group_question question = {API_STREAMS_GROUP_DESCRIBE, 0, &request, take_streams_description, &streams};
+    int16_t error = ask_coordinator(client, name, &question, &out->coordinator);
+    if (error) return error == KAFKA_UNSUPPORTED_VERSION || error == KAFKA_GROUP_ID_NOT_FOUND ? otherwise : error;
+    ASSERT(streams != NULL);
+    out->consumer = group_convert_streams(client, streams);
+    return KAFKA_NONE;
+}
+
 /* The answer to DescribeGroups has brought the reasons of the group's rebalances, which stay. */
 static int16_t describe_as_consumer_group(struct client *client, struct slice name, struct group_description *out)
 {
@@ -168,12 +189,14 @@ static int16_t describe_as_consumer_group(struct client *client, struct slice na
     struct consumer_group_describe_request request = {.group_ids = &name, .group_ids_count = 1};
     struct group_question question = {API_CONSUMER_GROUP_DESCRIBE, CONSUMER_VERSION, &request, take_consumer_description, &out->consumer};
     int16_t error = ask_coordinator(client, name, &question, &out->coordinator);
+    bool is_streams = error == KAFKA_GROUP_ID_NOT_FOUND || error == KAFKA_UNSUPPORTED_VERSION;
+    if (is_streams) error = describe_as_streams_group(client, name, error, out);
     if (error) return error;
     ASSERT(out->consumer != NULL);
     struct describe_groups_response_groups *group = arena_alloc(arena, sizeof *group);
     *group = *out->group;
     group->group_state = out->consumer->group_state;
-    group->protocol_type = SLICE_LITERAL("consumer");
+    group->protocol_type = slice_str(is_streams ? "streams" : "consumer");
     group->protocol_data = out->consumer->assignor_name;
     group->members_count = out->consumer->members_count;
     group->members = arena_calloc(arena, (size_t)group->members_count, sizeof *group->members);

@@ -18,7 +18,7 @@ struct group_listing {
 bool group_list(struct client *client, struct group_listing **listings, size_t *count);
 
 struct group_description {
-    /* A group of the consumer protocol is put in these terms, too: its assignor is the protocol. */
+    /* A group of the consumer protocol or a streams group is put in these terms, too: its assignor is the protocol. */
     const struct describe_groups_response_groups *group;
     const struct consumer_group_describe_response_groups *consumer; /* NULL: a classic group. The members are in the same order. */
     int32_t coordinator;
@@ -28,6 +28,13 @@ int16_t group_describe(struct client *client, struct slice group, struct group_d
 /* The same partitions in the form of a classic member's assignment. */
 const struct consumer_protocol_assignment *group_convert_assignment(struct arena *arena,
                                                                     const struct consumer_group_describe_response_assignment *from);
+const struct consumer_group_describe_response_groups *group_convert_streams(struct client *client,
+                                                                            const struct streams_group_describe_response_groups *from);
+/* Whether the members' assignments are partitions that group_parse_assignment() can read. */
+static inline bool group_has_readers(struct slice protocol_type)
+{
+    return slice_equal_str(protocol_type, "consumer") || slice_equal_str(protocol_type, "streams");
+}
 /* Adds a row for each partition with an offset. */
 int16_t group_fetch_offsets(struct client *client, struct slice group, struct group_rows *rows);
 /* Commits the targets of sorted rows. Each row gets the error of its partition. Returns the error of the group, or the first of a

@@ -4,6 +4,7 @@ import os
 import re
 import struct
 
+import streams_member
 import wire_cases
 from caller import Caller, logged_in
 from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, properties, read, same, tool
@@ -91,6 +92,30 @@ def consuming():
     check("a topic is not created for who may not", produce("bob", "new") and connect("bob").ask("Metadata", 12, {"Topics": [{"Name": "new"}]}) and "new" not in visible("admin"))
 
 
+def streaming():
+    def heartbeat():
+        answer = connect("bob").ask("StreamsGroupHeartbeat", 0, streams_member.join("a"))
+        return answer["ErrorCode"], " ".join(status["StatusDetail"] for status in answer["Status"] or [])
+
+    def description():
+        return worst(connect("bob").ask("StreamsGroupDescribe", 0, {"GroupIds": ["counting"]}))
+
+    for topic in ("words", "names"):
+        tool_of("admin", "topics", "--create", "--topic", topic)
+    acls("--add --allow-principal User:bob --consumer --topic words --topic names --group counting")
+    same("a stream thread must be allowed to describe its internal topics", NO_TOPIC_RIGHT, heartbeat()[0])
+    acls("--add --allow-principal User:bob --operation Describe --topic counting- --resource-pattern-type prefixed")
+    acls("--add --allow-principal User:bob --operation Create --topic counting-changelog")
+    matches("it is told which of them it may not create", "Unauthorized to CREATE on topics counting-repartition\\.", heartbeat()[1])
+    same("and none is created", [], [name for name in visible("admin") if name.startswith("counting-")])
+    acls("--add --allow-principal User:bob --operation Create --topic counting-repartition")
+    check("with that right they are", eventually(lambda: "missing" not in heartbeat()[1]))
+    check("in its name", eventually(lambda: any("User:bob" in line and "counting-changelog" in line and "CreateTopics" in line for line in read("audit.log").splitlines())))
+    same("it may describe the group", 0, description())
+    acls("--remove --force --allow-principal User:bob --consumer --topic names --group other")
+    same("but only while it may describe all topics", NO_TOPIC_RIGHT, description())
+
+
 def controllers():
     check("the controller serves no stranger", not Caller(node.ports["CONTROLLER"]).is_served())
     same("and no user without the right", NO_CLUSTER_RIGHT, connect("alice", "CONTROLLER").ask("UnregisterBroker", 0, {"BrokerId": 1})["ErrorCode"])
@@ -135,7 +160,7 @@ def restart():
     check("a full audit log is renamed", eventually(lambda: os.path.exists("audit.log.1")) and os.path.getsize("audit.log") < 5000)
 
 
-for part in (patterns, consuming, controllers, without_controller_listener, auditing, restart):
+for part in (patterns, consuming, streaming, controllers, without_controller_listener, auditing, restart):
     part()
 node.stop()
 finish()

@@ -6,5 +6,5 @@ for tool in python3 openssl; do command -v "$tool" >/dev/null || skip_all "$tool
 run_security_test() { # [ARGUMENT...]
   local server=${SKIFF_SERVER:-$root/build/asan/skiff}
   [[ -x $server ]] || server=$skiff
-  PYTHONPATH=$root/tests/compat python3 -B "$root/tests/security/$scenario.py" "$work" "$server" "$tools/skiff" "$@" || failures=1
+  PYTHONPATH=$root/tests/compat:$root/tests/integration python3 -B "$root/tests/security/$scenario.py" "$work" "$server" "$tools/skiff" "$@" || failures=1
 }
