@@ -4,12 +4,14 @@
  *
  * Input: records (uint8 key length, key, uint8 value length, 255 for a tombstone, value) up to an empty key; then operations. */
 #include "broker/coordinator/group_shard.h"
+#include "broker/coordinator/streams_topology.h"
 #include "broker/coordinator/subscription.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/reader.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/topics_fixture.h"
+#include "tests/unit/topology_text.h"
 
 #define RECORDS_MAX  200
 #define REQUESTS_MAX 200
@@ -27,6 +29,11 @@ struct ask {
         struct offset_fetch_request_groups fetch;
         struct offset_delete_request offset_delete;
         struct consumer_group_heartbeat_request consumer_heartbeat;
+        struct share_group_heartbeat_request share_heartbeat;
+        struct alter_share_group_offsets_request share_alter;
+        struct delete_share_group_offsets_request share_erase;
+        struct share_order share_report;
+        struct streams_group_heartbeat_request streams_heartbeat;
     } in;
     struct consumer_group_heartbeat_request_topic_partitions owned_topic;
     int32_t owned[2];
@@ -53,12 +60,14 @@ struct run {
     size_t flight_count;
     struct slice members[8]; /* ids that were given out */
     size_t member_count;
+    const struct share_order *order; /* the last one that was given */
 };
 
 static void note_member(struct run *run, const struct ask *ask)
 {
     struct slice id = ask->request.type == GROUP_JOIN ? ask->request.out.join.member_id : SLICE_NULL;
     if (ask->request.type == GROUP_CONSUMER_HEARTBEAT) id = ask->request.out.consumer_heartbeat.member_id;
+    if (ask->request.order.count > 0) run->order = &ask->request.order;
     if (id.n > 0) run->members[run->member_count++ % 8] = id;
 }
 
@@ -163,6 +172,87 @@ static void fill_consumer_heartbeat(struct run *run, struct ask *ask, int32_t ep
     ask->request.version %= 2;
 }
 
+/* Members of share and streams groups choose their ids. Most heartbeats have the member's epoch, or they would seldom be served. */
+static int32_t some_known_member(struct run *run, const struct ask *ask, int32_t number, struct slice *id)
+{
+    static const char *const ids[] = {"m", "n", "o"};
+    const struct group *group = group_shard_find(&run->shard, ask->request.group_id);
+    *id = one_of(run, ids, 3);
+    const struct consumer_member *member = group && group->consumer ? map_get(&group->consumer->members, *id) : NULL;
+    if (number >= 16) return member ? member->holding.epoch : 0;
+    return number < 0 ? number % 3 : number;
+}
+
+static void fill_share_heartbeat(struct run *run, struct ask *ask, int32_t number)
+{
+    struct share_group_heartbeat_request *in = &ask->in.share_heartbeat;
+    in->group_id = ask->request.group_id;
+    in->member_epoch = some_known_member(run, ask, number, &in->member_id);
+    in->rack_id = one_of(run, instances, 4);
+    in->subscribed_topic_names = ask->subscribed;
+    in->subscribed_topic_names_count = reader_u8(&run->input) % 4 - 1;
+    ask->subscribed[0] = one_of(run, topics, 2);
+    ask->subscribed[1] = one_of(run, topics, 2);
+}
+
+/* The report is of the last order, perhaps not for the first time. Its partitions fail by the bits of `number`. */
+static void fill_share_admin(struct run *run, struct ask *ask, int32_t number)
+{
+    struct arena *arena = &ask->request.arena;
+    if (ask->request.type == GROUP_SHARE_REPORT && run->order) {
+        struct share_order *report = &ask->in.share_report;
+        *report = *run->order;
+        report->partitions = arena_calloc(arena, report->count, sizeof *report->partitions);
+        for (uint32_t i = 0; i < report->count; i++) {
+            report->partitions[i] = run->order->partitions[i];
+            if (number < 0 && (uint32_t)-number >> i % 8 & 1) report->partitions[i].error = KAFKA_NOT_COORDINATOR;
+        }
+    } else if (ask->request.type == GROUP_SHARE_ALTER) {
+        struct alter_share_group_offsets_request *in = &ask->in.share_alter;
+        in->topics = arena_calloc(arena, 2, sizeof *in->topics);
+        for (; in->topics_count < 2; in->topics_count++) {
+            struct alter_share_group_offsets_request_topics *topic = &in->topics[in->topics_count];
+            topic->topic_name = one_of(run, topics, 2);
+            topic->partitions = arena_alloc(arena, sizeof *topic->partitions);
+            topic->partitions_count = 1;
+            topic->partitions->partition_index = reader_i8(&run->input) % 5;
+            topic->partitions->start_offset = number;
+        }
+    } else if (ask->request.type == GROUP_SHARE_ERASE) {
+        struct delete_share_group_offsets_request *in = &ask->in.share_erase;
+        in->topics = arena_calloc(arena, 2, sizeof *in->topics);
+        for (; in->topics_count < 2; in->topics_count++) in->topics[in->topics_count].topic_name = one_of(run, topics, 2);
+    }
+}
+
+static void fill_streams_heartbeat(struct run *run, struct ask *ask, int32_t number)
+{
+    static const char *const topologies[] = {"s0", "s0 w1;r1 c2", "s0 s1 j c2"}, *const parts[] = {"0", "1"};
+    struct streams_group_heartbeat_request *in = &ask->in.streams_heartbeat;
+    struct arena *arena = &ask->request.arena;
+    uint8_t shape = reader_u8(&run->input);
+    CODEC_INIT(streams_group_heartbeat_request, in);
+    in->group_id = ask->request.group_id;
+    in->member_epoch = some_known_member(run, ask, number, &in->member_id);
+    in->shutdown_application = shape % 32 == 0;
+    if (shape & 1 || in->member_epoch == 0) in->active_tasks_count = in->standby_tasks_count = in->warmup_tasks_count = 0;
+    if (shape & 2) {
+        in->user_endpoint = arena_alloc(arena, sizeof *in->user_endpoint);
+        in->user_endpoint->host = one_of(run, names, 3);
+    }
+    if (in->member_epoch == 0) {
+        in->topology = topology_from_text(shape & 4 ? opaque(run) : one_of(run, topologies, 3), shape >> 7, arena);
+        in->process_id = one_of(run, instances, 4);
+        in->rebalance_timeout_ms = reader_i16(&run->input);
+    } else if (shape & 1) {
+        in->active_tasks = in->standby_tasks = arena_alloc(arena, sizeof *in->active_tasks);
+        *in->active_tasks = (struct streams_group_heartbeat_request_task_ids){one_of(run, parts, 2), ask->owned, 2};
+        ask->owned[1] = reader_i8(&run->input) % 4;
+        in->active_tasks_count = shape >> 2 & 1;
+        in->standby_tasks_count = shape >> 3 & 1;
+    }
+}
+
 static void fill_join(struct run *run, struct ask *ask)
 {
     ask->protocols[0] = (struct join_group_request_protocols){one_of(run, names, 3), some_subscription(run)};
@@ -233,14 +323,21 @@ static void fill(struct run *run, struct ask *ask)
         ask->in.offset_delete = (struct offset_delete_request){.topics = &ask->delete_topic, .topics_count = 1};
         break;
     case GROUP_CONSUMER_HEARTBEAT: fill_consumer_heartbeat(run, ask, generation); break;
-    case GROUP_DELETE:
-    case GROUP_SHARE_HEARTBEAT:
+    case GROUP_SHARE_HEARTBEAT: fill_share_heartbeat(run, ask, generation); break;
     case GROUP_SHARE_ALTER:
     case GROUP_SHARE_ERASE:
-    case GROUP_SHARE_REPORT:
-    case GROUP_STREAMS_HEARTBEAT: break;
+    case GROUP_SHARE_REPORT: fill_share_admin(run, ask, generation); break;
+    case GROUP_STREAMS_HEARTBEAT: fill_streams_heartbeat(run, ask, generation); break;
+    case GROUP_DELETE: break;
     }
     ask->request.in.join = &ask->in.join; /* the first member of each union is where all begin */
+}
+
+static enum kafka_error check_alone(const struct run *run, struct group_request *request)
+{
+    if (request->type == GROUP_CONSUMER_HEARTBEAT) return group_check_consumer_heartbeat(&run->config, request);
+    if (request->type == GROUP_SHARE_HEARTBEAT) return group_check_share_heartbeat(request);
+    return request->type == GROUP_STREAMS_HEARTBEAT ? group_check_streams_heartbeat(request) : KAFKA_NONE;
 }
 
 static void request(struct run *run, uint8_t type)
@@ -253,17 +350,21 @@ static void request(struct run *run, uint8_t type)
     ask->request.client_host = SLICE_LITERAL("/h");
     fill(run, ask);
     run->asks[run->ask_count++] = ask;
-    ask->is_done = type == GROUP_CONSUMER_HEARTBEAT && group_check_consumer_heartbeat(&run->config, &ask->request) != KAFKA_NONE;
+    ask->is_done = check_alone(run, &ask->request) != KAFKA_NONE;
     if (!ask->is_done) step(run, (struct group_event){.type = GROUP_EVENT_REQUEST, .request = &ask->request});
 }
 
 static void operate(struct run *run)
 {
     uint8_t operation = reader_u8(&run->input);
-    if (operation < 156)
-        request(run, operation < 120 ? operation % 8 : GROUP_CONSUMER_HEARTBEAT);
+    if (operation < 64)
+        request(run, operation % 8);
+    else if (operation < 88)
+        request(run, (uint8_t)(GROUP_SHARE_HEARTBEAT + operation % 4));
+    else if (operation < 156)
+        request(run, operation < 120 ? GROUP_STREAMS_HEARTBEAT : GROUP_CONSUMER_HEARTBEAT);
     else if (operation < 160)
-        set_topic(operation % 2, reader_u8(&run->input) % 5);
+        set_topic(operation % 3, reader_u8(&run->input) % 5);
     else if (operation < 210)
         append(run, KAFKA_NONE);
     else if (operation < 220)
@@ -277,6 +378,27 @@ static void operate(struct run *run)
     while (run->flight_count > FLIGHT_MAX - 16) append(run, KAFKA_NONE);
 }
 
+/* Not in a group that came from the input's records: they may give a task to anybody. */
+static void check_task_owners(const struct run *run, const struct group *group)
+{
+    if (!group_is_of_kind(group, GROUP_KIND_STREAMS) || run->shard.counters.records_loaded > 0) return;
+    MAP_FOR_EACH (&group->consumer->held.keys, const struct counted_key, held) ASSERT(held->count == 1 || held->bytes[0] == TASK_STANDBY);
+}
+
+static void describe_all_ways(const struct run *run, const struct group *group)
+{
+    struct consumer_group_describe_response_groups consumer;
+    struct share_group_describe_response_groups share;
+    struct streams_group_describe_response_groups streams;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    group_shard_describe_consumer(&run->shard, group->id, &arena, &consumer);
+    group_shard_describe_share(&run->shard, group->id, &arena, &share);
+    group_shard_describe_streams(&run->shard, group->id, &arena, &streams);
+    ASSERT(!consumer.error_code + !share.error_code + !streams.error_code == (group->consumer != NULL));
+    arena_deinit(&arena);
+}
+
 static void compare(const struct run *run)
 {
     ASSERT(run->shard.offset_count == run->successor.offset_count);
@@ -284,6 +406,8 @@ static void compare(const struct run *run)
     const struct group *group = NULL;
     while ((group = group_shard_next(&run->shard, &position))) {
         const struct group *other = group_shard_find(&run->successor, group->id);
+        check_task_owners(run, group);
+        describe_all_ways(run, group);
         ASSERT(other != NULL);
         ASSERT(group->offsets.count == other->offsets.count);
         ASSERT(!group->consumer == !other->consumer);
@@ -334,6 +458,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     world_init(&run.config);
     world.settings[CONSUMER_SESSION_TIMEOUT_MS] = 8000;
     world.settings[CONSUMER_ASSIGNMENT_INTERVAL_MS] = size % 2 ? 1000 : 0;
+    world.settings[STREAMS_INITIAL_REBALANCE_DELAY_MS] = size % 5 ? 0 : 1000;
+    world.settings[STREAMS_NUM_STANDBY_REPLICAS] = (int32_t)(size % 3);
     set_topic(0, 3);
     group_shard_init(&run.shard, &run.config, 1);
     group_shard_init(&run.successor, &run.config, 2);
