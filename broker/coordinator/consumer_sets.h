@@ -30,6 +30,11 @@ void held_set_sort(struct held_set *set);
 const struct held_partition *held_set_find(const struct held_set *set, struct uuid topic_id, int32_t partition);
 /* Epochs do not count. */
 bool held_set_equal(const struct held_set *a, const struct held_set *b);
+/* An empty set may have no array, and C allows no sum with NULL. */
+static inline const struct held_partition *held_set_end(const struct held_set *set)
+{
+    return set->count ? set->items + set->count : set->items;
+}
 static inline size_t held_set_bytes(const struct held_set *set) { return set->capacity * sizeof *set->items; }
 
 /* The partitions of one topic, as messages list them. */

@@ -30,7 +30,7 @@ static void add_ledger_topics(struct held_set *ledger,
 static void add_other_partitions(struct held_set *to, const struct held_set *from)
 {
     uint32_t count = to->count;
-    for (const struct held_partition *held = from->items; held < from->items + from->count; held++)
+    for (const struct held_partition *held = from->items; held != held_set_end(from); held++)
         if (!held_set_find(&(struct held_set){.items = to->items, .count = count}, held->topic_id, held->partition))
             held_set_add(to, held->topic_id, held->partition, held->since_epoch);
     held_set_sort(to);
@@ -61,7 +61,7 @@ static struct share_group_state_partition_metadata_value_topic_partitions_info *
 {
     struct held_set part = {0};
     int32_t topic_count = 0;
-    for (const struct held_partition *held = ledger->items; held < ledger->items + ledger->count; held++)
+    for (const struct held_partition *held = ledger->items; held != held_set_end(ledger); held++)
         if (held->since_epoch == (int32_t)status) held_set_add(&part, held->topic_id, held->partition, 0);
     const struct held_topic *topics = held_set_by_topic(&part, arena, &topic_count);
     struct share_group_state_partition_metadata_value_topic_partitions_info *out = arena_calloc(arena, (size_t)topic_count, sizeof *out);
@@ -105,8 +105,7 @@ static bool is_ready_in(const struct held_set *ledger, struct uuid topic_id, int
 
 int32_t share_ready_count(const struct consumer_group *consumer, const struct known_topic *topic)
 {
-    const struct held_partition *first = held_set_find(&consumer->ledger, topic->id, 0),
-                                *end = consumer->ledger.items + consumer->ledger.count;
+    const struct held_partition *first = held_set_find(&consumer->ledger, topic->id, 0), *end = held_set_end(&consumer->ledger);
     int32_t count = 0;
     while (first && first + count < end && count < topic->partition_count && first[count].partition == count &&
            first[count].since_epoch == LEDGER_READY)
@@ -162,7 +161,7 @@ static void begin_order(struct group_shard *shard, struct group *group, struct g
     struct consumer_group *consumer = group->consumer;
     struct share_order *order = &request->order;
     struct held_set topics = order_topics(order, false), ledger = {0}, added = {0};
-    for (const struct held_partition *held = consumer->ledger.items; held < consumer->ledger.items + consumer->ledger.count; held++)
+    for (const struct held_partition *held = consumer->ledger.items; held != held_set_end(&consumer->ledger); held++)
         if (!held_set_find(&topics, held->topic_id, WHOLE_TOPIC) || (!is_erasing && held->partition != WHOLE_TOPIC))
             held_set_add(&ledger, held->topic_id, held->partition, held->since_epoch);
     for (uint32_t i = 0; !is_erasing && i < order->count; i++)
@@ -201,11 +200,11 @@ static void note_order_done(struct group_shard *shard, struct group *group, cons
 {
     const struct held_set *before = &group->consumer->ledger;
     struct held_set ledger = {0}, topics = order_topics(order, false), failed = order_topics(order, true);
-    for (const struct order_partition *done = order->partitions; !order->is_erasing && done < order->partitions + order->count; done++)
-        if (!done->error) held_set_add(&ledger, done->topic_id, done->partition, LEDGER_READY);
+    for (uint32_t i = 0; !order->is_erasing && i < order->count; i++)
+        if (!order->partitions[i].error) held_set_add(&ledger, order->partitions[i].topic_id, order->partitions[i].partition, LEDGER_READY);
     held_set_sort(&ledger);
     struct held_set kept = {0};
-    for (const struct held_partition *held = before->items; held < before->items + before->count; held++)
+    for (const struct held_partition *held = before->items; held != held_set_end(before); held++)
         if (!order->is_erasing || !held_set_find(&topics, held->topic_id, WHOLE_TOPIC) ||
             held_set_find(&failed, held->topic_id, WHOLE_TOPIC))
             held_set_add(&kept, held->topic_id, held->partition, held->since_epoch);
