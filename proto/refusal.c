@@ -96,20 +96,37 @@ static void copy_name(const struct schema_op *from, const void *value, struct pa
     if (name) memcpy(to.base + name->offset, value, op_element_size(from));
 }
 
+/* Finds the plain field of the layout that has the same name and type as `field`. */
+static const struct schema_op *find_equal_field(uint16_t layout, const struct schema_op *field)
+{
+    size_t count = 0;
+    const struct schema_op *ops = ops_of(layout, &count);
+    if (field->type == SCHEMA_STRUCT || (field->flags & (SCHEMA_ARRAY | SCHEMA_ERROR))) return NULL;
+    const char *name = schema_text + schema_fields[field->field].name;
+    for (size_t i = 0; i < count; i++)
+        if (ops[i].type == field->type && !(ops[i].flags & SCHEMA_ARRAY) &&
+            strcmp(schema_text + schema_fields[ops[i].field].name, name) == 0)
+            return &ops[i];
+    return NULL;
+}
+
 /* Copies all fields that have the same name and type in both structs. */
 static void copy_equal(struct const_part from, struct part to)
 {
-    size_t from_count = 0, to_count = 0;
-    const struct schema_op *theirs = ops_of(from.layout, &from_count), *ours = ops_of(to.layout, &to_count);
-    for (size_t i = 0; i < to_count; i++) {
-        if (ours[i].type == SCHEMA_STRUCT || (ours[i].flags & (SCHEMA_ARRAY | SCHEMA_ERROR))) continue;
-        const char *name = schema_text + schema_fields[ours[i].field].name;
-        for (size_t k = 0; k < from_count; k++) {
-            bool is_equal = theirs[k].type == ours[i].type && !(theirs[k].flags & SCHEMA_ARRAY) &&
-                            strcmp(schema_text + schema_fields[theirs[k].field].name, name) == 0;
-            if (is_equal) memcpy(to.base + ours[i].offset, from.base + theirs[k].offset, op_element_size(&ours[i]));
-        }
+    size_t count = 0;
+    const struct schema_op *ours = ops_of(to.layout, &count);
+    for (size_t i = 0; i < count; i++) {
+        const struct schema_op *theirs = find_equal_field(from.layout, &ours[i]);
+        if (theirs) memcpy(to.base + ours[i].offset, from.base + theirs->offset, op_element_size(&ours[i]));
     }
+}
+
+/* Whether the elements of the request's list have the field with which those of the response's list begin. */
+static bool is_answered_by(const struct schema_op *asked, const struct schema_op *answered)
+{
+    size_t count = 0;
+    const struct schema_op *ops = ops_of(answered->layout, &count);
+    return count > 0 && find_equal_field(asked->layout, ops);
 }
 
 /* ---- the answer ---------------------------------------------------------------------------------------------------- */
@@ -157,7 +174,8 @@ static void fill_element(struct refusal *refusal, const struct schema_op *from, 
 }
 
 /* Makes an element of the response's `list` for each element of the request's lists that are nested as deep. In a deeper list of the
- * request, the lists inside it are used instead. Returns the number of elements. If `next` is NULL, only counts them. */
+ * request that has other names, the lists inside it are used instead. Returns the number of elements. If `next` is NULL, only counts them.
+ */
 static size_t take_lists(struct refusal *refusal, struct const_part request, int depth, const struct schema_op *list, uint8_t *next)
 {
     size_t count = 0, taken = 0;
@@ -169,7 +187,7 @@ static size_t take_lists(struct refusal *refusal, struct const_part request, int
         const struct schema_op element = op_element(&ops[i]);
         for (int32_t k = 0; k < element_count; k++) {
             const uint8_t *value = elements + (size_t)k * op_element_size(&ops[i]);
-            if (found > depth) {
+            if (found > depth && !is_answered_by(&ops[i], list)) {
                 size_t at = taken * op_element_size(list);
                 taken += take_lists(refusal, (struct const_part){ops[i].layout, value}, depth, list, next ? next + at : NULL);
                 continue;

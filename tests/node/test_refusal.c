@@ -47,6 +47,24 @@ START_TEST(a_refusal_has_one_entry_for_each_quota_entry)
 }
 END_TEST
 
+/* The request has one level of lists more than its answer. */
+START_TEST(a_refused_write_of_a_share_state_is_named)
+{
+    struct arena arena;
+    arena_init(&arena, 1 << 20);
+    struct uuid id;
+    memset(&id, 5, sizeof id);
+    struct write_share_group_state_request_partitions partition = {.partition = 7};
+    struct write_share_group_state_request_topics topic = {.topic_id = id, .partitions = &partition, .partitions_count = 1};
+    struct write_share_group_state_response response;
+    ck_assert(refusal_fill(API_WRITE_SHARE_GROUP_STATE, 1, &(struct write_share_group_state_request){.topics = &topic, .topics_count = 1},
+                           31, SLICE_NULL, &arena, &response));
+    ck_assert(response.results_count == 1 && uuid_equal(response.results->topic_id, id) && response.results->partitions_count == 1);
+    ck_assert(response.results->partitions->partition == 7 && response.results->partitions->error_code == 31);
+    arena_deinit(&arena);
+}
+END_TEST
+
 START_TEST(refused_quotas_and_reassignments_are_named)
 {
     struct arena arena;
@@ -144,6 +162,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(errors_in_lists_stand_beside_what_was_asked),
+        TEST(a_refused_write_of_a_share_state_is_named),
         TEST(refused_quotas_and_reassignments_are_named),
         TEST_LOOP(a_refusal_has_one_entry_for_each_quota_entry, 0, 2),
         TEST(an_answer_ends_at_the_cap),
