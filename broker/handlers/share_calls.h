@@ -5,6 +5,8 @@
 #include "broker/handlers/group_call.h"
 #include "broker/queues/queues.h"
 
+#define SHARE_MEMBER_ID_MAX 36 /* bytes, as in Kafka */
+
 /* Whether share.version is above 0. */
 bool has_share_groups(const struct call *call);
 /* Answers the whole request with the error, and ends the call. */

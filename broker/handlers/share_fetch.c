@@ -6,7 +6,6 @@
 #include "common/checked.h"
 #include "proto/api.h"
 
-#define MEMBER_ID_MAX    36
 #define ACQUIRE_EXACTLY  1 /* share_acquire_mode: record limit (KIP-1206) */
 #define CROWDED_PAUSE_MS 1000
 
@@ -213,6 +212,9 @@ static void take_share_acks(struct share_exchange *x, struct share_target target
     bool is_twice = part->ack_count > 0 || part->ack_error;
     part->ack_error =
         is_twice || !share_acks_are_sound(acks, count, x->may_renew) ? KAFKA_INVALID_REQUEST : check_share_topic(x, target.topic_id);
+    if (part->ack_error == KAFKA_INVALID_REQUEST)
+        part->ack_message = "A partition is named once. Its batches rise and do not overlap. Each has one type, or one for each offset: "
+                            "0 to 3, or with isRenewAck also 4.";
     part->acks = acks;
     part->ack_count = part->ack_error ? 0 : count;
 }
@@ -246,7 +248,7 @@ static enum request_progress start_share_exchange(struct share_exchange *x, stru
 static const char *share_ids_flaw(struct slice group, struct slice member)
 {
     if (group.n == 0 || group.n > INT16_MAX) return "Invalid group id in the request.";
-    return member.n == 0 || member.n > MEMBER_ID_MAX ? "Invalid member id in the request." : NULL;
+    return member.n == 0 || member.n > SHARE_MEMBER_ID_MAX ? "Invalid member id in the request." : NULL;
 }
 
 /* Clients ask again at once. */

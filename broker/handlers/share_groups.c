@@ -13,6 +13,8 @@ enum request_progress handle_share_group_heartbeat(struct call *call, const void
         if (!access_allows(&call->access, ACL_DESCRIBE, ACL_TOPIC, in->subscribed_topic_names[i]))
             return call_deny(call, message, ACL_TOPIC);
     if (!has_share_groups(call)) return refuse_without_share_groups(call, message);
+    if (in->member_id.n > SHARE_MEMBER_ID_MAX)
+        return refuse_share_call(call, message, KAFKA_INVALID_REQUEST, SLICE_LITERAL("MemberId can't be longer than 36 bytes."));
     struct group_fan *fan = group_fan_create(call, 1, answer_share_heartbeat);
     struct group_request *request = group_fan_ask(fan, 0, GROUP_SHARE_HEARTBEAT, in->group_id);
     request->client_id = slice_is_null(call->request->client_id) ? SLICE_LITERAL("") : call->request->client_id;
