@@ -14,12 +14,13 @@ import sys
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import wire_cases_share
 import wire_generate
 from wire_cases import GROUP_APIS
 from wire_peer import CLOSED, NOTHING, ROOT, SILENT, Peer, Unready, error_codes
 
 # Asked last, when there are coordinators.
-GROUPS = ("FindCoordinator",) + GROUP_APIS
+GROUPS = ("FindCoordinator",) + GROUP_APIS + wire_cases_share.APIS
 
 
 def known_errors():

@@ -5,8 +5,8 @@
                  --generated [--seed N] [--most N]                 asks what wire_generate.py makes from the schemas
                  --three                                           asks node 0 of three what is in wire_cases_three.py
 
-Both are clusters of one node, but for --three, with fresh data. What is asked otherwise is in wire_cases.py; what may differ, and
-why, in wire_may_differ.py.
+Both are clusters of one node, but for --three, with fresh data. What is asked otherwise is in wire_cases.py and wire_cases_share.py;
+what may differ, and why, in wire_may_differ.py.
 """
 import argparse
 import os
@@ -19,6 +19,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import kmsg
 import wire_cases
+import wire_cases_share
 import wire_cases_three
 import wire_generate
 from wire_may_differ import MAY_DIFFER, NEWER
@@ -33,7 +34,7 @@ ORDER = ("Name", "Topic", "TopicName", "ResourceName", "Key", "TopicId", "ApiKey
 SIGNS = {"SessionId", "ProducerId", "LogAppendTimeMs", "LastFetchTimestamp", "LastCaughtUpTimestamp", "LogEndOffset", "PartitionSize",
          "TotalBytes", "UsableBytes"}
 MASKED = {"LogDir", "Host", "Port", "ClusterId", "FinalizedFeaturesEpoch"}
-TEXTS = {"ErrorMessage", "BatchIndexErrorMessage", "Documentation"}
+TEXTS = {"ErrorMessage", "AcknowledgeErrorMessage", "BatchIndexErrorMessage", "Documentation"}
 
 
 def order_of(item):
@@ -129,7 +130,7 @@ class Run:
             for case in wire_generate.generate(served, self.options.seed, self.options.most, beside_kafka=True):
                 self.generated.setdefault((case.api, case.version), []).append((case.name, case.prepare))
         # Looking for a coordinator makes both create topics of their own.
-        groups = ("FindCoordinator", "DeleteTopics") + wire_cases.GROUP_APIS
+        groups = ("FindCoordinator", "DeleteTopics") + wire_cases.GROUP_APIS + wire_cases_share.APIS
         has_groups = False
         of_three = {case[0] for case in wire_cases_three.CASES}
         asked = [api for api in skiff if not self.options.three or api in of_three]

@@ -13,6 +13,7 @@ import zlib
 
 import kmsg
 import wire_cases as w
+import wire_cases_share
 from wire_peer import SCHEMA, header
 
 LONGEST = 32767
@@ -117,17 +118,22 @@ same("RemoveRaftVoter", {"ClusterId": "other", "VoterId": 9})
 same("ListConfigResources", {"ResourceTypes": [2]})
 same("DescribeTopicPartitions", {"Topics": [{"Name": "t"}]})
 same("DescribeTopicPartitions", {"Topics": [{"Name": "t"}], "Cursor": {"TopicName": "t", "PartitionIndex": 1}}, "from a cursor")
+for api_, build_ in wire_cases_share.BASES.items():
+    base(api_, build_)
 
 # API, what is changed, the last version of which this holds; and why it is not asked.
 NOT_ASKED = [
     ("UnregisterBroker", "BrokerId 0", 99, "the only broker would be gone"),
     ("Metadata", "Topics.Name a name that is not there", 3, "the topic would come into being"),
+    ("ReadShareGroupState", ".* 100 times", 99, "each answer is a whole state, so Skiff ends a connection that asks for so many"),
 ]
 NOT_ASKED_OF_KAFKA = [
     ("LeaveGroup", "Members.GroupInstanceId length -2", 99, "Kafka takes it for null, and the member leaves: from then on groups differ"),
     ("Produce", "TopicData.PartitionData.Records (null|length -2)", 99, "Kafka 4.3.1 never answers"),
     ("AlterConfigs", "Resources (doubled|100 times)", 99, "the same"),
     ("DescribeClientQuotas", "Components.EntityType the longest", 99, "the same"),
+    ("DescribeShareGroupOffsets", "Groups.Topics.Partitions with (?!0).*", 99, "the same"),
+    ("DescribeShareGroupOffsets", "Groups 100 times", 99, "Kafka at times takes more than ten seconds"),
     ("JoinGroup", r"Protocols (doubled|100 times)|Protocols\.Metadata 100 KB", 3, "the same, and not what comes after it to the same partition"),
 ]
 
@@ -287,7 +293,8 @@ class Nobody:
 
     def __getattr__(self, name):
         return {"topic_id": lambda topic: w.UNKNOWN_ID, "fresh": lambda name: name, "new_topic": lambda: "t",
-                "member": lambda: {"GroupId": "g", "GenerationId": 1, "MemberId": "m"}}[name]
+                "member": lambda: {"GroupId": "g", "GenerationId": 1, "MemberId": "m"},
+                "sharer": lambda: {"GroupId": "g", "MemberId": "m", "MemberEpoch": 1}, "share_session": dict, "idle_share_group": str, "share_state": str}[name]
 
 
 def described(path):

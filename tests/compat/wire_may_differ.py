@@ -72,6 +72,27 @@ MAY_DIFFER = [
     ("UpdateFeatures", ".*", r"Results.*ErrorMessage: Kafka 'text', Skiff None", "of a success; Kafka says NONE"),
     ("UpdateFeatures", r"0 safely down", "", "Kafka does not look at AllowDowngrade"),
     ("ApiVersions", ".*", r"(ApiKeys|Features)", "what is served is compared API by API"),
+    # ---- share groups ----
+    (".*Share.*", ".*", r"ErrorMessage: Kafka None, Skiff 'text'", "says what is wrong"),
+    (".*Share.*", r"\d+ (Topics a default|.*Partitions empty)", r"Kafka 'absent', Skiff {.*: \[\]}", "a topic of which nothing is asked is answered with nothing"),
+    (".*Share.*", r"\d+ .*(StartOffset (-2|the least)|FirstOffset -1|StateBatches.*|DeliveryCompleteCount (-2|the least))", r"ErrorCode: Kafka 0, Skiff 42",
+     "there is no such offset, range, state or count; Kafka stores what it gets"),
+    ("ShareGroupHeartbeat", r"\d+ RackId .*", r"(Assignment|MemberEpoch): ", "the assignor looks at racks, so another rack begins an epoch"),
+    ("ShareGroupDescribe", r"\d+ empty", r"GroupEpoch: Kafka 1, Skiff 2", "new offsets raise the epoch, which fences the leaders' saves of the old ones"),
+    ("ShareFetch|ShareAcknowledge", r"\d+ GroupId empty", r"ErrorCode: Kafka 122, Skiff 42", "no group has this name; Kafka looks for its session"),
+    ("ShareFetch|ShareAcknowledge", r"\d+ batches that overlap", r"ErrorCode: Kafka 121, Skiff 42", "refused before the first batch counts"),
+    ("ShareFetch|ShareAcknowledge", r"\d+ Topics(.Partitions)? (doubled|100 times)", r"ErrorCode: Kafka 0, Skiff 42", "Kafka drops the acknowledgements of all entries but one"),
+    ("ShareFetch|ShareAcknowledge", r"\d+ a topic that it has not fetched", r"ErrorCode: Kafka 3, Skiff 121", "the partition is here; the member holds none of its records"),
+    ("ShareFetch", r"\d+ releases", r"Records", "what a fetch releases is free for the same fetch; in Kafka only once that is stored"),
+    ("ShareFetch", r"\d+ BatchSize (0|-1|-2|the least)", r"AcquiredRecords.length: Kafka 2, Skiff 1", "one record batch is one range, whatever the size"),
+    ("ShareAcknowledge", r"\d+ (no acknowledgement|.*Partitions a default|.*Batches empty)", r"Kafka 'absent', Skiff .*'ErrorCode': 0", "each partition that is named is answered"),
+    ("DescribeShareGroupOffsets", r"\d+ Groups a default", r"ErrorCode: Kafka 0, Skiff 24", "an empty name is refused, also when no topic is asked"),
+    ("DescribeShareGroupOffsets", r"\d+ .*Partitions with 0", r"length: Kafka 1, Skiff 2", "one answer for each entry"),
+    (".*ShareGroupState.*", r"\d+ (no group|GroupId empty)", r"Kafka 'absent', Skiff .*'ErrorCode': 42", "an error; Kafka answers with nothing"),
+    ("(Read|Write)ShareGroupState", r"\d+ (no such .*|Topics.TopicId .*|.*\.Partition .*)", r"ErrorCode: Kafka 42, Skiff 3", "says that it is not there; Kafka, that it has no state"),
+    ("ReadShareGroupStateSummary", r"\d+ (no such .*|partition -1|Topics.TopicId .*|.*\.Partition .*)", r"DeliveryCompleteCount: Kafka -1, Skiff 0", "beside an error"),
+    ("InitializeShareGroupState", r"\d+ (no state epoch|.*StateEpoch -1)", r"ErrorCode: Kafka 0, Skiff 124", "an order without an epoch does not overwrite a state that has one"),
+    ("WriteShareGroupState", r"\d+ (a later state|.*StateEpoch (99|the greatest))", r"ErrorCode: Kafka 0, Skiff 124", "that epoch is one of an earlier group of this name"),
 ]
 
 # Greatest versions that only a newer Kafka than the one asked here has.

@@ -1,4 +1,5 @@
 """A broker that is asked by raw requests: what it answers, and what the requests to it are made from."""
+import contextlib
 import os
 import socket
 import struct
@@ -6,6 +7,7 @@ import time
 
 import kmsg
 import wire_cases
+import wire_cases_share
 import wire_cases_three
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
@@ -39,20 +41,24 @@ class Unready(Exception):
     """A broker did not do what a case needs before it can be asked."""
 
 
-class Peer:
+class Peer(wire_cases_share.ShareFixtures):
     def __init__(self, address):
         host, port = address.rsplit(":", 1)
         self.address = (host, int(port))
         self.ids, self.producers, self.sessions = {}, {}, {}
         self.fresh_count = 0
 
-    def call(self, api, version, body, head=None):
-        """The answer; CLOSED, SILENT, or NOTHING when the broker goes on to the next request without one, as with acks=0."""
+    def connect(self):
+        return socket.create_connection(self.address, timeout=10)
+
+    def call(self, api, version, body, head=None, kept=None):
+        """The answer; CLOSED, SILENT, or NOTHING when the broker goes on to the next request without one, as with acks=0.
+        `kept` is a connection that stays open; without it each request has its own."""
         frame = (head or header(api, version)) + body
         after = struct.pack(">hhih", KEYS["ApiVersions"], 0, 8, 4) + b"diff"
-        with socket.create_connection(self.address, timeout=10) as s:
+        with contextlib.nullcontext(kept) if kept else self.connect() as s:
             try:
-                s.sendall(struct.pack(">i", len(frame)) + frame + struct.pack(">i", len(after)) + after)
+                s.sendall(struct.pack(">i", len(frame)) + frame + (b"" if kept else struct.pack(">i", len(after)) + after))
                 size = self._receive(s, 4)
                 answer = size and self._receive(s, struct.unpack(">i", size)[0])
             except socket.timeout:
@@ -83,6 +89,18 @@ class Peer:
         if isinstance(answer, str):
             raise Unready(f"{api}: {answer}")
         return answer
+
+    def insist(self, api, version, request, is_enough=lambda answer: True, kept=None):
+        """Asks until an answer has no error, and is enough."""
+        deadline = time.monotonic() + 30
+        while True:
+            answer = self.call(api, version, kmsg.encode(SCHEMA[api + "Request"], version, request), kept=kept)
+            answer = answer if isinstance(answer, str) else self.read(api, version, answer)
+            if not isinstance(answer, str) and not any(code for _, code in error_codes(answer)) and is_enough(answer):
+                return
+            if time.monotonic() > deadline:
+                raise Unready(f"{api}: {answer}")
+            time.sleep(0.01)
 
     def read(self, api, version, answer):
         of = SCHEMA[api + "Response"]
