@@ -22,6 +22,8 @@ class_of() {
     kafka-broker-api-versions) echo org.apache.kafka.tools.BrokerApiVersionsCommand ;;
     kafka-dump-log) echo org.apache.kafka.tools.DumpLogSegments ;;
     kafka-consumer-groups) echo org.apache.kafka.tools.consumer.group.ConsumerGroupCommand ;;
+    kafka-console-share-consumer) echo org.apache.kafka.tools.consumer.ConsoleShareConsumer ;;
+    kafka-share-groups) echo org.apache.kafka.tools.consumer.group.ShareGroupCommand ;;
     kafka-groups) echo org.apache.kafka.tools.GroupsCommand ;;
     kafka-verifiable-consumer) echo org.apache.kafka.tools.VerifiableConsumer ;;
     kafka-verifiable-producer) echo org.apache.kafka.tools.VerifiableProducer ;;

@@ -53,7 +53,8 @@ settings() { # SCENARIO
   for setting in authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS \
     "auto.create.topics.enable=$auto" num.partitions=4 default.replication.factor=3 \
     replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector \
-    offsets.topic.replication.factor=3 transaction.state.log.replication.factor=3 transaction.state.log.min.isr=2; do
+    offsets.topic.replication.factor=3 transaction.state.log.replication.factor=3 transaction.state.log.min.isr=2 \
+    group.share.min.record.lock.duration.ms=1000; do
     printf '%s\n' --set "$setting"
   done
 }

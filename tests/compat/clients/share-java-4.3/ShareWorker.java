@@ -1,0 +1,1 @@
+../share-java-4.4/ShareWorker.java
