@@ -11,6 +11,7 @@
 #include "broker/coordinator/share_internal.h"
 
 #include "common/assert.h"
+#include "common/mutant.h"
 
 #define WHOLE_TOPIC           (-1)
 #define LEDGER_PARTITIONS_MAX 100000 /* the record must fit into max.message.bytes */
@@ -108,7 +109,7 @@ int32_t share_ready_count(const struct consumer_group *consumer, const struct kn
     const struct held_partition *first = held_set_find(&consumer->ledger, topic->id, 0), *end = held_set_end(&consumer->ledger);
     int32_t count = 0;
     while (first && first + count < end && count < topic->partition_count && first[count].partition == count &&
-           first[count].since_epoch == LEDGER_READY)
+           (first[count].since_epoch == LEDGER_READY || MUTANT("share_assigns_unready")))
         count++;
     return count;
 }
@@ -196,12 +197,20 @@ bool share_make_states(struct group_shard *shard, struct group *group, struct gr
     return is_any_missing;
 }
 
+/* A new topic becomes ready as a whole. Otherwise its other partitions would look like added ones, and begin at 0. */
+static bool is_made_ready(const struct order_partition *done, const struct held_set *failed_topics)
+{
+    bool waits_for_topic = done->start_offset == -1 && !MUTANT("share_topic_half_ready");
+    return !done->error && !(waits_for_topic && held_set_find(failed_topics, done->topic_id, WHOLE_TOPIC));
+}
+
 static void note_order_done(struct group_shard *shard, struct group *group, const struct share_order *order)
 {
     const struct held_set *before = &group->consumer->ledger;
     struct held_set ledger = {0}, topics = order_topics(order, false), failed = order_topics(order, true);
     for (uint32_t i = 0; !order->is_erasing && i < order->count; i++)
-        if (!order->partitions[i].error) held_set_add(&ledger, order->partitions[i].topic_id, order->partitions[i].partition, LEDGER_READY);
+        if (is_made_ready(&order->partitions[i], &failed))
+            held_set_add(&ledger, order->partitions[i].topic_id, order->partitions[i].partition, LEDGER_READY);
     held_set_sort(&ledger);
     struct held_set kept = {0};
     for (const struct held_partition *held = before->items; held != held_set_end(before); held++)
@@ -218,7 +227,8 @@ static void note_order_done(struct group_shard *shard, struct group *group, cons
 void on_share_report(struct group_shard *shard, struct group_request *request)
 {
     struct group *group = group_get(shard, request->group_id);
-    if (!group_is_of_kind(group, GROUP_KIND_SHARE) || group->consumer->order_token != request->in.share_report->token) {
+    if (!group_is_of_kind(group, GROUP_KIND_SHARE) ||
+        (group->consumer->order_token != request->in.share_report->token && !MUTANT("share_trusts_old_report"))) {
         request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
@@ -343,7 +353,7 @@ void on_share_alter(struct group_shard *shard, struct group_request *request)
         out->responses = CODEC_NEW(&request->arena, alter_share_group_offsets_response_responses, (size_t)in->topics_count);
         for (int32_t i = 0; i < in->topics_count; i++)
             alter_named_topic(shard->config->cluster, &in->topics[i], request, &out->responses[i]);
-        consumer_raise_epoch(shard, group);
+        if (!MUTANT("share_reset_keeps_epoch")) consumer_raise_epoch(shard, group);
         if (request->order.count > 0) begin_order(shard, group, request, false);
     }
     consumer_answer(shard, group, request, error);
