@@ -7,6 +7,7 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 /* How many more records the window may take in. */
 struct window_room {
@@ -60,7 +61,7 @@ static int64_t count_to_take(struct handout *out, const struct share_span *span)
     if (out->cautious >= 0 && (!is_same_lot || is_last_chance)) return 0;
     if (out->cautious < 0 && span->deliveries >= cautious_from) {
         if (out->grant->acquired.count > 0) return 0;
-        out->cautious = is_last_chance ? 1 : max_i64(1, span->lot_size >> (span->deliveries - cautious_from + 1));
+        out->cautious = is_last_chance ? 1 : max_i64(1, span->lot_size >> min_i32(span->deliveries - cautious_from + 1, 62));
     }
     return min_i64(out->cautious >= 0 ? out->cautious : INT64_MAX, out->wish->is_exact ? out->wish->records : INT64_MAX);
 }
@@ -125,7 +126,7 @@ static int64_t hand_out_next(struct handout *out, const struct share_run *run, c
     if (is_new && (out->room.locks <= 0 || out->room.ranges <= 0)) return offset;
     int64_t count = min_i64(span.last, run->last) - offset + 1;
     if (is_new && run->size > 0) count = min_i64(count, out->room.ranges);
-    if (run->size == 0 || (span.deliveries == 0 && run->due_ms > out->now_ms))
+    if (run->size == 0 || (span.deliveries == 0 && run->due_ms > out->now_ms && !MUTANT("share_ignores_due")))
         pass_over(out, run, offset, offset + count - 1);
     else {
         count = min_i64(count, count_to_take(out, &span));
@@ -157,7 +158,7 @@ static void lock_granted(const struct handout *out, const struct share_range *ra
 }
 
 /* The index of the first run from `low` on that reaches the offset. */
-static uint32_t find_run(const struct share_run *runs, uint32_t low, uint32_t high, int64_t offset)
+static uint32_t find_share_run(const struct share_run *runs, uint32_t low, uint32_t high, int64_t offset)
 {
     if (low < high && runs[low].last >= offset) return low;
     while (low < high) {
@@ -176,7 +177,7 @@ bool share_window_acquire(struct share_window *window, const struct share_rules 
     struct handout out = {window, rules, wish, grant, now_ms, room_of_window(window, rules), .from = grant->next, .cautious = -1};
     int64_t offset = share_window_next(window, rules, grant->next);
     ASSERT(run_count > 0 && runs[0].first <= offset && offset <= runs[run_count - 1].last);
-    for (uint32_t at = 0; (at = find_run(runs, at, run_count, offset)) < run_count;) {
+    for (uint32_t at = 0; (at = find_share_run(runs, at, run_count, offset)) < run_count;) {
         int64_t next = hand_out_next(&out, &runs[at], runs + run_count, offset);
         if (next == offset) break;
         offset = next;

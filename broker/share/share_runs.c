@@ -4,6 +4,7 @@
 #include "common/checked.h"
 #include "common/map.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/str.h"
 #include "proto/records/record_batch.h"
 
@@ -47,6 +48,7 @@ static bool is_aborted_batch(struct run_list *list, const struct record_batch *b
         if (!map_get(&list->aborting, MAP_KEY(&txn->producer_id))) map_put(&list->aborting, MAP_KEY(&txn->producer_id), list);
     }
     if (record_batch_is_control(batch)) map_remove(&list->aborting, MAP_KEY(&batch->producer_id));
+    if (MUTANT("share_delivers_aborted")) return false;
     return record_batch_is_transactional(batch) && map_get(&list->aborting, MAP_KEY(&batch->producer_id));
 }
 
@@ -95,7 +97,7 @@ static void add_batch_runs(struct run_list *list, const struct record_batch *bat
     struct share_run run = {.last = record_batch_last_offset(batch)};
     add_share_run(list, (struct share_run){.last = batch->base_offset - 1});
     bool is_marker = record_batch_is_control(batch);
-    if (!is_aborted_batch(list, batch) && !(is_marker && reading->skips_markers) && batch->count > 0) {
+    if (!is_aborted_batch(list, batch) && !(is_marker && reading->skips_markers && !MUTANT("share_letters_markers")) && batch->count > 0) {
         run.at = (uint32_t)(batch->bytes.p - reading->batches.p);
         run.size = (uint32_t)batch->bytes.n;
         run.due_ms = is_marker ? 0 : due_after(reading, batch->max_timestamp, reading->delay_ms);

@@ -22,7 +22,7 @@ uint32_t spans_find(const struct share_window *window, int64_t offset)
 static void insert_span(struct share_window *window, uint32_t at, struct share_span span)
 {
     if (window->count == window->capacity) {
-        window->capacity = 2 * window->capacity + 4;
+        window->capacity = 2 * window->capacity;
         window->spans = mem_realloc(window->spans, window->capacity, sizeof span);
     }
     memmove(&window->spans[at + 1], &window->spans[at], (window->count++ - at) * sizeof span);

@@ -9,8 +9,10 @@
 void share_window_init(struct share_window *window, const struct share_progress *stored, struct share_counters *counters)
 {
     ASSERT(stored->start >= 0);
-    *window = (struct share_window){.start = stored->start, .end = stored->start, .counters = counters};
-    for (const struct share_range *range = stored->ranges; range < stored->ranges + stored->count; range++) {
+    *window = (struct share_window){.start = stored->start, .end = stored->start, .capacity = 4, .counters = counters};
+    window->spans = mem_calloc(window->capacity, sizeof *window->spans);
+    for (uint32_t i = 0; i < stored->count; i++) {
+        const struct share_range *range = &stored->ranges[i];
         int64_t first = max_i64(range->first_offset, window->end);
         if (range->last_offset < first) continue;
         if (first > window->end) spans_append(window, (struct share_span){.first = window->end, .last = first - 1});
@@ -44,11 +46,12 @@ static void end_delivery(struct share_window *window, const struct share_rules *
     if (is_dead) window->counters->archived += (uint64_t)span_size(span);
     if (is_dead && rules->has_dead_letters) {
         span->state = DELIVERY_ARCHIVING;
-        span->owner = window->saves_begun + 1;
+        span->owner = MUTANT("share_letter_before_save") ? 0 : window->saves_begun + 1;
     } else if (is_dead || type == SHARE_ACK_GAP)
         span->state = DELIVERY_ARCHIVED;
     else
         span->state = type == SHARE_ACK_ACCEPT ? DELIVERY_ACCEPTED : DELIVERY_AVAILABLE;
+    if (span->state == DELIVERY_AVAILABLE && MUTANT("share_release_not_saved")) return;
     spans_note(changes, span);
 }
 
@@ -73,7 +76,8 @@ static enum kafka_error check_share_ack(const struct share_window *window, const
     *why = "The record is not acquired by this member: its lock has run out, or it was acknowledged before.";
     if (ack->first < window->start && !MUTANT("share_trusts_late_ack")) return KAFKA_INVALID_RECORD_STATE;
     for (uint32_t at = spans_find(window, ack->first); at < window->count && window->spans[at].first <= ack->last; at++)
-        if (window->spans[at].state != DELIVERY_ACQUIRED || window->spans[at].owner != member) return KAFKA_INVALID_RECORD_STATE;
+        if (window->spans[at].state != DELIVERY_ACQUIRED || (window->spans[at].owner != member && !MUTANT("share_ignores_owner")))
+            return KAFKA_INVALID_RECORD_STATE;
     *why = "Renewing acquisition locks is not enabled for the group.";
     if (!rules->may_renew && memchr(ack->types, SHARE_ACK_RENEW, (size_t)ack->type_count)) return KAFKA_INVALID_RECORD_STATE;
     *why = NULL;
@@ -97,7 +101,7 @@ static void take_share_ack(struct share_window *window, const struct share_rules
         struct share_span *span = spans_cut(window, first, last);
         count_share_ack(window->counters, type, (uint64_t)span_size(span));
         if (type == SHARE_ACK_RENEW)
-            span->until_ms = now_ms + rules->lock_ms;
+            span->until_ms = MUTANT("share_renew_ignored") ? span->until_ms : now_ms + rules->lock_ms;
         else
             end_delivery(window, rules, span, type, changes);
         first = span->last + 1;
@@ -121,7 +125,8 @@ void share_window_release(struct share_window *window, const struct share_rules 
 {
     struct share_progress changes = {0};
     for (struct share_span *span = window->spans; span < window->spans + window->count; span++)
-        if (span->state == DELIVERY_ACQUIRED && span->owner == member) end_delivery(window, rules, span, SHARE_ACK_RELEASE, &changes);
+        if (span->state == DELIVERY_ACQUIRED && (span->owner == member || MUTANT("share_close_releases_all")))
+            end_delivery(window, rules, span, SHARE_ACK_RELEASE, &changes);
     spans_tidy(window, &changes);
 }
 
@@ -132,7 +137,7 @@ void share_window_tick(struct share_window *window, const struct share_rules *ru
     for (struct share_span *span = window->spans; span < window->spans + window->count; span++) {
         if (span->until_ms > now_ms) continue;
         span->until_ms = 0;
-        if (span->state != DELIVERY_ACQUIRED) continue;
+        if (span->state != DELIVERY_ACQUIRED || MUTANT("share_lock_never_ends")) continue;
         window->counters->expired += (uint64_t)span_size(span);
         end_delivery(window, rules, span, SHARE_ACK_RELEASE, &changes);
     }

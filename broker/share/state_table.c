@@ -195,7 +195,8 @@ static enum kafka_error check_state_request(const struct state_table *table, con
         return KAFKA_FENCED_LEADER_EPOCH;
     if (op == STATE_READ) return KAFKA_NONE;
     /* A higher epoch is one of a group that had this name before. */
-    if (request->state_epoch != -1 && request->state_epoch != state->state_epoch) return KAFKA_FENCED_STATE_EPOCH;
+    if (request->state_epoch != -1 && request->state_epoch != state->state_epoch && !MUTANT("share_old_state_writes"))
+        return KAFKA_FENCED_STATE_EPOCH;
     return has_room_for_write(state, &request->progress) ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
 }
 
