@@ -19,6 +19,7 @@
 
 #define STATE_TIMEOUT_MS 20000 /* below the 30 s that clients wait for an answer */
 #define RELOAD_PAUSE_US  100000
+#define STATE_TRUST_US   5000000 /* after the coordinator's last answer; then a fetch asks whether the offsets were reset */
 
 enum kafka_error queues_check_leader(const struct queues *queues, struct share_target target)
 {
@@ -45,6 +46,7 @@ void queue_look_at_settings(struct queue *queue)
     const struct image_topic *topic = image_topic_by_id(image, queue->key.topic_id);
     struct slice group = queue->key.group;
     if (queue->settings_index == image->index || !topic) return;
+    bool had_dead_letters = queue->rules.has_dead_letters;
     queue->settings_index = image->index;
     queue->rules = (struct share_rules){
         .delivery_limit = group_settings_number(image, config, group, GROUP_CONFIG_SHARE_DELIVERY_COUNT_LIMIT),
@@ -57,6 +59,7 @@ void queue_look_at_settings(struct queue *queue)
     bool is_committed = group_settings_is(image, group, GROUP_CONFIG_SHARE_ISOLATION_LEVEL, "read_committed");
     bool heeds_headers = topic_own_number(topic, TOPIC_CONFIG_SHARE_DELAY_HEADERS_ENABLE);
     int64_t delay_ms = topic_own_number(topic, TOPIC_CONFIG_SHARE_DELAY_MS);
+    if (queue->rules.has_dead_letters != had_dead_letters) queue_drop_chunk(queue);
     if (is_committed != queue->is_committed || heeds_headers != queue->heeds_headers || delay_ms != queue->delay_ms) {
         queue_drop_chunk(queue);
         if (queue->phase == QUEUE_SERVING) queue_read_cancel(&queue->read);
@@ -140,16 +143,47 @@ static void on_queue_placed(struct queue *queue, const struct read_wish *wish, c
         return;
     }
     queue->phase = QUEUE_STARTING;
+    if (MUTANT("share_start_not_saved")) {
+        share_window_init(&queue->window, &(struct share_progress){.start = queue->placed}, &queue->queues->counters);
+        queue->phase = QUEUE_SERVING;
+        return;
+    }
     ask_for_state(queue, STATE_WRITE, (struct share_progress){.start = queue->placed, .over_count = SHARE_UNKNOWN});
+}
+
+/* A group's offsets are reset while it has no members, and nobody tells the leaders. The session of a former member can keep a queue
+ * meanwhile. At the end of its log that queue saves nothing, and so would not find out. */
+void queue_check_for_reset(struct queue *queue, bool is_new_user)
+{
+    bool is_due = is_new_user || env_now_us(queue->queues->env) - queue->answered_us > STATE_TRUST_US;
+    if (is_due && queue->phase == QUEUE_SERVING && !state_call_is_running(&queue->state) && !MUTANT("share_misses_reset"))
+        ask_for_state(queue, STATE_SUMMARY, (struct share_progress){0});
+}
+
+static bool is_checking_for_reset(const struct queue *queue)
+{
+    return state_call_is_running(&queue->state) && queue->state.request.op == STATE_SUMMARY;
+}
+
+/* A state without a start is that of a new group of the same name, whose epochs begin again. */
+static void on_queue_summary(struct queue *queue, const struct state_request *summary)
+{
+    if (summary->state_epoch != queue->state_epoch || summary->progress.start == SHARE_UNKNOWN)
+        queue_unload(queue, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    queue_wake(queue);
 }
 
 static void on_queue_state(struct state_call *call, int64_t now_us)
 {
     struct queue *queue = CONTAINER_OF(call, struct queue, state);
     struct state_request *request = &call->request;
-    (void)now_us;
-    if (request->error) {
+    queue->answered_us = now_us;
+    if (request->error && !(request->op == STATE_WRITE && MUTANT("share_ignores_failed_save"))) {
         unload_after_failure(queue, request->error);
+        return;
+    }
+    if (request->op == STATE_SUMMARY) {
+        on_queue_summary(queue, request);
         return;
     }
     queue->state_epoch = request->state_epoch;
@@ -235,7 +269,7 @@ void work_on_queue(struct queue *queue, int64_t now_us)
     if (queue->phase == QUEUE_UNLOADED && !list_is_empty(&queue->fetchers) && now_us >= queue->pause_until_us) load_queue(queue);
     if (queue->phase == QUEUE_SERVING) {
         share_window_tick(&queue->window, &queue->rules, now_us / 1000);
-        queue_serve_fetchers(queue, now_us);
+        if (!is_checking_for_reset(queue)) queue_serve_fetchers(queue, now_us);
     }
     if (queue->phase == QUEUE_SERVING) {
         queue_write_letters(queue, now_us);

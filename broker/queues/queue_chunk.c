@@ -49,7 +49,7 @@ static struct share_run *runs_of_outcome(const struct queue *queue, int64_t from
 }
 
 /* A start beyond the end of the log waits for the log to get there, as in Kafka. */
-static void on_chunk_read(struct queue *queue, const struct read_wish *wish, const struct read_outcome *outcome)
+static void on_queue_chunk_read(struct queue *queue, const struct read_wish *wish, const struct read_outcome *outcome)
 {
     struct queues *queues = queue->queues;
     share_window_skip_to(&queue->window, outcome->log_start);
@@ -76,7 +76,7 @@ static void trim_chunks(struct queues *queues)
     while (queues->chunk_bytes > CHUNKS_BYTES_MAX) queue_drop_chunk(CONTAINER_OF(list_first(&queues->chunks), struct queue, chunk.node));
 }
 
-static void follow_log_start(struct queue *queue, int64_t now_us)
+static void follow_start_of_log(struct queue *queue, int64_t now_us)
 {
     struct replica_info info;
     if (replica_manager_info(queue->queues->options.replicas, queue->key.topic_id, queue->key.partition, &info))
@@ -93,9 +93,9 @@ static void hand_out_chunk(struct queue *queue, struct share_part *part, int64_t
     bool has_changed =
         share_window_acquire(&queue->window, &queue->rules, chunk->runs, chunk->run_count, &part->call->wish, grant, now_us / 1000);
     if (grant->bytes_count > 0) part->pieces = mem_realloc(part->pieces, part->piece_count + grant->bytes_count, sizeof *part->pieces);
-    for (const struct share_bytes *range = grant->bytes; range < grant->bytes + grant->bytes_count; bytes += range++->size)
-        part->pieces[part->piece_count++] =
-            (struct env_piece){.buf = buf_ref(chunk->buf), .position = (int64_t)(chunk->position + range->at), .length = range->size};
+    for (uint32_t i = 0; i < grant->bytes_count; bytes += grant->bytes[i++].size)
+        part->pieces[part->piece_count++] = (struct env_piece){
+            .buf = buf_ref(chunk->buf), .position = (int64_t)(chunk->position + grant->bytes[i].at), .length = grant->bytes[i].size};
     grant->bytes_count = 0;
     list_remove(&chunk->node);
     list_push_back(&queue->queues->chunks, &chunk->node);
@@ -119,7 +119,7 @@ static int64_t serve_fetcher(struct queue *queue, struct share_part *part, int64
 void queue_serve_fetchers(struct queue *queue, int64_t now_us)
 {
     int64_t wanted = INT64_MAX;
-    if (!list_is_empty(&queue->fetchers)) follow_log_start(queue, now_us);
+    if (!list_is_empty(&queue->fetchers)) follow_start_of_log(queue, now_us);
     LIST_FOR_EACH (&queue->fetchers, node) {
         struct share_part *part = CONTAINER_OF(node, struct share_part, in_fetchers);
         int64_t offset = serve_fetcher(queue, part, now_us);
@@ -131,7 +131,7 @@ void queue_serve_fetchers(struct queue *queue, int64_t now_us)
         queue_read_start(
             queue, &queue->read,
             (struct read_wish){.offset = wanted, .is_committed = queue->is_committed, .bytes_max = CHUNK_BYTES, .wait_ms = READ_WAIT_MS},
-            on_chunk_read);
+            on_queue_chunk_read);
     if (queue->chunk.buf && share_window_next(&queue->window, &queue->rules, 0) > queue->chunk.runs[queue->chunk.run_count - 1].last)
         queue_drop_chunk(queue);
     trim_chunks(queue->queues);

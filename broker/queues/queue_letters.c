@@ -6,6 +6,7 @@
 #include "broker/settings/group_settings.h"
 #include "broker/share/share_runs.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "proto/api.h"
 #include "proto/records/record_batch.h"
 
@@ -109,7 +110,7 @@ static void on_letters_produced(struct txn_link_call *call, const void *message,
     bool is_too_large = error == KAFKA_MESSAGE_TOO_LARGE || error == KAFKA_RECORD_LIST_TOO_LARGE;
     (void)now_us;
     queue_wake(queue);
-    if (!error) {
+    if (!error || MUTANT("share_letter_not_awaited")) {
         queue->queues->letter_count += (uint64_t)(letters->span.last - letters->span.first + 1);
         end_letters(queue);
     } else if (is_too_large && letters->span.last > letters->span.first)

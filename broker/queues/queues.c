@@ -3,6 +3,7 @@
 
 #include "common/mem.h"
 #include "common/metrics.h"
+#include "common/mutant.h"
 
 /* Only those that are awake now: work may wake a queue again. */
 static void work_on_queues(struct soon *soon, int64_t now_us)
@@ -48,11 +49,11 @@ static void follow_leadership(struct queue *queue)
     struct share_target target = {queue->key.topic_id, queue->key.partition};
     enum kafka_error error = queues_check_leader(queue->queues, target);
     if (error) {
-        queue_resign(queue, error);
+        if (!MUTANT("share_window_outlives_leader") || queue->phase != QUEUE_SERVING) queue_resign(queue, error);
         return;
     }
     int32_t epoch = image_partition_get(queue->queues->options.image, target.topic_id, target.partition)->leader_epoch;
-    if (epoch > queue->leader_epoch + 1) queue_unload(queue, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    if (epoch > queue->leader_epoch + 1 && !MUTANT("share_window_outlives_leader")) queue_unload(queue, KAFKA_NOT_LEADER_OR_FOLLOWER);
     queue->leader_epoch = epoch;
     queue_wake(queue); /* its settings may have changed */
 }

@@ -104,6 +104,7 @@ struct share_call {
     struct share_session *session; /* while it fetches */
     struct list_node in_due;
     struct env_timer timer;
+    int64_t wait_until_us;
     size_t fetching, saving; /* parts */
     int64_t bytes;
     bool has_waited, has_lingered;

@@ -94,7 +94,8 @@ struct queue {
     int32_t leader_epoch, state_epoch;
     struct share_window window; /* while it serves */
     struct state_call state;
-    int64_t placed; /* PLACING: the end of the log, once that is known */
+    int64_t answered_us; /* the last of these calls */
+    int64_t placed;      /* PLACING: the end of the log, once that is known */
     /* The settings as they were at this index of the metadata. */
     int64_t settings_index;
     struct share_rules rules;
@@ -117,6 +118,8 @@ struct queue *queue_find(struct queues *queues, struct slice group, struct share
 void queue_wake(struct queue *queue);
 /* Brings the settings up to date. */
 void queue_look_at_settings(struct queue *queue);
+/* To be called before a fetch begins. Now and then the queue first asks whether its state is still the same. */
+void queue_check_for_reset(struct queue *queue, bool is_new_user);
 /* Forgets all that is not stored. Acknowledgements that wait get the error. */
 void queue_unload(struct queue *queue, enum kafka_error error);
 /* Also ends the fetches. */

@@ -3,8 +3,10 @@
 
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #define FIRST_LOOK_MS 50 /* a fetch waits at least this long, since even records that are there must first be read */
+#define LOCK_PARTS    2  /* a fetch that has records waits for this part of their lock at most */
 
 static void look_at_share_call(struct share_call *call)
 {
@@ -33,8 +35,17 @@ void share_part_saved(struct share_part *part, enum kafka_error error)
     look_at_share_call(part->call);
 }
 
+static void end_share_wait_at(struct share_call *call, int64_t at_us)
+{
+    call->wait_until_us = at_us;
+    env_timer_set(call->queues->env, &call->timer, at_us);
+}
+
+/* The locks run while the fetch waits for its min_bytes. If they ran out, records would use up their deliveries on the way. */
 void share_part_fed(struct share_part *part, int64_t bytes)
 {
+    int64_t latest_us = env_now_us(part->call->queues->env) + part->fetched->rules.lock_ms * INT64_C(1000) / LOCK_PARTS;
+    if (latest_us < part->call->wait_until_us && !MUTANT("share_waits_out_lock")) end_share_wait_at(part->call, latest_us);
     part->bytes += bytes;
     part->call->bytes += bytes;
     look_at_share_call(part->call);
@@ -97,10 +108,12 @@ static void begin_fetching_part(struct share_session *session, struct share_part
     part->error = queues_check_leader(session->queues, part->target);
     part->call->has_waited |= part->error != KAFKA_NONE;
     if (part->error) return;
-    if (!entry->queue) {
+    bool is_new_user = !entry->queue;
+    if (is_new_user) {
         entry->queue = queue_find(session->queues, session->group, part->target, true);
         entry->queue->users++;
     }
+    queue_check_for_reset(entry->queue, is_new_user);
     part->fetched = entry->queue;
     list_push_back(&entry->queue->fetchers, &part->in_fetchers);
     part->call->fetching++;
@@ -122,7 +135,7 @@ void share_call_start(struct share_session *session, struct share_call *call)
     if (call->fetching > 0) {
         call->session = session;
         session->fetch = call;
-        env_timer_set(queues->env, &call->timer, env_now_us(queues->env) + max_i64(call->max_wait_ms, FIRST_LOOK_MS) * 1000);
+        end_share_wait_at(call, env_now_us(queues->env) + max_i64(call->max_wait_ms, FIRST_LOOK_MS) * 1000);
     }
     look_at_share_call(call);
 }
