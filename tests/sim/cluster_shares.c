@@ -11,7 +11,8 @@
 
 #include <stdio.h>
 
-#define DRAIN_US (120 * (int64_t)SIM_SECOND)
+#define DRAIN_US         (120 * (int64_t)SIM_SECOND)
+#define REPEATED_RECORDS 10
 
 /* ---- what the clients see of the cluster --------------------------------------------------------------------------- */
 
@@ -39,6 +40,8 @@ static void on_share_request(void *context, int16_t api_key, int32_t node)
     struct cluster *cluster = context;
     const struct image *image = cluster_newest_image(cluster);
     const struct image_topic *states = image ? image_topic_by_name(image, SLICE_LITERAL("__share_group_state")) : NULL;
+    bool may_usurp = cluster->injects && cluster->is_enabled[FAULT_USURP] && sim_now_us(cluster->sim) >= cluster->quiet_until;
+    if (may_usurp && prng_chance(&cluster->faults, 1, 100)) cluster->fault_counts[FAULT_USURP] += plot_estrange(&cluster->nodes[node]);
     plot_on_request(cluster, api_key, node,
                     states ? states->partitions[prng_below(&cluster->faults, (uint64_t)states->partition_count)].leader : node);
 }
@@ -81,6 +84,7 @@ void cluster_draw_shares(struct cluster *cluster, const struct cluster_options *
     history->lock_ms = (int32_t)prng_range(&prng, 400, 2000);
     history->locks_max = 4 << prng_below(&prng, 6);
     history->mishap_percent = (uint32_t)prng_range(&prng, 0, 4) * 5;
+    history->has_backlog = prng_chance(&prng, 1, 3);
     history->is_calm = options->is_calm;
     if (options->is_calm) {
         cluster->workload.move_us = 0;
@@ -199,14 +203,16 @@ static void check_logged_letter(void *context, const struct record_batch *batch,
                      (long long)place.offset, flaw);
 }
 
-static void check_logged_records(const struct ending *ending, struct share_place place)
+typedef void check_record_fn(struct share_history *history, struct share_place place);
+
+static void check_logged_records(const struct ending *ending, struct share_place place, check_record_fn *check)
 {
     struct cluster *cluster = ending->cluster;
     bool gets_aborted = !cluster->shares.groups[place.group].is_committed;
     for (; place.offset < ending->ends[place.partition]; place.offset++) {
         const struct logged_record *logged = &ending->logs[place.partition][place.offset];
         if (!logged->may_be_cleaned && (logged->kind == LOGGED_RECORD || (logged->kind == LOGGED_ABORTED && gets_aborted)))
-            share_history_check_record(&cluster->shares, place);
+            check(&cluster->shares, place);
     }
 }
 
@@ -245,18 +251,67 @@ static bool has_drain_ended(void *context)
     return ending->cluster->verdict.id || (are_groups_through(ending, NULL) && cluster_is_converged(ending->cluster));
 }
 
+static bool drain_groups(struct ending *ending)
+{
+    struct cluster *cluster = ending->cluster;
+    sim_wait(cluster->sim, has_drain_ended, ending, DRAIN_US);
+    return !cluster->verdict.id && are_groups_through(ending, &cluster->verdict);
+}
+
+static void check_owed_records(const struct ending *ending, check_record_fn *check)
+{
+    for (uint32_t group = 0; group < SHARE_GROUPS; group++)
+        for (uint32_t p = 0; p < ending->cluster->workload.partition_count; p++)
+            check_logged_records(ending, (struct share_place){group, p, ending->cluster->shares.groups[group].partitions[p].old_end},
+                                 check);
+}
+
+static bool are_groups_reset(void *context)
+{
+    const struct share_history *history = context;
+    for (uint32_t i = 0; i < SHARE_GROUPS; i++)
+        if (history->groups[i].wants_reset) return false;
+    return true;
+}
+
+static void check_is_delivered_again(struct share_history *history, struct share_place place)
+{
+    if (share_history_record(history, place)->deliveries == 0)
+        verdict_fail(history->workload->verdict, "S-RESET", "%s, partition %u: offset %lld is not handed out after the reset",
+                     history->groups[place.group].name, place.partition, (long long)place.offset);
+}
+
+/* The members fall silent, and come back when the admin has set their groups back by some records. */
+static void repeat_last_records(struct ending *ending)
+{
+    struct cluster *cluster = ending->cluster;
+    struct share_history *history = &cluster->shares;
+    history->is_open = false;
+    sim_run_for(cluster->sim, SHARE_SESSION_MS * SIM_MS);
+    for (struct shared_group *group = history->groups; group < history->groups + SHARE_GROUPS; group++) {
+        for (uint32_t p = 0; p < cluster->workload.partition_count; p++) {
+            memset(group->partitions[p].records, 0, SHARE_OFFSETS * sizeof(struct shared_record));
+            group->partitions[p].old_end = max_i64(ending->ends[p] - REPEATED_RECORDS, 0);
+        }
+        group->begins_at_latest = false;
+        group->wants_reset = true;
+    }
+    if (!sim_wait(cluster->sim, are_groups_reset, history, DRAIN_US)) verdict_fail(&cluster->verdict, "S-RESET", "a reset is refused");
+    for (uint32_t i = 0; i < SHARE_GROUPS; i++) history->groups[i].is_described = false;
+    history->is_open = true;
+    if (drain_groups(ending)) check_owed_records(ending, check_is_delivered_again);
+}
+
 void cluster_finish_shares(struct cluster *cluster)
 {
     struct ending *ending = sim_alloc(sizeof *ending);
     ending->cluster = cluster;
     for (uint32_t p = 0; p < cluster->workload.partition_count; p++) read_shared_partition(ending, p);
     cluster->shares.is_watched = true;
-    sim_wait(cluster->sim, has_drain_ended, ending, DRAIN_US);
-    if (!cluster->verdict.id && are_groups_through(ending, &cluster->verdict)) {
+    if (drain_groups(ending)) {
         cluster_read_leader(cluster, SHARE_LETTER_TOPIC, 0, check_logged_letter, ending);
-        for (uint32_t group = 0; group < SHARE_GROUPS; group++)
-            for (uint32_t p = 0; p < cluster->workload.partition_count; p++)
-                check_logged_records(ending, (struct share_place){group, p, 0});
+        check_owed_records(ending, share_history_check_record);
     }
+    if (!cluster->verdict.id) repeat_last_records(ending);
     sim_free(ending);
 }

@@ -23,6 +23,9 @@ bool plot_restore(struct cluster_node *node);
 bool plot_usurp(struct cluster_node *node);
 /* Is it the moment for one of a coordinator that is about to hand over? */
 void plot_handover(struct cluster *cluster);
+/* The node and the active controller lose each other for longer than a session. So it leads on without knowing of its successor, and still
+ * reaches clients and the other brokers. */
+bool plot_estrange(struct cluster_node *node);
 /* For txn_history.on_request; the context is the cluster. */
 void plot_on_request(void *context, int16_t api_key, int32_t node, int32_t coordinator);
 

@@ -18,6 +18,7 @@
 
 #include "broker/server/broker_node.h"
 #include "common/assert.h"
+#include "controller/node/controller_node.h"
 #include "controller/raft/raft.h"
 #include "proto/codec.h"
 
@@ -261,6 +262,19 @@ static bool usurp(struct cluster_node *node)
 }
 
 bool plot_usurp(struct cluster_node *node) { return usurp(choose_victim(node)); }
+
+bool plot_estrange(struct cluster_node *node)
+{
+    struct cluster *cluster = node->cluster;
+    for (const struct cluster_node *active = cluster->nodes; active < cluster->nodes + cluster->node_count; active++) {
+        if (cluster->undo_network_at || active == node || !active->controller || !controller_node_is_leader(active->controller)) continue;
+        sim_net_partition(cluster->sim, UINT64_C(1) << node->index, UINT64_C(1) << active->index);
+        cluster->undo_network_at = faults_later(cluster, cluster->session_timeout_ms + 500, cluster->session_timeout_ms + 2000);
+        cluster->quiet_until = cluster->undo_network_at;
+        return true;
+    }
+    return false;
+}
 
 /* A leader that lives while the preferred one is in sync again. */
 static const struct image_partition *find_leaving(struct cluster *cluster)

@@ -1,5 +1,5 @@
 /* The admin of the share groups: it makes the dead-letter topic and the settings before the first member joins, and in the end it watches
- * the groups' offsets. See share_client.h. */
+ * and resets the groups' offsets. See share_client.h. */
 #include "tests/sim/share_client.h"
 
 #include "proto/api.h"
@@ -61,13 +61,10 @@ static void make_share_settings(struct client *client)
     arena_deinit(&arena);
 }
 
-static void describe_share_offsets(struct client *client)
+static void describe_share_offsets(struct client *client, const struct share_member *member)
 {
-    struct share_client *shares = client->shares;
-    shares->watched_group = (shares->watched_group + 1) % SHARE_GROUPS;
-    const struct share_member *member = &shares->members[shares->watched_group];
     struct describe_share_group_offsets_request_groups group = {.group_id = share_group_name(member), .topics_count = -1};
-    client_send(&shares->admin_call, member->coordinator, API_DESCRIBE_SHARE_GROUP_OFFSETS, 1,
+    client_send(&client->shares->admin_call, -1, API_DESCRIBE_SHARE_GROUP_OFFSETS, 1,
                 &(struct describe_share_group_offsets_request){&group, 1}, REQUEST_TIMEOUT_US);
 }
 
@@ -86,6 +83,40 @@ static void take_share_offsets(struct client *client, const struct describe_shar
     group->is_described |= count == client->workload->partition_count;
 }
 
+static void reset_share_offsets(struct client *client, const struct share_member *member)
+{
+    const struct workload *workload = client->workload;
+    struct alter_share_group_offsets_request_topics topics[WORKLOAD_TOPICS_MAX];
+    struct alter_share_group_offsets_request_partitions partitions[SHARE_PARTITIONS];
+    for (uint32_t p = 0; p < workload->partition_count; p++)
+        partitions[p] = (struct alter_share_group_offsets_request_partitions){
+            (int32_t)(p - workload_topic_of(workload, p)->first), workload->shares->groups[member->group].partitions[p].old_end};
+    for (uint32_t t = 0; t < workload->topic_count; t++)
+        topics[t] = (struct alter_share_group_offsets_request_topics){
+            slice_str(workload->topics[t].name), &partitions[workload->topics[t].first], workload->topics[t].partition_count};
+    const struct alter_share_group_offsets_request request = {share_group_name(member), topics, (int32_t)workload->topic_count};
+    client_send(&client->shares->admin_call, -1, API_ALTER_SHARE_GROUP_OFFSETS, 0, &request, REQUEST_TIMEOUT_US);
+}
+
+static bool is_reset_done(const struct alter_share_group_offsets_response *answer)
+{
+    for (int32_t t = 0; t < answer->responses_count; t++)
+        for (int32_t i = 0; i < answer->responses[t].partitions_count; i++)
+            if (answer->responses[t].partitions[i].error_code) return false;
+    return answer->error_code == KAFKA_NONE;
+}
+
+/* Asks any broker, until it is the coordinator. */
+static void attend_next_group(struct client *client)
+{
+    struct share_client *shares = client->shares;
+    shares->watched_group = (shares->watched_group + 1) % SHARE_GROUPS;
+    if (client->workload->shares->groups[shares->watched_group].wants_reset)
+        reset_share_offsets(client, &shares->members[shares->watched_group]);
+    else
+        describe_share_offsets(client, &shares->members[shares->watched_group]);
+}
+
 static void on_share_admin_answer(struct client_call *call, enum err err, const void *response, int64_t now_us)
 {
     struct client *client = call->client;
@@ -98,6 +129,8 @@ static void on_share_admin_answer(struct client_call *call, enum err err, const 
         const struct incremental_alter_configs_response *altered = response;
         client->workload->shares->is_set_up = true;
         for (int32_t i = 0; i < altered->responses_count; i++) client->workload->shares->is_set_up &= !altered->responses[i].error_code;
+    } else if (call->call.api_key == API_ALTER_SHARE_GROUP_OFFSETS) {
+        client->workload->shares->groups[client->shares->watched_group].wants_reset = !is_reset_done(response);
     } else {
         take_share_offsets(client, ((const struct describe_share_group_offsets_response *)response)->groups);
     }
@@ -111,7 +144,7 @@ static void on_share_admin_timer(struct env_timer *timer, int64_t now_us)
     else if (!client->workload->shares->is_set_up)
         make_share_settings(client);
     else if (client->workload->shares->is_watched)
-        describe_share_offsets(client);
+        attend_next_group(client);
     else
         env_timer_set(client->env, timer, now_us + 4 * PAUSE_US);
 }

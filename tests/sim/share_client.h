@@ -26,6 +26,7 @@ struct share_link {
     struct env_timer timer;
     int32_t session_epoch;
     uint32_t in_session, fetching; /* sets of partitions; the second of the request under way */
+    bool is_served;                /* the last answer had no error. Then it stays with this broker, whatever it hears of leaders */
     struct share_asking asking[SHARE_PARTITIONS];
     bool must_succeed[SHARE_PARTITIONS];     /* the acknowledgements under way, by S-LOCK */
     struct held_record held[SHARE_HELD_MAX]; /* by partition and offset */

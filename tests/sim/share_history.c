@@ -41,7 +41,8 @@ static bool is_informed(const struct share_asking *asking, struct share_answer a
 static void hold_record(struct share_history *history, struct shared_record *record, const struct share_asking *asking)
 {
     record->holder = asking->member;
-    record->held_until_us = history->is_calm ? asking->at_us + history->lock_ms * SIM_MS - LOCK_ROUNDED_US : 0;
+    int64_t lock_us = history->lock_ms * SIM_MS, left_us = share_now_us(history) + lock_us / 2 - SHARE_WAY_US; /* a fetch may use up half */
+    record->held_until_us = history->is_calm ? max_i64(asking->at_us + lock_us - LOCK_ROUNDED_US, left_us) : 0;
 }
 
 void share_history_deliver(struct share_history *history, struct share_place place, int16_t delivery, const struct share_asking *asking)
@@ -58,7 +59,7 @@ void share_history_deliver(struct share_history *history, struct share_place pla
     if (share_now_us(history) < record->held_until_us)
         FAIL_AT(history, place, "S-LOCK", "member %u gets it while member %u has it", asking->member, record->holder);
     if (place.offset < partition->old_end)
-        FAIL_AT(history, place, "S-START", "the log ended at %lld before the group began", (long long)partition->old_end);
+        FAIL_AT(history, place, "S-START", "the group begins at %lld or later", (long long)partition->old_end);
     if (delivery > record->deliveries) {
         record->deliveries = delivery;
         record->lost_before = asking->lost_count;

@@ -10,6 +10,7 @@
  *   S-DUE     a record is not handed out before it is due
  *   S-START   a group that begins at the latest offset gets nothing that was there before its first member joined
  *   S-LETTER  the records that were rejected or have used up their deliveries, and no others, are in the dead-letter topic
+ *   S-RESET   after its offsets were set back, a group gets the records from there on again, and no earlier ones
  *   S-HANG    when the faults are over, every partition is assigned, and each group gets to its end
  *
  * With read_committed, a record that is handed out counts as committed for T-ATOM and T-G1A (txn_history.h). */
@@ -22,6 +23,7 @@
 #define SHARE_PARTITIONS   4 /* at most, of all topics */
 #define SHARE_OFFSETS      8192
 #define SHARE_SESSION_MS   2000
+#define SHARE_WAY_US       (50 * SIM_MS) /* longer than a request or an answer takes without faults */
 #define SHARE_LETTER_TOPIC "dlq.all"
 
 enum model_ack { MODEL_GAP, MODEL_ACCEPT, MODEL_RELEASE, MODEL_REJECT, MODEL_RENEW };
@@ -56,7 +58,7 @@ struct shared_record {
 struct shared_partition {
     struct shared_record *records; /* [SHARE_OFFSETS] */
     int64_t lowest_delivered;      /* INT64_MAX: none */
-    int64_t old_end;               /* the records below it were there before the group */
+    int64_t old_end;               /* the records below it were there before the group, or lie before a reset */
     /* Fetches without an answer, each of which may have been a delivery. A lingering one may still arrive at any time. */
     uint32_t lost_count, lingering_count;
     int64_t start; /* as DescribeShareGroupOffsets last told it */
@@ -65,7 +67,7 @@ struct shared_group {
     char name[16];
     int32_t delivery_limit;
     bool is_committed, begins_at_latest, has_letters, copies_records;
-    bool has_joined, is_described;
+    bool has_joined, is_described, wants_reset;
     struct shared_partition partitions[SHARE_PARTITIONS];
 };
 
@@ -79,8 +81,9 @@ struct share_history {
     /* Drawn from the seed. */
     int32_t lock_ms, locks_max, delay_ms;
     bool heeds_headers, is_calm;
+    bool has_backlog;        /* members are slower than producers, until the faults end */
     uint32_t mishap_percent; /* of a member's steps it dies, dawdles, or acknowledges what it does not have */
-    /* The admin has made the settings; all brokers know them; the admin watches the groups' offsets. */
+    /* The admin has made the settings; members may be in their groups; the admin watches the groups' offsets. */
     bool is_set_up, is_open, is_watched;
     /* The context of these is the workload's. `node` -1: the newest committed epoch. */
     int32_t (*epoch_on)(void *context, int32_t node, uint32_t partition);

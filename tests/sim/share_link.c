@@ -14,7 +14,6 @@
 #define RECORDS_MAX        20 /* that a fetch asks for */
 #define POISON_EVERY       37 /* every member releases such an offset */
 #define SESSION_CLOSE      (-1)
-#define WAY_US             (20 * SIM_MS) /* longer than a request takes to a broker without faults */
 
 #define HELD_FOR_EACH(link, held) for (struct held_record *held = (link)->held; held < (link)->held + (link)->held_count; held++)
 
@@ -71,6 +70,7 @@ static void drop_link_connection(struct share_link *link, bool may_linger)
     if (link->channel) channel_close(link->channel);
     link->channel = NULL;
     link->session_epoch = 0;
+    link->is_served = false;
     share_history_let_go(share_history_of(member), member->group, member->number);
 }
 
@@ -199,10 +199,13 @@ static void on_link_answer(struct client_call *call, enum err err, const void *r
     bool must_pause = error      ? see_link_error(link, error, false)
                       : is_fetch ? on_share_fetched(link, fetched)
                                  : on_share_acknowledged(link, acknowledged);
+    link->is_served = !must_pause;
     link->session_epoch = error ? 0 : link->session_epoch + 1;
     end_link_request(link, error ? error : (int16_t)KAFKA_UNKNOWN_SERVER_ERROR);
     if (share_has_mishap(link->member, 10))
         wake_link(link, share_history_of(link->member)->lock_ms * SIM_MS);
+    else if (share_history_of(link->member)->has_backlog && !link_workload(link)->is_stopping)
+        wake_link(link, share_history_of(link->member)->lock_ms * SIM_MS / 4);
     else
         wake_link(link, must_pause ? IDLE_US : INT64_C(500) << prng_below(link_prng(link), 7));
 }
@@ -246,7 +249,8 @@ static void decide_about_records(struct share_link *link, uint32_t partition, bo
     HELD_FOR_EACH (link, held) {
         if (held->partition != partition || link->session_epoch == 0 || prng_chance(link_prng(link), 1, 10)) continue;
         const struct shared_record *record = share_history_record(history, held_place(link, held));
-        link->must_succeed[partition] &= record->holder == member->number && record->held_until_us > link->asking[partition].at_us + WAY_US;
+        link->must_succeed[partition] &=
+            record->holder == member->number && record->held_until_us > link->asking[partition].at_us + SHARE_WAY_US;
         held->is_sent = true;
         held->type = draw_ack_type(link, held, may_renew);
         log_line(env_logger(member->client->env), LOG_INFO, "share", "%.*s, %s: to node %d: offset %lld of partition %u as type %d",
@@ -296,6 +300,10 @@ static void send_share_fetch(struct share_link *link, uint32_t wanted, struct ac
                                           .share_acquire_mode = (int8_t)prng_below(prng, 2),
                                           .topics = topics,
                                           .forgotten_topics_data = forgotten};
+    if (prng_chance(prng, 1, 50)) { /* it would wait for longer than its locks last */
+        request.max_wait_ms = share_history_of(link->member)->lock_ms * 5 / 4;
+        request.min_bytes = request.max_bytes;
+    }
     if (link->session_epoch == 0) link->in_session = 0;
     for (uint32_t p = 0; p < link_workload(link)->partition_count; p++) {
         const struct workload_topic *topic = workload_topic_of(link_workload(link), p);
@@ -338,7 +346,7 @@ static uint32_t partitions_wanted_on(const struct share_link *link)
 {
     const struct share_member *member = link->member;
     const struct workload *workload = link_workload(link);
-    uint32_t wanted = member->assigned, led = 0;
+    uint32_t wanted = member->assigned, led = link->is_served ? link->in_session : 0;
     for (uint32_t i = 0; member->is_greedy && !workload->is_stopping && i < workload->client_count; i++)
         if (workload->clients[i]->shares) wanted |= workload->clients[i]->shares->members[member->group].assigned;
     for (uint32_t p = 0; p < workload->partition_count; p++) led |= (uint32_t)(member->client->partitions[p].leader == link->node) << p;

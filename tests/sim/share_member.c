@@ -117,7 +117,9 @@ static void on_share_member_timer(struct env_timer *timer, int64_t now_us)
     struct share_member *member = CONTAINER_OF(timer, struct share_member, timer);
     const struct find_coordinator_request find = {.key = share_group_name(member)};
     (void)now_us;
-    if (!share_history_of(member)->is_open) {
+    if (!share_history_of(member)->is_open) { /* it keeps its sessions, like a member whose host has lost power */
+        member->epoch = 0;
+        member->assigned = 0;
         wake_share_member(member, SIM_SECOND);
         return;
     }

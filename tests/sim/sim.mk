@@ -72,6 +72,14 @@ check-mutants-txn-sim: mutant-programs ## planted bugs in transactions, in whole
 check-mutants: check-mutants-txn-sim
 check-sim-txn: $(B)/tests/sim/programs/txn_sim ## transactions under faults, 40 seeds
 	tests/run.sh $<
+# The others are hunted only in the tests of their cores (tests/unit/share.mk).
+SHARE_MUTANTS := share_answers_early share_ignores_failed_save share_old_leader_writes share_window_outlives_leader share_log_cut_early \
+                 share_start_not_saved share_misses_reset share_waits_out_lock share_letter_not_awaited share_letters_markers \
+                 share_trusts_late_ack share_start_passes_held share_gives_up_early share_release_not_saved share_renew_ignored \
+                 share_lock_never_ends share_close_releases_all share_ignores_due share_delivers_aborted
+check-mutants-share-sim: mutant-programs ## planted bugs in share groups, in whole clusters: each must be found
+	for m in $(SHARE_MUTANTS); do build/mutants/tests/sim/programs/share_sim --seeds 1-2000 --mutant $$m || exit 1; done
+check-mutants: check-mutants-share-sim
 check-sim-share: $(B)/tests/sim/programs/share_sim ## share groups under faults, 24 seeds
 	tests/run.sh $<
 nightly-sim-coordinators: mutant-programs
@@ -79,4 +87,4 @@ nightly-sim-coordinators: mutant-programs
 	build/mutants/tests/sim/programs/txn_sim --seeds 1-3000 --seconds 1200
 	build/mutants/tests/sim/programs/group_sim --seeds 1-1000 --seconds 600
 NIGHTLY_COMPUTING += nightly-sim-coordinators
-.PHONY: check-sim-share check-sim-groups check-mutants-groups check-sim-txn check-mutants-txn-sim nightly-sim-coordinators
+.PHONY: check-mutants-share-sim check-sim-share check-sim-groups check-mutants-groups check-sim-txn check-mutants-txn-sim nightly-sim-coordinators
