@@ -233,7 +233,7 @@ static inline void compare_consumers(const struct consumer_group *a, const struc
         ASSERT(held_set_equal(&member->holding.revoking, &other->holding.revoking));
     }
     MAP_FOR_EACH (&a->held.keys, const struct counted_key, held)
-        ASSERT(held->count == 1 || (a->kind == GROUP_KIND_STREAMS && held->bytes[0] == TASK_STANDBY));
+        ASSERT(held->count == 1 || a->kind == GROUP_KIND_SHARE || (a->kind == GROUP_KIND_STREAMS && held->bytes[0] == TASK_STANDBY));
 }
 
 /* With nothing on its way, memory has exactly what the log has. */
