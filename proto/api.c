@@ -22,7 +22,7 @@ bool api_is_known(int16_t key) { return api_version_max(key) >= api_version_min(
 const char *api_name(int16_t key)
 {
     const struct schema_api *api = find_api(key);
-    return api ? schema_text + api->name : "unknown";
+    return api ? schema_names + api->name : "unknown";
 }
 
 int16_t api_version_min(int16_t key)

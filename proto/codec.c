@@ -7,7 +7,7 @@
 const char *codec_name(enum kmsg kmsg)
 {
     ASSERT(kmsg < KMSG_COUNT);
-    return schema_text + schema_messages[kmsg].name;
+    return schema_names + schema_messages[kmsg].name;
 }
 
 bool codec_has_version(enum kmsg kmsg, int16_t version)
@@ -36,7 +36,7 @@ static const struct schema_op *find_op(enum kmsg kmsg, int16_t version, const ch
     const struct schema_layout *layout = &schema_layouts[message_layout(kmsg, version)];
     const struct schema_op *op = &schema_ops[layout->op_first];
     for (uint8_t i = 0; i < layout->present; i++, op++)
-        if (op->type == type && !(op->flags & SCHEMA_ARRAY) && strcmp(schema_text + schema_fields[op->field].name, name) == 0) return op;
+        if (op->type == type && !(op->flags & SCHEMA_ARRAY) && strcmp(schema_names + schema_fields[op->field].name, name) == 0) return op;
     return NULL;
 }
 
@@ -64,7 +64,7 @@ static bool has_field(uint16_t index, const char *name)
     const struct schema_layout *layout = &schema_layouts[index];
     const struct schema_op *op = &schema_ops[layout->op_first], *end = op + layout->present + layout->tagged;
     for (; op < end; op++) {
-        if (strcmp(schema_text + schema_fields[op->field].name, name) == 0) return true;
+        if (strcmp(schema_names + schema_fields[op->field].name, name) == 0) return true;
         if (op->type == SCHEMA_STRUCT && has_field(op->layout, name)) return true;
     }
     return false;

@@ -130,7 +130,7 @@ static void print_struct(struct printer *p, uint16_t index, const uint8_t *base)
         const void *at = base + op->offset;
         if (i >= layout->present && field_is_default(field, at)) continue;
         print_text(p, separator);
-        print_text(p, schema_text + field->name);
+        print_text(p, schema_names + field->name);
         print_text(p, ": ");
         if (op->flags & SCHEMA_ARRAY)
             print_array(p, op, at);

@@ -40,7 +40,7 @@ static void visit_struct(const struct codec_visitor *visitor, const char *name, 
     for (const struct schema_op *op = NULL; (op = next_declared_op(layout, op));) {
         const struct schema_field *field = &schema_fields[op->field];
         if (op >= &schema_ops[layout->op_first + layout->present] && field_is_default(field, base + op->offset)) continue;
-        (op->flags & SCHEMA_ARRAY ? visit_array : visit_scalar)(visitor, schema_text + field->name, op, base + op->offset);
+        (op->flags & SCHEMA_ARRAY ? visit_array : visit_scalar)(visitor, schema_names + field->name, op, base + op->offset);
     }
     visitor->step(visitor->user, CODEC_END, NULL, SCHEMA_STRUCT, base);
 }

@@ -786,7 +786,7 @@ static int message_names[MESSAGES_MAX], field_names[FIELDS_MAX], api_names[KEY_M
 
 static void write_texts(FILE *out)
 {
-    fprintf(out, "const char schema_text[] =\n    \"\\0\"\n");
+    fprintf(out, "const char schema_names[] =\n    \"\\0\"\n");
     for (int i = 0; i < c.message_count; i++) {
         const struct message *m = &c.messages[i];
         message_names[i] = write_text(out, m->name, strlen(m->name));

@@ -24,7 +24,7 @@ static const struct schema_op *ops_of(uint16_t layout, size_t *count)
 
 static bool is_message(const struct schema_op *op)
 {
-    return op->type == SCHEMA_STRING && strcmp(schema_text + schema_fields[op->field].name, "error_message") == 0;
+    return op->type == SCHEMA_STRING && strcmp(schema_names + schema_fields[op->field].name, "error_message") == 0;
 }
 static bool is_list_of_structs(const struct schema_op *op) { return (op->flags & SCHEMA_ARRAY) && op->type == SCHEMA_STRUCT; }
 
@@ -102,10 +102,10 @@ static const struct schema_op *find_equal_field(uint16_t layout, const struct sc
     size_t count = 0;
     const struct schema_op *ops = ops_of(layout, &count);
     if (field->type == SCHEMA_STRUCT || (field->flags & (SCHEMA_ARRAY | SCHEMA_ERROR))) return NULL;
-    const char *name = schema_text + schema_fields[field->field].name;
+    const char *name = schema_names + schema_fields[field->field].name;
     for (size_t i = 0; i < count; i++)
         if (ops[i].type == field->type && !(ops[i].flags & SCHEMA_ARRAY) &&
-            strcmp(schema_text + schema_fields[ops[i].field].name, name) == 0)
+            strcmp(schema_names + schema_fields[ops[i].field].name, name) == 0)
             return &ops[i];
     return NULL;
 }

@@ -55,7 +55,7 @@ enum schema_kind {
 
 struct schema_field {
     int64_t value;   /* the default of numbers and bools */
-    uint32_t name;   /* offset in schema_text */
+    uint32_t name;   /* offset in schema_names */
     uint16_t offset; /* in the C struct; an array's count follows its pointer */
     uint16_t of;     /* SCHEMA_STRUCT: index in schema_structs */
     uint8_t type;
@@ -102,7 +102,7 @@ struct schema_api {
     uint16_t request, response; /* enum kmsg */
 };
 
-extern const char schema_text[];
+extern const char schema_names[];
 extern const struct schema_struct schema_structs[];
 extern const struct schema_field schema_fields[];
 extern const struct schema_op schema_ops[];

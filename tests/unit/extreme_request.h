@@ -43,7 +43,7 @@ static inline void extreme_fill_struct(struct extreme *x, uint16_t layout, uint8
 static inline bool extreme_is_target(struct extreme *x, const struct schema_op *op)
 {
     if (x->counter++ != x->target) return false;
-    x->field = schema_text + schema_fields[op->field].name;
+    x->field = schema_names + schema_fields[op->field].name;
     return true;
 }
 
