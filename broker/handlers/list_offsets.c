@@ -75,6 +75,7 @@ static void start_one(struct list_offsets_call *l, const struct list_offsets_req
                                                  .is_read_committed = request->isolation_level == 1,
                                                  .is_replica = request->replica_id >= 0 || request->replica_id == DEBUGGING_CONSUMER,
                                                  .may_read_followers = request->replica_id == DEBUGGING_CONSUMER,
+                                                 .needs_sure_leader = request->needs_sure_leader,
                                                  .done = on_listed};
     l->pending++;
     replica_manager_list_offset(call->dispatch->replicas, &item->request);

@@ -265,6 +265,7 @@ enum request_progress handle_produce(struct call *call, const void *message)
                                           .acks = request->acks,
                                           .api_version = call->api_version,
                                           .is_restore = request->is_restore,
+                                          .condition = {request->is_conditional, request->expected_offset},
                                           .timeout_ms = request->timeout_ms,
                                           .partitions = arena_calloc(&call->arena, partition_count, sizeof *p->produce.partitions),
                                           .arena = &call->arena,

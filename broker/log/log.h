@@ -152,7 +152,14 @@ enum plog_verdict {
     PLOG_OLD_COORDINATOR,    /* TRANSACTION_COORDINATOR_FENCED */
     PLOG_BAD_TXN_STATE,      /* INVALID_TXN_STATE */
     PLOG_TOO_LARGE,          /* RECORD_LIST_TOO_LARGE: more than segment.bytes */
+    PLOG_MISPLACED,          /* OFFSET_OUT_OF_RANGE: the log does not end where the batch's condition says */
     PLOG_FAILED,             /* not appended, because of the error that the call returns */
+};
+
+/* Makes an append a compare-and-swap: the writer has decided from the records before `offset`, and no other record may come between. */
+struct plog_condition {
+    bool is_set;
+    int64_t offset;
 };
 
 /* One record batch on its way into the log. */
@@ -162,6 +169,7 @@ struct plog_batch {
     struct buf *buf;
     size_t at, size;
     struct producer_origin origin;
+    struct plog_condition condition;
     /* Out. */
     enum plog_verdict verdict;
     int64_t base_offset;    /* with APPENDED and DUPLICATE; otherwise -1 */

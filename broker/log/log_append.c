@@ -200,6 +200,10 @@ static enum err lead_one(struct plog *log, struct group *group, struct plog_batc
         batch->verdict = PLOG_TOO_LARGE;
         return ERR_OK;
     }
+    if (batch->condition.is_set && batch->condition.offset != group->next_offset) {
+        batch->verdict = PLOG_MISPLACED;
+        return ERR_OK;
+    }
     batch->verdict = check_producer(log, batch, &head);
     if (batch->verdict != PLOG_APPENDED) return ERR_OK;
     batch->verdict = PLOG_FAILED; /* until it is written */

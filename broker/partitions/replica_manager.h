@@ -157,6 +157,7 @@ struct replica_produce {
     int16_t acks;    /* -1, 0, 1 */
     int16_t api_version;
     bool is_restore; /* see struct record_batch_rules */
+    struct plog_condition condition;
     bool has_transactional_id;
     bool is_from_coordinator;   /* the batches may be markers, and their sequence numbers (always 0) are not checked */
     int8_t transaction_version; /* of transactional batches and markers */
@@ -263,6 +264,7 @@ struct replica_list_offset {
     bool is_read_committed;
     bool is_replica;         /* a follower or a debugging client may see the log end */
     bool may_read_followers; /* a debugging client may ask any replica */
+    bool needs_sure_leader;  /* a leader that may have been replaced does not answer */
     void (*done)(struct replica_list_offset *request, int64_t now_us);
     void *user;
     /* Out. */

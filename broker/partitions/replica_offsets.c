@@ -111,6 +111,10 @@ static enum kafka_error check_list_offset(const struct replica_list_offset *requ
     enum kafka_error error = request->may_read_followers ? partition_check_reader(&replica->partition, request->current_leader_epoch)
                                                          : partition_check_leader(&replica->partition, request->current_leader_epoch);
     if (error != KAFKA_NONE) return error;
+    if (request->needs_sure_leader && replica_may_be_replaced(replica)) {
+        controller_channel_renew_lease(replica->manager->channel);
+        return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    }
     return request->timestamp == LIST_OFFSETS_LATEST && is_end_hidden(request, replica) ? KAFKA_OFFSET_NOT_AVAILABLE : KAFKA_NONE;
 }
 

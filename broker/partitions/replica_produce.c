@@ -366,6 +366,7 @@ static enum kafka_error error_of(enum plog_verdict verdict, enum err err)
     case PLOG_OLD_COORDINATOR: return KAFKA_TRANSACTION_COORDINATOR_FENCED;
     case PLOG_BAD_TXN_STATE: return KAFKA_INVALID_TXN_STATE;
     case PLOG_TOO_LARGE: return KAFKA_RECORD_LIST_TOO_LARGE;
+    case PLOG_MISPLACED: return KAFKA_OFFSET_OUT_OF_RANGE;
     case PLOG_FAILED:
         if (err == ERR_OK) return KAFKA_UNKNOWN_SERVER_ERROR;
         return err == ERR_NO_SPACE ? KAFKA_NOT_ENOUGH_REPLICAS : KAFKA_KAFKA_STORAGE_ERROR;
@@ -461,7 +462,8 @@ static size_t collect_produce(const struct replica *replica, struct produce_part
         batches[count++] = (struct plog_batch){.buf = buf_ref(part->buf),
                                                .at = (size_t)(part->records.p - part->buf->data),
                                                .size = part->records.n,
-                                               .origin = origin_of_produced(part)};
+                                               .origin = origin_of_produced(part),
+                                               .condition = part->request->condition};
         dequeue(part);
     }
     return count;
