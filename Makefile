@@ -92,8 +92,8 @@ endif
 # ---- layers: name, folder, what it may include -----------------------------------------------------------------------
 # From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
 LAYERS := common crypto io config proto records auth net raft metadata security cnode compaction log replica coordinator transactions share schemas \
-          settings control partitions groups queues handlers server client command survey dashboard admin tools dump console doctor backup process \
-          migrate cli
+          registry settings control partitions groups queues handlers server client command survey dashboard admin rest tools dump console doctor \
+          backup process migrate cli
 DIR_common      := common
 DIR_crypto      := common/crypto
 DIR_io          := common/io
@@ -113,6 +113,7 @@ DIR_coordinator := broker/coordinator
 DIR_transactions := broker/transactions
 DIR_share       := broker/share
 DIR_schemas     := broker/schemas
+DIR_registry    := broker/registry
 DIR_settings    := broker/settings
 DIR_control     := broker/control
 DIR_partitions  := broker/partitions
@@ -125,6 +126,7 @@ DIR_command     := broker/command
 DIR_survey      := broker/survey
 DIR_dashboard   := broker/dashboard
 DIR_admin       := broker/admin
+DIR_rest        := broker/rest
 DIR_tools       := broker/tools
 DIR_dump        := broker/dump
 DIR_console     := broker/console
@@ -152,6 +154,7 @@ SEES_coordinator := common proto
 SEES_transactions := common proto
 SEES_share       := common proto proto/records
 SEES_schemas     := common
+SEES_registry    := common common/crypto proto proto/records controller/metadata broker/schemas
 SEES_settings    := common common/config proto proto/records controller/metadata broker/log
 SEES_control     := common common/config proto proto/net controller/metadata broker/replica
 SEES_partitions  := $(SEES_control) proto/records broker/log broker/settings broker/control
@@ -164,18 +167,19 @@ SEES_command     := $(SEES_net) proto/net broker/client
 SEES_survey      := common common/config proto proto/records controller/metadata broker/client broker/command
 SEES_dashboard   := $(SEES_command) proto/records controller/metadata broker/command broker/survey
 SEES_admin       := $(SEES_net) proto/net controller/raft controller/metadata controller/security controller/node common/io broker/dashboard
+SEES_rest        := $(SEES_security) common/io proto/records controller/security broker/registry broker/dashboard broker/admin
 SEES_tools       := $(SEES_net) controller/metadata broker/client broker/command broker/survey
 SEES_dump        := common proto proto/records broker/log broker/command
 SEES_console     := $(SEES_command) common/io proto/records broker/command broker/dump
 SEES_doctor      := $(SEES_survey) broker/survey
 SEES_backup      := common proto proto/records broker/client
-SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/dashboard broker/admin broker/client
+SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/dashboard broker/admin broker/client broker/rest
 SEES_migrate     := $(SEES_cnode) common/io proto/records controller/node broker/log broker/command broker/dump broker/process
 SEES_cli         := common common/crypto proto/auth common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata controller/security broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process broker/migrate
 # Headers that only their own folder sees.
 PRIVATE := *_internal.h login.h batch_check.h disks.h fill_forecast.h replica_cleaner.h replica_damage.h replica_fetcher.h replica_metrics.h replica_peers.h
 # Layers that may touch the system; the others are linked into the simulator, too.
-IMPURE := io dashboard admin client command survey tools dump console doctor backup process migrate cli
+IMPURE := io dashboard admin rest client command survey tools dump console doctor backup process migrate cli
 PURE := $(filter-out $(IMPURE),$(LAYERS))
 
 SRC = $(sort $(wildcard $(DIR_$(1))/*.c))

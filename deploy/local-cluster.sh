@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A cluster of nodes on this machine, for trying things out and for tests.
 #
-#   deploy/local-cluster.sh start [--nodes 3] [--dir DIR] [--port 9092] [--set key=value]... [--wait]
+#   deploy/local-cluster.sh start [--nodes 3] [--dir DIR] [--port 9092] [--registry 8081] [--set key=value]... [--wait]
 #   deploy/local-cluster.sh configure [as start]     writes the nodes' configs and starts nothing
 #   deploy/local-cluster.sh stop [N]          SIGTERM, and SIGKILL after 20 s
 #   deploy/local-cluster.sh kill N            SIGKILL
@@ -9,11 +9,13 @@
 #   deploy/local-cluster.sh pause N | resume N    SIGSTOP, SIGCONT
 #   deploy/local-cluster.sh status [--json]
 #   deploy/local-cluster.sh bootstrap         the addresses for clients, host:port,...
+#   deploy/local-cluster.sh registry          the URLs of the schema registry, http://host:port,...
 #   deploy/local-cluster.sh logs N [-f]
 #   deploy/local-cluster.sh clean             stop the nodes and remove DIR, but for what was there before
 #
 # Node I (0, 1, ...) takes clients on PORT+I and controllers on PORT+100+I, and keeps server.properties, pid, log and
 # data/ in DIR/I; --port 0 looks for free ports. `start` and `restart` return at once; --wait returns when clients can produce (--timeout SECONDS, 60).
+# With --registry PORT, node I serves the schema registry on PORT+I; 0 puts it 200 above the node's port for clients.
 # Where DIR has a cluster already, `start` starts it as it was, and its options replace only what they name. A new one of three or more nodes
 # keeps three copies of each record (default.replication.factor=3, min.insync.replicas=2), unless --set says otherwise.
 # DIR is $SKIFF_CLUSTER_DIR or build/local-cluster. --server PROGRAM (or $SKIFF_SERVER) runs another program than
@@ -25,24 +27,26 @@ dir=${SKIFF_CLUSTER_DIR:-$home/build/local-cluster}
 server=${SKIFF_SERVER:-$home/build/release/skiff}
 probe=${SKIFF_PROBE:-$home/build/release/probe}
 nodes=3 port=9092 wait=0 timeout=60 json=0 follow=0 command= node=
+registry= # none
 shared= # DIR had other files before the cluster came
 settings=()
 declare -A given=() # the options that change a cluster
 
 die() { echo "local-cluster: $*" >&2; exit 1; }
-usage() { sed -n '4,13p' "${BASH_SOURCE[0]}" | sed 's/^# \{0,3\}//' >&2; exit 2; }
+usage() { sed -n '4,14p' "${BASH_SOURCE[0]}" | sed 's/^# \{0,3\}//' >&2; exit 2; }
 is_number() { [[ $1 =~ ^[0-9]+$ ]]; }
 
 parse_arguments() {
   while (($#)); do
     case $1 in
-      --nodes | --dir | --port | --set | --server | --timeout)
+      --nodes | --dir | --port | --registry | --set | --server | --timeout)
         [[ -n ${2-} ]] || die "$1 needs a value"
         [[ $1 =~ ^--(dir|timeout)$ ]] || given[$1]=1
         case $1 in
           --nodes) nodes=$2 ;;
           --dir) dir=$2 ;;
           --port) port=$2 ;;
+          --registry) registry=$2 ;;
           --set) settings+=("$2") ;;
           --server) server=$2 ;;
           --timeout) timeout=$2 ;;
@@ -66,6 +70,8 @@ check_arguments() {
   local setting
   is_number "$nodes" && ((nodes >= 1 && nodes <= 99)) || die "--nodes $nodes: give a number from 1 to 99"
   is_number "$port" && ((port + 100 + nodes <= 65536)) || die "--port $port: give 0 (any) or a port up to $((65436 - nodes))"
+  [[ -z $registry ]] || { is_number "$registry" && (((registry ? registry : port + 200) + nodes <= 65536)); } ||
+    die "--registry $registry: give 0 (beside --port) or a port up to $((65536 - nodes))"
   is_number "$timeout" || die "--timeout $timeout: give seconds"
   [[ -z $node ]] || is_number "$node" || die "$node is not a node number"
   [[ -z $node || $command =~ ^(stop|kill|restart|pause|resume|logs)$ ]] || die "$command takes no node; how many there are says --nodes"
@@ -83,7 +89,7 @@ choose_ports() {
   local i
   for ((port = 10000 + RANDOM % 20000; ; port = 10000 + RANDOM % 20000)); do
     for ((i = 0; i < nodes; i++)); do
-      is_port_free $((port + i)) && is_port_free $((port + 100 + i)) || continue 2
+      is_port_free $((port + i)) && is_port_free $((port + 100 + i)) && is_port_free $((port + 200 + i)) || continue 2
     done
     return
   done
@@ -97,13 +103,13 @@ remember_cluster() {
     shared=1
   fi
   mkdir -p "$dir" || die "give --dir a folder that you may write to, or set SKIFF_CLUSTER_DIR"
-  printf '%s\n' "nodes=$nodes" "port=$port" "server=$server" ${shared:+"shared=$shared"} >"$dir/cluster"
+  printf '%s\n' "nodes=$nodes" "port=$port" "server=$server" ${shared:+"shared=$shared"} ${registry:+"registry=$registry"} >"$dir/cluster"
 }
 recall_cluster() {
   local key value
   [[ -r $dir/cluster ]] || die "no cluster in $dir: start one with '$0 start --dir $dir'"
   while IFS='=' read -r key value; do
-    case $key in nodes) nodes=$value ;; port) port=$value ;; server) server=$value ;; shared) shared=$value ;; esac
+    case $key in nodes) nodes=$value ;; port) port=$value ;; server) server=$value ;; shared) shared=$value ;; registry) registry=$value ;; esac
   done <"$dir/cluster"
 }
 need_node() {
@@ -113,6 +119,7 @@ need_node() {
 
 client_address() { echo "127.0.0.1:$((port + $1))"; }
 controller_address() { echo "127.0.0.1:$((port + 100 + $1))"; }
+registry_address() { echo "127.0.0.1:$(((registry ? registry : port + 200) + $1))"; }
 
 write_config() { # NODE
   local i voters=
@@ -226,6 +233,12 @@ command_configure() {
   ((port > 0)) || choose_ports
   remember_cluster
   for ((i = 0; i < nodes; i++)); do write_config "$i"; done
+  set_registry
+}
+
+set_registry() {
+  local i
+  [[ -z $registry ]] || for ((i = 0; i < nodes; i++)); do set_in_config "$i" schema.registry.listener "$(registry_address "$i")"; done
 }
 
 has_setting() { # KEY: --set names it
@@ -273,10 +286,10 @@ resize() { # OLD-NUMBER-OF-NODES
 
 # The cluster in DIR with the changes that the options name.
 change_cluster() {
-  local new_nodes=$nodes new_port=$port new_server=$server old_port old_nodes i setting
+  local new_nodes=$nodes new_port=$port new_server=$server new_registry=$registry old_port old_nodes i setting
   recall_cluster
   [[ -z ${given[--server]-}${SKIFF_SERVER-} ]] || server=$new_server
-  old_port=$port old_nodes=$nodes
+  old_port=$port old_nodes=$nodes registry=${new_registry:-$registry}
   if [[ -n ${given[--port]-} && $new_port != "$port" ]]; then
     port=$new_port
     ((port > 0)) || choose_ports
@@ -289,13 +302,14 @@ change_cluster() {
   for setting in ${settings[@]+"${settings[@]}"}; do
     for ((i = 0; i < nodes; i++)); do set_in_config "$i" "${setting%%=*}" "${setting#*=}"; done
   done
+  set_registry
   remember_cluster
 }
 
 refuse_taken_ports() { # NODE...: before any of them runs
   local i address
   for i; do
-    for address in "$(client_address "$i")" "$(controller_address "$i")"; do
+    for address in "$(client_address "$i")" "$(controller_address "$i")" ${registry:+"$(registry_address "$i")"}; do
       is_port_free "${address##*:}" || die "port ${address##*:} is in use: stop the other program, or give --port 0 for ports that are free"
     done
   done
@@ -392,6 +406,14 @@ command_bootstrap() {
   echo "$all"
 }
 
+command_registry() {
+  local i all=
+  recall_cluster
+  [[ -n $registry ]] || die "the cluster in $dir has no schema registry: stop it, and start it with --registry 8081"
+  for ((i = 0; i < nodes; i++)); do all+="${all:+,}http://$(registry_address "$i")"; done
+  echo "$all"
+}
+
 command_logs() {
   recall_cluster
   need_node
@@ -409,7 +431,7 @@ command_clean() {
 
 parse_arguments "$@"
 case $command in
-  configure | start | stop | kill | restart | status | bootstrap | logs | clean) "command_$command" ;;
+  configure | start | stop | kill | restart | status | bootstrap | registry | logs | clean) "command_$command" ;;
   pause) command_signal STOP ;;
   resume) command_signal CONT ;;
   *) usage ;;

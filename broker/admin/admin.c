@@ -8,7 +8,6 @@
 #include "common/assert.h"
 #include "common/mem.h"
 
-#include <arpa/inet.h>
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -276,15 +275,10 @@ static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connec
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
-static void serve_decrypted(void *user, int socket, const char *peer)
+static void serve_decrypted(void *user, int socket, const struct env_stream *client)
 {
     struct admin *admin = user;
-    struct sockaddr_in v4 = {.sin_family = AF_INET};
-    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
-    bool is_v4 = inet_pton(AF_INET, peer, &v4.sin_addr) == 1 || inet_pton(AF_INET6, peer, &v6.sin6_addr) != 1;
-    /* The library closes the socket also when it refuses it. */
-    (void)admin->library.add_connection(admin->daemon, socket, is_v4 ? (struct sockaddr *)&v4 : (struct sockaddr *)&v6,
-                                        is_v4 ? sizeof v4 : sizeof v6);
+    http_library_adopt(&admin->library, admin->daemon, socket, env_stream_peer(client));
 }
 
 /* Without a socket the connections come from the relay. */
@@ -306,7 +300,7 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
     ASSERT(options->loop_count > 0 && options->loop_count <= ADMIN_LOOPS_MAX);
     int socket = -1;
     bool has_tls = options->config && config_flag(options->config, CONFIG_ADMIN_HTTP_TLS);
-    struct https_relay_options https = {options->config, options->listener, CONNECTIONS_MAX, serve_decrypted, NULL};
+    struct https_relay_options https = {options->config, options->listener, CONNECTIONS_MAX, serve_decrypted, NULL, NULL};
     struct admin *admin = mem_alloc(sizeof *admin);
     *out = NULL;
     admin->options = *options;

@@ -1,5 +1,6 @@
 #include "broker/admin/http_library.h"
 
+#include <arpa/inet.h>
 #include <dlfcn.h>
 
 static bool find_http(void *file, const char *name, void *function)
@@ -22,7 +23,15 @@ bool http_library_load(struct http_library *library)
         find_http(file, "MHD_lookup_connection_value", &library->find_value) &&
         find_http(file, "MHD_get_connection_values_n", &library->each_value) &&
         find_http(file, "MHD_add_connection", &library->add_connection) && find_http(file, "MHD_suspend_connection", &library->suspend) &&
-        find_http(file, "MHD_resume_connection", &library->resume);
+        find_http(file, "MHD_resume_connection", &library->resume) && find_http(file, "MHD_get_connection_info", &library->connection_info);
     dlclose(file);
     return is_whole;
+}
+
+void http_library_adopt(const struct http_library *library, struct MHD_Daemon *daemon, int socket, const char *peer)
+{
+    struct sockaddr_in v4 = {.sin_family = AF_INET};
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
+    bool is_v4 = inet_pton(AF_INET, peer, &v4.sin_addr) == 1 || inet_pton(AF_INET6, peer, &v6.sin6_addr) != 1;
+    (void)library->add_connection(daemon, socket, is_v4 ? (struct sockaddr *)&v4 : (struct sockaddr *)&v6, is_v4 ? sizeof v4 : sizeof v6);
 }

@@ -24,9 +24,12 @@ struct http_library {
     void (*suspend)(struct MHD_Connection *connection);
     void (*resume)(struct MHD_Connection *connection);
     enum MHD_Result (*add_connection)(struct MHD_Daemon *daemon, MHD_socket socket, const struct sockaddr *address, socklen_t size);
+    const union MHD_ConnectionInfo *(*connection_info)(struct MHD_Connection *connection, enum MHD_ConnectionInfoType type, ...);
 };
 
 /* False: the library is not installed, or lacks a function. */
 bool http_library_load(struct http_library *library);
+/* Gives the daemon a connected socket whose client has the address `peer`. The daemon closes the socket also when it refuses it. */
+void http_library_adopt(const struct http_library *library, struct MHD_Daemon *daemon, int socket, const char *peer);
 
 #endif

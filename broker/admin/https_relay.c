@@ -1,6 +1,5 @@
 #include "broker/admin/https_relay.h"
 
-#include "common/io/io.h"
 #include "common/limits.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -16,6 +15,7 @@ struct https_relay {
     struct logger logger;
     struct io *io;
     struct env_tls *tls;
+    bool is_tls_optional;
     struct env_listener *listener;
     struct list pairs;
     uint32_t pair_count;
@@ -46,7 +46,7 @@ static void connect_relayed_pair(struct relayed_pair *pair)
         return;
     }
     pair->inner = io_adopt_socket(relay->io, ends[0], on_relayed_event, pair);
-    relay->options.serve(relay->options.user, ends[1], env_stream_peer(pair->outer));
+    relay->options.serve(relay->options.user, ends[1], pair->outer);
 }
 
 static void on_relayed_event(void *user, struct env_stream *stream, const struct env_stream_event *event)
@@ -57,6 +57,9 @@ static void on_relayed_event(void *user, struct env_stream *stream, const struct
     if (event->type == ENV_STREAM_CONNECTED) {
         connect_relayed_pair(pair);
     } else if (event->type == ENV_STREAM_CLOSED) {
+        const struct https_relay_options *options = &pair->relay->options;
+        if (event->err == ERR_TLS && !other && options->on_refused)
+            options->on_refused(options->user, env_stream_peer(stream), event->bytes);
         if (other) env_stream_finish(env, other);
         forget_relayed_pair(pair);
     } else if (event->type == ENV_STREAM_BYTES) {
@@ -86,27 +89,32 @@ static void on_https_accepted(void *user, struct env_stream *stream, int64_t now
     list_push_back(&relay->pairs, &pair->node);
     relay->pair_count++;
     env_stream_handle(stream, on_relayed_event, pair);
-    env_stream_start_tls(stream, relay->tls, NULL, false);
+    if (relay->tls)
+        env_stream_start_tls(stream, relay->tls, NULL, relay->is_tls_optional);
+    else
+        connect_relayed_pair(pair);
 }
 
-static enum err listen_for_https(struct https_relay *relay, char reason[static CONFIG_LINE_MAX])
+static struct https_relay *create_https_relay(const struct https_relay_options *options)
 {
-    struct tls_options tls = node_security_server_options(relay->options.config, HTTPS_LISTENER_NAME);
-    char why[TLS_REASON_MAX] = "give HOST:PORT, e.g. 127.0.0.1:9644", host[HOST_MAX + 1];
+    struct https_relay *relay = mem_alloc(sizeof *relay);
+    relay->options = *options;
+    list_init(&relay->pairs);
+    return relay;
+}
+
+static enum err listen_for_relay(struct https_relay *relay, uint16_t *port)
+{
+    char host[HOST_MAX + 1];
     struct slice name;
-    uint16_t port = 0;
-    enum err err = str_parse_host_port(slice_str(relay->options.listener), &name, &port) ? ERR_OK : ERR_INVALID;
-    if (!err) err = env_tls_create(io_env(relay->io), &tls, &relay->tls, why);
-    if (!err) {
-        (void)snprintf(host, sizeof host, "%.*s", SLICE_ARG(name));
-        err = env_listen(io_env(relay->io), host, port, on_https_accepted, relay, &relay->listener);
-        (void)snprintf(why, sizeof why, "%s: choose another address", err_text(err));
-    }
-    if (err) (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener=%s with admin.http.tls: %s", relay->options.listener, why);
+    if (!str_parse_host_port(slice_str(relay->options.listener), &name, port)) return ERR_INVALID;
+    (void)snprintf(host, sizeof host, "%.*s", SLICE_ARG(name));
+    enum err err = env_listen(io_env(relay->io), host, *port, on_https_accepted, relay, &relay->listener);
+    if (!err) *port = env_listener_port(relay->listener);
     return err;
 }
 
-static void destroy_https_relay(struct https_relay *relay)
+static void close_relay_streams(struct https_relay *relay)
 {
     struct env *env = io_env(relay->io);
     io_drop_operations(relay->io);
@@ -117,7 +125,46 @@ static void destroy_https_relay(struct https_relay *relay)
         mem_free(pair);
     }
     if (relay->listener) env_listener_close(env, relay->listener);
-    if (relay->tls) env_tls_destroy(env, relay->tls);
+}
+
+enum err https_relay_attach(const struct https_relay_options *options, struct io *io, struct env_tls *tls, bool is_tls_optional,
+                            struct https_relay **out, uint16_t *port)
+{
+    struct https_relay *relay = create_https_relay(options);
+    relay->io = io;
+    relay->tls = tls;
+    relay->is_tls_optional = is_tls_optional;
+    enum err err = listen_for_relay(relay, port);
+    if (err) mem_free(relay);
+    *out = err ? NULL : relay;
+    return err;
+}
+
+void https_relay_detach(struct https_relay *relay)
+{
+    if (relay) close_relay_streams(relay);
+    mem_free(relay);
+}
+
+static enum err listen_for_https(struct https_relay *relay, uint16_t *port, char reason[static CONFIG_LINE_MAX])
+{
+    struct tls_options tls = node_security_server_options(relay->options.config, HTTPS_LISTENER_NAME);
+    char why[TLS_REASON_MAX] = "give HOST:PORT, e.g. 127.0.0.1:9644";
+    struct slice name;
+    enum err err = str_parse_host_port(slice_str(relay->options.listener), &name, port) ? ERR_OK : ERR_INVALID;
+    if (!err) err = env_tls_create(io_env(relay->io), &tls, &relay->tls, why);
+    if (!err) {
+        err = listen_for_relay(relay, port);
+        (void)snprintf(why, sizeof why, "%s: choose another address", err_text(err));
+    }
+    if (err) (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener=%s with admin.http.tls: %s", relay->options.listener, why);
+    return err;
+}
+
+static void destroy_https_relay(struct https_relay *relay)
+{
+    close_relay_streams(relay);
+    if (relay->tls) env_tls_destroy(io_env(relay->io), relay->tls);
     io_destroy(relay->io);
     mem_free(relay);
 }
@@ -125,16 +172,14 @@ static void destroy_https_relay(struct https_relay *relay)
 enum err https_relay_open(const struct https_relay_options *options, struct https_relay **out, uint16_t *port,
                           char reason[static CONFIG_LINE_MAX])
 {
-    struct https_relay *relay = mem_alloc(sizeof *relay);
-    *relay = (struct https_relay){.options = *options, .logger = io_stderr_logger(LOG_INFO)};
-    list_init(&relay->pairs);
+    struct https_relay *relay = create_https_relay(options);
+    relay->logger = io_stderr_logger(LOG_INFO);
     relay->io = io_create(&relay->logger);
-    enum err err = listen_for_https(relay, reason);
+    enum err err = listen_for_https(relay, port, reason);
     if (err) {
         destroy_https_relay(relay);
         return err;
     }
-    *port = env_listener_port(relay->listener);
     *out = relay;
     io_start_thread(relay->io, "https");
     return ERR_OK;

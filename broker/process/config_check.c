@@ -6,6 +6,7 @@
 #include "broker/process/own_address.h"
 #include "broker/process/quorum_config.h"
 #include "broker/process/refuse.h"
+#include "broker/rest/rest.h"
 #include "common/io/io.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -80,6 +81,15 @@ static bool check_https(const struct config *config, struct env *env)
     return true;
 }
 
+static bool check_registry(const struct config *config, const struct listeners *listeners, struct env *env)
+{
+    struct listener_config listener;
+    char reason[CONFIG_LINE_MAX];
+    if (!rest_is_wanted(config)) return true;
+    return rest_check(config, listeners, env, &listener, reason) ? check_listener_address(&listener, listeners, listeners->count)
+                                                                 : refuse_start("%s", reason);
+}
+
 bool config_check(const struct config *config, const struct logger *logger)
 {
     struct io *io = io_create(logger);
@@ -88,7 +98,8 @@ bool config_check(const struct config *config, const struct logger *logger)
     bool is_good = check_all_listeners(config, listeners) && check_http_listener(config, listeners) &&
                    check_connection_limits(config, io_env(io)) && check_security_of_half(config, listeners, io_env(io), "broker") &&
                    check_security_of_half(config, listeners, io_env(io), "controller") && check_https(config, io_env(io)) &&
-                   node_dirs_check(&dirs, io_env(io), config) && quorum_config_check(config, listeners, dirs.controller, logger) &&
+                   check_registry(config, listeners, io_env(io)) && node_dirs_check(&dirs, io_env(io), config) &&
+                   quorum_config_check(config, listeners, dirs.controller, logger) &&
                    legacy_cluster_check(&(struct legacy_start){io_env(io), NULL, config, &dirs, listeners});
     mem_free(listeners);
     io_destroy(io);

@@ -5,8 +5,8 @@
  * process.roles=controller: there is no broker, and the main thread waits for signals. process.roles=broker: the controller has no
  * listener and no vote. It follows the quorum's log for the broker of its process.
  *
- * Each further shard of the broker has a thread of its own (shard_loops.h). A node with one disk and one core does its work in these two
- * threads and in the lanes of common/io, which wait for the disk.
+ * Each further shard of the broker has a thread of its own (shard_loops.h), and the schema registry has two. A node with one disk and one
+ * core does its work in these two threads and in the lanes of common/io, which wait for the disk.
  *
  * SIGTERM, SIGINT or SIGHUP: leaderships move away, logs are flushed and marked clean, another controller takes over the leadership of
  * Raft, and the process ends. A second signal ends it at once. */
@@ -33,6 +33,7 @@
 #include "broker/process/server_options.h"
 #include "broker/process/service_manager.h"
 #include "broker/process/shard_loops.h"
+#include "broker/rest/rest.h"
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
 #include "common/assert.h"
@@ -76,6 +77,7 @@ struct process {
     struct broker_node *broker;
     struct shard_loops shards;
     struct admin *admin; /* NULL: no HTTP */
+    struct rest *rest;   /* NULL: no schema registry */
     struct audit_sink audit;
     struct node_dirs dirs;
     struct legacy_cluster *legacy; /* NULL: it meets nobody at zookeeper.connect */
@@ -198,6 +200,7 @@ static void on_update(struct env_message *message, int64_t now_us)
     struct process *process = update->receiver;
     /* A node that is its own only controller learns its port from the system. */
     if (update->type == METADATA_UPDATE_LEADER && update->port == 0) update->port = process->controller_port;
+    if (process->rest) rest_take_update(process->rest, update);
     update->receiver = process->broker;
     broker_node_on_update(message, now_us);
     tell_broker_count(process);
@@ -348,6 +351,7 @@ static void on_process_active(void *user, int64_t now_us)
     size_t listener = process->listeners.inter_broker;
     if (process->is_broker)
         (void)local_brokers_announce(process->listeners.items[listener].host, broker_node_port(process->broker, listener));
+    if (process->rest) rest_activate(process->rest);
     greet(process);
     check_what_clients_are_told(process);
     tell_phase(process, NODE_SERVING);
@@ -402,6 +406,7 @@ static void report_controller(void *user, struct report *report)
     else
         quorum_describe(controller_node_raft(process->controller), &report->quorum);
     if (report->wants_metrics && process->is_broker) broker_node_measure_recovery(process->broker, &report->metrics);
+    if (report->wants_metrics && process->rest) rest_measure(process->rest, &report->metrics);
     if (!report->wants_metrics) outlook_describe(process->controller, &report->outlook);
     report->is_ready = controller_node_is_ready(process->controller, report->reason) || process->is_broker;
 }
@@ -431,6 +436,15 @@ static int open_admin(struct process *process)
              config_flag(&process->config, CONFIG_ADMIN_HTTP_TLS) ? "HTTPS" : "HTTP", (int)(port - listener), listener,
              admin_port(process->admin));
     return 0;
+}
+
+static int open_registry(struct process *process)
+{
+    char reason[CONFIG_LINE_MAX] = "";
+    if (!rest_is_wanted(&process->config)) return 0;
+    struct rest_options options = {&process->config, &process->listeners,
+                                   broker_node_port(process->broker, process->listeners.inter_broker), process->audit, &process->logger};
+    return rest_open(&options, &process->rest, reason) ? fail_process(reason) : 0;
 }
 
 static void admin_runs(struct process *process, size_t loop)
@@ -561,7 +575,7 @@ static int run_process(struct process *process)
     if (process->options.place.is_throwaway) watch_signals(process);
     /* Ports and directories come first, so that mistakes in them are reported before anything is done. Then comes the controller: its
      * quorum need not wait for the logs of the broker. */
-    if ((process->is_broker && listen_for_clients(process)) || open_admin(process) ||
+    if ((process->is_broker && listen_for_clients(process)) || open_registry(process) || open_admin(process) ||
         !node_dirs_prepare(&process->dirs, io_env(process->controller_io), &process->config) ||
         !quorum_config_check(&process->config, &process->listeners, process->dirs.controller, &process->logger) ||
         start_controller(process))
@@ -578,6 +592,7 @@ static int run_process(struct process *process)
     }
     service_manager_watch(process->service, "main", io_env(process->main_io), process->is_broker ? broker_serves : NULL, process->broker);
     shard_loops_start(&process->shards, process->broker, process->admin, process->service);
+    if (process->rest) rest_start(process->rest);
     service_manager_enter(process->service, SERVICE_RUNNING);
     admin_runs(process, MAIN_LOOP);
     tell_phase(process, process->is_broker ? NODE_WAITING : NODE_SERVING);
@@ -597,6 +612,7 @@ static void release_process(struct process *process)
         io_drop_operations(process->controller_io);
         controller_node_destroy(process->controller);
     }
+    rest_close(process->rest);
     service_manager_destroy(process->service);
     if (process->main_io) io_drop_operations(process->main_io);
     shard_loops_drop_operations(&process->shards);

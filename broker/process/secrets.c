@@ -67,6 +67,8 @@ static bool has_secrets(const struct config *config, const struct listeners *lis
 {
     for (size_t i = 0; i < listeners->count; i++)
         if (listeners->items[i].protocol != PROTOCOL_PLAINTEXT) return true;
+    const char *of_registry = config_text(config, CONFIG_SCHEMA_REGISTRY_SECURITY_PROTOCOL);
+    if (of_registry && protocol_find(slice_str(of_registry)) != PROTOCOL_PLAINTEXT) return true;
     return listeners->of_controllers.protocol != PROTOCOL_PLAINTEXT || config_flag(config, CONFIG_ADMIN_HTTP_TLS) ||
            config->values[CONFIG_INITIAL_SCRAM_CREDENTIALS].text.n || config->values[CONFIG_DELEGATION_TOKEN_SECRET_KEY].text.n;
 }

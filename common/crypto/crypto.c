@@ -23,9 +23,9 @@
     F(BN_bin2bn) F(BN_free) F(CRYPTO_memcmp) F(ECDSA_SIG_free) F(ECDSA_SIG_new) F(ECDSA_SIG_set0) F(ERR_clear_error) F(EVP_Digest) \
     F(EVP_DigestVerify) F(EVP_DigestVerifyInit) F(EVP_MD_CTX_free) F(EVP_MD_CTX_new) F(EVP_PKEY_CTX_free) F(EVP_PKEY_CTX_new_from_name) \
     F(EVP_PKEY_CTX_set_rsa_padding) F(EVP_PKEY_CTX_set_rsa_pss_saltlen) F(EVP_PKEY_free) F(EVP_PKEY_fromdata) F(EVP_PKEY_fromdata_init) \
-    F(EVP_sha256) F(EVP_sha384) F(EVP_sha512) F(HMAC) F(OSSL_PARAM_BLD_free) F(OSSL_PARAM_BLD_new) F(OSSL_PARAM_BLD_push_BN) \
-    F(OSSL_PARAM_BLD_push_octet_string) F(OSSL_PARAM_BLD_push_utf8_string) F(OSSL_PARAM_BLD_to_param) F(OSSL_PARAM_free) \
-    F(PKCS5_PBKDF2_HMAC) F(i2d_ECDSA_SIG)
+    F(EVP_md5) F(EVP_sha256) F(EVP_sha384) F(EVP_sha512) F(HMAC) F(OSSL_PARAM_BLD_free) F(OSSL_PARAM_BLD_new) \
+    F(OSSL_PARAM_BLD_push_BN) F(OSSL_PARAM_BLD_push_octet_string) F(OSSL_PARAM_BLD_push_utf8_string) F(OSSL_PARAM_BLD_to_param) \
+    F(OSSL_PARAM_free) F(PKCS5_PBKDF2_HMAC) F(i2d_ECDSA_SIG)
 /* clang-format on */
 struct libcrypto {
     CRYPTO_FUNCTIONS(LIBRARY_POINTER)
@@ -57,6 +57,15 @@ struct digest crypto_hash(enum digest_type type, struct slice bytes)
     struct digest digest = {.size = digest_size(type)};
     int is_done = libcrypto()->EVP_Digest(bytes.p, bytes.n, digest.bytes, NULL, digest_method(type), NULL);
     ASSERT(is_done);
+    return digest;
+}
+
+struct digest crypto_md5(struct slice bytes)
+{
+    struct digest digest = {0};
+    unsigned size = 0;
+    if (libcrypto()->EVP_Digest(bytes.p, bytes.n, digest.bytes, &size, libcrypto()->EVP_md5(), NULL)) digest.size = size;
+    libcrypto()->ERR_clear_error();
     return digest;
 }
 

@@ -20,6 +20,8 @@ static inline size_t digest_size(enum digest_type type) { return 32 + 16 * (size
 NODISCARD bool crypto_load(void);
 
 struct digest crypto_hash(enum digest_type type, struct slice bytes);
+/* Only for names that other programs make this way. Size 0: this OpenSSL forbids MD5. */
+struct digest crypto_md5(struct slice bytes);
 struct digest crypto_hmac(enum digest_type type, struct slice key, struct slice bytes);
 struct digest crypto_pbkdf2(enum digest_type type, struct slice password, struct slice salt, int32_t iterations);
 /* The only way to compare secrets. The time tells nothing of where they differ. */

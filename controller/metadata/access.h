@@ -10,6 +10,7 @@ struct access {
     const char *principal, *address;
     struct slice client_id;
     int16_t api_key;
+    const char *api;     /* names a request that is not one of Kafka's protocol; otherwise NULL */
     bool has_credential; /* the client has authenticated, and not with a delegation token */
     /* The rules. */
     bool has_authorizer, is_super_user, allows_without_acl;

@@ -12,7 +12,7 @@
 #define SKIFF_LEVEL_STORAGE       4 /* logs are compacted, and replicas ask each other (proto/replica_rpc.proto) */
 #define SKIFF_LEVEL_TRANSACTIONS  5 /* transactions, groups of the consumer protocol, settings of groups and of client metrics */
 #define SKIFF_LEVEL_SECURITY      6 /* ACLs, SCRAM users, delegation tokens, stored settings of single listeners */
-#define SKIFF_LEVEL_QUEUES        7 /* share groups and streams groups */
+#define SKIFF_LEVEL_QUEUES        7 /* share groups, streams groups, conditional appends of the schema registry */
 #define SKIFF_LEVEL_MAX           7
 
 /* Names for image_feature_level(). The last four are 0 below their level of skiff.version, and can be lowered at any time. */

@@ -60,7 +60,8 @@ static void put_audit_client(struct writer *line, const struct access *access)
     put_audit_text(line, "principal", slice_str(access->principal));
     put_audit_text(line, "address", slice_str(access->address));
     put_audit_text(line, "client_id", access->client_id);
-    put_audit_text(line, "api", slice_str(api_is_known(access->api_key) ? api_name(access->api_key) : "between nodes"));
+    const char *api = api_is_known(access->api_key) ? api_name(access->api_key) : "between nodes";
+    put_audit_text(line, "api", slice_str(access->api ? access->api : api));
 }
 
 static bool is_administrative(enum acl_operation operation)

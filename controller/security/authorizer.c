@@ -38,10 +38,10 @@ static void on_access_decided(const struct access *access, const struct acl_ques
     authorizer->denied_count++;
     if (!log_limit_admits(env_logger(env), &authorizer->denials, env_now_us(env), "denials", "authorizer")) return;
     struct slice name = slice_make(question->name.p, min_size(question->name.n, CLIENT_ID_MAX));
+    const char *api = api_is_known(access->api_key) ? api_name(access->api_key) : "a request between nodes";
     log_line(env_logger(env), LOG_INFO, "authorizer", "%s at %s is denied %s on %s %.*s (%s)%s", access->principal, access->address,
              acl_operation_name(question->operation), acl_resource_name(question->resource), SLICE_ARG(name),
-             api_is_known(access->api_key) ? api_name(access->api_key) : "a request between nodes",
-             access->acls ? "" : ": until this node has the cluster's ACLs, only super.users get in");
+             access->api ? access->api : api, access->acls ? "" : ": until this node has the cluster's ACLs, only super.users get in");
 }
 
 struct access authorizer_access(struct authorizer *authorizer, const char *principal, const char *address)

@@ -7,6 +7,7 @@ skiff_listeners:
   - {name: PLAINTEXT, bind: ":9092"}
 skiff_controller_listener: {name: CONTROLLER, bind: ":9093"}
 skiff_http_listener: 127.0.0.1:9644
+skiff_registry_listener: ""
 skiff_data_dirs: [/var/lib/skiff]
 skiff_settings: {}
 skiff_memory_max: infinity

@@ -33,6 +33,9 @@ argument_specs:
       skiff_http_listener:
         description: ADDRESS:PORT of /ready and /metrics. The playbooks need it.
         type: str
+      skiff_registry_listener:
+        description: ADDRESS:PORT of the schema registry, which brokers serve. Empty for none.
+        type: str
       skiff_data_dirs:
         description: Directories that only Skiff uses, one for each disk. The first also holds the metadata.
         type: list

@@ -35,7 +35,7 @@ skiff_libraries:
 # Settings that the role writes from its own variables.
 skiff_reserved_settings:
   [node.id, broker.id, process.roles, broker.rack, listeners, advertised.listeners, listener.security.protocol.map, inter.broker.listener.name,
-   controller.listener.names, controller.quorum.voters, admin.http.listener, log.dirs, log.dir]
+   controller.listener.names, controller.quorum.voters, admin.http.listener, schema.registry.listener, log.dirs, log.dir]
 
 # What skiff_tls, skiff_sasl and skiff_acls mean for a node, and for a client that nodes at this step and at the neighbouring ones take.
 skiff_security: "{{ lookup('ansible.builtin.template', 'security.json.j2', convert_data=false) | from_json }}"

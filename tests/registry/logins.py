@@ -1,0 +1,101 @@
+"""See logins.sh."""
+import base64
+import os
+import ssl
+
+from issuer import SigningKey, bearer_settings, key_set
+from rig import AUTHORIZER, certificate, check, eventually, finish, jaas, properties, same, tool, write
+from visitor import RegistryNode, Visitor, error_of, record
+
+certificate("ca", "/CN=authority")
+certificate("other-ca", "/CN=other authority")
+certificate("node", "/CN=node", "ca")
+certificate("alice", "/O=Acme/CN=alice", "ca")
+certificate("forged", "/O=Acme/CN=alice", "other-ca")
+key = SigningKey("issuer", "ES256")
+TRUST = {"ssl.truststore.type": "PEM", "ssl.truststore.location": os.path.abspath("ca.crt")}
+node = RegistryNode("node", {"SASL_SSL": "SASL_SSL", "CONTROLLER": "SASL_SSL"}, {
+    **TRUST, **AUTHORIZER, **bearer_settings("file:" + write("keys.json", key_set(key))), "ssl.keystore.type": "PEM",
+    "ssl.keystore.location": os.path.abspath("node.pem"), "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512,OAUTHBEARER",
+    "sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN", "super.users": "User:node",
+    "sasl.jaas.config": jaas("Plain", username="node", password="node:secret", user_node="node:secret"), "audit.log.file": os.path.abspath("audit.log"),
+    "connection.failed.authentication.delay.ms": 10})
+AS_NODE = ("--bootstrap-server", node.address("SASL_SSL"), "--command-config", properties("node.client", {
+    **TRUST, "security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.jaas.config": jaas("Plain", username="node", password="node:secret")}))
+ORDER = record("Order")
+
+
+def tls(own=None):
+    context = ssl.create_default_context(cafile="ca.crt")
+    if own:
+        context.load_cert_chain(own + ".pem")
+    return context
+
+
+def user(name, password):
+    return Visitor(node, {"Authorization": "Basic " + base64.b64encode(f"{name}:{password}".encode()).decode()}, tls())
+
+
+def bearer(token):
+    return Visitor(node, {"Authorization": "Bearer " + token}, tls())
+
+
+def is_shut_out(visitor):
+    try:
+        visitor.get("/subjects")
+    except OSError:
+        return True
+    return False
+
+
+def set_password(password):
+    tool("configs", *AS_NODE, "--alter", "--user", "alice", "--add-config", f"SCRAM-SHA-512=[password={password}]")
+    return eventually(lambda: user("alice", password).get("/") == {})
+
+
+def with_logins():
+    stranger = Visitor(node, tls=tls())
+    check("the registry has the protocol of the brokers: no plain HTTP", is_shut_out(Visitor(node)))
+    same("a stranger is asked to log in", [error_of(401), "Basic"], [stranger.get("/subjects"), stranger.response.getheader("WWW-Authenticate").split()[0]])
+    same("also with a large body", error_of(401), stranger.register("a", record("A", "x" * 100_000)))
+    admin = user("node", "node:secret")
+    same("a user of PLAIN registers", {"id": 1}, admin.register("secret-value", record("Secret", "x" * 100_000)))
+    check("a user of SCRAM logs in", set_password("first"))
+    wrong = [user("alice", "wrong"), user("nobody", "first"), user("node", "first"), user("alice", ""), user("", ""), bearer(key.token(aud="other")),
+             bearer("x"), Visitor(node, {"Authorization": "Basic ?"}, tls()), Visitor(node, {"Authorization": "Digest x"}, tls())]
+    same("wrong logins are refused, all in the same words", [[error_of(401)] * len(wrong), 1], [[each.get("/") for each in wrong], len({each.message for each in wrong})])
+    alice = user("alice", "first")
+    same("without an ACL she sees and may nothing", [[], error_of(40403), error_of(40301)],
+         [alice.get("/subjects"), alice.get("/schemas/ids/1"), alice.register("orders-value", ORDER)])
+    tool("acls", *AS_NODE, "--add", "--allow-principal", "User:alice", "--producer", "--topic", "orders")
+    check("a producer's ACLs let her register", eventually(lambda: alice.register("orders-value", ORDER) == {"id": 2}))
+    same("but not delete, or change the rules", [error_of(40301)] * 2, [alice.ask("DELETE", "/subjects/orders-value"), alice.ask("PUT", "/config", {"compatibility": "NONE"})])
+    tool("acls", *AS_NODE, "--add", "--allow-principal", "User:olga", "--consumer", "--topic", "orders", "--group", "g")
+    check("a consumer with a token reads the schema", eventually(lambda: bearer(key.token()).get("/schemas/ids/2") == {"schema": ORDER}))
+    same("and registers none", error_of(40301), bearer(key.token()).register("orders-key", ORDER))
+    same("a new password ends the old one, also on an open connection", [True, error_of(401)], [set_password("second"), alice.get("/")])
+    lines = node.audit()
+    check("the audit log has the change, the denial and the refused login", all(any(wanted.items() <= line.items() for line in lines) for wanted in (
+        {"event": "change", "principal": "User:alice", "api": "schema registry", "change": "POST /subjects/orders-value/versions"},
+        {"event": "authorization", "principal": "User:alice", "operation": "Delete", "resource": "orders", "allowed": False},
+        {"event": "authentication", "user": "nobody", "listener": "registry"})), lines)
+    check("the metrics count refusals", eventually(lambda: node.metric('skiff_authentications_failed_total{listener="registry"}') >= len(wrong)))
+    check("no password is in the log", "node:secret" not in node.log())
+
+
+def with_certificates():
+    same("a certificate names the user", ["orders-value"], Visitor(node, tls=tls("alice")).get("/subjects"))
+    same("the next connection does not inherit it", [], Visitor(node, tls=tls()).get("/subjects"))
+    same("a header is no login there", [], user("node", "node:secret").get("/subjects"))
+    check("one of another authority is refused", is_shut_out(Visitor(node, tls=tls("forged"))))
+
+
+node.start()
+with_logins()
+node.stop()
+node.settings.update({"schema.registry.security.protocol": "SSL", "listener.name.registry.ssl.client.auth": "requested",
+                      "listener.name.registry.ssl.principal.mapping.rules": "RULE:^CN=(.*?),.*$/$1/"})
+node.start()
+with_certificates()
+node.stop()
+finish()

@@ -1,0 +1,542 @@
+/* The core of the schema registry. Each test is a conversation; after each change a second catalog reads the compacted records, as a node
+ * that starts later would, and must give the same answers (REG-REPLAY). */
+#include "broker/registry/records.h"
+#include "broker/registry/registry.h"
+#include "tests/unit/suite.h"
+
+#include <stdio.h>
+
+/* In these texts ' stands for a quote of the JSON around, and ` for a quote inside a string. */
+#define RECORD(fields)  "{`type`:`record`,`name`:`Order`,`fields`:[" fields "]}"
+#define ID_FIELD        "{`name`:`id`,`type`:`int`}"
+#define NOTE_FIELD      "{`name`:`note`,`type`:`string`}"
+#define OPTIONAL_NOTE   "{`name`:`note`,`type`:`string`,`default`:``}"
+#define SCHEMA(text)    "{'schema':'" text "'}"
+#define PLAIN           SCHEMA(RECORD(ID_FIELD))
+#define WITH_OPTION     SCHEMA(RECORD(ID_FIELD "," OPTIONAL_NOTE))
+#define WITH_NOTE       SCHEMA(RECORD(ID_FIELD "," NOTE_FIELD))
+#define BASKET_TEXT     "{`type`:`record`,`name`:`Basket`,`fields`:[{`name`:`order`,`type`:`Order`}]}"
+#define BASKET(version) "{'schema':'" BASKET_TEXT "','references':[{'name':'Order','subject':'order','version':" #version "}]}"
+#define RECORDS_MAX     20000
+
+static struct catalog catalog;
+static struct arena arena;
+static struct registry_request request;
+static struct stored {
+    struct slice key, value;
+} * stored;
+static size_t stored_count;
+static bool is_lasting, has_more;
+
+static const char *expand(const char *text)
+{
+    char *out = arena_alloc(&arena, 2 * strlen(text) + 1), *at = out;
+    for (; *text; text++) {
+        if (*text == '`') *at++ = '\\';
+        *at++ = (char)(*text == '`' || *text == '\'' ? '"' : *text);
+    }
+    return out;
+}
+
+static void apply_record(struct catalog *into, struct stored record)
+{
+    struct record_batch_spec spec;
+    struct record_batch_builder builder;
+    struct record_batch batch;
+    record_batch_spec_init(&spec);
+    spec.base_offset = into->next_offset;
+    record_batch_builder_init(&builder, &spec);
+    record_batch_builder_add(&builder, 1, record.key, record.value, NULL, 0);
+    struct buf *bytes = record_batch_builder_finish(&builder);
+    ck_assert(record_batch_parse(buf_slice(bytes), &batch) == ERR_OK && catalog_apply(into, &batch));
+    buf_unref(bytes);
+}
+
+static void store(struct slice key, struct slice value)
+{
+    ck_assert_uint_lt(stored_count, RECORDS_MAX);
+    stored[stored_count] = (struct stored){arena_copy(&arena, key), value.p ? arena_copy(&arena, value) : SLICE_NULL};
+    apply_record(&catalog, stored[stored_count++]);
+}
+
+static void store_foreign(const char *key, const char *value) { store(slice_str(expand(key)), slice_str(value ? expand(value) : NULL)); }
+
+static void store_batch(struct buf *bytes)
+{
+    struct record_batch batch;
+    struct record_iterator records;
+    ck_assert(record_batch_parse(buf_slice(bytes), &batch) == ERR_OK && record_iterator_init(&records, &batch, 0) == ERR_OK);
+    for (struct record record; record_iterator_next(&records, &record);) store(record.key, record.value);
+    record_iterator_deinit(&records);
+}
+
+static const char *read_from(struct catalog *from, const char *target)
+{
+    struct registry_answer answer;
+    registry_serve(from, &(struct registry_request){.method = "GET", .target = target, .takes_new_members = true}, &answer);
+    const char *text = (const char *)arena_printf(&arena, "%.*s", SLICE_ARG(writer_slice(&answer.body))).p;
+    registry_answer_deinit(&answer);
+    return text;
+}
+
+/* Keeps the last record of each key, and no tombstone. The catalog is replaced by one that has read what is left. */
+static void compact_and_restart(void)
+{
+    static const char *const TARGETS[] = {"/schemas?subjectPrefix=:*:&deleted=true", "/config", "/mode", "/contexts"};
+    struct catalog later;
+    struct map last;
+    catalog_init(&later, 7);
+    map_init(&last, 0);
+    for (size_t i = stored_count; i-- > 0;)
+        if (!map_get(&last, stored[i].key)) map_put(&last, stored[i].key, &stored[i]);
+    for (size_t i = 0; i < stored_count; i++)
+        if (map_get(&last, stored[i].key) == &stored[i] && stored[i].value.p) apply_record(&later, stored[i]);
+    for (size_t i = 0; i < COUNT_OF(TARGETS); i++) ck_assert(strcmp(read_from(&catalog, TARGETS[i]), read_from(&later, TARGETS[i])) == 0);
+    map_deinit(&last);
+    catalog_deinit(&catalog);
+    catalog = later;
+}
+
+/* "METHOD TARGET". Returns the answer, or only the number of an error. */
+static const char *ask(const char *line, const char *body)
+{
+    struct registry_answer answer;
+    request.method = (const char *)arena_printf(&arena, "%.*s", (int)strcspn(line, " "), line).p;
+    request.target = line + strlen(request.method) + 1;
+    request.body = slice_str(body ? expand(body) : "");
+    registry_serve(&catalog, &request, &answer);
+    const char *text = (const char *)arena_printf(&arena, "%.*s", SLICE_ARG(writer_slice(&answer.body))).p;
+    is_lasting = answer.is_lasting;
+    has_more = answer.has_more;
+    if (answer.status != 200) {
+        text += strlen("{\"error_code\":");
+        text = (const char *)arena_printf(&arena, "%.*s", (int)strcspn(text, ","), text).p;
+        ck_assert(!answer.batch && strncmp(text, (const char *)arena_printf(&arena, "%u", answer.status).p, 3) == 0);
+    }
+    if (answer.batch) {
+        store_batch(answer.batch);
+        compact_and_restart();
+    }
+    registry_answer_deinit(&answer);
+    return text;
+}
+#define SAYS(line, body, answer) ck_assert_str_eq(ask(line, body), expand(answer))
+#define SHOWS(line, body, part)  ck_assert_msg(strstr(ask(line, body), expand(part)), "%s", ask(line, body))
+
+static const char *stored_from_end(size_t back)
+{
+    const struct stored *record = &stored[stored_count - 1 - back];
+    return (const char *)arena_printf(&arena, "%.*s %.*s", SLICE_ARG(record->key), SLICE_ARG(record->value)).p;
+}
+
+static void set_up(void)
+{
+    ck_assert(jansson());
+    arena_init(&arena, SIZE_MAX);
+    catalog_init(&catalog, 1);
+    stored = arena_calloc(&arena, RECORDS_MAX, sizeof *stored);
+    stored_count = 0;
+    request = (struct registry_request){.cluster_id = "cluster", .catalog_bytes_max = SIZE_MAX};
+}
+
+static void tear_down(void)
+{
+    catalog_deinit(&catalog);
+    arena_deinit(&arena);
+}
+
+START_TEST(a_schema_has_one_id_in_all_subjects)
+{
+    SAYS("POST /subjects/a-value/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/a-value/versions", SCHEMA(" {`name`:`Order`, `type`:`record`, `fields`:[" ID_FIELD "]}"), "{'id':1}");
+    ck_assert(is_lasting && stored_count == 1);
+    SAYS("POST /subjects/b%2Fc+d/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/a-value/versions", WITH_OPTION, "{'id':2}");
+    SAYS("GET /subjects", NULL, "['a-value','b/c+d']");
+    SAYS("GET /subjects?subjectPrefix=b", NULL, "['b/c+d']");
+    SAYS("GET /subjects?offset=1&limit=1", NULL, "['b/c+d']");
+    SAYS("GET /subjects/a-value/versions/", NULL, "[1,2]");
+    ck_assert(!is_lasting);
+    SAYS("GET /subjects/a-value/versions/1", NULL, "{'subject':'a-value','version':1,'id':1,'schema':'" RECORD(ID_FIELD) "'}");
+    SHOWS("GET /subjects/a-value/versions/latest", NULL, "'version':2,'id':2");
+    SHOWS("GET /subjects/a-value/versions/-1/schema", NULL, "{'type':'record','name':'Order'");
+    SAYS("GET /schemas/ids/1", NULL, PLAIN);
+    ck_assert(is_lasting);
+    SHOWS("GET /schemas/ids/1?fetchMaxId=true", NULL, "'maxId':2");
+    SAYS("GET /schemas/ids/1/subjects", NULL, "['a-value','b/c+d']");
+    SAYS("GET /schemas/ids/2/versions", NULL, "[{'subject':'a-value','version':2}]");
+    SHOWS("GET /schemas?latestOnly=true&limit=1", NULL, "[{'subject':'a-value','version':2");
+    SHOWS("POST /subjects/a-value", PLAIN, "'version':1,'id':1");
+    SAYS("GET /schemas/types", NULL, "['AVRO','JSON','PROTOBUF']");
+}
+END_TEST
+
+START_TEST(mistakes_have_the_numbers_that_clients_know)
+{
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    static const char *const MISTAKES[][3] = {
+        {"GET /subjects/b/versions", NULL, "40401"},
+        {"POST /subjects/b", PLAIN, "40401"},
+        {"GET /subjects/a/versions/2", NULL, "40402"},
+        {"POST /compatibility/subjects/a/versions/2", PLAIN, "40402"},
+        {"GET /schemas/ids/2", NULL, "40403"},
+        {"POST /subjects/a", WITH_NOTE, "40403"},
+        {"GET /config/a", NULL, "40408"},
+        {"GET /mode/a", NULL, "40409"},
+        {"DELETE /config/a", NULL, "40401"},
+        {"POST /subjects/a/versions", WITH_NOTE, "409"},
+        {"POST /subjects/a/versions", SCHEMA("{"), "42201"},
+        {"POST /subjects/a/versions", "{}", "42201"},
+        {"POST /subjects/a/versions", "{'schema':{'type':'int'}}", "42201"},
+        {"POST /subjects/a/versions", "{'schema':'`int`','schemaType':'THRIFT'}", "42201"},
+        {"POST /subjects/a/versions", "{'schema':'`int`','references':[{'name':'x'}]}", "42201"},
+        {"POST /subjects/b/versions", "{'schema':'`int`','version':5}", "42201"},
+        {"GET /subjects/a/versions/0", NULL, "42202"},
+        {"GET /subjects/a/versions/2147483648", NULL, "42202"},
+        {"PUT /config", "{'compatibility':'SIDEWAYS'}", "42203"},
+        {"PUT /mode", "{'mode':'WRITEONLY'}", "42204"},
+        {"POST /subjects/b/versions", "{'schema':'`int`','id':9}", "42205"},
+        {"PUT /config", "{'validateFields':true}", "42205"},
+        {"POST /subjects/a%0Ab/versions", PLAIN, "42208"},
+        {"POST /subjects/:.dev:/versions", PLAIN, "42208"},
+        {"POST /subjects/a/versions", "[", "400"},
+        {"POST /subjects/a/versions", NULL, "422"},
+        {"GET /subjects/%ff/versions", NULL, "400"},
+        {"GET /subjects/%00/versions", NULL, "400"},
+        {"GET /subjects?limit=all", NULL, "400"},
+        {"GET /schemas/ids/one", NULL, "404"},
+        {"GET /topics", NULL, "404"},
+        {"PUT /subjects", "{}", "405"},
+    };
+    for (size_t i = 0; i < COUNT_OF(MISTAKES); i++) {
+        const char *answer = ask(MISTAKES[i][0], MISTAKES[i][1]);
+        ck_assert_msg(strcmp(answer, MISTAKES[i][2]) == 0, "%s: %s, not %s", MISTAKES[i][0], answer, MISTAKES[i][2]);
+    }
+    request.content_type = "application/x-www-form-urlencoded";
+    SAYS("POST /subjects/a/versions", PLAIN, "415");
+    request.content_type = "application/json; charset=utf-8";
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    ck_assert_uint_eq(stored_count, 1);
+}
+END_TEST
+
+/* The versions have no note, then an optional one. A needed note reads only the second; a schema without the id is read by neither. */
+START_TEST(a_level_names_the_direction_and_the_versions)
+{
+    static const struct {
+        const char *level;
+        bool takes_needed_note, takes_missing_id;
+    } LEVELS[] = {{"NONE", true, true},
+                  {"backward", true, true},
+                  {"BACKWARD_TRANSITIVE", false, true},
+                  {"FORWARD", true, false},
+                  {"FULL", true, false},
+                  {"FORWARD_TRANSITIVE", true, false},
+                  {"FULL_TRANSITIVE", false, false}};
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/a/versions", WITH_OPTION, "{'id':2}");
+    SHOWS("PUT /config/a", (const char *)arena_printf(&arena, "{'compatibility':'%s'}", LEVELS[_i].level).p, "{'compatibility':");
+    SHOWS("POST /compatibility/subjects/a/versions", SCHEMA(RECORD(OPTIONAL_NOTE)), LEVELS[_i].takes_missing_id ? "true" : "false");
+    SHOWS("POST /compatibility/subjects/a/versions/latest", WITH_NOTE, "true");
+    SAYS("POST /subjects/a/versions", WITH_NOTE, LEVELS[_i].takes_needed_note ? "{'id':3}" : "409");
+}
+END_TEST
+
+START_TEST(a_check_gives_its_reasons)
+{
+    SAYS("POST /compatibility/subjects/a/versions/latest", PLAIN, "{'is_compatible':true}");
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    SHOWS("POST /compatibility/subjects/a/versions/1?verbose=true", WITH_NOTE, "READER_FIELD_MISSING_DEFAULT_VALUE");
+    SHOWS("POST /compatibility/subjects/a/versions/1?verbose=true", SCHEMA("{"), "'is_compatible':false");
+    SAYS("POST /compatibility/subjects/a/versions/1", SCHEMA("{"), "42201");
+}
+END_TEST
+
+START_TEST(a_config_falls_back_to_its_context)
+{
+    SAYS("GET /config", NULL, "{'compatibilityLevel':'BACKWARD'}");
+    SAYS("PUT /config", "{'compatibility':'FULL'}", "{'compatibility':'FULL'}");
+    ck_assert_str_eq(stored_from_end(0), expand("{'keytype':'CONFIG','magic':0} {'compatibilityLevel':'FULL'}"));
+    SAYS("GET /config/a?defaultToGlobal=true", NULL, "{'compatibilityLevel':'FULL'}");
+    SAYS("PUT /config/a", "{'normalize':true}", "{'normalize':true}");
+    SAYS("PUT /config/a", "{'compatibility':'NONE'}", "{'normalize':true,'compatibility':'NONE'}");
+    SAYS("POST /subjects/a/versions", SCHEMA("{`type`:`int`,`b`:1,`a`:2}"), "{'id':1}");
+    SAYS("POST /subjects/a/versions", SCHEMA("{`type`:`int`,`a`:2,`b`:1}"), "{'id':1}");
+    SAYS("POST /subjects/b/versions", SCHEMA("{`type`:`int`,`b`:1,`a`:2}"), "{'id':2}");
+    SAYS("POST /subjects/c/versions?normalize=true", SCHEMA("{`type`:`int`,`b`:1,`a`:2}"), "{'id':1}");
+    SAYS("PUT /config/a", "{'normalize':null}", "{'compatibility':'NONE'}");
+    SAYS("DELETE /config/a", NULL, "{'compatibilityLevel':'NONE'}");
+    SAYS("DELETE /config", NULL, "{'compatibilityLevel':'FULL'}");
+    SAYS("GET /config/a?defaultToGlobal=true", NULL, "{'compatibilityLevel':'BACKWARD'}");
+    SAYS("PUT /config/short", "{'alias':'b'}", "{'alias':'b'}");
+    SHOWS("GET /subjects/short/versions/1", NULL, "{'subject':'b'");
+}
+END_TEST
+
+START_TEST(a_soft_delete_keeps_the_id)
+{
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/a/versions", WITH_OPTION, "{'id':2}");
+    SAYS("PUT /config/a", "{'compatibility':'FULL'}", "{'compatibility':'FULL'}");
+    SAYS("DELETE /subjects/a/versions/1?permanent=true", NULL, "40407");
+    SAYS("DELETE /subjects/a?permanent=true", NULL, "40405");
+    SAYS("DELETE /subjects/a/versions/latest", NULL, "2");
+    SAYS("DELETE /subjects/a/versions/2", NULL, "40406");
+    SAYS("GET /subjects/a/versions?deletedOnly=true", NULL, "[2]");
+    SAYS("POST /subjects/a", WITH_OPTION, "40403");
+    SHOWS("POST /subjects/a?deleted=true", WITH_OPTION, "'version':2");
+    SAYS("DELETE /subjects/a", NULL, "[1]");
+    SAYS("DELETE /subjects/a", NULL, "40404");
+    SAYS("GET /config/a", NULL, "40408");
+    SAYS("GET /subjects", NULL, "[]");
+    SAYS("GET /subjects?deleted=true", NULL, "['a']");
+    SAYS("GET /schemas/ids/1", NULL, PLAIN);
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    SAYS("GET /subjects/a/versions?deleted=true", NULL, "[2,3]");
+}
+END_TEST
+
+START_TEST(reg_id_outlives_its_schema_and_compaction)
+{
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    SAYS("DELETE /subjects/a", NULL, "[1]");
+    SAYS("DELETE /subjects/a?permanent=true", NULL, "[1]");
+    SAYS("GET /schemas/ids/1", NULL, "40403");
+    SAYS("POST /subjects/a/versions", WITH_NOTE, "{'id':2}");
+    SAYS("GET /subjects/a/versions", NULL, "[1]");
+    SAYS("DELETE /subjects/a/versions/1", NULL, "1");
+    SAYS("DELETE /subjects/a/versions/1?permanent=true", NULL, "1");
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':3}");
+}
+END_TEST
+
+START_TEST(a_reference_keeps_its_target)
+{
+    SAYS("POST /subjects/basket/versions", BASKET(1), "42201");
+    SAYS("POST /subjects/order/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/basket/versions", BASKET(-1), "{'id':2}");
+    SAYS("GET /schemas/ids/2", NULL, BASKET(1));
+    SHOWS("GET /schemas/ids/2?format=resolved", NULL, ID_FIELD);
+    SAYS("GET /subjects/order/versions/1/referencedby", NULL, "[2]");
+    SAYS("DELETE /subjects/order", NULL, "42206");
+    SAYS("DELETE /subjects/order/versions/1", NULL, "42206");
+    SAYS("DELETE /subjects/basket", NULL, "[1]");
+    SAYS("DELETE /subjects/order", NULL, "[1]");
+    SAYS("POST /subjects/other/versions", BASKET(1), "42201");
+    SAYS("DELETE /subjects/order?permanent=true", NULL, "42206");
+    SAYS("DELETE /subjects/basket?permanent=true", NULL, "[1]");
+    SAYS("DELETE /subjects/order?permanent=true", NULL, "[1]");
+}
+END_TEST
+
+START_TEST(modes_stop_changes_or_allow_an_import)
+{
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    SAYS("PUT /mode", "{'mode':'readonly'}", "{'mode':'READONLY'}");
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/a/versions", WITH_OPTION, "42205");
+    SAYS("DELETE /subjects/a", NULL, "42205");
+    SAYS("PUT /config/a", "{'compatibility':'NONE'}", "42205");
+    SAYS("PUT /mode/a", "{'mode':'READWRITE'}", "{'mode':'READWRITE'}");
+    SAYS("POST /subjects/a/versions", WITH_OPTION, "{'id':2}");
+    SAYS("PUT /mode", "{'mode':'READONLY_OVERRIDE'}", "{'mode':'READONLY_OVERRIDE'}");
+    SAYS("DELETE /subjects/a", NULL, "42205");
+    SAYS("PUT /mode", "{'mode':'IMPORT'}", "42205");
+    SAYS("PUT /mode?force=true", "{'mode':'IMPORT'}", "{'mode':'IMPORT'}");
+    SAYS("POST /subjects/b/versions", WITH_NOTE, "42205");
+    SAYS("POST /subjects/b/versions", "{'schema':'`int`','id':1}", "42205");
+    SAYS("POST /subjects/b/versions", "{'schema':'`int`','id':100,'version':7}", "{'id':100}");
+    SAYS("POST /subjects/b/versions", "{'schema':'`int`','id':100,'version':7}", "{'id':100}");
+    SAYS("POST /subjects/b/versions", "{'schema':'`long`','id':101,'version':7}", "42205");
+    SAYS("POST /subjects/b/versions", "{'schema':'`string`','id':50,'version':3}", "{'id':50}");
+    SAYS("GET /subjects/b/versions", NULL, "[3,7]");
+    SAYS("DELETE /mode", NULL, "{'mode':'IMPORT'}");
+    SAYS("POST /subjects/b/versions", SCHEMA("`long`"), "{'id':101}");
+    SAYS("DELETE /subjects/b", NULL, "[3,7,8]");
+    SAYS("PUT /mode/b", "{'mode':'IMPORT'}", "{'mode':'IMPORT'}");
+    SAYS("GET /schemas/ids/100", NULL, "40403");
+}
+END_TEST
+
+START_TEST(each_context_has_its_own_ids)
+{
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/:.dev:b/versions", SCHEMA("`int`"), "{'id':1}");
+    ck_assert_str_eq(stored_from_end(1),
+                     expand("{'keytype':'CONTEXT','tenant':'default','context':'.dev','magic':0} {'tenant':'default','context':'.dev'}"));
+    SAYS("POST /contexts/.dev/subjects/order/versions", PLAIN, "{'id':2}");
+    SAYS("POST /contexts/dev/subjects/basket/versions", BASKET(1), "{'id':3}");
+    SAYS("GET /contexts", NULL, "['.','.dev']");
+    SAYS("GET /subjects?limit=1", NULL, "[':.dev:b']");
+    SAYS("GET /subjects?subjectPrefix=:.:", NULL, "['a']");
+    SAYS("GET /schemas/ids/1", NULL, PLAIN);
+    SAYS("GET /schemas/ids/1?subject=unknown", NULL, PLAIN);
+    SAYS("GET /schemas/ids/1?subject=b", NULL, SCHEMA("`int`"));
+    SAYS("GET /contexts/.dev/schemas/ids/1", NULL, SCHEMA("`int`"));
+    SAYS("PUT /contexts/.dev/mode", "{'mode':'READONLY'}", "{'mode':'READONLY'}");
+    SAYS("DELETE /subjects/:.dev:b", NULL, "42205");
+    SAYS("DELETE /subjects/:.:a", NULL, "[1]");
+}
+END_TEST
+
+START_TEST(metadata_and_rules_pass_to_the_next_version)
+{
+    SHOWS("POST /subjects/a/versions", "{'schema':'`int`','metadata':{'properties':{'owner':'ann','major':'1'}}}",
+          "'metadata':{'properties':{'major':'1','owner':'ann'}}");
+    SHOWS("POST /subjects/a/versions", SCHEMA("`int`"), "'version':1");
+    SHOWS("POST /subjects/a/versions", SCHEMA("`long`"), "'owner':'ann'");
+    SHOWS("POST /subjects/a/versions", "{'ruleSet':{'domainRules':[{'name':'r','type':'CEL'}]}}",
+          "'version':3,'id':3,'schema':'`long`','metadata':{'properties':{'major':'1','owner':'ann'}},"
+          "'ruleSet':{'domainRules':[{'name':'r','kind':'TRANSFORM','mode':'WRITEREAD','type':'CEL'}]}");
+    SAYS("POST /subjects/a/versions", "{'schema':'`boolean`','metadata':{'properties':{'major':'2'}}}", "409");
+    SHOWS("PUT /config/a", "{'compatibilityGroup':'major','overrideMetadata':{'properties':{'team':'x'}}}", "major");
+    SHOWS("POST /subjects/a/versions", "{'schema':'`boolean`','metadata':{'properties':{'major':'2'}}}", "{'major':'2','team':'x'}");
+    SHOWS("GET /subjects/a/metadata?key=major&value=1&key=owner&value=ann", NULL, "'version':3");
+    SAYS("GET /subjects/a/metadata?key=major&value=3", NULL, "40403");
+    SHOWS("POST /subjects/b/versions", "{'schema':'`int`','version':1}", "'confluent:version':'1'");
+    SHOWS("POST /subjects/b/versions", SCHEMA("`int`"), "'version':1");
+    SHOWS("POST /subjects/b/versions", SCHEMA("`long`"), "'confluent:version':'2'");
+}
+END_TEST
+
+/* The GUID is what `printf '"int"' | md5sum` prints. */
+START_TEST(newer_clients_get_a_guid)
+{
+    request.takes_new_members = true;
+    SAYS("POST /subjects/a/versions", SCHEMA("`int`"),
+         "{'version':1,'id':1,'guid':'ef524ea1-b91e-7317-3d93-8ade36c1db32','schemaType':'AVRO','schema':'`int`'}");
+    SHOWS("GET /schemas/guids/ef524ea1-b91e-7317-3d93-8ade36c1db32", NULL, "'schema':'`int`'");
+    SAYS("GET /schemas/guids/ef524ea1-b91e-7317-3d93-8ade36c1db32/ids", NULL, "[{'context':'.','id':1}]");
+}
+END_TEST
+
+START_TEST(records_have_the_form_that_other_registries_read)
+{
+    SAYS("POST /subjects/a/versions", SCHEMA("`int`"), "{'id':1}");
+    ck_assert_str_eq(stored_from_end(0), expand("{'keytype':'SCHEMA','subject':'a','version':1,'magic':1} "
+                                                "{'subject':'a','version':1,'id':1,'schema':'`int`','deleted':false}"));
+    SAYS("PUT /mode/a", "{'mode':'READWRITE'}", "{'mode':'READWRITE'}");
+    ck_assert_str_eq(stored_from_end(0), expand("{'keytype':'MODE','subject':'a','magic':0} {'subject':'a','mode':'READWRITE'}"));
+    SAYS("DELETE /subjects/a", NULL, "[1]");
+    ck_assert_str_eq(stored_from_end(1), expand("{'keytype':'DELETE_SUBJECT','subject':'a','magic':0} {'subject':'a','version':1}"));
+    ck_assert_str_eq(stored_from_end(0), expand("{'keytype':'MODE','subject':'a','magic':0} "));
+}
+END_TEST
+
+START_TEST(reg_replay_reads_what_other_registries_wrote)
+{
+    store_foreign("{'keytype':'NOOP','magic':0}", NULL);
+    store_foreign("{'keytype':'CONFIG','subject':null,'magic':0}", "{'compatibilityLevel':'FULL'}");
+    store_foreign("{'subject':'a','version':1,'magic':0,'keytype':'SCHEMA'}",
+                  "{'subject':'a','version':1,'id':21,'schema':'{ `type`: `int` }'}");
+    store_foreign("{'keytype':'SCHEMA','subject':'gone','version':1,'magic':1}",
+                  "{'id':22,'schema':'`long`','deleted':true,'md5':'x','ts':5}");
+    store_foreign("{'keytype':'CLEAR_SUBJECT','magic':0}", "{}");
+    ck_assert_uint_eq(catalog.skipped_count, 0);
+    store_foreign("{'keytype':'SCHEMA','subject':'b','version':1,'magic':1}", "{'id':21,'schema':'`string`'}");
+    store_foreign("{'keytype':'SCHEMA','subject':'b','version':2,'magic':1}", "{'id':'x'}");
+    store_foreign("{'keytype':'SCHEMA','subject':'a','version':1,'magic':1}", "no JSON");
+    store_foreign("{'keytype':'OF_THE_FUTURE'}", "{}");
+    store_foreign("no JSON", "{}");
+    ck_assert_uint_eq(catalog.skipped_count, 5);
+    SAYS("GET /schemas/ids/21/subjects", NULL, "['a']");
+    store_foreign("{'keytype':'SCHEMA','subject':'b','version':1,'magic':1}", NULL); /* as Confluent's leader takes a taken id back */
+    SAYS("GET /subjects?deleted=true", NULL, "['a']");
+    SAYS("POST /subjects/a/versions", SCHEMA("`int`"), "{'id':21}");
+    SAYS("POST /subjects/c/versions", SCHEMA("`float`"), "{'id':23}");
+    SAYS("DELETE /config", NULL, "{'compatibilityLevel':'FULL'}");
+    SAYS("DELETE /subjects/a/versions/1", NULL, "1");
+    SAYS("DELETE /subjects/a/versions/1?permanent=true", NULL, "1");
+    SAYS("GET /subjects?deleted=true", NULL, "['c']");
+}
+END_TEST
+
+static bool is_always_late(void *user) { return user == NULL; }
+
+START_TEST(memory_time_and_batches_are_bounded)
+{
+    enum { VERSIONS = 5000 };
+    char key[100], *many = arena_alloc(&arena, 2 * DOC_VALUES_MAX + 100), *at = stpcpy(many, "{'schema':'`int`','x':[");
+    for (int i = 0; i < DOC_VALUES_MAX; i++) at = stpcpy(at, "0,");
+    (void)stpcpy(at, "0]}");
+    SAYS("POST /subjects/a/versions", many, "400");
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    request.catalog_bytes_max = catalog.bytes;
+    SAYS("POST /subjects/a/versions", WITH_OPTION, "42205");
+    SAYS("PUT /config/x", "{'compatibility':'NONE'}", "42205");
+    request.is_late = is_always_late;
+    SAYS("POST /compatibility/subjects/a/versions", WITH_OPTION, "50002");
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    for (int i = 1; i <= VERSIONS; i++) {
+        (void)snprintf(key, sizeof key, "{'keytype':'SCHEMA','subject':'long','version':%d,'magic':1}", i);
+        store_foreign(key, "{'id':2,'schema':'`int`','deleted':true}");
+    }
+    ck_assert(strstr(ask("DELETE /subjects/long?permanent=true", NULL), "[1,2,") && has_more);
+    ck_assert(strstr(ask("DELETE /subjects/long?permanent=true", NULL), ",5000]") && !has_more);
+    ck_assert_uint_eq(catalog.bytes, request.catalog_bytes_max);
+}
+END_TEST
+
+static void allow(struct acl_set *acls, enum acl_operation operation, enum acl_resource resource, const char *name)
+{
+    acl_set_add(acls, &(struct acl){(int8_t)resource, ACL_LITERAL, (int8_t)operation, ACL_ALLOW, slice_str(name), SLICE_LITERAL("User:ann"),
+                                    SLICE_LITERAL("*")});
+}
+
+START_TEST(a_subject_has_the_rights_of_its_topic)
+{
+    struct acl_set acls;
+    struct access ann = {.principal = "User:ann", .address = "127.0.0.1", .has_authorizer = true, .acls = &acls};
+    acl_set_init(&acls, 0);
+    SAYS("POST /subjects/order/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/mine-key/versions", SCHEMA("`int`"), "{'id':2}");
+    request.access = &ann;
+    SAYS("GET /config", NULL, "40301");
+    allow(&acls, ACL_READ, ACL_TOPIC, "mine");
+    SAYS("GET /config", NULL, "{'compatibilityLevel':'BACKWARD'}");
+    SAYS("GET /subjects", NULL, "['mine-key']");
+    SAYS("GET /schemas?subjectPrefix=o", NULL, "[]");
+    SAYS("GET /schemas/ids/2", NULL, SCHEMA("`int`"));
+    SAYS("GET /schemas/ids/1", NULL, "40403");
+    SAYS("GET /subjects/order/versions/1", NULL, "40301");
+    SAYS("GET /subjects/absent/versions/1", NULL, "40301");
+    SAYS("POST /subjects/mine-value/versions", PLAIN, "40301");
+    allow(&acls, ACL_WRITE, ACL_TOPIC, "mine");
+    SAYS("POST /subjects/mine-value/versions", BASKET(1), "40301");
+    SAYS("POST /subjects/mine-value/versions", PLAIN, "{'id':1}");
+    SAYS("GET /schemas/ids/1/subjects", NULL, "['mine-value']");
+    SAYS("DELETE /subjects/mine-value", NULL, "40301");
+    SAYS("PUT /config/mine-value", "{'alias':'order'}", "40301");
+    allow(&acls, ACL_ALL, ACL_TOPIC, "mine");
+    SAYS("PUT /config/mine-value", "{'alias':'order'}", "{'alias':'order'}");
+    SAYS("GET /subjects/mine-value/versions", NULL, "40301");
+    SAYS("PUT /config", "{'compatibility':'NONE'}", "40301");
+    SAYS("PUT /mode/mine-key?force=true", "{'mode':'IMPORT'}", "40301");
+    allow(&acls, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    SAYS("PUT /mode/mine-key?force=true", "{'mode':'IMPORT'}", "{'mode':'IMPORT'}");
+    acl_set_deinit(&acls);
+}
+END_TEST
+
+int main(void)
+{
+    const struct test tests[] = {
+        TEST(a_schema_has_one_id_in_all_subjects),
+        TEST(mistakes_have_the_numbers_that_clients_know),
+        TEST_LOOP(a_level_names_the_direction_and_the_versions, 0, 7),
+        TEST(a_check_gives_its_reasons),
+        TEST(a_config_falls_back_to_its_context),
+        TEST(a_soft_delete_keeps_the_id),
+        TEST(reg_id_outlives_its_schema_and_compaction),
+        TEST(a_reference_keeps_its_target),
+        TEST(modes_stop_changes_or_allow_an_import),
+        TEST(each_context_has_its_own_ids),
+        TEST(metadata_and_rules_pass_to_the_next_version),
+        TEST(newer_clients_get_a_guid),
+        TEST(records_have_the_form_that_other_registries_read),
+        TEST(reg_replay_reads_what_other_registries_wrote),
+        TEST(memory_time_and_batches_are_bounded),
+        TEST(a_subject_has_the_rights_of_its_topic),
+    };
+    return check_main("registry", tests, COUNT_OF(tests), set_up, tear_down);
+}
