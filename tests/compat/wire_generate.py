@@ -306,6 +306,8 @@ def changes_of(api, version, request):
     message = SCHEMA[api + "Request"]
     flexible = version in message.flexible
     for path, field in places(message, version, request):
+        if field.name == "IsConditional":  # only Skiff has it: Kafka would append the batch
+            continue
         compact = flexible and not field.is_classic
         for value in values_at(field, version, compact) + elements_at(field, version, compact):
             yield f"{described(path)} {value.name}", set_to(path, field, value), value.is_malformed
