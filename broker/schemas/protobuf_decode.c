@@ -55,6 +55,15 @@ static struct items wire_repeated(struct work *work, struct slice message, unsig
     return all;
 }
 
+/* The values of a field that holds one message are merged. protoc writes one for each "(option).part = ...". */
+static struct slice wire_merged(struct work *work, struct slice message, unsigned field)
+{
+    struct text all = {.work = work};
+    struct wire_value value;
+    for (struct reader r = reader_make(message); wire_next(work, &r, field, &value);) text_add(&all, value.bytes);
+    return text_slice(&all);
+}
+
 /* The tree is printed, so a name must not bring syntax along. */
 static struct slice pb_decode_name(struct work *work, struct slice message, unsigned field)
 {
@@ -90,6 +99,10 @@ static void pb_decode_value(struct work *work, struct items *into, const struct 
 static void pb_decode_options(struct work *work, struct items *options, const struct pb_known_option *known, struct slice message)
 {
     for (; message.n > 0 && known->name; known++) {
+        if (known->as == PB_AS_MESSAGE && !known->is_repeated) {
+            pb_decode_value(work, options, known, (struct wire_value){.bytes = wire_merged(work, message, known->number)});
+            continue;
+        }
         struct items values = {0};
         struct wire_value value;
         for (struct reader r = reader_make(message); wire_next(work, &r, known->number, &value);)
@@ -102,7 +115,7 @@ static void pb_decode_options(struct work *work, struct items *options, const st
 static struct pb_node *pb_decode_node(struct work *work, struct pb_node *parent, enum pb_kind kind, struct slice bytes, unsigned options)
 {
     struct pb_node *node = pb_add_node(work, parent, kind, pb_decode_name(work, bytes, ANY_NAME));
-    pb_decode_options(work, &node->options, pb_known_options(kind), wire_bytes(work, bytes, options));
+    pb_decode_options(work, &node->options, pb_known_options(kind), wire_merged(work, bytes, options));
     return node;
 }
 
@@ -250,7 +263,7 @@ struct pb_node *pb_decode_file(struct work *work, struct slice descriptor)
     ITEMS_FOR_EACH (work, imports, const struct slice, path) pb_add_node(work, file, PB_IMPORT, *path);
     pb_mark_imports(work, file, descriptor, FILE_WEAK_IMPORT, PB_WEAK_IMPORT);
     pb_mark_imports(work, file, descriptor, FILE_PUBLIC_IMPORT, PB_PUBLIC_IMPORT);
-    pb_decode_options(work, &file->options, pb_known_options(PB_FILE), wire_bytes(work, descriptor, FILE_OPTIONS));
+    pb_decode_options(work, &file->options, pb_known_options(PB_FILE), wire_merged(work, descriptor, FILE_OPTIONS));
     pb_decode_scope(work, file, descriptor, file->syntax, 0);
     ITEMS_FOR_EACH (work, services, const struct slice, service) pb_decode_service(work, file, *service);
     return file;

@@ -2,12 +2,13 @@
 #include "broker/schemas/schema.h"
 
 #include "broker/schemas/avro_internal.h"
+#include "broker/schemas/json_schema_internal.h"
 #include "broker/schemas/protobuf_internal.h"
 #include "common/mem.h"
 
 static const struct schema_format schema_formats[] = {
     [SCHEMA_AVRO] = {"AVRO", avro_parse, avro_print, avro_compare},
-    [SCHEMA_JSON] = {"JSON", NULL, NULL, NULL},
+    [SCHEMA_JSON] = {"JSON", json_schema_parse, json_schema_print, json_schema_compare},
     [SCHEMA_PROTOBUF] = {"PROTOBUF", protobuf_parse, protobuf_print, protobuf_compare},
 };
 
@@ -69,7 +70,6 @@ static void schema_read(struct work *work, struct schema_source source, struct s
     }
     source.references = references;
     source.text = schema_own_text(work, source.text);
-    if (!schema_formats[source.type].parse) work_fail(work, "Schemas of the type %s are not supported", schema_type_name(source.type));
     if (!work->failed) schema->parsed = schema_formats[source.type].parse(work, &source);
 }
 
