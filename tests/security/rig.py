@@ -117,7 +117,8 @@ class Node:
             "listener.security.protocol.map": ",".join(f"{listener}:{protocol}" for listener, protocol in protocols.items()),
             "inter.broker.listener.name": next(iter(protocols)), "group.initial.rebalance.delay.ms": 0,
             "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1, "transaction.state.log.replication.factor": 1,
-            "transaction.state.log.min.isr": 1, "transaction.state.log.num.partitions": 1, **settings}
+            "transaction.state.log.min.isr": 1, "transaction.state.log.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1,
+            "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1, **settings}
         atexit.register(self.abandon)
 
     def address(self, listener):

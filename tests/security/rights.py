@@ -13,7 +13,7 @@ from wire_peer import APIS, ROOT, SCHEMA, error_codes
 DENIED = {"TOPIC": 29, "GROUP": 30, "CLUSTER": 31, "TRANSACTIONAL_ID": 53, "USER": 65}
 LISTS = {"ListGroups": "Groups", "ListTransactions": "TransactionStates", "DescribeDelegationToken": "Tokens"}  # they are just empty
 ANY_ACL = {"ResourceTypeFilter": 1, "ResourceNameFilter": None, "PatternTypeFilter": 1, "PrincipalFilter": None, "HostFilter": None, "Operation": 1, "PermissionType": 1}
-NUMBERS = {"Acks": -1, "TimeoutMs": 10000, "timeoutMs": 10000, "ReplicaId": -1, "NumPartitions": 1, "ReplicationFactor": 1, "Count": 2, "ResourceType": 2,
+NUMBERS = {"Acks": -1, "TimeoutMs": 10000, "timeoutMs": 10000, "ReplicaId": -1, "NumPartitions": 1, "ReplicationFactor": 1, "Count": 2, "ResourceType": 2, "AcknowledgeTypes": 1,
            "TransactionTimeoutMs": 60000, "SessionTimeoutMs": 30000, "RebalanceTimeoutMs": 30000, "MaxBytes": 1000, "PartitionMaxBytes": 1000}
 CHANGES = {
     "Produce": {"TransactionalId": None}, "Fetch": {"ForgottenTopicsData": []}, "DescribeAcls": ANY_ACL, "DeleteAcls": {"Filters": [ANY_ACL]},
@@ -37,7 +37,7 @@ def fill_one(field, version, names):
     if field.struct:
         return fill(field.struct, version, names)
     if field.type == "string":
-        return None if field.default is None and not field.is_array and field.name not in ("Name", "TransactionalId") else names["name"]
+        return None if field.default is None and not field.is_array and field.name not in ("Name", "TransactionalId", "GroupId") else names["name"]
     if field.type in ("uuid", "records"):
         return names["id"] if field.type == "uuid" else wire_cases.batch()
     return NUMBERS.get(field.name, 0 if field.is_array else field.default)
@@ -83,7 +83,7 @@ def served_apis():
 
 class Cluster:
     def __init__(self, name, **server):
-        users = jaas("Plain", username="admin", password="x", user_admin="x", user_nobody="x", user_viewer="x")
+        users = jaas("Plain", username="admin", password="x", user_admin="x", user_nobody="x", user_viewer="x", user_sharer="x")
         self.node = Node(name, {"SASL": "SASL_PLAINTEXT", "CONTROLLER": "SASL_PLAINTEXT"}, {
             **AUTHORIZER, "super.users": "User:admin", "sasl.enabled.mechanisms": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN",
             "sasl.mechanism.controller.protocol": "PLAIN", "listener.name.sasl.plain.sasl.jaas.config": users,
@@ -97,7 +97,8 @@ class Cluster:
             assert eventually(lambda a=api, v=version: not any(code for _, code in error_codes(admin.ask(a, v, request_of(a, v, self.real))))), api
         views = [{"ResourceType": kind, "ResourceName": "kafka-cluster" if kind == 4 else "*", "Principal": "User:viewer", "Host": "*", "Operation": 8, "PermissionType": 3}
                  for kind in (2, 3, 4, 5)]
-        admin.ask("CreateAcls", 3, {"Creations": views})
+        any_group = {**views[1], "Principal": "User:sharer", "Operation": 2}
+        admin.ask("CreateAcls", 3, {"Creations": [any_group, *views]})
         assert eventually(lambda: self.connect("viewer").ask("ListTransactions", 0, {})["TransactionStates"])
         self.versions = {APIS.get(each["ApiKey"]): range(each["MinVersion"], each["MaxVersion"] + 1) for each in admin.ask("ApiVersions", 0, {})["ApiKeys"]}
 
@@ -114,6 +115,46 @@ class Cluster:
         return [self.answer("admin", *question, self.real, **changes) for *question, changes in (
             ("Metadata", 12, {"Topics": None}), ("ListOffsets", 7, {"Topics": [{"Name": "secret", "Partitions": [{"Timestamp": -1}, ]}]}),
             ("OffsetFetch", 7, {}), ("DescribeAcls", 3, {}), ("ListTransactions", 0, {}), ("ListGroups", 4, {}), ("DescribeDelegationToken", 3, {}))]
+
+
+def share_topic_answers(cluster):
+    """{API: answer} for a user who may do everything with groups, and nothing with topics."""
+    admin, sharer, names = cluster.connect("admin"), cluster.connect("sharer"), {**cluster.real, "name": "sharing"}
+    topic = {"TopicName": "secret", "Partitions": [{"PartitionIndex": 0, "StartOffset": 0}]}
+    joins = {"GroupId": "sharing", "MemberId": "m", "MemberEpoch": 0, "SubscribedTopicNames": ["secret"]}
+    session = {"GroupId": "sharing", "MemberId": "m", "Topics": [{"TopicId": names["id"], "Partitions": [{"PartitionIndex": 0}]}]}
+    admin.ask("FindCoordinator", 6, {"KeyType": 2, "CoordinatorKeys": ["sharing:AAAAAAAAAAAAAAAAAAAAAA:0"]})
+    assert eventually(lambda: admin.ask("AlterShareGroupOffsets", 0, {"GroupId": "sharing", "Topics": [topic]})["ErrorCode"] == 0)
+    answers = {api: sharer.ask(api, version, request) for api, version, request in (
+        ("ShareGroupHeartbeat", 1, joins),
+        ("ShareFetch", 2, {**session, "ShareSessionEpoch": 0, "MaxRecords": 1, "BatchSize": 1}),
+        ("ShareAcknowledge", 2, {**request_of("ShareAcknowledge", 2, names), "MemberId": "m", "ShareSessionEpoch": 1}),
+        ("DescribeShareGroupOffsets", 1, {"Groups": [{"GroupId": "sharing", "Topics": [{"TopicName": "secret", "Partitions": [0]}]}]}),
+        ("AlterShareGroupOffsets", 0, {"GroupId": "sharing", "Topics": [topic]}),
+        ("DeleteShareGroupOffsets", 0, {"GroupId": "sharing", "Topics": [{"TopicName": "secret"}]}))}
+    answers["all offsets"] = sharer.ask("DescribeShareGroupOffsets", 1, {"Groups": [{"GroupId": "sharing", "Topics": None}]})
+    beat = dict(joins)
+
+    def is_assigned():
+        answer = admin.ask("ShareGroupHeartbeat", 1, beat)
+        beat["MemberEpoch"] = answer["MemberEpoch"]
+        return answer["Assignment"] and answer["Assignment"]["TopicPartitions"]
+    assert eventually(is_assigned)
+    answers["ShareGroupDescribe"] = sharer.ask("ShareGroupDescribe", 1, {"GroupIds": ["sharing"]})
+    return {api: without_messages(without_names(answer, names)) for api, answer in answers.items()}
+
+
+def check_share_topics(ours, theirs):
+    found, expected = share_topic_answers(ours), theirs and share_topic_answers(theirs)
+    if theirs:  # Kafka tells the id, and so that the topic exists
+        expected["AlterShareGroupOffsets"]["Responses"][0]["TopicId"] = uuid.UUID(int=0)
+    for api, answer in found.items():
+        if theirs:
+            same(f"{api} answers a user without the topic's right as Kafka does", expected[api], answer)
+        elif api == "all offsets":
+            same("all offsets of a share group leave out a topic that the user may not describe", [], answer["Groups"][0]["Topics"])
+        else:
+            same(f"{api} refuses a user without the topic's right", {DENIED["TOPIC"]}, {code for _, code in error_codes(answer)} - {0})
 
 
 def expected_code(api, version, resource):
@@ -137,7 +178,7 @@ def check_refusal(cluster, user, api, versions, resource):
 
 def without_messages(value):
     if isinstance(value, dict):
-        return {key: without_messages(inner) for key, inner in value.items() if key != "ErrorMessage"}
+        return {key: without_messages(inner) for key, inner in value.items() if not key.endswith("ErrorMessage")}
     return [without_messages(inner) for inner in value] if isinstance(value, list) else value
 
 
@@ -163,5 +204,6 @@ for name, its_versions, its_operation, its_resource in served_apis():
             check_refusal(skiff, who, name, its_versions, its_resource)
 same("Metadata of all topics has none", [], skiff.answer("nobody", "Metadata", 12, skiff.real, Topics=None)["Topics"])
 same("nothing has changed", before, skiff.state())
+check_share_topics(skiff, kafka)
 skiff.node.stop()
 finish()
