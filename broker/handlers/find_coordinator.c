@@ -5,6 +5,7 @@
 #include "broker/handlers/leader_hold.h"
 #include "broker/handlers/share_calls.h"
 #include "broker/handlers/topic_creation.h"
+#include "common/str.h"
 
 #define BATCHES_FROM       4 /* the version from which a request may have several keys (KIP-699) */
 #define STATES_FROM        6
@@ -83,11 +84,28 @@ static bool may_find_coordinator(const struct call *call, int8_t type, struct sl
     return (is_logged ? access_allows : access_would_allow)(&call->access, ACL_DESCRIBE, resource_of_key(type), key);
 }
 
+/* Cuts the text at its last colon, and returns what stood behind that. */
+static struct slice cut_last_field(struct slice *text)
+{
+    size_t end = text->n;
+    while (text->n > 0 && text->p[--text->n] != ':') continue;
+    return text->n > 0 ? slice_make(text->p + text->n + 1, end - text->n - 1) : SLICE_LITERAL("");
+}
+
+static bool is_state_key_text(struct slice key)
+{
+    struct uuid topic_id;
+    int64_t partition = 0;
+    return str_parse_i64(cut_last_field(&key), &partition) && uuid_parse(cut_last_field(&key), &topic_id);
+}
+
 static void find_coordinator_of(struct call *call, int8_t type, struct slice key, struct find_coordinator_response_coordinators *to)
 {
     *to = (struct find_coordinator_response_coordinators){.key = key};
     if (has_coordinators(call, type) && !may_find_coordinator(call, type, key, true))
         refuse_coordinator(to, access_error(resource_of_key(type)), NULL);
+    else if (has_coordinators(call, type) && type == COORDINATOR_OF_STATE && !is_state_key_text(key))
+        refuse_coordinator(to, KAFKA_INVALID_REQUEST, "The key of a share group's state is GROUP:TOPIC-ID:PARTITION.");
     else if (has_coordinators(call, type))
         name_coordinator(call, type, to);
     else if (type == COORDINATOR_OF_TRANSACTION)
