@@ -65,7 +65,7 @@ def share_acknowledge(peer):
     return {**peer.share_session(), **acks(peer, (0, 2, ACCEPT))}
 
 
-LIMITS = {"MaxWaitMs": 500, "MinBytes": 1, "MaxBytes": 1 << 20, "MaxRecords": 3, "BatchSize": 3}
+LIMITS = {"MaxWaitMs": 2000, "MinBytes": 1, "MaxBytes": 1 << 20, "MaxRecords": 3, "BatchSize": 3}
 OF_BOTH = {
     "each type": acknowledging((0, 2, ACCEPT, REJECT, GAP)), "two batches": acknowledging((0, 0, REJECT), (1, 2, ACCEPT)),
     "a part": acknowledging((1, 1, ACCEPT)), "no acknowledgement": acknowledging(), "no type": acknowledging((0, 2)),
@@ -151,6 +151,10 @@ state_variants("WriteShareGroupState", progress((3, 3, ACKNOWLEDGED)), **LEADERS
 state_variants("DeleteShareGroupState", {})
 
 
+for key_ in ("g:ERERESIiMzNERFVVVVVVVQ:0", "a:b:ERERESIiMzNERFVVVVVVVQ:0", ":ERERESIiMzNERFVVVVVVVQ:0", "g:ERERESIiMzNERFVVVVVVVQ:x", "g:x:0"):
+    case("FindCoordinator", f"the state {key_}", lambda peer, v, key=key_: peer.set_up_shared_topic() or w.find(v, 2, key), first=6)
+
+
 # ---- what the cases begin with ---------------------------------------------------------------------------------------
 
 class ShareFixtures:
@@ -189,8 +193,8 @@ class ShareFixtures:
         if self.session_socket:
             self.session_socket.close()
         self.session_socket = self.connect()
-        self.insist("ShareFetch", 1, {**session, **LIMITS, **acks(self)}, lambda answer: answer["Responses"][0]["Partitions"][0]["AcquiredRecords"],
-                    self.session_socket)
+        self.insist("ShareFetch", 1, {**session, **LIMITS, **acks(self)},
+                    lambda answer: any(topic["Partitions"][0]["AcquiredRecords"] for topic in answer["Responses"]), self.session_socket)
         return {**session, "ShareSessionEpoch": 1}
 
     def idle_share_group(self):
