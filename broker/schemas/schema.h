@@ -4,7 +4,7 @@
  * The reader is the schema of a consumer, the writer the one that a record was produced with. BACKWARD compatibility asks whether the new
  * schema, as reader, reads the old one; FORWARD asks the reverse.
  *
- * Every call is bounded in depth, memory and steps, and gives a message when it meets a bound. */
+ * Every call is bounded in depth, memory and steps, and gives a message when it meets a bound. It needs 1 MiB of stack. */
 #ifndef SKIFF_BROKER_SCHEMAS_SCHEMA_H
 #define SKIFF_BROKER_SCHEMAS_SCHEMA_H
 

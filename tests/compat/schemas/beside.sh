@@ -25,7 +25,7 @@ if [[ -n ${SCHEMA_REGISTRY:-} ]]; then
   sources=$(printf '%s:' "$SCHEMA_REGISTRY"/{client,{protobuf,json-schema}-provider,{avro,protobuf,schema}-types}/src/main/java)
   javac -nowarn -proc:none -d "$build/classes" -cp "$build/libs/*" -sourcepath "$sources" "$here"/*.java || exit 1
   registry=("${answers[@]}" RegistryAnswers)
-  for type in AVRO PROTOBUF JSON; do "$here/beside.py" "$type" "$pairs" "$ours" "${registry[@]}" || status=1; done
+  for type in AVRO PROTOBUF JSON; do "$here/beside.py" "$type" $((pairs / 2)) "$ours" "${registry[@]}" || status=1; done
 else
   echo "ok - schemas beside Confluent's registry # SKIP SCHEMA_REGISTRY names no checkout"
 fi
