@@ -10,6 +10,7 @@
 #             has; finds the cluster in BOOTSTRAP, a name for its topics and groups in PREFIX, a folder in WORK, and
 #             in KILL_LEADER a program (kill-leader.sh). The topic `compacted` has two partitions with COMPACTED_RECORDS records, whose
 #             values are their offsets
+# Clients named registry-* find the URLs of the schema registry in REGISTRY. They run on Skiff only: Apache Kafka has no registry.
 # What it prints goes to $COMPAT_RESULTS/SYSTEM.CLIENT.tap (build/compat/results), from which report.py makes the document. A failure
 # that differences.txt explains is reported as known (todo, in TAP).
 . "$(dirname "${BASH_SOURCE[0]}")/../../integration/lib.sh"
@@ -108,7 +109,9 @@ start_system() { # SYSTEM
     bootstrap=$(cluster bootstrap)
   else
     skiff=$root/build/release/skiff
-    start_cluster 3 "${settings[@]}" --set group.initial.rebalance.delay.ms=0
+    start_cluster 3 --registry 0 "${settings[@]}" --set group.initial.rebalance.delay.ms=0
+    REGISTRY=$(cluster registry)
+    export REGISTRY
   fi
 }
 
@@ -121,6 +124,7 @@ run_system() { # SYSTEM
   COMPACTED_RECORDS=$(<"$work/output")
   export COMPACTED_RECORDS
   for client in "${clients[@]}"; do
+    [[ $1 != kafka || $client != registry-* ]] || continue
     for name in "${only_cases[@]}"; do run_client "$1" "$client" "$name"; done
     COMPAT_CLUSTER=$work/cluster check "$1: three nodes after $client" "$here/kill-leader.sh"
   done
