@@ -208,6 +208,28 @@ START_TEST(a_follower_accepts_batches_larger_than_its_segments)
 }
 END_TEST
 
+START_TEST(of_two_batches_for_one_offset_only_the_first_is_appended)
+{
+    static const int64_t OFFSETS[] = {1, 0, 0, 2};
+    static const enum plog_verdict VERDICTS[] = {PLOG_MISPLACED, PLOG_APPENDED, PLOG_MISPLACED, PLOG_APPENDED};
+    struct bench bench;
+    struct plog_batch batches[COUNT_OF(OFFSETS)];
+    begin(&bench, 7);
+    for (size_t i = 0; i < COUNT_OF(OFFSETS); i++) {
+        batches[i] = wish_batch(&(struct batch_wish){.records = 2, .value_bytes = 10});
+        batches[i].condition = (struct plog_condition){true, OFFSETS[i]};
+    }
+    ck_assert_int_eq(plog_append_leader(bench.log, batches, COUNT_OF(batches), 0), ERR_OK);
+    for (size_t i = 0; i < COUNT_OF(OFFSETS); i++) {
+        ck_assert_int_eq(batches[i].verdict, VERDICTS[i]);
+        if (VERDICTS[i] == PLOG_APPENDED) model_push(&bench.model, buf_slice(batches[i].buf));
+        buf_unref(batches[i].buf);
+    }
+    bench_check_all(&bench);
+    bench_end(&bench);
+}
+END_TEST
+
 START_TEST(a_first_batch_that_straddles_the_start_is_taken_whole)
 {
     struct bench bench;
@@ -911,6 +933,7 @@ int main(void)
         TEST(i_dup_a_retry_gets_the_original_offset),
         TEST(l_order_a_follower_takes_only_what_continues_its_log),
         TEST(a_follower_accepts_batches_larger_than_its_segments),
+        TEST(of_two_batches_for_one_offset_only_the_first_is_appended),
         TEST(a_first_batch_that_straddles_the_start_is_taken_whole),
         TEST_LOOP(a_cut_into_the_first_batch_leaves_an_empty_log_where_it_began, 0, 3),
         TEST(a_full_disk_leaves_the_log_at_its_last_good_batch),
