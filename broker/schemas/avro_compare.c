@@ -30,7 +30,6 @@ static bool avro_reads_field(struct avro_comparison *c, const struct avro_field 
                              const struct place *at)
 {
     const struct avro_field *source = items_find(c->work, writer->by_name, field->name);
-    work_spend(c->work, 1 + field->aliases.count);
     ITEMS_FOR_EACH (c->work, field->aliases, const struct slice, alias) {
         const struct avro_field *other = items_find(c->work, writer->by_name, *alias);
         if (other && source) {
@@ -56,7 +55,6 @@ static bool avro_reads_content(struct avro_comparison *c, const struct avro_type
             ok &= avro_reads_field(c, field, writer, &(struct place){at, field->name});
     } else if (reader->kind == AVRO_ENUM && !reader->default_symbol.p) {
         ITEMS_FOR_EACH (c->work, writer->members, const struct slice, symbol) {
-            work_spend(c->work, 1);
             if (items_find(c->work, reader->by_name, *symbol)) continue;
             ok = AVRO_REFUSE(c, "MISSING_ENUM_SYMBOLS", at, "the enum %.*s of the %s schema has no default and lacks the symbol %.*s",
                              BRIEF(reader->name), c->sides.reader, BRIEF(*symbol));

@@ -252,7 +252,6 @@ static bool js_reads_object(struct js_comparison *c, const struct js_node *reade
 {
     bool ok = true;
     const struct place *properties = AT(at, "properties");
-    work_spend(c->work, reader->properties.count + writer->properties.count + reader->needed_names.count + reader->needed_schemas.count);
     ITEMS_FOR_EACH (c->work, reader->properties, const struct js_member, read) {
         const struct js_member *written = items_find(c->work, writer->properties, read->name);
         bool is_required = items_find(c->work, reader->required, read->name) != NULL;

@@ -260,15 +260,18 @@ static struct slice pb_encode_message(struct work *work, const struct pb_node *m
     return text_slice(&out);
 }
 
-/* The registry does not keep a file's name, and calls each "default". */
+/* The registry does not keep a file's name, and calls each "default". It leaves out an import that a client could not load. */
 struct slice pb_encode_file(struct work *work, const struct pb_node *file)
 {
     struct text out = wire_named(work, SLICE_LITERAL("default"));
     if (file->name.p) wire_put_bytes(&out, FILE_PACKAGE, file->name);
     struct items imports = pb_children(work, file, PB_IMPORT);
+    int64_t index = 0;
     ITEMS_FOR_EACH (work, imports, const struct pb_node, import) {
+        if (import->is_missing) continue;
         wire_put_bytes(&out, FILE_IMPORT, import->name);
-        if (import->import) wire_put_number(&out, import->import == PB_PUBLIC_IMPORT ? FILE_PUBLIC_IMPORT : FILE_WEAK_IMPORT, import_at);
+        if (import->import) wire_put_number(&out, import->import == PB_PUBLIC_IMPORT ? FILE_PUBLIC_IMPORT : FILE_WEAK_IMPORT, index);
+        index++;
     }
     pb_encode_scope(&out, file);
     if (file->syntax) wire_put_bytes(&out, FILE_SYNTAX, slice_str(file->syntax == 3 ? "proto3" : "proto2"));

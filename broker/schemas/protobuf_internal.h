@@ -81,6 +81,7 @@ struct pb_node {
     const struct pb_node *key, *value; /* the fields of a message with the option map_entry */
     struct items fields;               /* a message's, with those of its oneofs, by number */
     struct items messages, oneofs;     /* by name */
+    bool is_missing;                   /* an import that is neither a reference nor built in */
     bool is_built_in;                  /* a file of which only the names are known */
 };
 

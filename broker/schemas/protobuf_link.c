@@ -149,6 +149,18 @@ static struct pb_node *pb_read_file(struct work *work, struct slice text)
     return pb_parse_text(work, pb_print_file(work, pb_decode_file(work, descriptor), false));
 }
 
+static void pb_mark_missing_imports(struct work *work, const struct pb_node *file, const struct schema_source *source)
+{
+    struct items imports = pb_children(work, file, PB_IMPORT);
+    ITEMS_FOR_EACH (work, imports, struct pb_node, import) {
+        struct slice path = import->name;
+        bool found =
+            name_starts_with(path, "google/protobuf/") || name_starts_with(path, "google/type/") || name_starts_with(path, "confluent/");
+        for (size_t i = 0; !found && i < source->reference_count; i++) found = work_same(work, path, source->references[i].name);
+        import->is_missing = !found;
+    }
+}
+
 void *protobuf_parse(struct work *work, const struct schema_source *source)
 {
     struct pb_linker l = {.work = work, .types = work_map(work), .extensions = work_map(work), .candidate = {.work = work}};
@@ -162,6 +174,7 @@ void *protobuf_parse(struct work *work, const struct schema_source *source)
         pb_add_file(&l, pb_read_file(work, source->references[i].text));
     }
     work->reference = SLICE_NULL;
+    pb_mark_missing_imports(work, file, source);
     ITEMS_FOR_EACH (work, l.files, struct pb_node, each) pb_resolve(&l, each, each->name);
     return file;
 }

@@ -213,7 +213,6 @@ static struct items pb_extends_of(struct pb_printer *p, const struct pb_node *no
     if (!p->normalize) return extends;
     ITEMS_FOR_EACH (p->work, extends, const struct pb_node, extend) {
         struct pb_node *block = NULL;
-        work_spend(p->work, joined.count);
         ITEMS_FOR_EACH (p->work, joined, struct pb_node, earlier) {
             if (extend->type.target && earlier->type.target == extend->type.target) block = earlier;
         }

@@ -31,7 +31,6 @@ struct pb_option *pb_add_option(struct work *work, struct items *options, struct
 struct items pb_children(struct work *work, const struct pb_node *node, enum pb_kind kind)
 {
     struct items found = {0};
-    work_spend(work, node->children.count / 4);
     ITEMS_FOR_EACH (work, node->children, struct pb_node, child) {
         if (child->kind == kind) items_add(work, &found, child);
     }

@@ -60,6 +60,12 @@ void work_spend(struct work *work, size_t steps)
     if (work->steps > WORK_STEPS_MAX) work_fail(work, "The schema is too complex: it takes more than %u steps", WORK_STEPS_MAX);
 }
 
+bool work_goes_on(struct work *work)
+{
+    work_spend(work, 1);
+    return !work->failed;
+}
+
 bool work_descend(struct work *work)
 {
     work_spend(work, 1);

@@ -19,9 +19,10 @@ struct items {
     void **at;
     uint32_t count, capacity;
 };
+/* Each round costs a step, so no nesting of these loops escapes the bound. */
 #define ITEMS_FOR_EACH(work, items, type, name)                                                                                            \
     for (uint32_t name##_at = 0, name##_on = 1; name##_on; name##_on = 0)                                                                  \
-        for (type * name; !(work)->failed && name##_at < (items).count && (name = (items).at[name##_at], true); name##_at++)
+        for (type * name; name##_at < (items).count && work_goes_on(work) && (name = (items).at[name##_at], true); name##_at++)
 
 struct work {
     struct arena arena;
@@ -48,6 +49,8 @@ void work_fail(struct work *work, const char *format, ...) PRINTF_LIKE(2, 3);
 int work_brief_size(struct slice text);
 
 void work_spend(struct work *work, size_t steps);
+/* Spends one step. False once the work has failed. */
+bool work_goes_on(struct work *work);
 /* Around each level of a recursion. If work_descend() returns false, the work has failed and work_ascend() is not called. */
 NODISCARD bool work_descend(struct work *work);
 void work_ascend(struct work *work);

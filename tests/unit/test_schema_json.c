@@ -136,6 +136,8 @@ START_TEST(size_depth_and_time_are_bounded)
     const char *constants = row_repeated("{`oneOf`:[", "{`const`:#},", 10000, "false]}");
     expect_verdict(SCHEMA_JSON, constants, constants, NULL);
     expect_verdict(SCHEMA_JSON, row_repeated("{`oneOf`:[", "{`const`:`#`},", 10000, "false]}"), constants, "steps");
+    const char *types = row_repeated("{" MODERN "`type`:[", "`object`,", 20000, "`null`],`dependentRequired`:{");
+    expect_refusal(SCHEMA_JSON, row_repeated(types, "`#`:1,", 20000, "``:1}}"), "steps");
     const char *doubling = row_repeated(row_repeated("", "{`type`:[`array`,`array`],`items`:", 100, "{}"), "}", 100, "");
     expect_verdict(SCHEMA_JSON, doubling, doubling, NULL);
 }

@@ -48,7 +48,7 @@ START_TEST(a_descriptor_keeps_what_the_text_says)
         M3("optional int32 a = 1; oneof o { M m = 2; E e = 3; } map<int32, E> by_id = 4; enum E { A = 0; B = -1; reserved 5 to max; }"),
         M2("optional bytes b = 1 [default = `\\377a`]; repeated group G = 2 { required int32 x = 1; } extensions 9 to max; reserved "
            "`r`;") "extend M { optional string s = 9 [default = `é`]; }",
-        "import public `a`; import weak `b`; option optimize_for = SPEED;" M2(
+        "import public `confluent/meta.proto`; import weak `google/type/date.proto`; option optimize_for = SPEED;" M2(
             "option (confluent.message_meta).tags = `t`;") "service S { rpc R (stream M) returns (M) { option idempotency_level = "
                                                            "IDEMPOTENT; } }",
     };
@@ -56,6 +56,13 @@ START_TEST(a_descriptor_keeps_what_the_text_says)
         const char *descriptor = row_printed(SCHEMA_PROTOBUF, rows[i], SCHEMA_SERIALIZED);
         expect_text(SCHEMA_PROTOBUF, descriptor, SCHEMA_NORMALIZED, row_printed(SCHEMA_PROTOBUF, rows[i], SCHEMA_NORMALIZED));
     }
+}
+END_TEST
+
+START_TEST(a_descriptor_names_only_imports_that_exist)
+{
+    const char *descriptor = row_printed(SCHEMA_PROTOBUF, "import `missing`; import public `ref`;\fpackage lib;", SCHEMA_SERIALIZED);
+    expect_text(SCHEMA_PROTOBUF, descriptor, SCHEMA_CANONICAL, "\nimport public `ref`;\n");
 }
 END_TEST
 
@@ -153,6 +160,7 @@ int main(void)
     const struct test tests[] = {
         TEST(texts_are_those_of_the_registry),
         TEST(a_descriptor_keeps_what_the_text_says),
+        TEST(a_descriptor_names_only_imports_that_exist),
         TEST(entry_messages_come_behind_those_of_the_text),
         TEST(a_descriptor_of_proto3_has_the_constant_0_first),
         TEST(a_wrong_schema_is_explained),

@@ -110,4 +110,7 @@ def pair(rng):
 
 
 def may_differ(question, ours, theirs):
-    return False
+    """The registry counts equal alternatives once. It cannot compare an alternative that has both kinds of dependencies."""
+    lists = [node.get(key) for text, _ in question for node in schemas_in(json.loads(text)) for key in ("allOf", "anyOf", "oneOf", "type")]
+    has_twins = any(parts.count(part) > 1 for parts in lists if isinstance(parts, list) for part in parts)
+    return len(question) == 2 and (has_twins or theirs[0] == "refused" and 'Duplicate key "dependencies"' in theirs[1][0])
