@@ -11,6 +11,7 @@
 #include "broker/coordinator/share_internal.h"
 
 #include "common/assert.h"
+#include "common/mutant.h"
 
 #define WHOLE_TOPIC           (-1)
 #define LEDGER_PARTITIONS_MAX 100000 /* the record must fit into max.message.bytes */
@@ -30,7 +31,7 @@ static void add_ledger_topics(struct held_set *ledger,
 static void add_other_partitions(struct held_set *to, const struct held_set *from)
 {
     uint32_t count = to->count;
-    for (const struct held_partition *held = from->items; held < from->items + from->count; held++)
+    for (const struct held_partition *held = from->items; held != held_set_end(from); held++)
         if (!held_set_find(&(struct held_set){.items = to->items, .count = count}, held->topic_id, held->partition))
             held_set_add(to, held->topic_id, held->partition, held->since_epoch);
     held_set_sort(to);
@@ -61,7 +62,7 @@ static struct share_group_state_partition_metadata_value_topic_partitions_info *
 {
     struct held_set part = {0};
     int32_t topic_count = 0;
-    for (const struct held_partition *held = ledger->items; held < ledger->items + ledger->count; held++)
+    for (const struct held_partition *held = ledger->items; held != held_set_end(ledger); held++)
         if (held->since_epoch == (int32_t)status) held_set_add(&part, held->topic_id, held->partition, 0);
     const struct held_topic *topics = held_set_by_topic(&part, arena, &topic_count);
     struct share_group_state_partition_metadata_value_topic_partitions_info *out = arena_calloc(arena, (size_t)topic_count, sizeof *out);
@@ -105,11 +106,10 @@ static bool is_ready_in(const struct held_set *ledger, struct uuid topic_id, int
 
 int32_t share_ready_count(const struct consumer_group *consumer, const struct known_topic *topic)
 {
-    const struct held_partition *first = held_set_find(&consumer->ledger, topic->id, 0),
-                                *end = consumer->ledger.items + consumer->ledger.count;
+    const struct held_partition *first = held_set_find(&consumer->ledger, topic->id, 0), *end = held_set_end(&consumer->ledger);
     int32_t count = 0;
     while (first && first + count < end && count < topic->partition_count && first[count].partition == count &&
-           first[count].since_epoch == LEDGER_READY)
+           (first[count].since_epoch == LEDGER_READY || MUTANT("share_assigns_unready")))
         count++;
     return count;
 }
@@ -162,7 +162,7 @@ static void begin_order(struct group_shard *shard, struct group *group, struct g
     struct consumer_group *consumer = group->consumer;
     struct share_order *order = &request->order;
     struct held_set topics = order_topics(order, false), ledger = {0}, added = {0};
-    for (const struct held_partition *held = consumer->ledger.items; held < consumer->ledger.items + consumer->ledger.count; held++)
+    for (const struct held_partition *held = consumer->ledger.items; held != held_set_end(&consumer->ledger); held++)
         if (!held_set_find(&topics, held->topic_id, WHOLE_TOPIC) || (!is_erasing && held->partition != WHOLE_TOPIC))
             held_set_add(&ledger, held->topic_id, held->partition, held->since_epoch);
     for (uint32_t i = 0; !is_erasing && i < order->count; i++)
@@ -197,15 +197,23 @@ bool share_make_states(struct group_shard *shard, struct group *group, struct gr
     return is_any_missing;
 }
 
+/* A new topic becomes ready as a whole. Otherwise its other partitions would look like added ones, and begin at 0. */
+static bool is_made_ready(const struct order_partition *done, const struct held_set *failed_topics)
+{
+    bool waits_for_topic = done->start_offset == -1 && !MUTANT("share_topic_half_ready");
+    return !done->error && !(waits_for_topic && held_set_find(failed_topics, done->topic_id, WHOLE_TOPIC));
+}
+
 static void note_order_done(struct group_shard *shard, struct group *group, const struct share_order *order)
 {
     const struct held_set *before = &group->consumer->ledger;
     struct held_set ledger = {0}, topics = order_topics(order, false), failed = order_topics(order, true);
-    for (const struct order_partition *done = order->partitions; !order->is_erasing && done < order->partitions + order->count; done++)
-        if (!done->error) held_set_add(&ledger, done->topic_id, done->partition, LEDGER_READY);
+    for (uint32_t i = 0; !order->is_erasing && i < order->count; i++)
+        if (is_made_ready(&order->partitions[i], &failed))
+            held_set_add(&ledger, order->partitions[i].topic_id, order->partitions[i].partition, LEDGER_READY);
     held_set_sort(&ledger);
     struct held_set kept = {0};
-    for (const struct held_partition *held = before->items; held < before->items + before->count; held++)
+    for (const struct held_partition *held = before->items; held != held_set_end(before); held++)
         if (!order->is_erasing || !held_set_find(&topics, held->topic_id, WHOLE_TOPIC) ||
             held_set_find(&failed, held->topic_id, WHOLE_TOPIC))
             held_set_add(&kept, held->topic_id, held->partition, held->since_epoch);
@@ -219,7 +227,8 @@ static void note_order_done(struct group_shard *shard, struct group *group, cons
 void on_share_report(struct group_shard *shard, struct group_request *request)
 {
     struct group *group = group_get(shard, request->group_id);
-    if (!group_is_of_kind(group, GROUP_KIND_SHARE) || group->consumer->order_token != request->in.share_report->token) {
+    if (!group_is_of_kind(group, GROUP_KIND_SHARE) ||
+        (group->consumer->order_token != request->in.share_report->token && !MUTANT("share_trusts_old_report"))) {
         request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
@@ -344,7 +353,7 @@ void on_share_alter(struct group_shard *shard, struct group_request *request)
         out->responses = CODEC_NEW(&request->arena, alter_share_group_offsets_response_responses, (size_t)in->topics_count);
         for (int32_t i = 0; i < in->topics_count; i++)
             alter_named_topic(shard->config->cluster, &in->topics[i], request, &out->responses[i]);
-        consumer_raise_epoch(shard, group);
+        if (!MUTANT("share_reset_keeps_epoch")) consumer_raise_epoch(shard, group);
         if (request->order.count > 0) begin_order(shard, group, request, false);
     }
     consumer_answer(shard, group, request, error);

@@ -10,6 +10,7 @@
 #             has; finds the cluster in BOOTSTRAP, a name for its topics and groups in PREFIX, a folder in WORK, and
 #             in KILL_LEADER a program (kill-leader.sh). The topic `compacted` has two partitions with COMPACTED_RECORDS records, whose
 #             values are their offsets
+# Clients named registry-* find the URLs of the schema registry in REGISTRY. They run on Skiff only: Apache Kafka has no registry.
 # What it prints goes to $COMPAT_RESULTS/SYSTEM.CLIENT.tap (build/compat/results), from which report.py makes the document. A failure
 # that differences.txt explains is reported as known (todo, in TAP).
 . "$(dirname "${BASH_SOURCE[0]}")/../../integration/lib.sh"
@@ -96,7 +97,9 @@ run_client() { # SYSTEM CLIENT CASE: all its cases if CASE is empty
 # ---- systems ---------------------------------------------------------------------------------------------------------
 start_system() { # SYSTEM
   local settings=(--set offsets.topic.num.partitions=8 --set transaction.state.log.num.partitions=8 --set log.cleaner.backoff.ms=500
-    --set group.consumer.min.heartbeat.interval.ms=500 --set group.consumer.heartbeat.interval.ms=500)
+    --set group.consumer.min.heartbeat.interval.ms=500 --set group.consumer.heartbeat.interval.ms=500
+    --set group.share.min.heartbeat.interval.ms=500 --set group.share.heartbeat.interval.ms=500
+    --set group.share.min.record.lock.duration.ms=1000 --set share.coordinator.state.topic.num.partitions=8)
   work=$cases/$1
   mkdir -p "$work"
   if [[ $1 == kafka ]]; then
@@ -106,7 +109,9 @@ start_system() { # SYSTEM
     bootstrap=$(cluster bootstrap)
   else
     skiff=$root/build/release/skiff
-    start_cluster 3 "${settings[@]}" --set group.initial.rebalance.delay.ms=0
+    start_cluster 3 --registry 0 "${settings[@]}" --set group.initial.rebalance.delay.ms=0
+    REGISTRY=$(cluster registry)
+    export REGISTRY
   fi
 }
 
@@ -119,6 +124,7 @@ run_system() { # SYSTEM
   COMPACTED_RECORDS=$(<"$work/output")
   export COMPACTED_RECORDS
   for client in "${clients[@]}"; do
+    [[ $1 != kafka || $client != registry-* ]] || continue
     for name in "${only_cases[@]}"; do run_client "$1" "$client" "$name"; done
     COMPAT_CLUSTER=$work/cluster check "$1: three nodes after $client" "$here/kill-leader.sh"
   done
