@@ -49,6 +49,7 @@ static void on_leg_arrived(struct env_message *message, int64_t now_us)
 {
     struct errand_leg *leg = leg_of_trip(message);
     struct errand *errand = leg->errand;
+    leg->has_begun = true;
     errand_ref(errand);
     errand->type->begin(leg, now_us);
     errand_unref(errand);
@@ -81,8 +82,16 @@ void errand_start(struct errand *errand)
 
 static struct errand_leg *leg_of_signals(struct env_message *message) { return CONTAINER_OF(message, struct errand_leg, signals.message); }
 static struct errand_leg *leg_of_notes(struct env_message *message) { return CONTAINER_OF(message, struct errand_leg, notes.message); }
-static void drop_signals(struct env_message *message) { errand_unref(leg_of_signals(message)->errand); }
 static void drop_notes(struct env_message *message) { errand_unref(leg_of_notes(message)->errand); }
+
+/* The leg's loop has ended, so a leg that waited there for this signal will never return. */
+static void drop_signals(struct env_message *message)
+{
+    struct errand_leg *leg = leg_of_signals(message);
+    struct errand *errand = leg->errand;
+    if (leg->has_begun && !leg->has_returned) atomic_fetch_sub_explicit(&errand->references, 1, memory_order_relaxed);
+    errand_unref(errand);
+}
 
 static void deliver_signals(struct env_message *message, int64_t now_us)
 {

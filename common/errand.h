@@ -41,7 +41,7 @@ struct errand_leg {
     struct env *env;
     struct env_message trip; /* there and back */
     struct errand_flags signals, notes;
-    bool has_returned; /* the leg's loop's */
+    bool has_begun, has_returned; /* the leg's loop's */
     bool is_back;      /* home's */
 };
 

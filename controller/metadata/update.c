@@ -2,9 +2,12 @@
 
 #include "common/mem.h"
 
+static void drop_update(struct env_message *message) { metadata_update_destroy(metadata_update_of(message)); }
+
 struct metadata_update *metadata_update_create(enum metadata_update_type type, struct buf *bytes, int64_t index)
 {
     struct metadata_update *update = mem_alloc(sizeof *update);
+    update->message.dropped = drop_update;
     update->type = type;
     update->bytes = bytes;
     update->index = index;
@@ -17,6 +20,7 @@ struct metadata_update *metadata_update_create_leader(int32_t leader_id, int64_t
 {
     size_t host_size = strlen(host) + 1;
     struct metadata_update *update = mem_alloc(sizeof *update + host_size);
+    update->message.dropped = drop_update;
     update->type = METADATA_UPDATE_LEADER;
     update->leader_id = leader_id;
     update->term = term;
