@@ -458,7 +458,7 @@ START_TEST(tools_are_told_what_is_served)
         ck_assert(tool_request(&cluster, 0, API_API_VERSIONS, version, is_served ? version : 0, &request, &response));
         ck_assert_int_eq(response.error_code, is_served ? KAFKA_NONE : KAFKA_UNSUPPORTED_VERSION);
         ck_assert_int_eq(response.api_keys_count, is_served ? 23 : 1);
-        ck_assert_int_eq(response.finalized_features_count, version >= 3 && is_served ? 5 : 0);
+        ck_assert_int_eq(response.finalized_features_count, version >= 3 && is_served ? 7 : 0);
     }
     ck_assert_msg(!tool_request(&cluster, 0, API_METADATA, 1, 1, NULL, NULL), "a broker's API ends the connection");
     ck_assert_msg(!tool_request(&cluster, 0, API_DESCRIBE_CLUSTER, 1, 1, NULL, NULL), "so does a request without a body");
