@@ -2,6 +2,7 @@
  *
  * Only topics that the metadata names as deleted are touched. One that it merely does not know may be new, or lost by `skiff recover`. */
 #include "broker/partitions/tier_internal.h"
+#include "broker/tier/catalog_key.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "common/str.h"
@@ -55,29 +56,33 @@ static void on_topic_found_empty(struct tier_reaper *reaper, int64_t now_us)
     topic->look_at_us = now_us + TIER_GRACE_INTERVALS * tier_interval_us(reaper->tiers);
 }
 
-/* Keys come in byte order, so a partition's segments may go before its manifest. Nobody reads them any more. */
+/* The description of the topic goes first. Otherwise a restore could find the topic, but not all of its objects. */
 static void on_reaper_call(struct store_call *call, enum err err, int64_t now_us)
 {
     struct tier_reaper *reaper = CONTAINER_OF(call, struct tier_reaper, call);
-    struct slice key;
+    struct slice key = SLICE_NULL;
     if (err) {
         tiers_report(reaper->tiers, call->key, call->reason);
         pause_reaper(reaper, tier_backoff_us(2));
         return;
     }
-    if (call->verb == STORE_LIST) {
+    bool is_new_page = call->verb == STORE_LIST;
+    if (is_new_page) {
         reaper->page = call->bytes;
         reaper->rest = buf_slice(call->bytes);
         if (reaper->rest.n == 0) on_topic_found_empty(reaper, now_us);
     }
-    if (!str_split(&reaper->rest, '\n', &key) || key.n == 0) {
+    if (reaper->rest.n == 0 || (!is_new_page && !str_split(&reaper->rest, '\n', &key))) {
         pause_reaper(reaper, 0);
         return;
     }
     reaper->current->empty_looks = 0;
     reaper->current->was_final = false;
     *call = (struct store_call){.verb = STORE_DELETE, .done = on_reaper_call};
-    (void)snprintf(call->key, sizeof call->key, "%.*s", SLICE_ARG(key));
+    if (is_new_page)
+        catalog_topic_key(reaper->tiers->manager->image->cluster_id, reaper->current->cleared.wanted.key.topic_id, call->key);
+    else
+        (void)snprintf(call->key, sizeof call->key, "%.*s", SLICE_ARG(key));
     store_begin(reaper->tiers->store, call);
 }
 
