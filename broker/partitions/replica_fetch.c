@@ -133,17 +133,13 @@ static int32_t preferred_replica(const struct replica_fetch *request, const stru
 }
 
 /* Whether the client's log diverges from ours: its last epoch ended earlier in our log, or is not there. The answer is that of KIP-595. */
-static bool find_divergence(const struct replica_fetch *request, const struct replica *replica, const struct fetch_position *position,
-                            struct fetch_result *result)
+static bool find_divergence(const struct replica *replica, const struct fetch_position *position, struct fetch_result *result)
 {
     if (position->last_fetched_epoch < 0 || is_in_store(replica, position)) return false;
     plog_epoch_end(replica->log, position->last_fetched_epoch, &result->diverging_epoch, &result->diverging_end_offset);
     /* A compacted log may start in a gap, whose epochs it has never seen. So it cannot confirm what a follower has there. */
     bool is_in_first_gap = plog_gaps_end(replica->log) > 0 && plog_epoch_at(replica->log, result->diverging_end_offset - 1) < 0;
     if (is_in_first_gap) result->diverging_end_offset = min_i64(result->diverging_end_offset, plog_start(replica->log));
-    bool is_at_start = is_follower(request) && position->offset == replica->partition.log_start;
-    if (is_at_start && replica_tier_doubts_follower(replica, request->replica_id, position->last_fetched_epoch))
-        result->diverging_end_offset = position->offset - 1;
     result->is_diverging = result->diverging_epoch < position->last_fetched_epoch || result->diverging_end_offset < position->offset;
     return result->is_diverging;
 }
@@ -166,7 +162,7 @@ static const struct replica *begin_result(struct replica_fetch *request, const s
     enum kafka_error error =
         replica ? check_access(request, replica, position) : replica_absent_error(m, position->target.topic_id, position->target.partition);
     ASSERT(replica || (error != KAFKA_NONE && error != KAFKA_OFFSET_OUT_OF_RANGE));
-    bool is_diverging = error == KAFKA_NONE && find_divergence(request, replica, position, result);
+    bool is_diverging = error == KAFKA_NONE && find_divergence(replica, position, result);
     if (error == KAFKA_NONE && !is_diverging && position->offset > replica->partition.log_end)
         error = error_beyond_end(request, replica, position);
     result->error = error;
@@ -531,7 +527,7 @@ static void note_follower(struct replica_fetch *request, struct fetch_entry *ent
                        .offset = position->offset,
                        .log_start = position->log_start,
                        .is_full = is_without_space(request, position),
-                       .is_matching = !find_divergence(request, replica, position, &unused)},
+                       .is_matching = !find_divergence(replica, position, &unused)},
     };
     const struct partition *p = &replica->partition;
     if (position->offset < p->log_end && position->offset == p->replicas[partition_find(p, request->replica_id)].end_offset)

@@ -123,20 +123,8 @@ int64_t replica_tiered_first_offset(const struct replica *replica)
 
 int64_t replica_tier_followed_start(const struct replica *replica, int64_t leader_start)
 {
-    const struct replica_tier *tier = tier_part(replica)->tier;
-    if (!tier || MUTANT("tier_follows_local_start")) return leader_start;
-    return tier_awaits_state(tier) ? 0 : tier->state.is_on ? min_i64(leader_start, tier->state.start) : leader_start;
-}
-
-/* A member of the ISR has the committed history, and must not depend on the store. */
-bool replica_tier_doubts_follower(const struct replica *replica, int32_t follower_id, int32_t last_epoch)
-{
-    const struct partition *p = &replica->partition;
     const struct image_tier *state = replica_tier_state(replica);
-    int32_t at = partition_find(p, follower_id);
-    if (!replica_is_offloaded(replica) || at < 0 || (p->isr >> at & 1) || MUTANT("tier_trusts_follower_at_start")) return false;
-    if (p->log_start < p->log_end && plog_epoch_at(replica->log, p->log_start) == last_epoch) return false;
-    return last_epoch != (p->log_start == state->end ? state->last_epoch : replica_tier_epoch_at(replica, p->log_start - 1));
+    return state->is_on && !MUTANT("tier_follows_local_start") ? min_i64(leader_start, state->end) : leader_start;
 }
 
 /* ---- reading ---- */

@@ -51,11 +51,8 @@ static inline bool replica_is_offloaded(const struct replica *replica)
 /* For DeleteRecords and retention at the leader. True: the start is raised in the metadata, and the log follows then. False: the caller
  * moves the log's start itself. */
 bool replica_tier_raise_start(const struct replica *replica, int64_t offset);
-/* How far a follower may move its log's start when its leader's is at `leader_start`. The leader's may be above the partition's. */
+/* How far a follower may move its log's start when its leader's is at `leader_start`. The leader may know of a later end of the store. */
 int64_t replica_tier_followed_start(const struct replica *replica, int64_t leader_start);
-/* For a leader whose follower's log ends exactly where its own starts, with a record of `last_epoch`. The log has no epochs below its
- * start, but the records there still count. True: the follower's may be of another history. */
-bool replica_tier_doubts_follower(const struct replica *replica, int32_t follower_id, int32_t last_epoch);
 
 /* ---- reading below partition.log_start. ERR_AGAIN: the replica's fetches and look-ups are woken when it is worth trying again ---- */
 

@@ -110,14 +110,13 @@ static bool restart_from_seed(struct replica_tier *tier, int64_t offset)
 
 enum tier_restart replica_tier_restart(const struct replica *replica, int64_t offset, int64_t leader_start)
 {
-    struct replica_tier *tier = tier_part(replica)->tier;
     const struct image_tier *state = replica_tier_state(replica);
     /* The leader knows of a later end than this node's metadata, or is about to commit one. */
-    if (tier && (state->is_on || tier_awaits_state(tier)) && leader_start > state->end) return TIER_RESTART_LATER;
+    if (state->is_on && leader_start > state->end) return TIER_RESTART_LATER;
     /* A compacted log takes all that the leader has: one that is partly in the store only lets no tombstone go. */
     if (replica->settings->log.is_compacted) return TIER_RESTART_PLAIN;
     if (!tier_has_records(state) || offset <= state->start || offset > state->end) return TIER_RESTART_PLAIN;
-    return restart_from_seed(tier, offset) ? TIER_RESTART_DONE : TIER_RESTART_LATER;
+    return restart_from_seed(tier_part(replica)->tier, offset) ? TIER_RESTART_DONE : TIER_RESTART_LATER;
 }
 
 /* A replica that was in sync always does. */

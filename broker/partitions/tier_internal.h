@@ -60,11 +60,6 @@ static inline struct tier_name tier_manifest_name(const struct image_tier *state
 }
 static inline bool tier_has_records(const struct image_tier *state) { return state->is_on && state->start < state->end; }
 static inline int64_t tier_interval_us(const struct tiers *tiers) { return tiers->manager->options.tier.interval_ms * 1000; }
-/* Whether the leader may have copied records of which this node's metadata knows nothing yet, not even that tiering has begun. */
-static inline bool tier_awaits_state(const struct replica_tier *tier)
-{
-    return !tier->state.is_on && tier->replica->settings->is_tiered && tier->tiers->store;
-}
 /* The manifest that `state` names. NULL: it is being loaded. */
 const Skiff__TierManifest *tier_current_manifest(struct replica_tier *tier);
 /* The same, but an older one will do if it reaches beyond `offset`. */

@@ -353,6 +353,32 @@ START_TEST(o_seed_a_new_replica_knows_a_retry_of_a_stored_batch)
 }
 END_TEST
 
+/* Only a replica whose log starts no lower than its leader's may join the ISR. */
+START_TEST(p_isr_a_follower_with_more_local_records_than_its_leader_joins)
+{
+    begin_tiered(3, (int32_t[]){0}, 1);
+    set_topic("local.retention.bytes", "-2");
+    produce_more(10);
+    AWAIT(tier_state().end == awaited);
+    CHECK_EQ(fixture_reassign(f, TOPIC, (int32_t[]){0, 1}, 2), KAFKA_NONE);
+    AWAIT(replica_on(0).isr_count == 2);
+    ck_assert_int_eq(replica_on(1).local_start, 0);
+    set_topic("local.retention.bytes", "0");
+    produce_and_offload(10);
+    set_topic("local.retention.bytes", "-2");
+    produce_more(10);
+    AWAIT(tier_state().end == awaited);
+    CHECK_EQ(fixture_reassign(f, TOPIC, (int32_t[]){2, 1}, 2), KAFKA_NONE);
+    AWAIT(replica_on(2).role == PARTITION_LEADER);
+    ck_assert_int_eq(replica_on(2).local_start, 30);
+    sim_node_crash(f->nodes[1].host.node, SIM_CRASH_PROCESS);
+    AWAIT(replica_on(2).isr_count == 1);
+    sim_node_start(f->nodes[1].host.node);
+    AWAIT(replica_on(2).isr_count == 2);
+    fixture_end(f);
+}
+END_TEST
+
 /* The old leader's log ends exactly where the new one's starts, so no epoch of the logs shows that their last records differ. */
 START_TEST(o_history_a_follower_does_not_keep_other_records_below_its_leaders_start)
 {
@@ -363,7 +389,13 @@ START_TEST(o_history_a_follower_does_not_keep_other_records_below_its_leaders_st
     AWAIT(replica_on(1).role == PARTITION_LEADER);
     ask_node(1);
     produce_and_offload(5);
+    set_topic("local.retention.bytes", "-2"); /* an empty log would still know its last epoch */
+    produce_more(1);
+    sim_store_faults(f->sim)->refused = 1;
     sim_net_heal(f->sim);
+    sim_run_for(f->sim, 5 * SIM_SECOND);
+    ck_assert_uint_eq(replica_on(1).isr_count, 1);
+    sim_store_faults(f->sim)->refused = 0;
     AWAIT(replica_on(1).isr_count == 2);
     move_to_node(0);
     ck_assert_int_eq(produce_as(PRODUCER, 9, -1), 9);
@@ -426,6 +458,7 @@ int main(void)
         TEST_LOOP(o_whole_a_leader_adopts_the_newest_manifest_that_has_its_objects, 0, 2),
         TEST(a_leader_whose_manifest_is_lost_deletes_nothing),
         TEST_LOOP(o_seed_a_new_replica_knows_a_retry_of_a_stored_batch, 0, 3),
+        TEST(p_isr_a_follower_with_more_local_records_than_its_leader_joins),
         TEST(o_history_a_follower_does_not_keep_other_records_below_its_leaders_start),
         TEST(o_tidy_tiering_is_turned_off_and_on_again),
         TEST(o_tidy_a_leader_that_missed_the_deletion_leaves_nothing),
