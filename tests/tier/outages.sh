@@ -42,10 +42,12 @@ must "and is killed" cluster kill "$victim"
 check "the next leader copies these records" await_slowly offset_is years earliest-local '> 45000'
 must "the first one comes back" come_back "$victim"
 check "there is no orphan" await_slowly is_tidy
+must "it leads again" await_slowly lead_from "$victim" years
+must "and is paused" cluster pause "$victim"
 must "then its old write arrives" s3 heal
-must "and makes one" await 20 eval '! is_tidy'
-must "at the latest the next leader" await_slowly lead_from "$victim" years
-check "deletes it" await_slowly is_tidy
+must "and makes an orphan" await 20 eval '! is_tidy'
+must "the leader goes on" cluster resume "$victim"
+check "and deletes it" await_slowly is_tidy
 
 for mode in wrong_bytes cut unanswered; do must "a tenth of the calls: $mode" s3 "fail?mode=$mode&rate=0.1"; done
 must "records come" send_numbered years 50000 60000
