@@ -42,7 +42,7 @@ def ask_moto(url, service, method, **form):
         return answer.read().decode()
 
 
-def test_moto_keeps_the_contract_and_accepts_our_signatures(kit):
+def test_moto_keeps_the_contract_and_the_records_of_a_cluster(kit):
     endpoint = start_moto(kit)
     ask_moto(f"{endpoint}/skiff", "s3", "PUT")
     ask_moto(endpoint, "iam", "POST", Action="CreateUser", UserName="u")
@@ -51,7 +51,10 @@ def test_moto_keeps_the_contract_and_accepts_our_signatures(kit):
     key_id, secret = (re.search(f"<{name}>(.*?)<", keys)[1] for name in ("AccessKeyId", "SecretAccessKey"))
     kit.store_at(endpoint, f"key={key_id}").expect("get k", "DENIED .*SignatureDoesNotMatch")
     kit.store_at(endpoint, f"key={key_id}", f"secret={secret}", url="s3://other").expect("get k", "IO Create the bucket")
-    kit.check_contract("s3://skiff/p", AWS_ENDPOINT_URL=endpoint, AWS_ACCESS_KEY_ID=key_id, AWS_SECRET_ACCESS_KEY=secret)
+    variables = {"AWS_ENDPOINT_URL": endpoint, "AWS_ACCESS_KEY_ID": key_id, "AWS_SECRET_ACCESS_KEY": secret}
+    kit.check_contract("s3://skiff/p", **variables)
+    subprocess.run([f"{ROOT}/tests/tier/any_s3.sh", "s3://skiff/cluster"], stdout=sys.stderr, check=True,
+                   env=kit.environment(PATH=os.environ["PATH"], **variables))
 
 
 def test_a_call_that_stalls_times_out_and_an_idle_thread_ends(kit):

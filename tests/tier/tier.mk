@@ -9,7 +9,7 @@ $(STORE_PROGRAMS): $(B)/store-%: $(B)/tests/tier/store_%.o $(B)/libio.a $(B)/lib
 check-build: $(STORE_PROGRAMS)
 CHECK_RUN += $(STORE_TESTS)
 check-run check-stores: export STORE_TOOLS = $(B)
-check-stores: $(STORE_PROGRAMS) ## the directory and S3 as object stores: also timeouts, 2 GiB, and moto's S3
+check-stores: all $(B)/admin $(B)/probe $(STORE_PROGRAMS) ## the directory and S3 as object stores: also timeouts, 2 GiB, and moto's S3
 	tests/run.sh -t 900 $(STORE_TESTS) tests/tier/stores_long.py
 NIGHTLY += check-stores
 .PHONY: check-stores

@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# Three nodes with the store that the argument names, and Amazon's variables in the environment. stores_long.py runs it against moto.
+url=${1:?usage: any_s3.sh s3://BUCKET/PREFIX}
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+
+start_tiered_cluster 3 "$url"
+must "a tiered topic" admin create years 1 3 "${tiered[@]}" segment.ms=500
+must "gets records" send_numbered years 0 20000
+must "which leave the brokers" await_slowly offset_is years earliest-local '== 20000'
+victim=$(leader_of 0 years 0)
+must "the leader is killed" cluster kill "$victim"
+must "more records come" send_numbered years 20000 30000
+must "and are copied" await_slowly offset_is years latest-tiered '== 29999'
+check "all are read" has_numbered years 0 30000
+check "a restore finds them" await_slowly shows 'years.*30000' "$skiff" restore --verify "$url"
+must "the topic is deleted" tool topics --delete --topic years
+check "and gone from the store" await_slowly eval '! shows years "$skiff" restore --verify "$url"'
