@@ -163,9 +163,16 @@ class ShareFixtures:
     has_shared_topic = False
     session_socket = None
 
+    def remove_quotas(self):
+        """Earlier cases leave some, which would hold fetches back."""
+        entries = self.must("DescribeClientQuotas", 1, {"Components": []})["Entries"]
+        self.insist("AlterClientQuotas", 1, {"Entries": [
+            {"Entity": entry["Entity"], "Ops": [{"Key": value["Key"], "Remove": True} for value in entry["Values"]]} for entry in entries]})
+
     def set_up_shared_topic(self):
         if self.has_shared_topic:
             return
+        self.remove_quotas()
         self.ids[TOPIC] = self.must("CreateTopics", 7, w.create(self, "=" + TOPIC))["Topics"][0]["TopicId"]
         for _ in range(2):
             self.insist("Produce", 9, w.produce(self, 9, w.batch((b"a", b"b", b"c")), TOPIC))
