@@ -53,7 +53,8 @@ class Member:
     def ask(self, *words):
         print(*words, file=self.process.stdin, flush=True)
         line = self.process.stdout.readline()
-        expect(line, f"the worker has ended at `{words[0]}`")
+        if not line:
+            raise kit.Failure(f"the worker has ended at `{words[0]}` with status {self.process.wait()}")
         return line.split()
 
     def poll(self):
@@ -242,12 +243,15 @@ def dead_letters(queue):
     queue.create(of_group={"share.delivery.count.limit": "2", "errors.deadletterqueue.topic.name": topic, "errors.deadletterqueue.copy.record.enable": "true"})
     queue.write(10)
     queue.work_off(queue.member(), choose=lambda d: {2: "reject", 6: "release"}.get(d.offset, "accept"))
-    answer = ask_any(queue.peers, "Fetch", 12, wire_cases.fetch(None, 12, topic))
+
+    def read_letters():
+        answer = ask_any(queue.peers, "Fetch", 12, wire_cases.fetch(None, 12, topic))
+        return sorted(records_of(answer["Responses"][0]["Partitions"][0]["Records"]), key=lambda letter: letter[1])
+    wait_for("a letter is missing", lambda: len(read_letters()) >= 2, lambda: time.sleep(0.05))
     expected = [("key", offset, {"__dlq.errors.topic": queue.name, "__dlq.errors.partition": "0", "__dlq.errors.offset": offset,
                                  "__dlq.errors.group": queue.name, "__dlq.errors.delivery.count": count, "__dlq.errors.message": message})
                 for offset, count, message in (("2", "1", "Offset rejected by client."), ("6", "2", "Offset delivery count exceeded the threshold."))]
-    letters = sorted(records_of(answer["Responses"][0]["Partitions"][0]["Records"]), key=lambda letter: letter[1])
-    expect(letters == expected, f"the letters are {letters}")
+    expect(read_letters() == expected, f"the letters are {read_letters()}")
 
 
 def delayed(queue):
