@@ -16,6 +16,7 @@ struct held_record {
     bool is_gap;  /* the answer had no record at the offset, or a marker */
     bool is_sent; /* the request under way acknowledges it as `type` */
     enum model_ack type;
+    int64_t busy_until_us; /* until then the member works on it, and only renews its lock */
 };
 
 struct share_link {

@@ -13,6 +13,7 @@
 #define IDLE_US            (60 * SIM_MS)
 #define RECORDS_MAX        20 /* that a fetch asks for */
 #define POISON_EVERY       37 /* every member releases such an offset */
+#define SLOW_EVERY         41 /* the first delivery of such an offset takes longer than a lock lasts */
 #define SESSION_CLOSE      (-1)
 
 #define HELD_FOR_EACH(link, held) for (struct held_record *held = (link)->held; held < (link)->held + (link)->held_count; held++)
@@ -128,6 +129,8 @@ static void take_shared_records(struct share_link *link, uint32_t partition, con
                                   &link->asking[partition]);
             if (!held && link->held_count < SHARE_HELD_MAX) held = &link->held[link->held_count++];
             if (held) *held = (struct held_record){partition, offset, range->delivery_count, .is_gap = true};
+            if (held && offset % SLOW_EVERY == SLOW_EVERY - 1 && range->delivery_count == 1)
+                held->busy_until_us = link->asking[partition].at_us + share_history_of(member)->lock_ms * SIM_MS * 5 / 4;
         }
     }
     qsort(link->held, link->held_count, sizeof *link->held, compare_held_records);
@@ -219,11 +222,16 @@ struct ack_list {
     int32_t batch_count, type_count;
 };
 
+static bool is_being_worked_on(const struct share_link *link, const struct held_record *held)
+{
+    return !link_workload(link)->is_stopping && sim_now_us(link_workload(link)->sim) < held->busy_until_us;
+}
+
 static enum model_ack draw_ack_type(struct share_link *link, const struct held_record *held, bool may_renew)
 {
     uint64_t dice = prng_below(link_prng(link), 100);
     if (held->is_gap) return MODEL_GAP;
-    if (may_renew && dice < 50) return MODEL_RENEW;
+    if (may_renew && (dice < 50 || is_being_worked_on(link, held))) return MODEL_RENEW;
     if (held->offset % POISON_EVERY == POISON_EVERY - 1 || dice >= 92) return MODEL_RELEASE;
     return dice >= 88 ? MODEL_REJECT : MODEL_ACCEPT;
 }
@@ -248,6 +256,7 @@ static void decide_about_records(struct share_link *link, uint32_t partition, bo
     list->batch_count = list->type_count = 0;
     HELD_FOR_EACH (link, held) {
         if (held->partition != partition || link->session_epoch == 0 || prng_chance(link_prng(link), 1, 10)) continue;
+        if (!may_renew && is_being_worked_on(link, held)) continue;
         const struct shared_record *record = share_history_record(history, held_place(link, held));
         link->must_succeed[partition] &=
             record->holder == member->number && record->held_until_us > link->asking[partition].at_us + SHARE_WAY_US;
