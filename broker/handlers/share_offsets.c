@@ -167,8 +167,8 @@ static bool add_offsets_group(struct offsets_exchange *x, struct describe_share_
     if (!shard) return true;
     if (is_all) group_shard_share_topics(shard, &call->arena, &asked);
     group->topics = arena_calloc(&call->arena, (size_t)asked.topics_count, sizeof *group->topics);
-    for (const struct describe_share_group_offsets_request_topics *topic = asked.topics; topic < asked.topics + asked.topics_count;
-         topic++) {
+    for (int32_t t = 0; t < asked.topics_count; t++) {
+        const struct describe_share_group_offsets_request_topics *topic = &asked.topics[t];
         bool is_allowed = (is_all ? access_would_allow : access_allows)(&call->access, ACL_DESCRIBE, ACL_TOPIC, topic->topic_name);
         if ((is_allowed || !is_all) && !add_offsets_topic(x, group, topic, is_allowed)) return false;
     }

@@ -105,10 +105,10 @@ void state_wire_take(const void *response, struct state_request *request)
 #define TAKE_EACH(name, op_, ...)                                                                                                          \
     do {                                                                                                                                   \
         const struct name##_request *in = message;                                                                                         \
-        for (const struct name##_request_topics *topic = in->topics; topic < in->topics + in->topics_count; topic++)                       \
-            for (const struct name##_request_partitions *part = topic->partitions; part < topic->partitions + topic->partitions_count;     \
-                 part++) {                                                                                                                 \
-                struct state_request request = {.op = (op_), .key = {in->group_id, topic->topic_id, part->partition}};                     \
+        for (int32_t t = 0; t < in->topics_count; t++)                                                                                     \
+            for (int32_t p = 0; p < in->topics[t].partitions_count; p++) {                                                                 \
+                const struct name##_request_partitions *part = &in->topics[t].partitions[p];                                               \
+                struct state_request request = {.op = (op_), .key = {in->group_id, in->topics[t].topic_id, part->partition}};              \
                 __VA_ARGS__;                                                                                                               \
                 take(context, request);                                                                                                    \
             }                                                                                                                              \

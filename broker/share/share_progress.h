@@ -13,7 +13,7 @@ enum delivery_state {
     DELIVERY_ARCHIVING, /* on its way to the dead-letter topic */
     DELIVERY_ARCHIVED,
 };
-static inline bool delivery_is_over(int state) { return state == DELIVERY_ACCEPTED || state == DELIVERY_ARCHIVED; }
+static inline bool delivery_is_over(int64_t state) { return state == DELIVERY_ACCEPTED || state == DELIVERY_ARCHIVED; }
 
 /* The fields have the names of Kafka's messages. */
 struct share_range {

@@ -72,12 +72,12 @@ static void take_share_offsets(struct client *client, const struct describe_shar
 {
     struct shared_group *group = &client->workload->shares->groups[client->shares->watched_group];
     uint32_t count = 0;
-    for (const struct describe_share_group_offsets_response_topics *topic = answer->topics; topic < answer->topics + answer->topics_count;
-         topic++)
-        for (int32_t i = 0; i < topic->partitions_count; i++) {
-            if (topic->partitions[i].error_code) continue;
-            uint32_t partition = share_partition_number(client->workload, topic->topic_id, topic->partitions[i].partition_index);
-            group->partitions[partition].start = topic->partitions[i].start_offset;
+    for (int32_t t = 0; t < answer->topics_count; t++)
+        for (int32_t i = 0; i < answer->topics[t].partitions_count; i++) {
+            const struct describe_share_group_offsets_response_partitions *found = &answer->topics[t].partitions[i];
+            if (found->error_code) continue;
+            group->partitions[share_partition_number(client->workload, answer->topics[t].topic_id, found->partition_index)].start =
+                found->start_offset;
             count++;
         }
     group->is_described |= count == client->workload->partition_count;

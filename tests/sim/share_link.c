@@ -157,11 +157,10 @@ static bool see_link_error(struct share_link *link, int16_t error, bool is_of_ac
 static bool on_share_fetched(struct share_link *link, const struct share_fetch_response *response)
 {
     bool must_pause = false;
-    for (const struct share_fetch_response_responses *topic = response->responses; topic < response->responses + response->responses_count;
-         topic++)
-        for (const struct share_fetch_response_partitions *answer = topic->partitions; answer < topic->partitions + topic->partitions_count;
-             answer++) {
-            uint32_t partition = share_partition_number(link_workload(link), topic->topic_id, answer->partition_index);
+    for (int32_t t = 0; t < response->responses_count; t++)
+        for (int32_t i = 0; i < response->responses[t].partitions_count; i++) {
+            const struct share_fetch_response_partitions *answer = &response->responses[t].partitions[i];
+            uint32_t partition = share_partition_number(link_workload(link), response->responses[t].topic_id, answer->partition_index);
             end_link_acks(link, partition, answer->acknowledge_error_code);
             take_shared_records(link, partition, answer);
             must_pause |= see_link_error(link, answer->error_code, false);
