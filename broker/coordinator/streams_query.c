@@ -45,7 +45,8 @@ partitions_of_tasks(const struct topology *topology, const struct held_set *task
     int32_t list_count = 0;
     size_t capacity = 0;
     const struct task_list *lists = streams_task_lists(topology, tasks, role, arena, &list_count);
-    for (int32_t i = 0; i < list_count; i++) capacity += (size_t)lists[i].part->input_count;
+    for (const struct task_list *list = lists; list < lists + list_count; list++)
+        for (int32_t i = 0; i < list->part->input_count; i++) capacity += list->partitions[0] < list->part->inputs[i]->found;
     struct streams_group_heartbeat_response_topic_partition *out = arena_calloc(arena, capacity, sizeof *out);
     for (const struct task_list *list = lists; list < lists + list_count; list++)
         for (int32_t i = 0; i < list->part->input_count; i++) {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Apache Kafka's DumpLogSegments decodes what our coordinators store for Kafka's Java clients: transactions of version 2, their offsets,
-# and a group of the consumer protocol. `skiff dump-log` prints the same.
+# a group of the consumer protocol, and a streams group. `skiff dump-log` prints the same.
 . "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
@@ -17,10 +17,12 @@ decode() { # TOPIC DECODER
 }
 holds() { check "it finds $1" grep -qE -- "$2" "$work/theirs"; } # WHAT REGEX
 
-start_cluster 1 --set transaction.state.log.num.partitions=1 --set offsets.topic.num.partitions=1
+start_cluster 1 --set transaction.state.log.num.partitions=1 --set offsets.topic.num.partitions=1 --set group.streams.num.standby.replicas=1
 must "a topic" "$tools/skiff" topics --bootstrap-server "$bootstrap" --create --topic events --partitions 2
 must "a member commits offsets in transactions" kafka_java -XX:TieredStopAtLevel=1 "$root/tests/compat/CoordinatorLogs.java" "$bootstrap"
 must "the last one is complete" await 30 shows CompleteCommit "$tools/skiff" transactions --bootstrap-server "$bootstrap" list
+must "a streams group has its inputs" eval '"$tools/admin" "$bootstrap" create words 4 1 && "$tools/admin" "$bootstrap" create names 2 1'
+must "and its members get tasks" python3 "$root/tests/integration/streams_member.py" "$bootstrap" settle a b
 must "the node stops" cluster stop
 
 decode __transaction_state --transaction-log-decoder
@@ -36,5 +38,11 @@ holds "the target's epoch" '"type":"6".*"assignmentEpoch":[1-9]'
 holds "the member's target" '"type":"7".*"partitions":\[0,1\]'
 holds "what the member has" '"type":"8".*"assignedPartitions":.*"partitions":\[0,1\]'
 holds "that it left" '"type":"5".*<DELETE>'
+holds "the topology" '"type":"23".*"stateChangelogTopics":\[\{"name":"counting-changelog"'
+holds "that it is ready" '"type":"17".*"validatedTopologyEpoch":0.*"num.standby.replicas","value":"1"'
+holds "a stream thread" '"type":"19".*"processId":"a","userEndpoint":\{"host":"a","port":80\}'
+holds "the epoch of the threads' targets" '"type":"20".*"assignmentEpoch":[1-9]'
+holds "a thread's target" '"type":"21".*"standbyTasks":\[\{"subtopologyId":"1"'
+holds "its tasks" '"type":"22".*"state":1,"activeTasks":\[\{"subtopologyId":"0".*"assignmentEpochs"'
 same "each offset is followed by its marker" "41 ABORT 42 COMMIT" \
   "$(sed -nE 's/.*("offset":|endTxnMarker: )([0-9A-Z]+).*/\2/p' "$work/theirs" | xargs)"

@@ -19,7 +19,6 @@ switching_on() {
   matches "nor have a bad name" '^130 Topic names a/b are not valid' "$(member refusal a counting a/b)"
   must "the group gets settings" run configs --alter --entity-type groups --entity-name counting \
     --add-config streams.num.standby.replicas=1,streams.initial.rebalance.delay.ms=0,streams.assignment.interval.ms=0
-  describe >/dev/null # creates the topic of the coordinators
 }
 
 creating_topics() {

@@ -72,4 +72,5 @@ def refusal(*arguments):
 
 if __name__ == "__main__":
     PEERS = [Peer(address) for address in sys.argv[1].split(",")]
+    ask_any(PEERS, "FindCoordinator", 3, {"Key": "counting"})  # creates the topic of the coordinators
     globals()[sys.argv[2]](*sys.argv[3:])
