@@ -24,6 +24,7 @@ class_of() {
     kafka-consumer-groups) echo org.apache.kafka.tools.consumer.group.ConsumerGroupCommand ;;
     kafka-console-share-consumer) echo org.apache.kafka.tools.consumer.ConsoleShareConsumer ;;
     kafka-share-groups) echo org.apache.kafka.tools.consumer.group.ShareGroupCommand ;;
+    kafka-streams-groups) echo org.apache.kafka.tools.streams.StreamsGroupCommand ;;
     kafka-groups) echo org.apache.kafka.tools.GroupsCommand ;;
     kafka-verifiable-consumer) echo org.apache.kafka.tools.VerifiableConsumer ;;
     kafka-verifiable-producer) echo org.apache.kafka.tools.VerifiableProducer ;;

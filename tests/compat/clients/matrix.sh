@@ -99,7 +99,9 @@ start_system() { # SYSTEM
   local settings=(--set offsets.topic.num.partitions=8 --set transaction.state.log.num.partitions=8 --set log.cleaner.backoff.ms=500
     --set group.consumer.min.heartbeat.interval.ms=500 --set group.consumer.heartbeat.interval.ms=500
     --set group.share.min.heartbeat.interval.ms=500 --set group.share.heartbeat.interval.ms=500
-    --set group.share.min.record.lock.duration.ms=1000 --set share.coordinator.state.topic.num.partitions=8)
+    --set group.share.min.record.lock.duration.ms=1000 --set share.coordinator.state.topic.num.partitions=8
+    --set group.streams.min.heartbeat.interval.ms=500 --set group.streams.heartbeat.interval.ms=500
+    --set group.streams.min.session.timeout.ms=10000 --set group.streams.session.timeout.ms=10000)
   work=$cases/$1
   mkdir -p "$work"
   if [[ $1 == kafka ]]; then

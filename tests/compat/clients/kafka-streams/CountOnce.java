@@ -7,7 +7,7 @@ import org.apache.kafka.streams.StreamsBuilder;
  * Counts numbers by their last digit, with exactly_once_v2. For the Nth number that ends in 7 it writes the Nth of 7, 17, 27 and so on.
  * So the output equals the input only if the repartition topic, the store, its changelog and the output all take each record once.
  *
- *   java CountOnce BOOTSTRAP NAME INPUT OUTPUT FOLDER
+ *   java [-Dgroup.protocol=streams] CountOnce BOOTSTRAP NAME INPUT OUTPUT FOLDER
  */
 public final class CountOnce {
     public static void main(String[] arguments) {
@@ -18,7 +18,8 @@ public final class CountOnce {
         settings.put("processing.guarantee", "exactly_once_v2");
         settings.put("replication.factor", 3);
         settings.put("commit.interval.ms", 500);
-        settings.put("session.timeout.ms", 10000);
+        settings.put("group.protocol", System.getProperty("group.protocol", "classic"));
+        if (settings.get("group.protocol").equals("classic")) settings.put("session.timeout.ms", 10000); // else the group's setting
         settings.put("statestore.cache.max.bytes", 0); // every count is written
         settings.put("default.key.serde", Serdes.StringSerde.class);
         settings.put("default.value.serde", Serdes.StringSerde.class);
