@@ -183,6 +183,8 @@ PRIVATE := *_internal.h login.h batch_check.h disks.h fill_forecast.h replica_cl
            replica_tier.h
 # Layers that may touch the system; the others are linked into the simulator, too.
 IMPURE := io dashboard admin rest client command survey tools dump console doctor backup process migrate cli
+# Layers of commands that mostly wait. A release has them compiled for size, which keeps the container image below 15 MB.
+SMALL := $(if $(filter release,$(MODE)),command survey dashboard tools doctor migrate cli)
 PURE := $(filter-out $(IMPURE),$(LAYERS))
 
 SRC = $(sort $(wildcard $(DIR_$(1))/*.c))
@@ -255,7 +257,7 @@ define LAYER_RULES
 $(B)/$(DIR_$(1))/%.o: $(DIR_$(1))/%.c $(GEN_H) | build/inc/.done
 	@mkdir -p $$(@D)
 	$$(if $$(V),,@echo "  CC $$@")
-	$$(Q)$$(CC) $$(CFLAGS_ALL) $(if $(filter $(1),$(IMPURE)),-D_GNU_SOURCE) -Ibuild/inc/$(call VIEW_OF,$(1)) -I$(GEN) -MMD -MP -c -o $$@ $$<
+	$$(Q)$$(CC) $$(CFLAGS_ALL) $(if $(filter $(1),$(SMALL)),-Os) $(if $(filter $(1),$(IMPURE)),-D_GNU_SOURCE) -Ibuild/inc/$(call VIEW_OF,$(1)) -I$(GEN) -MMD -MP -c -o $$@ $$<
 $(B)/lib$(1).a: $(call OBJ,$(1)) $(if $(filter proto,$(1)),$(GEN_O))
 	@mkdir -p $$(@D)
 	@rm -f $$@

@@ -14,7 +14,9 @@ add_licences() { # LAYER: those of all copied files, where dpkg knows their pack
   local package paths
   mapfile -t paths < <(realpath "${copied[@]}")
   for package in $(dpkg-query --search "${paths[@]}" "${paths[@]#/usr}" 2>/dev/null | grep -oE '^[^ :]+:' | tr -d : | sort -u); do
-    [[ ! -e /usr/share/doc/$package/copyright ]] || install -D -m 644 {,"$1"}"/usr/share/doc/$package/copyright"
+    [[ -e /usr/share/doc/$package/copyright ]] || continue
+    install -D -m 644 {,"$1"}"/usr/share/doc/$package/copyright"
+    gzip -9nf "$1/usr/share/doc/$package/copyright"
   done
 }
 
