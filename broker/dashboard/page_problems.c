@@ -8,6 +8,7 @@
 #define FILLING_BELOW_PERCENT 20
 #define SLOW_FLUSH_US         250000
 #define FILES_USED_PERCENT    80
+#define STORE_FAILING_S       900
 #define NAME_BYTES_MAX        200
 #define VOTERS_WANTED         3
 
@@ -53,6 +54,9 @@ static const struct problem_kind DISK_SLOW = {
     "SkiffDiskSlow", "warning", "If only this node is slow, mend or replace its disk. Otherwise get faster disks or more nodes."};
 static const struct problem_kind OUT_OF_FILES = {
     "SkiffOutOfFiles", "warning", "Look for a client that leaks connections, or raise the limit (`LimitNOFILE` under systemd)."};
+static const struct problem_kind STORE_FAILING = {
+    "SkiffStoreFailing", "warning",
+    "The node's log has the store's answer. Until that is mended, the brokers keep the records, and their disks fill."};
 static const struct problem_kind GROUP_LAG = {
     "SkiffGroupLag", "warning",
     "Start its consumers, or add some, up to one for each partition. Retention may delete records before the group has read them."};
@@ -153,6 +157,9 @@ static void put_shortages(struct json *json, const struct view_node *node, const
         put_problem(json, &DAMAGED, "Replicas on node %d with damaged records: %d.", node->id, vitals->skiff_damaged_replicas);
     if (vitals->skiff_stuck_transactions > 0)
         put_problem(json, &TRANSACTION_HANGS, "Transactions on node %d that do not end: %d.", node->id, vitals->skiff_stuck_transactions);
+    if (vitals->skiff_store_failing_seconds >= STORE_FAILING_S)
+        put_problem(json, &STORE_FAILING, "Calls of node %d to the object store have been failing for %d min.", node->id,
+                    vitals->skiff_store_failing_seconds / 60);
 }
 
 static void put_absence(struct json *json, const struct view_node *node)

@@ -289,6 +289,7 @@ static void merge_doctor_facts(struct call *call, void *ours, const void *theirs
     into->skiff_records_in += from->skiff_records_in;
     into->skiff_bytes_in += from->skiff_bytes_in;
     into->skiff_bytes_out += from->skiff_bytes_out;
+    into->skiff_store_failing_seconds = max_i32(into->skiff_store_failing_seconds, from->skiff_store_failing_seconds);
     into->skiff_damaged_replicas += from->skiff_damaged_replicas;
     into->skiff_stuck_transactions += from->skiff_stuck_transactions;
     into->skiff_flush_us = max_i64(into->skiff_flush_us, from->skiff_flush_us);

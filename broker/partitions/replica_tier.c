@@ -7,13 +7,26 @@
 
 #include <stdio.h>
 
-#define BACKOFF_STEPS_MAX 7 /* 13 s */
+#define BACKOFF_STEPS_MAX 7         /* 13 s */
+#define CALM_US           120000000 /* without an error for so long, the store counts as working */
 
 static const Skiff__TierManifest empty_manifest = SKIFF__TIER_MANIFEST__INIT;
+
+static bool has_failed_lately(const struct tiers *tiers)
+{
+    return tiers->errors > 0 && env_now_us(tiers->manager->env) - tiers->failed_us < CALM_US;
+}
+
+int32_t tiers_failing_s(const struct tiers *tiers)
+{
+    return has_failed_lately(tiers) ? (int32_t)((tiers->failed_us - tiers->failing_since_us) / 1000000) : 0;
+}
 
 void tiers_report(struct tiers *tiers, const char *subject, const char *reason)
 {
     struct env *env = tiers->manager->env;
+    if (!has_failed_lately(tiers)) tiers->failing_since_us = env_now_us(env);
+    tiers->failed_us = env_now_us(env);
     tiers->errors++;
     log_line_limited(env_logger(env), &tiers->error_limit, env_now_us(env), "errors of the object store", "tier", "%s: %s", subject,
                      reason);

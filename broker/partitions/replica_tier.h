@@ -26,6 +26,8 @@ NODISCARD enum err tiers_open(struct tiers *tiers, char reason[static REPLICA_RE
 /* To be called when settings of brokers have changed. */
 void tiers_configure(struct tiers *tiers);
 void tiers_measure(const struct tiers *tiers, struct metrics *metrics);
+/* For how many seconds errors have followed each other without a long pause; 0: there was none lately. */
+int32_t tiers_failing_s(const struct tiers *tiers);
 void tiers_stop(struct tiers *tiers);
 /* After replica_tier_forget() for all replicas. */
 void tiers_destroy(struct tiers *tiers);

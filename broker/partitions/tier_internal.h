@@ -24,6 +24,7 @@ struct tiers {
     struct clock_trust clock;
     struct replica_throttle copy_throttle;
     uint64_t copied_bytes, errors;
+    int64_t failing_since_us, failed_us; /* the first and the last one of the latest run of errors */
     struct log_limit error_limit;
 };
 
