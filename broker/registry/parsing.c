@@ -184,8 +184,9 @@ json_t *rest_find_conflicts(struct rest_call *call, json_t *body, struct subject
         (void)rest_refuse(call, REGISTRY_INVALID_SCHEMA, "Invalid schema: %.*s", SLICE_ARG(error));
         return NULL;
     }
-    for (size_t i = count; i-- > 0 && rest_has_time(call);) {
+    for (size_t i = count, compared = 0; i-- > 0;) {
         if (versions[i]->is_deleted || !is_in_same_group(doc_text(config, "compatibilityGroup"), body, versions[i]->body)) continue;
+        if (compared++ > 0 && !rest_has_time(call)) break;
         struct arena_mark mark = arena_mark(&call->arena);
         bool is_good = check_against_version(&comparison, versions[i]);
         if (!is_good) {

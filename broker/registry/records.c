@@ -260,7 +260,7 @@ void change_delete_subject(struct catalog_change *change, const struct subject *
 
 void change_put_setting(struct catalog_change *change, enum setting_kind kind, const char *name, json_t *value)
 {
-    const struct subject_setting *stored = map_get(&change->catalog->settings[kind], slice_str(name));
+    const struct subject_setting *stored = map_get(&change->catalog->settings[kind], slice_make(name, strlen(name)));
     json_t *named = value ? begin_record_value(name) : NULL;
     if (!value && !stored) return;
     if (value) doc_put_all(named, value);

@@ -148,9 +148,11 @@ static const struct subject_version *find_offered_version(struct rest_call *call
             found = link->version;
     if (found || !offer->subject) return found;
     struct fingerprint print = catalog_fingerprint(call->catalog, slice_str(doc_text(body, "schema")));
-    for (size_t i = offer->subject->count; i-- > 0 && rest_has_time(call);) {
+    for (size_t i = offer->subject->count, parsed = 0; i-- > 0;) {
         struct subject_version *version = offer->subject->versions[i];
-        if (is_wanted_version(offer, version, with_deleted) && is_offered_version(call, body, print, version)) return version;
+        if (!is_wanted_version(offer, version, with_deleted)) continue;
+        if (!version->knows_canonical && parsed++ > 0 && !rest_has_time(call)) return NULL;
+        if (is_offered_version(call, body, print, version)) return version;
     }
     return NULL;
 }

@@ -54,7 +54,8 @@ struct registry_request {
     const char *cluster_id;
     size_t catalog_bytes_max;
     int64_t wall_ms;
-    /* Asked between two schemas, each of which is bounded work. True ends the request. Optional. */
+    /* Asked before each stored schema but the first, so a slow machine still checks against the latest version. True ends the request.
+     * Optional. */
     bool (*is_late)(void *user);
     void *user;
 };

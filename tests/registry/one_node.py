@@ -8,7 +8,7 @@ import threading
 from rig import Node, check, eventually, finish, matches, same, tool
 from visitor import MEDIA_TYPE, RegistryNode, Visitor, error_of, record
 
-node = RegistryNode("node", {"PLAINTEXT": "PLAINTEXT"}, {"schema.registry.max.connections": 40, "schema.registry.max.bytes": 3000000,
+node = RegistryNode("node", {"PLAINTEXT": "PLAINTEXT"}, {"schema.registry.max.connections": 40, "schema.registry.max.bytes": 1200000,
                                                          "offsets.topic.replication.factor": 3})
 BOOTSTRAP = ("--bootstrap-server", node.address("PLAINTEXT"))
 
@@ -66,7 +66,7 @@ def limits():
     same("one that no record can hold is refused", error_of(42209), visitor.register("larger", record("Larger", "x" * 1_200_000)))
     same("so is a body of 9 MB", error_of(413), visitor.register("huge", "x" * 9_000_000))
     same("also in chunks", error_of(413), visitor.ask("POST", "/subjects/huge/versions", iter([b" " * 1_000_000] * 9)))
-    answers = [visitor.register("large", record("Large", letter * 900_000)) for letter in "abcd"]
+    answers = [visitor.register("middling", record("Middling", letter * 110_000)) for letter in "abcd"]
     same("the registry stops growing at schema.registry.max.bytes", [{"id": 4}, {"id": 5}, {"id": 6}, error_of(42205)], answers)
     crowd = [socket.create_connection(("127.0.0.1", node.registry_port)) for _ in range(30)]
     crowd[-1].settimeout(60)
@@ -96,7 +96,7 @@ def stop_under_load():
     for asker in askers:
         asker.join()
     node.start()
-    same("the node stops in their midst, and comes back with its schemas", [1, 2, 3, 4], Visitor(node).get("/subjects/large/versions"))
+    same("the node stops in their midst, and comes back with its schemas", [1, 2, 3], Visitor(node).get("/subjects/middling/versions"))
     node.stop()
 
 

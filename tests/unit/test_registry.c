@@ -461,15 +461,17 @@ START_TEST(memory_time_and_batches_are_bounded)
     (void)stpcpy(at, "0]}");
     SAYS("POST /subjects/a/versions", many, "400");
     SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
-    request.catalog_bytes_max = catalog.bytes;
-    SAYS("POST /subjects/a/versions", WITH_OPTION, "42205");
-    SAYS("PUT /config/x", "{'compatibility':'NONE'}", "42205");
+    SAYS("PUT /config", "{'compatibility':'FULL_TRANSITIVE'}", "{'compatibility':'FULL_TRANSITIVE'}");
     request.is_late = is_always_late;
+    SAYS("POST /subjects/a/versions", WITH_OPTION, "{'id':2}");
     SAYS("POST /compatibility/subjects/a/versions", WITH_OPTION, "50002");
+    request.catalog_bytes_max = catalog.bytes;
+    SAYS("POST /subjects/b/versions", PLAIN, "42205");
+    SAYS("PUT /config/x", "{'compatibility':'NONE'}", "42205");
     SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
     for (int i = 1; i <= VERSIONS; i++) {
         (void)snprintf(key, sizeof key, "{'keytype':'SCHEMA','subject':'long','version':%d,'magic':1}", i);
-        store_foreign(key, "{'id':2,'schema':'`int`','deleted':true}");
+        store_foreign(key, "{'id':3,'schema':'`int`','deleted':true}");
     }
     ck_assert(strstr(ask("DELETE /subjects/long?permanent=true", NULL), "[1,2,") && has_more);
     ck_assert(strstr(ask("DELETE /subjects/long?permanent=true", NULL), ",5000]") && !has_more);
