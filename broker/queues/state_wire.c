@@ -15,7 +15,7 @@
 static bool send_state_message(struct txn_links *links, struct txn_link_call *call, int32_t broker_id, int16_t api_key, const void *message)
 {
     call->api_key = api_key;
-    call->api_version = api_key == API_WRITE_SHARE_GROUP_STATE || api_key == API_READ_SHARE_GROUP_STATE_SUMMARY;
+    call->api_version = (int16_t)(api_key == API_WRITE_SHARE_GROUP_STATE || api_key == API_READ_SHARE_GROUP_STATE_SUMMARY);
     return txn_link_send(links, call, broker_id, message);
 }
 

@@ -84,6 +84,7 @@ static bool grant_batch(struct handout *out, const struct share_run *run, const 
         grant->bytes_capacity = 2 * grant->bytes_capacity + 1;
         grant->bytes = mem_realloc(grant->bytes, grant->bytes_capacity, sizeof *grant->bytes);
     }
+    ASSERT(grant->bytes != NULL);
     grant->bytes[grant->bytes_count++] = (struct share_bytes){run->at, run->size};
     return true;
 }
@@ -121,7 +122,8 @@ static void pass_over(struct handout *out, const struct share_run *run, int64_t 
 static int64_t hand_out_next(struct handout *out, const struct share_run *run, const struct share_run *end, int64_t offset)
 {
     bool is_new = offset >= out->window->end;
-    struct share_span span = is_new ? (struct share_span){.last = run->last} : out->window->spans[spans_find(out->window, offset)];
+    struct share_span span = {.last = run->last};
+    if (!is_new) span = out->window->spans[spans_find(out->window, offset)];
     if (!span_is_free(&span)) return span.last + 1;
     if (is_new && (out->room.locks <= 0 || out->room.ranges <= 0)) return offset;
     int64_t count = min_i64(span.last, run->last) - offset + 1;

@@ -1,6 +1,7 @@
 /* See share_runs.h. */
 #include "broker/share/share_runs.h"
 
+#include "common/assert.h"
 #include "common/checked.h"
 #include "common/map.h"
 #include "common/mem.h"
@@ -36,6 +37,7 @@ static void add_share_run(struct run_list *list, struct share_run run)
         list->capacity = 2 * list->capacity + 8;
         list->runs = mem_realloc(list->runs, list->capacity, sizeof run);
     }
+    ASSERT(list->runs != NULL);
     list->runs[list->count++] = run;
 }
 
