@@ -327,14 +327,15 @@ struct js_matching {
 
 static bool js_seat_part(struct js_comparison *c, struct js_matching *m, uint32_t part, uint32_t search)
 {
-    if (!work_descend(c->work)) return false;
+    const uint32_t count = m->reading.count;
+    if (count == 0 || !work_descend(c->work)) return false;
     bool seated = false;
     /* Free seats first, beginning at the part's own index: most schemas keep their order. */
-    for (uint32_t i = 0; !seated && i < 2 * m->reading.count && !c->work->failed; i++) {
-        uint32_t index = (part + i) % m->reading.count;
+    for (uint32_t i = 0; !seated && i < 2 * count && !c->work->failed; i++) {
+        uint32_t index = (part + i) % count;
         struct js_seat *seat = &m->seats[index];
         work_spend(c->work, 1);
-        if (seat->visited_for == search || (seat->taken_by != 0) != (i >= m->reading.count)) continue;
+        if (seat->visited_for == search || (seat->taken_by != 0) != (i >= count)) continue;
         if (!js_probe(c, m->reading.at[index], m->writing.at[part])) continue;
         seat->visited_for = search;
         seated = !seat->taken_by || js_seat_part(c, m, seat->taken_by - 1, search);
@@ -468,7 +469,7 @@ static bool js_reads(struct js_comparison *c, const struct js_node *reader, cons
 void json_schema_compare(struct work *work, const void *reader, const void *writer, struct sides sides)
 {
     struct js_comparison c = {.work = work, .sides = sides, .pairs = work_map(work)};
-    bool ok;
+    bool ok = false;
     do {
         c.round++;
         c.reused_a_verdict = c.has_new_failure = false;

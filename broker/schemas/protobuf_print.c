@@ -276,7 +276,8 @@ static void pb_put_field(struct pb_printer *p, const struct pb_node *field)
         pb_put_type(p, "", value, ">");
     } else {
         if (field->label) pb_put_name(p, pb_label_names[field->label], SLICE_NULL, " ");
-        pb_put_type(p, "", field->group ? &(struct pb_type){.name = SLICE_LITERAL("group")} : &field->type, "");
+        if (field->group) pb_put(p, "group");
+        if (!field->group) pb_put_type(p, "", &field->type, "");
     }
     pb_put_name(p, " ", field->group ? field->group->name : field->name, "");
     pb_put_number(p, " = ", field->number);
