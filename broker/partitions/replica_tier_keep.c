@@ -123,6 +123,7 @@ static void expire_stored(struct tier_keeper *keeper, const Skiff__TierManifest 
         if (!is_too_much && (settings->retention_ms < 0 || stored_age_ms(keeper, segment) <= settings->retention_ms)) break;
         start = segment->end;
     }
+    if (tier_segment_at(manifest, start) == manifest->n_segments) start = max_i64(start, manifest->end); /* compaction left a gap */
     raise_tier_start(keeper, min_i64(start, replica_deletable_end(replica)));
 }
 

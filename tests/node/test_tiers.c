@@ -210,6 +210,28 @@ START_TEST(o_local_records_that_expire_before_their_copy_stay_deleted)
 }
 END_TEST
 
+/* The follower hears its leader, but not the controller. For all that it knows, a record that it deletes is gone. */
+START_TEST(o_local_a_follower_with_old_metadata_keeps_its_records)
+{
+    int32_t controller = 0;
+    begin_tiered(3, (int32_t[]){0}, 1);
+    while (!controller_node_is_leader(f->nodes[controller].controller)) controller++;
+    int32_t leader = (controller + 1) % 3, follower = (controller + 2) % 3;
+    move_to_node(leader);
+    CHECK_EQ(fixture_reassign(f, TOPIC, (int32_t[]){leader, follower}, 2), KAFKA_NONE);
+    AWAIT(replica_on(leader).isr_count == 2);
+    produce_and_offload(10);
+    sim_net_partition(f->sim, 1u << follower, 1u << controller);
+    produce_and_offload(10);
+    produce_more(1);
+    AWAIT(replica_on(follower).high_watermark == awaited);
+    ck_assert_int_eq(replica_on(follower).local_start, 10);
+    ask_node(follower);
+    read_all_from(10);
+    fixture_end(f);
+}
+END_TEST
+
 /* ---- by time ---- */
 
 static int64_t first_offset_from_time(int64_t start, int64_t timestamp_ms)
@@ -454,6 +476,7 @@ int main(void)
     const struct test tests[] = {
         TEST_LOOP(o_apart_producers_and_recent_records_do_not_need_the_store, 0, 2),
         TEST(o_local_records_that_expire_before_their_copy_stay_deleted),
+        TEST(o_local_a_follower_with_old_metadata_keeps_its_records),
         TEST(a_look_up_by_time_finds_the_first_record_in_either_tier),
         TEST_LOOP(o_whole_a_leader_adopts_the_newest_manifest_that_has_its_objects, 0, 2),
         TEST(a_leader_whose_manifest_is_lost_deletes_nothing),

@@ -79,10 +79,10 @@ nightly-sim-coordinators: mutant-programs
 NIGHTLY_COMPUTING += nightly-sim-coordinators
 .PHONY: check-sim-groups check-mutants-groups check-sim-txn check-mutants-txn-sim nightly-sim-coordinators
 TIER_MUTANTS := tier_copies_uncommitted tier_copies_open_transactions tier_deletes_uncopied tier_keeps_deleted_records \
-                tier_ignores_compaction tier_leader_has_other_history tier_follows_local_start
+                tier_ignores_compaction tier_leader_has_other_history
 TIER_UNIT_MUTANTS := tier_takes_old_leader tier_sweeps_later_leader
 TIER_READ_MUTANTS := tier_believes_store tier_serves_replaced_batches tier_forgets_aborts
-TIER_NODE_MUTANTS := tier_adopts_nothing tier_seeds_no_producers tier_believes_seed tier_reaps_before_all_know
+TIER_NODE_MUTANTS := tier_adopts_nothing tier_seeds_no_producers tier_believes_seed tier_follows_local_start tier_reaps_before_all_know
 check-mutants-tiers: mutant-programs ## planted bugs in tiered storage: each must be found
 	for m in $(TIER_MUTANTS); do build/mutants/tests/sim/programs/tier_sim --seeds 1-1000 --mutant $$m || exit 1; done
 	$(call HUNT_IN_TEST,tests/unit/test_tier,$(TIER_UNIT_MUTANTS))
