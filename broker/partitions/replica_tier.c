@@ -71,7 +71,7 @@ static void on_manifest_loaded(struct store_call *call, enum err err, int64_t no
     if (!has_failed) tier_seed_wake(tier);
 }
 
-static void load_manifest(struct replica_tier *tier)
+static void load_current_manifest(struct replica_tier *tier)
 {
     int64_t now_us = env_now_us(tier->tiers->manager->env);
     if (tier->load || now_us < tier->load_again_us) return;
@@ -94,7 +94,7 @@ const Skiff__TierManifest *tier_current_manifest(struct replica_tier *tier)
 {
     if (tier->state.manifest_token == 0) return &empty_manifest;
     if (tier->manifest.name.token == tier->state.manifest_token) return tier->manifest.message;
-    load_manifest(tier);
+    load_current_manifest(tier);
     return NULL;
 }
 
