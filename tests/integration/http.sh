@@ -27,7 +27,7 @@ bootstrap=$(cluster bootstrap)
 must "one of three starts" cluster restart 0
 check "/health: its loops work" await 10 answers 0 /health 200
 same "/ready: it is not" 503 "$(status_of 0 /ready)"
-matches "/ready says why" '"reason":"the broker has not joined the cluster yet"' "$("$scrape" "$(http_of 0)" /ready)"
+check "/ready says why" await 10 shows '"reason":"the broker has not joined the cluster yet"' eval '"$scrape" "$(http_of 0)" /ready || true'
 silent() { "$scrape" "$(http_of 0)" /ready | sed -n 's/.*"unreachable_controllers":\[\(.*\)\]}$/\1/p' | grep -o '"id":[0-9]*' | tr -dc '0-9'; }
 names() { [[ $(silent) == "$1" ]]; }
 check "and which controllers do not answer" await 10 names 12
