@@ -183,8 +183,8 @@ PRIVATE := *_internal.h login.h batch_check.h disks.h fill_forecast.h replica_cl
            replica_tier.h
 # Layers that may touch the system; the others are linked into the simulator, too.
 IMPURE := io dashboard admin rest client command survey tools dump console doctor backup process migrate cli
-# Layers of commands that mostly wait. A release has them compiled for size, which keeps the container image below 15 MB.
-SMALL := $(if $(filter release,$(MODE)),command survey dashboard tools doctor migrate cli)
+# Layers that are on no path of a record through a broker. A release has them compiled for size, which keeps the container image below 15 MB.
+SMALL := $(if $(filter release,$(MODE)),config registry command survey dashboard admin rest tools dump doctor backup process migrate cli)
 PURE := $(filter-out $(IMPURE),$(LAYERS))
 
 SRC = $(sort $(wildcard $(DIR_$(1))/*.c))
