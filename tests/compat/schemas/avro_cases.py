@@ -111,8 +111,12 @@ def pair(rng):
 
 def may_differ(question, ours, theirs):
     """When the registry normalizes, it drops or stumbles over a default that is not for a union's first branch, and over an empty union.
-    It does not sort a type that it takes out of a reference."""
+    It does not sort a type that it takes out of a reference, and puts ? for a character that is no byte. Java before 19 prints 2^31 as a
+    float with a digit too many."""
     if ours[0] == theirs[0] == "texts":
+        ours_blurred, theirs_blurred = (texts[1].replace("😀", "?").replace("2.14748365E9", "2.1474836E9") for _, texts in (ours, theirs))
+        if ours[1][0:3:2] == theirs[1][0:3:2] and ours_blurred == theirs_blurred:
+            return True
         drops_default = ours[1][1].count('"default"') > theirs[1][1].count('"default"')
         return ours[1][0] == theirs[1][0] and theirs[1][1] != "" and (drops_default or question[0][1] and sorted(ours[1][1]) == sorted(theirs[1][1]))
     return theirs[0] == "refused" and "IndexOutOfBounds" in theirs[1][0]
