@@ -110,7 +110,7 @@ static struct slice format_stored_schema(struct rest_call *call, const struct su
         rest_schema_text(call, version->subject->name, version->body, false, is_resolved ? SCHEMA_RESOLVED : SCHEMA_SERIALIZED, &error);
     if (slice_is_null(text))
         (void)rest_refuse(call, REGISTRY_INVALID_SCHEMA, "Schema %d cannot be formatted: %.*s", version->id, SLICE_ARG(error));
-    return text;
+    return text.n > 0 ? text : slice_str(doc_text(version->body, "schema")); /* a .proto file may have nothing but comments */
 }
 
 static void answer_formatted(struct rest_call *call, json_t *object, const struct subject_version *version)
