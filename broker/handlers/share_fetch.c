@@ -219,8 +219,8 @@ static void take_share_acks(struct share_exchange *x, struct share_target target
     part->ack_count = part->ack_error ? 0 : count;
 }
 
-/* The two requests have the same fields here, in structs of their own. */
-#define EACH_SHARE_PARTITION(request, t, p)                                                                                                \
+/* The two requests have the same fields here, in structs of their own. The body sees the indexes t and p. */
+#define EACH_SHARE_PARTITION(request)                                                                                                      \
     for (int32_t t = 0; t < (request)->topics_count; t++)                                                                                  \
         for (int32_t p = 0; p < (request)->topics[t].partitions_count; p++)
 #define TAKE_SHARE_ACKS(x, topic, from)                                                                                                    \
@@ -262,7 +262,7 @@ static enum request_progress refuse_share_session(struct call *call, const void 
 static const char *share_fetch_flaw(const struct share_fetch_request *request)
 {
     bool has_acks = false;
-    EACH_SHARE_PARTITION(request, t, p) has_acks |= request->topics[t].partitions[p].acknowledgement_batches_count > 0;
+    EACH_SHARE_PARTITION(request) has_acks |= request->topics[t].partitions[p].acknowledgement_batches_count > 0;
     if (has_acks && request->share_session_epoch == SHARE_EPOCH_OPEN) return "The request that opens a session cannot acknowledge records.";
     if (request->is_renew_ack && (request->max_bytes || request->min_bytes || request->max_records || request->max_wait_ms))
         return "maxBytes, minBytes, maxRecords and maxWaitMs must be 0 if isRenewAck is true.";
@@ -271,7 +271,7 @@ static const char *share_fetch_flaw(const struct share_fetch_request *request)
 
 static bool update_share_session(struct share_session *session, const struct share_fetch_request *request)
 {
-    EACH_SHARE_PARTITION(request, t, p)
+    EACH_SHARE_PARTITION(request)
     if (!share_session_add(session, (struct share_target){request->topics[t].topic_id, request->topics[t].partitions[p].partition_index}))
         return false;
     for (int32_t t = 0; t < request->forgotten_topics_data_count; t++) {
@@ -313,7 +313,7 @@ enum request_progress handle_share_fetch(struct call *call, const void *message)
     size_t count = 0;
     if (!has_share_groups(call)) return refuse_without_share_groups(call, message);
     if (flaw) return refuse_share_call(call, message, KAFKA_INVALID_REQUEST, slice_str(flaw));
-    EACH_SHARE_PARTITION(request, t, p) count++;
+    EACH_SHARE_PARTITION(request) count++;
     if (!call_has_room(call, count, 2 * sizeof(struct share_part))) return call_refuse_too_much(call);
     struct share_session *session = share_session_enter(call->dispatch->queues, request->group_id, request->member_id, epoch,
                                                         request_origin(call->request).tag, &error);
@@ -324,7 +324,7 @@ enum request_progress handle_share_fetch(struct call *call, const void *message)
     if (error) return refuse_share_session(call, message, error, request->max_wait_ms);
     struct share_exchange *x =
         begin_share_exchange(call, request->group_id, count + map_count(share_session_entries(session)), request->is_renew_ack);
-    EACH_SHARE_PARTITION(request, t, p)
+    EACH_SHARE_PARTITION(request)
     if (request->topics[t].partitions[p].acknowledgement_batches_count > 0)
         TAKE_SHARE_ACKS(x, request->topics[t], request->topics[t].partitions[p]);
     if (epoch != SHARE_EPOCH_CLOSE && request->max_records > 0 && request->max_bytes > 0) take_share_wish(x, session, request);
@@ -341,14 +341,14 @@ enum request_progress handle_share_acknowledge(struct call *call, const void *me
     size_t count = 0;
     if (!has_share_groups(call)) return refuse_without_share_groups(call, message);
     if (flaw) return refuse_share_call(call, message, KAFKA_INVALID_REQUEST, slice_str(flaw));
-    EACH_SHARE_PARTITION(request, t, p) count++;
+    EACH_SHARE_PARTITION(request) count++;
     if (!call_has_room(call, count, 2 * sizeof(struct share_part))) return call_refuse_too_much(call);
     struct share_session *session =
         epoch == SHARE_EPOCH_OPEN ? NULL
                                   : share_session_enter(call->dispatch->queues, request->group_id, request->member_id, epoch, 0, &error);
     if (!session) return refuse_share_call(call, message, error, SLICE_NULL);
     struct share_exchange *x = begin_share_exchange(call, request->group_id, count, request->is_renew_ack);
-    EACH_SHARE_PARTITION(request, t, p) TAKE_SHARE_ACKS(x, request->topics[t], request->topics[t].partitions[p]);
+    EACH_SHARE_PARTITION(request) TAKE_SHARE_ACKS(x, request->topics[t], request->topics[t].partitions[p]);
     x->share.done = answer_share_acknowledge;
     return start_share_exchange(x, session, epoch);
 }
