@@ -233,6 +233,7 @@ END_TEST
 
 /* What the loop reads between two looks at its sockets. */
 struct reading {
+    struct uuid topic_id;
     struct fixture *f;
     uint64_t bytes, largest;
 };
@@ -251,7 +252,7 @@ static void look_at_reading(void *context)
 {
     struct reading *reading = context;
     if (!sim_node_is_running(reading->f->nodes[0].host.node) || !reading->f->nodes[0].broker) return;
-    uint64_t bytes = bytes_out(first_replicas(reading->f->nodes[0].broker));
+    uint64_t bytes = bytes_out(replicas_with(reading->f->nodes[0].broker, reading->topic_id, 0));
     if (bytes > reading->bytes && bytes - reading->bytes > reading->largest) reading->largest = bytes - reading->bytes;
     reading->bytes = bytes;
 }
@@ -269,7 +270,7 @@ START_TEST(a_long_log_is_loaded_between_other_things)
         send_commit_with(f, "", -1, i, metadata);
         ck_assert_int_eq(commit_error(f), KAFKA_NONE);
     }
-    struct reading reading = {.f = f};
+    struct reading reading = {.f = f, .topic_id = offsets_topic(f, 0)->id};
     sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
     sim_after_each_event(f->sim, look_at_reading, &reading);
     sim_node_start(f->nodes[0].host.node);
@@ -334,6 +335,15 @@ static int64_t fetch_from_successor(struct fixture *f, int32_t first)
     return fetch_offset(f, &error);
 }
 
+/* A broker that learns that it was fenced closes its clients' connections, so there may be no answer. */
+static bool names_another_coordinator(struct fixture *f, int32_t node)
+{
+    struct find_coordinator_request request = {.key = SLICE_LITERAL(GROUP)};
+    fixture_connect_to(f, node);
+    const struct find_coordinator_response *response = fixture_ask(f, API_FIND_COORDINATOR, 3, &request);
+    return response && response->node_id != node;
+}
+
 /* Clients still reach it. Its partition is soon led by another, which tells nothing before the old one has gone silent; and that one is
  * loyal to what it knows no longer. */
 START_TEST(g_offmon_a_coordinator_that_is_cut_off_goes_silent_in_time)
@@ -362,7 +372,7 @@ START_TEST(g_offmon_a_coordinator_that_is_cut_off_goes_silent_in_time)
     fixture_connect_to(f, first);
     ck_assert_int_eq(fetch_offset(f, &error), -2);
     sim_net_heal(f->sim);
-    for (int tries = 0; tries < 1000 && find_once(f, &error) == first; tries++) sim_run_for(f->sim, 20 * SIM_MS);
+    for (int tries = 0; tries < 1000 && !names_another_coordinator(f, first); tries++) sim_run_for(f->sim, 20 * SIM_MS);
     (void)find(f, other);
     for (int tries = 0; tries < 100 && fetch_offset(f, &error) == -2; tries++) sim_run_for(f->sim, 20 * SIM_MS);
     ck_assert_int_eq(fetch_offset(f, &error), 9);
@@ -790,7 +800,9 @@ START_TEST(an_offset_fetch_that_overtakes_the_metadata_waits_for_it)
     ck_assert(!caller_wait(&early, 10 * SIM_MS));
     (void)find(f, 0);
     error = ((const struct offset_fetch_response *)caller_answer(&early))->error_code;
-    ck_assert_msg(!error || error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS, "%s", kafka_error_name(error));
+    /* The request waits in the shard of its connection, which need not be the one that gets the group. */
+    bool is_in_other_shard = error == KAFKA_NOT_COORDINATOR && broker_node_shard(f->nodes[0].broker, 1);
+    ck_assert_msg(!error || error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS || is_in_other_shard, "%s", kafka_error_name(error));
     caller_end(&early);
     fixture_end(f);
 }

@@ -77,8 +77,8 @@ static const struct describe_transactions_response_transaction_states *describe(
 static bool is_open(void)
 {
     struct replica_open_txn txn;
-    return replica_manager_open_txn(first_replicas(f->nodes[leader_of(TOPIC)].broker), fixture_topic(f, third, TOPIC)->id, 0, producer.id,
-                                    &txn);
+    struct uuid id = fixture_topic(f, third, TOPIC)->id;
+    return replica_manager_open_txn(replicas_with(f->nodes[leader_of(TOPIC)].broker, id, 0), id, 0, producer.id, &txn);
 }
 
 static void expect_state_after(int64_t seconds, const char *state)
