@@ -1,0 +1,1 @@
+../apicurio/pom.xml
