@@ -17,7 +17,7 @@ static struct used_logs find_used_logs(const struct log_dir *dir)
 {
     struct used_logs used = {.logs = mem_realloc(NULL, dir->log_count + 1, sizeof(struct disk_log *))};
     LIST_FOR_EACH (&dir->attached, node)
-        if (!plog_is_blank(disk_log_view(disk_log_in_dir(node)))) used.logs[used.count++] = disk_log_in_dir(node);
+        if (!plog_is_blank(disk_log_in_dir(node)->log)) used.logs[used.count++] = disk_log_in_dir(node);
     ASSERT(used.count <= dir->log_count);
     return used;
 }
@@ -100,7 +100,7 @@ static void tell_durable_starts(struct log_dir *dir)
 {
     LIST_FOR_EACH (&dir->attached, node) {
         const struct disk_log *log = disk_log_in_dir(node);
-        if (log->owner && !plog_is_frozen(disk_log_view(log))) dir->disks->options.events->on_start_durable(log->owner, log->writing_start);
+        if (log->owner && !plog_is_frozen(log->log)) dir->disks->options.events->on_start_durable(log->owner, log->writing_start);
     }
 }
 
@@ -154,7 +154,7 @@ static void note_starts(struct log_dir *dir)
 {
     LIST_FOR_EACH (&dir->attached, node) {
         struct disk_log *log = disk_log_in_dir(node);
-        log->writing_start = plog_start(disk_log_view(log));
+        log->writing_start = plog_start(log->log);
     }
 }
 

@@ -124,34 +124,41 @@ static enum listed_as listing_of(const struct disk_log *log)
 
 uint64_t log_dir_inventory_stamp(const struct log_dir *dir)
 {
-    const uint64_t prime = 0x100000001b3;
-    uint64_t stamp = map_hash(0, MAP_KEY(&dir->dropped));
-    LIST_FOR_EACH (&dir->attached, node) stamp = (stamp ^ listing_of(disk_log_in_dir(node))) * prime;
+    uint64_t stamp = map_hash(dir->arrivals, MAP_KEY(&dir->dropped));
+    LIST_FOR_EACH (&dir->attached, node) {
+        const struct disk_log *log = disk_log_in_dir(node);
+        if (listing_of(log) != LISTED_UNUSED) stamp += map_hash(listing_of(log), MAP_KEY(&log->target));
+    }
     return stamp;
 }
 
-static bool write_inventory_line(struct writer *w, struct fetch_target target, enum listed_as listed)
-{
+struct inventory_lines {
+    struct writer text;
+    size_t count;
+    struct uuid topic_id; /* of the last line; the next one mostly has the same */
     char id[UUID_TEXT_SIZE];
-    if (listed == LISTED_NOT || uuid_is_zero(target.topic_id)) return false;
-    uuid_text(target.topic_id, id);
-    offset_checkpoint_write_entry(w, slice_str(id), target.partition, listed);
-    return true;
+};
+
+static void write_inventory_line(struct inventory_lines *lines, struct fetch_target target, enum listed_as listed)
+{
+    if (listed == LISTED_NOT || uuid_is_zero(target.topic_id)) return;
+    if (!uuid_equal(lines->topic_id, target.topic_id)) uuid_text(target.topic_id, lines->id);
+    lines->topic_id = target.topic_id;
+    offset_checkpoint_write_entry(&lines->text, slice_str(lines->id), target.partition, listed);
+    lines->count++;
 }
 
 void log_dir_write_inventory(const struct log_dir *dir, struct writer *w)
 {
-    const struct list *lists[] = {&dir->attached, &dir->unclaimed};
-    struct writer lines;
-    size_t count = 0;
-    writer_init(&lines, 1024);
-    for (size_t i = 0; i < 2; i++)
-        LIST_FOR_EACH (lists[i], node)
-            count += write_inventory_line(&lines, disk_log_in_dir(node)->target, listing_of(disk_log_in_dir(node)));
-    MAP_FOR_EACH (&dir->absent, struct absent_log, absent) count += write_inventory_line(&lines, absent->target, absent->listed);
-    checkpoint_write_head(w, count);
-    writer_bytes(w, writer_slice(&lines));
-    writer_deinit(&lines);
+    const struct list *lists[] = {&dir->attached, &dir->unused, &dir->unclaimed};
+    struct inventory_lines lines = {0};
+    writer_init(&lines.text, 1024);
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        LIST_FOR_EACH (lists[i], node) write_inventory_line(&lines, disk_log_in_dir(node)->target, listing_of(disk_log_in_dir(node)));
+    MAP_FOR_EACH (&dir->absent, struct absent_log, absent) write_inventory_line(&lines, absent->target, absent->listed);
+    checkpoint_write_head(w, lines.count);
+    writer_bytes(w, writer_slice(&lines.text));
+    writer_deinit(&lines.text);
 }
 
 /* ---- the start ---- */
@@ -241,10 +248,10 @@ enum err disks_check_inventories(struct disks *disks, char *reason, size_t reaso
 
 static size_t list_held(struct log_dir *dir)
 {
-    const struct list *lists[] = {&dir->attached, &dir->unclaimed};
+    const struct list *lists[] = {&dir->attached, &dir->unused, &dir->unclaimed};
     size_t count = 0;
     dir->held = mem_realloc(dir->held, dir->log_count + 1, sizeof *dir->held);
-    for (size_t i = 0; i < 2; i++)
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
         LIST_FOR_EACH (lists[i], node) dir->held[count++] = disk_log_in_dir(node)->target;
     MAP_FOR_EACH (&dir->absent, struct absent_log, absent)
         if (absent->listed == LISTED_UNUSED) dir->held[count++] = absent->target;

@@ -297,6 +297,7 @@ static void leave_source(struct disk_move *move)
     list_remove(&log->in_dir);
     list_push_back(&move->target->attached, &log->in_dir);
     log->dir = move->target;
+    log->dir->arrivals++;
     log->writing_start = 0;
     log_dir_note_departure(move->source, log);
     move->step = MOVE_LEAVE;

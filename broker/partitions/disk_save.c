@@ -68,7 +68,7 @@ void log_dir_save_logs(struct log_dir *dir, struct used_logs used)
 static bool may_close_all(struct list *logs)
 {
     bool may_close = true;
-    LIST_FOR_EACH (logs, node) may_close &= plog_may_close(disk_log_view(disk_log_in_dir(node)));
+    LIST_FOR_EACH (logs, node) may_close &= plog_may_close(disk_log_in_dir(node)->log);
     return may_close;
 }
 
@@ -77,7 +77,7 @@ static enum err close_in_groups(struct list *logs, size_t group_size)
     struct plog *group[LOGS_TOGETHER_MAX] = {0};
     size_t count = 0;
     LIST_FOR_EACH (logs, node) {
-        if (disk_log_in_dir(node)->log) group[count++] = disk_log_in_dir(node)->log;
+        group[count++] = disk_log_in_dir(node)->log;
         if (count < group_size) continue;
         enum err err = plog_close_together(group, count);
         if (err != ERR_OK) return err;

@@ -26,8 +26,10 @@ const struct plog *disk_log_view(const struct disk_log *log) { return log->log ?
 
 struct plog *disk_log_use(struct disk_log *log, const char *topic, const struct plog_config *config)
 {
-    if (!log->log)
-        log->log = plog_create(&log->dir->disks->logs, log->dir->path, topic, log->target.partition, log->target.topic_id, config);
+    if (log->log) return log->log;
+    log->log = plog_create(&log->dir->disks->logs, log->dir->path, topic, log->target.partition, log->target.topic_id, config);
+    list_remove(&log->in_dir);
+    list_push_back(&log->dir->attached, &log->in_dir);
     return log->log;
 }
 
@@ -142,6 +144,7 @@ static struct disk_log *find_namesake_log(struct disks *disks, const char *name)
 static struct disk_log *find_unclaimed(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id)
 {
     char name[TOPIC_NAME_MAX + 16];
+    if (map_count(&disks->unclaimed) == 0) return NULL;
     (void)snprintf(name, sizeof name, "%s-%d", topic, partition);
     struct disk_log *log = map_get(&disks->unclaimed, slice_str(name));
     for (; log && !uuid_equal(plog_topic_id(log->log), topic_id); log = find_namesake_log(disks, name)) set_aside(log);
@@ -194,10 +197,11 @@ struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t pa
         struct log_dir *dir = dir_of_new_log(disks, topic, (struct fetch_target){topic_id, partition});
         ASSERT(dir != NULL);
         log = disk_log_create(dir, (struct fetch_target){topic_id, partition});
-        if (map_count(&disks->wishes) > 0) (void)disk_log_use(log, topic, config); /* wishes go by name */
     }
     log->owner = owner;
-    list_push_back(&log->dir->attached, &log->in_dir);
+    list_push_back(log->log ? &log->dir->attached : &log->dir->unused, &log->in_dir);
+    log->dir->arrivals++;
+    if (map_count(&disks->wishes) > 0) (void)disk_log_use(log, topic, config); /* wishes go by name */
     disk_log_note_present(log);
     if (log->log) disk_log_follow_wish(log);
     return log;
@@ -305,10 +309,10 @@ void disks_put_marks_back(struct disks *disks)
 
 static void abandon_dir(struct log_dir *dir)
 {
-    struct list *lists[] = {&dir->attached, &dir->unclaimed, &dir->deleted};
+    struct list *lists[] = {&dir->attached, &dir->unused, &dir->unclaimed, &dir->deleted};
     patience_end(&dir->stall);
     patience_end(&dir->journal.stall);
-    for (size_t i = 0; i < 3; i++)
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
         LIST_FOR_EACH (lists[i], node) {
             struct disk_log *log = disk_log_in_dir(node);
             if (log->log) plog_abandon(log->log);

@@ -17,7 +17,7 @@ struct disk_log {
     struct log_dir *dir;
     void *owner;                    /* the replica that gets the events; NULL: none */
     int64_t high_watermark;         /* the last known one; only used while there is no owner to ask */
-    struct list_node in_dir;        /* in dir->attached, unclaimed or deleted */
+    struct list_node in_dir;        /* in dir->attached, unused, unclaimed or deleted */
     struct list_node to_save;       /* in dir->saves.waiting */
     struct list_node to_sync;       /* in dir->to_flush or flushing, or in dir->journal.to_write or writing */
     struct list_node to_write_back; /* while the log is journaled: in dir->journal.journaled, due or writing_back */
@@ -32,7 +32,7 @@ struct disk_log {
     int64_t writing_start; /* the log start in the checkpoint that is being written */
 };
 
-/* The attached logs of a directory that are not blank. A checkpoint finds them once, since a walk over a million logs takes tens of ms. */
+/* The attached logs of a directory that are not blank. A checkpoint finds them once for all its files. */
 struct used_logs {
     struct disk_log **logs;
     size_t count;
@@ -115,7 +115,9 @@ struct log_dir {
     bool was_clean;              /* the last process that used the directory wrote the mark of a clean shutdown */
     int32_t marked_version;      /* the skiff.version in that mark */
     const char *produce_refusal; /* see log_dir_produce_refusal() */
-    struct list attached;        /* in the order in which they were attached */
+    struct list attached;        /* logs of replicas, after disk_log_use() */
+    struct list unused;          /* and before. Checkpoints do not walk these: a million would take a tenth of a second */
+    uint64_t arrivals;           /* counts the logs that have come into those two lists */
     struct list unclaimed;
     struct list deleted; /* deleted logs whose last operations have not ended */
     size_t log_count;    /* that live here or are on their way; to spread new ones */

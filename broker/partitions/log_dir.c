@@ -232,7 +232,8 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
                             &dir->flushing,        &dir->journal.to_write,
                             &dir->journal.writing, &dir->journal.journaled,
                             &dir->journal.due,     &dir->journal.writing_back,
-                            &dir->moves,           &dir->arriving};
+                            &dir->moves,           &dir->arriving,
+                            &dir->unused};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) list_init(lists[i]);
     list_init(&dir->saves.waiting);
     enum err err = open_steps(dir, disks->options.node_id, reason, reason_size);
@@ -247,7 +248,7 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
 
 void log_dir_destroy(struct log_dir *dir)
 {
-    ASSERT(list_is_empty(&dir->attached) && list_is_empty(&dir->unclaimed) && list_is_empty(&dir->deleted));
+    ASSERT(list_is_empty(&dir->attached) && list_is_empty(&dir->unused) && list_is_empty(&dir->unclaimed) && list_is_empty(&dir->deleted));
     journal_destroy(dir->journal.ring);
     log_dir_free_absent(dir);
     mem_free(dir->held);

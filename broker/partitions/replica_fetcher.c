@@ -194,6 +194,7 @@ static void restart_session(struct replica_fetcher *f)
     f->session_epoch = FETCH_EPOCH_INITIAL;
     f->is_beginning = false;
     f->forgotten_count = 0;
+    if (f->counts[REPLICA_FETCH_ASKED] == 0) return; /* as after each failed attempt to connect */
     LIST_FOR_EACH (&f->replicas, node) {
         const struct replica *replica = replica_of_fetcher(CONTAINER_OF(node, struct fetcher_part, in_fetcher));
         if (fetcher_part(replica)->state == REPLICA_FETCH_ASKED) make_ready_or_busy(replica);

@@ -12,12 +12,14 @@ struct table_topic {
 
 struct replica_table {
     struct map topics;
+    const struct table_topic *last; /* that was found; requests and metadata name a topic's partitions in a row */
     size_t count;
 };
 
 const struct replica *replica_find(const struct replica_manager *m, struct uuid topic_id, int32_t partition)
 {
-    const struct table_topic *topic = map_get(&m->table->topics, MAP_KEY(&topic_id));
+    const struct table_topic *topic = m->table->last;
+    if (!topic || !uuid_equal(topic->id, topic_id)) topic = m->table->last = map_get(&m->table->topics, MAP_KEY(&topic_id));
     return topic && partition >= 0 && (size_t)partition < topic->capacity ? topic->replicas[partition] : NULL;
 }
 
@@ -51,6 +53,7 @@ void replica_table_remove(struct replica_table *table, const struct replica *rep
     table->count--;
     if (--topic->count > 0) return;
     map_remove(&table->topics, MAP_KEY(&topic->id));
+    table->last = NULL;
     mem_free(topic->replicas);
     mem_free(topic);
 }
