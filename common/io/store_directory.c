@@ -23,7 +23,6 @@
 #define DRAFT_AGE_MAX_S  3600    /* a draft that nobody has written to for so long is left from a crash */
 #define SWEEP_EVERY_S    600
 #define COPY_BYTES       ((size_t)256 << 10)
-#define READ_BYTES_MAX   ((size_t)8 << 20)
 #define WRITE_BACK_BYTES ((int64_t)8 << 20)
 #define RENAME_TRIES_MAX 100
 #define PAGE_KEYS_MAX    10000 /* each page reads its directories again */
@@ -240,11 +239,11 @@ static enum err read_object_file(const struct visit *visit, int fd)
     store_make_room(visit->task, (size_t)call->size);
     for (struct buf *bytes = call->bytes; bytes->size < (size_t)call->size;) {
         if (!go_on_visiting(visit)) return ERR_CLOSED;
-        ssize_t got = pread(fd, bytes->data + bytes->size, min_size((size_t)call->size - bytes->size, READ_BYTES_MAX),
+        ssize_t got = pread(fd, bytes->data + bytes->size, min_size((size_t)call->size - bytes->size, COPY_BYTES),
                             call->position + (int64_t)bytes->size);
         if (got < 0) return fail_with_errno(visit, "read");
         if (got == 0) return store_fail_short(visit->task);
-        bytes->size += (size_t)got;
+        store_note_received(call, (size_t)got);
     }
     return ERR_OK;
 }

@@ -7,7 +7,7 @@
 
 /* A call as its thread sees it. It is a copy, because the caller may cancel the call and free it while the thread still waits. */
 struct store_task {
-    struct store_call call; /* `body` and `bytes` are counted. The backend fills in `bytes`, `has_more` and `reason` */
+    struct store_call call; /* `body` and `bytes` are counted. The backend fills in `bytes`, `crc`, `has_more` and `reason` */
     _Atomic bool is_cancelled;
     _Atomic bool has_moved; /* see `hang_reason` */
     int64_t body_read;      /* by store_read_body() */
@@ -39,6 +39,8 @@ NODISCARD enum err store_check_call(struct store_call *call);
 NODISCARD enum err store_read_body(struct store_task *task, void *into, size_t size, size_t *got);
 /* Makes call.bytes an empty buffer with room for `size` bytes. */
 void store_make_room(struct store_task *task, size_t size);
+/* Counts `size` further bytes of call.bytes, and takes their CRC while they are still in the processor's cache. */
+void store_note_received(struct store_call *call, size_t size);
 /* The two ways in which a GET does not fit an object. */
 enum err store_fail_short(struct store_task *task);
 enum err store_fail_large(struct store_task *task);

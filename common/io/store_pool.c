@@ -5,7 +5,6 @@
  *
  * A thread touches the loop only to hand back a job that is not cancelled, and it holds the mutex from that check to the handing back. So
  * the loop may go away once all jobs are cancelled. */
-#include "common/crc32c.h"
 #include "common/io/store_internal.h"
 
 #include <pthread.h>
@@ -94,7 +93,6 @@ static void run_store_job(struct store_backend *backend, struct store_job *job, 
     struct store_call *call = &job->task.call;
     job->err = store_check_call(call);
     if (!job->err) job->err = backend->run(backend, &job->task, session);
-    if (!job->err && call->verb == STORE_GET) call->crc = crc32c(buf_slice(call->bytes));
     /* Here, because closing a segment that was deleted meanwhile can take long. */
     env_file_unref(call->body.file);
     call->body.file = NULL;

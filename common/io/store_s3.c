@@ -94,7 +94,7 @@ static enum err take_object_bytes(struct aws_exchange *exchange, struct slice by
         return call->is_whole ? store_fail_large(exchange->task) : fail_odd_answer(request, "it sends another range");
     if (needed > call->bytes->capacity) grow_object_room(call, needed);
     memcpy(call->bytes->data + call->bytes->size, bytes.p, bytes.n);
-    call->bytes->size = needed;
+    store_note_received(call, bytes.n);
     return ERR_OK;
 }
 
@@ -125,7 +125,7 @@ static enum err get_empty_range(struct s3_request *request)
     call->position -= !is_at_start;
     call->size = 1;
     enum err err = get_s3_object(request);
-    call->bytes->size = 0;
+    store_make_room(request->exchange.task, 0);
     return err == ERR_CORRUPT && is_at_start ? ERR_OK : err;
 }
 

@@ -85,6 +85,13 @@ void store_make_room(struct store_task *task, size_t size)
         call->bytes = buf_create(size);
     }
     call->bytes->size = 0;
+    call->crc = 0;
+}
+
+void store_note_received(struct store_call *call, size_t size)
+{
+    call->crc = crc32c_extend(call->crc, slice_make(call->bytes->data + call->bytes->size, size));
+    call->bytes->size += size;
 }
 
 enum err store_fail_short(struct store_task *task)
