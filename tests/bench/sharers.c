@@ -10,6 +10,8 @@
 
 enum { API_SHARE_GROUP_HEARTBEAT = 76, API_SHARE_FETCH = 78, SHARER_JOINS = 0, SHARER_LEAVES = -1, ACK_ACCEPT = 1, ACK_RELEASE = 2 };
 enum { SHARER_PAUSE_US = 10000, SETTLING_BEAT_US = 500000, TURN_MS = 5, FETCH_WAIT_MS = 500, EVENTS_A_TURN = 256 };
+/* Java's clients ask for 50 MB. Kafka then spends most of its time on records that it does not hand out. */
+enum { FETCH_BYTES_MAX = 16 << 10 };
 
 /* ---- connections ---- */
 
@@ -144,8 +146,8 @@ static bool send_share_fetch(struct sharers *group, struct sharer *m)
     wire_put_compact_string(&body, m->id);
     writer_i32(&body, m->session_epoch++);
     writer_i32(&body, FETCH_WAIT_MS);
-    writer_i32(&body, 1);        /* bytes at least */
-    writer_i32(&body, 50 << 20); /* and at most, as Java's client asks */
+    writer_i32(&body, 1); /* bytes at least */
+    writer_i32(&body, FETCH_BYTES_MAX);
     writer_i32(&body, SHARER_RECORDS);
     writer_i32(&body, SHARER_RECORDS); /* in one lot */
     writer_i8(&body, group->is_exact ? 1 : 0);
