@@ -176,7 +176,8 @@ static int16_t describe_as_streams_group(struct client *client, struct slice nam
     struct streams_group_describe_request request = {.group_ids = &name, .group_ids_count = 1};
     struct group_question question = {API_STREAMS_GROUP_DESCRIBE, 0, &request, take_streams_description, &streams};
     int16_t error = ask_coordinator(client, name, &question, &out->coordinator);
-    if (error) return error == KAFKA_UNSUPPORTED_VERSION || error == KAFKA_GROUP_ID_NOT_FOUND ? otherwise : error;
+    if (error == KAFKA_UNSUPPORTED_VERSION || error == KAFKA_GROUP_ID_NOT_FOUND) return otherwise;
+    if (error) return error;
     ASSERT(streams != NULL);
     out->consumer = group_convert_streams(client, streams);
     return KAFKA_NONE;
