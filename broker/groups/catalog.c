@@ -79,6 +79,7 @@ static void on_catalog_call_done(struct store_call *call, enum err err, int64_t 
         log_line_limited(env_logger(catalog->sources.env), &catalog->failures, now_us, "failed writes of the catalog", "tier",
                          "the object store's %s is out of date, and a restore would use it; the next round tries again: %s", entry->key,
                          call->reason);
+        replica_manager_count_store_error(catalog->sources.replicas);
         entry->rewrite_us = now_us + LATE_WRITE_US;
     }
     entry->is_stored = !err;

@@ -113,6 +113,8 @@ void replica_manager_set_channel(struct replica_manager *manager, struct control
 const struct image_listener *replica_manager_endpoint(const struct replica_manager *manager, int32_t broker_id, int64_t *broker_epoch);
 /* The object store. NULL: this node has none. Calls to it must have ended before the manager is destroyed. */
 struct store *replica_manager_store(const struct replica_manager *manager);
+/* For other users of that store: a failed call shows in the metrics and in the node's health. */
+void replica_manager_count_store_error(struct replica_manager *manager);
 /* For channel_open() to such an endpoint. */
 struct dialer *replica_manager_dialer(const struct replica_manager *manager);
 /* To be called when the image has changed by `delta`, or was replaced by a snapshot. Both do nothing before replica_manager_start(),

@@ -22,12 +22,18 @@ int32_t tiers_failing_s(const struct tiers *tiers)
     return has_failed_lately(tiers) ? (int32_t)((tiers->failed_us - tiers->failing_since_us) / 1000000) : 0;
 }
 
+void replica_manager_count_store_error(struct replica_manager *manager)
+{
+    struct tiers *tiers = manager->tiers;
+    if (!has_failed_lately(tiers)) tiers->failing_since_us = env_now_us(manager->env);
+    tiers->failed_us = env_now_us(manager->env);
+    tiers->errors++;
+}
+
 void tiers_report(struct tiers *tiers, const char *subject, const char *reason)
 {
     struct env *env = tiers->manager->env;
-    if (!has_failed_lately(tiers)) tiers->failing_since_us = env_now_us(env);
-    tiers->failed_us = env_now_us(env);
-    tiers->errors++;
+    replica_manager_count_store_error(tiers->manager);
     log_line_limited(env_logger(env), &tiers->error_limit, env_now_us(env), "errors of the object store", "tier", "%s: %s", subject,
                      reason);
 }

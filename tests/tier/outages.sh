@@ -4,7 +4,8 @@
 
 s3() { curl -fsS --noproxy '*' "$endpoint/-/$1"; }
 has_hanging() { shows '^hanging [1-9]' s3 counts; }
-leader_has() { (($(tier_metric "$(leader_of 0 years 0)" "$1") > 0)); } # METRIC
+of_leader() { tier_metric "$(leader_of 0 years 0)" "$1"; }
+leader_has() { (($(of_leader "$1") > ${2:-0})); } # METRIC [MORE-THAN]
 # The manifest names a segment's three objects, and no two segments begin at one offset.
 is_tidy() {
   local segments
@@ -21,9 +22,15 @@ id=$(topic_id years)
 must "gets records" send_numbered years 0 20000
 must "which leave the brokers" await_slowly offset_is years earliest-local '> 15000'
 
+must "the store refuses only the topic's description" s3 "fail?mode=error&verbs=PUT&match=$id/topic"
+must "which changes" "$tools/skiff" topic apply years retention.bytes=999999999999 --bootstrap-server "$bootstrap"
+check "that counts as an error, because a restore would get the old one" await_slowly leader_has errors_total
+must "the store takes it" eval 's3 heal && await_slowly grep -aq 999999999999 "$objects"/cluster/*/topics/"$id"/topic'
+errors=$(of_leader errors_total)
+
 must "the store answers every call with 503" s3 'fail?mode=slow_down'
 check "a producer goes on" send_numbered years 20000 40000
-check "the leader counts errors" await_slowly leader_has errors_total
+check "the leader counts errors" await_slowly leader_has errors_total "$errors"
 check "and what waits to be copied" leader_has copy_lag_bytes
 check "and says what the store said" shows '\[tier\].*SlowDown' node_log "$(leader_of 0 years 0)"
 check "the brokers keep the new records" has_numbered years 20000 40000 -o 20000
