@@ -23,6 +23,7 @@
 #define DRAFT_AGE_MAX_S  3600    /* a draft that nobody has written to for so long is left from a crash */
 #define SWEEP_EVERY_S    600
 #define COPY_BYTES       ((size_t)256 << 10)
+#define READ_BYTES       ((size_t)1 << 20)
 #define WRITE_BACK_BYTES ((int64_t)8 << 20)
 #define RENAME_TRIES_MAX 100
 #define PAGE_KEYS_MAX    10000 /* each page reads its directories again */
@@ -227,6 +228,23 @@ static enum err fail_without_file(const struct visit *visit)
     return store_fail(call->reason, ERR_NOT_FOUND, "there is no file %s/%s", visit->store->path, call->key);
 }
 
+/* O_DIRECT wants whole blocks at an aligned address. `blocks` has room for those around READ_BYTES, or around all that is asked for. */
+static enum err read_next_blocks(const struct visit *visit, int fd, uint8_t *blocks)
+{
+    struct store_call *call = &visit->task->call;
+    if (!go_on_visiting(visit)) return ERR_CLOSED;
+    int64_t position = call->position + (int64_t)call->bytes->size;
+    size_t before = (size_t)position % ENV_BLOCK, wanted = min_size((size_t)call->size - call->bytes->size, READ_BYTES - before);
+    size_t size = (before + wanted + ENV_BLOCK - 1) / ENV_BLOCK * ENV_BLOCK;
+    ssize_t got = pread(fd, blocks, size, position - (int64_t)before);
+    /* The device has larger blocks: go through the page cache. */
+    if (got < 0 && errno == EINVAL && fcntl(fd, F_SETFL, 0) == 0) got = pread(fd, blocks, size, position - (int64_t)before);
+    if (got < 0) return fail_with_errno(visit, "read");
+    if ((size_t)got <= before) return store_fail_short(visit->task);
+    store_append_received(call, slice_make(blocks + before, min_size((size_t)got - before, wanted)));
+    return ERR_OK;
+}
+
 static enum err read_object_file(const struct visit *visit, int fd)
 {
     struct store_call *call = &visit->task->call;
@@ -237,15 +255,13 @@ static enum err read_object_file(const struct visit *visit, int fd)
     if (call->is_whole) call->size = status.st_size;
     if (call->position + call->size > status.st_size) return store_fail_short(visit->task);
     store_make_room(visit->task, (size_t)call->size);
-    for (struct buf *bytes = call->bytes; bytes->size < (size_t)call->size;) {
-        if (!go_on_visiting(visit)) return ERR_CLOSED;
-        ssize_t got = pread(fd, bytes->data + bytes->size, min_size((size_t)call->size - bytes->size, COPY_BYTES),
-                            call->position + (int64_t)bytes->size);
-        if (got < 0) return fail_with_errno(visit, "read");
-        if (got == 0) return store_fail_short(visit->task);
-        store_note_received(call, (size_t)got);
-    }
-    return ERR_OK;
+    struct buf *window = buf_create(min_size((size_t)call->size, READ_BYTES) + 3 * ENV_BLOCK);
+    /* The broker has its own cache of what it reads here. The page cache would cost CPU, and push out the local logs. */
+    (void)fcntl(fd, F_SETFL, O_DIRECT);
+    enum err err = ERR_OK;
+    while (!err && call->bytes->size < (size_t)call->size) err = read_next_blocks(visit, fd, env_first_block(window));
+    buf_unref(window);
+    return err;
 }
 
 static enum err get_file(const struct visit *visit)

@@ -39,8 +39,8 @@ NODISCARD enum err store_check_call(struct store_call *call);
 NODISCARD enum err store_read_body(struct store_task *task, void *into, size_t size, size_t *got);
 /* Makes call.bytes an empty buffer with room for `size` bytes. */
 void store_make_room(struct store_task *task, size_t size);
-/* Counts `size` further bytes of call.bytes, and takes their CRC while they are still in the processor's cache. */
-void store_note_received(struct store_call *call, size_t size);
+/* Appends to call.bytes, which must have room, and extends call.crc. */
+void store_append_received(struct store_call *call, struct slice bytes);
 /* The two ways in which a GET does not fit an object. */
 enum err store_fail_short(struct store_task *task);
 enum err store_fail_large(struct store_task *task);

@@ -93,8 +93,7 @@ static enum err take_object_bytes(struct aws_exchange *exchange, struct slice by
     if (needed > (size_t)call->size)
         return call->is_whole ? store_fail_large(exchange->task) : fail_odd_answer(request, "it sends another range");
     if (needed > call->bytes->capacity) grow_object_room(call, needed);
-    memcpy(call->bytes->data + call->bytes->size, bytes.p, bytes.n);
-    store_note_received(call, bytes.n);
+    store_append_received(call, bytes);
     return ERR_OK;
 }
 

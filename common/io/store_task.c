@@ -8,6 +8,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#define CACHED_BYTES ((size_t)48 << 10) /* after its CRC, such a piece is still in the processor's cache for the copy */
+
 enum err store_fail(char reason[static STORE_REASON_MAX], enum err err, const char *format, ...)
 {
     va_list arguments;
@@ -88,10 +90,14 @@ void store_make_room(struct store_task *task, size_t size)
     call->crc = 0;
 }
 
-void store_note_received(struct store_call *call, size_t size)
+void store_append_received(struct store_call *call, struct slice bytes)
 {
-    call->crc = crc32c_extend(call->crc, slice_make(call->bytes->data + call->bytes->size, size));
-    call->bytes->size += size;
+    for (size_t at = 0; at < bytes.n; at += CACHED_BYTES) {
+        struct slice piece = slice_make(bytes.p + at, min_size(bytes.n - at, CACHED_BYTES));
+        call->crc = crc32c_extend(call->crc, piece);
+        memcpy(call->bytes->data + call->bytes->size, piece.p, piece.n);
+        call->bytes->size += piece.n;
+    }
 }
 
 enum err store_fail_short(struct store_task *task)

@@ -143,6 +143,22 @@ START_TEST(a_get_gives_exactly_its_range_or_fails)
 }
 END_TEST
 
+START_TEST(a_range_may_begin_and_end_anywhere_in_a_block)
+{
+    static const size_t BORDERS[] = {0, 1, 4095, 4096, 4097, (1 << 20) - 1, 1 << 20, (1 << 20) + 4097, LARGE_BYTES - 1, LARGE_BYTES};
+    struct buf *bytes = make_large();
+    struct store_call call = {.verb = STORE_PUT, .body = env_piece_buf(bytes), .crc = crc32c(buf_slice(bytes))};
+    struct rig_call put;
+    ck_assert_int_eq(rig_run(&rig, &put, own("k"), call), ERR_OK);
+    for (size_t i = 0; i < COUNT_OF(BORDERS); i++)
+        for (size_t j = i + 1; j < COUNT_OF(BORDERS); j++) {
+            struct slice range = slice_make(bytes->data + BORDERS[i], BORDERS[j] - BORDERS[i]);
+            expect_get("k", (struct store_call){.position = (int64_t)BORDERS[i], .size = (int64_t)range.n}, range);
+        }
+    buf_unref(bytes);
+}
+END_TEST
+
 START_TEST(a_get_uses_the_buffer_of_the_caller_if_it_fits)
 {
     struct rig_call get;
@@ -277,6 +293,7 @@ int main(void)
     const struct test tests[] = {
         TEST(an_object_is_stored_replaced_and_deleted),
         TEST(a_get_gives_exactly_its_range_or_fails),
+        TEST(a_range_may_begin_and_end_anywhere_in_a_block),
         TEST(a_get_uses_the_buffer_of_the_caller_if_it_fits),
         TEST_LOOP(a_large_range_is_stored_only_with_its_checksum, 0, 2),
         TEST(a_file_that_ends_early_is_not_stored),
