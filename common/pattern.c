@@ -48,6 +48,7 @@ void pattern_destroy(struct pattern *pattern)
 }
 
 uint32_t pattern_size(const struct pattern *pattern) { return pattern->size + pattern->range_count; }
+uint32_t pattern_written(const struct pattern *pattern) { return pattern->written; }
 uint64_t pattern_steps(const struct pattern *pattern) { return pattern->steps; }
 
 int32_t pattern_take_character(struct slice *text)

@@ -38,6 +38,7 @@ struct pattern {
     struct pattern_class *classes;
     struct pattern_range *ranges;
     uint32_t size, class_count, range_count;
+    uint32_t written; /* instructions: those that x{0} has dropped count as written */
     bool is_only_checked;
     /* The working memory, with one item for each instruction. */
     uint32_t *pending, *waiting;
@@ -48,8 +49,8 @@ struct pattern {
 struct pattern_parser {
     struct pattern *pattern;
     struct slice rest;
-    const char *error;          /* the first one. It empties `rest`, which ends all loops. */
-    uint32_t capacity, written; /* instructions: those that x{0} has dropped count as written */
+    const char *error; /* the first one. It empties `rest`, which ends all loops. */
+    uint32_t capacity; /* instructions */
     uint32_t depth, flags;
     bool has_no_posix_class; /* the rest has no ":]" */
     struct map group_names;

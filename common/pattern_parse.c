@@ -47,7 +47,7 @@ static int32_t program_end(const struct pattern_parser *parser) { return (int32_
 static void insert_instruction(struct pattern_parser *parser, int32_t at, enum pattern_op op, int32_t argument)
 {
     struct pattern *pattern = parser->pattern;
-    if (++parser->written + pattern->range_count > PATTERN_SIZE_MAX)
+    if (++pattern->written + pattern->range_count > PATTERN_SIZE_MAX)
         pattern_fail(parser,
                      "expression too large: with its repetitions written out it has more than " LIMIT_TEXT(PATTERN_SIZE_MAX) " parts");
     if (parser->error) return;

@@ -143,7 +143,7 @@ static bool js_pattern_finds(struct work *work, struct slice expression, struct 
         work_fail(work, "The pattern %.*s in patternProperties cannot be evaluated: %s", BRIEF(expression), reason);
         return false;
     }
-    work_spend(work, 200 + 4 * expression.n + pattern_size(pattern) * (name.n + 4));
+    work_spend(work, 200 + 4 * expression.n + pattern_written(pattern) + pattern_size(pattern) * (name.n + 4));
     bool finds = !work->failed && pattern_matches(pattern, name);
     pattern_destroy(pattern);
     return finds;

@@ -140,6 +140,9 @@ START_TEST(size_depth_and_time_are_bounded)
     expect_refusal(SCHEMA_JSON, row_repeated(types, "`#`:1,", 20000, "``:1}}"), "steps");
     const char *doubling = row_repeated(row_repeated("", "{`type`:[`array`,`array`],`items`:", 100, "{}"), "}", 100, "");
     expect_verdict(SCHEMA_JSON, doubling, doubling, NULL);
+    const char *listed = row_repeated("{`properties`:{", "`#`:{},", 1000, "``:{}}}");
+    expect_verdict(SCHEMA_JSON, "{`patternProperties`:{`(a{39}){0}`:{}}}", listed, NULL);
+    expect_verdict(SCHEMA_JSON, "{`patternProperties`:{`((a{1000}){39}){0}`:{}}}", listed, "steps");
 }
 END_TEST
 
