@@ -293,6 +293,8 @@ static bool take_path_segment(struct rest_call *call, struct slice placeholder, 
         call->subject = rest_resolve_subject(call, text);
         if (!*subject_without_context(call->subject))
             return rest_refuse(call, REGISTRY_INVALID_SUBJECT, "'%s' is a context: name a subject behind it.", text);
+        if (subject_context(call->subject).n > SUBJECT_BYTES_MAX) /* each reference of the request would get a copy */
+            return rest_refuse(call, REGISTRY_INVALID_SUBJECT, "The subject's context has more than %d bytes.", SUBJECT_BYTES_MAX);
     }
     if (!slice_equal_str(placeholder, "ID")) return true;
     if (!str_parse_i64(slice_str(text), &id) || id < INT32_MIN || id > INT32_MAX)

@@ -479,6 +479,15 @@ START_TEST(memory_time_and_batches_are_bounded)
 }
 END_TEST
 
+START_TEST(a_long_context_is_refused_before_each_reference_gets_a_copy)
+{
+    const char *context = (const char *)arena_printf(&arena, ":.%02000d:", 0).p;
+    SHOWS("PUT /config/short", (const char *)arena_printf(&arena, "{'alias':'%sa'}", context).p, "alias");
+    SAYS("POST /compatibility/subjects/short/versions", BASKET(1), "42208");
+    SAYS((const char *)arena_printf(&arena, "POST /subjects/%sa/versions", context).p, BASKET(1), "42208");
+}
+END_TEST
+
 static void allow(struct acl_set *acls, enum acl_operation operation, enum acl_resource resource, const char *name)
 {
     acl_set_add(acls, &(struct acl){(int8_t)resource, ACL_LITERAL, (int8_t)operation, ACL_ALLOW, slice_str(name), SLICE_LITERAL("User:ann"),
@@ -538,6 +547,7 @@ int main(void)
         TEST(records_have_the_form_that_other_registries_read),
         TEST(reg_replay_reads_what_other_registries_wrote),
         TEST(memory_time_and_batches_are_bounded),
+        TEST(a_long_context_is_refused_before_each_reference_gets_a_copy),
         TEST(a_subject_has_the_rights_of_its_topic),
     };
     return check_main("registry", tests, COUNT_OF(tests), set_up, tear_down);
