@@ -117,7 +117,7 @@ static bool has_same_metadata(struct rest_call *call, json_t *offered, json_t *s
 {
     if (doc_equal(offered, stored)) return true;
     if (version_property(offered) || !version_property(stored)) return false;
-    return doc_equal(with_version_property(call, offered, NULL), with_version_property(call, stored, NULL));
+    return doc_equal(jansson()->json_object_size(offered) > 0 ? offered : NULL, with_version_property(call, stored, NULL));
 }
 
 /* A client that leaves the references out finds a version that has some: serializers cannot know them. */

@@ -5,6 +5,7 @@
 #include "tests/unit/suite.h"
 
 #include <stdio.h>
+#include <sys/resource.h>
 
 /* In these texts ' stands for a quote of the JSON around, and ` for a quote inside a string. */
 #define RECORD(fields)  "{`type`:`record`,`name`:`Order`,`fields`:[" fields "]}"
@@ -488,6 +489,27 @@ START_TEST(a_long_context_is_refused_before_each_reference_gets_a_copy)
 }
 END_TEST
 
+static long peak_memory_kib(void)
+{
+    struct rusage usage;
+    ck_assert(getrusage(RUSAGE_SELF, &usage) == 0);
+    return usage.ru_maxrss;
+}
+
+START_TEST(a_lookup_does_not_copy_its_metadata_for_each_version)
+{
+    for (int i = 1; i <= 100; i++)
+        store_foreign(
+            (const char *)arena_printf(&arena, "{'keytype':'SCHEMA','subject':'a','version':%d,'magic':1}", i).p,
+            (const char *)arena_printf(&arena, "{'id':%d,'schema':'`int`','metadata':{'properties':{'confluent:version':'%d'}}}", i, i).p);
+    const char *offer = (const char *)arena_printf(&arena, "{'schema':'`int`','metadata':{'properties':{'%01000000d':''}}}", 0).p;
+    long before_kib = peak_memory_kib();
+    SAYS("POST /subjects/a", offer, "40403");
+    ck_assert_int_lt(peak_memory_kib() - before_kib, 100 << 10);
+    SHOWS("POST /subjects/a", "{'schema':'`int`','metadata':{}}", "'version':100");
+}
+END_TEST
+
 static void allow(struct acl_set *acls, enum acl_operation operation, enum acl_resource resource, const char *name)
 {
     acl_set_add(acls, &(struct acl){(int8_t)resource, ACL_LITERAL, (int8_t)operation, ACL_ALLOW, slice_str(name), SLICE_LITERAL("User:ann"),
@@ -548,6 +570,7 @@ int main(void)
         TEST(reg_replay_reads_what_other_registries_wrote),
         TEST(memory_time_and_batches_are_bounded),
         TEST(a_long_context_is_refused_before_each_reference_gets_a_copy),
+        TEST(a_lookup_does_not_copy_its_metadata_for_each_version),
         TEST(a_subject_has_the_rights_of_its_topic),
     };
     return check_main("registry", tests, COUNT_OF(tests), set_up, tear_down);
