@@ -69,10 +69,12 @@ static void edit_tier_segments(const Skiff__TierManifest *old, Skiff__TierSegmen
     }
 }
 
+/* The old epochs go with the last old segment: an unclean election may then bring a history with lower ones. */
 static void edit_tier_epochs(const Skiff__TierManifest *old, const struct epoch_cache *added, Skiff__TierManifest *next,
                              Skiff__TierEpoch *room)
 {
-    for (size_t i = 0; i < old->n_epochs; i++)
+    bool has_records = tier_segment_at(old, next->start) < old->n_segments;
+    for (size_t i = 0; has_records && i < old->n_epochs; i++)
         if (i + 1 == old->n_epochs || old->epochs[i + 1]->start > next->start) next->epochs[next->n_epochs++] = old->epochs[i];
     for (uint32_t i = 0; added && i < added->count; i++) {
         const Skiff__TierEpoch *last = next->n_epochs > 0 ? next->epochs[next->n_epochs - 1] : NULL;

@@ -426,6 +426,39 @@ START_TEST(o_history_a_follower_does_not_keep_other_records_below_its_leaders_st
 }
 END_TEST
 
+/* The store has had records of epoch 1, which are deleted. At the offsets that follow them the unclean winner has records of epoch 0. */
+START_TEST(o_history_the_epochs_of_deleted_records_do_not_empty_a_later_leaders_log)
+{
+    begin_tiered(3, (int32_t[]){0, 1}, 2);
+    set_topic("local.retention.bytes", "-2");
+    set_topic("unclean.leader.election.enable", "true");
+    produce_more(5);
+    sim_net_partition(f->sim, 1, 6);
+    for (; awaited < 20; awaited++) ck_assert_int_eq(produce_as(PRODUCER, (int32_t)awaited, 1), awaited);
+    AWAIT(replica_on(1).role == PARTITION_LEADER);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_net_heal(f->sim);
+    ask_node(1);
+    for (int32_t i = 0; i < 5; i++) ck_assert_int_eq(produce_as(PRODUCER + 1, i, -1), 5 + i);
+    AWAIT(tier_state().end == 10);
+    fixture_delete_records(f, TOPIC, 10);
+    AWAIT(object_count() == 1);
+    sim_node_crash(f->nodes[1].host.node, SIM_CRASH_PROCESS);
+    sim_node_start(f->nodes[0].host.node);
+    asked = 2;
+    AWAIT(tier_state().end == 20);
+    ask_node(0);
+    set_topic("remote.log.copy.disable", "true");
+    produce_more(3);
+    sim_node_start(f->nodes[1].host.node);
+    move_to_node(0);
+    restart_asked_node();
+    ck_assert_int_eq(replica_on(0).log_end, awaited);
+    read_all_from(10);
+    fixture_end(f);
+}
+END_TEST
+
 /* ---- the end of tiering, and of the topic ---- */
 
 START_TEST(o_tidy_tiering_is_turned_off_and_on_again)
@@ -483,6 +516,7 @@ int main(void)
         TEST_LOOP(o_seed_a_new_replica_knows_a_retry_of_a_stored_batch, 0, 3),
         TEST(p_isr_a_follower_with_more_local_records_than_its_leader_joins),
         TEST(o_history_a_follower_does_not_keep_other_records_below_its_leaders_start),
+        TEST(o_history_the_epochs_of_deleted_records_do_not_empty_a_later_leaders_log),
         TEST(o_tidy_tiering_is_turned_off_and_on_again),
         TEST(o_tidy_a_leader_that_missed_the_deletion_leaves_nothing),
     };
