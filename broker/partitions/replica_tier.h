@@ -80,6 +80,6 @@ enum tier_restart {
 enum tier_restart replica_tier_restart(const struct replica *replica, int64_t offset, int64_t leader_start);
 /* For a replica that the metadata has made the leader. False: not yet, because its log does not continue what the store has.
  * replica_apply_assignment() is called later. */
-bool replica_tier_may_lead(const struct replica *replica);
+bool replica_tier_may_lead(const struct replica *replica, bool is_unclean);
 
 #endif

@@ -5,7 +5,7 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 
-#define SNAPSHOT_READS_MAX 10 /* if it is damaged so many times, then it is so in the store */
+#define SNAPSHOT_READS_MAX 10 /* if it is damaged or missing so many times, then it is so in the store */
 
 struct tier_seed {
     struct replica_tier *tier;
@@ -36,8 +36,8 @@ void tier_seed_wake(struct replica_tier *tier)
 static void on_seed_loaded(struct store_call *call, enum err err, int64_t now_us)
 {
     struct tier_seed *seed = CONTAINER_OF(call, struct tier_seed, call);
-    bool is_damaged = !err && !plog_is_snapshot_whole(buf_slice(call->bytes)) && !MUTANT("tier_believes_seed");
-    seed->is_ready = !err && (!is_damaged || ++seed->damaged_reads >= SNAPSHOT_READS_MAX);
+    bool is_damaged = err ? err == ERR_NOT_FOUND : !plog_is_snapshot_whole(buf_slice(call->bytes)) && !MUTANT("tier_believes_seed");
+    seed->is_ready = is_damaged ? ++seed->damaged_reads >= SNAPSHOT_READS_MAX : !err;
     if (seed->is_ready) {
         tier_seed_wake(seed->tier);
         return;
@@ -119,20 +119,21 @@ enum tier_restart replica_tier_restart(const struct replica *replica, int64_t of
     return restart_from_seed(tier_part(replica)->tier, offset) ? TIER_RESTART_DONE : TIER_RESTART_LATER;
 }
 
-/* A replica that was in sync always does. */
-static bool continues_store(const struct replica *replica, const struct image_tier *state)
+/* Only an unclean election brings another history. After a clean one, a wrong epoch in the store must not cost the records above it. */
+static bool continues_store(const struct replica *replica, const struct image_tier *state, bool is_unclean)
 {
     if (replica->partition.log_end < state->end) return false;
-    if (state->last_epoch < 0 || replica->partition.log_start >= state->end) return true;
+    if (!is_unclean || state->last_epoch < 0 || replica->partition.log_start >= state->end) return true;
     int32_t epoch = plog_epoch_at(replica->log, state->end - 1);
     return epoch < 0 || epoch == state->last_epoch;
 }
 
-bool replica_tier_may_lead(const struct replica *replica)
+bool replica_tier_may_lead(const struct replica *replica, bool is_unclean)
 {
     struct replica_tier *tier = tier_part(replica)->tier;
     struct env *env = replica->manager->env;
-    if (!tier || !tier->state.is_on || continues_store(replica, &tier->state) || MUTANT("tier_leader_has_other_history")) return true;
+    if (!tier || !tier->state.is_on || continues_store(replica, &tier->state, is_unclean) || MUTANT("tier_leader_has_other_history"))
+        return true;
     env_mark(env, "a new leader lacked records of the object store");
     replica_stand_by(replica);
     if (tier_has_records(&tier->state) && restart_from_seed(tier, tier->state.end)) return true;

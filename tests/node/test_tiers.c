@@ -319,6 +319,31 @@ START_TEST(o_whole_a_leader_adopts_the_newest_manifest_that_has_its_objects)
 }
 END_TEST
 
+/* Whatever the store says about epochs, the winner of a clean election has every acknowledged record. */
+START_TEST(o_history_a_clean_election_empties_no_log)
+{
+    struct arena arena;
+    begin_tiered(1, (int32_t[]){0}, 1);
+    set_topic("local.retention.bytes", "-2");
+    produce_more(10);
+    AWAIT(tier_state().end == awaited);
+    set_topic("remote.log.copy.disable", "true");
+    produce_more(3);
+    struct tier_object gone = committed_manifest_object();
+    const Skiff__TierManifest *manifest = tier_decode_manifest(sim_object_bytes(stored_object(gone)), &arena);
+    manifest->epochs[manifest->n_epochs - 1]->epoch = 50;
+    forge_manifest(gone.name.number + 1, manifest, &(struct tier_edit){0});
+    sim_store_delete(f->sim, stored_object(gone)->key);
+    arena_deinit(&arena);
+    restart_asked_node();
+    AWAIT(tier_state().last_epoch == 50);
+    restart_asked_node();
+    ck_assert_int_eq(replica_on(0).log_end, awaited);
+    read_all_from(0);
+    fixture_end(f);
+}
+END_TEST
+
 /* A wrong URL looks the same. So the leader must not begin with an empty store. */
 START_TEST(a_leader_whose_manifest_is_lost_deletes_nothing)
 {
@@ -354,16 +379,25 @@ static void flip_stored_snapshots(void)
         if (strstr(objects[i].key, ".snapshot")) objects[i].bytes[20] ^= 1;
 }
 
-/* 1: the snapshot is damaged for the first reads. 2: for all; then the replica must go on without it. */
+static void lose_last_snapshot(void)
+{
+    struct arena arena;
+    const Skiff__TierManifest *manifest = tier_decode_manifest(sim_object_bytes(stored_object(committed_manifest_object())), &arena);
+    sim_store_delete(f->sim, stored_object(tier_object_of(manifest->segments[manifest->n_segments - 1], TIER_SNAPSHOT))->key);
+    arena_deinit(&arena);
+}
+
+/* 1: the snapshot is damaged for the first reads. 2: for all, and 3: it is lost; then the replica must go on without it. */
 START_TEST(o_seed_a_new_replica_knows_a_retry_of_a_stored_batch)
 {
     begin_tiered(3, (int32_t[]){0}, 1);
     produce_and_offload(20);
     if (_i > 0) flip_stored_snapshots();
+    if (_i == 3) lose_last_snapshot();
     CHECK_EQ(fixture_reassign(f, TOPIC, (int32_t[]){1}, 1), KAFKA_NONE);
     sim_run_for(f->sim, 2 * SIM_SECOND);
     if (_i == 1) flip_stored_snapshots();
-    sim_run_for(f->sim, _i == 2 ? 30 * SIM_SECOND : 0);
+    sim_run_for(f->sim, _i >= 2 ? 30 * SIM_SECOND : 0);
     AWAIT(replica_on(1).role == PARTITION_LEADER);
     ask_node(1);
     ck_assert_int_eq(replica_on(1).local_start, 20);
@@ -512,8 +546,9 @@ int main(void)
         TEST(o_local_a_follower_with_old_metadata_keeps_its_records),
         TEST(a_look_up_by_time_finds_the_first_record_in_either_tier),
         TEST_LOOP(o_whole_a_leader_adopts_the_newest_manifest_that_has_its_objects, 0, 2),
+        TEST(o_history_a_clean_election_empties_no_log),
         TEST(a_leader_whose_manifest_is_lost_deletes_nothing),
-        TEST_LOOP(o_seed_a_new_replica_knows_a_retry_of_a_stored_batch, 0, 3),
+        TEST_LOOP(o_seed_a_new_replica_knows_a_retry_of_a_stored_batch, 0, 4),
         TEST(p_isr_a_follower_with_more_local_records_than_its_leader_joins),
         TEST(o_history_a_follower_does_not_keep_other_records_below_its_leaders_start),
         TEST(o_history_the_epochs_of_deleted_records_do_not_empty_a_later_leaders_log),
