@@ -109,7 +109,7 @@ int32_t share_ready_count(const struct consumer_group *consumer, const struct kn
     const struct held_partition *first = held_set_find(&consumer->ledger, topic->id, 0), *end = held_set_end(&consumer->ledger);
     int32_t count = 0;
     while (first && first + count < end && count < topic->partition_count && first[count].partition == count &&
-           (first[count].since_epoch == LEDGER_READY || MUTANT("share_assigns_unready")))
+           uuid_equal(first[count].topic_id, topic->id) && (first[count].since_epoch == LEDGER_READY || MUTANT("share_assigns_unready")))
         count++;
     return count;
 }

@@ -92,19 +92,21 @@ static enum kafka_error report(struct ask *with_order, uint32_t failed)
     return ask->request.out.deleted;
 }
 
-static struct ask *set_offset(int32_t partition, int64_t offset)
+static struct ask *set_offset_in(const char *topic, int32_t partition, int64_t offset)
 {
     struct ask *ask = new_ask(&f, GROUP_SHARE_ALTER, 0, "g");
     struct alter_share_group_offsets_request *in = CODEC_NEW(&ask->request.arena, alter_share_group_offsets_request, 1);
     *in =
         (struct alter_share_group_offsets_request){T("g"), CODEC_NEW(&ask->request.arena, alter_share_group_offsets_request_topics, 1), 1};
     *in->topics = (struct alter_share_group_offsets_request_topics){
-        T("t0"), CODEC_NEW(&ask->request.arena, alter_share_group_offsets_request_partitions, 1), 1};
+        T(topic), CODEC_NEW(&ask->request.arena, alter_share_group_offsets_request_partitions, 1), 1};
     *in->topics->partitions = (struct alter_share_group_offsets_request_partitions){partition, offset};
     ask->request.in.share_alter = in;
     send(&f, ask);
     return ask;
 }
+
+static struct ask *set_offset(int32_t partition, int64_t offset) { return set_offset_in("t0", partition, offset); }
 
 static struct ask *erase_t0(void)
 {
@@ -277,6 +279,18 @@ START_TEST(an_offset_that_was_set_first_is_kept)
 }
 END_TEST
 
+START_TEST(s_hang_the_state_of_another_topic_does_not_count)
+{
+    set_topic(0, 2);
+    set_topic(1, 2);
+    ck_assert_int_eq(report(set_offset_in("t0", 0, 40), 0), KAFKA_NONE);
+    ck_assert_int_eq(report(set_offset_in("t1", 1, 40), 0), KAFKA_NONE);
+    struct ask *joined = share_beat("a", 0, T0);
+    ck_assert_uint_eq(ordered(joined, 0) | ordered(joined, -1), 0x2);
+    ck_assert_uint_eq(assigned_to("a", T0), 0x1);
+}
+END_TEST
+
 START_TEST(a_topic_whose_erasure_was_broken_off_is_made_anew)
 {
     join_and_make_states("a", T0);
@@ -320,6 +334,7 @@ int main(void)
         TEST(s_start_of_an_added_partition_is_0),
         TEST(s_reset_needs_an_empty_group_and_has_a_new_epoch),
         TEST(an_offset_that_was_set_first_is_kept),
+        TEST(s_hang_the_state_of_another_topic_does_not_count),
         TEST(a_topic_whose_erasure_was_broken_off_is_made_anew),
         TEST(a_group_goes_after_all_states_that_it_may_have),
     };
