@@ -98,12 +98,6 @@ static void write_ledger(struct group_shard *shard, struct group *group, struct 
     held_set_deinit(ledger);
 }
 
-static bool is_ready_in(const struct held_set *ledger, struct uuid topic_id, int32_t partition)
-{
-    const struct held_partition *held = held_set_find(ledger, topic_id, partition);
-    return held && held->since_epoch == LEDGER_READY;
-}
-
 int32_t share_ready_count(const struct consumer_group *consumer, const struct known_topic *topic)
 {
     const struct held_partition *first = held_set_find(&consumer->ledger, topic->id, 0), *end = held_set_end(&consumer->ledger);
@@ -177,21 +171,40 @@ static void begin_order(struct group_shard *shard, struct group *group, struct g
     consumer->order_until_ms = shard->now_ms + SHARE_ORDER_MS;
 }
 
+/* Topics that are gone take no room: the next record leaves them out. */
+static int64_t room_in_ledger(const struct group_cluster *cluster, const struct held_set *ledger)
+{
+    int64_t room = LEDGER_PARTITIONS_MAX;
+    bool exists = false;
+    for (uint32_t i = 0; i < ledger->count; i++) {
+        struct known_topic topic;
+        if (i == 0 || !uuid_equal(ledger->items[i].topic_id, ledger->items[i - 1].topic_id))
+            exists = cluster->topic_by_id(cluster, ledger->items[i].topic_id, &topic);
+        room -= exists;
+    }
+    return room;
+}
+
 /* Partitions that were added to a topic of the group begin at their first record, so that none is skipped. */
 bool share_make_states(struct group_shard *shard, struct group *group, struct group_request *request)
 {
     const struct group_cluster *cluster = shard->config->cluster;
     struct consumer_group *consumer = group->consumer;
     bool is_any_missing = false;
+    int64_t room = 0;
     MAP_FOR_EACH (&consumer->topics.keys, const struct counted_key, name) {
         struct known_topic topic;
         if (!cluster->topic_by_name(cluster, counted_key_text(name), &topic)) continue;
         int32_t ready = share_ready_count(consumer, &topic);
         if (ready == topic.partition_count) continue;
+        if (is_order_out(shard, group)) return true;
+        if (!is_any_missing) room = room_in_ledger(cluster, &consumer->ledger);
         is_any_missing = true;
-        if (is_order_out(shard, group)) break;
-        for (int32_t p = ready; p < topic.partition_count && consumer->ledger.count + request->order.count < LEDGER_PARTITIONS_MAX; p++)
-            if (!is_ready_in(&consumer->ledger, topic.id, p)) add_to_order(request, topic.id, p, ready > 0 ? 0 : -1);
+        for (int32_t p = ready; p < topic.partition_count; p++) {
+            const struct held_partition *held = held_set_find(&consumer->ledger, topic.id, p);
+            if (!held && room-- <= 0) break;
+            if (!held || held->since_epoch != LEDGER_READY) add_to_order(request, topic.id, p, ready > 0 ? 0 : -1);
+        }
     }
     if (request->order.count > 0) begin_order(shard, group, request, false);
     return is_any_missing;

@@ -240,6 +240,21 @@ START_TEST(s_start_of_a_new_topic_follows_the_setting_also_after_a_failure)
 }
 END_TEST
 
+/* The first order fills the ledger. Then its report is lost, or its topic is replaced. */
+START_TEST(s_hang_a_full_ledger_has_room_for_the_next_order)
+{
+    const int32_t most = 100000;
+    set_topic(0, most + 1);
+    ck_assert_uint_eq(share_beat("a", 0, T0 | T1)->request.order.count, most);
+    pass_ms(&f, SHARE_ORDER_MS);
+    if (_i) {
+        set_topic(0, 0);
+        set_topic(1, most);
+    }
+    ck_assert_uint_eq(share_beat("a", epoch_of("a"), 0)->request.order.count, most);
+}
+END_TEST
+
 START_TEST(s_start_of_an_added_partition_is_0)
 {
     join_and_make_states("a", T0);
@@ -331,6 +346,7 @@ int main(void)
         TEST(an_order_leaves_only_when_the_ledger_has_it),
         TEST_LOOP(an_order_without_a_report_is_given_again, 0, 2),
         TEST(s_start_of_a_new_topic_follows_the_setting_also_after_a_failure),
+        TEST_LOOP(s_hang_a_full_ledger_has_room_for_the_next_order, 0, 2),
         TEST(s_start_of_an_added_partition_is_0),
         TEST(s_reset_needs_an_empty_group_and_has_a_new_epoch),
         TEST(an_offset_that_was_set_first_is_kept),
