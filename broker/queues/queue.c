@@ -165,10 +165,11 @@ static bool is_checking_for_reset(const struct queue *queue)
     return state_call_is_running(&queue->state) && queue->state.request.op == STATE_SUMMARY;
 }
 
-/* A state without a start is that of a new group of the same name, whose epochs begin again. */
+/* The epochs of a new group of the same name begin again, so the epoch alone does not tell its state from the old one. */
 static void on_queue_summary(struct queue *queue, const struct state_request *summary)
 {
-    if (summary->state_epoch != queue->state_epoch || summary->progress.start == SHARE_UNKNOWN)
+    if (summary->state_epoch != queue->state_epoch || summary->progress.start != queue->stored_start ||
+        max_i32(summary->progress.over_count, 0) < queue->stored_over_count)
         queue_unload(queue, KAFKA_NOT_LEADER_OR_FOLLOWER);
     queue_wake(queue);
 }
@@ -187,6 +188,8 @@ static void on_queue_state(struct state_call *call, int64_t now_us)
         return;
     }
     queue->state_epoch = request->state_epoch;
+    queue->stored_start = request->progress.start;
+    queue->stored_over_count = request->progress.over_count;
     if (queue->phase == QUEUE_SERVING)
         queue->window.saves_done = queue->window.saves_begun;
     else if (request->progress.start == SHARE_UNKNOWN) {

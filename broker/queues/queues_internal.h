@@ -94,8 +94,9 @@ struct queue {
     int32_t leader_epoch, state_epoch;
     struct share_window window; /* while it serves */
     struct state_call state;
-    int64_t answered_us; /* the last of these calls */
-    int64_t placed;      /* PLACING: the end of the log, once that is known */
+    int64_t stored_start, stored_over_count; /* as the last read or write had them */
+    int64_t answered_us;                     /* of the last call */
+    int64_t placed;                          /* PLACING: the end of the log, once that is known */
     /* The settings as they were at this index of the metadata. */
     int64_t settings_index;
     struct share_rules rules;
