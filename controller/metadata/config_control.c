@@ -241,6 +241,8 @@ static struct refusal check_dead_letter_value(struct control *control, const str
     if (setting->type == SETTING_STRING && name.n > 0 && (name.n > TOPIC_NAME_MAX || (name.n >= 2 && memcmp(name.p, "__", 2) == 0)))
         return REFUSE(control, INVALID_CONFIG, "%s: DLQ topic name must not start with '__', and has at most 249 characters.",
                       setting->name);
+    struct refusal bad_name = setting->type == SETTING_STRING && name.n > 0 ? topic_check_name(control, name) : NOT_REFUSED;
+    if (bad_name.error) return REFUSE(control, INVALID_CONFIG, "%s: %.*s.", setting->name, SLICE_ARG(bad_name.message));
     return check_value(control, setting, value);
 }
 
