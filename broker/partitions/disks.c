@@ -282,10 +282,13 @@ enum err disks_close(struct disks *disks)
     return all;
 }
 
+/* D-CLAIM. The mark tells the controller that nothing was lost since the last registration. So it must not hide a crash before this start
+ * of which the controller has not heard yet. */
 static bool mark_dir_clean(struct log_dir *dir, int32_t skiff_version)
 {
-    return dir->is_online && log_dir_retire_journal(dir) == ERR_OK && log_dir_write_checkpoints_wait(dir) &&
-           log_dir_write_clean_mark(dir, max_i32(skiff_version, dir->marked_version)) == ERR_OK;
+    if (!dir->is_online || log_dir_retire_journal(dir) != ERR_OK || !log_dir_write_checkpoints_wait(dir)) return false;
+    if (!dir->was_clean && !dir->disks->has_registered) return true;
+    return log_dir_write_clean_mark(dir, max_i32(skiff_version, dir->marked_version)) == ERR_OK;
 }
 
 bool disks_mark_clean(struct disks *disks, int32_t skiff_version)

@@ -6,6 +6,7 @@
 #include "tests/unit/suite.h"
 
 #define TWO_DIRS        "log.dirs=/data,/other\n"
+#define RESOURCE_TOPIC  2
 #define RESOURCE_BROKER 4
 #define MOVE_RATE       "replica.alter.log.dirs.io.max.bytes.per.second"
 
@@ -168,6 +169,40 @@ START_TEST(lost_replicas_are_refilled_and_never_lead_empty)
         expect_state(f, "single", 0, 0);
         ck_assert_str_eq(dir_of(f, "triple"), _i == TAKEN_OUT ? "/data" : "/other");
     }
+    fixture_end(f);
+}
+END_TEST
+
+static void note_stop(void *is_stopped, bool is_clean) { *(bool *)is_stopped = is_clean; }
+
+static void stop_in_order(struct fixture *f, int32_t node)
+{
+    bool is_stopped = false;
+    broker_node_stop(f->nodes[node].broker, 1000, note_stop, &is_stopped);
+    CHECK(sim_wait(f->sim, is_true, &is_stopped, 10 * SIM_SECOND));
+    sim_node_exit(f->nodes[node].host.node);
+}
+
+/* The leader loses its records in a power cut, and is stopped once more while the controllers have no quorum. Its follower has them all. */
+START_TEST(q_lost_a_clean_stop_before_the_registration_does_not_hide_a_power_cut)
+{
+    struct fixture *f = fixture_create_nodes("log.flush.policy=os", 3);
+    fixture_create_topic_on(f, "t", (int32_t[]){0, 1}, 2);
+    CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_TOPIC, "t", "min.insync.replicas", 0, "2"), KAFKA_NONE);
+    fixture_fill(f, "t", -1, 20, fixture_batch("value"));
+    stop_in_order(f, 1);
+    sim_disk_set_outcome(f->nodes[0].host.node, SIM_DISK_DROP_ALL);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_POWER);
+    sim_net_partition(f->sim, 1, 6);
+    sim_node_start(f->nodes[0].host.node);
+    sim_run_for(f->sim, SIM_SECOND);
+    stop_in_order(f, 0);
+    sim_net_heal(f->sim);
+    sim_node_start(f->nodes[0].host.node);
+    sim_run_for(f->sim, 15 * SIM_SECOND);
+    sim_node_start(f->nodes[1].host.node);
+    sim_run_for(f->sim, 15 * SIM_SECOND);
+    expect_served(f, "t", 2, 20);
     fixture_end(f);
 }
 END_TEST
@@ -351,6 +386,7 @@ int main(void)
         TEST_LOOP(a_directory_that_is_offline_over_restarts_comes_back_with_its_replicas, 0, 2),
         TEST(a_replica_that_is_too_new_for_the_inventory_is_not_lost),
         TEST_LOOP(lost_replicas_are_refilled_and_never_lead_empty, 0, LOSS_COUNT),
+        TEST(q_lost_a_clean_stop_before_the_registration_does_not_hide_a_power_cut),
         TEST(a_directory_from_an_earlier_start_proves_nothing),
         TEST_LOOP(without_an_inventory_only_a_directory_that_lacks_nothing_keeps_its_claims, 0, 4),
         TEST(a_replica_that_has_just_moved_to_an_unusable_directory_is_not_lost),
