@@ -16,21 +16,6 @@ static bool is_expendable(struct plog *log, struct segment *segment, int64_t ret
     return retention_ms >= 0 && plog_is_segment_expired(log, segment, retention_ms);
 }
 
-static void drop_snapshots_below(struct plog *log, int64_t offset)
-{
-    uint32_t count = 0;
-    while (count < log->snapshot_count && log->snapshots[count] < offset) count++;
-    if (count == 0) return;
-    for (uint32_t i = 0; i < count; i++) {
-        char *path = segment_path(log->directory, log->snapshots[i], ".snapshot");
-        enum err err = env_unlink(log->shared->env, path);
-        if (err && err != ERR_NOT_FOUND) plog_fail(log, err);
-        mem_free(path);
-    }
-    log->snapshot_count -= count;
-    memmove(log->snapshots, log->snapshots + count, log->snapshot_count * sizeof *log->snapshots);
-}
-
 /* leader-epoch-checkpoint may keep older epochs: recovery drops those below the log start. */
 static void raise_start(struct plog *log, int64_t start)
 {
@@ -47,18 +32,37 @@ static enum err create_active(struct plog *log)
     return plog_active(log)->size > 0 ? ERR_OK : plog_open_active(log, &file);
 }
 
+/* I-DUP. Once the segments are gone, only the snapshot at the new start knows their producers. So it is made durable first. If a full
+ * disk had no room for it, it is written after them. */
 static void drop_front(struct plog *log, uint32_t count)
 {
-    for (uint32_t i = 0; i < count; i++) plog_queue_removal(log, log->segments[i], true);
+    int64_t first = log->segments[count]->base_offset;
+    bool has_producers = producer_state_count(&log->producers) > 0;
+    bool has_snapshot = plog_has_snapshot(log, first);
+    if (has_producers && has_snapshot) plog_queue_removal(log, first, REMOVAL_PRODUCERS);
+    for (uint32_t i = 0; i < count; i++) {
+        plog_queue_removal(log, log->segments[i]->base_offset, REMOVAL_EXPIRED);
+        segment_destroy(log->segments[i]);
+    }
+    if (has_producers && !has_snapshot) plog_queue_removal(log, first, REMOVAL_PRODUCERS);
     log->segment_count -= count;
     memmove(log->segments, log->segments + count, log->segment_count * sizeof(struct segment *));
     plog_count_segments(log);
-    int64_t first = log->segments[0]->base_offset;
     raise_start(log, max_i64(log->start, first));
     log->flushed_end = max_i64(log->flushed_end, first);
-    drop_snapshots_below(log, first);
+    enum err err = has_producers ? ERR_OK : plog_remove_snapshots_below(log, first);
+    if (err) plog_fail(log, err);
     /* The log is empty now. The epoch of its last record must be in leader-epoch-checkpoint before the segment files are removed. */
     if (log->start == plog_end(log)) plog_write_epochs(log);
+    plog_run_removals(log);
+}
+
+/* The disk may still have been full when drop_front() had ended. */
+static void make_up_for_snapshot(struct plog *log)
+{
+    int64_t first = log->segments[0]->base_offset;
+    if (first == 0 || producer_state_count(&log->producers) == 0 || plog_has_snapshot(log, first) || !list_is_empty(&log->removals)) return;
+    plog_queue_removal(log, first, REMOVAL_PRODUCERS);
     plog_run_removals(log);
 }
 
@@ -97,6 +101,7 @@ uint32_t plog_delete_old_segments(struct plog *log, int64_t retention_ms, int64_
     if (count > 0 && create_active(log) != ERR_OK) count = 0;
     if (count > 0) plog_stop_cleaning_below(log, log->segments[count]->base_offset);
     if (count > 0 && !log->is_failed) drop_front(log, count);
+    if (count == 0 && !log->is_failed) make_up_for_snapshot(log);
     plog_invariants(log);
     return count;
 }

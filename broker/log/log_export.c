@@ -235,6 +235,13 @@ struct plog_export *plog_export_begin(struct plog *log, int64_t from, int64_t ch
     return &job->export;
 }
 
+struct buf *plog_snapshot_below(const struct plog *log, int64_t end)
+{
+    struct writer w = {0};
+    producer_snapshot_write_below(&log->producers, end, &w);
+    return writer_take(&w);
+}
+
 /* ---- the other way ---- */
 
 bool plog_is_snapshot_whole(struct slice snapshot)

@@ -50,6 +50,9 @@ struct plog_export *plog_export_begin(struct plog *log, int64_t from, int64_t ch
 /* Frees it, also before done(), which then does not come. Takes NULL. */
 void plog_export_end(struct plog_export *export);
 
+/* For an export without a snapshot: what the log still knows of the producers' batches below `end`. Those are all that can be retried. */
+struct buf *plog_snapshot_below(const struct plog *log, int64_t end);
+
 /* ---- the other way ---- */
 
 bool plog_is_snapshot_whole(struct slice snapshot);

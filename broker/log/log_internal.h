@@ -25,11 +25,16 @@
 #define ABORT_LIST_FILE  "segments-with-aborts"
 #define SAVED_INDEX_FILE "saved-index" /* see log_save.c; Kafka has no such file */
 
-/* A segment whose files are to be removed. */
+/* A step in the removal of segments. */
+enum removal_kind {
+    REMOVAL_CUT,       /* a truncation deletes the files at once */
+    REMOVAL_EXPIRED,   /* retention first renames them to .deleted */
+    REMOVAL_PRODUCERS, /* makes the snapshot at base_offset durable, and then deletes the older ones */
+};
 struct removal {
     struct list_node node;
     int64_t base_offset;
-    bool is_renamed; /* retention first renames the files to .deleted; a truncation deletes them at once */
+    enum removal_kind kind;
 };
 
 /* See log_truncate.c. */
@@ -182,6 +187,12 @@ NODISCARD enum err plog_remove_snapshot(struct plog *log, uint32_t i);
 /* For the end of a replay. If that has removed a torn snapshot, writes a new one: retention will remove those before it. */
 NODISCARD enum err plog_replace_lost_snapshot(struct plog *log);
 void plog_note_snapshot(struct plog *log, int64_t offset);
+bool plog_has_snapshot(const struct plog *log, int64_t offset);
+/* Adds the file of an existing snapshot to `set`. */
+NODISCARD enum err plog_add_snapshot(const struct plog *log, int64_t offset, struct file_set *set);
+/* Writes a new one with producer_snapshot_write_below(). On a full disk there will be none, which is no error. */
+NODISCARD enum err plog_write_snapshot_at(struct plog *log, int64_t offset, struct file_set *set);
+NODISCARD enum err plog_remove_snapshots_below(struct plog *log, int64_t offset);
 /* For a replay that may miss batches of the segment at `base_offset`. The state of the producers, later snapshots and later entries of
  * aborted transactions may then be wrong, until plog_remake_producers(). The empty file BASE.skipped tells that to the next start. */
 NODISCARD enum err plog_doubt_producers(struct plog *log, int64_t base_offset);
@@ -243,7 +254,7 @@ void plog_abandon_copy(struct plog *log);
 
 /* To be called when a step of the truncation has ended: begins the next one. */
 void plog_continue_truncation(struct plog *log, enum err err, int64_t now_us);
-void plog_queue_removal(struct plog *log, struct segment *segment, bool is_renamed);
+void plog_queue_removal(struct plog *log, int64_t base_offset, enum removal_kind kind);
 void plog_run_removals(struct plog *log);
 /* To be called when a write of leader-epoch-checkpoint has ended: removals wait for it. */
 void plog_resume_removals(struct plog *log, int64_t now_us);

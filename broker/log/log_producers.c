@@ -39,31 +39,50 @@ bool plog_producer_event(const struct record_batch *batch, struct producer_event
 
 void plog_note_snapshot(struct plog *log, int64_t offset)
 {
-    ASSERT_IMPLIES(log->snapshot_count > 0, log->snapshots[log->snapshot_count - 1] < offset);
     if (log->snapshot_count == log->snapshot_capacity) {
         log->snapshot_capacity = log->snapshot_capacity ? 2 * log->snapshot_capacity : 2;
         log->snapshots = mem_realloc(log->snapshots, log->snapshot_capacity, sizeof *log->snapshots);
     }
-    log->snapshots[log->snapshot_count++] = offset;
+    uint32_t i = log->snapshot_count++;
+    for (; i > 0 && log->snapshots[i - 1] > offset; i--) log->snapshots[i] = log->snapshots[i - 1];
+    ASSERT_IMPLIES(i > 0, log->snapshots[i - 1] < offset);
+    log->snapshots[i] = offset;
 }
 
-static enum err write_snapshot_file(struct plog *log, const char *path, struct file_set *set)
+/* The number of snapshots below `offset`. */
+static uint32_t count_snapshots_below(const struct plog *log, int64_t offset)
 {
+    uint32_t count = 0;
+    while (count < log->snapshot_count && log->snapshots[count] < offset) count++;
+    return count;
+}
+
+bool plog_has_snapshot(const struct plog *log, int64_t offset)
+{
+    uint32_t i = count_snapshots_below(log, offset);
+    return i < log->snapshot_count && log->snapshots[i] == offset;
+}
+
+enum err plog_write_snapshot_at(struct plog *log, int64_t offset, struct file_set *set)
+{
+    char *path = segment_path(log->directory, offset, ".snapshot");
     struct env *env = log->shared->env;
     struct env_file *file = NULL;
     struct writer w;
     writer_init(&w, 64);
-    producer_snapshot_write(&log->producers, &w);
+    producer_snapshot_write_below(&log->producers, offset, &w);
     struct slice bytes = writer_slice(&w);
     enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &file);
     if (!err) err = env_pwritev(env, file, &bytes, 1, 0);
     if (!err) {
         file_set_add_file(set, file);
         file_set_add_directory(set, log->directory);
+        plog_note_snapshot(log, offset);
     }
     env_file_unref(file);
     writer_deinit(&w);
-    return err;
+    mem_free(path);
+    return err == ERR_NO_SPACE ? plog_unlink_file(log, offset, ".snapshot") : err; /* recovery begins with an older one then */
 }
 
 enum err plog_write_snapshot(struct plog *log) { return plog_write_snapshot_to(log, &log->unsynced); }
@@ -74,15 +93,28 @@ enum err plog_write_snapshot_to(struct plog *log, struct file_set *set)
     enum err err = MUTANT("snapshot_before_aborts") ? ERR_OK : plog_write_aborts(log, set);
     if (err) return err == ERR_NO_SPACE ? ERR_OK : err;
     if (log->snapshot_count > 0 && log->snapshots[log->snapshot_count - 1] == end) return ERR_OK;
-    char *path = segment_path(log->directory, end, ".snapshot");
-    err = write_snapshot_file(log, path, set);
-    if (!err) plog_note_snapshot(log, end);
-    if (err == ERR_NO_SPACE) {
-        /* Without this snapshot, recovery begins with an older one. */
-        enum err unlinked = env_unlink(log->shared->env, path);
-        err = unlinked == ERR_NOT_FOUND ? ERR_OK : unlinked;
-    }
+    return plog_write_snapshot_at(log, end, set);
+}
+
+enum err plog_add_snapshot(const struct plog *log, int64_t offset, struct file_set *set)
+{
+    struct env_file *file = NULL;
+    char *path = segment_path(log->directory, offset, ".snapshot");
+    enum err err = env_open(log->shared->env, path, ENV_OPEN_READ, &file);
+    if (!err) file_set_add_file(set, file);
+    env_file_unref(file);
     mem_free(path);
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err plog_remove_snapshots_below(struct plog *log, int64_t offset)
+{
+    enum err err = ERR_OK;
+    uint32_t count = count_snapshots_below(log, offset);
+    if (count == 0) return ERR_OK;
+    for (uint32_t i = 0; !err && i < count; i++) err = plog_unlink_file(log, log->snapshots[i], ".snapshot");
+    log->snapshot_count -= count;
+    memmove(log->snapshots, log->snapshots + count, log->snapshot_count * sizeof *log->snapshots);
     return err;
 }
 

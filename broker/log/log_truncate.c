@@ -78,13 +78,42 @@ enum err plog_unlink_indexes(struct plog *log, int64_t base_offset)
     return err ? err : plog_unlink_file(log, base_offset, ".timeindex");
 }
 
-void plog_queue_removal(struct plog *log, struct segment *segment, bool is_renamed)
+void plog_queue_removal(struct plog *log, int64_t base_offset, enum removal_kind kind)
 {
     struct removal *removal = mem_alloc(sizeof *removal);
-    removal->base_offset = segment->base_offset;
-    removal->is_renamed = is_renamed;
+    removal->base_offset = base_offset;
+    removal->kind = kind;
     list_push_back(&log->removals, &removal->node);
-    segment_destroy(segment);
+}
+
+/* A snapshot that is made late lacks the transactions that have ended since. So no older segment may be left that a crash brings back. */
+static enum err keep_producers(struct plog *log, const struct removal *removal, struct file_set *set)
+{
+    enum err err = ERR_OK;
+    if (plog_has_snapshot(log, removal->base_offset))
+        err = plog_add_snapshot(log, removal->base_offset, set);
+    else if (list_last(&log->removals) == &removal->node && log->truncation == TRUNCATION_NONE)
+        err = plog_write_snapshot_at(log, removal->base_offset, set);
+    return err == ERR_LIMIT ? ERR_OK : err; /* a lack of descriptors must not stop what frees the disk */
+}
+
+/* Changes the files, and names in `set` what else than the directory must be committed. */
+static enum err begin_removal(struct plog *log, const struct removal *removal, struct file_set *set)
+{
+    switch (removal->kind) {
+    case REMOVAL_CUT: return each_suffix(log, removal->base_offset, plog_unlink_file);
+    case REMOVAL_EXPIRED: return each_suffix(log, removal->base_offset, rename_deleted);
+    case REMOVAL_PRODUCERS: return keep_producers(log, removal, set);
+    }
+    UNREACHABLE();
+}
+
+static enum err finish_removal(struct plog *log, const struct removal *removal)
+{
+    if (removal->kind == REMOVAL_EXPIRED) return each_suffix(log, removal->base_offset, unlink_deleted);
+    /* A truncation may have moved the start down meanwhile. */
+    int64_t first = min_i64(removal->base_offset, log->segments[0]->base_offset);
+    return removal->kind == REMOVAL_PRODUCERS ? plog_remove_snapshots_below(log, first) : ERR_OK;
 }
 
 static void end_removals(struct plog *log, enum err err, int64_t now_us)
@@ -99,7 +128,7 @@ static void on_cut_removed(struct env_op *op, enum err err, int64_t now_us)
 {
     struct plog *log = CONTAINER_OF(op, struct plog, removal_op);
     struct removal *removal = CONTAINER_OF(list_pop_front(&log->removals), struct removal, node);
-    if (!err && removal->is_renamed && !log->is_deleted) err = each_suffix(log, removal->base_offset, unlink_deleted);
+    if (!err && !log->is_deleted) err = finish_removal(log, removal);
     mem_free(removal);
     if (err && !log->is_deleted) plog_fail(log, err);
     if (log->is_failed || log->is_deleted || list_is_empty(&log->removals)) {
@@ -116,14 +145,17 @@ void plog_run_removals(struct plog *log)
     if (log->is_removing || log->epochs_write || list_is_empty(&log->removals)) return;
     const struct removal *removal = CONTAINER_OF(list_first(&log->removals), struct removal, node);
     /* Retention may be at work when a truncation begins. The truncation's own segments must still wait for their step. */
-    if (!removal->is_renamed && log->truncation != TRUNCATION_REMOVE) return;
-    const char *directory = log->directory;
-    enum err err = each_suffix(log, removal->base_offset, removal->is_renamed ? rename_deleted : plog_unlink_file);
+    if (removal->kind == REMOVAL_CUT && log->truncation != TRUNCATION_REMOVE) return;
+    struct file_set set;
+    file_set_init(&set);
+    file_set_add_directory(&set, log->directory);
+    enum err err = begin_removal(log, removal, &set);
     if (err) plog_fail(log, err);
     log->is_removing = true;
     log->removal_op.done = on_cut_removed;
     plog_ref(log);
-    env_commit(log->shared->env, &log->removal_op, NULL, 0, &directory, 1);
+    file_set_commit(&set, log->shared->env, &log->removal_op);
+    file_set_deinit(&set);
 }
 
 void plog_resume_removals(struct plog *log, int64_t now_us)
@@ -346,10 +378,8 @@ static void drop_segments_above(struct plog *log, uint32_t keep)
 {
     while (log->segment_count > keep) {
         struct segment *segment = log->segments[--log->segment_count];
-        if (log->has_directory)
-            plog_queue_removal(log, segment, false);
-        else
-            segment_destroy(segment);
+        if (log->has_directory) plog_queue_removal(log, segment->base_offset, REMOVAL_CUT);
+        segment_destroy(segment);
     }
 }
 

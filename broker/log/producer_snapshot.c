@@ -23,20 +23,28 @@ static void write_entry(struct writer *w, const struct producer *producer, const
     writer_i64(w, is_last ? producer->txn_first_offset : -1);
 }
 
-void producer_snapshot_write(const struct producer_state *state, struct writer *w)
+/* Returns the number of entries. */
+static int32_t write_producer_below(struct writer *w, struct producer producer, int64_t end)
+{
+    bool had_batches = producer.batch_count > 0;
+    while (producer.batch_count > 0 && producer.batches[producer.batch_count - 1].last_offset >= end) producer.batch_count--;
+    if (producer.txn_first_offset >= end) producer.txn_first_offset = -1;
+    for (uint8_t i = 0; i < producer.batch_count; i++) write_entry(w, &producer, &producer.batches[i], i + 1 == producer.batch_count);
+    if (had_batches || producer.marker_end > end) return producer.batch_count;
+    write_entry(w, &producer, &(struct producer_batch){.last_sequence = PRODUCER_NO_SEQUENCE, .last_offset = -1}, true);
+    return 1;
+}
+
+void producer_snapshot_write(const struct producer_state *state, struct writer *w) { producer_snapshot_write_below(state, INT64_MAX, w); }
+
+void producer_snapshot_write_below(const struct producer_state *state, int64_t end, struct writer *w)
 {
     int32_t count = 0;
     size_t start = writer_size(w);
     writer_i16(w, SNAPSHOT_VERSION);
     writer_u32(w, 0);
     writer_i32(w, 0);
-    MAP_FOR_EACH (&state->producers, struct producer, producer) {
-        for (uint8_t i = 0; i < producer->batch_count; i++, count++)
-            write_entry(w, producer, &producer->batches[i], i + 1 == producer->batch_count);
-        if (producer->batch_count > 0) continue;
-        write_entry(w, producer, &(struct producer_batch){.last_sequence = PRODUCER_NO_SEQUENCE, .last_offset = -1}, true);
-        count++;
-    }
+    MAP_FOR_EACH (&state->producers, struct producer, producer) count += write_producer_below(w, *producer, end);
     writer_patch_i32(w, start + SNAPSHOT_ENTRIES_AT, count);
     struct slice bytes = writer_slice(w);
     uint32_t crc = crc32c(slice_make(bytes.p + start + SNAPSHOT_ENTRIES_AT, bytes.n - start - SNAPSHOT_ENTRIES_AT));

@@ -56,6 +56,28 @@ static void restart(struct bench *bench, enum restart how)
     CHECK(bench_open(bench, &claims, &report) == ERR_OK);
 }
 
+/* Tiered storage deletes records soon after they came. 0: no flush follows the segment's end. 1: the disk is full at its end. */
+START_TEST(i_dup_a_log_knows_the_producers_of_deleted_segments_after_a_power_cut)
+{
+    struct bench bench;
+    struct batch_wish wish = {.records = 10, .value_bytes = 50, .producer_id = 7};
+    bench_begin(&bench, 1);
+    bench_start_with_log(&bench);
+    for (; wish.sequence < 50; wish.sequence += 10) CHECK(bench_append(&bench, &wish) == PLOG_APPENDED);
+    CHECK(bench_flush(&bench));
+    if (_i == 1) sim_disk_set_capacity(bench.host.node, sim_disk_used(bench.host.node));
+    for (int check = 0; check <= _i; check++) {
+        CHECK_EQ(plog_delete_old_segments(bench.log, -1, 0, env_wall_ms(bench.host.env), 50), check == 0);
+        sim_run_for(bench.sim, SIM_SECOND);
+    }
+    restart(&bench, LOSES_POWER);
+    ck_assert(plog_start(bench.log) == 50 && plog_size(bench.log) == 0);
+    wish.sequence = 40;
+    ck_assert_int_eq(bench_append(&bench, &wish), PLOG_DUPLICATE);
+    bench_end(&bench);
+}
+END_TEST
+
 START_TEST(an_emptied_log_keeps_its_last_epoch)
 {
     struct bench bench;
@@ -330,6 +352,7 @@ int main(void)
         TEST_LOOP(a_log_that_starts_above_another_history_begins_anew, 0, COUNT_OF(HISTORIES)),
         TEST_LOOP(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch, 0, 3),
         TEST_LOOP(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised, 0, 2),
+        TEST_LOOP(i_dup_a_log_knows_the_producers_of_deleted_segments_after_a_power_cut, 0, 2),
         TEST(q_lost_an_empty_candidate_with_an_old_epoch_checkpoint_keeps_its_end),
         TEST_LOOP(a_log_of_another_history_follows_one_that_starts_within_a_batch, 0, 2),
         TEST(a_log_of_another_history_that_ends_at_the_leaders_start_is_not_kept),
