@@ -158,9 +158,12 @@ static void propose_held_manifest(struct tier_job *job)
 
 static void on_manifest_stored(struct tier_job *job)
 {
-    bool is_sound = held_manifest_decode(&job->keeper->next, job->name, buf_slice(job->body));
-    ASSERT(is_sound);
-    propose_held_manifest(job);
+    if (held_manifest_decode(&job->keeper->next, job->name, buf_slice(job->body))) {
+        propose_held_manifest(job);
+        return;
+    }
+    expect_orphans(job);
+    fail_tier_job(job, "a segment has too many aborted transactions or producers for the object store");
 }
 
 static void store_manifest(struct tier_job *job, int64_t end, Skiff__TierSegment *segment)
@@ -272,12 +275,10 @@ static void on_segment_stored(struct tier_job *job)
 
 static void on_index_stored(struct tier_job *job)
 {
-    struct buf *snapshot = job->export->snapshot;
-    job->segment.snapshot_bytes = snapshot ? (int64_t)snapshot->size : 0;
-    if (job->segment.snapshot_bytes > 0)
-        put_tier_bytes(job, tier_object_of(&job->segment, TIER_SNAPSHOT), buf_ref(snapshot), on_segment_stored);
-    else
-        on_segment_stored(job);
+    const struct plog_export *export = job->export;
+    struct buf *snapshot = export->snapshot ? buf_ref(export->snapshot) : plog_snapshot_below(tier_of_job(job)->replica->log, export->end);
+    job->segment.snapshot_bytes = (int64_t)snapshot->size;
+    put_tier_bytes(job, tier_object_of(&job->segment, TIER_SNAPSHOT), snapshot, on_segment_stored);
 }
 
 static void on_batches_stored(struct tier_job *job)

@@ -46,7 +46,7 @@ static void on_seed_loaded(struct store_call *call, enum err err, int64_t now_us
     seed->again_us = now_us + tier_backoff_us(seed->failures++);
 }
 
-/* A leader whose disk was full has no snapshot for a segment. NULL: none that ends at or above `offset` has one. */
+/* A manifest may name a segment without a snapshot. NULL: none that ends at or above `offset` has one. */
 static const Skiff__TierSegment *last_with_snapshot(const Skiff__TierManifest *manifest, int64_t offset)
 {
     for (size_t i = manifest->n_segments; i > 0 && manifest->segments[i - 1]->end >= offset; i--)

@@ -409,6 +409,26 @@ START_TEST(o_seed_a_new_replica_knows_a_retry_of_a_stored_batch)
 }
 END_TEST
 
+/* A full disk or a power cut can leave a segment without a snapshot. The producer retries its last five batches. */
+START_TEST(o_seed_a_segment_without_a_snapshot_gets_one)
+{
+    begin_tiered(3, (int32_t[]){0}, 1);
+    set_topic("local.retention.bytes", "-2");
+    set_topic("remote.log.copy.disable", "true");
+    produce_more(9); /* by their timestamps the last one begins a new segment */
+    set_topic("segment.ms", "3600000");
+    ck_assert_int_eq(env_unlink(f->nodes[0].host.env, "/data/" TOPIC "-0/00000000000000000008.snapshot"), ERR_OK);
+    set_topic("remote.log.copy.disable", "false");
+    set_topic("local.retention.bytes", "0");
+    AWAIT(replica_on(0).local_start == 8);
+    move_to_node(1);
+    ck_assert_int_eq(replica_on(1).local_start, 8);
+    for (int32_t sequence = 4; sequence < 9; sequence++) ck_assert_int_eq(produce_as(PRODUCER, sequence, -1), sequence);
+    read_all_from(0);
+    fixture_end(f);
+}
+END_TEST
+
 /* Only a replica whose log starts no lower than its leader's may join the ISR. */
 START_TEST(p_isr_a_follower_with_more_local_records_than_its_leader_joins)
 {
@@ -549,6 +569,7 @@ int main(void)
         TEST(o_history_a_clean_election_empties_no_log),
         TEST(a_leader_whose_manifest_is_lost_deletes_nothing),
         TEST_LOOP(o_seed_a_new_replica_knows_a_retry_of_a_stored_batch, 0, 4),
+        TEST(o_seed_a_segment_without_a_snapshot_gets_one),
         TEST(p_isr_a_follower_with_more_local_records_than_its_leader_joins),
         TEST(o_history_a_follower_does_not_keep_other_records_below_its_leaders_start),
         TEST(o_history_the_epochs_of_deleted_records_do_not_empty_a_later_leaders_log),
