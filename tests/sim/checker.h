@@ -43,6 +43,7 @@ struct checker_replica {
     bool is_seen;         /* since the process started */
     bool is_known;        /* ever */
     bool owes_nothing;    /* its disk was wiped */
+    bool is_empty;        /* its disk has no record */
     int32_t moved_before; /* in this partition epoch: what it tells of earlier ones was deleted since */
     enum partition_role role;
     int32_t leader_epoch;

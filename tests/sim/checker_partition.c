@@ -166,8 +166,8 @@ static void check_start(struct checker *checker, uint32_t partition, const struc
 static void check_restart(struct checker *checker, uint32_t partition, const struct checker_replica *before,
                           const struct replica_info *info, const struct image_partition *state)
 {
-    /* Behind another history it may have begun anew in its last turn. */
-    bool is_empty = info->log_end == info->local_start;
+    /* Behind another history it may have begun anew in its last turn. Or a power cut has undone its new start at the store's end. */
+    bool is_empty = info->log_end == info->local_start || before->is_empty;
     if (is_empty && state && !is_counted_on(state, checker->current_node)) return;
     bool is_owed = before->durable_end > checker->workload->history.partitions[partition].trim_asked;
     if (before->is_seen || !before->is_known || info->log_end >= before->durable_end || !is_owed) return;
@@ -237,6 +237,7 @@ static void look_at_replica(struct checker *checker, uint32_t partition, const s
     *replica = (struct checker_replica){.is_seen = true,
                                         .is_known = true,
                                         .owes_nothing = still_owes_nothing(checker, &before),
+                                        .is_empty = info->log_end == info->local_start,
                                         .moved_before = before.moved_before,
                                         .role = info->role,
                                         .leader_epoch = info->leader_epoch,
@@ -267,8 +268,10 @@ static void look_at_one(void *context, struct uuid topic_id, int32_t index, cons
         checker->present |= 1u << (topic->first + (uint32_t)index);
         struct replica_info seen = *info;
         if (checker->counts_memory) seen.durable_end = info->log_end;
-        /* A replica of a node that stops has forgotten the store, and serves nobody. */
-        if (topic->is_tiered && info->role == PARTITION_IDLE)
+        /* A replica of a node that stops has forgotten the store, and serves nobody. A follower with old metadata may not know of the
+         * store yet, and sends consumers of older records back to the leader. O-LOCAL checks what both have deleted. */
+        bool is_only_local = info->role == PARTITION_IDLE || (info->role == PARTITION_FOLLOWER && info->log_start == info->local_start);
+        if (topic->is_tiered && is_only_local)
             seen.log_start = min_i64(info->log_start, checker->history->partitions[topic->first + (uint32_t)index].trim_asked);
         if (topic->retention_ms) allow_expiry(checker, topic->first + (uint32_t)index, &seen, topic->retention_ms);
         if (topic->is_unclean)
