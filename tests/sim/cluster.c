@@ -277,6 +277,7 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
     faults_init(cluster, options->faults);
     cluster->checker.counts_memory = cluster->is_flushed_later;
     if (options->faults & BIT(ROT)) cluster->segment_bytes = prng_range(&prng, 1000, 4000);
+    if (options->has_shares) cluster->segment_bytes = max_i64(cluster->segment_bytes, 2200); /* a batch with delay headers must fit */
     if (cluster->is_enabled[FAULT_RECREATE]) name_topics_by_id(&cluster->workload);
     /* There and back while logs of the same name are deleted and created. */
     bool is_restless = cluster->is_enabled[FAULT_RECREATE] && !options->has_groups;

@@ -288,6 +288,7 @@ static void repeat_last_records(struct ending *ending)
     struct share_history *history = &cluster->shares;
     history->is_open = false;
     sim_run_for(cluster->sim, SHARE_SESSION_MS * SIM_MS);
+    history->forgotten_us = sim_now_us(cluster->sim);
     for (struct shared_group *group = history->groups; group < history->groups + SHARE_GROUPS; group++) {
         for (uint32_t p = 0; p < cluster->workload.partition_count; p++) {
             memset(group->partitions[p].records, 0, SHARE_OFFSETS * sizeof(struct shared_record));

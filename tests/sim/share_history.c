@@ -127,6 +127,7 @@ void share_history_end_ack(struct share_history *history, struct share_place pla
 {
     struct shared_record *record = share_history_record(history, place);
     struct share_counts *counts = &history->counts;
+    if (asking->at_us < history->forgotten_us) return; /* its answer has waited with a fetch */
     if (is_clear_refusal(error)) {
         record->accepts -= type == MODEL_ACCEPT;
         record->rejects -= type == MODEL_REJECT;

@@ -85,6 +85,7 @@ struct share_history {
     uint32_t mishap_percent; /* of a member's steps it dies, dawdles, or acknowledges what it does not have */
     /* The admin has made the settings; members may be in their groups; the admin watches the groups' offsets. */
     bool is_set_up, is_open, is_watched;
+    int64_t forgotten_us; /* when the records' pasts were forgotten for S-RESET */
     /* The context of these is the workload's. `node` -1: the newest committed epoch. */
     int32_t (*epoch_on)(void *context, int32_t node, uint32_t partition);
     void (*on_request)(void *context, int16_t api_key, int32_t node);
