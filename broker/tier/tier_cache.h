@@ -41,7 +41,7 @@ struct tier_item {
 };
 /* NULL: not here yet. The item lives until the turn ends. */
 struct tier_item *tier_cache_get(struct tier_cache *cache, const struct tier_wish *wish);
-/* A reader has got the chunk's last batch. */
+/* A reader has got the last batch of the chunk, or of the index's segment. */
 void tier_cache_note_spent(struct tier_cache *cache, struct tier_item *item);
 
 int64_t tier_cache_bytes(const struct tier_cache *cache);

@@ -17,7 +17,7 @@ struct chunk_spot {
     size_t segment, chunk;
     int64_t offset; /* the first one that counts there */
     const Skiff__TierIndex *index;
-    struct tier_item *item;
+    struct tier_item *of_index, *item;
 };
 
 static struct tier_item *wish_for(const struct tier_source *source, size_t segment, const Skiff__TierChunk *chunk, bool is_ahead)
@@ -39,9 +39,9 @@ static enum err find_chunk(const struct tier_source *source, int64_t offset, int
     const Skiff__TierManifest *manifest = source->manifest;
     for (spot->segment = tier_segment_at(manifest, offset); spot->segment < manifest->n_segments; spot->segment++) {
         if (manifest->segments[spot->segment]->max_timestamp_ms < timestamp_ms) continue;
-        const struct tier_item *of_index = wish_for(source, spot->segment, NULL, false);
-        if (!of_index) return ERR_AGAIN;
-        const Skiff__TierIndex *index = spot->index = of_index->index;
+        spot->of_index = wish_for(source, spot->segment, NULL, false);
+        if (!spot->of_index) return ERR_AGAIN;
+        const Skiff__TierIndex *index = spot->index = spot->of_index->index;
         spot->offset = MUTANT("tier_serves_replaced_batches") ? offset : max_i64(offset, manifest->segments[spot->segment]->from);
         spot->chunk = chunk_at_offset(index, spot->offset);
         while (spot->chunk < index->n_chunks && index->chunks[spot->chunk]->max_timestamp_ms < timestamp_ms) spot->chunk++;
@@ -145,8 +145,10 @@ enum err tier_read(const struct tier_source *source, struct plog_read *read, str
     bool has_gone_on = item->read_position > 0 && read->offset == item->read_offset;
     item->read_position = from + (size_t)read->bytes;
     item->read_offset = read->next_offset;
-    if (item->read_position == item->batches->size) tier_cache_note_spent(source->cache, item);
-    if (item->read_position == item->batches->size || has_gone_on) read_ahead_of(source, &spot);
+    bool is_spent = item->read_position == item->batches->size;
+    if (is_spent) tier_cache_note_spent(source->cache, item);
+    if (is_spent && spot.chunk + 1 == spot.index->n_chunks) tier_cache_note_spent(source->cache, spot.of_index);
+    if (is_spent || has_gone_on) read_ahead_of(source, &spot);
     return ERR_OK;
 }
 
