@@ -227,7 +227,13 @@ void checker_on_wipe(struct checker *checker, uint32_t node)
 {
     int64_t epoch = checker->nodes[node].broker_epoch;
     checker->nodes[node] = (struct checker_node){
-        .is_replaced = true, .lost = checker->nodes[node].durable, .vote = RAFT_NOBODY, .broker_epoch = epoch, .lost_epoch = epoch};
+        .is_replaced = true, .lost = checker->nodes[node].durable, .vote = RAFT_NOBODY, .broker_epoch = epoch};
+    checker_on_lost_records(checker, node);
+}
+
+void checker_on_lost_records(struct checker *checker, uint32_t node)
+{
+    checker->nodes[node].lost_epoch = checker->nodes[node].broker_epoch;
     for (uint32_t p = 0; p < WORKLOAD_PARTITIONS_MAX; p++) {
         checker->partitions[p].replicas[node] = (struct checker_replica){.owes_nothing = true};
     }

@@ -78,7 +78,7 @@ struct checker {
     const struct workload *workload;
     struct history *history; /* the workload's, for what it must forget */
     uint32_t node_count, voter_count;
-    bool counts_memory; /* the page cache is as good as the disk: log.flush.policy=os, and no power fails */
+    bool counts_memory; /* the page cache is as good as the disk: log.flush.policy=os */
     struct checker_node nodes[WORKLOAD_NODES_MAX];
     struct checker_partition partitions[WORKLOAD_PARTITIONS_MAX];
     int32_t *raft_leaders; /* by term */
@@ -103,6 +103,8 @@ void checker_deinit(struct checker *checker);
 /* The node's process ended; with power loss only what was durable counts from now on. */
 void checker_on_crash(struct checker *checker, uint32_t node, bool is_power);
 void checker_on_wipe(struct checker *checker, uint32_t node);
+/* The same, but the metadata log is whole. */
+void checker_on_lost_records(struct checker *checker, uint32_t node);
 /* Something happened on the node. `newest`: the newest image of any node that runs. */
 void checker_look(struct checker *checker, uint32_t node, const struct checker_view *view, const struct image *newest);
 /* By the newest committed metadata that was seen. */

@@ -32,6 +32,10 @@ static const uint64_t faults_of_media = FAULT_BIT(FAULT_POWER) | FAULT_BIT(FAULT
                                         FAULT_BIT(FAULT_EIO_READ) | FAULT_BIT(FAULT_EIO_WRITE) | FAULT_BIT(FAULT_WIPE) |
                                         FAULT_BIT(FAULT_VOTE) | FAULT_BIT(FAULT_AMNESIA) | FAULT_BIT(FAULT_DEPOSE);
 
+/* With log.flush.policy=os nobody can tell a killed node from one that lost power. If all were one or the other, the last leader leads. */
+static const uint64_t faults_that_kill =
+    FAULT_BIT(FAULT_KILL) | FAULT_BIT(FAULT_RESTORE) | FAULT_BIT(FAULT_UNCLEAN) | FAULT_BIT(FAULT_ROT) | FAULT_BIT(FAULT_AMBUSH);
+
 static uint64_t count_kinds(const struct cluster *cluster)
 {
     return cluster->workload.txns || cluster->workload.shares ? FAULT_COUNT : cluster->workload.groups ? FAULT_AMBUSH : FAULT_USURP;
@@ -42,10 +46,11 @@ void faults_init(struct cluster *cluster, uint64_t wanted)
     const int kinds = (int)count_kinds(cluster);
     cluster->faults = sim_prng(cluster->sim, "faults");
     if (wanted & faults_of_media) cluster->is_flushed_later = false;
-    uint64_t excluded = cluster->is_flushed_later ? faults_of_media : 0, enabled = wanted;
+    uint64_t excluded = cluster->is_flushed_later ? faults_of_media & ~FAULT_BIT(FAULT_POWER) : 0, enabled = wanted;
     while (enabled == 0) {
         for (int fault = 0; fault < kinds; fault++) enabled |= prng_chance(&cluster->faults, 1, 2) ? FAULT_BIT(fault) : 0;
         enabled &= ~excluded;
+        if (cluster->is_flushed_later && enabled & FAULT_BIT(FAULT_POWER)) enabled &= ~faults_that_kill;
     }
     for (int fault = 0; fault < FAULT_COUNT; fault++) cluster->is_enabled[fault] = enabled >> fault & 1;
     cluster->fault_mean_us = prng_range(&cluster->faults, 100, 1500) * SIM_MS;
@@ -106,6 +111,17 @@ void faults_wipe(struct cluster_node *node)
     make_space(node);
     checker_on_wipe(&cluster->checker, node->index);
     cluster->has_lost_disk = true;
+}
+
+/* With log.flush.policy=os a power cut may take acknowledged records from the node. So it counts as the run's one lost disk. */
+static bool cut_power(struct cluster_node *node)
+{
+    struct cluster *cluster = node->cluster;
+    if (!sim_node_is_running(node->node) || (cluster->is_flushed_later && !faults_may_lose_disk(node))) return false;
+    faults_crash(node, SIM_CRASH_POWER);
+    if (!cluster->is_flushed_later) return true;
+    checker_on_lost_records(&cluster->checker, node->index);
+    return cluster->has_lost_disk = true;
 }
 
 void faults_isolate(const struct cluster_node *node, bool in, bool out, bool from_clients)
@@ -217,7 +233,7 @@ static bool inject(struct cluster *cluster, enum fault fault)
     bool is_running = sim_node_is_running(node->node);
     switch (fault) {
     case FAULT_KILL: faults_crash(node, SIM_CRASH_PROCESS); return is_running;
-    case FAULT_POWER: faults_crash(node, SIM_CRASH_POWER); return is_running;
+    case FAULT_POWER: return cut_power(node);
     case FAULT_POWER_ALL:
         for (uint32_t i = 0; i < cluster->node_count; i++) faults_crash(&cluster->nodes[i], SIM_CRASH_POWER);
         return true;
