@@ -165,15 +165,16 @@ static void keep_unclaimed(struct disks *disks, struct log_dir *dir, struct plog
 }
 
 /* Two directories have a log of this name, for example because one of them was not mounted for a while. The directory with the higher
- * broker epoch was recovered first, and its log is kept. If both have the same epoch, nobody can tell which log is current. Then the
- * replica counts as damaged. */
+ * broker epoch was recovered first, and its log is kept. If both have the same epoch, or this one has given up its epoch because of
+ * damage, nobody can tell which log is current. Then the replica counts as damaged. */
 static enum err set_twin_aside(struct disks *disks, const struct disk_log *kept, const struct log_dir *dir, const char *name,
                                int32_t partition)
 {
     ASSERT(kept->dir != dir);
     log_line(env_logger(disks->env), LOG_WARN, "log", "%s/%s is in %s too; the one in %s is set aside", dir->path, name, kept->dir->path,
              dir->path);
-    if (kept->dir->meta.broker_epoch == dir->meta.broker_epoch) {
+    bool has_given_up_epoch = dir->meta.broker_epoch < 0 && dir->meta.has_inventory;
+    if (has_given_up_epoch || kept->dir->meta.broker_epoch == dir->meta.broker_epoch) {
         enum err err = log_dir_note_damage(kept->dir);
         if (err != ERR_OK) return err;
         note_damaged(disks, dir, name, partition);

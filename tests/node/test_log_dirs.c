@@ -207,6 +207,45 @@ START_TEST(q_lost_a_clean_stop_before_the_registration_does_not_hide_a_power_cut
 }
 END_TEST
 
+#define EARLY_OPERATIONS 15 /* so many of a start's file operations include all that deal with what it finds */
+
+/* The first start ends in that file operation, counted from 0. */
+static void restart_first_twice(struct fixture *f, int operation)
+{
+    struct sim_node *node = f->nodes[0].host.node;
+    sim_node_crash(node, SIM_CRASH_PROCESS);
+    sim_disk_set_outcome(node, SIM_DISK_KEEP_ALL);
+    sim_disk_crash_at(node, sim_disk_operations(node) + 1 + (uint64_t)operation);
+    sim_node_start(node);
+    sim_run_for(f->sim, SIM_SECOND);
+    CHECK(!sim_node_is_running(node));
+    restart_first(f);
+}
+
+/* Both directories have a log of the replica, and the same epoch. In the last run the one with the records has lost its journal. */
+START_TEST(q_lost_a_directory_that_gives_up_its_epoch_does_not_let_a_second_log_win)
+{
+    struct fixture *f = fixture_create_nodes(TWO_DIRS, 3);
+    struct sim_node *node = f->nodes[0].host.node;
+    bool loses_journal = _i == EARLY_OPERATIONS;
+    char id[128];
+    size_t size = 0;
+    create_in(f, "t", loses_journal ? "/other" : "/data", 1, 5);
+    sim_run_for(f->sim, 6 * SIM_SECOND);
+    CHECK(sim_disk_read(node, loses_journal ? "/other/t-0/partition.metadata" : "/data/t-0/partition.metadata", id, sizeof id, &size));
+    CHECK_EQ(env_mkdir(f->nodes[0].host.env, loses_journal ? "/data/t-0" : "/other/t-0"), ERR_OK);
+    sim_disk_write(node, loses_journal ? "/data/t-0/partition.metadata" : "/other/t-0/partition.metadata", id, size);
+    if (loses_journal) {
+        rename_on_first(f, "/other/skiff.journal", "/other/gone");
+        restart_first(f);
+    } else {
+        restart_first_twice(f, _i);
+    }
+    expect_state(f, "t", 0, 0);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(a_directory_from_an_earlier_start_proves_nothing)
 {
     struct fixture *f = create_filled(TWO_DIRS);
@@ -387,6 +426,7 @@ int main(void)
         TEST(a_replica_that_is_too_new_for_the_inventory_is_not_lost),
         TEST_LOOP(lost_replicas_are_refilled_and_never_lead_empty, 0, LOSS_COUNT),
         TEST(q_lost_a_clean_stop_before_the_registration_does_not_hide_a_power_cut),
+        TEST_LOOP(q_lost_a_directory_that_gives_up_its_epoch_does_not_let_a_second_log_win, 0, EARLY_OPERATIONS + 1),
         TEST(a_directory_from_an_earlier_start_proves_nothing),
         TEST_LOOP(without_an_inventory_only_a_directory_that_lacks_nothing_keeps_its_claims, 0, 4),
         TEST(a_replica_that_has_just_moved_to_an_unusable_directory_is_not_lost),
