@@ -139,11 +139,19 @@ enum err log_dir_read_clean_mark(struct env *env, const char *path, int32_t *ski
     return err;
 }
 
+/* Without the mark, a missing inventory looks like one that was never written. An empty one tells the next start that it was lost. */
+static enum err note_lost_inventory(const struct log_dir *dir)
+{
+    enum err err = dir->inventory_err == ERR_NOT_FOUND ? file_replace_wait(dir->env, dir->path, INVENTORY_FILE, SLICE_LITERAL("")) : ERR_OK;
+    return err == ERR_NO_SPACE ? ERR_OK : err;
+}
+
 /* Removes the mark of a clean shutdown, because it is valid for one start only: after a crash it must not be there. */
 static enum err take_clean_mark(struct log_dir *dir)
 {
     enum err err = log_dir_read_clean_mark(dir->env, dir->path, &dir->marked_version);
     if (err == ERR_NOT_FOUND) return ERR_OK;
+    if (err == ERR_OK) err = note_lost_inventory(dir);
     if (err != ERR_OK) return err;
     dir->was_clean = true;
     return file_remove_wait(dir->env, dir->path, CHECKPOINT_CLEAN_SHUTDOWN);

@@ -1,6 +1,7 @@
 /* Whole nodes with two log directories: what a failed or lost one costs (D-CLAIM), and AlterReplicaLogDirs. */
 #include "tests/node/fixture/nodes.h"
 
+#include "broker/log/checkpoint.h"
 #include "broker/log/log_clean.h"
 #include "broker/partitions/replica_internal.h"
 #include "tests/unit/suite.h"
@@ -175,11 +176,16 @@ END_TEST
 
 static void note_stop(void *is_stopped, bool is_clean) { *(bool *)is_stopped = is_clean; }
 
-static void stop_in_order(struct fixture *f, int32_t node)
+static void close_broker(struct fixture *f, int32_t node)
 {
     bool is_stopped = false;
     broker_node_stop(f->nodes[node].broker, 1000, note_stop, &is_stopped);
     CHECK(sim_wait(f->sim, is_true, &is_stopped, 10 * SIM_SECOND));
+}
+
+static void stop_in_order(struct fixture *f, int32_t node)
+{
+    close_broker(f, node);
     sim_node_exit(f->nodes[node].host.node);
 }
 
@@ -241,6 +247,22 @@ START_TEST(q_lost_a_directory_that_gives_up_its_epoch_does_not_let_a_second_log_
     } else {
         restart_first_twice(f, _i);
     }
+    expect_state(f, "t", 0, 0);
+    fixture_end(f);
+}
+END_TEST
+
+/* Only the mark of the clean stop shows that the directory has had checkpoints. */
+START_TEST(q_lost_a_start_that_ends_early_does_not_hide_that_a_directory_was_cleared)
+{
+    struct fixture *f = fixture_create_nodes(TWO_DIRS, 3);
+    create_in(f, "t", "/other", 1, 5);
+    close_broker(f, 0);
+    rename_on_first(f, "/other/t-0", "/other/gone");
+    CHECK_EQ(env_unlink(f->nodes[0].host.env, "/other/" INVENTORY_FILE), ERR_OK);
+    CHECK_EQ(env_unlink(f->nodes[0].host.env, "/other/" CHECKPOINT_RECOVERY_POINT), ERR_OK);
+    CHECK_EQ(env_unlink(f->nodes[0].host.env, "/other/" CHECKPOINT_HIGH_WATERMARK), ERR_OK);
+    restart_first_twice(f, _i);
     expect_state(f, "t", 0, 0);
     fixture_end(f);
 }
@@ -427,6 +449,7 @@ int main(void)
         TEST_LOOP(lost_replicas_are_refilled_and_never_lead_empty, 0, LOSS_COUNT),
         TEST(q_lost_a_clean_stop_before_the_registration_does_not_hide_a_power_cut),
         TEST_LOOP(q_lost_a_directory_that_gives_up_its_epoch_does_not_let_a_second_log_win, 0, EARLY_OPERATIONS + 1),
+        TEST_LOOP(q_lost_a_start_that_ends_early_does_not_hide_that_a_directory_was_cleared, 0, EARLY_OPERATIONS),
         TEST(a_directory_from_an_earlier_start_proves_nothing),
         TEST_LOOP(without_an_inventory_only_a_directory_that_lacks_nothing_keeps_its_claims, 0, 4),
         TEST(a_replica_that_has_just_moved_to_an_unusable_directory_is_not_lost),
