@@ -37,31 +37,40 @@ static enum err create_active(struct plog *log)
 static void drop_front(struct plog *log, uint32_t count)
 {
     int64_t first = log->segments[count]->base_offset;
-    bool has_producers = producer_state_count(&log->producers) > 0;
     bool has_snapshot = plog_has_snapshot(log, first);
-    if (has_producers && has_snapshot) plog_queue_removal(log, first, REMOVAL_PRODUCERS);
+    bool is_durable = has_snapshot && count <= log->settled_count; /* it was flushed with the indexes of the segment before it */
+    bool needs_snapshot = !is_durable && producer_state_count(&log->producers) > 0;
+    if (needs_snapshot && has_snapshot) plog_queue_removal(log, first, REMOVAL_PRODUCERS);
     for (uint32_t i = 0; i < count; i++) {
         plog_queue_removal(log, log->segments[i]->base_offset, REMOVAL_EXPIRED);
         segment_destroy(log->segments[i]);
     }
-    if (has_producers && !has_snapshot) plog_queue_removal(log, first, REMOVAL_PRODUCERS);
+    if (needs_snapshot && !has_snapshot) plog_queue_removal(log, first, REMOVAL_PRODUCERS);
     log->segment_count -= count;
     memmove(log->segments, log->segments + count, log->segment_count * sizeof(struct segment *));
     plog_count_segments(log);
     raise_start(log, max_i64(log->start, first));
     log->flushed_end = max_i64(log->flushed_end, first);
-    enum err err = has_producers ? ERR_OK : plog_remove_snapshots_below(log, first);
+    enum err err = needs_snapshot ? ERR_OK : plog_remove_snapshots_below(log, first);
     if (err) plog_fail(log, err);
     /* The log is empty now. The epoch of its last record must be in leader-epoch-checkpoint before the segment files are removed. */
     if (log->start == plog_end(log)) plog_write_epochs(log);
     plog_run_removals(log);
 }
 
+static bool has_batch_below(const struct producer_state *state, int64_t offset)
+{
+    if (offset == 0) return false;
+    MAP_FOR_EACH (&state->producers, struct producer, producer)
+        if (producer->batch_count > 0 && producer->batches[0].last_offset < offset) return true;
+    return false;
+}
+
 /* The disk may still have been full when drop_front() had ended. */
 static void make_up_for_snapshot(struct plog *log)
 {
     int64_t first = log->segments[0]->base_offset;
-    if (first == 0 || producer_state_count(&log->producers) == 0 || plog_has_snapshot(log, first) || !list_is_empty(&log->removals)) return;
+    if (plog_has_snapshot(log, first) || !list_is_empty(&log->removals) || !has_batch_below(&log->producers, first)) return;
     plog_queue_removal(log, first, REMOVAL_PRODUCERS);
     plog_run_removals(log);
 }
