@@ -268,12 +268,12 @@ static void look_at_one(void *context, struct uuid topic_id, int32_t index, cons
         checker->present |= 1u << (topic->first + (uint32_t)index);
         struct replica_info seen = *info;
         if (checker->counts_memory) seen.durable_end = info->log_end;
+        if (topic->retention_ms) allow_expiry(checker, topic->first + (uint32_t)index, &seen, topic->retention_ms);
         /* A replica of a node that stops has forgotten the store, and serves nobody. A follower with old metadata may not know of the
          * store yet, and sends consumers of older records back to the leader. O-LOCAL checks what both have deleted. */
         bool is_only_local = info->role == PARTITION_IDLE || (info->role == PARTITION_FOLLOWER && info->log_start == info->local_start);
         if (topic->is_tiered && is_only_local)
             seen.log_start = min_i64(info->log_start, checker->history->partitions[topic->first + (uint32_t)index].trim_asked);
-        if (topic->retention_ms) allow_expiry(checker, topic->first + (uint32_t)index, &seen, topic->retention_ms);
         if (topic->is_unclean)
             trace_replica(checker, topic->first + (uint32_t)index, info);
         else
