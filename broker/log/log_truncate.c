@@ -98,7 +98,7 @@ static enum err keep_producers(struct plog *log, const struct removal *removal, 
 }
 
 /* Changes the files, and names in `set` what else than the directory must be committed. */
-static enum err begin_removal(struct plog *log, const struct removal *removal, struct file_set *set)
+static enum err begin_log_removal(struct plog *log, const struct removal *removal, struct file_set *set)
 {
     switch (removal->kind) {
     case REMOVAL_CUT: return each_suffix(log, removal->base_offset, plog_unlink_file);
@@ -108,7 +108,7 @@ static enum err begin_removal(struct plog *log, const struct removal *removal, s
     UNREACHABLE();
 }
 
-static enum err finish_removal(struct plog *log, const struct removal *removal)
+static enum err finish_log_removal(struct plog *log, const struct removal *removal)
 {
     if (removal->kind == REMOVAL_EXPIRED) return each_suffix(log, removal->base_offset, unlink_deleted);
     /* A truncation may have moved the start down meanwhile. */
@@ -128,7 +128,7 @@ static void on_cut_removed(struct env_op *op, enum err err, int64_t now_us)
 {
     struct plog *log = CONTAINER_OF(op, struct plog, removal_op);
     struct removal *removal = CONTAINER_OF(list_pop_front(&log->removals), struct removal, node);
-    if (!err && !log->is_deleted) err = finish_removal(log, removal);
+    if (!err && !log->is_deleted) err = finish_log_removal(log, removal);
     mem_free(removal);
     if (err && !log->is_deleted) plog_fail(log, err);
     if (log->is_failed || log->is_deleted || list_is_empty(&log->removals)) {
@@ -149,7 +149,7 @@ void plog_run_removals(struct plog *log)
     struct file_set set;
     file_set_init(&set);
     file_set_add_directory(&set, log->directory);
-    enum err err = begin_removal(log, removal, &set);
+    enum err err = begin_log_removal(log, removal, &set);
     if (err) plog_fail(log, err);
     log->is_removing = true;
     log->removal_op.done = on_cut_removed;
