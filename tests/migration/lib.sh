@@ -88,6 +88,11 @@ fill_cluster() { # NAME
     await 30 lacks User:gone tool acls --list
 }
 
+# `skiff consumer-groups` asks in versions that Kafka 3 lacks. There group_goes_on checks the other partitions.
+describe_offsets() { # NAME
+  [[ ${KAFKA_RELEASE:-} != 3.* ]] || { "$tools/admin" "$bootstrap" committed "$1" "$1"; return; }
+  tool consumer-groups --describe --group "$1" 2>/dev/null | awk '{ print $1, $2, $3, $4, $5 }' | sort
+}
 describe_cluster() { # NAME...
   local name
   tool cluster cluster-id || return
@@ -96,8 +101,7 @@ describe_cluster() { # NAME...
   tool acls --list | sort || return
   for name; do
     tool configs --describe --topic "$name" | sed 's/ synonyms=.*//' && tool configs --describe --user "$name" && tool configs --describe --user "$name" --client "$name" &&
-      tool consumer-groups --describe --group "$name" 2>/dev/null | awk '{ print $1, $2, $3, $4, $5 }' | sort &&
-      kcat -b "$bootstrap" -C -t "$name" -e -q -f '%p %o %T %k %s\n' | sort || return
+      describe_offsets "$name" && kcat -b "$bootstrap" -C -t "$name" -e -q -f '%p %o %T %k %s\n' | sort || return
   done
 }
 are_all_in_sync() { [[ -z $(tool topics --describe --under-replicated-partitions 2>&1) ]]; }
