@@ -1,7 +1,7 @@
 /* What large logs and many logs cost, counted in bytes and file operations on the real file system. */
 #include "broker/log/checkpoint.h"
 #include "broker/log/segment.h"
-#include "broker/partitions/disks.h"
+#include "broker/partitions/disks_internal.h"
 #include "broker/partitions/recovery_progress.h"
 #include "common/assert.h"
 #include "common/io/io.h"
@@ -370,6 +370,7 @@ static struct cost cost_of_stop(struct disks *disks)
     disks_stop(disks);
     ck_assert_int_eq(disks_close(disks), ERR_OK);
     struct cost cost = take_cost();
+    disks->has_registered = true; /* otherwise a start after a crash leaves no mark */
     ck_assert(disks_mark_clean(disks, 0));
     end_lab_process(disks);
     return cost;
