@@ -224,10 +224,10 @@ static bool are_followers_level(void *context)
 
 static void restart_with(struct fixture *f, int32_t node, const char *settings);
 
-/* The follower has one shard, so its fetches span those of the leader. */
+/* The follower has one shard, so its fetches span those of the leader. With four, no topic id puts all its partitions on one. */
 START_TEST(a_follower_gets_large_batches_of_several_shards)
 {
-    struct fixture *f = fixture_create_nodes("num.shards=3\nreplica.fetch.response.max.bytes=500", 3);
+    struct fixture *f = fixture_create_nodes("num.shards=4\nreplica.fetch.response.max.bytes=500", 3);
     restart_with(f, 1, "num.shards=1\nreplica.fetch.response.max.bytes=500");
     CHECK(!broker_node_shard(f->nodes[1].broker, 1));
     CHECK_EQ(fixture_create_topic(f, TOPIC, PARTITIONS), KAFKA_NONE);
