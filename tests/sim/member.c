@@ -302,10 +302,10 @@ static void on_synced(struct member *member, const struct sync_group_response *a
     member->step = MEMBER_READING;
 }
 
+/* Its success proves nothing: as in Kafka, a coordinator that is loading accepts every Heartbeat. */
 static void on_classic_heartbeat(struct member *member, const struct heartbeat_response *answer)
 {
-    if (member_is_fine(member, answer->error_code))
-        group_history_confirmed(history_of(member), member->client->index, member->owned, member->asked_us);
+    (void)member_is_fine(member, answer->error_code);
 }
 
 static void on_read(struct member *member, const struct offset_fetch_response *answer)
@@ -320,8 +320,9 @@ static void on_read(struct member *member, const struct offset_fetch_response *a
 static void on_committed(struct member *member, const struct offset_commit_response *answer)
 {
     ASSERT(answer->topics_count == 1);
-    if (member_is_fine(member, answer->topics[0].partitions[0].error_code))
-        group_history_acked(history_of(member), member->commit_partition, member->commit_offset, sim_now_us(member->client->workload->sim));
+    if (!member_is_fine(member, answer->topics[0].partitions[0].error_code)) return;
+    group_history_acked(history_of(member), member->commit_partition, member->commit_offset, sim_now_us(member->client->workload->sim));
+    if (!member->is_consumer) group_history_confirmed(history_of(member), member->client->index, member->owned, member->asked_us);
 }
 
 static void on_answer(struct client_call *call, enum err err, const void *message, int64_t now_us)
