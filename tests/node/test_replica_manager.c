@@ -554,6 +554,9 @@ START_TEST(a_clean_end_leaves_the_mark_and_nothing_to_recover)
 {
     struct world w;
     world_begin(&w, 21, 1);
+    bool is_written = false;
+    replica_manager_write_epoch(w.manager, 1, "the-cluster", on_epoch_written, &is_written);
+    ck_assert(sim_wait(w.sim, is_true, &is_written, 5 * SIM_SECOND));
     world_create_topic(&w, "t", 1, 1, 1);
     struct producing p;
     world_produce(&w, &p, "t", 0, -1, 3);

@@ -2,10 +2,13 @@
  */
 #include "tests/node/fixture/nodes.h"
 
+#include "broker/log/checkpoint.h"
 #include "broker/tier/tier_manifest.h"
 #include "proto/errors.h"
 #include "tests/sim/sim_store.h"
 #include "tests/unit/suite.h"
+
+#include <stdio.h>
 
 #define TOPIC          "cold"
 #define RESOURCE_TOPIC 2
@@ -417,7 +420,10 @@ START_TEST(o_seed_a_segment_without_a_snapshot_gets_one)
     set_topic("remote.log.copy.disable", "true");
     produce_more(9); /* by their timestamps the last one begins a new segment */
     set_topic("segment.ms", "3600000");
-    ck_assert_int_eq(env_unlink(f->nodes[0].host.env, "/data/" TOPIC "-0/00000000000000000008.snapshot"), ERR_OK);
+    char folder[PATH_BYTES_MAX], path[100];
+    uint32_t shard = replica_manager_share(replicas_with(f->nodes[0].broker, topic_id, 0)).index;
+    (void)snprintf(path, sizeof path, "%.40s/" TOPIC "-0/00000000000000000008.snapshot", shard_folder("/data", shard, folder));
+    ck_assert_int_eq(env_unlink(f->nodes[0].host.env, path), ERR_OK);
     set_topic("remote.log.copy.disable", "false");
     set_topic("local.retention.bytes", "0");
     AWAIT(replica_on(0).local_start == 8);
