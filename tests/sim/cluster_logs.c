@@ -1,6 +1,7 @@
 /* The bytes of the partitions' logs: those of a replica that counts hold what was acknowledged, and in the end all are equal. */
 #include "tests/sim/cluster.h"
 
+#include "broker/log/checkpoint.h"
 #include "broker/server/broker_node.h"
 #include "common/assert.h"
 #include "common/checked.h"
@@ -50,11 +51,14 @@ static void drop_deleted(struct bytes *bytes, int64_t start)
 static bool read_log(struct cluster_node *node, const struct workload_topic *topic, int32_t partition, int64_t start, struct log_bytes *log)
 {
     uint32_t found = 0;
+    /* Another shard may still have the log of a deleted topic of this name. */
+    uint32_t shard_count = replica_manager_share(broker_shard_replicas(broker_node_shard(node->broker, 0))).count;
+    uint32_t shard = replica_share_of(topic->id, partition, shard_count);
     *log = (struct log_bytes){.node = node};
     for (uint32_t i = 0; i < node->cluster->directory_count; i++) {
-        char name[64];
-        (void)snprintf(name, sizeof name, "%s-%d", topic->name, partition);
-        (void)cluster_find_log(node->node, i, name, log->directory);
+        char folder[PATH_BYTES_MAX];
+        (void)snprintf(log->directory, sizeof log->directory, "%.20s/%.40s-%d", shard_folder(cluster_directories[i], shard, folder),
+                       topic->name, partition);
         enum err err = env_list(node->broker_env, log->directory, add_segment, log);
         ASSERT(err == ERR_OK || err == ERR_NOT_FOUND);
         found += err == ERR_OK;
@@ -66,7 +70,7 @@ static bool read_log(struct cluster_node *node, const struct workload_topic *top
 void cluster_read_leader(struct cluster *cluster, const char *topic_name, int32_t index, cluster_record_fn *each, void *context)
 {
     const struct image_topic *found = image_topic_by_name(cluster_newest_image(cluster), slice_str(topic_name));
-    struct workload_topic topic = {0};
+    struct workload_topic topic = {.id = found->id};
     struct log_bytes log;
     (void)snprintf(topic.name, sizeof topic.name, "%s", topic_name);
     bool is_one = read_log(&cluster->nodes[found->partitions[index].leader], &topic, index, 0, &log);
