@@ -33,8 +33,8 @@ static const uint64_t faults_of_media = FAULT_BIT(FAULT_POWER) | FAULT_BIT(FAULT
                                         FAULT_BIT(FAULT_VOTE) | FAULT_BIT(FAULT_AMNESIA) | FAULT_BIT(FAULT_DEPOSE);
 
 /* With log.flush.policy=os nobody can tell a killed node from one that lost power. If all were one or the other, the last leader leads. */
-static const uint64_t faults_that_kill =
-    FAULT_BIT(FAULT_KILL) | FAULT_BIT(FAULT_RESTORE) | FAULT_BIT(FAULT_UNCLEAN) | FAULT_BIT(FAULT_ROT) | FAULT_BIT(FAULT_AMBUSH);
+static const uint64_t faults_that_kill = FAULT_BIT(FAULT_KILL) | FAULT_BIT(FAULT_RESTORE) | FAULT_BIT(FAULT_UNCLEAN) |
+                                         FAULT_BIT(FAULT_ROT) | FAULT_BIT(FAULT_AMBUSH) | FAULT_BIT(FAULT_CALENDAR);
 
 static uint64_t count_kinds(const struct cluster *cluster)
 {
