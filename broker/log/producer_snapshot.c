@@ -35,8 +35,6 @@ static int32_t write_producer_below(struct writer *w, struct producer producer, 
     return 1;
 }
 
-void producer_snapshot_write(const struct producer_state *state, struct writer *w) { producer_snapshot_write_below(state, INT64_MAX, w); }
-
 void producer_snapshot_write_below(const struct producer_state *state, int64_t end, struct writer *w)
 {
     int32_t count = 0;

@@ -121,9 +121,9 @@ void producer_state_set_txn(struct producer_state *state, struct producer *produ
 int32_t producer_last_sequence(int32_t first_sequence, int32_t offset_delta);
 
 /* Kafka's .snapshot file. An entry has room for one batch, so a producer with several batches gets several entries, oldest first. Kafka
- * keeps only the last entry of an id, which is the one that it would have written itself. We read all of them. */
-void producer_snapshot_write(const struct producer_state *state, struct writer *w);
-/* The same without the batches from `end` on. Whoever appends those to it gets this state again, except that a transaction which has ended
+ * keeps only the last entry of an id, which is the one that it would have written itself. We read all of them.
+ *
+ * The batches from `end` on are left out. Whoever appends those to it gets this state again, except that a transaction which has ended
  * seems to begin at `end` or later. */
 void producer_snapshot_write_below(const struct producer_state *state, int64_t end, struct writer *w);
 /* Returns false if the bytes are not a whole snapshot. The state is then empty. */

@@ -215,7 +215,7 @@ static struct buf *snapshot_of_producer(int64_t producer_id)
     struct writer w;
     begin_log_of_producer(&bench, 1, producer_id, SEED_OFFSET);
     writer_init(&w, 64);
-    producer_snapshot_write(plog_producers(bench.log), &w);
+    producer_snapshot_write_below(plog_producers(bench.log), INT64_MAX, &w);
     bench_end(&bench);
     return writer_take(&w);
 }

@@ -185,13 +185,36 @@ START_TEST(i_repl_a_snapshot_brings_all_back)
         producer_state_init(&copy, seed + 1);
         fill(&state, seed);
         writer_init(&w, 64);
-        producer_snapshot_write(&state, &w);
+        producer_snapshot_write_below(&state, INT64_MAX, &w);
         ck_assert(producer_snapshot_parse(&copy, writer_slice(&w), 1));
         check_equal(&state, &copy);
         writer_deinit(&w);
         producer_state_deinit(&state);
         producer_state_deinit(&copy);
     }
+}
+END_TEST
+
+/* Producer 1 has batches on both sides of offset 10. Producer 2 opens a transaction above it, and 3 has only a marker there. */
+START_TEST(i_repl_a_snapshot_below_an_offset_and_the_later_batches_give_the_state)
+{
+    struct producer_event later[] = {data(1, 0, 10, 2, 10), data(2, 0, 5, 1, 12), {.producer_id = 3, .base_offset = 13, .is_marker = true}};
+    struct producer_state state, copy;
+    struct writer w = {0};
+    producer_state_init(&state, 1);
+    producer_state_init(&copy, 2);
+    later[1].is_transactional = true;
+    append(&state, data(1, 0, 5, 5, 0));
+    append(&state, data(2, 0, 0, 5, 5));
+    for (size_t i = 0; i < COUNT_OF(later); i++) (void)producer_state_append(&state, &later[i], 0);
+    producer_snapshot_write_below(&state, 10, &w);
+    ck_assert(producer_snapshot_parse(&copy, writer_slice(&w), 1));
+    ck_assert(producer_state_count(&copy) == 2 && producer_state_first_unstable(&copy) == -1);
+    for (size_t i = 0; i < COUNT_OF(later); i++) (void)producer_state_append(&copy, &later[i], 0);
+    check_equal(&state, &copy);
+    writer_deinit(&w);
+    producer_state_deinit(&state);
+    producer_state_deinit(&copy);
 }
 END_TEST
 
@@ -203,7 +226,7 @@ START_TEST(a_torn_snapshot_is_refused)
     producer_state_init(&copy, 2);
     fill(&state, 3);
     writer_init(&w, 64);
-    producer_snapshot_write(&state, &w);
+    producer_snapshot_write_below(&state, INT64_MAX, &w);
     struct slice whole = writer_slice(&w);
     uint8_t *bytes = w.buf->data;
     for (size_t n = 0; n < whole.n; n++) {
@@ -232,6 +255,7 @@ int main(void)
         TEST(i_expire_never_with_an_open_transaction),
         TEST(a_marker_ends_the_transaction),
         TEST(i_repl_a_snapshot_brings_all_back),
+        TEST(i_repl_a_snapshot_below_an_offset_and_the_later_batches_give_the_state),
         TEST(a_torn_snapshot_is_refused),
     };
     return check_main("producer_state", tests, COUNT_OF(tests), NULL, NULL);
