@@ -139,6 +139,8 @@ int64_t plog_recovery_point(struct plog *log);
  * that fell out of the in-sync set, and on any replica with log.flush.policy=os. The log remembers the value, as with
  * plog_recovery_point(), for the same reason. */
 int64_t plog_durable_watermark(struct plog *log, int64_t high_watermark);
+/* For log-start-offset-checkpoint: the log start, but the earlier one until plog_truncate_fully() has changed the disk. */
+int64_t plog_checkpoint_start(const struct plog *log);
 int64_t plog_size(const struct plog *log);   /* bytes in all segments */
 bool plog_is_failed(const struct plog *log); /* after ERR_IO */
 

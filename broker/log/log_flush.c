@@ -144,11 +144,14 @@ bool plog_flush_done(struct plog *log, const struct plog_flush *flush, enum err 
 
 /* ---- the recovery point -------------------------------------------------------------------------------------------- */
 
+/* A log that starts over counts as flushed up to its new start at once. Its files end elsewhere until the truncation's last step. */
+static int64_t claimable_end(const struct plog *log) { return log->start_on_disk < 0 ? log->flushed_end : 0; }
+
 /* Below the recovery point, recovery trusts indexes and epochs without reading the batches. So the recovery point stays below the first
  * segment whose index files are not durable, and below the first epoch that is missing in leader-epoch-checkpoint. */
 int64_t plog_recoverable_end(const struct plog *log)
 {
-    int64_t end = min_i64(log->flushed_end, log->epochs_missing);
+    int64_t end = min_i64(claimable_end(log), log->epochs_missing);
     if (log->epochs_write) end = min_i64(end, log->epochs_write->missing);
     for (uint32_t i = log->settled_count; i < log->segment_count && log->segments[i]->base_offset < end; i++)
         if (log->segments[i]->index_state != SEGMENT_INDEX_DURABLE) end = log->segments[i]->base_offset;
@@ -164,9 +167,15 @@ int64_t plog_recovery_point(struct plog *log)
 
 int64_t plog_durable_watermark(struct plog *log, int64_t high_watermark)
 {
-    int64_t durable = min_i64(high_watermark, log->flushed_end);
+    int64_t durable = min_i64(high_watermark, claimable_end(log));
     log->recovery_claimed = max_i64(log->recovery_claimed, durable);
     return durable;
+}
+
+/* With the new start in the checkpoint, a crash would leave a log that starts there without the snapshot of its producers. */
+int64_t plog_checkpoint_start(const struct plog *log)
+{
+    return log->start_on_disk < 0 ? log->start : min_i64(log->start, log->start_on_disk);
 }
 
 static void on_epochs_written(struct file_replace *replace, enum err err, int64_t now_us)

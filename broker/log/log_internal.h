@@ -123,7 +123,8 @@ struct plog {
     enum truncation_step truncation;
     struct plog_op *truncation_done;
     struct env_op truncation_op;
-    int64_t truncation_kept;                 /* the log end after the truncation; 0 when everything is removed */
+    int64_t truncation_kept; /* the log end after the truncation; 0 when everything is removed */
+    int64_t start_on_disk;   /* the log start before a plog_truncate_fully() that is under way or has failed; -1: there is none */
     struct truncation_wait *truncation_wait; /* while the truncation waits for space on the disk */
     bool must_replay;                        /* records were cut off: the state of the producers must be made again */
     bool has_new_seed;                       /* plog_seed_producers() has written a snapshot that is not durable yet */

@@ -173,6 +173,7 @@ static void end_truncation(struct plog *log, enum err err, int64_t now_us)
     struct plog_op *done = log->truncation_done;
     if (!err && !log->is_deleted && plog_active(log)->health.is_suspect) err = plog_close_damaged(log);
     if (err && !log->is_deleted) plog_fail(log, err);
+    if (!log->is_failed) log->start_on_disk = -1;
     log->truncation = TRUNCATION_NONE;
     log->truncation_done = NULL;
     log->must_replay = false;
@@ -506,6 +507,7 @@ void plog_truncate_fully(struct plog *log, int64_t offset, struct plog_op *op)
     tail_truncate(&log->tail, INT64_MIN);
     if (epoch_cache_cut_end(&log->epochs, 0)) plog_epochs_changed(log, 0);
     producer_state_clear(&log->producers);
+    log->start_on_disk = plog_checkpoint_start(log);
     log->start = log->flushed_end = offset;
     if (!err) err = drop_snapshots_above(log, -1);
     if (!err) err = unlink_epochs(log);

@@ -32,7 +32,7 @@ static int64_t watermark_of(const struct disk_log *log)
 static bool write_log_offset(struct writer *w, size_t which, const struct disk_log *log)
 {
     int64_t offset = which == 0                      ? plog_recovery_point(log->log)
-                     : which == CHECKPOINT_OF_STARTS ? plog_start(log->log)
+                     : which == CHECKPOINT_OF_STARTS ? plog_checkpoint_start(log->log)
                                                      : plog_durable_watermark(log->log, watermark_of(log));
     if (offset != 0) offset_checkpoint_write_entry(w, plog_topic(log->log), plog_partition(log->log), offset);
     return offset != 0;
@@ -154,7 +154,7 @@ static void note_starts(struct log_dir *dir)
 {
     LIST_FOR_EACH (&dir->attached, node) {
         struct disk_log *log = disk_log_in_dir(node);
-        log->writing_start = plog_start(log->log);
+        log->writing_start = plog_checkpoint_start(log->log);
     }
 }
 

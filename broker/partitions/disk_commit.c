@@ -102,6 +102,8 @@ static void on_log_truncated(struct plog_op *op, enum err err, int64_t now_us)
     struct log_dir *dir = log->dir;
     log->is_truncating = false;
     dir->operations--;
+    /* The checkpoint could not take the start of a log that was starting over. */
+    if (err == ERR_OK && has_listener(log) && plog_start(log->log) > log->writing_start) disk_log_want_durable_start(log);
     if (err != ERR_OK)
         log_dir_fail(dir, "truncating a log", err);
     else if (has_listener(log))

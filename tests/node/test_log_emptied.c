@@ -160,6 +160,38 @@ START_TEST(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut)
 }
 END_TEST
 
+/* Checkpoints are written while the old segments still lie there. 0: the truncation is under way. 1: it has failed. */
+START_TEST(l_torn_a_log_that_could_not_start_over_is_not_called_damaged)
+{
+    struct bench bench;
+    struct bench_op wait = bench_op_make();
+    struct plog_recovery report;
+    bench_begin(&bench, 1);
+    bench_start_with_log(&bench);
+    append(&bench, 3);
+    CHECK(bench_flush(&bench));
+    if (_i == 1) {
+        sim_disk_fail_writes(bench.host.node, 1);
+        (void)bench_append(&bench, &(struct batch_wish){.epoch = 3, .records = 1, .value_bytes = 50});
+        ck_assert(plog_is_failed(bench.log));
+    }
+    plog_truncate_fully(bench.log, 1000, &wait.op);
+    if (_i == 1) ck_assert(bench_wait(&bench, &wait) && wait.err == ERR_IO);
+    struct plog_claims claims = bench_claims(&bench);
+    sim_node_crash(bench.host.node, SIM_CRASH_PROCESS);
+    bench_start(&bench);
+    CHECK_THAT(bench_open(&bench, &claims, &report) == ERR_OK, "%s", report.reason);
+    ck_assert(plog_start(bench.log) == 0 && plog_end(bench.log) == 200);
+
+    wait = bench_op_make();
+    plog_truncate_fully(bench.log, 1000, &wait.op);
+    ck_assert(bench_wait(&bench, &wait) && wait.err == ERR_OK);
+    claims = bench_claims(&bench);
+    ck_assert(claims.log_start == 1000 && claims.high_watermark == 1000);
+    bench_end(&bench);
+}
+END_TEST
+
 /* ---- three nodes --------------------------------------------------------------------------------------------------- */
 
 /* Nodes 0 and 1 have two records. Then node 1 dies, and node 0 leads alone. */
@@ -349,6 +381,7 @@ int main(void)
         TEST_LOOP(an_emptied_log_keeps_its_last_epoch, 0, 8),
         TEST_LOOP(a_log_that_begins_elsewhere_has_no_epoch, 0, 4),
         TEST_LOOP(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST_LOOP(l_torn_a_log_that_could_not_start_over_is_not_called_damaged, 0, 2),
         TEST_LOOP(a_log_that_starts_above_another_history_begins_anew, 0, COUNT_OF(HISTORIES)),
         TEST_LOOP(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch, 0, 3),
         TEST_LOOP(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised, 0, 2),

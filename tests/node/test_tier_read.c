@@ -231,11 +231,12 @@ static bool seed_with_power_cut(struct slice snapshot, int32_t old_end, enum sim
     sim_disk_crash_at(bench.host.node, sim_disk_operations(bench.host.node) + step);
     plog_truncate_fully(bench.log, SEED_OFFSET, &op.op);
     plog_seed_producers(bench.log, snapshot);
+    struct plog_claims claims = bench_claims(&bench); /* checkpoints that are written just now */
     bool is_done = bench_wait(&bench, &op) && op.err == ERR_OK;
     sim_disk_crash_at(bench.host.node, 0);
     sim_node_crash(bench.host.node, SIM_CRASH_POWER);
     bench_start(&bench);
-    enum err err = bench_open(&bench, &(struct plog_claims){0}, &report);
+    enum err err = bench_open(&bench, &claims, &report);
     if (err == ERR_NOT_FOUND && old_end == 0 && !is_done) { /* it had no directory yet */
         bench_end(&bench);
         return true;
