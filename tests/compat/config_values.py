@@ -162,11 +162,11 @@ class Setting:
 
 def read_settings():
     """Those that Kafka has."""
-    own = ("offsets.topic.snapshot.min.bytes", "balancer.enable", "disk.priority")
     for name in ("config.def", "topic_config.def"):
         with open(os.path.join(ROOT, "common", "config", name), encoding="utf-8") as file:
             rows = file.read().partition("/* -- Skiff's own -- */")[0].splitlines()
-        yield from (Setting(m) for m in map(Setting.ROW.match, rows) if m and m[3] not in own)
+        found = (Setting.ROW.match(row) for row in rows if "\"Skiff's own: " not in row)
+        yield from (Setting(m) for m in found if m and m[3] != "offsets.topic.snapshot.min.bytes")
 
 
 # ---- the ways ---------------------------------------------------------------------------------------------------------
