@@ -82,6 +82,12 @@ def create_topic(topic, partitions, configs):
 
 
 def partitions_of(topic):
+    """Asks twice: while a broker is down, the first question of a new admin client has timed out on Apache Kafka."""
+    try:
+        return ask("partitions_of", topic=topic)
+    except ck.KafkaException as exception:
+        if exception.args[0].code() != ck.KafkaError._TIMED_OUT:
+            raise
     return ask("partitions_of", topic=topic)
 
 
