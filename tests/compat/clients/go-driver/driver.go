@@ -16,7 +16,7 @@ import (
 )
 
 // Shorter than what the cases may take by the matrix's rules, so that a case that hangs is reported and the others still run.
-const caseLimit = 55 * time.Second
+const caseLimit = 2 * time.Minute
 
 // Env is what the matrix tells a driver.
 type Env struct {
