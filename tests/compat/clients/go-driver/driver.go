@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Shorter than what the cases may take by the matrix's rules, so that a case that hangs is reported and the others still run.
+// Far below the matrix's limit for a whole client, so that a case that hangs is reported and the others still run.
 const caseLimit = 2 * time.Minute
 
 // Env is what the matrix tells a driver.

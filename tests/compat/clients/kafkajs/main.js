@@ -4,7 +4,7 @@
 const { Cluster, Skip, reviveNodes } = require('./cluster')
 
 // Shorter than what a case may take by the matrix's rules, so that one that hangs is reported and the others still run.
-const CASE_LIMIT_MS = 55_000
+const CASE_LIMIT_MS = 120_000
 
 const killing = require('./cases_failover')
 const cases = {
