@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Counts the instructions that nodes run for a request and for a megabyte, with callgrind, and compares them with instructions.txt.
-# Unlike times, these counts hardly depend on what else the machine does. The kernel's work is not in them.
+# The kernel's work is not in them. They hardly depend on what else the machine does, unless the nodes get so little CPU time that their
+# timers and heartbeats add to each request.
 #
 #   tests/bench/instructions.sh [FOLDER]     keeps the profile of each case there, for callgrind_annotate
 profiles=${1:+$(realpath -m "$1")}

@@ -3,7 +3,7 @@
 
 const { Cluster, Skip, reviveNodes } = require('./cluster')
 
-// Shorter than what a case may take by the matrix's rules, so that one that hangs is reported and the others still run.
+// Far below the matrix's limit for a whole client, so that a case that hangs is reported and the others still run.
 const CASE_LIMIT_MS = 120_000
 
 const killing = require('./cases_failover')
