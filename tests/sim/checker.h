@@ -54,7 +54,7 @@ struct checker_partition {
     int64_t watermark; /* the greatest of any leader */
     int32_t *leaders;  /* by leader epoch; -1: none seen */
     int32_t epoch_count;
-    int32_t *written_ms; /* by offset: when a replica first had it; only where records expire */
+    int32_t *written_ms; /* by offset: the earliest time at which it may have been made; only where records expire */
     int64_t written_capacity, written_end;
     int32_t leader, leader_epoch, partition_epoch; /* committed */
     uint32_t counted_on;                           /* the nodes of its ISR and ELR, as bits */

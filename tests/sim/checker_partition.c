@@ -2,6 +2,7 @@
 #include "tests/sim/checker_internal.h"
 
 #include "common/checked.h"
+#include "tests/sim/client.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -134,13 +135,26 @@ static void check_ends(struct checker *checker, uint32_t partition, const struct
                  (long long)info->durable_end, (long long)info->log_end);
 }
 
+/* Retention counts from a record's timestamp. That is older than its append if the batch had to wait, for example for a full disk. */
+static int32_t oldest_waiting_batch_ms(const struct workload *workload, uint32_t partition)
+{
+    int64_t oldest_us = sim_now_us(workload->sim);
+    for (uint32_t i = 0; i < workload->client_count; i++) {
+        const struct model_producer *producer = workload->clients[i] ? &workload->clients[i]->producers[partition] : NULL;
+        if (!producer || producer->batch_count == 0) continue;
+        LIST_FOR_EACH (&producer->batches, node) oldest_us = min_i64(oldest_us, CONTAINER_OF(node, struct batch, node)->made_us);
+    }
+    return (int32_t)(oldest_us / SIM_MS);
+}
+
 /* Allows the start of this log if all below it is old enough. A node's clock may run fast by a tenth. */
 static void allow_expiry(struct checker *checker, uint32_t partition, const struct replica_info *info, int32_t retention_ms)
 {
     struct checker_partition *p = &checker->partitions[partition];
     struct history_partition *known = &checker->history->partitions[partition];
     int32_t now_ms = (int32_t)(sim_now_us(checker->workload->sim) / SIM_MS);
-    while (p->written_end < info->log_end) *checker_slot(&p->written_ms, &p->written_capacity, p->written_end++) = now_ms;
+    while (p->written_end < info->log_end)
+        *checker_slot(&p->written_ms, &p->written_capacity, p->written_end++) = oldest_waiting_batch_ms(checker->workload, partition);
     if (info->log_start <= known->trim_asked || info->log_start > p->written_end) return;
     if (now_ms - p->written_ms[info->log_start - 1] < retention_ms * 9 / 10) return;
     known->trim_asked = info->log_start;

@@ -64,6 +64,7 @@ static void add_batch(struct model_producer *producer)
     batch->first_number = producer->next_number;
     batch->count = 1 + (uint32_t)prng_below(&client->prng, RECORDS_PER_BATCH_MAX);
     batch->base_sequence = producer->next_sequence;
+    batch->made_us = sim_now_us(client->workload->sim);
     batch->records = build_records(producer, batch);
     producer->next_number += batch->count;
     producer->next_sequence += (int32_t)batch->count;
