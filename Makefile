@@ -51,7 +51,9 @@ endif
 ifeq ($(WERROR),1)
 WARN += -Werror
 endif
-BASE   := -std=c17 -g3 -fno-omit-frame-pointer -fno-common -fno-strict-aliasing -fvisibility=hidden -pthread
+# A release has functions and lines only, since variables take a fifth more time to compile. CFLAGS=-g3 adds them to the same code.
+DEBUG_INFO := $(if $(filter release,$(MODE)),-g1,-g3)
+BASE   := -std=c17 $(DEBUG_INFO) -fno-omit-frame-pointer -fno-common -fno-strict-aliasing -fvisibility=hidden -pthread
 CPU    := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null)))
 HARDEN_x86_64  := -fcf-protection=full
 HARDEN_aarch64 := -mbranch-protection=standard
