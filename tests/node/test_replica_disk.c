@@ -299,6 +299,30 @@ START_TEST(records_are_not_deleted_before_they_are_durable)
 }
 END_TEST
 
+static bool has_durable_start(void *replica) { return ((const struct replica *)replica)->durable_start > 0; }
+
+/* A follower reports this start to its leader, where a DeleteRecords waits for it. The fixture's regular checkpoints are a second apart. */
+START_TEST(a_follower_that_starts_over_reports_its_start_as_soon_as_the_disk_has_it)
+{
+    struct world w;
+    world_begin_with(&w, 31, 2, (struct world_options){.segment_bytes = 300});
+    meta_fence(&w.meta, 1);
+    world_create_topic(&w, "t", 1, 1, 1);
+    fill_segments(&w, "t", 1);
+    meta_fence(&w.meta, NODE);
+    replica_manager_apply(w.manager, &w.meta.delta);
+    struct replica *replica = (struct replica *)(uintptr_t)replica_find(w.manager, world_topic_id(&w, "t"), 0);
+    sim_run_for(w.sim, _i * SIM_SECOND / 3);
+
+    replica_restart_log(replica, 100);
+    disk_log_want_durable_start(replica->disk);
+    ck_assert(sim_wait(w.sim, has_durable_start, replica, SIM_SECOND / 2));
+    ck_assert(!disk_log_is_truncating(replica->disk));
+    ck_assert_int_eq(replica->durable_start, 100);
+    world_end(&w);
+}
+END_TEST
+
 /* Retention looks every five minutes. */
 START_TEST(producers_expire_by_a_clock_of_their_own)
 {
@@ -402,6 +426,7 @@ int main(void)
         TEST_LOOP(a_paused_process_does_not_blame_its_disk, 0, 8),
         TEST_LOOP(a_paused_leader_does_not_blame_its_followers, 0, 8),
         TEST(records_are_not_deleted_before_they_are_durable),
+        TEST_LOOP(a_follower_that_starts_over_reports_its_start_as_soon_as_the_disk_has_it, 0, 3),
         TEST(producers_expire_by_a_clock_of_their_own),
         TEST(a_replica_gets_a_log_of_its_own_with_its_first_record),
     };
