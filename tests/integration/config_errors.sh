@@ -73,7 +73,7 @@ node_data=$work/cluster/0/data
 write_config "log.dirs=$node_data"
 refused "a log directory in use by another node" "$node_data"
 
-write_config log.retention.hour=5 controller.quorum.voters= "controller.quorum.bootstrap.servers=localhost:$controller_port" zookeeper.connect=localhost:2181
+write_config log.retention.hour=5 controller.quorum.voters= "controller.quorum.bootstrap.servers=$(loopback_host):$controller_port" zookeeper.connect=localhost:2181
 "$skiff" server --config "$work/server.properties" >"$work/warned" 2>&1 </dev/null &
 background+=("$!")
 warned=$!

@@ -106,6 +106,9 @@ free_port() {
   echo "$port"
 }
 
+# A name where there is one, so that resolving it is tested, too. A bare chroot has no /etc/hosts.
+loopback_host() { if getent hosts localhost >/dev/null; then echo localhost; else echo 127.0.0.1; fi; }
+
 # ---- setting up and cleaning up --------------------------------------------------------------------------------------
 background=()
 leave() {

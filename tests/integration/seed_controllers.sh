@@ -3,24 +3,24 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own start"
 
-controller_port=$(free_port) client_port=$(free_port)
-common="controller.quorum.bootstrap.servers=localhost:$controller_port
+host=$(loopback_host) controller_port=$(free_port) client_port=$(free_port)
+common="controller.quorum.bootstrap.servers=$host:$controller_port
 controller.listener.names=CONTROLLER
 listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL"
 cat >"$work/controller.properties" <<CONFIG
 process.roles=controller
 node.id=1
 listeners=CONTROLLER://:$controller_port
-advertised.listeners=CONTROLLER://localhost:$controller_port
+advertised.listeners=CONTROLLER://$host:$controller_port
 log.dirs=$work/controller
 $common
 CONFIG
 cat >"$work/broker.properties" <<CONFIG
 process.roles=broker
 node.id=2
-listeners=PLAINTEXT://localhost:$client_port
+listeners=PLAINTEXT://$host:$client_port
 inter.broker.listener.name=PLAINTEXT
-advertised.listeners=PLAINTEXT://localhost:$client_port
+advertised.listeners=PLAINTEXT://$host:$client_port
 log.dirs=$work/broker
 $common
 CONFIG
@@ -32,12 +32,12 @@ start_node() { # NAME; sets `pid`
 }
 start_node broker
 broker=$pid
-waits() { grep -q "no leader of the controllers is known .* localhost:$controller_port: nothing listens there" "$work/broker.log"; }
+waits() { grep -q "no leader of the controllers is known .* $host:$controller_port: nothing listens there" "$work/broker.log"; }
 check "the broker says that it waits" await 20 waits
 start_node controller
 controller=$pid
-must "and joins when the controller is there" await 30 "$probe" ready 1 "localhost:$client_port"
-check "it takes topics" "$tools/admin" "localhost:$client_port" create events 2 1
+must "and joins when the controller is there" await 30 "$probe" ready 1 "$host:$client_port"
+check "it takes topics" "$tools/admin" "$host:$client_port" create events 2 1
 for node in "$broker" "$controller"; do
   status=0
   kill "$node" && { wait "$node" || status=$?; }
