@@ -31,6 +31,7 @@ registry= # none
 shared= # DIR had other files before the cluster came
 settings=()
 declare -A given=() # the options that change a cluster
+. "$home/deploy/free-ports.sh"
 
 die() { echo "local-cluster: $*" >&2; exit 1; }
 usage() { sed -n '4,14p' "${BASH_SOURCE[0]}" | sed 's/^# \{0,3\}//' >&2; exit 2; }
@@ -80,19 +81,6 @@ check_arguments() {
   [[ $dir != *,* ]] || die "--dir $dir: a comma would separate log directories: choose another name"
   [[ $server == */* && $server != /* ]] && server=$PWD/$server
   return 0
-}
-
-is_port_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
-
-# Below the range from which the system itself hands out ports.
-choose_ports() {
-  local i
-  for ((port = 10000 + RANDOM % 20000; ; port = 10000 + RANDOM % 20000)); do
-    for ((i = 0; i < nodes; i++)); do
-      is_port_free $((port + i)) && is_port_free $((port + 100 + i)) && is_port_free $((port + 200 + i)) || continue 2
-    done
-    return
-  done
 }
 
 # What `start` was told, for the later commands.
@@ -230,7 +218,7 @@ refuse_running() {
 command_configure() {
   local i
   [[ ! -r $dir/cluster ]] || refuse_running
-  ((port > 0)) || choose_ports
+  ((port > 0)) || port=$(find_free_ports "$nodes")
   remember_cluster
   for ((i = 0; i < nodes; i++)); do write_config "$i"; done
   set_registry
@@ -292,7 +280,7 @@ change_cluster() {
   old_port=$port old_nodes=$nodes registry=${new_registry:-$registry}
   if [[ -n ${given[--port]-} && $new_port != "$port" ]]; then
     port=$new_port
-    ((port > 0)) || choose_ports
+    ((port > 0)) || port=$(find_free_ports $((new_nodes > nodes ? new_nodes : nodes)))
     move_ports "$old_port"
   fi
   if [[ -n ${given[--nodes]-} && $new_nodes != "$nodes" ]]; then

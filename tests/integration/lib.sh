@@ -1,17 +1,18 @@
 # Sourced by the scenarios in this folder: TAP, a cluster of its own for each, waiting on conditions, cleaning up.
 #
 # The cluster is Skiff's release build; SKIFF_SERVER=tests/compat/kafka-node.sh runs the same scenario on Apache Kafka.
-# What a scenario leaves (configs, logs, data) stays in build/integration/NAME when it fails.
+# What a scenario leaves (configs, logs, data) stays in build/integration/FOLDER-NAME when it fails.
 set -uo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 scenario=$(basename "$0" .sh)
-work=$root/build/integration/$scenario
+work=$root/build/integration/$(basename "$(dirname "$(realpath "$0")")")-$scenario
 tools=$root/build/release
 probe=$tools/probe
 skiff=${SKIFF_SERVER:-$tools/skiff}
 client_program=$tools/failover-client
 . "$root/deploy/demo/steer.sh"
+. "$root/deploy/free-ports.sh"
 
 cluster() { SKIFF_SERVER=$skiff "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
 
@@ -99,12 +100,7 @@ is_partition_led() { # NODE TOPIC PARTITION
   leader=$(leader_of "$@")
   [[ -n $leader && $leader != -1 ]]
 }
-# Some node's address that is up and neither of those given.
-free_port() {
-  local port=$((10000 + RANDOM % 20000))
-  while (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; do port=$((10000 + RANDOM % 20000)); done
-  echo "$port"
-}
+free_port() { find_free_ports 1; }
 
 # A name where there is one, so that resolving it is tested, too. A bare chroot has no /etc/hosts.
 loopback_host() { if getent hosts localhost >/dev/null; then echo localhost; else echo 127.0.0.1; fi; }

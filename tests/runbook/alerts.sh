@@ -24,7 +24,7 @@ start_prometheus() {
   targets=$(for i in 0 1 2; do setting_of "$i" admin.http.listener; done | jq -Rnc '[inputs]')
   sed -E '/^ *for:/d; s/\[[0-9]+m\]/[10s]/g' "$monitoring/alerts.yml" >"$work/alerts.yml"
   sed "s/15s/1s/; s/targets: .*/targets: $targets/" "$monitoring/prometheus.yml" >"$work/prometheus.yml"
-  prometheus=127.0.0.1:$(unused_port)
+  prometheus=127.0.0.1:$(free_port)
   prometheus --config.file="$work/prometheus.yml" --storage.tsdb.path="$work/samples" --web.listen-address="$prometheus" \
     >"$work/prometheus.log" 2>&1 &
   background+=($!)

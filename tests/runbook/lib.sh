@@ -71,18 +71,11 @@ run_pages() { # PART [PAGE]...
 # Like `must`, for a preparation, which is not counted as a test.
 given() { "$@" >"$work/output" 2>&1 || { not_ok "${page:-preparation}: $*"; cat "$work/output"; exit 1; }; }
 
-# A free port that no config names yet. Unlike port 0 it stays the same when its node restarts.
-unused_port() {
-  local port
-  while port=$(free_port) && grep -qw "$port" "$work"/cluster/*/server.properties; do :; done
-  echo "$port"
-}
-
 configure_nodes() { # COUNT
   local i
   given cluster configure --nodes "$1" --port 0 --set default.replication.factor=3 --set min.insync.replicas=2 \
     --set offsets.topic.num.partitions=3 --set group.initial.rebalance.delay.ms=0 --set log.retention.check.interval.ms=500
-  for ((i = 0; i < $1; i++)); do set_setting "$i" admin.http.listener "127.0.0.1:$(unused_port)"; done
+  for ((i = 0; i < $1; i++)); do set_setting "$i" admin.http.listener "127.0.0.1:$(free_port)"; done
   bootstrap=$(cluster bootstrap)
 }
 
