@@ -303,10 +303,10 @@ $(B)/tests/node/test_%: $(B)/tests/node/test_%.o $(ARCHIVES) $(B)/libsim.a $(B)/
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a $(B)/libfixture.a) $(LIBS) $(CHECK_LIBS)
 unit: $(UNIT) ## build the unit tests
 check-unit: $(UNIT) ## run the unit tests (MODE=asan|tsan for sanitizers)
-	tests/run.sh $(UNIT)
+	tests/run.py $(UNIT)
 # The simulator has one thread, so the thread sanitizer can find nothing in tests/node.
 check-threads: $(filter $(B)/tests/unit/%,$(UNIT))
-	tests/run.sh $^
+	tests/run.py $^
 
 # Pieces by folder: tests/*/*.mk and deploy/*.mk add to CHECK_C (programs built with MODE), CHECK_RUN (scripts) and COMPAT_RUN,
 # and to NIGHTLY, NIGHTLY_CLIENTS and NIGHTLY_COMPUTING (targets of the long set, by lane: tests/nightly.sh).
@@ -325,7 +325,7 @@ check: ## install what is missing, build, run the tests (the fast set)
 	@$(MAKE) --no-print-directory MODE=asan check-run
 check-run:
 	@$(MAKE) --no-print-directory MODE=release check-purity
-	@tests/run.sh $(UNIT) $(CHECK_C) $(CHECK_RUN) $(COMPAT_RUN)
+	@tests/run.py $(UNIT) $(CHECK_C) $(CHECK_RUN) $(COMPAT_RUN)
 nightly: ## the long set: many seeds, planted bugs, fuzzing, thread sanitizer, lint
 	@deploy/deps.sh tests
 	@$(MAKE) --no-print-directory MODE=release all $(CHECK_NEEDS)

@@ -3,5 +3,5 @@ BACKUP_TESTS := tests/backup/round_trip.sh tests/backup/disturbed.sh tests/backu
 CHECK_RUN += tests/backup/round_trip.sh tests/backup/transactions.sh
 NIGHTLY += check-backup
 check-backup: all $(addprefix $(B)/,probe admin group-watch failover-client) ## back up and restore, also damaged backups and while leaders die
-	tests/run.sh $(BACKUP_TESTS)
+	tests/run.py $(BACKUP_TESTS)
 .PHONY: check-backup

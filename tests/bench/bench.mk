@@ -17,6 +17,6 @@ bench: all $(B)/acl-check $(B)/load $(B)/floor $(B)/floor-small $(B)/probe $(B)/
 	tests/bench/bench.sh
 	tests/bench/security.sh
 check-instructions: all ## count the instructions of produce, replication, fetch and commit; each has a bound
-	tests/run.sh -t 1800 tests/bench/instructions.sh
+	tests/run.py -t 1800 tests/bench/instructions.sh
 NIGHTLY += check-instructions
 .PHONY: check-instructions bench bench-security

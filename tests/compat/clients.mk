@@ -12,7 +12,7 @@ CLIENTS ?= java-2.1,java-4,librdkafka
 compat: export KAFKA_NODE_OPTS := -XX:TieredStopAtLevel=1
 compat: ## Kafka's own programs, the same requests, three clients (CLIENTS=NAME,...; needs Java and Maven)
 	@$(MAKE) --no-print-directory MODE=release all $(CHECK_NEEDS)
-	COMPAT_CLIENTS=$(CLIENTS) tests/run.sh -t 7200 $(COMPAT) $(COMPAT_LOG) $(COMPAT_LONG) tests/compat/clients/matrix.sh; status=$$?; \
+	COMPAT_CLIENTS=$(CLIENTS) tests/run.py -t 7200 $(COMPAT) $(COMPAT_LOG) $(COMPAT_LONG) tests/compat/clients/matrix.sh; status=$$?; \
 	  tests/compat/clients/report.py && exit $$status
 compat-all: ## the same with all clients (needs Python, Go, Node, Rust, MariaDB and Terraform, too)
 	@$(MAKE) --no-print-directory compat CLIENTS=

@@ -7,6 +7,6 @@ COMPAT_LOG := tests/compat/dump_log.sh
 COMPAT_RUN += $(COMPAT_LOG) tests/compat/kafka_recovers.sh
 CHECK_NEEDS += $(B)/write-log
 check-dump-log: $(B)/write-log ## let Apache Kafka's DumpLogSegments judge our files (needs Java and Maven)
-	tests/run.sh -t 300 $(COMPAT_LOG)
+	tests/run.py -t 300 $(COMPAT_LOG)
 .PHONY: check-dump-log
 CHECK_RUN += tests/compat/partition_txn.sh

@@ -1,4 +1,4 @@
 check-examples: all ## run the examples for JUnit, pytest, Go and Jest; downloads their libraries
-	tests/run.sh -t 1200 tests/examples/examples.sh
+	tests/run.py -t 1200 tests/examples/examples.sh
 NIGHTLY += check-examples
 .PHONY: check-examples

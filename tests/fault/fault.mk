@@ -11,5 +11,5 @@ FAULT := $(filter-out %/volumes.sh %/faulty_node.sh,$(sort $(wildcard tests/faul
 CHECK_NEEDS += $(B)/disk-fault.so $(B)/produce-once
 CHECK_RUN += $(FAULT)
 check-fault: all $(INTEGRATION_NEEDS) $(B)/disk-fault.so $(B)/produce-once ## run the tests with failing disks
-	tests/run.sh $(FAULT)
+	tests/run.py $(FAULT)
 .PHONY: check-fault

@@ -18,7 +18,7 @@ $(B)/tests/fuzz/canary: $(B)/tests/fuzz/canary.o $(B)/libcommon.a
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(FUZZ_LINK) -o $@ $^
 fuzz-programs: $(FUZZ:%=$(B)/tests/fuzz/%) $(B)/tests/fuzz/canary
 check-fuzz: $(FUZZ:%=$(B)/tests/fuzz/%) ## replay the committed fuzzing inputs and variants of them
-	tests/run.sh $^
+	tests/run.py $^
 fuzz: ## look for new faults: clang, FUZZ_SECONDS=60 for each harness
 	@$(MAKE) --no-print-directory CC=clang MODE=fuzz fuzz-programs
 	@tests/fuzz/fuzz.sh $(FUZZ_SECONDS) "$(FUZZ_LIMITS)" $(FUZZ)

@@ -4,8 +4,8 @@ DEPLOY_RUN += tests/install/package.sh
 test-deploy: deb dist
 
 test-packages: all image ## the image under testcontainers; packages from a fresh clone
-	tests/run.sh -t 1800 tests/install/testcontainers.sh tests/install/fresh_clone.sh
+	tests/run.py -t 1800 tests/install/testcontainers.sh tests/install/fresh_clone.sh
 test-cross: all ## build for arm64, and run the unit tests under qemu
-	tests/run.sh -t 3600 tests/install/arm64.sh
+	tests/run.py -t 3600 tests/install/arm64.sh
 NIGHTLY += test-packages test-cross
 .PHONY: test-packages test-cross

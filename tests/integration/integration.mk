@@ -38,20 +38,20 @@ CHECK_NEEDS += $(INTEGRATION_NEEDS)
 CHECK_RUN += $(INTEGRATION)
 
 check-integration: all $(INTEGRATION_NEEDS) ## run the tests with real processes
-	tests/run.sh $(INTEGRATION)
+	tests/run.py $(INTEGRATION)
 check-amnesia: all $(INTEGRATION_NEEDS) ## the amnesia test at its full length: 50 rounds
-	AMNESIA_ROUNDS=50 tests/run.sh -t 900 tests/integration/amnesia.sh
+	AMNESIA_ROUNDS=50 tests/run.py -t 900 tests/integration/amnesia.sh
 check-nodes: all $(INTEGRATION_NEEDS) ## brokers are added, drained, replaced and removed under load
-	tests/run.sh -t 900 $(filter-out %/lib.sh,$(sort $(wildcard tests/integration/nodes/*.sh)))
+	tests/run.py -t 900 $(filter-out %/lib.sh,$(sort $(wildcard tests/integration/nodes/*.sh)))
 NIGHTLY += check-amnesia check-nodes
 .PHONY: check-nodes
 nightly-limits: all $(INTEGRATION_NEEDS)
-	LIMITS_FRAME_BYTES=1000000 BUDGET_ROUNDS=10 tests/run.sh -t 1800 tests/integration/request_limits.sh tests/integration/request_budget.sh
+	LIMITS_FRAME_BYTES=1000000 BUDGET_ROUNDS=10 tests/run.py -t 1800 tests/integration/request_limits.sh tests/integration/request_budget.sh
 nightly-cut-off: all $(INTEGRATION_NEEDS)
-	CUT_OFF_ROUNDS=10 tests/run.sh -t 900 tests/integration/cut_off.sh tests/integration/transactions_cut_off.sh
+	CUT_OFF_ROUNDS=10 tests/run.py -t 900 tests/integration/cut_off.sh tests/integration/transactions_cut_off.sh
 nightly-shard-threads: all $(INTEGRATION_NEEDS)
 	@$(MAKE) --no-print-directory MODE=tsan build/tsan/skiff
-	SHARDS_BUILD=tsan tests/run.sh -t 900 tests/integration/shards.sh
+	SHARDS_BUILD=tsan tests/run.py -t 900 tests/integration/shards.sh
 NIGHTLY += nightly-limits nightly-cut-off nightly-shard-threads
 .PHONY: check-integration check-amnesia nightly-limits nightly-cut-off nightly-shard-threads
 # sanitized_nodes.sh and shards.sh run the server with sanitizers, which `make check` builds for the unit tests anyway.

@@ -2,5 +2,5 @@
 REGISTRY_TESTS := $(addprefix tests/registry/,three_nodes.sh one_node.sh logins.sh)
 CHECK_RUN += $(REGISTRY_TESTS)
 check-registry: all ## the schema registry on real nodes: kills, HTTP, logins
-	tests/run.sh $(REGISTRY_TESTS)
+	tests/run.py $(REGISTRY_TESTS)
 .PHONY: check-registry

@@ -4,6 +4,6 @@ $(SCENARIO_RAFT): $(B)/tests/scenario/scenario_raft.o $(B)/tests/scenario/raft_s
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $(filter %.o,$^) $(call GROUP,$(filter %.a,$^)) $(LIBS)
 check-scenario: $(SCENARIO_RAFT) ## play the transcripts of tests/scenario
-	tests/run.sh $<
+	tests/run.py $<
 CHECK_C += $(SCENARIO_RAFT)
 .PHONY: check-scenario

@@ -2,10 +2,10 @@
 SECURITY_TESTS := $(addprefix tests/security/,tls.sh sasl.sh acls.sh rights.sh transition.sh)
 CHECK_RUN += $(SECURITY_TESTS)
 check-security: all $(B)/failover-client ## TLS, SASL, ACLs and the audit log on real nodes
-	tests/run.sh $(SECURITY_TESTS)
+	tests/run.py $(SECURITY_TESTS)
 
 check-kernel-tls: all ## TLS that the kernel encrypts; in QEMU if this kernel cannot
-	tests/run.sh -t 1800 tests/security/kernel_tls.sh
+	tests/run.py -t 1800 tests/security/kernel_tls.sh
 NIGHTLY += check-kernel-tls
 
 # Planted bugs (common/mutant.h), each with the test that must notice it.

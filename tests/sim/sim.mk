@@ -7,7 +7,7 @@ $(B)/sim: $(B)/tests/sim/main.o $(B)/libsim.a $(ARCHIVES)
 CHECK_C += $(B)/sim
 sim: $(B)/sim ## build the simulator of whole clusters
 check-sim: $(B)/sim ## whole clusters under faults, 200 seeds (SIM_SEEDS=N)
-	SIM_SEEDS=$(SIM_SEEDS) tests/run.sh $<
+	SIM_SEEDS=$(SIM_SEEDS) tests/run.py $<
 # Planted bugs (common/mutant.h), each with the faults that bring it out where chance takes long: some of at most 3,000 seeds must find it.
 # A stale flush is hunted in the transcripts of one partition: a replica asks its leader for nothing while it flushes, and so cuts nothing.
 MUTANTS := hw_ignores_own_flush truncate_to_watermark isr_shrink_without_cas fenced_leader_acks hw_of_committed_isr \
@@ -61,7 +61,7 @@ check-mutants-groups: mutant-programs ## planted bugs that only groups or quick 
 	$(call HUNT_IN_TEST,tests/unit/test_group_snapshot,snapshot_undoes_commit)
 check-mutants: check-mutants-groups
 check-sim-groups: $(B)/tests/sim/programs/group_sim ## consumer groups under faults, 40 seeds
-	tests/run.sh $<
+	tests/run.py $<
 # Those that take many seeds here are hunted only in the tests of their rooms (tests/unit/*.mk).
 TXN_MUTANTS := txn_answer_before_commit txn_end_keeps_epoch txn_fence_keeps_epoch txn_load_forgets_markers txn_marker_not_repeated \
                txn_no_timeout txn_retry_is_fenced txn_verify_always produce_skips_verification offsets_unverified \
@@ -72,7 +72,7 @@ check-mutants-txn-sim: mutant-programs ## planted bugs in transactions, in whole
 	for m in $(TXN_MUTANTS); do build/mutants/tests/sim/programs/txn_sim --seeds 1-1000 --mutant $$m || exit 1; done
 check-mutants: check-mutants-txn-sim
 check-sim-txn: $(B)/tests/sim/programs/txn_sim ## transactions under faults, 40 seeds
-	tests/run.sh $<
+	tests/run.py $<
 # The others are hunted only in the tests of their cores (tests/unit/share.mk).
 SHARE_MUTANTS := share_answers_early share_ignores_failed_save share_old_leader_writes share_window_outlives_leader share_log_cut_early \
                  share_start_not_saved share_misses_reset share_waits_out_lock share_letter_not_awaited share_letters_markers \
@@ -82,7 +82,7 @@ check-mutants-share-sim: mutant-programs ## planted bugs in share groups, in who
 	for m in $(SHARE_MUTANTS); do build/mutants/tests/sim/programs/share_sim --seeds 1-2000 --mutant $$m || exit 1; done
 check-mutants: check-mutants-share-sim
 check-sim-share: $(B)/tests/sim/programs/share_sim ## share groups under faults, 24 seeds
-	tests/run.sh $<
+	tests/run.py $<
 nightly-sim-coordinators: mutant-programs
 	build/mutants/tests/sim/programs/share_sim --seeds 1-3000 --seconds 900
 	build/mutants/tests/sim/programs/txn_sim --seeds 1-3000 --seconds 1200
@@ -101,7 +101,7 @@ check-mutants-tiers: mutant-programs ## planted bugs in tiered storage: each mus
 	$(call HUNT_IN_TEST,tests/node/test_tiers,$(TIER_NODE_MUTANTS))
 check-mutants: check-mutants-tiers
 check-sim-tiers: $(B)/tests/sim/programs/tier_sim ## tiered topics under faults, 40 seeds
-	tests/run.sh $<
+	tests/run.py $<
 nightly-sim-tiers: mutant-programs
 	build/mutants/tests/sim/programs/tier_sim --seeds 1-3000 --seconds 900
 NIGHTLY_COMPUTING += nightly-sim-tiers

@@ -3,7 +3,7 @@ $(B)/tests/sim/programs/raft_sim: $(B)/tests/sim/programs/raft_sim.o $(PURE_ARCH
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $< $(call GROUP,$(B)/libsim.a $(PURE_ARCHIVES)) $(LIBS)
 check-sim-raft: $(B)/tests/sim/programs/raft_sim ## Raft under faults, 200 seeds
-	tests/run.sh $<
+	tests/run.py $<
 RAFT_MUTANTS := vote_before_flush leader_counts_unflushed commit_of_old_term wiped_voter_votes truncate_without_conflict \
                 recovered_without_commit replaced_at_once recovered_from_page_cache \
                 change_before_own_commit two_changes_at_once change_without_joint leader_removes_itself removed_voter_is_not_told

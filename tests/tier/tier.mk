@@ -10,19 +10,19 @@ check-build: $(STORE_PROGRAMS)
 CHECK_RUN += $(STORE_TESTS)
 check-run check-stores: export STORE_TOOLS = $(B)
 check-stores: all $(B)/admin $(B)/probe $(STORE_PROGRAMS) ## the directory and S3 as object stores: also timeouts, 2 GiB, and moto's S3
-	tests/run.sh -t 900 $(STORE_TESTS) tests/tier/stores_long.py
+	tests/run.py -t 900 $(STORE_TESTS) tests/tier/stores_long.py
 NIGHTLY += check-stores
 .PHONY: check-stores
 
 TIER_TESTS := tests/tier/life.sh tests/tier/outages.sh
 CHECK_RUN += $(TIER_TESTS)
 check-tiered: all $(B)/admin $(B)/probe ## tiered topics on real nodes, also while the store fails
-	tests/run.sh $(TIER_TESTS)
+	tests/run.py $(TIER_TESTS)
 .PHONY: check-tiered
 
 RESTORE_TESTS := tests/tier/restore.sh tests/tier/restore_cases.sh tests/tier/restore_s3.sh
 CHECK_RUN += tests/tier/restore.sh tests/tier/restore_cases.sh
 NIGHTLY += check-restore
 check-restore: all $(B)/admin ## restore a cluster from its object store alone
-	tests/run.sh $(RESTORE_TESTS)
+	tests/run.py $(RESTORE_TESTS)
 .PHONY: check-restore

@@ -12,7 +12,7 @@
 #             values are their offsets
 # Clients named registry-* find the URLs of the schema registry in REGISTRY. They run on Skiff only: Apache Kafka has no registry.
 # What it prints goes to $COMPAT_RESULTS/SYSTEM.CLIENT.tap (build/compat/results), from which report.py makes the document. A failure
-# that differences.txt explains is reported as known (todo, in TAP).
+# that differences.txt explains is reported as skipped, with that reason.
 . "$(dirname "${BASH_SOURCE[0]}")/../../integration/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 
@@ -69,7 +69,7 @@ judge() { # SYSTEM CLIENT: the driver's lines on stdin
       'not ok - '*)
         name=${line#not ok - }
         reason=$(known_failure "$1" "$2" "${name%%:*}")
-        if [[ -n $reason ]]; then echo "not ok - $1, $2: $name # todo $reason"; else not_ok "$1, $2: $name"; fi
+        if [[ -n $reason ]]; then skip "$1, $2: $name" "a known difference: $reason"; else not_ok "$1, $2: $name"; fi
         ;;
     esac
   done

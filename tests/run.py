@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""Runs test programs side by side, the longest first, and adds up what they report.
+
+A PROGRAM is a path, or one quoted word with variables before the path and arguments after it. It reports in TAP: in the file
+$CK_TAP_LOG_FILE_NAME (libcheck does), or else on stdout. A program that exits with an error, runs out of time, reports nothing or
+breaks its own plan (`1..N`) counts as one more failed test. With CI=true, so does each skip that tests/skips.txt does not allow.
+
+The last line is `N passed, N failed, N skipped`. The exit status is 1 if a test failed or none ran.
+"""
+
+import argparse
+import os
+import signal
+import sys
+import time
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+
+from runner.program import Program  # noqa: E402
+from runner.report import Report, read_allowed_skips  # noqa: E402
+from runner.schedule import Slots, run_all  # noqa: E402
+from runner.times import read_times, write_times  # noqa: E402
+
+TESTS = Path(__file__).resolve().parent
+SCRIPTS_PER_CORE = 4
+
+
+def parse_arguments() -> argparse.Namespace:
+    cores = len(os.sched_getaffinity(0))
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("programs", nargs="*", metavar="PROGRAM")
+    parser.add_argument("-t", dest="limit", type=int, default=600, metavar="SECONDS", help="time limit of each program (600)")
+    parser.add_argument("-o", dest="output", type=Path, default=Path("build/test-output"), metavar="DIR", help="for the programs' output")
+    parser.add_argument("--name", help="the first word of the last line")
+    parser.add_argument("--times", type=Path, default=Path("build/test-times"), metavar="FILE", help="keeps the programs' seconds")
+    parser.add_argument("--skips", type=Path, default=TESTS / "skips.txt", metavar="FILE", help="the skips that CI allows")
+    parser.add_argument("--cores", type=int, default=cores, metavar="N", help=f"programs that compute at one time ({cores})")
+    parser.add_argument(
+        "--scripts-per-core", type=float, default=SCRIPTS_PER_CORE, metavar="N", help=f"scripts that mostly wait ({SCRIPTS_PER_CORE})"
+    )
+    parser.add_argument(
+        "--after",
+        nargs="+",
+        action="append",
+        default=[],
+        metavar=("COMMAND", "PROGRAM"),
+        help="a build that runs beside the tests, and the programs that need it; builds run one after the other",
+    )
+    options = parser.parse_args()
+    if options.cores < 1 or options.scripts_per_core <= 0 or options.limit < 1:
+        parser.error("-t, --cores and --scripts-per-core take a number above 0")
+    return options
+
+
+def list_programs(options: argparse.Namespace) -> list[Program]:
+    programs = [Program.parse(text) for text in options.programs]
+    for command, *texts in options.after:
+        build = Program.parse_build(command)
+        programs += [build, *(Program.parse(text, needs=build) for text in texts)]
+    return list({program.text: program for program in programs}.values())
+
+
+def main() -> int:
+    options = parse_arguments()
+    began = time.monotonic()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    options.output.mkdir(parents=True, exist_ok=True)
+    report = Report(read_allowed_skips(options.skips) if os.environ.get("CI", "") not in ("", "false") else None)
+    slots = Slots(computing=options.cores, waiting=max(1, round(options.cores * options.scripts_per_core)))
+    known = read_times(TESTS / "times.txt") | read_times(options.times)
+    try:
+        run_all(list_programs(options), known, slots, options.limit, options.output, report.add)
+    except KeyboardInterrupt:
+        print("interrupted")
+        return 130
+    write_times(options.times, read_times(options.times) | report.times)
+    return report.finish(options.name, time.monotonic() - began)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,87 @@
+"""Which program starts when. Scripts mostly wait, so several share a core; programs that compute take the CPU time that they leave."""
+
+import math
+import multiprocessing
+import os
+from collections.abc import Callable
+from multiprocessing.connection import Connection, wait
+from multiprocessing.process import BaseProcess
+from pathlib import Path
+from typing import NamedTuple, cast
+
+from runner.program import Kind, Program
+from runner.supervise import Outcome, supervise
+from runner.times import Seconds
+
+
+class Slots(NamedTuple):
+    computing: int
+    waiting: int
+
+
+def sort_longest_first(programs: list[Program], known: dict[str, Seconds]) -> list[Program]:
+    """Builds stay first and in their order. A program that has never run may be long."""
+
+    def length(program: Program) -> float:
+        if program.kind is Kind.BUILD or program.text not in known:
+            return math.inf
+        return known[program.text].cpu if program.kind is Kind.COMPUTES else known[program.text].wall
+
+    return sorted(programs, key=lambda program: (program.kind is not Kind.BUILD, -length(program)))
+
+
+def may_start(program: Program, waiting: list[Program], running: list[Program], slots: Slots) -> bool:
+    if program.needs in waiting or program.needs in running:
+        return False
+    kinds = [other.kind for other in running]
+    if program.kind is Kind.ALONE:
+        return not running and all(other.kind is Kind.ALONE for other in waiting)
+    if program.kind is Kind.BUILD:
+        return Kind.BUILD not in kinds
+    if program.kind is Kind.COMPUTES:
+        return kinds.count(Kind.COMPUTES) < slots.computing
+    return kinds.count(Kind.WAITS) < slots.waiting and not any(program.shares_folder_with(other) for other in running)
+
+
+def run_all(
+    programs: list[Program], known: dict[str, Seconds], slots: Slots, limit: int, output: Path, on_end: Callable[[Program, Outcome], bool]
+) -> None:
+    """`on_end` returns whether the program has passed. What needs a failed build does not run, and fails."""
+    waiting = sort_longest_first(programs, known)
+    running: dict[Connection, tuple[Program, BaseProcess]] = {}
+    context = multiprocessing.get_context("fork")
+    try:
+        while waiting or running:
+            for program in list(waiting):
+                if may_start(program, waiting, [other for other, _ in running.values()], slots):
+                    waiting.remove(program)
+                    receiver, sender = context.Pipe(duplex=False)
+                    supervisor = context.Process(target=supervise, args=(program, limit, output, sender))
+                    supervisor.start()
+                    sender.close()
+                    running[receiver] = program, supervisor
+            for ready in cast(list[Connection], wait(running)):
+                program, process = running.pop(ready)
+                outcome = receive_outcome(ready)
+                process.join()
+                if not on_end(program, outcome):
+                    for dependent in [other for other in waiting if other.needs is program]:
+                        waiting.remove(dependent)
+                        on_end(dependent, outcome_without_run("not run, since its build failed"))
+    finally:
+        for _, process in running.values():
+            process.terminate()
+        for _, process in running.values():
+            process.join()
+
+
+def outcome_without_run(trouble: str) -> Outcome:
+    return Outcome(1, trouble, Seconds(0, 0), Path(os.devnull), Path(os.devnull))
+
+
+def receive_outcome(receiver: Connection) -> Outcome:
+    with receiver:
+        try:
+            return cast(Outcome, receiver.recv())
+        except EOFError:
+            return outcome_without_run("its supervising process was killed")
