@@ -44,7 +44,7 @@ contents >"$work/before"
 same "clients see its records" 3020 "$(grep -c '"offset"' "$work/before")"
 refuses "a topic that is not there" "no topic of the cluster matches --topic od " backup "$saved" --topic far --topic od
 must "a backup is made" backup "$saved"
-same "only its owner may read it" "" "$(find "$saved" -perm /077)"
+prints_nothing "only its owner may read it" find "$saved" -perm /077
 refuses "a directory that is in use" "is not empty" backup "$saved"
 refuses "a file as the directory" "Not a directory" backup "$work/before"
 refuses "no directory" "name one directory" backup
@@ -54,7 +54,7 @@ cramped() (trap '' XFSZ && ulimit -f 100 && backup "$@")
 refuses "a write that fails" "cannot write .*codecs/1: File too large.*is unfinished" cramped "$work/cramped"
 if strace -o /dev/null true 2>/dev/null; then
   strace -y -e trace=fsync,/rename -o "$work/calls" "$tools/skiff" backup "$work/traced" --topic odd --bootstrap-server "$bootstrap" >/dev/null
-  same "files and names are durable before the manifest appears" "0 odd records traced $scenario manifest.new rename traced" \
+  same "files and names are durable before the manifest appears" "0 odd records traced ${work##*/} manifest.new rename traced" \
     "$(sed -n -e 's|^fsync(.*/\(.*\)>).*|\1|p' -e 's/^rename.*/rename/p' "$work/calls" | xargs)"
 else
   skip "files and names are durable before the manifest appears" "strace does not work here"

@@ -54,8 +54,8 @@ must "both stop" eval 'cluster stop && kafka stop'
 files=$(find "$ours"/{table,holes,txn}-? -size +0 \( -name '*.log' -o -name '0*index' \) | sort | paste -sd,)
 "$root/tests/compat/kafka-tool.sh" kafka-dump-log --deep-iteration --files "$files" >"$work/dump" 2>&1
 same "DumpLogSegments reads segments and indexes" 0 $?
-same "it reports only the gaps" "" "$(grep -vE -e '^(Dumping|Log starting offset:|baseOffset: .* isvalid: true|\| offset: )' \
-  -e '^(offset: [0-9]+ position|timestamp: [0-9]+ offset): [0-9]+$' -e '^Non-consecutive offsets in|^ +-?[0-9]+ is followed by [0-9]+$' "$work/dump" | head)"
+prints_nothing "it reports only the gaps" matching -vE -e '^(Dumping|Log starting offset:|baseOffset: .* isvalid: true|\| offset: )' \
+  -e '^(offset: [0-9]+ position|timestamp: [0-9]+ offset): [0-9]+$' -e '^Non-consecutive offsets in|^ +-?[0-9]+ is followed by [0-9]+$' "$work/dump"
 for seen in ' count: 0 ' 'deleteHorizonMs: OptionalLong\[' 'endTxnMarker: '{COMMIT,ABORT} 'compresscodec: '{none,gzip,snappy,lz4,zstd} '^offset: ' '^timestamp: '; do
   check "it has seen '$seen'" grep -q "$seen" "$work/dump"
 done

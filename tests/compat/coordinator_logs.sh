@@ -10,8 +10,8 @@ decode() { # TOPIC DECODER
   local arguments=("$2" --files "$work/cluster/0/data/$1-0/00000000000000000000.log")
   "$root/tests/compat/kafka-tool.sh" kafka-dump-log "${arguments[@]}" >"$work/theirs" 2>&1
   same "Kafka reads $1" 0 $?
-  same "it decodes every record" "" \
-    "$(grep -vE '^(Dumping|Log starting offset:|baseOffset: .* isvalid: true|\| offset: .*(endTxnMarker: |key: \{.* payload: (\{.*"data":\{|<DELETE>)))' "$work/theirs")"
+  prints_nothing "it decodes every record" \
+    matching -vE '^(Dumping|Log starting offset:|baseOffset: .* isvalid: true|\| offset: .*(endTxnMarker: |key: \{.* payload: (\{.*"data":\{|<DELETE>)))' "$work/theirs"
   # Kafka 4.3 does not know the tag of lastProducerEpoch and passes over it.
   check "dump-log prints the same" diff "$work/theirs" <("$tools/skiff" dump-log "${arguments[@]}" | sed 's/,"lastProducerEpoch":[0-9]*//')
 }

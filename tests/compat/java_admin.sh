@@ -33,7 +33,7 @@ log_tools() {
 }
 
 leaders_tool() {
-  same "election: nothing to do" "" "$(on_cluster kafka-leader-election --election-type preferred --all-topic-partitions)"
+  prints_nothing "election: nothing to do" on_cluster kafka-leader-election --election-type preferred --all-topic-partitions
   matches "election of one partition" 'Valid replica already elected for partitions orders-0' \
     "$(on_cluster kafka-leader-election --election-type unclean --topic orders --partition 0)"
   matches "election of an unknown partition" 'UnknownTopicOrPartitionException|could not be changed|could not complete' \
@@ -75,7 +75,7 @@ settings_tools() {
     "$(on_cluster kafka-configs --describe --entity-type users)"
   on_cluster kafka-configs --alter --entity-type clients --entity-name clerk --delete-config producer_byte_rate,request_percentage >/dev/null
   on_cluster kafka-configs --alter --entity-type users --entity-default --delete-config consumer_byte_rate >/dev/null
-  same "and goes" "" "$(on_cluster kafka-configs --describe --entity-type clients --entity-name clerk)"
+  prints_nothing "and goes" on_cluster kafka-configs --describe --entity-type clients --entity-name clerk
   matches "a wrong quota" 'InvalidRequestException|Invalid config|Unknown' \
     "$(on_cluster kafka-configs --alter --entity-type clients --entity-name clerk --add-config producer_byte_rate=-1)"
   matches "features" "Feature: metadata.version +SupportedMinVersion: .*FinalizedVersionLevel: 4.3-IV0" "$(on_cluster kafka-features describe)"
@@ -99,7 +99,8 @@ brokers_tool() {
   must "node 2 starts" cluster restart 2
   is_back() { topics --describe --topic orders | grep -cE 'Isr: [0-9,]*2' | grep -qx 2; }
   check "it registers anew and joins its ISRs" await 30 is_back
-  is_preferred() { [[ -z $(topics --describe --topic orders | awk '{ for (i = 1; i < NF; i++) { if ($i == "Leader:") l = $(i+1); if ($i == "Replicas:") { split($(i+1), r, ","); if (r[1] != l) print } } }') ]]; }
+  not_preferred() { topics --describe --topic orders | awk '{ for (i = 1; i < NF; i++) { if ($i == "Leader:") l = $(i+1); if ($i == "Replicas:") { split($(i+1), r, ","); if (r[1] != l) print } } }'; }
+  is_preferred() { is_silent not_preferred; }
   if [[ $skiff == *kafka-node.sh ]]; then
     skip "and leads again what it is preferred for" "Apache Kafka looks for that every 300 s"
   else

@@ -25,10 +25,10 @@ topics_tool() {
   same "describe: three partitions, each with leader, three replicas and ISR" 3 "$(grep -cE \
     "^${tab}Topic: orders${tab}Partition: [0-2]${tab}Leader: [0-2]${tab}Replicas: [0-2],[0-2],[0-2]${tab}Isr: [0-2],[0-2],[0-2]${tab}Elr: ${tab}LastKnownElr: \$" <<<"$described")"
   same "the leaders are spread" 3 "$(grep -oE 'Leader: [0-2]' <<<"$described" | sort -u | wc -l)"
-  same "no under-replicated partition" "" "$(topics --describe --under-replicated-partitions)"
-  same "alter is silent" "" "$(topics --alter --topic single --partitions 2)"
+  prints_nothing "no under-replicated partition" topics --describe --under-replicated-partitions
+  prints_nothing "alter is silent" topics --alter --topic single --partitions 2
   matches "and works" 'PartitionCount: 2' "$(topics --describe --topic single)"
-  same "delete is silent" "" "$(topics --delete --topic single)"
+  prints_nothing "delete is silent" topics --delete --topic single
   same "and works" "orders" "$(topics --list | grep -v '^__' | xargs)"
   matches "delete again" "Topic 'single' does not exist as expected" "$(topics --delete --topic single)"
 }
@@ -36,8 +36,8 @@ topics_tool() {
 console_tools() {
   printf 'a:first\nb:zwei, drei\nc:über\n' >"$work/lines"
   topics --create --topic console --partitions 1 --replication-factor 3 >/dev/null
-  same "console producer is silent" "" "$(on_cluster kafka-console-producer --topic console \
-    --reader-property parse.key=true --reader-property key.separator=: <"$work/lines")"
+  prints_nothing "console producer is silent" on_cluster kafka-console-producer --topic console \
+    --reader-property parse.key=true --reader-property key.separator=: <"$work/lines"
   matches "console consumer: keys, values, the count" "^a:first"$'\n'"b:zwei, drei"$'\n'"c:über"$'\n'"Processed a total of 3 messages" \
     "$(on_cluster kafka-console-consumer --topic console --partition 0 --from-beginning --max-messages 3 --timeout-ms 20000 \
       --formatter-property print.key=true --formatter-property key.separator=:)"
@@ -52,7 +52,7 @@ configs_tool() {
   matches "describe it" "Dynamic configs for topic console are:.*retention.ms=172800000 sensitive=false synonyms=\{DYNAMIC_TOPIC_CONFIG:retention.ms=172800000" \
     "$(on_cluster kafka-configs --describe --entity-type topics --entity-name console)"
   on_cluster kafka-configs --alter --entity-type topics --entity-name console --delete-config retention.ms >/dev/null
-  same "delete one" 0 "$(on_cluster kafka-configs --describe --entity-type topics --entity-name console | grep -c retention.ms=172800000)"
+  check "delete one" lacks retention.ms=172800000 on_cluster kafka-configs --describe --entity-type topics --entity-name console
   matches "a key that does not exist" 'InvalidConfigurationException|Unknown topic config name' \
     "$(on_cluster kafka-configs --alter --entity-type topics --entity-name console --add-config retention.msec=1)"
   matches "a wrong value" 'InvalidConfigurationException|Invalid value' \
@@ -69,7 +69,7 @@ configs_tool() {
     "$(on_cluster kafka-configs --describe --entity-type brokers --entity-default)"
   on_cluster "${brokers[@]}" --entity-name 1 --delete-config log.retention.ms >/dev/null
   on_cluster "${brokers[@]}" --entity-default --delete-config log.retention.ms >/dev/null
-  same "delete both" 0 "$(on_cluster kafka-configs --describe --entity-type brokers --entity-name 1 | grep -c log.retention.ms)"
+  check "delete both" lacks log.retention.ms on_cluster kafka-configs --describe --entity-type brokers --entity-name 1
   matches "a setting that needs a restart" 'InvalidRequestException.*Cannot update these configs dynamically: \[log.dirs\]' \
     "$(on_cluster "${brokers[@]}" --entity-name 1 --add-config log.dirs=/elsewhere)"
   matches "all of a broker's" 'log.segment.bytes=1073741824 sensitive=false' "$(on_cluster kafka-configs --describe --all --entity-type brokers --entity-name 0)"

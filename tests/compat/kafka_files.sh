@@ -24,7 +24,7 @@ check "dump-log prints what Kafka's tool prints" diff "$work"/{theirs,ours}
 for part in 'count: 0 ' 'deleteHorizonMs: OptionalLong\[' 'endTxnMarker: ABORT' 'lastStableOffset: ' '^timestamp: 0 '; do
   check "with '$part'" grep -q "$part" "$work/ours"
 done
-same "and remarks only on gaps" "" "$(grep -v Non-consecutive "$work/ours.err")"
+prints_nothing "and remarks only on gaps" matching -v Non-consecutive "$work/ours.err"
 says "check-log finds those files sound" "^partitions 2.*status 0" "$work/open"
 says "it sees Kafka's lock" "a running node.*status 1" "$data" --rebuild-indexes
 

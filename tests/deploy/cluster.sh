@@ -51,7 +51,7 @@ restart() {
   plan_roll
   on "$second" systemctl stop skiff
   refused "a restart stops while a node is down" "[1-9][0-9]* partitions are under-replicated" restart.yml -e skiff_wait_seconds=1
-  same "it has restarted no node" "" "$(starts 1 2 3)"
+  prints_nothing "it has restarted no node" starts 1 2 3
   on "$second" systemctl start skiff
   plan_roll
   jam "$second"
@@ -104,7 +104,7 @@ add_host() {
   put_host 4 "skiff_node_id: 4, skiff_roles: [broker], skiff_data_dirs: [/srv/skiff-a, /srv/skiff-b], skiff_package: '$(newest_package)'"
   refused "a new id replaces no node" "no node 4 to replace" replace-node.yml -e node=host4
   play "a fourth host joins, from the package" add-node.yml -e node=host4
-  same "no other node has restarted" "" "$(starts 1 2 3)"
+  prints_nothing "no other node has restarted" starts 1 2 3
   must "it gets replicas without a command" await 180 holds 'node[4]["replicas"] >= 5'
 }
 
@@ -126,7 +126,7 @@ drain_host() {
     "$(listed 'list(node)') $(on 4 'systemctl is-active skiff; systemctl is-enabled skiff' | xargs)"
   refused "site.yml does not start it again" "was drained" site.yml
   play "it is uninstalled with skiff_purge_data" uninstall.yml -e node=host4 -e skiff_purge_data=true
-  same "no data, user or program is left on it" "" "$(on 4 'find /srv/skiff-? -mindepth 1; getent passwd skiff; command -v skiff')"
+  prints_nothing "no data, user or program is left on it" on 4 'find /srv/skiff-? -mindepth 1 && ! getent passwd skiff && ! command -v skiff'
   drop_host 4
   unchanged "the other hosts after all this" site.yml
 }

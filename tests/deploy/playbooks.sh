@@ -65,7 +65,7 @@ starts() { # N...: the nodes that systemd has started since then, in the order o
   local n
   for n; do
     on "$n" "journalctl --sync; journalctl -q -o short-unix --since @$counted_since UNIT=skiff.service JOB_TYPE=start JOB_RESULT=done" |
-      awk -v n="$n" '{ print $1, n }'
+      awk -v n="$n" '{ print $1, n }' || exit
   done | sort -n | awk '{ print $2 }' | xargs
 }
 files_of_skiff() { on "$1" "find /etc /usr/bin /usr/local/lib /usr/lib/systemd /usr/share/doc /var/lib /srv -maxdepth 4 -name '*skiff*' -prune; pgrep -x skiff" | sort | xargs; }

@@ -32,7 +32,7 @@ accept_and_use() {
   count_starts_from_now
   take_step required none
   refused "a step that is left out stops the run" "does not answer" site.yml -e skiff_wait_seconds=1
-  same "before any restart" "" "$(starts 1 2 3)"
+  prints_nothing "before any restart" starts 1 2 3
   take_step accept none
   play "TLS and SASL are accepted" site.yml --diff
   check "--diff shows no secret" lacks 'PRIVATE KEY|secret' cat "$work/played"

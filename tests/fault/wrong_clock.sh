@@ -11,7 +11,7 @@ numbers() { kcat -q -b "$bootstrap" -C -e -t kept -o beginning -f '%s\n' | cut -
 has_all() { cmp <(seq 1 20000) <(numbers); }
 month=$((30 * 24 * 3600))
 # Retention has looked at each node when what is kept for a millisecond has gone.
-is_empty() { [[ -z $(kcat -q -b "$bootstrap" -C -e -t brief -o beginning) ]]; }
+is_empty() { is_silent kcat -q -b "$bootstrap" -C -e -t brief -o beginning; }
 await_retention() {
   for i in 0 1 2; do echo "now" | kcat -E -b "$bootstrap" -P -t brief -p "$i"; done
   must "$1" await 20 is_empty

@@ -6,7 +6,7 @@ command -v dpkg-shlibdeps >/dev/null || skip_all "dpkg-dev is not installed"
 
 must "git clone" git clone --quiet "$root" "$work/source"
 must "make install dist deb image in the clone" quiet_make -C "$work/source" install dist deb image DESTDIR="$work/of-clone"
-same "git sees no new file" "" "$(git -C "$work/source" status --short)"
+prints_nothing "git sees no new file" git -C "$work/source" status --short
 mv "$work/source/build/dist" "$work"
 rm -rf "$work/source" && mkdir "$work/source" # the same path, which goes into the program's build id
 tar -C "$work/source" --strip-components=1 -xf "$work"/dist/*-source.tar.gz

@@ -14,7 +14,7 @@ must "make image, without a network" quiet_make -C "$root" --old-file build/rele
 tar -C "$work" -xf "$(built "skiff-*-image-$arch.tar")"
 bytes=$(stat -c %s "$work/skiff.tar")
 check "at most 15 MB above its base: $bytes bytes" test "$bytes" -le 15000000
-same "CONSOLE=0 adds no librdkafka" 0 "$(tar -tf "$work/skiff.tar" | grep -c librdkafka)"
+check "CONSOLE=0 adds no librdkafka" lacks librdkafka tar -tf "$work/skiff.tar"
 
 fresh_container() {
   rm -rf "$work/root" && mkdir "$work/root"

@@ -36,4 +36,4 @@ matches "a relative PREFIX is refused" 'give absolute paths' "$(staged install P
 jobs_of() { echo 'build/flags check-flags: ; @echo $(filter -j%,$(MAKEFLAGS))' | quiet_make -C "$root" -f Makefile -f - "$@" || echo failed; }
 same "a build uses all cores" "-j$(nproc)" "$(jobs_of build/flags)"
 same "unless -j is given" -j1 "$(jobs_of -j1 build/flags)"
-same "other goals run one at a time" "" "$(jobs_of check-flags build/flags)"
+prints_nothing "other goals run one at a time" jobs_of check-flags build/flags

@@ -30,7 +30,7 @@ must "it starts" host systemctl enable --now skiff
 check "and serves" await 60 serves_without 0
 same "as its own user" skiff "$(host stat -c %U "/proc/$(unit MainPID)")"
 check "it takes records" produce 127.0.0.1:9092 host
-same "systemd finds no fault in the unit" "" "$(host systemd-analyze verify skiff.service 2>&1 | grep skiff)"
+check "systemd finds no fault in the unit" lacks skiff host systemd-analyze verify skiff.service
 exposure=$(host systemd-analyze security skiff | sed -n 's/.*Overall exposure.*: \([0-9.]*\).*/\1/p')
 matches "its exposure is below 3: $exposure" '^[012]\.' "$exposure"
 
@@ -72,7 +72,7 @@ records_are_there "after the boot"
 host 'echo mine >/etc/init.d/kafka'
 check "apt purges it" host "$apt purge skiff"
 same "of the service kafka, only what was overwritten stays" mine "$(host 'cat /etc/init.d/kafka /lib/systemd/system/kafka.service 2>/dev/null')"
-same "no file and no process is left" "" "$(host 'find /etc /usr/bin /usr/lib/systemd /usr/share/doc -name "*skiff*"; pgrep -u skiff')"
+prints_nothing "no file and no process is left" host 'find /etc /usr/bin /usr/lib/systemd /usr/share/doc -name "*skiff*" && ! pgrep -u skiff'
 
 # ---- the archive -----------------------------------------------------------------------------------------------------
 must "the archive installs" host "tar -xz -C / --strip-components=1 --no-overwrite-dir && cp $config.example $config &&

@@ -30,6 +30,8 @@ is_settled() { lacks 'Ongoing|Prepare' "$skiff" transactions --bootstrap-server 
 is_copied() { is_settled && records ledger >"$work/ledger" && records statement | diff "$work/ledger" -; }
 told() { sed -n "s/^$1 //p" "$work/bank" | sort; }
 transfers() { cut -d' ' -f2 | sort -u; }
+lost_transfers() { told committed | comm -23 - "$work/seen"; }
+visible_aborted_transfers() { (told aborted && echo "$1") | sort | comm -12 - "$work/seen"; } # ONE-MORE
 
 create_topics() {
   local topic
@@ -44,8 +46,8 @@ stop_and_count() { # [PER-TRANSFER-THAT-WAS-LEFT-OPEN]
   await 90 is_copied
   check "the copy has each record once, in order, and no transaction is open" is_copied
   transfers <"$work/ledger" >"$work/seen"
-  same "each transfer has one debit and one credit" "" \
-    "$(awk '{ count[$2]++; sum[$2] += $3 } END { for (t in count) if (count[t] != 2 || sum[t]) print t }' "$work/ledger")"
-  same "all $(commits bank) acknowledged transfers are there" "" "$(told committed | comm -23 - "$work/seen")"
-  same "no aborted transfer is there" "" "$( (told aborted && echo "${1-}") | sort | comm -12 - "$work/seen")"
+  prints_nothing "each transfer has one debit and one credit" \
+    awk '{ count[$2]++; sum[$2] += $3 } END { for (t in count) if (count[t] != 2 || sum[t]) print t }' "$work/ledger"
+  prints_nothing "all $(commits bank) acknowledged transfers are there" lost_transfers
+  prints_nothing "no aborted transfer is there" visible_aborted_transfers "${1-}"
 }

@@ -32,7 +32,7 @@ records() {
   done
   same "from an offset" "line 4999 line 5000" "$(consume -t c-lz4 -p 0 -o 4998 | xargs)"
   same "the last two" "line 4999 line 5000" "$(consume -t c-zstd -p 0 -o -2 | xargs)"
-  same "from the end: nothing" "" "$(consume -t c-none -p 0 -o end)"
+  prints_nothing "from the end: nothing" consume -t c-none -p 0 -o end
   matches "an offset beyond the end is an error" 'out of range|Offset out' "$(kcat -q -b "$bootstrap" -C -e -t c-none -p 0 -o 999999 -X auto.offset.reset=error 2>&1)"
 }
 
@@ -66,7 +66,7 @@ acks_and_absence() {
   check "and is gone" await 10 lacks '"acks-0"' kcat -b "$bootstrap" -L
   matches "delete what is not there" UNKNOWN_TOPIC_OR_PART "$(admin delete acks-0 2>&1)"
   check "it can be made again" admin create acks-0 1 1
-  same "and is empty" "" "$(consume -t acks-0 -p 0)"
+  prints_nothing "and is empty" consume -t acks-0 -p 0
   seq 1 10 | produce -t acks-0 -p 0 -X enable.idempotence=true
   same "idempotent producer" 10 "$(consume -t acks-0 -p 0 | wc -l)"
 }

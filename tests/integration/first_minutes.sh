@@ -133,4 +133,4 @@ check "--help lists the options and where the settings are" shows 'internal conf
 check "a wrong option is named" eval '! "$skiff" server --prot 1 >"$work/wrong" 2>&1 && grep -q "there is no option --prot; skiff server --help" "$work/wrong"'
 check "an advertised name that nobody knows is said in the log" await 30 grep -q 'clients are told to connect to no..host:[0-9]*, a name that this machine does not know' "$work/lost.log"
 ends TERM "$lost_pid" 0
-check "no other node has such a line" eval '! grep -l "WARN.*clients are told" "$work"/{first,again,formatted}.log'
+prints_nothing "no other node has such a line" matching "WARN.*clients are told" "$work"/{first,again,formatted}.log

@@ -153,7 +153,7 @@ deleting() {
   matches "--delete" "Group 'readers' is deleted" "$(groups --delete --group readers)"
   same "it is gone" 'a "b", c' "$(groups --list)"
   check "--delete --all-groups" groups --delete --all-groups
-  same "all are gone" "" "$(groups --list)"
+  prints_nothing "all are gone" groups --list
 }
 
 start_cluster 3 --set offsets.topic.num.partitions=8 --set group.initial.rebalance.delay.ms=0

@@ -32,7 +32,7 @@ open_transaction lost
 exec 8>&-
 must "a plain record follows it" kcat -q -b "$bootstrap" -P -t lost <<<behind
 must "the coordinators lose their state" "$tools/admin" "$bootstrap" delete __transaction_state
-same "consumers wait for the transaction" "" "$(records lost committed)"
+prints_nothing "consumers wait for the transaction" records lost committed
 
 open_transaction slow
 check "the leader names it" await 60 shows "lost-0: the transaction of producer [0-9]+ at offset 0, .* hangs.* --start-offset 0" all_logs

@@ -134,5 +134,5 @@ maps_http() { grep -qE 'libmicrohttpd|libgnutls' "/proc/$(node_pid "$1")/maps"; 
 check "a node with HTTP maps its library" maps_http 1
 sed -i '/^admin\.http/d' "$work/cluster/2/server.properties"
 must "node 2 starts without HTTP" cluster restart 2 --wait
-check "a node without does not" eval '! maps_http 2'
-same "and status --json says none" "" "$(told_of 2)"
+prints_nothing "a node without does not" matching -E 'libmicrohttpd|libgnutls' "/proc/$(node_pid 2)/maps"
+prints_nothing "and status --json says none" told_of 2

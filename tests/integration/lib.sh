@@ -13,6 +13,7 @@ skiff=${SKIFF_SERVER:-$tools/skiff}
 client_program=$tools/failover-client
 . "$root/deploy/demo/steer.sh"
 . "$root/deploy/free-ports.sh"
+. "$root/tests/silence.sh"
 
 cluster() { SKIFF_SERVER=$skiff "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
 
@@ -33,9 +34,12 @@ check() {
 must() { check "$@" || exit 1; }
 # same NAME EXPECTED ACTUAL
 same() {
+  if is_blank "$2"; then not_ok "$1"; echo "nothing is expected, which a failed command gives, too; use prints_nothing"; return 1; fi
   if [[ $2 == "$3" ]]; then ok "$1"; else not_ok "$1"; printf 'expected: %s\nactual:   %s\n' "$2" "$3"; return 1; fi
 }
+prints_nothing() { check "$1" is_silent "${@:2}"; } # NAME COMMAND...
 matches() { # NAME REGULAR-EXPRESSION TEXT
+  if [[ '' =~ $2 ]]; then not_ok "$1"; echo "$2 matches the empty output of a failed command"; return 1; fi
   if [[ $3 =~ $2 ]]; then ok "$1"; else not_ok "$1"; printf 'no match for %s in:\n%s\n' "$2" "$3"; return 1; fi
 }
 

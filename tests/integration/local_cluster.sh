@@ -48,7 +48,7 @@ same "a new cluster of three keeps three copies" "3 2" "$(setting 0 default.repl
 before=$(cat "$work"/cluster/[0-2]/server.properties)
 must "start without options" cluster start --wait
 same "starts it as it was" "$before" "$(cat "$work"/cluster/[0-2]/server.properties)"
-same "with all its nodes" 0 "$(cluster status | grep -c ' down ')"
+check "with all its nodes" lacks ' down ' cluster status
 must "one is killed" cluster kill 1
 must "start brings back the one that is down" cluster start --wait
 check "it runs" kill -0 "$(node_pid 1)"
@@ -100,9 +100,9 @@ must "--set says otherwise" cluster start --nodes 3 --port 0 --set default.repli
 same "then nothing else is set" "1 " "$(setting 0 default.replication.factor) $(setting 0 min.insync.replicas)"
 must "clean" cluster clean
 must "configure writes only what it is told" cluster configure --nodes 3 --port 0
-same "as ever" " " "$(setting 0 default.replication.factor) $(setting 0 min.insync.replicas)"
+prints_nothing "as ever" setting 0 '\(default.replication.factor\|min.insync.replicas\)'
 must "start after configure" cluster start --wait
-same "takes the configs as they are" " " "$(setting 0 default.replication.factor) $(setting 0 min.insync.replicas)"
+prints_nothing "takes the configs as they are" setting 0 '\(default.replication.factor\|min.insync.replicas\)'
 must "clean" cluster clean
 
 # A folder of somebody's.

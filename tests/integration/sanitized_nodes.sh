@@ -19,7 +19,7 @@ ask_metrics() { # until it is ended
     done
   done
 }
-complaints() { grep -hE -A25 'ERROR: (Address|Leak)Sanitizer|runtime error:' "$work"/cluster/*/log | head -60; }
+complaints() { matching -hE -A25 'ERROR: (Address|Leak)Sanitizer|runtime error:' "$work"/cluster/*/log | head -60; }
 
 start_cluster 3 --set admin.http.listener=127.0.0.1:0
 create_topics >/dev/null 2>&1 &
@@ -37,4 +37,4 @@ check "metrics can be read" "$tools/scrape" "$(http_of 0)" /metrics
 kill "$creator"
 must "all end" cluster stop
 kill "$reader"
-same "no sanitizer found a fault or a leak" "" "$(complaints)"
+prints_nothing "no sanitizer found a fault or a leak" complaints

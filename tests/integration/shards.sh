@@ -21,7 +21,7 @@ restart_with() { # NODE COUNT
 }
 count_lags() { for node in 0 1 2; do page_of $node; done | grep -c '^skiff_group_lag{.*topic="ledger"'; }
 has_all_lags() { (($(count_lags) == 3)); }
-complaints() { grep -hE -A40 '(ERROR|WARNING): (Address|Leak|Thread)Sanitizer|runtime error:' "$work"/cluster/*/log | head -80; }
+complaints() { matching -hE -A40 '(ERROR|WARNING): (Address|Leak|Thread)Sanitizer|runtime error:' "$work"/cluster/*/log | head -80; }
 
 start_cluster 3 --set transaction.state.log.num.partitions=3 --set offsets.topic.num.partitions=3 --set admin.http.listener=127.0.0.1:0
 create_topics
@@ -50,6 +50,6 @@ kill "${pid[copy]}"
 must "all end" cluster stop
 
 data_of() { sed -n 's/^log.dirs=//p' "$work/cluster/$1/server.properties"; }
-same "a node with one shard again has no folders of others" "" "$(find "$(data_of 0)" -name 'shard*')"
+prints_nothing "a node with one shard again has no folders of others" find "$(data_of 0)" -name 'shard*'
 check "check-log reads the folders of all shards" shows "^partitions $(find "$(data_of 2)" -name partition.metadata | wc -l)," "$skiff" check-log "$(data_of 2)"
-same "no sanitizer found a fault or a leak" "" "$(complaints)"
+prints_nothing "no sanitizer found a fault or a leak" complaints

@@ -104,7 +104,7 @@ describe_cluster() { # NAME...
       describe_offsets "$name" && kcat -b "$bootstrap" -C -t "$name" -e -q -f '%p %o %T %k %s\n' | sort || return
   done
 }
-are_all_in_sync() { [[ -z $(tool topics --describe --under-replicated-partitions 2>&1) ]]; }
+are_all_in_sync() { is_silent tool topics --describe --under-replicated-partitions; }
 remember_cluster() { await 60 are_all_in_sync && describe_cluster "$@" >"$work/remembered"; }
 is_as_remembered() { describe_cluster "$@" | diff "$work/remembered" - >"$work/difference" || ! head -n 20 "$work/difference"; }
 

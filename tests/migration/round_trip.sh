@@ -45,7 +45,7 @@ head -c 100 "$work/1.handover" >"$work/cut"
 refuses "a damaged file is found" "cut is damaged" export-kafka 3 "$work/cut" "$work/2.handover"
 cp "$work/1.handover" "$work/exported"
 hand_over export-kafka 0 1 2
-same "nothing of Skiff's is left" "" "$(find "$work"/cluster/*/data* -name 'skiff.*' -o -name controller -o -name '*.seal' -o -name 'journal-*')"
+prints_nothing "nothing of Skiff's is left" find "$work"/cluster/*/data* -name 'skiff.*' -o -name controller -o -name '*.seal' -o -name 'journal-*'
 check "Skiff does not start by mistake" shows "take them over with .skiff adopt" eval '! "$ours" server --config "$(config_of 3)"'
 refuses "it is not done twice" "this was done already" export-kafka 3 "$work"/*.handover
 

@@ -31,7 +31,7 @@ check "and copies it from the others" await 60 eval 'ls "$work"/cluster/2/data*/
 must "the table is written again" write_table
 check "and compacted by Skiff" await 60 is_table_compacted
 table=$(table_content)
-same "no node has found damage or a wrong index" "" "$(grep -hE '] (ERROR \[|WARN \[log\].*index)' "$work"/cluster/*/log)"
+prints_nothing "no node has found damage or a wrong index" matching -hE '] (ERROR \[|WARN \[log\].*index)' "$work"/cluster/*/log
 must "more is added" fill_cluster second
 must "and noted" remember_cluster first second
 must "Skiff stops" stop_nodes 0 1 2

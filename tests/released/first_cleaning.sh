@@ -20,7 +20,7 @@ must "a group commits" admin commit busy table 300
 check "the coordinator writes its state again" test "$(snapshots)" -gt 0
 must "the node becomes old" become stop old
 check "no record is gone" serves table "$work/all"
-same "no log has a mark of the cleaner" "" "$(find "$work/cluster" -name 'compacted-*')"
+prints_nothing "no log has a mark of the cleaner" find "$work/cluster" -name 'compacted-*'
 
 must "the node becomes new again" become stop new
 must "the levels are raised" tool features upgrade

@@ -65,8 +65,8 @@ finish_clients() {
   check "group: it has read every one" cmp "$work/all" <(sort -u "$work"/read.[01])
   same "group: once and in order" "0 0" "$(steps_out_of_line 0) $(steps_out_of_line 1)"
   same "group: without a rebalance" "$settled" "$(rebalances)"
-  same "group: no error, apart from connections to the node that was restarting" "" \
-    "$(grep -hvE 'rebalanced|Waiting for group|Reached end|\|FAIL\||Broker transport failure|brokers are down' "$work"/said.[01])"
+  prints_nothing "group: no error, apart from connections to the node that was restarting" \
+    matching -hvE 'rebalanced|Waiting for group|Reached end|\|FAIL\||Broker transport failure|brokers are down' "$work"/said.[01]
   kill -KILL "${members[@]}" # after SIGTERM kcat would wait for ever for a cluster that is gone
   kill "$watcher"
   check "group: no committed offset went back" wait "$watcher" || cat "$work/watch"

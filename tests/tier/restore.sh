@@ -95,7 +95,7 @@ if [[ $url == file:* ]]; then
     raw commit readers large $offset ahead
     must "a later commit reaches the store" store_lists "by up to $((offset - stored_end))\$" --topic large
   done
-  same "topics that have not changed are not written again" "" "$(described | grep -vxF -- "$before")"
+  same "topics that have not changed are not written again" "$before" "$(described)"
 fi
 
 for topic in codecs table ledger trimmed idle twin; do contents $topic; done >"$work/before"

@@ -37,7 +37,7 @@ refuses "two clusters" "2 clusters: choose with --cluster-id among forged, forge
 check "of which one can be chosen" restore --verify "file://$work/copy" --cluster-id forged2
 refuses "a deleted topic" "no topic of the store matches --topic deleted" restore "$url" --topic deleted
 refuses "tiering that the cluster does not have" "needs tiered storage" restore "$url" --config remote.storage.enable=true
-same "no refusal has created a topic" "" "$(topics)"
+prints_nothing "no refusal has created a topic" topics
 
 before=$(fingerprint)
 must "the store is restored" restore "$url"

@@ -48,7 +48,7 @@ case_copy_restart() {
     await_offsets "from $first on"
     stop "$pid" KILL
   done
-  same "numbers that are missing (<) or doubled (>)" "" "$(copied | sort -n | diff "$fed" -)"
+  prints_nothing "numbers that are missing (<) or doubled (>)" diff "$fed" <(copied | sort -n)
 }
 
 stream_numbers() { stream_past "$WORK/killed" some_numbers | feed; }
@@ -66,5 +66,5 @@ case_copy_leader_killed() {
   await_copies "after the leader was killed"
   await_offsets "after the leader was killed"
   stop "$copier" KILL
-  same "numbers that are missing (<) or were never fed (>)" "" "$(copied | sort -u | sort -n | diff "$fed" -)"
+  prints_nothing "numbers that are missing (<) or were never fed (>)" diff "$fed" <(copied | sort -u | sort -n)
 }

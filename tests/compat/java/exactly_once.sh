@@ -69,5 +69,5 @@ exactly_once() {
   wait "$feeder" || fail "the numbers cannot be produced"
   catch_up "after the leader was killed" 0
   stop "$pid" KILL
-  same "numbers that are missing (<) or doubled (>)" "" "$(committed | sort -n | diff "$once_file" -)"
+  prints_nothing "numbers that are missing (<) or doubled (>)" diff "$once_file" <(committed | sort -n)
 }

@@ -8,10 +8,8 @@ patience=${COMPAT_PATIENCE:-1} # multiplies all time limits, for machines that h
 case_limit=$((180 * patience)) # seconds: each of these programs starts a JVM
 . "$root/tests/compat/kafka-env.sh"
 . "$root/tests/compat/clients/run_limited.sh"
+. "$root/tests/compat/clients/assertions.sh"
 
-fail() { echo "$*"; exit 1; }
-same() { [[ $2 == "$3" ]] || fail "$1: expected '${2:0:300}', found '${3:0:300}'"; }
-matches() { [[ $3 =~ $2 ]] || fail "$1: no match for '$2' in '${3:0:500}'"; }
 await() { # SECONDS COMMAND...
   local deadline=$((SECONDS + $1 * patience))
   shift
