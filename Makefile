@@ -18,7 +18,7 @@ GEN    := build/gen
 .SECONDARY:
 SHELL  := /bin/bash
 
-# Goals that only build use all cores, unless -j says otherwise. Tests run one at a time: they measure time, and share folders in build/.
+# Goals that only build use all cores, unless -j says otherwise. Goals that test run one at a time: tests/run.py fills the cores itself.
 # Make 4.3 shows the -j of a parent make only in the environment.
 BUILD_GOALS := all analyze unit sim check-build install dist deb image build/%
 ifeq ($(filter-out $(BUILD_GOALS),$(MAKECMDGOALS))$(filter -j%,$(MAKEFLAGS) $(shell echo "$$MAKEFLAGS")),)
@@ -51,8 +51,8 @@ endif
 ifeq ($(WERROR),1)
 WARN += -Werror
 endif
-# A release has functions and lines only, since variables take a fifth more time to compile. CFLAGS=-g3 adds them to the same code.
-DEBUG_INFO := $(if $(filter release,$(MODE)),-g1,-g3)
+# Only MODE=debug describes variables, since they take a fifth more time to compile. CFLAGS=-g3 adds them to the same code.
+DEBUG_INFO := $(if $(filter debug,$(MODE)),-g3,-g1)
 BASE   := -std=c17 $(DEBUG_INFO) -fno-omit-frame-pointer -fno-common -fno-strict-aliasing -fvisibility=hidden -pthread
 CPU    := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null)))
 HARDEN_x86_64  := -fcf-protection=full
@@ -82,7 +82,9 @@ LIBS := -luv -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 # ---- what must be installed --------------------------------------------------------------------------------------------
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
 NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h
-ifneq ($(filter-out clean help version deps check demo nightly,$(or $(MAKECMDGOALS),all)),)
+LONG_TARGETS := long-sim mutants long-analysis test-deploy compat compat-clients
+INSTALLING_GOALS := check nightly compat-all $(LONG_TARGETS)
+ifneq ($(filter-out clean help version deps demo $(INSTALLING_GOALS),$(or $(MAKECMDGOALS),all)),)
 ifeq ($(wildcard build/tools-found),)
 MISSING := $(strip $(foreach t,$(firstword $(CC)) protoc-c,$(if $(shell command -v $(t)),,$(t))) \
   $(if $(shell command -v $(firstword $(CC))),$(foreach h,$(NEEDED_HEADERS),$(shell echo '#include <$(h)>' | $(CC) -DPCRE2_CODE_UNIT_WIDTH=8 -E - >/dev/null 2>&1 || echo '<$(h)>'))))
@@ -186,7 +188,9 @@ PRIVATE := *_internal.h login.h batch_check.h disks.h fill_forecast.h replica_cl
 # Layers that may touch the system; the others are linked into the simulator, too.
 IMPURE := io dashboard admin rest client command survey tools dump console doctor backup process migrate cli
 # Layers that are on no path of a record through a broker. A release has them compiled for size, which keeps the container image below 15 MB.
-SMALL := $(if $(filter release,$(MODE)),config registry command survey dashboard admin rest tools dump doctor backup process migrate cli)
+# With sanitizers they are not optimized, and neither are the tests' own files: that would take longer than it saves.
+COLD := config registry command survey dashboard admin rest tools dump doctor backup process migrate cli
+COLD_FLAGS := $(if $(filter release,$(MODE)),-Os,$(if $(filter asan tsan,$(MODE)),-O0))
 PURE := $(filter-out $(IMPURE),$(LAYERS))
 
 SRC = $(sort $(wildcard $(DIR_$(1))/*.c))
@@ -259,7 +263,7 @@ define LAYER_RULES
 $(B)/$(DIR_$(1))/%.o: $(DIR_$(1))/%.c $(GEN_H) | build/inc/.done
 	@mkdir -p $$(@D)
 	$$(if $$(V),,@echo "  CC $$@")
-	$$(Q)$$(CC) $$(CFLAGS_ALL) $(if $(filter $(1),$(SMALL)),-Os) $(if $(filter $(1),$(IMPURE)),-D_GNU_SOURCE) -Ibuild/inc/$(call VIEW_OF,$(1)) -I$(GEN) -MMD -MP -c -o $$@ $$<
+	$$(Q)$$(CC) $$(CFLAGS_ALL) $(if $(filter $(1),$(COLD)),$(COLD_FLAGS)) $(if $(filter $(1),$(IMPURE)),-D_GNU_SOURCE) -Ibuild/inc/$(call VIEW_OF,$(1)) -I$(GEN) -MMD -MP -c -o $$@ $$<
 $(B)/lib$(1).a: $(call OBJ,$(1)) $(if $(filter proto,$(1)),$(GEN_O))
 	@mkdir -p $$(@D)
 	@rm -f $$@
@@ -284,7 +288,7 @@ $(B)/skiff: $(B)/broker/main.o $(ARCHIVES)
 $(B)/tests/%.o: tests/%.c $(GEN_H) | build/inc/.done
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) -D_GNU_SOURCE -Ibuild/inc/tests -I$(GEN) -MMD -MP -c -o $@ $<
+	$(Q)$(CC) $(CFLAGS_ALL) $(if $(filter test_%,$(*F)),$(COLD_FLAGS)) -D_GNU_SOURCE -Ibuild/inc/tests -I$(GEN) -MMD -MP -c -o $@ $<
 SIM_OBJ := $(patsubst %.c,$(B)/%.o,$(filter-out tests/sim/main.c,$(sort $(wildcard tests/sim/*.c))))
 $(B)/libsim.a: $(SIM_OBJ)
 $(B)/libfixture.a: $(patsubst %.c,$(B)/%.o,$(sort $(wildcard tests/node/fixture/*.c)))
@@ -304,35 +308,16 @@ $(B)/tests/node/test_%: $(B)/tests/node/test_%.o $(ARCHIVES) $(B)/libsim.a $(B)/
 unit: $(UNIT) ## build the unit tests
 check-unit: $(UNIT) ## run the unit tests (MODE=asan|tsan for sanitizers)
 	tests/run.py $(UNIT)
-# The simulator has one thread, so the thread sanitizer can find nothing in tests/node.
-check-threads: $(filter $(B)/tests/unit/%,$(UNIT))
-	tests/run.py $^
 
-# Pieces by folder: tests/*/*.mk and deploy/*.mk add to CHECK_C (programs built with MODE), CHECK_RUN (scripts) and COMPAT_RUN,
-# and to NIGHTLY, NIGHTLY_CLIENTS and NIGHTLY_COMPUTING (targets of the long set, by lane: tests/nightly.sh).
+# Pieces by folder: tests/*/*.mk and deploy/*.mk add to the lists that tests/targets.mk runs.
 -include $(sort $(wildcard tests/*/*.mk deploy/*.mk))
-check-build: $(UNIT) $(CHECK_C)
+include tests/targets.mk
 
 demo: ## install what is missing, build, run three nodes and kill the leader
 	@deploy/deps.sh demo
 	@$(MAKE) --no-print-directory demo-run
 demo-run: all $(DEMO_NEEDS)
 	@deploy/failover-demo.sh
-check: ## install what is missing, build, run the tests (the fast set)
-	@deploy/deps.sh tests
-	@$(MAKE) --no-print-directory MODE=release all $(CHECK_NEEDS)
-	@$(MAKE) --no-print-directory MODE=asan check-build
-	@$(MAKE) --no-print-directory MODE=asan check-run
-check-run:
-	@$(MAKE) --no-print-directory MODE=release check-purity
-	@tests/run.py $(UNIT) $(CHECK_C) $(CHECK_RUN) $(COMPAT_RUN)
-nightly: ## the long set: many seeds, planted bugs, fuzzing, thread sanitizer, lint
-	@deploy/deps.sh tests
-	@$(MAKE) --no-print-directory MODE=release all $(CHECK_NEEDS)
-	@$(MAKE) --no-print-directory MODE=asan check-build
-	@MAKE='$(MAKE)' tests/nightly.sh check '$(NIGHTLY)' '$(NIGHTLY_CLIENTS)' 'lint nightly-threads $(NIGHTLY_COMPUTING) fuzz'
-nightly-threads:
-	@$(MAKE) --no-print-directory MODE=tsan check-threads
 deps: ## install the Debian packages that build and tests need
 	@deploy/deps.sh tests
 
@@ -350,6 +335,6 @@ clean: ## remove build/
 	rm -rf build
 help: ## list the targets
 	@grep -hE '^[a-z][a-z-]*:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1\t\2/' | expand -t 18
-.PHONY: nightly nightly-threads all clean help unit demo demo-run check check-run check-build check-unit check-threads check-purity check-headers deps format-check
+.PHONY: all clean help unit demo demo-run check-unit check-purity check-headers deps format-check
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

@@ -74,7 +74,8 @@ def main() -> int:
     except KeyboardInterrupt:
         print("interrupted")
         return 130
-    write_times(options.times, read_times(options.times) | report.times)
+    finally:
+        write_times(options.times, read_times(options.times) | report.times)
     return report.finish(options.name, time.monotonic() - began)
 
 

@@ -18,5 +18,4 @@ bench: all $(B)/acl-check $(B)/load $(B)/floor $(B)/floor-small $(B)/probe $(B)/
 	tests/bench/security.sh
 check-instructions: all ## count the instructions of produce, replication, fetch and commit; each has a bound
 	tests/run.py -t 1800 tests/bench/instructions.sh
-NIGHTLY += check-instructions
 .PHONY: check-instructions bench bench-security

@@ -4,4 +4,4 @@ $(B)/config-values: $(B)/tests/compat/config_values.o $(B)/libconfig.a $(B)/libc
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(filter %.a,$^) $(LIBS)
 
 CHECK_NEEDS += $(B)/config-values
-COMPAT_LONG += tests/compat/config_values.sh
+COMPAT_RUN += tests/compat/config_values.sh

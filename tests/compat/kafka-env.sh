@@ -21,6 +21,10 @@ kafka_missing() {
 kafka_resolve() {
   [[ -e $kafka_dir/resolved ]] && return
   mkdir -p "$kafka_dir"
+  (flock 9 && kafka_fetch) 9>"$kafka_dir/lock"
+}
+kafka_fetch() {
+  [[ -e $kafka_dir/resolved ]] && return
   if ! mvn -q -B -f "$kafka_root/tests/compat/pom.xml" dependency:copy-dependencies -Dkafka.version="$kafka_version" \
     -DoutputDirectory="$kafka_dir/libs" >"$kafka_dir/maven.log" 2>&1; then
     echo "mvn could not fetch Apache Kafka $kafka_version: see $kafka_dir/maven.log" >&2

@@ -4,4 +4,4 @@ $(B)/schema-answers: $(B)/tests/compat/schema_answers.o $(B)/libschemas.a $(B)/l
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(filter %.a,$^) $(LIBS)
 
 CHECK_NEEDS += $(B)/schema-answers
-COMPAT_LONG += tests/compat/schemas/beside.sh
+COMPAT_RUN += tests/compat/schemas/beside.sh

@@ -2,5 +2,5 @@
 CHECK_RUN += tests/compat/tutorial/fast.sh
 check-tutorials: all ## run the transcripts of tutorials, also those with Kafka's own programs
 	tests/compat/tutorial/run.py
-NIGHTLY_CLIENTS += check-tutorials
+COMPAT_RUN += 'tests/compat/tutorial/run.py --with-java'
 .PHONY: check-tutorials

@@ -2,7 +2,6 @@
 # compiler; `make fuzz` looks for new inputs with clang, FUZZ_SECONDS for each, and keeps them in build/fuzz/corpus/NAME.
 FUZZ := $(patsubst tests/fuzz/%.c,%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))
 FUZZ_SECONDS ?= 60
-FUZZ_LIMITS := -rss_limit_mb=512 -malloc_limit_mb=64 -timeout=5
 FUZZ_SHARED := $(B)/tests/fuzz/message.o
 ifeq ($(MODE),fuzz)
 FUZZ_MAIN :=
@@ -19,7 +18,7 @@ $(B)/tests/fuzz/canary: $(B)/tests/fuzz/canary.o $(B)/libcommon.a
 fuzz-programs: $(FUZZ:%=$(B)/tests/fuzz/%) $(B)/tests/fuzz/canary
 check-fuzz: $(FUZZ:%=$(B)/tests/fuzz/%) ## replay the committed fuzzing inputs and variants of them
 	tests/run.py $^
+FUZZ_RUN = --after '$(BUILD) CC=clang MODE=fuzz fuzz-programs' 'tests/fuzz/fuzz.sh 60 canary' $(FUZZ:fuzz_%='tests/fuzz/fuzz.sh $(FUZZ_SECONDS) %')
 fuzz: ## look for new faults: clang, FUZZ_SECONDS=60 for each harness
-	@$(MAKE) --no-print-directory CC=clang MODE=fuzz fuzz-programs
-	@tests/fuzz/fuzz.sh $(FUZZ_SECONDS) "$(FUZZ_LIMITS)" $(FUZZ)
+	@tests/run.py --name $@ -t $$(($(FUZZ_SECONDS) + 600)) $(FUZZ_RUN)
 .PHONY: fuzz fuzz-programs check-fuzz

@@ -35,26 +35,20 @@ INTEGRATION_NEEDS := $(B)/limits $(B)/hostile $(B)/request-limits $(B)/scrape $(
 INTEGRATION := $(filter-out %/lib.sh %/crowd.sh %/cgroup.sh %/voters.sh %/machines.sh %/bank.sh %/transactions_cut_off.sh,$(sort $(wildcard tests/integration/*.sh)))
 INTEGRATION += tests/integration/nodes/add_and_drain.sh
 CHECK_NEEDS += $(INTEGRATION_NEEDS)
-CHECK_RUN += $(INTEGRATION)
+INTEGRATION_ASAN := tests/integration/sanitized_nodes.sh tests/integration/shards.sh
+CHECK_RUN += $(filter-out $(INTEGRATION_ASAN),$(INTEGRATION))
+CHECK_RUN_ASAN += $(INTEGRATION_ASAN)
 
 check-integration: all $(INTEGRATION_NEEDS) ## run the tests with real processes
 	tests/run.py $(INTEGRATION)
-check-amnesia: all $(INTEGRATION_NEEDS) ## the amnesia test at its full length: 50 rounds
-	AMNESIA_ROUNDS=50 tests/run.py -t 900 tests/integration/amnesia.sh
+NODES_TESTS := $(filter-out %/lib.sh,$(sort $(wildcard tests/integration/nodes/*.sh)))
 check-nodes: all $(INTEGRATION_NEEDS) ## brokers are added, drained, replaced and removed under load
-	tests/run.py -t 900 $(filter-out %/lib.sh,$(sort $(wildcard tests/integration/nodes/*.sh)))
-NIGHTLY += check-amnesia check-nodes
-.PHONY: check-nodes
-nightly-limits: all $(INTEGRATION_NEEDS)
-	LIMITS_FRAME_BYTES=1000000 BUDGET_ROUNDS=10 tests/run.py -t 1800 tests/integration/request_limits.sh tests/integration/request_budget.sh
-nightly-cut-off: all $(INTEGRATION_NEEDS)
-	CUT_OFF_ROUNDS=10 tests/run.py -t 900 tests/integration/cut_off.sh tests/integration/transactions_cut_off.sh
-nightly-shard-threads: all $(INTEGRATION_NEEDS)
-	@$(MAKE) --no-print-directory MODE=tsan build/tsan/skiff
-	SHARDS_BUILD=tsan tests/run.py -t 900 tests/integration/shards.sh
-NIGHTLY += nightly-limits nightly-cut-off nightly-shard-threads
-.PHONY: check-integration check-amnesia nightly-limits nightly-cut-off nightly-shard-threads
-# sanitized_nodes.sh and shards.sh run the server with sanitizers, which `make check` builds for the unit tests anyway.
-ifeq ($(MODE),asan)
-check-build: $(B)/skiff
-endif
+	tests/run.py -t 900 $(NODES_TESTS)
+.PHONY: check-integration check-nodes
+
+DEPLOY_RUN_RELEASED += tests/integration/nodes/upgraded.sh
+DEPLOY_RUN += $(filter-out $(INTEGRATION) %/upgraded.sh,$(NODES_TESTS))
+# At their full length.
+DEPLOY_RUN += 'AMNESIA_ROUNDS=50 tests/integration/amnesia.sh' 'LIMITS_FRAME_BYTES=1000000 tests/integration/request_limits.sh' \
+              'BUDGET_ROUNDS=10 tests/integration/request_budget.sh' 'CUT_OFF_ROUNDS=10 tests/integration/cut_off.sh' \
+              'CUT_OFF_ROUNDS=10 tests/integration/transactions_cut_off.sh'

@@ -1,12 +1,12 @@
 # Sourced by the scenarios in this folder: TAP, a cluster of its own for each, waiting on conditions, cleaning up.
 #
 # The cluster is Skiff's release build; SKIFF_SERVER=tests/compat/kafka-node.sh runs the same scenario on Apache Kafka.
-# What a scenario leaves (configs, logs, data) stays in build/integration/FOLDER-NAME when it fails.
+# What a scenario leaves (configs, logs, data) stays in build/integration/NAME when it fails; tests/run.py adds a suffix for each run.
 set -uo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 scenario=$(basename "$0" .sh)
-work=$root/build/integration/$(basename "$(dirname "$(realpath "$0")")")-$scenario
+work=$root/build/integration/$scenario${TEST_SUFFIX-}
 tools=$root/build/release
 probe=$tools/probe
 skiff=${SKIFF_SERVER:-$tools/skiff}

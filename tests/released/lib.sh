@@ -4,17 +4,21 @@
 golden=$root/tests/golden/released
 
 # Builds a released commit from this checkout's own history, once, and sets `released` to its program.
-# The status is 1, with the reason in `why_not`, where the history does not have it.
+# The status is 1, with the reason in `why_not`, where the history does not have it. A build that fails ends the script.
 build_released() { # COMMIT
   local folder=$root/build/released/$1
   released=$folder/build/release/skiff
-  [[ ! -x $released ]] || return 0
   why_not="git does not know commit $1 here (a shallow clone, or no clone)"
-  git -C "$root" cat-file -e "$1^{commit}" 2>/dev/null || return 1
-  rm -rf "$folder" && mkdir -p "$folder"
-  git -C "$root" archive "$1" | tar -x -C "$folder"
-  why_not="commit $1 does not build here: $folder/make.log"
-  env -u MAKEFLAGS -u MFLAGS make -C "$folder" -j"$(nproc)" MODE=release WERROR= build/release/skiff >"$folder/make.log" 2>&1
+  [[ -e $folder/built ]] || git -C "$root" cat-file -e "$1^{commit}" 2>/dev/null || return 1
+  mkdir -p "$root/build/released"
+  (
+    flock 9
+    [[ ! -e $folder/built ]] || exit 0
+    rm -rf "$folder" && mkdir "$folder" && git -C "$root" archive "$1" | tar -x -C "$folder" || exit
+    # Without optimization it compiles in a third of the time, and no test measures it.
+    env -u MAKEFLAGS -u MFLAGS make -C "$folder" -j"$(nproc)" MODE=release WERROR= CFLAGS='-O0 -g0 -w -U_FORTIFY_SOURCE' build/release/skiff \
+      >"$folder/make.log" 2>&1 && touch "$folder/built"
+  ) 9>"$folder.lock" || { echo "not ok - commit $1 does not build: $folder/make.log"; exit 1; }
 }
 
 # Prints what clients see of a cluster: for each partition the first and last offset, the number of records, and a checksum over offsets,

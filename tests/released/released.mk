@@ -1,7 +1,11 @@
 # What earlier releases wrote and say: their data opens, their nodes work beside today's.
-RELEASED := $(addprefix tests/released/,version.sh old_data.sh mixed_versions.sh journal.sh moved_log.sh saved_index.sh first_cleaning.sh old_controller.sh)
-CHECK_RUN += $(RELEASED)
-check-released: all $(INTEGRATION_NEEDS) ## open the data of released versions; run their nodes and today's in one cluster
-	tests/run.py -t 900 $(RELEASED) tests/released/mixed_roles.sh
-NIGHTLY += check-released
-.PHONY: check-released
+RELEASED_DATA := tests/released/version.sh tests/released/old_data.sh
+CHECK_RUN += $(RELEASED_DATA)
+# These run a released program.
+RELEASED_RUN += $(addprefix tests/released/,mixed_versions.sh journal.sh moved_log.sh saved_index.sh first_cleaning.sh old_controller.sh)
+DEPLOY_RUN_RELEASED += tests/released/mixed_roles.sh
+released-build:
+	@tests/released/build.sh
+check-released: all $(INTEGRATION_NEEDS) released-build ## open the data of released versions; run their nodes and today's in one cluster
+	tests/run.py -t 900 $(RELEASED_DATA) $(RELEASED_RUN) tests/released/mixed_roles.sh
+.PHONY: released-build check-released

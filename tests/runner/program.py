@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import zlib
 from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
@@ -55,6 +56,7 @@ class Program:
     def file_name(self) -> str:
         return re.sub(r"[^A-Za-z0-9.=-]+", "_", self.text.replace("build/", "")).strip("_.")[-200:]
 
-    def shares_folder_with(self, other: "Program") -> bool:
-        """Two runs of one script would use the same folder for their nodes."""
-        return self.kind is Kind.WAITS and self.command == other.command
+    @property
+    def folder_suffix(self) -> str:
+        """Keeps apart the folders of scripts with one name, and of one script with other arguments."""
+        return f"-{zlib.crc32(self.text.encode()) & 0xFFFFFF:06x}"

@@ -40,7 +40,7 @@ def may_start(program: Program, waiting: list[Program], running: list[Program], 
         return Kind.BUILD not in kinds
     if program.kind is Kind.COMPUTES:
         return kinds.count(Kind.COMPUTES) < slots.computing
-    return kinds.count(Kind.WAITS) < slots.waiting and not any(program.shares_folder_with(other) for other in running)
+    return kinds.count(Kind.WAITS) < slots.waiting
 
 
 def run_all(

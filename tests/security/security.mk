@@ -1,12 +1,12 @@
 # TLS, SASL and ACLs with real processes.
 SECURITY_TESTS := $(addprefix tests/security/,tls.sh sasl.sh acls.sh rights.sh transition.sh)
-CHECK_RUN += $(SECURITY_TESTS)
+CHECK_RUN_ASAN += $(SECURITY_TESTS)
 check-security: all $(B)/failover-client ## TLS, SASL, ACLs and the audit log on real nodes
 	tests/run.py $(SECURITY_TESTS)
 
 check-kernel-tls: all ## TLS that the kernel encrypts; in QEMU if this kernel cannot
 	tests/run.py -t 1800 tests/security/kernel_tls.sh
-NIGHTLY += check-kernel-tls
+DEPLOY_RUN += tests/security/kernel_tls.sh
 
 # Planted bugs (common/mutant.h), each with the test that must notice it.
 SECURITY_MUTANTS := sasl:jwt_takes_unsigned sasl:jwt_takes_any_issuer sasl:sasl_grants_other_identity sasl:scram_takes_any_nonce \

@@ -6,12 +6,13 @@ STORE_TESTS := tests/tier/stores.py tests/tier/store_credentials.py
 $(STORE_PROGRAMS): $(B)/store-%: $(B)/tests/tier/store_%.o $(B)/libio.a $(B)/libcrypto.a $(B)/libcommon.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ $(LIBS) $(CHECK_LIBS)
-check-build: $(STORE_PROGRAMS)
-CHECK_RUN += $(STORE_TESTS)
-check-run check-stores: export STORE_TOOLS = $(B)
+ASAN_NEEDS += $(STORE_PROGRAMS)
+CHECK_RUN_ASAN += $(STORE_TESTS)
+check-stores: export STORE_TOOLS = $(B)
 check-stores: all $(B)/admin $(B)/probe $(STORE_PROGRAMS) ## the directory and S3 as object stores: also timeouts, 2 GiB, and moto's S3
 	tests/run.py -t 900 $(STORE_TESTS) tests/tier/stores_long.py
-NIGHTLY += check-stores
+DEPLOY_NEEDS += $(STORE_PROGRAMS)
+DEPLOY_RUN += tests/tier/stores_long.py
 .PHONY: check-stores
 
 TIER_TESTS := tests/tier/life.sh tests/tier/outages.sh
@@ -22,7 +23,7 @@ check-tiered: all $(B)/admin $(B)/probe ## tiered topics on real nodes, also whi
 
 RESTORE_TESTS := tests/tier/restore.sh tests/tier/restore_cases.sh tests/tier/restore_s3.sh
 CHECK_RUN += tests/tier/restore.sh tests/tier/restore_cases.sh
-NIGHTLY += check-restore
+DEPLOY_RUN += tests/tier/restore_s3.sh
 check-restore: all $(B)/admin ## restore a cluster from its object store alone
 	tests/run.py $(RESTORE_TESTS)
 .PHONY: check-restore

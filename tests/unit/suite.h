@@ -10,6 +10,9 @@
 #include <check.h>
 #include <stdlib.h>
 
+/* libcheck would note the place of each assertion that holds, with a system call. A crash shows its place in the sanitizer's trace. */
+#define _mark_point(file, line) ((void)0)
+
 /* MUTANT=NAME switches a planted bug on. */
 #ifdef SKIFF_MUTANTS
 bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # The client matrix: unmodified clients against three nodes of Skiff and three of Apache Kafka, with the same programs.
 #
-#   matrix.sh [--only CLIENT,...] [--system skiff,kafka] [--case NAME,...]   COMPAT_CLIENTS=CLIENT,... does the same as --only
+#   matrix.sh [--only CLIENT,...] [--system skiff,kafka] [--case NAME,...] [--part I/N]
+#
+# COMPAT_CLIENTS=CLIENT,... does the same as --only. --part takes every Nth of these clients, from the Ith on.
 #
 # Each folder here that has a `run` is a client:
 #   setup     installs it below build/compat/CLIENT; status 77: it cannot be had here, and why is on stdout
@@ -21,7 +23,7 @@ results=${COMPAT_RESULTS:-$root/build/compat/results}
 cases=$work
 patience=${COMPAT_PATIENCE:-1}    # multiplies time limits, for machines that have other work
 client_limit=$((900 * patience)) # seconds
-systems=(skiff kafka) clients=() only_cases=("")
+systems=(skiff kafka) clients=() only_cases=("") part=1/1
 for i in "$here"/*/run; do i=${i%/run}; clients+=("${i##*/}"); done
 [ -z "${COMPAT_CLIENTS:-}" ] || IFS=, read -ra clients <<<"$COMPAT_CLIENTS"
 
@@ -31,19 +33,23 @@ parse_arguments() {
       --only) IFS=, read -ra clients <<<"${2:?client,...}" ;;
       --system) IFS=, read -ra systems <<<"${2:?skiff,kafka}" ;;
       --case) IFS=, read -ra only_cases <<<"${2:?name,...}" ;;
-      *) echo "usage: matrix.sh [--only CLIENT,...] [--system skiff,kafka] [--case NAME,...]" >&2; exit 2 ;;
+      --part) part=${2:?I/N} ;;
+      *) echo "usage: matrix.sh [--only CLIENT,...] [--system skiff,kafka] [--case NAME,...] [--part I/N]" >&2; exit 2 ;;
     esac
     shift 2
   done
   for i in "${clients[@]}"; do [[ -x $here/$i/run ]] || { not_ok "there is no client $i in $here"; exit 1; }; done
   for i in "${systems[@]}"; do [[ $i == skiff || $i == kafka ]] || { not_ok "there is no system $i"; exit 1; }; done
+  [[ $part =~ ^[1-9][0-9]*/[1-9][0-9]*$ ]] || { not_ok "--part $part: give I/N"; exit 1; }
+  mapfile -t clients < <(printf '%s\n' "${clients[@]}" | awk -v i="${part%/*}" -v n="${part#*/}" 'NR % n == i % n')
+  ((${#clients[@]} > 0)) || skip_all "part $part has no client"
 }
 
 # ---- clients ---------------------------------------------------------------------------------------------------------
 set_up_clients() { # keeps in `clients` those that can run here
   local client reason status usable=()
   for client in "${clients[@]}"; do
-    reason=$("$here/$client/setup" 2>"$results/$client.setup.log")
+    reason=$(flock "$results/setup.lock" "$here/$client/setup" 2>"$results/$client.setup.log")
     status=$?
     case $status in
       0) usable+=("$client") ;;

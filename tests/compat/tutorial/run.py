@@ -134,12 +134,13 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", help="only the transcripts whose names begin with one of these")
     parser.add_argument("--without-java", action="store_true", help="leave out those that need Java")
+    parser.add_argument("--with-java", action="store_true", help="only those that need Java")
     parser.add_argument("--jobs", type=int, default=2, help="how many run side by side")
     parser.add_argument("-v", "--verbose", action="store_true", help="show every command and its output")
     options = parser.parse_args()
     sys.stdout.reconfigure(encoding="utf-8", line_buffering=True)
     paths = [path for path in sorted(HERE.glob("*.transcript")) + PAGES if path.name.startswith(tuple(options.names or [""]))]
-    chosen = [one for one in map(transcripts.read, paths) if not (options.without_java and "java" in one.needs)]
+    chosen = [one for one in map(transcripts.read, paths) if not (options.without_java if "java" in one.needs else options.with_java)]
     passed = skipped = 0
     reasons = [next(filter(None, map(why_missing, ["unshare", "ip", "namespaces", *one.needs])), None) for one in chosen]
     with ProcessPoolExecutor(options.jobs) as pool:

@@ -1,0 +1,55 @@
+# `make check` and the long targets. The other *.mk files fill their lists with programs as tests/run.py takes them:
+#
+#   CHECK_NEEDS      tools of the release build that scripts call
+#   CHECK_RUN        scripts that need only the release build
+#   CHECK_RUN_ASAN   scripts that run build/asan/skiff, or what ASAN_NEEDS names
+#   CHECK_C          programs in $(B), which are built with sanitizers; CHECK_C_AGAIN runs some of them once more, in another way
+#   DEPLOY_RUN, COMPAT_RUN, CLIENTS_RUN    scripts of test-deploy, compat and compat-clients
+
+# Not $(MAKE) in the recipe itself: `make -n` would run the tests.
+BUILD = $(MAKE) --no-print-directory -j$(shell nproc)
+IN_ASAN = $(1:$(B)/%=build/asan/%)
+# $(call PREPARE,SET): installs that set of packages, and makes the release build.
+PREPARE = deploy/deps.sh $1 && $(BUILD) MODE=release release-build
+release-build: all $(CHECK_NEEDS)
+asan-servers: $(B)/skiff $(ASAN_NEEDS)
+check-build: $(UNIT) $(CHECK_C) $(SIM_PROGRAMS:%=$(B)/%)
+
+check: ## install what is missing, build, run the tests: ten minutes on two cores
+	@$(call PREPARE,tests)
+	@STORE_TOOLS=build/asan tests/run.py $(CHECK_RUN) \
+	  --after '$(BUILD) MODE=asan asan-servers' $(CHECK_RUN_ASAN) \
+	  --after '$(BUILD) MODE=release released-build' $(RELEASED_RUN) \
+	  --after '$(BUILD) MODE=release sim check-purity' $(SIM_RUN_RELEASE) \
+	  --after '$(BUILD) MODE=asan check-build' $(call IN_ASAN,$(UNIT) $(CHECK_C)) $(CHECK_C_AGAIN) $(SIM_RUN_ASAN)
+
+# The simulator has one thread, so the thread sanitizer can find nothing in tests/node.
+THREADED := $(patsubst $(B)/%,build/tsan/%,$(filter $(B)/tests/unit/%,$(UNIT)))
+threads-build: $(B)/skiff $(filter $(B)/tests/unit/%,$(UNIT))
+long-analysis: ## long: lint, the thread sanitizer, counts of instructions, fuzzing
+	@$(call PREPARE,long)
+	@tests/run.py --name $@ -t 1800 $(LINT_RUN) \
+	  --after '$(BUILD) MODE=tsan threads-build' $(THREADED) 'SHARDS_BUILD=tsan tests/integration/shards.sh' \
+	  --after '$(BUILD) MODE=release lint' tests/bench/instructions.sh \
+	  $(FUZZ_RUN)
+
+test-deploy: ## long: playbooks on hosts that it boots (root), packages, the runbook, long scenarios on real nodes
+	@$(call PREPARE,long) deb dist image $(DEPLOY_NEEDS)
+	@tests/run.py --name $@ -t 2400 $(DEPLOY_RUN) \
+	  --after '$(BUILD) MODE=release released-build' $(DEPLOY_RUN_RELEASED)
+
+# Kafka's nodes live for seconds here, so the optimizing compiler of their JVMs would only take CPU time from the tests.
+compat compat-clients: export KAFKA_NODE_OPTS := -XX:TieredStopAtLevel=1
+compat: ## long: Kafka's own tools and tests, the same requests to both, migration (Java and Maven)
+	@$(call PREPARE,long)
+	@tests/run.py --name $@ -t 2400 --scripts-per-core 2 $(COMPAT_RUN)
+compat-clients: ## long: clients of many kinds on Skiff and on Kafka (CLIENTS=NAME,... chooses some)
+	@$(call PREPARE,long)
+	@tests/run.py --name $@ -t 2400 --scripts-per-core 2 $(CLIENTS_RUN)
+compat-all:
+	@MAKE='$(MAKE_COMMAND)' tests/nightly.sh compat compat-clients
+
+nightly: ## all long targets, one after the other
+	@MAKE='$(MAKE_COMMAND)' tests/nightly.sh $(LONG_TARGETS)
+
+.PHONY: release-build asan-servers check-build threads-build $(INSTALLING_GOALS)
