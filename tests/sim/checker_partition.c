@@ -1,5 +1,6 @@
 /* The partitions' part of the checker. */
 #include "tests/sim/checker_internal.h"
+#include "tests/sim/sim_internal.h"
 
 #include "common/checked.h"
 #include "tests/sim/client.h"
@@ -322,7 +323,10 @@ static void excuse_rotten_log(struct checker *checker, const struct fetch_target
 /* L-TORN. */
 static void check_recovery(struct checker *checker, const struct replica_manager *replicas)
 {
+    /* This call allocates memory that the node keeps, so it must go with the node's process. */
+    struct sim_node *owner = sim_memory_enter(sim_last_node(checker->workload->sim));
     struct disk_claims claims = replica_manager_claims(replicas);
+    sim_memory_enter(owner);
     size_t count = claims.damaged_count;
     for (size_t i = 0; i < count; i++) excuse_rotten_log(checker, &claims.damaged[i]);
     if (count > 0 && !checker->nodes[checker->current_node].has_rot)
