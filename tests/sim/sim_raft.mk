@@ -1,9 +1,4 @@
 # Raft clusters in the simulator (tests/sim/programs/raft_sim.c).
-$(B)/tests/sim/programs/raft_sim: $(B)/tests/sim/programs/raft_sim.o $(PURE_ARCHIVES) $(B)/libsim.a
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $< $(call GROUP,$(B)/libsim.a $(PURE_ARCHIVES)) $(LIBS)
-check-sim-raft: $(B)/tests/sim/programs/raft_sim ## Raft under faults, 200 seeds
-	tests/run.py $<
 RAFT_MUTANTS := vote_before_flush leader_counts_unflushed commit_of_old_term wiped_voter_votes truncate_without_conflict \
                 recovered_without_commit replaced_at_once recovered_from_page_cache \
                 change_before_own_commit two_changes_at_once change_without_joint leader_removes_itself removed_voter_is_not_told
@@ -15,12 +10,8 @@ STORE_MUTANTS := cut_before_durable
 check-mutants-raft: mutant-programs ## planted bugs in Raft: each must be found
 	$(call HUNT_IN_TEST,tests/node/test_raft_voters,$(VOTER_MUTANTS))
 	$(call HUNT_IN_TEST,tests/node/test_raft_store,$(STORE_MUTANTS))
-	for m in $(RAFT_MUTANTS); do build/mutants/tests/sim/programs/raft_sim --seeds 1-4000 --mutant $$m || exit 1; done
-CHECK_C += $(B)/tests/sim/programs/raft_sim
+	for m in $(RAFT_MUTANTS); do ! MUTANT=$$m build/mutants/tests/sim/programs/raft_sim --seeds 1-4000 --fail-fast || exit 1; done
 NIGHTLY_COMPUTING += nightly-sim-raft
 nightly-sim-raft: $(B)/tests/sim/programs/raft_sim
 	$< --seeds 1000-6000
-.PHONY: check-sim-raft check-mutants-raft nightly-sim-raft
-
-# Its crashes take the process's memory, too.
-$(B)/tests/node/test_raft_store: private LDFLAGS_MODE := $(LDFLAGS_MODE) $(SIM_WRAP)
+.PHONY: check-mutants-raft nightly-sim-raft

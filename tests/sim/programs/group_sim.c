@@ -1,13 +1,5 @@
 /* Consumer groups in whole clusters under faults. member.h has the invariants, seed_runner.h the arguments. */
-#include "common/mutant.h"
 #include "tests/sim/seed_runner.h"
-
-#include <inttypes.h>
-#include <stdio.h>
-
-static struct {
-    uint64_t acked, read, rebalances, heartbeats, cleanings;
-} sums;
 
 static struct cluster_options options_of(uint64_t seed)
 {
@@ -19,27 +11,19 @@ static struct cluster_options options_of(uint64_t seed)
                                     .faults = seed % 2 ? group_faults : group_usurping_faults};
 }
 
-static void add(const struct cluster_result *result)
+static void run_one(uint64_t seed, struct seed_result *result)
 {
-    sums.acked += result->group_commits;
-    sums.read += result->group_reads;
-    sums.rebalances += result->rebalances;
-    sums.heartbeats += result->consumer_heartbeats;
-    sums.cleanings += result->offsets_cleanings;
+    const struct cluster_options options = options_of(seed);
+    const struct cluster_result run = seed_run_cluster(&options, result);
+    seed_add_count(result, (struct seed_count){"commits acknowledged", run.group_commits, .runs_min = 1, .per_seed_min = 1});
+    seed_add_count(result, (struct seed_count){"offsets read", run.group_reads, .runs_min = 1});
+    seed_add_count(result, (struct seed_count){"rebalances", run.rebalances, .runs_min = 1, .per_seed_min = 2});
+    seed_add_count(result, (struct seed_count){"heartbeats of KIP-848", run.consumer_heartbeats, .runs_min = 3});
+    seed_add_count(result, (struct seed_count){"cleanings", run.offsets_cleanings, .runs_min = 20});
 }
 
-static bool summarize(uint64_t count)
+int main(int argc, char **argv)
 {
-    printf("# %" PRIu64 " commits acknowledged, %" PRIu64 " offsets read, %" PRIu64 " rebalances, %" PRIu64
-           " heartbeats of KIP-848, %" PRIu64 " cleanings\n",
-           sums.acked, sums.read, sums.rebalances, sums.heartbeats, sums.cleanings);
-    return sums.acked >= count && sums.rebalances >= 2 * count && (count < 3 || sums.heartbeats > 0) && (count < 20 || sums.cleanings > 0);
+    const struct simulator simulator = {.subject = "groups", .runs = 40, .vacuous_percent_max = 20, .run = run_one};
+    return seed_runner_main(&simulator, argc, argv);
 }
-
-static struct seed_runner runner = {"group_sim", "groups", options_of, add, summarize, .from = 1, .to = 40, .seconds = 15};
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return runner.mutant && strcmp(name, runner.mutant) == 0; }
-#endif
-
-int main(int argc, char **argv) { return seed_runner_main(&runner, argc, argv); }

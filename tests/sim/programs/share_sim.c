@@ -1,38 +1,9 @@
 /* Share groups in whole clusters under faults. share_history.h has the invariants, seed_runner.h the arguments.
  *
  * With SIM_LOG=INFO members tell what they get and acknowledge. */
-#include "common/mutant.h"
 #include "tests/sim/seed_runner.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #define BIT(name) FAULT_BIT(FAULT_##name)
-
-static const struct {
-    size_t at;
-    const char *what;
-} lines[] = {
-#define LINE(field, what)                                                                                                                  \
-    {                                                                                                                                      \
-        offsetof(struct share_counts, field), what                                                                                         \
-    }
-    LINE(delivered, "deliveries"),
-    LINE(accepted, "records accepted"),
-    LINE(released, "records released"),
-    LINE(rejected, "records rejected"),
-    LINE(renewed, "locks renewed"),
-    LINE(refused, "late acknowledgements refused"),
-    LINE(letters, "dead letters"),
-    LINE(exhausted, "of them after the last delivery"),
-    LINE(delayed, "deliveries of delayed records"),
-    LINE(markers, "markers handed out"),
-    LINE(deaths, "deaths of members"),
-    LINE(rewrites, "logs of states written again"),
-#undef LINE
-};
-#define LINE_COUNT (sizeof lines / sizeof *lines)
-static uint64_t sums[LINE_COUNT], stale, vacuous;
 
 /* An eighth of the seeds has no faults, an eighth only ambushes, and a quarter what replaces a leader that lives. The rest has ambushes and
  * about a third of all other faults. In every third seed the records come from transactions. */
@@ -54,33 +25,28 @@ static struct cluster_options options_of(uint64_t seed)
     return options;
 }
 
-static void add(const struct cluster_result *result)
+static void run_one(uint64_t seed, struct seed_result *result)
 {
-    for (size_t i = 0; i < LINE_COUNT; i++) {
-        uint64_t count;
-        memcpy(&count, (const char *)&result->shares + lines[i].at, sizeof count);
-        sums[i] += count;
-    }
-    stale += result->shares.stale;
-    vacuous += result->outcome == OUTCOME_VACUOUS;
+    const struct cluster_options options = options_of(seed);
+    const struct cluster_result run = seed_run_cluster(&options, result);
+    seed_add_count(result, (struct seed_count){"deliveries", run.shares.delivered, .runs_min = 1});
+    seed_add_count(result, (struct seed_count){"records accepted", run.shares.accepted, .runs_min = 1});
+    seed_add_count(result, (struct seed_count){"records released", run.shares.released, .runs_min = 2});
+    seed_add_count(result, (struct seed_count){"records rejected", run.shares.rejected, .runs_min = 2});
+    seed_add_count(result, (struct seed_count){"locks renewed", run.shares.renewed, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"late acknowledgements refused", run.shares.refused, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"dead letters", run.shares.letters, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"dead letters after the last delivery", run.shares.exhausted, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"deliveries of delayed records", run.shares.delayed, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"markers handed out", run.shares.markers, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"deaths of members", run.shares.deaths, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"logs of states written again", run.shares.rewrites, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"deliveries of finished records, by a cut-off leader or in a late answer", run.shares.stale,
+                                               .runs_min = 0});
 }
 
-static bool summarize(uint64_t count)
+int main(int argc, char **argv)
 {
-    bool has_all = true;
-    for (size_t i = 0; i < LINE_COUNT; i++) {
-        printf("# %" PRIu64 " %s\n", sums[i], lines[i].what);
-        has_all &= sums[i] > 0;
-    }
-    printf("# %" PRIu64 " deliveries of finished records, by a leader that was cut off or in an answer that was late\n", stale);
-    printf("# %" PRIu64 " seeds with too few records accepted\n", vacuous);
-    return count < 20 ? vacuous < count : has_all && vacuous * 5 <= count;
+    const struct simulator simulator = {.subject = "share groups", .runs = 24, .vacuous_percent_max = 20, .run = run_one};
+    return seed_runner_main(&simulator, argc, argv);
 }
-
-static struct seed_runner runner = {"share_sim", "share groups", options_of, add, summarize, .from = 1, .to = 24, .seconds = 15};
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return runner.mutant && strcmp(name, runner.mutant) == 0; }
-#endif
-
-int main(int argc, char **argv) { return seed_runner_main(&runner, argc, argv); }

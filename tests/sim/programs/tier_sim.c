@@ -1,14 +1,7 @@
 /* Tiered topics in whole clusters under faults. cluster_tiers.h has the invariants, seed_runner.h the arguments. */
-#include "common/mutant.h"
 #include "tests/sim/seed_runner.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #define BIT(name) FAULT_BIT(FAULT_##name)
-
-static struct tier_counts sums;
-static uint64_t skipped_aborts;
 
 /* Half of the seeds draw their faults as those of `sim` do. The others have the few that make leaders meet an old log or an old store. */
 static struct cluster_options options_of(uint64_t seed)
@@ -27,45 +20,23 @@ static struct cluster_options options_of(uint64_t seed)
     return options;
 }
 
-static void add(const struct cluster_result *result)
+static void run_one(uint64_t seed, struct seed_result *result)
 {
-    sums.copies += result->tiers.copies;
-    sums.recopies += result->tiers.recopies;
-    sums.reads += result->tiers.reads;
-    sums.seeds += result->tiers.seeds;
-    sums.lacking_leaders += result->tiers.lacking_leaders;
-    sums.sweeps += result->tiers.sweeps;
-    sums.late_changes += result->tiers.late_changes;
-    sums.faults += result->tiers.faults;
-    skipped_aborts += result->txns.records_skipped;
+    const struct cluster_options options = options_of(seed);
+    const struct cluster_result run = seed_run_cluster(&options, result);
+    seed_add_count(result, (struct seed_count){"segments copied", run.tiers.copies, .runs_min = 4});
+    seed_add_count(result, (struct seed_count){"compacted segments copied again", run.tiers.recopies, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"reads from the store", run.tiers.reads, .runs_min = 4});
+    seed_add_count(result, (struct seed_count){"replicas that began at the store's end", run.tiers.seeds, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"times a new leader lacked stored records", run.tiers.lacking_leaders, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"sweeps that found orphans", run.tiers.sweeps, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"faults of the store", run.tiers.faults, .runs_min = 4});
+    seed_add_count(result, (struct seed_count){"calls that took effect after their end", run.tiers.late_changes, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"aborted records skipped", run.txns.records_skipped, .runs_min = 20});
 }
 
-static bool summarize(uint64_t count)
+int main(int argc, char **argv)
 {
-    const struct {
-        uint64_t sum;
-        const char *what;
-    } lines[] = {{sums.copies, "segments copied"},
-                 {sums.recopies, "compacted segments copied again"},
-                 {sums.reads, "reads from the store"},
-                 {sums.seeds, "replicas that began at the store's end"},
-                 {sums.lacking_leaders, "times a new leader lacked stored records"},
-                 {sums.sweeps, "sweeps that found orphans"},
-                 {sums.faults, "faults of the store"},
-                 {sums.late_changes, "calls that took effect after their end"},
-                 {skipped_aborts, "aborted records skipped"}};
-    bool has_all = true;
-    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
-        printf("# %" PRIu64 " %s\n", lines[i].sum, lines[i].what);
-        has_all &= lines[i].sum > 0;
-    }
-    return has_all || count < 20;
+    const struct simulator simulator = {.subject = "tiered storage", .runs = 40, .vacuous_percent_max = 20, .run = run_one};
+    return seed_runner_main(&simulator, argc, argv);
 }
-
-static struct seed_runner runner = {"tier_sim", "tiered storage", options_of, add, summarize, .from = 1, .to = 40, .seconds = 20};
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return runner.mutant && strcmp(name, runner.mutant) == 0; }
-#endif
-
-int main(int argc, char **argv) { return seed_runner_main(&runner, argc, argv); }

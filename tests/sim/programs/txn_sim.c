@@ -1,16 +1,9 @@
 /* Transactions in whole clusters under faults. txn_history.h has the invariants, seed_runner.h the arguments.
  *
  * With SIM_LOG=INFO producers and consumers tell the answers that they get. */
-#include "common/mutant.h"
 #include "tests/sim/seed_runner.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #define BIT(name) FAULT_BIT(FAULT_##name)
-
-static struct txn_counts sums;
-static uint64_t ambushes, vacuous;
 
 /* A quarter of the seeds has only ambushes, and a quarter only what makes a log recover, cut or repair its state of transactions.
  * The rest has ambushes and about a third of all other faults. */
@@ -27,49 +20,24 @@ static struct cluster_options options_of(uint64_t seed)
     return options;
 }
 
-static void add(const struct cluster_result *result)
+static void run_one(uint64_t seed, struct seed_result *result)
 {
-    sums.commits += result->txns.commits;
-    sums.aborts += result->txns.aborts;
-    sums.fencings += result->txns.fencings;
-    sums.timeouts += result->txns.timeouts;
-    sums.new_producer_ids += result->txns.new_producer_ids;
-    sums.records_read += result->txns.records_read;
-    sums.records_skipped += result->txns.records_skipped;
-    sums.offsets_read += result->txns.offsets_read;
-    sums.offsets_unstable += result->txns.offsets_unstable;
-    ambushes += result->faults[FAULT_AMBUSH];
-    vacuous += result->outcome == OUTCOME_VACUOUS;
+    const struct cluster_options options = options_of(seed);
+    const struct cluster_result run = seed_run_cluster(&options, result);
+    seed_add_count(result, (struct seed_count){"commits", run.txns.commits, .runs_min = 1});
+    seed_add_count(result, (struct seed_count){"aborts", run.txns.aborts, .runs_min = 1});
+    seed_add_count(result, (struct seed_count){"refusals of zombies", run.txns.fencings, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"refusals after a timeout", run.txns.timeouts, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"changes of the producer id", run.txns.new_producer_ids, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"committed records read", run.txns.records_read, .runs_min = 4});
+    seed_add_count(result, (struct seed_count){"aborted records skipped", run.txns.records_skipped, .runs_min = 4});
+    seed_add_count(result, (struct seed_count){"offsets read", run.txns.offsets_read, .runs_min = 4});
+    seed_add_count(result, (struct seed_count){"unstable offsets", run.txns.offsets_unstable, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"ambushes", run.faults[FAULT_AMBUSH], .runs_min = 4});
 }
 
-static bool summarize(uint64_t count)
+int main(int argc, char **argv)
 {
-    const struct {
-        uint64_t sum;
-        const char *what;
-    } lines[] = {{sums.commits, "commits"},
-                 {sums.aborts, "aborts"},
-                 {sums.fencings, "refusals of zombies"},
-                 {sums.timeouts, "refusals after a timeout"},
-                 {sums.new_producer_ids, "changes of the producer id"},
-                 {sums.records_read, "committed records read"},
-                 {sums.records_skipped, "aborted records skipped"},
-                 {sums.offsets_read, "offsets read"},
-                 {sums.offsets_unstable, "unstable offsets"},
-                 {ambushes, "ambushes"}};
-    bool has_all = true;
-    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
-        printf("# %" PRIu64 " %s\n", lines[i].sum, lines[i].what);
-        has_all &= lines[i].sum > 0;
-    }
-    printf("# %" PRIu64 " seeds with too few commits or aborts\n", vacuous);
-    return count < 20 ? vacuous < count : has_all && vacuous * 5 <= count;
+    const struct simulator simulator = {.subject = "transactions", .runs = 40, .vacuous_percent_max = 20, .run = run_one};
+    return seed_runner_main(&simulator, argc, argv);
 }
-
-static struct seed_runner runner = {"txn_sim", "transactions", options_of, add, summarize, .from = 1, .to = 40, .seconds = 20};
-
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return runner.mutant && strcmp(name, runner.mutant) == 0; }
-#endif
-
-int main(int argc, char **argv) { return seed_runner_main(&runner, argc, argv); }
