@@ -55,12 +55,14 @@ lacks() { # REGEX COMMAND...: the command succeeds and no line matches
 }
 
 # ---- waiting ---------------------------------------------------------------------------------------------------------
+# The pauses grow from 20 to 250 ms: each try starts processes, and many scripts wait side by side.
 await() { # SECONDS COMMAND...: until it succeeds
-  local deadline=$((SECONDS + $1))
+  local deadline=$((SECONDS + $1)) await_pause_ms=20
   shift
   until "$@" >/dev/null 2>&1; do
     ((SECONDS < deadline)) || return 1
-    sleep 0.02
+    sleep "${await_pause_ms}e-3"
+    await_pause_ms=$((await_pause_ms < 200 ? await_pause_ms * 5 / 4 : 250))
   done
 }
 

@@ -14,7 +14,7 @@ ASSIGNMENT = re.compile(r"[A-Z_][A-Z0-9_]*=")
 class Kind(Enum):
     WAITS = "waits"  # a script that mostly waits for nodes
     COMPUTES = "computes"  # a compiled program, or a script with the line `# computes` in its head
-    ALONE = "alone"  # a script with the line `# alone`: it measures time, so nothing runs beside it
+    ALONE = "alone"  # a script with the line `# alone`: it runs when all others have ended, with nothing beside it
     BUILD = "build"  # reports no test
 
 

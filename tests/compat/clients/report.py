@@ -6,6 +6,7 @@ differ, or something fails, and differences.txt does not say why, or when it exp
 
   report.py [--results DIR]
 """
+# alone: after the clients
 
 import pathlib
 import re
@@ -165,7 +166,7 @@ def main():
     clients = merge(read_document(), read_results(results))
     DOCUMENT.write_text(render(clients, cases, differences))
     complaints = judge(clients, differences)
-    print("\n".join(complaints) or f"{DOCUMENT.name}: {len(clients)} clients; every difference has its reason")
+    print("\n".join(f"not ok - {complaint}" for complaint in complaints) or f"ok - {DOCUMENT.name}: {len(clients)} clients; every difference has its reason")
     return 1 if complaints else 0
 
 

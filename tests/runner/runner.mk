@@ -1,0 +1,1 @@
+CHECK_RUN += tests/runner/test_runner.sh

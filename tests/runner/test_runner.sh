@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# tests/run.py and the assertions of the scripts fail on each kind of planted fault.
+# shellcheck disable=SC2016 # the programs' variables are for their own shells
+. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+cd "$work" || exit 1
+
+program() { printf '%s\n' '#!/usr/bin/env bash' "${@:2}" >"$1" && chmod +x "$1"; } # NAME LINE...
+run() { CI=${IN_CI-} "$root/tests/run.py" -o output.d --times times --skips skips "$@"; }
+verdict() { # ARGUMENT...: the last line, and the status
+  local status=0
+  run "$@" >said 2>&1 || status=$?
+  echo "$(tail -n 1 said), status $status"
+}
+fails() { # NAME EXPECTED-SUM LINE...
+  program faulty "${@:3}"
+  same "$1" "$2, status 1" "$(verdict ./faulty)"
+}
+
+program good 'echo ok 1' 'echo "ok 2 - $1 $WORD"'
+same "passed tests are added up" "long: 4 passed, 0 failed, 0 skipped, status 0" "$(verdict --name long ./good 'WORD=b ./good a')"
+check "a program gets its variables and arguments" grep -x 'ok 2 - a b' output.d/WORD=b_._good_a.log
+check "its seconds are kept" grep -E '^ +[0-9.]+ +[0-9.]+ WORD=b ./good a$' times
+same "no program at all is a failure" "0 passed, 0 failed, 0 skipped, status 1" "$(verdict)"
+same "so is one that is not there" "0 passed, 1 failed, 0 skipped, status 1" "$(verdict ./absent)"
+fails "a failed test, whatever the exit status" "1 passed, 1 failed, 0 skipped" 'echo ok' 'echo "not ok"'
+fails "a failed test that calls itself skipped" "0 passed, 1 failed, 0 skipped" 'echo "not ok # SKIP"'
+fails "an exit status" "1 passed, 1 failed, 0 skipped" 'echo ok' 'exit 3'
+fails "a signal" "1 passed, 1 failed, 0 skipped" 'echo ok' 'kill -KILL $$'
+fails "no test" "0 passed, 1 failed, 0 skipped" 'echo okay'
+fails "fewer tests than planned" "1 passed, 1 failed, 0 skipped" 'echo 1..2' 'echo ok'
+
+program endless 'echo ok' 'exec tail -f /dev/null'
+same "the time limit" "1 passed, 1 failed, 0 skipped, status 1" "$(verdict -t 1 ./endless)"
+program untidy 'setsid tail -f /dev/null & echo $! >left' 'echo ok'
+must "a program leaves a process behind" run ./untidy
+check "which is ended" test ! -e "/proc/$(<left)"
+
+# ---- skips -----------------------------------------------------------------------------------------------------------
+program skipping 'echo ok' 'echo "ok - a # SKIP no kernel module"'
+program skipped 'echo "1..0 # SKIP no tool"'
+echo './skipping | no kernel module | CI cannot load one' >skips
+same "outside CI any skip passes" "1 passed, 0 failed, 2 skipped, status 0" "$(verdict ./skipping ./skipped)"
+same "in CI one that is on the list" "1 passed, 0 failed, 1 skipped, status 0" "$(IN_CI=true verdict ./skipping)"
+same "and no other" "0 passed, 1 failed, 0 skipped, status 1" "$(IN_CI=true verdict ./skipped)"
+echo './skipped | no kernel module | CI cannot load one' >skips
+same "nor the same in another program" "1 passed, 1 failed, 0 skipped, status 1" "$(IN_CI=true verdict ./skipping)"
+echo './skipping | no kernel module' >skips
+matches "a line without a reason is refused" 'skips:1: expected .*status 1' "$(IN_CI=true verdict ./skipping)"
+
+# ---- order -----------------------------------------------------------------------------------------------------------
+mkfifo meeting
+program writer 'echo ok >meeting && echo ok'
+program reader 'cat meeting'
+same "scripts run side by side" "2 passed, 0 failed, 0 skipped, status 0" "$(verdict -t 60 --cores 1 ./writer ./reader)"
+for name in short long; do program $name "echo $name >>order" 'echo ok'; done
+program timed '# alone' 'echo timed >>order' 'echo ok'
+printf '%s\n' '1.0 0.1 ./short' '9.0 0.1 ./long' '99.0 0.1 ./timed' >times
+must "one at a time" run --cores 1 --scripts-per-core 1 ./timed ./short ./long
+same "the longest goes first, and one that runs alone last" "long short timed" "$(xargs <order)"
+same "a program waits for its build" "2 passed, 0 failed, 0 skipped, status 0" "$(verdict --after 'cp good built' ./built)"
+same "and fails with it" "0 passed, 2 failed, 0 skipped, status 1" "$(verdict --after false ./good)"
+
+# ---- assertions ------------------------------------------------------------------------------------------------------
+refused() { same "$1" "not ok" "$("${@:2}" 2>/dev/null | grep -oE '^(not )?ok')"; }
+refused "same: two commands that both fail" same planted "$(false)" "$(false)"
+refused "matches: an expression that matches nothing at all" matches planted '[0-9]*' "$(false)"
+refused "prints_nothing: a command that fails" prints_nothing planted false
+refused "prints_nothing: output" prints_nothing planted echo text
+refused "matching: a file that is not there" prints_nothing planted matching text absent
+refused "filtered: a command that fails" prints_nothing planted filtered text false
+prints_nothing "matching: no such line" matching text order
+prints_nothing "filtered: no such line" filtered text cat order
