@@ -6,7 +6,7 @@
 
 port_counter=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)/build/port-counter
 
-is_port_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
+is_port_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null && ! (exec 3<>"/dev/tcp/::1/$1") 2>/dev/null; }
 
 # Prints the next number of the counter. Fails where the counter cannot be written.
 next_port_turn() {

@@ -162,6 +162,8 @@ launch() { # NODE
   [[ -x $server ]] || die "$server is not there: run 'make' first"
   (
     close_inherited_files
+    # Clients of localhost may try ::1. The config cannot say localhost: Skiff 0.1.0 would listen on ::1 only.
+    export SKIFF_LISTEN_BOTH_LOOPBACKS=1
     exec setsid "$server" server --config "$dir/$1/server.properties" </dev/null >>"$dir/$1/log" 2>&1
   ) &
   echo $! >"$dir/$1/pid"

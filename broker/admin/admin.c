@@ -1,5 +1,6 @@
 #include "broker/admin/admin.h"
 
+#include "broker/admin/http_acceptor.h"
 #include "broker/admin/http_library.h"
 #include "broker/admin/http_listen.h"
 #include "broker/admin/https_relay.h"
@@ -48,7 +49,9 @@ struct admin {
     char version[32];
     struct http_library library;
     struct MHD_Daemon *daemon;
-    struct https_relay *relay; /* NULL: no TLS */
+    struct https_relay *relay;      /* NULL: no TLS */
+    struct listen_sockets sockets;  /* none with TLS; the daemon takes the first */
+    struct http_acceptor *acceptor; /* for the other sockets; NULL: there are none */
     uint16_t port;
     struct question_gate *gate;
     struct site *site;
@@ -295,10 +298,24 @@ static enum err start_http_daemon(struct admin *admin, int socket, char *reason)
     return ERR_IO;
 }
 
+static enum err open_plain_http(struct admin *admin, char *reason)
+{
+    struct listen_sockets *sockets = &admin->sockets;
+    enum err err = http_listen(admin->options.listener, sockets, reason);
+    if (err) return err;
+    admin->port = sockets->port;
+    err = start_http_daemon(admin, sockets->fds[0], reason);
+    sockets->fds[0] = -1;
+    if (err || sockets->count == 1) return err;
+    admin->acceptor = http_acceptor_create(&admin->library, admin->daemon, sockets->fds + 1, sockets->count - 1);
+    if (admin->acceptor) return ERR_OK;
+    (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: too many open files or threads: raise the limit");
+    return ERR_LIMIT;
+}
+
 enum err admin_open(const struct admin_options *options, struct admin **out, char reason[static CONFIG_LINE_MAX])
 {
     ASSERT(options->loop_count > 0 && options->loop_count <= ADMIN_LOOPS_MAX);
-    int socket = -1;
     bool has_tls = options->config && config_flag(options->config, CONFIG_ADMIN_HTTP_TLS);
     struct https_relay_options https = {options->config, options->listener, CONNECTIONS_MAX, serve_decrypted, NULL, NULL};
     struct admin *admin = mem_alloc(sizeof *admin);
@@ -321,8 +338,7 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
         (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener needs %s: install libmicrohttpd12, or set it to nothing",
                        HTTP_LIBRARY_FILE);
     else
-        err = has_tls ? ERR_OK : http_listen(options->listener, &socket, &admin->port, reason);
-    if (!err) err = start_http_daemon(admin, socket, reason);
+        err = has_tls ? start_http_daemon(admin, -1, reason) : open_plain_http(admin, reason);
     if (!err && has_tls) err = https_relay_open(&https, &admin->relay, &admin->port, reason);
     if (err) {
         admin_close(admin);
@@ -353,6 +369,8 @@ void admin_close(struct admin *admin)
 {
     if (!admin) return;
     https_relay_close(admin->relay);
+    http_acceptor_destroy(admin->acceptor);
+    listen_sockets_close(&admin->sockets);
     gate_close(admin->gate);
     if (admin->site) site_stop(admin->site);
     if (admin->daemon) admin->library.stop_daemon(admin->daemon); /* closes the socket, ends the thread */

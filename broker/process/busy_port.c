@@ -2,10 +2,20 @@
 
 #include "broker/admin/port_owner.h"
 #include "broker/process/node_status.h"
+#include "common/io/listen_sockets.h"
 
 #include <stdio.h>
 
-void busy_port_explain(const struct listeners *listeners, bool has_config, char reason[static CONFIG_LINE_MAX])
+/* Tries the listener again, to name the address if its port is taken on only some of them. */
+static bool explain_taken_address(const struct listener_config *listener, char reason[static CONFIG_LINE_MAX])
+{
+    struct listen_sockets sockets;
+    if (listen_sockets_open(&sockets, listener->host, listener->port, 1, NULL) == ERR_OK) listen_sockets_close(&sockets);
+    listen_sockets_explain(&sockets, listener->host, reason, CONFIG_LINE_MAX);
+    return *sockets.taken_on != 0;
+}
+
+static void explain_port_owner(const struct listeners *listeners, bool has_config, char reason[static CONFIG_LINE_MAX])
 {
     struct port_owner owner;
     struct node_status status;
@@ -26,4 +36,11 @@ void busy_port_explain(const struct listeners *listeners, bool has_config, char 
             (void)snprintf(reason + size, CONFIG_LINE_MAX - size, " (%s, pid %d, has it)", owner.name, owner.pid);
         return;
     }
+}
+
+void busy_port_explain(const struct listeners *listeners, bool has_config, char reason[static CONFIG_LINE_MAX])
+{
+    explain_port_owner(listeners, has_config, reason);
+    for (size_t i = 0; i < listeners->count; i++)
+        if (explain_taken_address(&listeners->items[i], reason)) return;
 }

@@ -71,6 +71,11 @@ static bool take_port_option(struct config *config, const char *text, bool *is_a
     if (*is_any_port) port = reserve_free_port();
     if (port == 0) return refuse_start("--port 0: cannot get a port on 127.0.0.1: %s", strerror(errno));
     (void)snprintf(listener, sizeof listener, "PLAINTEXT://127.0.0.1:%d", (int)port);
+    if (*is_any_port) return set_default(config, CONFIG_LISTENERS, listener);
+    /* People dial a port that they know as localhost:PORT. Clients are still told 127.0.0.1, which needs no hosts file. */
+    bool has_old_names = config_is_set(config, CONFIG_ADVERTISED_HOST_NAME) || config_is_set(config, CONFIG_ADVERTISED_PORT);
+    if (!has_old_names && !set_default(config, CONFIG_ADVERTISED_LISTENERS, listener)) return false;
+    (void)snprintf(listener, sizeof listener, "PLAINTEXT://localhost:%d", (int)port);
     return set_default(config, CONFIG_LISTENERS, listener);
 }
 

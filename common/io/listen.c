@@ -1,12 +1,10 @@
 /* Listening sockets. */
 #include "common/io/io_internal.h"
+#include "common/io/listen_sockets.h"
 #include "common/log_limit.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,13 +15,13 @@ struct io_listener {
     struct env_listener listener;
     struct io *io;
     struct list_node io_link;
-    uv_poll_t poll;
-    int fd;
-    uint16_t port;
+    struct listen_sockets sockets;
     struct log_limit log_limit; /* for connections that were turned away */
     env_accept_fn accepted;
     void *user;
     bool is_closed, is_paused;
+    size_t open_poll_count;
+    uv_poll_t polls[]; /* one for each socket; `data` is the listener */
 };
 
 static struct io_listener *listener_of(const struct env_listener *listener)
@@ -40,17 +38,17 @@ static void log_lack_of_descriptors(struct io_listener *listener)
     struct io *io = listener->io;
     log_line_limited(io->env.logger, &listener->log_limit, env_now_us(&io->env), "connections turned away for lack of file descriptors",
                      "io", "out of file descriptors: a new connection on port %u is turned away (raise the limit, ulimit -n)",
-                     listener->port);
+                     listener->sockets.port);
 }
 
 /* Accepts and closes one connection when there are no descriptors left. Without this it would stay in the system's queue and wake the loop
  * again and again. */
-static void turn_one_away(struct io_listener *listener)
+static void turn_one_away(struct io_listener *listener, int listening_fd)
 {
     struct io *io = listener->io;
     log_lack_of_descriptors(listener);
     if (io->spare_fd >= 0) close(io->spare_fd);
-    int fd = accept4(listener->fd, NULL, NULL, SOCK_CLOEXEC);
+    int fd = accept4(listening_fd, NULL, NULL, SOCK_CLOEXEC);
     if (fd >= 0) close(fd);
     io->spare_fd = open_spare();
 }
@@ -72,18 +70,19 @@ static void on_accepted(struct io_listener *listener, int fd, const struct socka
 
 static void on_acceptable(uv_poll_t *poll, int status, int events)
 {
-    struct io_listener *listener = CONTAINER_OF(poll, struct io_listener, poll);
+    struct io_listener *listener = poll->data;
+    int listening_fd = listener->sockets.fds[poll - listener->polls];
     (void)status;
     (void)events;
     io_enter(listener->io);
     for (int i = 0; i < ACCEPTS_PER_TURN && !listener->is_closed && !listener->is_paused; i++) {
         struct sockaddr_storage peer = {0};
         socklen_t size = sizeof peer;
-        int fd = accept4(listener->fd, (struct sockaddr *)&peer, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int fd = accept4(listening_fd, (struct sockaddr *)&peer, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0)
             on_accepted(listener, fd, (const struct sockaddr *)&peer);
         else if (errno == EMFILE || errno == ENFILE)
-            turn_one_away(listener);
+            turn_one_away(listener, listening_fd);
         else if (errno != EINTR && errno != ECONNABORTED)
             return;
     }
@@ -133,90 +132,42 @@ void io_hand_over(struct env_stream *base, struct env *target, struct env_handov
 
 /* ---- listening ----------------------------------------------------------------------------------------------------- */
 
-static enum err bind_and_listen(int fd, const struct addrinfo *address)
-{
-    int on = 1, off = 0;
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (address->ai_family == AF_INET6) (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-    /* Accepted sockets inherit these options, which saves the calls for each connection. */
-    io_tune_socket(fd);
-    if (bind(fd, address->ai_addr, address->ai_addrlen) != 0) return io_err(errno);
-    return listen(fd, BACKLOG) == 0 ? ERR_OK : io_err(errno);
-}
-
-static enum err open_listener(const char *host, uint16_t port, int *out)
-{
-    char service[8];
-    (void)snprintf(service, sizeof service, "%u", port);
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV}, *found = NULL;
-    int result = getaddrinfo(*host ? host : NULL, service, &hints, &found);
-    if (result != 0 && io_is_localhost(host)) result = getaddrinfo(IO_LOOPBACK, service, &hints, &found);
-    if (result != 0) return ERR_UNRESOLVED;
-    enum err err = ERR_UNRESOLVED;
-    /* For all interfaces try IPv6 first, because its wildcard address takes IPv4, too. A name that has both, as localhost has on most
-     * machines, gets its IPv4 address first, as in Kafka: clients of "localhost" try both, those of "127.0.0.1" do not. */
-    for (int round = 0; round < 2 && err != ERR_OK; round++) {
-        int family = (round == 0) == (*host != 0) ? AF_INET : AF_INET6;
-        for (const struct addrinfo *at = found; at && err != ERR_OK && err != ERR_IN_USE; at = at->ai_next) {
-            if (at->ai_family != family) continue;
-            int fd = socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-            if (fd < 0) {
-                err = io_err(errno);
-                continue;
-            }
-            err = bind_and_listen(fd, at);
-            if (err == ERR_OK)
-                *out = fd;
-            else
-                close(fd);
-        }
-    }
-    freeaddrinfo(found);
-    return err;
-}
-
-static uint16_t bound_port(int fd)
-{
-    union {
-        struct sockaddr any;
-        struct sockaddr_in v4;
-        struct sockaddr_in6 v6;
-    } address = {.v6 = {0}};
-    socklen_t size = sizeof address;
-    if (getsockname(fd, &address.any, &size) != 0) return 0;
-    return ntohs(address.any.sa_family == AF_INET ? address.v4.sin_port : address.v6.sin6_port);
-}
-
 static void watch(struct io_listener *listener)
 {
-    int failed = uv_poll_start(&listener->poll, UV_READABLE, on_acceptable);
-    ASSERT(!failed);
+    for (size_t i = 0; i < listener->sockets.count; i++) {
+        int failed = uv_poll_start(&listener->polls[i], UV_READABLE, on_acceptable);
+        ASSERT(!failed);
+    }
 }
 
 enum err io_listen(struct env *env, const char *host, uint16_t port, env_accept_fn accepted, void *user, struct env_listener **out)
 {
     struct io *io = io_of(env);
-    int fd = -1;
+    struct listen_sockets sockets;
     *out = NULL;
-    enum err err = open_listener(host, port, &fd);
+    /* Accepted sockets inherit the tuning, which saves the calls for each connection. */
+    enum err err = listen_sockets_open(&sockets, host, port, BACKLOG, io_tune_socket);
     if (err != ERR_OK) return err;
     if (io->spare_fd < 0) io->spare_fd = open_spare();
-    struct io_listener *listener = mem_alloc(sizeof *listener);
+    struct io_listener *listener = mem_alloc(sizeof *listener + sockets.count * sizeof *listener->polls);
     listener->listener.ops = io_ops();
     listener->io = io;
-    listener->fd = fd;
-    listener->port = bound_port(fd);
+    listener->sockets = sockets;
     listener->accepted = accepted;
     listener->user = user;
+    listener->open_poll_count = sockets.count;
     list_push_back(&io->listeners, &listener->io_link);
-    int failed = uv_poll_init(&io->loop, &listener->poll, fd);
-    ASSERT(!failed);
+    for (size_t i = 0; i < sockets.count; i++) {
+        int failed = uv_poll_init(&io->loop, &listener->polls[i], sockets.fds[i]);
+        ASSERT(!failed);
+        listener->polls[i].data = listener;
+    }
     watch(listener);
     *out = &listener->listener;
     return ERR_OK;
 }
 
-uint16_t io_listener_port(const struct env_listener *listener) { return listener_of(listener)->port; }
+uint16_t io_listener_port(const struct env_listener *listener) { return listener_of(listener)->sockets.port; }
 
 void io_listener_pause(struct env_listener *base, bool is_paused)
 {
@@ -225,19 +176,23 @@ void io_listener_pause(struct env_listener *base, bool is_paused)
     if (listener->is_paused == is_paused) return;
     listener->is_paused = is_paused;
     if (is_paused)
-        (void)uv_poll_stop(&listener->poll);
+        for (size_t i = 0; i < listener->sockets.count; i++) (void)uv_poll_stop(&listener->polls[i]);
     else
         watch(listener);
 }
 
-static void on_listener_closed(uv_handle_t *handle) { mem_free(CONTAINER_OF((uv_poll_t *)handle, struct io_listener, poll)); }
+static void on_listener_closed(uv_handle_t *handle)
+{
+    struct io_listener *listener = handle->data;
+    if (--listener->open_poll_count == 0) mem_free(listener);
+}
 
 static void close_listener(struct io_listener *listener)
 {
     listener->is_closed = true;
     list_remove(&listener->io_link);
-    uv_close((uv_handle_t *)&listener->poll, on_listener_closed);
-    close(listener->fd);
+    for (size_t i = 0; i < listener->sockets.count; i++) uv_close((uv_handle_t *)&listener->polls[i], on_listener_closed);
+    listen_sockets_close(&listener->sockets);
 }
 
 void io_listener_close(struct env *env, struct env_listener *listener)
