@@ -3,6 +3,8 @@
 #include "common/io/tls_internal.h"
 #include "common/writer.h"
 
+#include <strings.h>
+
 #define DOWNLOAD_TIMEOUT_MS 10000L
 #define HTTP_OK             200
 
@@ -14,6 +16,7 @@ struct download_job {
     struct tls_options trust;
     size_t bytes_max;
     struct writer body;
+    bool has_framing; /* the answer has a Content-Length or a Transfer-Encoding */
     bool is_whole;
     char reason[TLS_REASON_MAX];
 };
@@ -27,6 +30,29 @@ static size_t take_downloaded(char *bytes, size_t size, size_t count, void *user
     }
     writer_bytes(&job->body, slice_make(bytes, size * count));
     return size * count;
+}
+
+static bool is_download_header(const char *line, size_t size, const char *name)
+{
+    return size >= strlen(name) && strncasecmp(line, name, strlen(name)) == 0;
+}
+
+static size_t note_download_header(char *line, size_t size, size_t count, void *user)
+{
+    struct download_job *job = user;
+    size_t line_size = size * count;
+    if (is_download_header(line, line_size, "HTTP/")) job->has_framing = false; /* a proxy's answer may have come before */
+    if (is_download_header(line, line_size, "Content-Length:") || is_download_header(line, line_size, "Transfer-Encoding:"))
+        job->has_framing = true;
+    return line_size;
+}
+
+/* A body without framing ends with its connection. Many servers close without TLS's close_notify, which libcurl reports as a read error
+ * with OpenSSL 3.2 and later; Java takes it as the end. Such a body may be cut, as any body without framing over plain HTTP may be: the
+ * caller's parser must notice that. */
+static bool has_ended_with_connection(const struct download_job *job, CURLcode result)
+{
+    return result == CURLE_RECV_ERROR && !job->has_framing && writer_size(&job->body) > 0;
 }
 
 /* A node that stops does not wait for a slow server. */
@@ -51,6 +77,8 @@ static void transfer_download(const struct libcurl *lib, CURL *curl, struct down
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_ERRORBUFFER, error);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_WRITEFUNCTION, take_downloaded);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_WRITEDATA, job);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_HEADERFUNCTION, note_download_header);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_HEADERDATA, job);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_XFERINFOFUNCTION, is_download_unwanted);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_XFERINFODATA, &job->io->download_lane);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_NOPROGRESS, 0L);
@@ -58,6 +86,7 @@ static void transfer_download(const struct libcurl *lib, CURL *curl, struct down
     if (trusted) (void)(lib->curl_easy_setopt)(curl, CURLOPT_CAPATH, NULL);
     CURLcode result = lib->curl_easy_perform(curl);
     (void)(lib->curl_easy_getinfo)(curl, CURLINFO_RESPONSE_CODE, &status);
+    if (has_ended_with_connection(job, result)) result = CURLE_OK;
     job->is_whole = result == CURLE_OK && (status == HTTP_OK || status == 0); /* a file has no status */
     if (result == CURLE_OK && !job->is_whole) (void)tls_refuse(job->reason, "the server answers with status %ld", status);
     if (result != CURLE_OK && !*job->reason) (void)tls_refuse(job->reason, "%s", error);

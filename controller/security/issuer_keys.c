@@ -18,6 +18,7 @@ static void on_issuer_timer(struct env_timer *timer, int64_t now_us)
 static void on_issuer_keys(struct env_download *download, struct slice body, const char *reason, int64_t now_us)
 {
     struct issuer_keys *keys = CONTAINER_OF(download, struct issuer_keys, download);
+    /* A download can be cut unnoticed if the server does not give its length. What is left is then no JSON object. */
     struct jwt_keys *fresh = slice_is_null(body) ? NULL : jwt_keys_create(body, &reason);
     const struct logger *logger = env_logger(keys->env);
     if (!fresh && keys->pause_ms == 0)

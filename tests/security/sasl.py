@@ -1,4 +1,5 @@
 """See sasl.sh."""
+import collections
 import contextlib
 import hmac
 import http.server
@@ -28,6 +29,27 @@ class KeyServer(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+
+class AbruptKeyServer(KeyServer):
+    """Closes without TLS's close_notify. The path names how the answer is framed, and whether it is cut."""
+    requests = collections.Counter()
+
+    def handle(self):
+        with contextlib.suppress(OSError):  # the node stops while it asks again
+            super().handle()
+
+    def do_GET(self):
+        name, keys = self.path[1:], KeyServer.keys.encode()
+        chunk = b"Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n" % (len(keys), keys)
+        self.requests[name] += 1
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nConnection: close\r\n" + {
+            "length": b"Content-Length: %d\r\n\r\n%s" % (len(keys), keys), "chunks": chunk + b"0\r\n\r\n",
+            "close": b"\r\n" + keys, "noise": b"\r\n" + keys,
+            "cutlength": b"Content-Length: %d\r\n\r\n%s" % (len(keys) + 1, keys), "cutchunks": chunk, "cutclose": b"\r\n" + keys[:-1],
+        }[name])
+        if name in ("noise", "cutlength", "cutchunks"):  # no TLS record: a read error also with an OpenSSL that overlooks a missing close_notify
+            os.write(self.connection.fileno(), bytes(64))
 
 
 def is_refused(login):
@@ -119,11 +141,16 @@ def bearer():
     check("or a login module (CVE-2025-27819)", status == 1, text)
 
 
-def keys_over_https():
-    server, context = http.server.HTTPServer(("127.0.0.1", 0), KeyServer), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+def serve_https(handler):
+    server, context = http.server.HTTPServer(("127.0.0.1", 0), handler), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate("issuer", "/CN=issuer", "ca"))
     server.socket = context.wrap_socket(server.socket, server_side=True)
     threading.Thread(target=server.serve_forever, daemon=True).start()
+    return server
+
+
+def keys_over_https():
+    server = serve_https(KeyServer)
     certificate("other-ca", "/CN=other authority")
     trust = {f"listener.name.{listener}.oauthbearer.sasl.jaas.config": jaas("OAuthBearer", **{"ssl.truststore.location": authority})
              for listener, authority in (("trusting", "ca.crt"), ("doubting", "other-ca.crt"))}
@@ -136,6 +163,27 @@ def keys_over_https():
     with contextlib.suppress(Closed):
         doubted.bearer(curve.token())
     check("and without keys nobody gets in", not doubted.is_served())
+    asking.stop()
+
+
+def keys_without_close_notify():
+    url = f"https://127.0.0.1:{serve_https(AbruptKeyServer).server_port}"
+    whole = {"length": "a Content-Length", "chunks": "chunks", "close": "no framing", "noise": "no framing and a read error at the end"}
+    cut = {"cutlength": "fewer bytes than the Content-Length", "cutchunks": "no last chunk", "cutclose": "no framing and no last byte"}
+    settings = {**bearer_settings(url), "sasl.enabled.mechanisms": "OAUTHBEARER"}
+    for name in whole | cut:
+        settings[f"listener.name.{name}.sasl.oauthbearer.jwks.endpoint.url"] = f"{url}/{name}"
+        settings[f"listener.name.{name}.oauthbearer.sasl.jaas.config"] = jaas("OAuthBearer", **{"ssl.truststore.location": "ca.crt"})
+    asking = Node("abrupt", {"PLAINTEXT": "PLAINTEXT", **{name.upper(): "SASL_PLAINTEXT" for name in whole | cut}}, settings).start()
+    token = curve.token()
+
+    def takes_token(name):
+        return is_accepted(lambda c: c.bearer(token), asking.ports[name.upper()])
+    for name, what in whole.items():
+        check(f"no close_notify, {what}: the keys are taken", eventually(lambda n=name: takes_token(n), 20), asking.log())
+    for name, what in cut.items():
+        # Only a download that failed is repeated.
+        check(f"no close_notify, {what}: the keys are refused", eventually(lambda n=name: AbruptKeyServer.requests[n] > 1, 20), asking.log())
     asking.stop()
 
 
@@ -210,7 +258,7 @@ ADMIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512
 AS_ADMIN = ("--bootstrap-server", node.address("SASL"), "--command-config", properties("admin.properties", ADMIN))
 same("storage format takes a first user", 0, tool("storage", "format", "-c", node.config(), "--add-scram", "SCRAM-SHA-512=[name=admin,password=admin-secret]")[0])
 node.start(**JAAS_FILE)
-for part in (strangers, plain, scram, bearer, keys_over_https, renewal, delegation, secrets):
+for part in (strangers, plain, scram, bearer, keys_over_https, keys_without_close_notify, renewal, delegation, secrets):
     part()
 node.stop()
 finish()
