@@ -23,6 +23,9 @@ check: ## install what is missing, build, run the tests: ten minutes on two core
 	  --after '$(BUILD) MODE=release sim check-purity' $(SIM_RUN_RELEASE) \
 	  --after '$(BUILD) MODE=asan check-build' $(call IN_ASAN,$(UNIT) $(CHECK_C)) $(CHECK_C_AGAIN) $(SIM_RUN_ASAN)
 
+test: ## run the tests of the folders with changes, or of DIR=broker/log
+	@ASAN_SCRIPTS='$(CHECK_RUN_ASAN)' tests/folder.sh $(DIR)
+
 # The simulator has one thread, so the thread sanitizer can find nothing in tests/node.
 THREADED := $(patsubst $(B)/%,build/tsan/%,$(filter $(B)/tests/unit/%,$(UNIT)))
 threads-build: $(B)/skiff $(filter $(B)/tests/unit/%,$(UNIT))
@@ -52,4 +55,4 @@ compat-all:
 nightly: ## all long targets, one after the other
 	@MAKE='$(MAKE_COMMAND)' tests/nightly.sh $(LONG_TARGETS)
 
-.PHONY: release-build asan-servers check-build threads-build $(INSTALLING_GOALS)
+.PHONY: test release-build asan-servers check-build threads-build $(INSTALLING_GOALS)

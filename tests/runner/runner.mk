@@ -1,1 +1,1 @@
-CHECK_RUN += tests/runner/test_runner.sh
+CHECK_RUN += tests/runner/test_runner.sh 'tests/folder.sh --verify'

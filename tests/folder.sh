@@ -1,0 +1,56 @@
+#!/usr/bin/env bash
+# Builds and runs the tests of some folders, as tests/folders.txt lists them.
+#
+#   folder.sh [PATH...]    folders of code, files in them, or tests; without any, the files that differ from the last commit
+#   folder.sh --verify     TAP: each folder of code has tests, and each pattern names some
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+patterns_of() { awk -v folder="$1" '$1 == folder { for (i = 2; i <= NF; i++) print "tests/" $i }' tests/folders.txt; }
+expand() { eval "printf '%s\n' $1"; } # braces and stars
+
+tests_of() { # PATH
+  local path=${1%/} pattern
+  case $path in
+    tests/*/test_*.c | tests/*/fuzz_*.c | tests/*.transcript) echo "$path" ;;
+    tests/*.sh) [[ ! -x $path || $path != tests/*/* ]] || echo "$path" ;;
+    *)
+      [[ -d $path ]] || path=$(dirname "$path")
+      while read -r pattern; do expand "$pattern"; done < <(patterns_of "$path")
+      ;;
+  esac
+}
+
+verify() {
+  local folder test wrong
+  while read -r folder; do
+    wrong=
+    [[ -n $(patterns_of "$folder") ]] || wrong=" no line"
+    while read -r test; do [[ -e $test ]] || wrong+=" no $test"; done < <(tests_of "$folder")
+    echo "${wrong:+not }ok - tests/folders.txt has the tests of $folder${wrong:+:$wrong}"
+  done < <({ find common proto controller broker -name '*.c' -printf '%h\n' && awk '/^[a-z]/ { print $1 }' tests/folders.txt; } | sort -u)
+}
+
+if [[ ${1-} == --verify ]]; then
+  verify
+  exit
+fi
+paths=("$@") programs=() asan=() release=()
+(($#)) || mapfile -t paths < <(git diff --name-only --diff-filter=d HEAD && git ls-files --others --exclude-standard)
+while read -r test; do
+  case $test in
+    tests/integration/test_verdict.c) asan+=(build/asan/test_verdict) && programs+=(build/asan/test_verdict) ;;
+    *.c) asan+=("build/asan/${test%.c}") && programs+=("build/asan/${test%.c}") ;;
+    *.transcript) release=(release-build) && programs+=("tests/compat/tutorial/run.py ${test##*/}") ;;
+    *) release=(release-build) && programs+=("$test") ;;
+  esac
+  # These run the node with sanitizers if there is one, so it must not be stale.
+  [[ " ${ASAN_SCRIPTS-} " != *" $test "* ]] || asan+=(asan-servers)
+done < <(for path in "${paths[@]}"; do tests_of "${path#./}"; done | sort -u)
+if ((${#programs[@]} == 0)); then
+  echo "No tests belong to ${paths[*]:-the changes, for there are none}. Name a folder of tests/folders.txt: make test DIR=broker/log" >&2
+  exit 2
+fi
+((${#asan[@]} == 0)) || make --no-print-directory -j"$(nproc)" MODE=asan "${asan[@]}"
+((${#release[@]} == 0)) || make --no-print-directory -j"$(nproc)" MODE=release "${release[@]}"
+STORE_TOOLS=build/asan exec tests/run.py "${programs[@]}"
