@@ -90,7 +90,7 @@ static enum err read_first_bytes(struct env *env, const char *path, uint8_t into
 /* `scan` is NULL for the partitions of clients. */
 static enum err check_kafka_segment(struct migration *migration, const char *path, struct coordinator_scan *scan)
 {
-    uint8_t head[RECORD_BATCH_HEADER];
+    uint8_t head[RECORD_BATCH_HEADER] = {0};
     struct slice bytes = slice_make(head, 0);
     enum err err = read_first_bytes(migration->env, path, head, &bytes.n);
     if (!err && has_old_format(bytes)) {

@@ -15,9 +15,9 @@ build_released() { # COMMIT
     flock 9
     [[ ! -e $folder/built ]] || exit 0
     rm -rf "$folder" && mkdir "$folder" && git -C "$root" archive "$1" | tar -x -C "$folder" || exit
-    # Without optimization it compiles in a third of the time, and no test measures it.
-    env -u MAKEFLAGS -u MFLAGS make -C "$folder" -j"$(nproc)" MODE=release WERROR= CFLAGS='-O0 -g0 -w -U_FORTIFY_SOURCE' build/release/skiff \
-      >"$folder/make.log" 2>&1 && touch "$folder/built"
+    # Without optimization it compiles in a third of the time, and no test measures it. Its rint() then comes from libm.
+    env -u MAKEFLAGS -u MFLAGS make -C "$folder" -j"$(nproc)" MODE=release WERROR= CFLAGS='-O0 -g0 -w -U_FORTIFY_SOURCE -Wl,--no-as-needed -lm' \
+      build/release/skiff >"$folder/make.log" 2>&1 && touch "$folder/built"
   ) 9>"$folder.lock" || { echo "not ok - commit $1 does not build: $folder/make.log"; exit 1; }
 }
 

@@ -263,7 +263,7 @@ static void act(struct model *m)
 static void run(uint64_t seed)
 {
     static struct model m;
-    m = (struct model){0};
+    memset(&m, 0, sizeof m);
     prng_init(&m.prng, seed);
     fixture_init(&m.f);
     m.f.is_auto = false;

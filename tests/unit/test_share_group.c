@@ -245,13 +245,13 @@ START_TEST(s_hang_a_full_ledger_has_room_for_the_next_order)
 {
     const int32_t most = 100000;
     set_topic(0, most + 1);
-    ck_assert_uint_eq(share_beat("a", 0, T0 | T1)->request.order.count, most);
+    ck_assert_uint_eq(share_beat("a", 0, T0 | T1)->request.order.count, (size_t)most);
     pass_ms(&f, SHARE_ORDER_MS);
     if (_i) {
         set_topic(0, 0);
         set_topic(1, most);
     }
-    ck_assert_uint_eq(share_beat("a", epoch_of("a"), 0)->request.order.count, most);
+    ck_assert_uint_eq(share_beat("a", epoch_of("a"), 0)->request.order.count, (size_t)most);
 }
 END_TEST
 
