@@ -115,6 +115,41 @@ START_TEST(any_subset_of_unflushed_sectors_may_be_lost)
 }
 END_TEST
 
+static void append_two(struct stage *stage, int64_t timestamp_ms)
+{
+    const struct batch_wish wish = {.epoch = 3, .records = 3, .value_bytes = 1400, .timestamp_ms = timestamp_ms};
+    for (int i = 0; i < 2; i++) CHECK(bench_append(&stage->bench, &wish) == PLOG_APPENDED);
+}
+
+/* Recovery cuts at a hole in the first batch, and new batches of the same sizes follow. If the cut is not durable, a second power cut can
+ * leave the new first page and the old ones behind it: the old second batch is then back, with the right offset and checksum. */
+START_TEST(what_recovery_has_cut_does_not_come_back_after_another_power_cut)
+{
+    const struct plog_claims claims = {0};
+    struct stage stage;
+    struct plog_recovery report;
+    stage_begin(&stage, (uint64_t)_i);
+    append(&stage);
+    stage_flush(&stage);
+    append_two(&stage, 1000);
+    look(&stage);
+    stage_close(&stage);
+    memset(stage.bytes + (stage.flushed / SECTOR + 1) * SECTOR, 0, SECTOR);
+    ck_assert_int_eq(open_with(&stage, stage.bytes, stage.size, &claims, &report), ERR_OK);
+    ck_assert_int_eq(plog_end(stage.bench.log), stage.flushed_end);
+    model_truncate(&stage.bench.model, stage.flushed_end);
+    append_two(&stage, 2000);
+    sim_disk_set_outcome(stage.bench.host.node, SIM_DISK_PAGES);
+    sim_node_crash(stage.bench.host.node, SIM_CRASH_POWER);
+    bench_start(&stage.bench);
+    ck_assert_int_eq(bench_open(&stage.bench, &claims, &report), ERR_OK);
+    ck_assert_int_ge(plog_end(stage.bench.log), stage.flushed_end);
+    model_truncate(&stage.bench.model, plog_end(stage.bench.log));
+    bench_check_all(&stage.bench);
+    bench_end(&stage.bench);
+}
+END_TEST
+
 /* ---- rotten -------------------------------------------------------------------------------------------------------- */
 
 static bool is_in_leader_epoch(const struct stage *stage, size_t position)
@@ -276,6 +311,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(any_subset_of_unflushed_sectors_may_be_lost, 0, 40),
+        TEST_LOOP(what_recovery_has_cut_does_not_come_back_after_another_power_cut, 0, 40),
         TEST_LOOP(a_flipped_bit_in_what_was_flushed_is_never_cut, 0, 8),
         TEST(a_flipped_bit_beside_a_sector_of_zeros_is_never_cut_below_the_checkpoints),
         TEST(zeros_that_were_appended_are_no_hole),
