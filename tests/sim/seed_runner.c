@@ -25,7 +25,7 @@ struct slot {
 struct runner {
     const struct simulator *simulator;
     uint64_t first, runs, jobs;
-    bool fails_fast, is_verbose;
+    bool is_verbose;
     char command[512]; /* the program and the simulator's own options */
     struct slot *slots;
     uint64_t begun, reported, failed, vacuous;
@@ -95,8 +95,8 @@ static void begin_seed(struct runner *runner)
     runner->begun++;
 }
 
-/* Waits for any seed to end. Returns whether it has passed. */
-static bool await_seed(struct runner *runner)
+/* Waits for any seed to end. */
+static void await_seed(struct runner *runner)
 {
     int status = 0;
     pid_t child = wait(&status);
@@ -109,7 +109,6 @@ static bool await_seed(struct runner *runner)
     slot->has_ended = true;
     if (status != 0 && !slot->result.failure[0])
         APPEND(slot->result.failure, "died of %s", WIFSIGNALED(status) ? "an assertion or a signal" : "a sanitizer's report");
-    return !slot->result.failure[0];
 }
 
 static void report_seed(struct runner *runner)
@@ -135,12 +134,10 @@ static void report_seed(struct runner *runner)
 /* Reports seeds in their order, so the output does not depend on the number of cores. */
 static void run_seeds(struct runner *runner)
 {
-    uint64_t running = 0, end = runner->runs;
-    while (runner->reported < end) {
-        for (; runner->begun < end && running < runner->jobs; running++) begin_seed(runner);
-        if (!await_seed(runner) && runner->fails_fast) end = runner->begun;
-        running--;
-        while (runner->reported < end && runner->slots[runner->reported].has_ended) report_seed(runner);
+    for (uint64_t running = 0; runner->reported < runner->runs; running--) {
+        for (; runner->begun < runner->runs && running < runner->jobs; running++) begin_seed(runner);
+        await_seed(runner);
+        while (runner->reported < runner->runs && runner->slots[runner->reported].has_ended) report_seed(runner);
     }
 }
 
@@ -201,9 +198,9 @@ static int take_runner_option(struct runner *runner, const char *name, const cha
         *number = seed_parse_number(value);
         return *number > 0 || (number == &runner->first && value && strcmp(value, "0") == 0) ? 2 : 0;
     }
-    bool *flag = strcmp(name, "--verbose") == 0 ? &runner->is_verbose : strcmp(name, "--fail-fast") == 0 ? &runner->fails_fast : NULL;
-    if (flag) *flag = true;
-    return flag ? 1 : 0;
+    if (strcmp(name, "--verbose") != 0) return 0;
+    runner->is_verbose = true;
+    return 1;
 }
 
 static bool parse_arguments(struct runner *runner, int argc, char **argv)
@@ -229,7 +226,7 @@ int seed_runner_main(const struct simulator *simulator, int argc, char **argv)
 {
     struct runner runner = {.simulator = simulator, .first = 1, .runs = simulator->runs, .jobs = count_cores()};
     if (!parse_arguments(&runner, argc, argv)) {
-        (void)fprintf(stderr, "usage: %s [--seeds FROM-TO | --seed FIRST --runs COUNT] [--jobs N] [--fail-fast] [--verbose] %s\n", argv[0],
+        (void)fprintf(stderr, "usage: %s [--seeds FROM-TO | --seed FIRST --runs COUNT] [--jobs N] [--verbose] %s\n", argv[0],
                       simulator->usage ? simulator->usage : "");
         return 2;
     }

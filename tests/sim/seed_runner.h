@@ -1,6 +1,6 @@
 /* The main program of all simulators. It runs a fixed number of seeds on all cores, each in a process of its own, and reports in TAP.
  *
- *     NAME [--seeds FROM-TO | --seed FIRST --runs COUNT] [--jobs N] [--fail-fast] [--verbose] [the simulator's own options]
+ *     NAME [--seeds FROM-TO | --seed FIRST --runs COUNT] [--jobs N] [--verbose] [the simulator's own options]
  *
  * A failing seed prints the command that runs it alone. One seed in 50 runs twice, and must give the same hash. The run also fails if its
  * seeds did too little. A run with too few seeds to expect some rare event says that it does not check that one. */
