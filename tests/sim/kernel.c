@@ -1,6 +1,7 @@
 /* Virtual time: a heap of events. Also memory, hash and marks. */
 #include "tests/sim/sim_internal.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -230,6 +231,20 @@ void sim_mark_each(const struct sim *sim, void (*each)(void *context, const char
     for (uint32_t i = 0; i < sim->mark_count; i++) each(context, sim->marks[i].name, sim->marks[i].count);
 }
 
+static void write_mark(void *file, const char *name, uint64_t count) { ASSERT(fprintf(file, "%" PRIu64 " %s\n", count, name) > 0); }
+
+/* Appends the marks that were reached to the file $SIM_MARKS, which tests/sim/marks.py reads. Many processes share it, line by line. */
+static void save_marks(const struct sim *sim)
+{
+    const char *path = getenv("SIM_MARKS");
+    if (!path || sim->mark_count == 0) return;
+    FILE *file = fopen(path, "a");
+    ASSERT(file != NULL);
+    setlinebuf(file);
+    sim_mark_each(sim, write_mark, file);
+    ASSERT(fclose(file) == 0);
+}
+
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
 struct sim *sim_create(uint64_t seed)
@@ -249,6 +264,7 @@ void sim_set_work(struct sim *sim, int64_t step_ns) { sim->work_step_ns = step_n
 
 void sim_destroy(struct sim *sim)
 {
+    save_marks(sim);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         if (sim->nodes[i]->is_running) sim_node_crash(sim->nodes[i], SIM_CRASH_PROCESS);
     }

@@ -18,3 +18,24 @@ sim: $(SIM_PROGRAMS:%=$(B)/%) ## build the simulators
 check-sim: sim ## run each simulator's default seeds
 	tests/run.py $(SIM_PROGRAMS:%=$(B)/%)
 .PHONY: sim check-sim
+
+# The long run: SIMULATOR:SEEDS with sanitizers, and other seeds in the build of `make mutants`, which has all invariants and is about four
+# times as fast. The tests of tests/node run beside them, since they reach marks that random faults do not.
+LONG_SIM_TIMES ?= 1
+LONG_SIM_ASAN := sim:200 raft_sim:200 group_sim:40 txn_sim:40 share_sim:24 tier_sim:40
+LONG_SIM_FAST := sim:800 raft_sim:2000 group_sim:400 txn_sim:400 share_sim:300 tier_sim:300
+# $(call LONG_SIM_RUNS,MODE,FIRST-SEED,LIST)
+LONG_SIM_RUNS = $(foreach run,$3,"build/$1/$(filter $(firstword $(subst :, ,$(run))) %/$(firstword $(subst :, ,$(run))),$(SIM_PROGRAMS)) \
+                --seed $2 --runs $$(($(lastword $(subst :, ,$(run))) * $(LONG_SIM_TIMES)))")
+LONG_SIM_TESTS := $(patsubst %.c,build/mutants/%,$(sort $(wildcard tests/node/test_*.c)))
+LONG_SIM_MARKS := build/long-sim/marks
+long-sim: ## many seeds of each simulator; each mark must be reached (LONG_SIM_TIMES=N: N times the seeds)
+	@deploy/deps.sh tests
+	@$(MAKE) --no-print-directory MODE=asan sim
+	@$(MAKE_MUTANTS) sim $(LONG_SIM_TESTS)
+	@mkdir -p build/long-sim && : >$(LONG_SIM_MARKS)
+	@MUTANT= SIM_MARKS=$(CURDIR)/$(LONG_SIM_MARKS) tests/run.py --name long-sim -t $$((3600 * $(LONG_SIM_TIMES))) -o build/long-sim \
+	  $(call LONG_SIM_RUNS,asan,1,$(LONG_SIM_ASAN)) $(call LONG_SIM_RUNS,mutants,100001,$(LONG_SIM_FAST)) $(LONG_SIM_TESTS) \
+	  'tests/sim/marks.py $(LONG_SIM_MARKS)'
+NIGHTLY_COMPUTING += long-sim
+.PHONY: long-sim
