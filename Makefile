@@ -188,7 +188,7 @@ PRIVATE := *_internal.h login.h batch_check.h disks.h fill_forecast.h replica_cl
 # Layers that may touch the system; the others are linked into the simulator, too.
 IMPURE := io dashboard admin rest client command survey tools dump console doctor backup process migrate cli
 # Layers that are on no path of a record through a broker. A release has them compiled for size, which keeps the container image below 15 MB.
-# With sanitizers they are not optimized, and neither are the tests' own files: that would take longer than it saves.
+# With sanitizers they are not optimized: that would take longer than it saves.
 COLD := config registry command survey dashboard admin rest tools dump doctor backup process migrate cli
 COLD_FLAGS := $(if $(filter release,$(MODE)),-Os,$(if $(filter asan tsan,$(MODE)),-O0))
 PURE := $(filter-out $(IMPURE),$(LAYERS))
@@ -288,7 +288,7 @@ $(B)/skiff: $(B)/broker/main.o $(ARCHIVES)
 $(B)/tests/%.o: tests/%.c $(GEN_H) | build/inc/.done
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(if $(filter test_%,$(*F)),$(COLD_FLAGS)) -D_GNU_SOURCE -Ibuild/inc/tests -I$(GEN) -MMD -MP -c -o $@ $<
+	$(Q)$(CC) $(CFLAGS_ALL) -D_GNU_SOURCE -Ibuild/inc/tests -I$(GEN) -MMD -MP -c -o $@ $<
 SIM_OBJ := $(patsubst %.c,$(B)/%.o,$(filter-out tests/sim/main.c,$(sort $(wildcard tests/sim/*.c))))
 $(B)/libsim.a: $(SIM_OBJ)
 $(B)/libfixture.a: $(patsubst %.c,$(B)/%.o,$(sort $(wildcard tests/node/fixture/*.c)))
@@ -299,12 +299,22 @@ $(B)/libsim.a $(B)/libfixture.a:
 # tests/unit needs the code alone, tests/node the simulator, whose virtual hosts have a disk and a network.
 UNIT := $(foreach d,unit node,$(patsubst %.c,$(B)/%,$(sort $(wildcard tests/$(d)/test_*.c))))
 CHECK_LIBS := $(shell pkg-config --libs check 2>/dev/null || echo -lcheck -lsubunit -lrt -lm)
-$(B)/tests/unit/%: $(B)/tests/unit/%.o $(ARCHIVES)
+# Each folder's tests are links to one program (tests/unit/suite_main.h), except those that the linker wraps functions for.
+UNIT_APART := $(B)/tests/unit/test_io_system $(B)/tests/node/test_raft_store
+UNIT_SHARING = $(filter $(B)/tests/$1/%,$(filter-out $(UNIT_APART),$(UNIT)))
+# Optimizing their files would take longer than it saves.
+$(UNIT:=.o): private CFLAGS_ALL += -O0 -U_FORTIFY_SOURCE -DSUITE_SHARES_PROGRAM
+$(UNIT_APART): %: %.o
+$(B)/tests/unit/all: $(addsuffix .o,$(call UNIT_SHARING,unit))
+$(B)/tests/node/all: $(addsuffix .o,$(call UNIT_SHARING,node))
+$(B)/tests/node/all $(B)/tests/node/test_raft_store: $(B)/libsim.a $(B)/libfixture.a
+$(B)/tests/unit/all $(B)/tests/node/all $(UNIT_APART): $(B)/tests/unit/suite_main.o $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(ARCHIVES)) $(LIBS) $(CHECK_LIBS)
-$(B)/tests/node/test_%: $(B)/tests/node/test_%.o $(ARCHIVES) $(B)/libsim.a $(B)/libfixture.a
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(ARCHIVES) $(B)/libsim.a $(B)/libfixture.a) $(LIBS) $(CHECK_LIBS)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $(filter %.o,$^) $(call GROUP,$(filter %.a,$^)) $(LIBS) $(CHECK_LIBS)
+$(call UNIT_SHARING,unit): $(B)/tests/unit/all
+$(call UNIT_SHARING,node): $(B)/tests/node/all
+$(filter-out $(UNIT_APART),$(UNIT)):
+	$(Q)ln -sf all $@
 unit: $(UNIT) ## build the unit tests
 check-unit: $(UNIT) ## run the unit tests (MODE=asan|tsan for sanitizers)
 	tests/run.py $(UNIT)

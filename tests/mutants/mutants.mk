@@ -13,5 +13,4 @@ mutants mutants-hints:
 	  if [[ $$targets == */skiff* ]]; then $(MAKE) --no-print-directory MODE=release all; fi
 	@programs=(); for hunter in $$($(HUNT) --list hunters); do programs+=("$(HUNT)$(if $(filter %-hints,$@), --renew) $$hunter"); done; \
 	  tests/run.py --name mutants -t 7200 -o build/mutants-output $(if $(MUTANT),,tests/mutants/table.py) "$${programs[@]}"
-NIGHTLY_COMPUTING += mutants
 .PHONY: mutants mutants-hints

@@ -1,4 +1,4 @@
-"""Runs one program under a process of its own, which adopts the nodes that the program leaves behind, counts their CPU time, and ends them."""
+"""Runs one program under a process that adopts the nodes which the program starts, counts their CPU time, and ends those that are left."""
 
 import contextlib
 import ctypes

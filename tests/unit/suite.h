@@ -1,6 +1,6 @@
 /* The main() of every test program: a table of its tests, and check_main().
  *
- * CK_RUN_CASE=NAME runs one test. CK_VERBOSITY, CK_FORK and CK_DEFAULT_TIMEOUT work as libcheck says. */
+ * CK_RUN_CASE=NAME runs one test, MUTANT=NAME switches a planted bug on. CK_VERBOSITY, CK_FORK and CK_DEFAULT_TIMEOUT work as libcheck says. */
 #ifndef SKIFF_TESTS_UNIT_SUITE_H
 #define SKIFF_TESTS_UNIT_SUITE_H
 
@@ -13,9 +13,16 @@
 /* libcheck would note the place of each assertion that holds, with a system call. A crash shows its place in the sanitizer's trace. */
 #define _mark_point(file, line) ((void)0)
 
-/* MUTANT=NAME switches a planted bug on. */
-#ifdef SKIFF_MUTANTS
-bool mutant_is_on(const char *name) { return slice_equal_str(slice_str(getenv("MUTANT")), name); }
+/* The file's main() becomes an entry of its folder's program. */
+#ifdef SUITE_SHARES_PROGRAM
+#include "tests/unit/suite_main.h"
+#define main run_suite_file
+static int main(void);
+__attribute__((constructor)) static void register_suite_file(void)
+{
+    static struct suite_file file = {.path = __BASE_FILE__, .run = main};
+    suite_register(&file);
+}
 #endif
 
 /* A test runs once for each `_i` from `first` to below `end`. */
