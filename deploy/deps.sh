@@ -1,43 +1,95 @@
 #!/bin/bash
-# Installs what is missing to build Skiff (deps.sh build), to run the demo (deps.sh demo) or the tests (deps.sh tests).
+# Installs what is missing to build Skiff (deps.sh build), to run the demo (deps.sh demo), `make check` (deps.sh tests)
+# or also the long targets (deps.sh long).
 # Debian and Ubuntu, as root or through sudo.  Elsewhere, or without the right to install, it lists what is missing and fails.
 set -u
 build=(gcc make pkg-config protobuf-c-compiler libprotobuf-c-dev libuv1-dev libssl-dev libzstd-dev liblz4-dev zlib1g-dev libmicrohttpd-dev libjansson-dev librdkafka-dev libcurl4-openssl-dev libpcre2-dev)
 demo=(procps)
 tests=(procps check kcat libsnappy1v5 dpkg-dev busybox curl iproute2 python3 zsh openssl)
+long=(clang libclang-rt-dev clang-tidy cppcheck universal-ctags)
+# An optional package or linter that cannot be had is only reported: the tests that need it say so.
+optional=()
+optional_tests=(chromium strace clang-format-19 clang-tidy-19 shellcheck python3-venv)
+optional_long=(valgrind jq lintian ansible-core cpio qemu-system-x86 qemu-user crossbuild-essential-arm64)
+command -v npm >/dev/null || optional_tests+=(npm)
+command -v javac >/dev/null || optional_long+=(default-jdk-headless)
+command -v mvn >/dev/null || optional_long+=(maven)
+# For tests/tidy/new_files.py. Debian 12 and 13 lack these, or have versions that disagree.
+linters=${XDG_CACHE_HOME:-~/.cache}/skiff/linters
+python_linters=(ruff==0.14.14 mypy==1.19.1)
+node_linters=(eslint@9.39.2 @eslint/js@9.39.2 globals@16.5.0 typescript@5.9.3 @types/node@18.19.130)
 case ${1:-build} in
   build) want=("${build[@]}") ;;
   demo) want=("${build[@]}" "${demo[@]}") ;;
-  tests) want=("${build[@]}" "${tests[@]}") ;;
-  *) echo "usage: $0 [build|demo|tests]" >&2; exit 2 ;;
+  tests) want=("${build[@]}" "${tests[@]}") optional=("${optional_tests[@]}") ;;
+  long) want=("${build[@]}" "${tests[@]}" "${long[@]}") optional=("${optional_tests[@]}" "${optional_long[@]}") ;;
+  *) echo "usage: $0 [build|demo|tests|long]" >&2; exit 2 ;;
 esac
+log=$(mktemp)
+trap 'rm -f "$log"' EXIT
+
+with_pip() { python3 -m venv "$1" && "$1/bin/pip" install --retries 1 "${@:2}"; }
+with_npm() { npm install --prefix "$1" --fetch-retries 1 --ignore-scripts --no-audit --no-fund "${@:2}"; }
+install_pinned() { # INSTALLER FOLDER PACKAGE...
+  [ "$(cat "$2/installed" 2>/dev/null)" != "${*:3}" ] || return 0
+  echo "Installing into $2: ${*:3}"
+  rm -rf "$2"
+  if "$@" >"$log" 2>&1; then echo "${*:3}" >"$2/installed"; else tail -5 "$log" >&2; echo "going on without: ${*:3}" >&2; fi
+}
+install_linters() {
+  [ ${#optional[@]} != 0 ] && mkdir -p "$linters" || return 0
+  {
+    flock 9
+    install_pinned with_pip "$linters/python" "${python_linters[@]}"
+    install_pinned with_npm "$linters/node" "${node_linters[@]}"
+  } 9>"$linters/lock"
+}
 
 if ! command -v dpkg-query >/dev/null; then
   missing=()
   for lib in libuv openssl libzstd liblz4 zlib libprotobuf-c libmicrohttpd jansson rdkafka libcurl libpcre2-8; do pkg-config --exists "$lib" 2>/dev/null || missing+=("$lib"); done
   for tool in gcc make protoc-c; do command -v "$tool" >/dev/null || missing+=("$tool"); done
-  [ ${#missing[@]} = 0 ] && exit 0
+  [ ${#missing[@]} = 0 ] && { install_linters; exit 0; }
   echo "Not a Debian system: install the development files of these, then run this again:" >&2
   echo "  ${missing[*]}" >&2
   echo "Debian's names: ${want[*]}" >&2
   exit 1
 fi
 
-missing=()
-for package in "${want[@]}"; do
-  case $(dpkg-query -W -f '${Status}' "$package" 2>/dev/null) in *' installed') ;; *) missing+=("$package") ;; esac
-done
-[ ${#missing[@]} = 0 ] && exit 0
+not_installed() { # PACKAGE...
+  for package; do
+    case $(dpkg-query -W -f '${Status}' "$package" 2>/dev/null) in *' installed') ;; *) echo "$package" ;; esac
+  done
+}
+# The missing optional packages that the distribution has; all of them while apt has no lists.
+obtainable() {
+  for package in $(not_installed "${optional[@]}"); do
+    if ! compgen -G '/var/lib/apt/lists/*_Packages*' >/dev/null || LC_ALL=C apt-cache policy "$package" | grep -q 'Candidate: [0-9]'; then
+      echo "$package"
+    fi
+  done
+}
+if [ "$(id -u)" = 0 ]; then root=(); else root=(sudo); fi
+apt_get() { "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -y -o DPkg::Lock::Timeout=300 "$@" >"$log" 2>&1; }
+install() { apt_get install --no-install-recommends "$@"; }
 
-if [ "$(id -u)" = 0 ]; then root=(); elif sudo -n true 2>/dev/null || { [ -t 0 ] && command -v sudo >/dev/null; }; then root=(sudo); else
+mapfile -t missing < <(not_installed "${want[@]}")
+mapfile -t extra < <(obtainable)
+if [ ${#missing[@]} = 0 ] && [ ${#extra[@]} = 0 ]; then
+  :
+elif [ "$(id -u)" = 0 ] || sudo -n true 2>/dev/null || { [ -t 0 ] && command -v sudo >/dev/null; }; then
+  echo Installing: "${missing[@]}" "${extra[@]}"
+  if ! install "${missing[@]}" "${extra[@]}"; then
+    apt_get update
+    install "${missing[@]}" || { tail -20 "$log" >&2; echo "could not install: ${missing[*]}" >&2; exit 1; }
+    mapfile -t extra < <(obtainable)
+    install "${extra[@]}" || for package in "${extra[@]}"; do install "$package"; done
+  fi
+else
   echo "These packages are missing, and installing them needs root:" >&2
-  echo "  apt-get install ${missing[*]}" >&2
-  exit 1
+  echo "  apt-get install" "${missing[@]}" "${extra[@]}" >&2
+  [ ${#missing[@]} = 0 ] || exit 1
 fi
-echo "Installing: ${missing[*]}"
-log=$(mktemp)
-trap 'rm -f "$log"' EXIT
-install() { "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "${missing[@]}" >"$log" 2>&1; }
-if ! install; then
-  "${root[@]}" apt-get update >"$log" 2>&1 && install || { tail -20 "$log" >&2; echo "could not install: ${missing[*]}" >&2; exit 1; }
-fi
+mapfile -t extra < <(not_installed "${optional[@]}")
+[ ${#extra[@]} = 0 ] || echo "going on without: ${extra[*]}" >&2
+install_linters
