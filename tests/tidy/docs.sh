@@ -20,6 +20,7 @@ fill() { # PAGE
 }
 
 pages=$(git ls-files '*.md')
+[ -n "$pages" ] || { echo "1..0 # SKIP docs: git lists no pages"; [ "${2:-}" != --write ]; exit; }
 made=$(mktemp)
 trap 'rm -f "$made"' EXIT
 for page in $(grep -l '^<!-- table: ' $pages); do

@@ -15,7 +15,11 @@ check "$page explains each id once" "$(sort <<<"$ids" | uniq -d)"
 letters=$(sed 's/-.*//' <<<"$ids" | sort -u | paste -sd'|')
 used=$(git ls-files '*.[ch]' '*.md' '*.sh' '*.txt' '*.def' '*.kmsg' '*.proto' '*.mk' Makefile | grep -vxF "$page" |
   xargs grep -ohwE "($letters)-[A-Z0-9]+" | sort -u | grep -vxE 'A-Z0?|T-0[0-9]*|P-(256|384|521)')
-check "$page explains every id that code, docs and tests use" "$(grep -vxF "$ids" <<<"$used")"
+if [ -n "$used" ]; then
+  check "$page explains every id that code, docs and tests use" "$(grep -vxF "$ids" <<<"$used")"
+else
+  echo "ok - $page explains every id that code, docs and tests use # SKIP git lists no file that uses one"
+fi
 
 # A test uses an id by naming it, or by a name that begins with it: q_ack_... for Q-ACK.
 unused=$(while IFS='|' read -r _ id _ _ tests _; do

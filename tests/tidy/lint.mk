@@ -1,21 +1,22 @@
 # Static analysis of everything takes half an hour of CPU time, so a clean file leaves a stamp and is analyzed again only when it or one of
-# its headers changes. The stamps' folder is named after the tools: one that is installed later sees all files.
-LINT_WANTED := clang-tidy cppcheck
-LINT_TOOLS := $(notdir $(shell command -v $(LINT_WANTED)))
+# its headers changes. The stamps' folder is named after the tools: one that is added later sees all files.
+LINT_TOOLS := clang-tidy cppcheck
 LINT_DIR := build/lint/gcc$(subst $() ,,$(LINT_TOOLS:%=+%))
 LINT_STAMPS := $(patsubst %.c,$(LINT_DIR)/%.clean,$(filter-out proto/kmsgc.c,$(foreach l,$(LAYERS),$(call SRC,$(l)))) broker/main.c)
-$(LINT_DIR)/%.clean: %.c .clang-tidy tests/tidy/analyze.sh | $(GEN_H) $(GEN)/gen/version_text.h
+$(LINT_DIR)/%.clean: %.c .clang-tidy tests/tidy/analyze.sh | lint-tools $(GEN_H) $(GEN)/gen/version_text.h
 	@mkdir -p $(@D)
 	$(Q)tests/tidy/analyze.sh $< $@ $(LINT_TOOLS)
 	@touch $@
+lint-tools:
+	@missing=$$(for tool in $(LINT_TOOLS) ctags; do command -v $$tool >/dev/null || echo $$tool; done); \
+	  [ -z "$$missing" ] || { echo "lint: cannot run without" $$missing "(deploy/deps.sh long)" >&2; exit 1; }
 analyze: $(LINT_STAMPS)
-lint: check-headers check-purity ## static analysis: gcc -fanalyzer, clang-tidy, cppcheck; our own rules
+lint: lint-tools check-headers check-purity ## static analysis: gcc -fanalyzer, clang-tidy, cppcheck; our own rules
 	tests/tidy/tidy.sh
 	tests/tidy/invariants.sh
 	@$(MAKE) --no-print-directory --keep-going analyze
-	@for tool in $(filter-out $(LINT_TOOLS),$(LINT_WANTED)); do echo "$$tool: SKIPPED (not installed)"; done
 	@echo "lint: clean (tidy invariants gcc-analyzer $(LINT_TOOLS))"
 ifneq ($(filter analyze,$(MAKECMDGOALS)),)
 -include $(wildcard $(LINT_STAMPS:=.d))
 endif
-.PHONY: analyze lint
+.PHONY: analyze lint lint-tools

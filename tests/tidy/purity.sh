@@ -9,7 +9,8 @@ banned+='fopen|fopen64|fread|fwrite|fclose|unlink|rename|mkdir|rmdir|opendir|ftr
 banned+='clock_gettime|gettimeofday|time|clock|nanosleep|usleep|sleep|rand|srand|random|srandom|getrandom|getentropy|pthread_.*|fork|exec.*|kill|signal|sigaction|getenv|system'
 bad=0
 for archive in "$@"; do
-  found=$(nm -u "$archive" 2>/dev/null | awk '/\.o:$/ {o = $1} /^ *U / {sub(/@.*/, "", $2); print o, $2}' | grep -E " ($banned)$")
+  symbols=$(nm -u "$archive") || { echo "nm cannot read $archive"; bad=1; }
+  found=$(echo "$symbols" | awk '/\.o:$/ {o = $1} /^ *U / {sub(/@.*/, "", $2); print o, $2}' | grep -E " ($banned)$")
   [ -n "$found" ] && { echo "$archive reaches outside:"; echo "$found"; bad=1; }
 done
 headers='<(uv\.h|openssl/.*|fcntl\.h|unistd\.h|sys/(socket|stat|uio|epoll|sendfile|mman|time|file|statvfs)\.h|netinet/.*|arpa/.*|netdb\.h|pthread\.h|poll\.h|signal\.h|time\.h|dirent\.h)>|"common/io/'

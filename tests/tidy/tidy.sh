@@ -6,6 +6,7 @@ bad=0
 fail() { echo "tidy: $1"; shift; printf '%s\n' "$@"; bad=1; }
 
 code=$(git ls-files 'common/*.[ch]' 'proto/*.[ch]' 'controller/*.[ch]' 'broker/*.[ch]')
+[ -n "$code" ] || { echo "tidy: git lists no files"; exit 1; }
 all=$(git ls-files '*.[ch]' '*.sh' '*.mk' Makefile '*.kmsg' '*.proto' '*.def')
 
 long=$(wc -l $code | awk '$2 != "total" && $1 > 1000 {print $2 ": " $1 " lines"}')
@@ -19,7 +20,7 @@ if command -v ctags >/dev/null && ctags --version | grep -q Universal; then
     awk -F'\t' '{l = e = 0; for (i = 4; i <= NF; i++) {if ($i ~ /^line:/) l = substr($i, 6); if ($i ~ /^end:/) e = substr($i, 5)} if (e - l > 80) print $2 ": " $1 " " e - l + 1 " lines"}')
   [ -n "$functions" ] && fail "functions above 80 lines" "$functions"
 else
-  echo "tidy: function lengths SKIPPED (no Universal Ctags)"
+  fail "function lengths are not checked" "Universal Ctags is not installed (deploy/deps.sh long)"
 fi
 
 twice=$(grep -oP '^static [^=(]*?\K\b[a-z]\w+(?=\()' $code | grep -v '^proto/kmsgc.c' | sort -u | awk -F: 'seen[$2] {print $2 ": " seen[$2] ", " $1} {seen[$2] = $1}')
