@@ -106,10 +106,10 @@ fi
 
 # ---- strangers -------------------------------------------------------------------------------------------------------
 address=$(http_of 1) host=${address%:*} port=${address##*:}
-first_line() { timeout 20 bash -c 'exec 3<>"/dev/tcp/$0/$1"; cat >&3; head -n 1 <&3' "$host" "$port" 2>/dev/null | tr -d '\r'; }
+first_line() { timeout 20 bash -c 'exec 3<>"/dev/tcp/$0/$1" || exit; cat >&3; head -n 1 <&3 | grep . || echo closed' "$host" "$port" 2>/dev/null | tr -d '\r'; }
 matches "POST is refused" '^HTTP/1.1 405 ' "$(printf 'POST /metrics HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\n0123456789' | first_line)"
-matches "a header without end is refused" '^(HTTP/1.[01] 4..|$)' "$({ printf 'GET /metrics HTTP/1.1\r\nX: '; head -c 200000 /dev/zero | tr '\0' x; } | first_line)"
-matches "what is no HTTP is refused" '^(HTTP/1.[01] 4..|$)' "$(head -c 5000 /dev/urandom | first_line)"
+matches "a header without end is refused" '^(HTTP/1.[01] 4..|closed$)' "$({ printf 'GET /metrics HTTP/1.1\r\nX: '; head -c 200000 /dev/zero | tr '\0' x; } | first_line)"
+matches "what is no HTTP is refused" '^(HTTP/1.[01] 4..|closed$)' "$(printf '\0\1\377 \200\r\n\r\n' | first_line)"
 held=()
 for ((i = 0; i < 100; i++)); do { exec {fd}<>"/dev/tcp/$host/$port"; } 2>/dev/null && held+=("$fd") && printf 'GET /me' >&"$fd"; done 2>/dev/null
 for fd in "${held[@]}"; do exec {fd}>&-; done
