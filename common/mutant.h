@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #ifdef SKIFF_MUTANTS
-/* The test program defines it. */
+/* Whether MUTANT=name is in the environment. tests/mutants/table.txt must have a row for each name. */
 bool mutant_is_on(const char *name);
 #define MUTANT(name) mutant_is_on(name)
 #else
