@@ -16,6 +16,8 @@ GEN    := build/gen
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SECONDARY:
+# Trying make's built-in rules on every source and header would take a second.
+MAKEFLAGS += --no-builtin-rules
 SHELL  := /bin/bash
 
 # Goals that only build use all cores, unless -j says otherwise. Goals that test run one at a time: tests/run.py fills the cores itself.
@@ -60,6 +62,10 @@ HARDEN_aarch64 := -mbranch-protection=standard
 HARDEN := -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(CPU)) -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 $(INIT_ZERO)
 LDHARD := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 SAN_asan := -fsanitize=address,undefined -fno-sanitize-recover=all
+ifneq ($(CC_IS_CLANG),1)
+# The same checks as calls instead of inline code: a third less time to compile.
+SAN_asan += --param=asan-instrumentation-with-call-threshold=0
+endif
 SAN_tsan := -fsanitize=thread
 SAN_fuzz := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 ifeq ($(MODE),release)
@@ -299,15 +305,18 @@ $(B)/libsim.a $(B)/libfixture.a:
 # tests/unit needs the code alone, tests/node the simulator, whose virtual hosts have a disk and a network.
 UNIT := $(foreach d,unit node,$(patsubst %.c,$(B)/%,$(sort $(wildcard tests/$(d)/test_*.c))))
 CHECK_LIBS := $(shell pkg-config --libs check 2>/dev/null || echo -lcheck -lsubunit -lrt -lm)
-# Each folder's tests are links to one program (tests/unit/suite_main.h), except those that the linker wraps functions for.
-UNIT_APART := $(B)/tests/unit/test_io_system $(B)/tests/node/test_raft_store
+# These try every crash point or every field, which takes eight times as long with sanitizers. `make check` runs them in the release
+# build, and `make long-sim` with sanitizers.
+UNIT_SLOW := $(addprefix $(B)/tests/node/test_,disk_move journal_crash log_clean log_recovery log_torn log_txn request_limits)
+# The other tests of a folder are links to one program (tests/unit/suite_main.h), except those that the linker wraps functions for.
+UNIT_APART := $(UNIT_SLOW) $(B)/tests/unit/test_io_system $(B)/tests/node/test_raft_store
 UNIT_SHARING = $(filter $(B)/tests/$1/%,$(filter-out $(UNIT_APART),$(UNIT)))
 # Optimizing their files would take longer than it saves.
 $(UNIT:=.o): private CFLAGS_ALL += -O0 -U_FORTIFY_SOURCE -DSUITE_SHARES_PROGRAM
 $(UNIT_APART): %: %.o
 $(B)/tests/unit/all: $(addsuffix .o,$(call UNIT_SHARING,unit))
 $(B)/tests/node/all: $(addsuffix .o,$(call UNIT_SHARING,node))
-$(B)/tests/node/all $(B)/tests/node/test_raft_store: $(B)/libsim.a $(B)/libfixture.a
+$(B)/tests/node/all $(filter $(B)/tests/node/%,$(UNIT_APART)): $(B)/libsim.a $(B)/libfixture.a
 $(B)/tests/unit/all $(B)/tests/node/all $(UNIT_APART): $(B)/tests/unit/suite_main.o $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $(filter %.o,$^) $(call GROUP,$(filter %.a,$^)) $(LIBS) $(CHECK_LIBS)

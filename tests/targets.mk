@@ -8,20 +8,24 @@
 
 # Not $(MAKE) in the recipe itself: `make -n` would run the tests.
 BUILD = $(MAKE) --no-print-directory -j$(shell nproc)
-IN_ASAN = $(1:$(B)/%=build/asan/%)
+IN_ASAN = $(subst $(B)/,build/asan/,$1)
+UNIT_QUICK := $(filter-out $(UNIT_SLOW),$(UNIT))
 # $(call PREPARE,SET): installs that set of packages, and makes the release build.
 PREPARE = deploy/deps.sh $1 && $(BUILD) MODE=release release-build
 release-build: all $(CHECK_NEEDS)
 asan-servers: $(B)/skiff $(ASAN_NEEDS)
-check-build: $(UNIT) $(CHECK_C) $(SIM_PROGRAMS:%=$(B)/%)
+release-tests: sim check-purity $(UNIT_SLOW)
+check-build: $(UNIT_QUICK) $(CHECK_C) $(SIM_PROGRAMS:%=$(B)/%)
 
+# A process for each test of libcheck would triple their time: each would end with a search for leaks.
+check test: export CK_FORK := no
 check: ## install what is missing, build, run the tests: ten minutes on two cores
 	@$(call PREPARE,tests)
 	@STORE_TOOLS=build/asan tests/run.py $(CHECK_RUN) \
 	  --after '$(BUILD) MODE=asan asan-servers' $(CHECK_RUN_ASAN) \
 	  --after '$(BUILD) MODE=release released-build' $(RELEASED_RUN) \
-	  --after '$(BUILD) MODE=release sim check-purity' $(SIM_RUN_RELEASE) \
-	  --after '$(BUILD) MODE=asan check-build' $(call IN_ASAN,$(UNIT) $(CHECK_C)) $(CHECK_C_AGAIN) $(SIM_RUN_ASAN)
+	  --after '$(BUILD) MODE=release release-tests' $(SIM_RUN_RELEASE) $(UNIT_SLOW_RUN) \
+	  --after '$(BUILD) MODE=asan check-build' $(call IN_ASAN,$(UNIT_QUICK) $(CHECK_C)) $(CHECK_C_AGAIN) $(SIM_RUN_ASAN)
 
 test: ## run the tests of the folders with changes, or of DIR=broker/log
 	@ASAN_SCRIPTS='$(CHECK_RUN_ASAN)' tests/folder.sh $(DIR)
@@ -32,6 +36,7 @@ threads-build: $(B)/skiff $(filter $(B)/tests/unit/%,$(UNIT))
 long-analysis: ## long: lint, the thread sanitizer, counts of instructions, fuzzing
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 1800 $(LINT_RUN) \
+	  --after '$(BUILD) MODE=asan asan-servers' $(ANALYSIS_RUN_ASAN) \
 	  --after '$(BUILD) MODE=tsan threads-build' $(THREADED) 'SHARDS_BUILD=tsan tests/integration/shards.sh' \
 	  --after '$(BUILD) MODE=release lint' tests/bench/instructions.sh \
 	  $(FUZZ_RUN)
@@ -55,4 +60,4 @@ compat-all:
 nightly: ## all long targets, one after the other
 	@MAKE='$(MAKE_COMMAND)' tests/nightly.sh $(LONG_TARGETS)
 
-.PHONY: test release-build asan-servers check-build threads-build $(INSTALLING_GOALS)
+.PHONY: test release-build release-tests asan-servers check-build threads-build $(INSTALLING_GOALS)

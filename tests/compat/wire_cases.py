@@ -164,7 +164,6 @@ PRODUCED = {
     "gzip, deltas from 1": batch((b"a", b"b"), deltas=(1, 2), attributes=1), "gzip, count too large": batch(attributes=1, count=2, last_delta=1),
     "gzip, left-over bytes": batch(attributes=1, records=record(0, b"k", b"v") + b"xx"), "gzip, far future": batch(attributes=1, timestamp=START_MS + 10 ** 10), "log append time from a client": batch(attributes=8),
     "in the far future": batch(timestamp=START_MS + 10 ** 10), "time -1": batch(timestamp=-1), "time -5": batch(timestamp=-5),
-    "larger than max.message.bytes": batch((b"x" * 1100000,)),
     "record longer than its batch": batch(records=zigzag(500) + b"\0\0\0\0"), "record of no length": batch(records=zigzag(0)),
     "left-over bytes": batch(records=record(0, b"k", b"v") + b"xx"), "negative header count": batch(records=zigzag(6) + b"\0\0\0\1\1\1"),
     "a header": batch(records=record(0, b"k", b"v", ((b"h", b"1"), (b"h", None)))),
@@ -174,6 +173,8 @@ PRODUCED = {
 }
 for name_, bytes_ in PRODUCED.items():
     case("Produce", name_, lambda peer, v, b=bytes_: produce(peer, v, b))
+# Made when it is sent: its CRC takes longer than all the rest of this module.
+case("Produce", "larger than max.message.bytes", lambda peer, v: produce(peer, v, batch((b"x" * 1100000,))))
 for acks_ in (0, 1, 2, -2):
     case("Produce", f"acks {acks_}", lambda peer, v, a=acks_: produce(peer, v, batch(), acks=a))
 case("Produce", "acks 0 to no partition", lambda peer, v: produce(peer, v, batch(), partition=9, acks=0))

@@ -78,6 +78,8 @@ def find_complaint(program: Program, outcome: Outcome, tap: Tap) -> str:
         return f"exit status {outcome.status}"
     if tap.count == 0 and program.kind is not Kind.BUILD:
         return "reported no test"
+    if tap.plan is None and outcome.tap != outcome.log:
+        return "libcheck ended before its last test"
     if tap.plan is not None and tap.count != tap.plan:
         return f"planned {tap.plan} tests, reported {tap.count}"
     return ""

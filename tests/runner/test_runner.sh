@@ -28,6 +28,7 @@ fails "an exit status" "1 passed, 1 failed, 0 skipped" 'echo ok' 'exit 3'
 fails "a signal" "1 passed, 1 failed, 0 skipped" 'echo ok' 'kill -KILL $$'
 fails "no test" "0 passed, 1 failed, 0 skipped" 'echo okay'
 fails "fewer tests than planned" "1 passed, 1 failed, 0 skipped" 'echo 1..2' 'echo ok'
+fails "libcheck without its last line" "1 passed, 1 failed, 0 skipped" 'echo ok >"$CK_TAP_LOG_FILE_NAME"'
 
 program endless 'echo ok' 'exec tail -f /dev/null'
 same "the time limit" "1 passed, 1 failed, 0 skipped, status 1" "$(verdict -t 1 ./endless)"

@@ -31,10 +31,10 @@ LONG_SIM_TESTS := $(patsubst %.c,build/mutants/%,$(sort $(wildcard tests/node/te
 LONG_SIM_MARKS := build/long-sim/marks
 long-sim: ## many seeds of each simulator; each mark must be reached (LONG_SIM_TIMES=N: N times the seeds)
 	@deploy/deps.sh tests
-	@$(MAKE) --no-print-directory MODE=asan sim
+	@$(BUILD) MODE=asan sim $(call IN_ASAN,$(UNIT_SLOW))
 	@$(MAKE_MUTANTS) sim $(LONG_SIM_TESTS)
 	@mkdir -p build/long-sim && : >$(LONG_SIM_MARKS)
 	@MUTANT= SIM_MARKS=$(CURDIR)/$(LONG_SIM_MARKS) tests/run.py --name long-sim -t $$((3600 * $(LONG_SIM_TIMES))) -o build/long-sim \
 	  $(call LONG_SIM_RUNS,asan,1,$(LONG_SIM_ASAN)) $(call LONG_SIM_RUNS,mutants,100001,$(LONG_SIM_FAST)) $(LONG_SIM_TESTS) \
-	  'tests/sim/marks.py $(LONG_SIM_MARKS)'
+	  $(call IN_ASAN,$(UNIT_SLOW_RUN)) 'tests/sim/marks.py $(LONG_SIM_MARKS)'
 .PHONY: long-sim

@@ -66,6 +66,7 @@ static void set_up(void)
 
 static void tear_down(void)
 {
+    (void)kraft_snapshot_end(&written, &arena); /* frees a batch that the test has left open */
     writer_deinit(&written.bytes);
     image_deinit(&image);
     findings_deinit(&findings);
