@@ -9,6 +9,11 @@ reason=$(kafka_missing)
 [[ -z $reason ]] || { skip kafka "$reason"; kafka=; }
 usable=()
 for client in java-4 confluent-kafka kafka-python kafkajs franz-go; do
-  if reason=$("$root/tests/compat/clients/$client/setup" 2>&1); then usable+=("$client"); else skip "$client" "$reason"; fi
+  reason=$("$root/tests/compat/clients/set_up.sh" "$client" 2>&1)
+  case $? in
+    0) usable+=("$client") ;;
+    77) skip "$client" "$reason" ;;
+    *) not_ok "$client: its setup" && echo "$reason" ;;
+  esac
 done
 run_security_test "$kafka" "${usable[@]}"

@@ -49,7 +49,7 @@ parse_arguments() {
 set_up_clients() { # keeps in `clients` those that can run here
   local client reason status usable=()
   for client in "${clients[@]}"; do
-    reason=$(flock "$results/setup.lock" "$here/$client/setup" 2>"$results/$client.setup.log")
+    reason=$("$here/set_up.sh" "$client" 2>"$results/$client.setup.log")
     status=$?
     case $status in
       0) usable+=("$client") ;;

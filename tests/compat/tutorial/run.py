@@ -111,7 +111,7 @@ def why_missing(need):
     if need == "java":
         return subprocess.check_output(["bash", "-c", '. "$0" && kafka_missing', HERE.parent / "kafka-env.sh"], text=True).strip()
     if need.startswith("client:"):
-        setup = subprocess.run([HERE.parent / "clients" / need.removeprefix("client:") / "setup"], stdout=subprocess.PIPE, text=True)
+        setup = subprocess.run([HERE.parent / "clients/set_up.sh", need.removeprefix("client:")], stdout=subprocess.PIPE, text=True)
         if setup.returncode == SETUP_SKIPS:
             return setup.stdout.strip()
         setup.check_returncode()
