@@ -62,10 +62,6 @@ HARDEN_aarch64 := -mbranch-protection=standard
 HARDEN := -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(CPU)) -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 $(INIT_ZERO)
 LDHARD := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 SAN_asan := -fsanitize=address,undefined -fno-sanitize-recover=all
-ifneq ($(CC_IS_CLANG),1)
-# The same checks as calls instead of inline code: a third less time to compile.
-SAN_asan += --param=asan-instrumentation-with-call-threshold=0
-endif
 SAN_tsan := -fsanitize=thread
 SAN_fuzz := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 ifeq ($(MODE),release)
@@ -197,6 +193,10 @@ IMPURE := io dashboard admin rest client command survey tools dump console docto
 # With sanitizers they are not optimized: that would take longer than it saves.
 COLD := config registry command survey dashboard admin rest tools dump doctor backup process migrate cli
 COLD_FLAGS := $(if $(filter release,$(MODE)),-Os,$(if $(filter asan tsan,$(MODE)),-O0))
+# Tests spend most of their time in these. Elsewhere gcc's address sanitizer checks by calls, which compile in a third less time.
+HOT := common proto records raft log
+BY_CALLS := $(if $(filter asan,$(MODE)$(CC_IS_CLANG)),--param=asan-instrumentation-with-call-threshold=0)
+FLAGS_OF = $(if $(filter $1,$(COLD)),$(COLD_FLAGS)) $(if $(filter $1,$(HOT)),,$(BY_CALLS)) $(if $(filter $1,$(IMPURE)),-D_GNU_SOURCE)
 PURE := $(filter-out $(IMPURE),$(LAYERS))
 
 SRC = $(sort $(wildcard $(DIR_$(1))/*.c))
@@ -269,7 +269,7 @@ define LAYER_RULES
 $(B)/$(DIR_$(1))/%.o: $(DIR_$(1))/%.c $(GEN_H) | build/inc/.done
 	@mkdir -p $$(@D)
 	$$(if $$(V),,@echo "  CC $$@")
-	$$(Q)$$(CC) $$(CFLAGS_ALL) $(if $(filter $(1),$(COLD)),$(COLD_FLAGS)) $(if $(filter $(1),$(IMPURE)),-D_GNU_SOURCE) -Ibuild/inc/$(call VIEW_OF,$(1)) -I$(GEN) -MMD -MP -c -o $$@ $$<
+	$$(Q)$$(CC) $$(CFLAGS_ALL) $(call FLAGS_OF,$(1)) -Ibuild/inc/$(call VIEW_OF,$(1)) -I$(GEN) -MMD -MP -c -o $$@ $$<
 $(B)/lib$(1).a: $(call OBJ,$(1)) $(if $(filter proto,$(1)),$(GEN_O))
 	@mkdir -p $$(@D)
 	@rm -f $$@
@@ -307,12 +307,13 @@ UNIT := $(foreach d,unit node,$(patsubst %.c,$(B)/%,$(sort $(wildcard tests/$(d)
 CHECK_LIBS := $(shell pkg-config --libs check 2>/dev/null || echo -lcheck -lsubunit -lrt -lm)
 # These try every crash point or every field, which takes eight times as long with sanitizers. `make check` runs them in the release
 # build, and `make long-sim` with sanitizers.
-UNIT_SLOW := $(addprefix $(B)/tests/node/test_,disk_move journal_crash log_clean log_recovery log_torn log_txn request_limits)
+UNIT_SLOW := $(addprefix $(B)/tests/node/test_,disk_move journal_crash log_clean log_recovery log_torn log_txn request_limits) \
+             $(B)/tests/unit/test_group_snapshot
 # The other tests of a folder are links to one program (tests/unit/suite_main.h), except those that the linker wraps functions for.
 UNIT_APART := $(UNIT_SLOW) $(B)/tests/unit/test_io_system $(B)/tests/node/test_raft_store
 UNIT_SHARING = $(filter $(B)/tests/$1/%,$(filter-out $(UNIT_APART),$(UNIT)))
 # Optimizing their files would take longer than it saves.
-$(UNIT:=.o): private CFLAGS_ALL += -O0 -U_FORTIFY_SOURCE -DSUITE_SHARES_PROGRAM
+$(UNIT:=.o): private CFLAGS_ALL += -O0 -U_FORTIFY_SOURCE $(BY_CALLS) -DSUITE_SHARES_PROGRAM
 $(UNIT_APART): %: %.o
 $(B)/tests/unit/all: $(addsuffix .o,$(call UNIT_SHARING,unit))
 $(B)/tests/node/all: $(addsuffix .o,$(call UNIT_SHARING,node))

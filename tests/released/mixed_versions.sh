@@ -10,7 +10,7 @@ save_kept() {
 command -v python3 >/dev/null || skip_all "python3 is not installed"
 
 start_old_cluster 3 3 0
-start_clients
+start_clients --set linger.ms=25 # a request every 5 ms for a minute would make this the most expensive script of make check
 must "today's program makes a backup of the old cluster" save_kept
 swap_to new 0 1
 check_refused_for 2

@@ -36,9 +36,9 @@ is_assigned() { [[ $(grep rebalanced "$work/said.$1" | tail -n 1) == *"assigned:
 is_sharing() { is_assigned 0 && is_assigned 1; }
 rebalances() { cat "$work"/said.[01] | grep -c rebalanced; }
 
-start_clients() {
+start_clients() { # [OPTION OF THE PRODUCER]...
   local member
-  client_start "$bootstrap" stream --rate 500 --lines 2000
+  client_start "$bootstrap" stream --rate 500 --lines 2000 "$@"
   must "records stream" ask await-acks
   for member in 0 1; do
     kcat -E -u -b "$bootstrap" -G readers -X auto.offset.reset=earliest -X auto.commit.interval.ms=100 -X heartbeat.interval.ms=300 \

@@ -5,7 +5,7 @@
 cd "$work" || exit 1
 
 program() { printf '%s\n' '#!/usr/bin/env bash' "${@:2}" >"$1" && chmod +x "$1"; } # NAME LINE...
-run() { CI=${IN_CI-} "$root/tests/run.py" -o output.d --times times --skips skips "$@"; }
+run() { CI=${IN_CI-} "$root/tests/run.py" -o output.d --times seconds --skips skips "$@"; }
 verdict() { # ARGUMENT...: the last line, and the status
   local status=0
   run "$@" >said 2>&1 || status=$?
@@ -19,7 +19,7 @@ fails() { # NAME EXPECTED-SUM LINE...
 program good 'echo ok 1' 'echo "ok 2 - $1 $WORD"'
 same "passed tests are added up" "long: 4 passed, 0 failed, 0 skipped, status 0" "$(verdict --name long ./good 'WORD=b ./good a')"
 check "a program gets its variables and arguments" grep -x 'ok 2 - a b' output.d/WORD=b_._good_a.log
-check "its seconds are kept" grep -E '^ +[0-9.]+ +[0-9.]+ WORD=b ./good a$' times
+check "its seconds are kept" grep -E '^ +[0-9.]+ +[0-9.]+ WORD=b ./good a$' seconds
 same "no program at all is a failure" "0 passed, 0 failed, 0 skipped, status 1" "$(verdict)"
 same "so is one that is not there" "0 passed, 1 failed, 0 skipped, status 1" "$(verdict ./absent)"
 fails "a failed test, whatever the exit status" "1 passed, 1 failed, 0 skipped" 'echo ok' 'echo "not ok"'
@@ -55,7 +55,7 @@ program reader 'cat meeting'
 same "scripts run side by side" "2 passed, 0 failed, 0 skipped, status 0" "$(verdict -t 60 --cores 1 ./writer ./reader)"
 for name in short long; do program $name "echo $name >>order" 'echo ok'; done
 program timed '# alone' 'echo timed >>order' 'echo ok'
-printf '%s\n' '1.0 0.1 ./short' '9.0 0.1 ./long' '99.0 0.1 ./timed' >times
+printf '%s\n' '1.0 0.1 ./short' '9.0 0.1 ./long' '99.0 0.1 ./timed' >seconds
 must "one at a time" run --cores 1 --scripts-per-core 1 ./timed ./short ./long
 same "the longest goes first, and one that runs alone last" "long short timed" "$(xargs <order)"
 same "a program waits for its build" "2 passed, 0 failed, 0 skipped, status 0" "$(verdict --after 'cp good built' ./built)"
