@@ -5,7 +5,7 @@ A PROGRAM is a path, or one quoted word with variables before the path and argum
 $CK_TAP_LOG_FILE_NAME (libcheck does), or else on stdout. A program that exits with an error, runs out of time, reports nothing or
 breaks its own plan (`1..N`) counts as one more failed test. With CI=true, so does each skip that tests/skips.txt does not allow.
 
-The last line is `N passed, N failed, N skipped`. The exit status is 1 if a test failed or none ran.
+The last line is `N passed, N failed, N skipped`. The exit status is 1 if a test failed or none passed.
 """
 
 import argparse

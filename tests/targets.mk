@@ -5,6 +5,7 @@
 #   CHECK_RUN_ASAN   scripts that run build/asan/skiff, or what ASAN_NEEDS names
 #   CHECK_C          programs in $(B), which are built with sanitizers; CHECK_C_AGAIN runs some of them once more, in another way
 #   DEPLOY_RUN, COMPAT_RUN, CLIENTS_RUN    scripts of test-deploy, compat and compat-clients
+#   RELEASED_RUN, DEPLOY_RUN_RELEASED      scripts of check and test-deploy that run a released commit
 
 # Not $(MAKE) in the recipe itself: `make -n` would run the tests.
 BUILD = $(MAKE) --no-print-directory -j$(shell nproc)
@@ -26,11 +27,11 @@ check: ## install what is missing, build, run the tests: ten minutes on two core
 	@STORE_TOOLS=build/asan tests/run.py $(CHECK_RUN) \
 	  --after '$(BUILD) MODE=asan asan-servers' $(CHECK_RUN_ASAN) \
 	  --after '$(BUILD) MODE=release released-build' $(RELEASED_RUN) \
-	  --after '$(BUILD) MODE=release release-tests' $(SIM_RUN_RELEASE) $(UNIT_SLOW_RUN) \
+	  --after '$(BUILD) MODE=release release-tests' $(SIM_RUN_RELEASE) $(subst $(B)/,build/release/,$(UNIT_SLOW_RUN)) \
 	  --after '$(BUILD) MODE=asan check-build' $(call IN_ASAN,$(UNIT_QUICK) $(CHECK_C)) $(CHECK_C_AGAIN) $(SIM_RUN_ASAN)
 
 test: ## run the tests of the folders with changes, or of DIR=broker/log
-	@ASAN_SCRIPTS='$(CHECK_RUN_ASAN)' tests/folder.sh $(DIR)
+	@SCRIPTS="$(CHECK_RUN) $(RELEASED_RUN)" ASAN_SCRIPTS="$(CHECK_RUN_ASAN)" tests/folder.sh $(DIR)
 
 # The simulator has one thread, so the thread sanitizer can find nothing in tests/node.
 THREADED := $(patsubst $(B)/%,build/tsan/%,$(filter $(B)/tests/unit/%,$(UNIT)))
@@ -60,6 +61,6 @@ compat-all:
 	@MAKE='$(MAKE_COMMAND)' tests/nightly.sh compat compat-clients
 
 nightly: ## all long targets, one after the other
-	@MAKE='$(MAKE_COMMAND)' tests/nightly.sh $(LONG_TARGETS)
+	@MAKE='$(MAKE_COMMAND)' tests/nightly.sh $(LONG_TARGETS) $(if $(LIBRDKAFKA),check-librdkafka)
 
 .PHONY: test release-build release-tests asan-servers check-build threads-build $(INSTALLING_GOALS)

@@ -12,5 +12,6 @@ comma := ,
 CLIENTS ?= $(patsubst tests/compat/clients/%/run,%,$(sort $(wildcard tests/compat/clients/*/run)))
 CLIENT_LIST := $(subst $(comma), ,$(CLIENTS))
 CLIENTS_RUN += $(CLIENT_LIST:%='tests/compat/clients/matrix.sh --system skiff --only %')
-CLIENTS_RUN += $(foreach part,1 2 3,'tests/compat/clients/matrix.sh --system kafka --part $(part)/3') tests/compat/clients/report.py
+CLIENTS_RUN += $(foreach part,$(wordlist 1,$(words $(CLIENT_LIST)),1 2 3),'tests/compat/clients/matrix.sh --system kafka --part $(part)/3')
+CLIENTS_RUN += tests/compat/clients/report.py
 compat-clients: export COMPAT_CLIENTS := $(subst $() ,$(comma),$(CLIENT_LIST))

@@ -131,8 +131,7 @@ dump_log() {
   for log in "$work"/cluster/0/data/orders-[0-2]/0*index; do
     said=$(tool kafka-dump-log --index-sanity-check --files "$log")
     matches "dump-log checks ${log#"$work"/cluster/0/data/}" 'passed sanity check' "$said"
-    said=$(tool kafka-dump-log --verify-index-only --files "$log")
-    same "and its entries" 0 "$(grep -ciE 'mismatch|exception|error' <<<"$said")" || head -c 2000 <<<"$said"
+    check "and its entries" lacks '[Mm]ismatch|[Ee]xception|[Ee]rror|ERROR' tool kafka-dump-log --verify-index-only --files "$log"
   done
 }
 

@@ -119,7 +119,7 @@ class Report:
             print(f"FAILED  {text}")
         print(f"The programs ran for {seconds:.0f} s.")
         print(f"{name + ': ' if name else ''}{self.passed} passed, {self.failed} failed, {self.skipped} skipped")
-        return 0 if self.failed == 0 and self.passed + self.skipped > 0 else 1
+        return 0 if self.failed == 0 and self.passed > 0 else 1
 
 
 def print_result(program: Program, outcome: Outcome, tap: Tap) -> None:

@@ -18,7 +18,6 @@ PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 SECONDS_TO_CLEAN_UP = 20
 BUILD_LIMIT_SECONDS = 3600
 STOP_SIGNALS = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
-SIGNALS = {signal.SIGCHLD, *STOP_SIGNALS}
 
 
 @dataclass(frozen=True)
@@ -53,15 +52,15 @@ def start(program: Program, environment: dict[str, str], log: Path) -> int:
     )
 
 
-def wait_for(pid: int, seconds: float) -> int | None:
-    """The exit status, or None after `seconds` or a signal to stop. Orphans are reaped at once: tests wait for their pids to go."""
+def wait_for(pid: int, seconds: float, stop_signals: set[signal.Signals]) -> int | None:
+    """The exit status, or None after `seconds` or a stop signal. Orphans are reaped at once: tests wait for their pids to go."""
     deadline = time.monotonic() + seconds
     while True:
         while (ended := os.waitpid(-1, os.WNOHANG))[0]:
             if ended[0] == pid:
                 return os.waitstatus_to_exitcode(ended[1])
-        caught = signal.sigtimedwait(SIGNALS, max(0.0, deadline - time.monotonic()))
-        if caught is None or caught.si_signo in STOP_SIGNALS:
+        caught = signal.sigtimedwait({signal.SIGCHLD, *stop_signals}, max(0.0, deadline - time.monotonic()))
+        if caught is None or caught.si_signo in stop_signals:
             return None
 
 
@@ -90,15 +89,15 @@ def run_to_end(program: Program, limit: int, log: Path, tap: Path) -> tuple[int,
         pid = start(program, environment_of(program, limit, tap), log)
     except OSError as error:
         return 127, f"cannot be started: {error.strerror}"
-    if (status := wait_for(pid, limit)) is not None:
+    if (status := wait_for(pid, limit, STOP_SIGNALS)) is not None:
         return status, ""
     os.killpg(pid, signal.SIGTERM)
-    wait_for(pid, SECONDS_TO_CLEAN_UP)
+    wait_for(pid, SECONDS_TO_CLEAN_UP, set())  # ^C comes twice: from the terminal, and from the runner
     return -signal.SIGTERM, f"ended by the time limit of {limit} s"
 
 
 def supervise(program: Program, limit: int, output: Path, answer: Connection) -> None:
-    signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
+    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD, *STOP_SIGNALS})
     libc = ctypes.CDLL(None)
     libc.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     libc.prctl(PR_SET_PDEATHSIG, int(signal.SIGTERM), 0, 0, 0)

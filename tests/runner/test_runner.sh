@@ -36,11 +36,21 @@ program untidy 'setsid tail -f /dev/null & echo $! >left' 'echo ok'
 must "a program leaves a process behind" run ./untidy
 check "which is ended" test ! -e "/proc/$(<left)"
 
+mkfifo began stopping may-clean
+program tidy 'trap "echo >stopping; cat may-clean; touch cleaned; exit" TERM' 'echo $PPID >began' 'tail -f /dev/null & wait'
+run ./tidy >said &
+read -r supervisor <began
+kill -TERM "$supervisor" && read -r <stopping && kill -TERM "$supervisor"
+timeout 10 sh -c 'echo >may-clean'
+wait $!
+check "a second signal to stop does not cut a program's cleanup short" test -e cleaned
+
 # ---- skips -----------------------------------------------------------------------------------------------------------
 program skipping 'echo ok' 'echo "ok - a # SKIP no kernel module"'
 program skipped 'echo "1..0 # SKIP no tool"'
 echo './skipping | no kernel module | CI cannot load one' >skips
 same "outside CI any skip passes" "1 passed, 0 failed, 2 skipped, status 0" "$(verdict ./skipping ./skipped)"
+same "but a run that only skips has proved nothing" "0 passed, 0 failed, 1 skipped, status 1" "$(verdict ./skipped)"
 same "in CI one that is on the list" "1 passed, 0 failed, 1 skipped, status 0" "$(IN_CI=true verdict ./skipping)"
 same "and no other" "0 passed, 1 failed, 0 skipped, status 1" "$(IN_CI=true verdict ./skipped)"
 echo './skipped | no kernel module | CI cannot load one' >skips
