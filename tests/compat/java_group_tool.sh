@@ -140,7 +140,8 @@ looking() {
   looks_alike "--describe --all-groups" --describe --all-groups --offsets
   looks_alike "--members" --describe --group live --members
   looks_alike "--members --verbose" --describe --group live --members --verbose
-  looks_alike "--members of none" --describe --group readers --members
+  prints_nothing "--members of none: no row from Kafka's tool" rows_of theirs --describe --group readers --members
+  prints_nothing "--members of none: none from ours" rows_of ours --describe --group readers --members
   same "--state" "$(rows_of theirs --describe --group live --state)" "$(rows_of ours --describe --group live --state)"
   alike "a reset of a live group" --reset-offsets --group live --topic events --to-earliest --execute
   alike "deletion of a live group" --delete --group live

@@ -11,7 +11,7 @@ config=$3
 data=$(sed -n 's/^log\.dirs=//p' "$config")
 cluster_id=${KAFKA_CLUSTER_ID:-c2tpZmYtdGVzdHMta2Fma2}
 if [[ ! -e ${data%%,*}/meta.properties ]] && grep -q '^process.roles=' "$config"; then # a broker with ZooKeeper needs none
-  kafka_java -Xshare:auto -XX:TieredStopAtLevel=1 kafka.tools.StorageTool format -t "$cluster_id" -c "$config"
+  kafka_java -Xshare:auto -XX:TieredStopAtLevel=1 kafka.tools.StorageTool format --cluster-id="$cluster_id" -c "$config"
 fi
 [[ $1 == server ]] || exit 0
 exec java -Xmx1G -Xms1G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 \
