@@ -47,7 +47,13 @@ while read -r test; do
   case $test in
     tests/integration/test_verdict.c) asan+=(build/asan/test_verdict) && programs+=(build/asan/test_verdict) ;;
     tests/sim/main.c) release+=(build/release/sim) && programs+=("build/release/sim --runs 60") ;;
-    *.c) asan+=("build/asan/${test%.c}") && programs+=("build/asan/${test%.c}") ;;
+    *.c)
+      if [[ $test == *_sim.c && $test != */test_* || "${SLOW_PROGRAMS-} " == *"/${test%.c} "* ]]; then
+        release+=("build/release/${test%.c}") && programs+=("build/release/${test%.c}")
+      else
+        asan+=("build/asan/${test%.c}") && programs+=("build/asan/${test%.c}")
+      fi
+      ;;
     *.transcript) release+=(release-build) && programs+=("tests/compat/tutorial/run.py ${test##*/}") ;;
     *) release+=(release-build) && programs+=("$test") ;;
   esac
