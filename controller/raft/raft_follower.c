@@ -244,6 +244,7 @@ void raft_learner_hear(struct raft *raft, const struct raft_message *message)
     bool is_fresh = is_asking && raft->now_us - raft->state.learner.asked_us < raft->config.heartbeat_us;
     if (is_asking && (is_fresh || !is_refused_by_leader(raft, message))) return;
     raft_become_follower(raft, message->term, leader); /* takes the term; a learner stays one */
+    raft->is_leader_connected = raft_member_equal(message->from, leader) || MUTANT("leader_alive_by_hearsay");
     raft->state.learner.probe_delay_us = RAFT_FIRST_PROBE_US;
     raft_learner_follow(raft);
 }

@@ -331,10 +331,13 @@ static void try_transfer(struct raft *raft)
     }
 }
 
-/* The last place where the log of a peer that gives this hint may agree with ours. */
+/* The last place where the log of a peer that gives this hint may agree with ours. If it is before our log, the peer needs the snapshot. */
 static int64_t index_to_retry(const struct raft *raft, int64_t hint_index, int64_t hint_term)
 {
-    return hint_index < raft->log.base_index ? max_i64(hint_index, 0) : raft_log_last_with_term(&raft->log, hint_index, hint_term);
+    if (hint_index < raft->log.base_index) return max_i64(hint_index, 0);
+    int64_t index = raft_log_last_with_term(&raft->log, hint_index, hint_term), term = 0;
+    bool differs_at_base = raft_log_term(&raft->log, index, &term) && term > hint_term && !MUTANT("retry_at_other_base");
+    return differs_at_base ? max_i64(index - 1, 0) : index;
 }
 
 /* The peer has everything up to `index`; or, rejected, it refused what follows `index` and gave a hint. */

@@ -18,7 +18,8 @@ static struct raft_message make_probe(const struct raft *raft, enum raft_message
 {
     struct raft_message message = raft_message_make(raft, type, to);
     const struct raft_membership *membership = raft_membership_now(raft);
-    message.probe.leader = raft->leader;
+    /* Learners that passed on what they were told would keep a dead leader alive for each other. */
+    message.probe.leader = raft->role == RAFT_LEARNER && !raft->is_leader_connected ? RAFT_NO_MEMBER : raft->leader;
     message.probe.proposed_cluster_id = raft->config.proposed_cluster_id;
     message.probe.is_born = raft->role != RAFT_UNBORN;
     if (!message.probe.is_born) {

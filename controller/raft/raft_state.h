@@ -116,7 +116,7 @@ struct raft {
     /* What is known of the leader of hard.term. */
     struct raft_member leader;
     int64_t leader_contact_us; /* when it was last heard of */
-    bool is_leader_connected;
+    bool is_leader_connected;  /* the leader itself was heard, and its connection has not broken since */
     int32_t rank; /* this node's place in the succession: 0 campaigns first */
     /* True after a leader addressed another directory id under our node id: our disk was replaced, or is an old copy. We must not vote
      * then, though our own log may still name us as a voter. That part of our log was never committed. Also true after another node told us
