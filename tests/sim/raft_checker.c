@@ -13,8 +13,9 @@ struct seen_entry {
     int64_t term;
     uint64_t write;
     const struct buf *bytes;
-    uint64_t chain;  /* hash of everything up to here */
-    uint64_t digest; /* the same over what the owner is given */
+    uint64_t chain;      /* hash of everything up to here */
+    uint64_t digest;     /* the same over what the owner is given */
+    int64_t commit_term; /* only in the committed log: the term of the first node that knew it to be committed */
 };
 
 #define HARD_STATES_MAX 64 /* terms that pass while one write is on its way to a disk */
@@ -340,7 +341,9 @@ static void see_new_leader(struct raft_checker *checker, int n, const struct raf
     const void *both[2] = {checker, raft};
     if (raft_quorum_tally(raft_membership_now(raft), durable_vote_of, both) != RAFT_TALLY_WON)
         violate(checker, "R-VOTE: node %d leads term %" PRId64 " without a majority of durable votes", n, term);
+    /* A candidate may count its votes after a later term has committed entries. It can commit nothing, and need not have those (5.4.3). */
     int64_t committed = checker->committed_index;
+    while (committed > 0 && checker->committed[committed].commit_term > term) committed--;
     const struct seen_node *node = &checker->nodes[n];
     bool is_complete = committed == 0 ||
                        (committed <= node->last_index && node->log[committed].chain == checker->committed[committed].chain) ||
@@ -410,6 +413,7 @@ static void see_commit(struct raft_checker *checker, int n, const struct raft *r
             checker->committed = mem_realloc(checker->committed, (size_t)checker->committed_capacity, sizeof *checker->committed);
         }
         checker->committed[index] = node->log[index];
+        checker->committed[index].commit_term = raft->hard.term;
         checker->committed_index = index;
     }
     node->commit_index = raft->commit_index;

@@ -7,7 +7,7 @@
  *     R-EPOCH    a durable term never decreases, not across a restart either
  *     R-APPEND   a leader never changes what is in its log
  *     R-MATCH    two logs with the same (index, term) are the same up to there
- *     R-COMPLETE a new leader has everything that was ever committed
+ *     R-COMPLETE a new leader has everything that was committed in earlier terms
  *     R-OLDTERM  a leader commits only up to an entry of its own term
  *     R-HW       what a leader commits is durable on a majority of each voter set
  *     R-CONF     voters change through a joint membership, one change at a time, after a commit of the leader's own term
