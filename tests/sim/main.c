@@ -34,7 +34,7 @@ static void run_one(uint64_t seed, struct seed_result *result)
     /* Each kind of fault that the seeds may draw must happen. FAULT_USURP and those behind it need the clients of other simulators. */
     for (int fault = 0; fault < FAULT_USURP && !options.is_calm; fault++) {
         if (options.faults && !(options.faults & FAULT_BIT(fault))) continue;
-        /* Among all the others, these two come up only once or twice in 200 seeds. */
+        /* Among all the others, these two come up only once or twice in 200 seeds. `make long-sim` has a run that draws them. */
         const bool is_rare = !options.faults && (fault == FAULT_RESTORE || fault == FAULT_UNCLEAN);
         seed_add_count(result, (struct seed_count){fault_name((enum fault)fault), run.faults[fault], .runs_min = is_rare ? 0 : RUNS});
     }

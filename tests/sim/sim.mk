@@ -36,5 +36,5 @@ long-sim: ## many seeds of each simulator; each mark must be reached (LONG_SIM_T
 	@mkdir -p build/long-sim && : >$(LONG_SIM_MARKS)
 	@MUTANT= SIM_MARKS=$(CURDIR)/$(LONG_SIM_MARKS) tests/run.py --name long-sim -t $$((3600 * $(LONG_SIM_TIMES))) -o build/long-sim \
 	  $(call LONG_SIM_RUNS,asan,1,$(LONG_SIM_ASAN)) $(call LONG_SIM_RUNS,mutants,100001,$(LONG_SIM_FAST)) $(LONG_SIM_TESTS) \
-	  $(call IN_ASAN,$(UNIT_SLOW_RUN)) 'tests/sim/marks.py $(LONG_SIM_MARKS)'
+	  'build/mutants/sim --faults restore,unclean,kill' $(call IN_ASAN,$(UNIT_SLOW_RUN)) 'tests/sim/marks.py $(LONG_SIM_MARKS)'
 .PHONY: long-sim

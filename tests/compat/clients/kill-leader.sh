@@ -39,7 +39,7 @@ is_whole() { # TOPIC [PARTITION]
     { seen = 1; replicas = $3; isr = $4; if ($2 == "leader=-1" || gsub(",", "", replicas) != gsub(",", "", isr)) bad = 1 }
     END { exit bad || !seen }'
 }
-has_no_topic() { [[ -z $(describe "$1") ]]; }
+has_no_topic() { "$probe" brokers "$(cluster bootstrap | cut -d, -f1)" >/dev/null 2>&1 && [[ -z $(describe "$1") ]]; }
 is_settled() { has_no_topic __consumer_offsets || is_whole __consumer_offsets; }
 
 revive
