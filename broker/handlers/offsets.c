@@ -39,7 +39,7 @@ refuse_offsets_topic(struct call *call, const struct offset_fetch_request_groups
     return to;
 }
 
-/* Drops offsets that were committed to an earlier topic of the same name. */
+/* Drops offsets that were committed to a deleted topic, whether or not another one has its name now. */
 static void keep_own(struct offset_fetch_response_groups_topics *topic, const struct uuid *committed_to)
 {
     int32_t kept = 0;
@@ -60,10 +60,8 @@ static void keep_existing(struct call *call, const struct group_request *request
         committed_to += topic.partitions_count;
         if (!now && call->api_version >= TOPIC_IDS_FROM) continue;
         if (!access_would_allow(&call->access, ACL_DESCRIBE, ACL_TOPIC, topic.name)) continue;
-        if (now) {
-            topic.topic_id = now->id;
-            keep_own(&topic, ids);
-        }
+        topic.topic_id = now ? now->id : UUID_ZERO;
+        keep_own(&topic, ids);
         if (topic.partitions_count > 0) group->topics[kept++] = topic;
     }
     group->topics_count = kept;

@@ -521,12 +521,14 @@ START_TEST(g_offmon_offsets_of_a_topic_that_was_deleted_behind_the_coordinator_d
     sim_run_for(f->sim, 15 * SIM_SECOND);
     fixture_connect_to(f, (coordinator + 1) % 3);
     ck_assert_int_eq(delete_topic(f), KAFKA_NONE);
-    ck_assert_int_eq(fixture_create_topic(f, TOPIC, 1), 0);
     sim_node_start(f->nodes[coordinator].host.node);
     sim_run_for(f->sim, 5 * SIM_SECOND);
     ck_assert_int_eq(find(f, coordinator), coordinator);
     for (int tries = 0; tries < 100 && offset == -2; tries++, sim_run_for(f->sim, 20 * SIM_MS)) offset = fetch_offset(f, &error);
-    ck_assert_int_eq(offset, -1);
+    for (int16_t version = 2; version <= 10; version++) ck_assert_int_eq(fetch_all(f, version, &offset), 0);
+    ck_assert_int_eq(fixture_create_topic(f, TOPIC, 1), 0);
+    ck_assert_int_eq(find(f, coordinator), coordinator);
+    ck_assert_int_eq(fetch_offset(f, &error), -1);
     for (int16_t version = 2; version <= 10; version++) ck_assert_int_eq(fetch_all(f, version, &offset), 0);
     ck_assert_int_eq(commit(f, 1), KAFKA_NONE);
     ck_assert_int_eq(fetch_offset(f, &error), 1);
