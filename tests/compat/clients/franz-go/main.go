@@ -124,11 +124,17 @@ func (l *library) Consume(ctx context.Context, topic string, partitions []int32,
 	}
 }
 
+// OffsetAt asks with a client of its own: franz-go tries a Metadata request four times, and one that knew a dead broker may spend them all.
 func (l *library) OffsetAt(ctx context.Context, topic string, partition int32, at int64) (int64, error) {
-	if at == driver.Earliest {
-		return offsetOf(topic, partition)(l.admin.ListStartOffsets(ctx, topic))
+	admin, err := kadm.NewOptClient(l.seeds)
+	if err != nil {
+		return 0, err
 	}
-	return offsetOf(topic, partition)(l.admin.ListEndOffsets(ctx, topic))
+	defer admin.Close()
+	if at == driver.Earliest {
+		return offsetOf(topic, partition)(admin.ListStartOffsets(ctx, topic))
+	}
+	return offsetOf(topic, partition)(admin.ListEndOffsets(ctx, topic))
 }
 
 func (l *library) OffsetAfter(ctx context.Context, topic string, partition int32, at time.Time) (int64, error) {
