@@ -144,8 +144,9 @@ class Queue(contextlib.ExitStack):
 def accept(queue):
     queue.create()
     queue.write(10)
-    first, second = queue.member(), queue.member()
+    first = queue.member()
     first.take()
+    second = queue.member()  # only now: franz-go fetches before its first poll, and could take all ten
     wait_for("a second member gets nothing while the first holds records", second.poll, lambda: queue.write(10))
     found = second.settle() + first.settle() + queue.work_off(first, second)
     same("the deliveries", queue.first_deliveries(), sorted(found))
