@@ -54,11 +54,11 @@ compat compat-clients: export KAFKA_NODE_OPTS := -XX:TieredStopAtLevel=1
 compat: ## long: Kafka's own tools and tests, the same requests to both, migration (Java and Maven)
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 2400 --scripts-per-core 2 $(COMPAT_RUN)
-compat-clients: ## long: clients of many kinds on Skiff and on Kafka (CLIENTS=NAME,... chooses some)
+compat-clients: ## long: all clients on Skiff, three on Kafka too (CLIENTS=NAME,...: these on both)
 	@$(call PREPARE,long)
-	@tests/run.py --name $@ -t 2400 --scripts-per-core 2 $(CLIENTS_RUN)
+	@tests/run.py --name $@ -t 7200 --scripts-per-core 2 $(CLIENTS_RUN)
 compat-all:
-	@MAKE='$(MAKE_COMMAND)' tests/nightly.sh compat compat-clients
+	@MAKE='$(MAKE_COMMAND)' CLIENTS='$(ALL_CLIENTS)' tests/nightly.sh compat compat-clients
 
 nightly: ## all long targets, one after the other
 	@MAKE='$(MAKE_COMMAND)' tests/nightly.sh $(LONG_TARGETS) $(if $(LIBRDKAFKA),check-librdkafka)

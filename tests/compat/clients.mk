@@ -9,9 +9,13 @@ CHECK_RUN += tests/compat/clients/test_run_limited.sh tests/compat/clients/fast_
 
 # Each client gets a cluster of Skiff of its own. Those of Apache Kafka take long to start, so clients share them.
 comma := ,
-CLIENTS ?= $(patsubst tests/compat/clients/%/run,%,$(sort $(wildcard tests/compat/clients/*/run)))
+ALL_CLIENTS := $(patsubst tests/compat/clients/%/run,%,$(sort $(wildcard tests/compat/clients/*/run)))
+CLIENTS ?= $(ALL_CLIENTS)
 CLIENT_LIST := $(subst $(comma), ,$(CLIENTS))
 CLIENTS_RUN += $(CLIENT_LIST:%='tests/compat/clients/matrix.sh --system skiff --only %')
-CLIENTS_RUN += $(foreach part,$(wordlist 1,$(words $(CLIENT_LIST)),1 2 3),'tests/compat/clients/matrix.sh --system kafka --part $(part)/3')
+# All clients take more than half an hour on Kafka, where only a change of a client or a case can change a result. So by default Kafka gets
+# the oldest, the newest and the most used one, or those that were named.
+KAFKA_LIST := $(if $(filter file,$(origin CLIENTS)),java-2.1 java-4 librdkafka,$(CLIENT_LIST))
+KAFKA_PARTS := $(if $(word 4,$(KAFKA_LIST)),1/2 2/2,1/1)
+CLIENTS_RUN += $(KAFKA_PARTS:%='tests/compat/clients/matrix.sh --system kafka --only $(subst $() ,$(comma),$(KAFKA_LIST)) --part %')
 CLIENTS_RUN += tests/compat/clients/report.py
-compat-clients: export COMPAT_CLIENTS := $(subst $() ,$(comma),$(CLIENT_LIST))

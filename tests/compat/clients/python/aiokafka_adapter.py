@@ -13,7 +13,7 @@ from aiokafka.coordinator.assignors.range import RangePartitionAssignor
 from aiokafka.partitioner import murmur2
 from aiokafka.structs import OffsetAndMetadata
 
-from kit import Message, Record, bootstrap, expect, expect_error, name, same, wait_for
+from kit import Message, Record, becomes, bootstrap, expect, expect_error, name, same
 
 HAS_COOPERATIVE = False
 HAS_STATIC = True
@@ -213,11 +213,6 @@ def source(group, topic):
 
 def refused(what, expected, call):
     expect_error(what, expected, call, error_name)
-
-
-def becomes(what, expected, ask):
-    """The node that is asked may hear of a change after the one that made it."""
-    wait_for(lambda: f"{what}: expected {expected!r}, found {ask()!r}", lambda: ask() == expected, lambda: None)
 
 
 def admin_topics(client, topic):

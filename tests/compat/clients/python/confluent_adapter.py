@@ -6,7 +6,7 @@ import zlib
 import confluent_kafka as ck
 from confluent_kafka import admin
 
-from kit import Message, bootstrap, expect, expect_error, name, same
+from kit import Message, becomes, bootstrap, expect, expect_error, name, same
 
 HAS_COOPERATIVE = True
 HAS_STATIC = True
@@ -219,7 +219,7 @@ def admin_topics(client, topic):
     refused("a name that is not allowed", "TOPIC_EXCEPTION", client.create_topics([new("a b", 1, 1)]))
     same("retention.ms", "86400000", config_of(client, topic, "retention.ms"))
     alter_config(client, topic, "retention.ms", "3600000")
-    same("retention.ms", "3600000", config_of(client, topic, "retention.ms"))
+    becomes("retention.ms", "3600000", lambda: config_of(client, topic, "retention.ms"))
     expect_error("a wrong value", "INVALID_CONFIG", lambda: alter_config(client, topic, "retention.ms", "soon"), error_name)
     client.create_partitions([admin.NewPartitions(topic, 5)])[topic].result(WAIT_S)
     refused("fewer partitions", "INVALID_PARTITIONS", client.create_partitions([admin.NewPartitions(topic, 2)]))

@@ -10,7 +10,7 @@ from kafka.coordinator.assignors.range import RangePartitionAssignor
 from kafka.partitioner.default import murmur2
 from kafka.structs import OffsetAndMetadata, TopicPartition
 
-from kit import Message, Skip, bootstrap, expect, expect_error, name, same
+from kit import Message, Skip, becomes, bootstrap, expect, expect_error, name, same
 
 HAS_COOPERATIVE = True
 HAS_STATIC = True
@@ -183,7 +183,7 @@ def admin_topics(client, topic):
     refused("a name that is not allowed", "InvalidTopicError", lambda: client.create_topics(["a b"]))
     same("retention.ms", "86400000", config_of(client, topic, "retention.ms"))
     client.alter_configs([ConfigResource("topic", topic, {"retention.ms": "3600000"})])
-    same("retention.ms", "3600000", config_of(client, topic, "retention.ms"))
+    becomes("retention.ms", "3600000", lambda: config_of(client, topic, "retention.ms"))
     client.create_partitions({topic: 5})
     refused("fewer partitions", "InvalidPartitionsError", lambda: client.create_partitions({topic: 2}))
     described = client.describe_topics([topic])[0]["partitions"]

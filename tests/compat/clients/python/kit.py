@@ -56,6 +56,11 @@ def wait_for(what, condition, step):
         step()
 
 
+def becomes(what, expected, ask):
+    """The node that is asked may hear of a change after the one that made it."""
+    wait_for(lambda: f"{what}: expected {expected!r}, found {ask()!r}", lambda: ask() == expected, lambda: None)
+
+
 def expect_error(what, expected, call, error_name):
     """call() must raise an error of this name."""
     try:
