@@ -21,6 +21,7 @@
 /* clang-format off */
 #define CRYPTO_FUNCTIONS(F) \
     F(BN_bin2bn) F(BN_free) F(CRYPTO_memcmp) F(ECDSA_SIG_free) F(ECDSA_SIG_new) F(ECDSA_SIG_set0) F(ERR_clear_error) F(EVP_Digest) \
+    F(EVP_DigestFinal_ex) F(EVP_DigestInit_ex) F(EVP_DigestUpdate) \
     F(EVP_DigestVerify) F(EVP_DigestVerifyInit) F(EVP_MD_CTX_free) F(EVP_MD_CTX_new) F(EVP_PKEY_CTX_free) F(EVP_PKEY_CTX_new_from_name) \
     F(EVP_PKEY_CTX_set_rsa_padding) F(EVP_PKEY_CTX_set_rsa_pss_saltlen) F(EVP_PKEY_free) F(EVP_PKEY_fromdata) F(EVP_PKEY_fromdata_init) \
     F(EVP_md5) F(EVP_sha256) F(EVP_sha384) F(EVP_sha512) F(HMAC) F(OPENSSL_init_crypto) \
@@ -72,6 +73,20 @@ struct digest crypto_md5(struct slice bytes)
     unsigned size = 0;
     if (libcrypto()->EVP_Digest(bytes.p, bytes.n, digest.bytes, &size, libcrypto()->EVP_md5(), NULL)) digest.size = size;
     libcrypto()->ERR_clear_error();
+    return digest;
+}
+
+struct digest crypto_md5_of_pieces(struct slice (*next)(void *context), void *context)
+{
+    const struct libcrypto *lib = libcrypto();
+    struct digest digest = {0};
+    unsigned size = 0;
+    EVP_MD_CTX *state = lib->EVP_MD_CTX_new();
+    bool ok = state && lib->EVP_DigestInit_ex(state, lib->EVP_md5(), NULL);
+    for (struct slice piece; ok && (piece = next(context)).n > 0;) ok = lib->EVP_DigestUpdate(state, piece.p, piece.n);
+    if (ok && lib->EVP_DigestFinal_ex(state, digest.bytes, &size)) digest.size = size;
+    lib->EVP_MD_CTX_free(state);
+    lib->ERR_clear_error();
     return digest;
 }
 

@@ -22,6 +22,8 @@ NODISCARD bool crypto_load(void);
 struct digest crypto_hash(enum digest_type type, struct slice bytes);
 /* Only for names that other programs make this way. Size 0: this OpenSSL forbids MD5. */
 struct digest crypto_md5(struct slice bytes);
+/* The same of all that next() gives, until that is empty. */
+struct digest crypto_md5_of_pieces(struct slice (*next)(void *context), void *context);
 struct digest crypto_hmac(enum digest_type type, struct slice key, struct slice bytes);
 struct digest crypto_pbkdf2(enum digest_type type, struct slice password, struct slice salt, int32_t iterations);
 /* The only way to compare secrets. The time tells nothing of where they differ. */

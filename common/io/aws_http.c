@@ -51,7 +51,7 @@ static void begin_aws_answer(struct aws_exchange *exchange, int64_t status)
     exchange->status = (long)status;
     exchange->length = exchange->range_first = exchange->range_total = exchange->date_s = -1;
     exchange->is_chunked = exchange->has_etag = false;
-    exchange->bucket_region[0] = 0;
+    exchange->bucket_region[0] = exchange->crc32c[0] = 0;
 }
 
 static void note_aws_header(struct aws_exchange *exchange, struct slice name, struct slice value)
@@ -66,6 +66,8 @@ static void note_aws_header(struct aws_exchange *exchange, struct slice name, st
         exchange->range_total = number_or_none(text_between(value, '/', ' '));
     } else if (is_same_word(name, "x-amz-bucket-region")) {
         (void)snprintf(exchange->bucket_region, sizeof exchange->bucket_region, "%.*s", SLICE_ARG(value));
+    } else if (is_same_word(name, "x-amz-checksum-crc32c")) {
+        (void)snprintf(exchange->crc32c, sizeof exchange->crc32c, "%.*s", SLICE_ARG(value));
     } else if (is_same_word(name, "etag")) {
         exchange->has_etag = true;
     } else if (is_same_word(name, "date")) {

@@ -84,6 +84,7 @@ struct aws_exchange {
     int64_t length, range_first, range_total, date_s;
     bool is_chunked, has_etag;
     char bucket_region[32];
+    char crc32c[16];      /* x-amz-checksum-crc32c */
     struct writer answer; /* the caller frees it */
     enum err err;         /* of a callback */
 };

@@ -39,7 +39,7 @@ static const char *sign_in_scope(struct arena *arena, const char *secret, const 
     return digest_in_hex(arena, crypto_hmac(DIGEST_SHA256, digest_slice(&key), slice_str(text)));
 }
 
-/* A PUT's body is not hashed, which would cost more than all the rest. Its CRC is in a header, and so is signed. */
+/* A PUT's body is not hashed, which would cost more than all the rest. Its checksum is in a header, and so is signed. */
 static void sign_s3_request(struct s3_request *request, const char *path, const struct aws_credentials *credentials)
 {
     struct aws_exchange *exchange = &request->exchange;
@@ -105,7 +105,8 @@ static const char *advise_on_refusal(struct s3_request *request, const char *fro
         return AWS_FORMAT(arena, "Set this machine's clock, which is %jd s %s the store's. ", imaxabs(ahead_s),
                           ahead_s < 0 ? "behind" : "ahead of");
     if (is_about_credentials(request->code)) return AWS_FORMAT(arena, "Check the credentials from %s. ", from);
-    if (exchange->status == 403) return AWS_FORMAT(arena, "The credentials from %s need %s. ", from, RIGHTS[exchange->task->call.verb]);
+    if (exchange->status == 403 && (!*request->code || strcmp(request->code, "AccessDenied") == 0))
+        return AWS_FORMAT(arena, "The credentials from %s need %s. ", from, RIGHTS[exchange->task->call.verb]);
     return exchange->status < 400 || !*request->code ? "Check the endpoint and the region. " : "";
 }
 

@@ -217,6 +217,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def serve_put(self, path, fault):
         expected, crc = self.server.checks_crc and self.headers.get("x-amz-checksum-crc32c"), Crc32c()
+        expected_md5, md5 = self.headers.get("content-md5"), hashlib.md5()
         with tempfile.NamedTemporaryFile(prefix=DRAFT, dir=self.server.folder, delete=False) as draft:
             try:
                 for piece in self.pieces():
@@ -224,6 +225,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
                     draft.write(piece)
                     if expected:
                         crc.update(piece)
+                    if expected_md5:
+                        md5.update(piece)
+                if expected_md5 and base64.b64encode(md5.digest()).decode() != expected_md5:
+                    raise Refusal(400, "BadDigest", "The body does not have its MD5.")
                 if expected and crc.text() != expected:
                     raise Refusal(400, "BadDigest", "The body does not have its CRC32C.")
                 draft.flush()
@@ -235,7 +240,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             finally:
                 with contextlib.suppress(FileNotFoundError):
                     os.unlink(draft.name)
-        self.answer(200, headers={"ETag": f'"{random.getrandbits(128):032x}"'})
+        echo = {"x-amz-checksum-crc32c": expected} if expected else {}
+        self.answer(200, headers={"ETag": f'"{random.getrandbits(128):032x}"', **echo})
 
     def serve_get(self, path, _):
         try:
@@ -342,7 +348,7 @@ def main():
     parser.add_argument("--key")
     parser.add_argument("--tls", help="a file with the key and the certificate")
     parser.add_argument("--port", type=int, default=0)
-    parser.add_argument("--no-crc", action="store_true", help="do not check PUTs, which is faster")
+    parser.add_argument("--no-crc", action="store_true", help="ignore the CRC of PUTs, as many stores do; it is faster, too")
     options = parser.parse_args()
     server = Server(options.folder, options.bucket, options.tls, options.port)
     server.checks_crc = not options.no_crc

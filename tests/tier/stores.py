@@ -149,6 +149,18 @@ def test_a_wrong_body_is_not_completed_even_if_the_server_would_take_it(kit):
         store.expect("get k", "NOT_FOUND")
 
 
+def test_a_store_that_ignores_the_crc_keeps_no_damaged_upload(kit):
+    s3 = kit.s3()
+    s3.checks_crc = False
+    store = kit.store_at(s3.endpoint)
+    s3.fail(mode="wrong_bytes", verbs="PUT", count=1)
+    store.expect("put k 0123456789", "OK")
+    store.expect("get k", "OK 0123456789$")
+    s3.fail(mode="wrong_bytes", verbs="PUT", count=1)
+    store.expect("put other 0123456789", "IO .*BadDigest")
+    store.expect("get other", "NOT_FOUND")
+
+
 def test_a_refusal_says_what_to_do(kit):
     s3 = kit.s3()
     other = kit.store_at(s3.endpoint, url="s3://other")
@@ -160,6 +172,9 @@ def test_a_refusal_says_what_to_do(kit):
     s3.fail(mode="error", status=403, code="AccessDenied")
     store.expect(f"upload k {kit.write('body', 'x' * (3 << 20))}", r"DENIED .*need s3:PutObject.*\(PUT s3://skiff/p/k\)")
     store.expect("get k", "DENIED .*need s3:GetObject and s3:ListBucket")
+    archive = kit.s3()
+    archive.fail(mode="error", status=403, code="InvalidObjectState")
+    kit.store_at(archive.endpoint).expect("get k", r"DENIED \S+ answers 403 InvalidObjectState")
     s3.clock_ahead_s = 3650
     store.expect("list", r"DENIED Set this machine's clock, which is 36\d\d s behind")
     with socket.socket() as closed:
