@@ -30,7 +30,8 @@ static const struct problem_kind DISK_FAILED = {"SkiffDiskFailed", "critical",
                                                 "Read the error in the node's log, mend or replace the disk, and restart the node."};
 static const struct problem_kind DISK_FULL = {
     "SkiffDiskFull", "critical",
-    "Enlarge the file system, or lower `retention.bytes` of a large topic, which deletes its oldest records. Do not delete files by hand."};
+    "Enlarge the file system, or lower `retention.bytes` of a large topic, which deletes its oldest whole segments; 0 deletes all its "
+    "records. Do not delete files by hand."};
 static const struct problem_kind NODE_DOWN = {
     "SkiffNodeDown", "warning", "Read in its log why it ended, and start it. If it runs, check its address with `skiff doctor`."};
 static const struct problem_kind FENCED = {
@@ -41,6 +42,9 @@ static const struct problem_kind UNDER_REPLICATED = {
 static const struct problem_kind DAMAGED = {
     "SkiffReplicaDamaged", "critical",
     "The node's log names the partition. If a broker with another replica is down, start it: the repair follows."};
+static const struct problem_kind SET_ASIDE = {
+    "SkiffRecordsSetAside", "critical",
+    "The node's log names the directories. Print their records with `skiff dump-log`, send those that count again, and remove them."};
 static const struct problem_kind TRANSACTION_HANGS = {
     "SkiffTransactionHangs", "critical",
     "The node's log names the partition. Bring back the replicas of `__transaction_state`, or see `skiff transactions find-hanging`."};
@@ -155,6 +159,9 @@ static void put_shortages(struct json *json, const struct view_node *node, const
         put_problem(json, &OUT_OF_FILES, "Node %d uses %lld of its %lld file descriptors.", node->id, files, files_max);
     if (vitals->skiff_damaged_replicas > 0)
         put_problem(json, &DAMAGED, "Replicas on node %d with damaged records: %d.", node->id, vitals->skiff_damaged_replicas);
+    if (vitals->skiff_set_aside_logs > 0)
+        put_problem(json, &SET_ASIDE, "Directories on node %d with records that their partition has lost: %d.", node->id,
+                    vitals->skiff_set_aside_logs);
     if (vitals->skiff_stuck_transactions > 0)
         put_problem(json, &TRANSACTION_HANGS, "Transactions on node %d that do not end: %d.", node->id, vitals->skiff_stuck_transactions);
     if (vitals->skiff_store_failing_seconds >= STORE_FAILING_S)

@@ -97,6 +97,21 @@ static void examine_disks(struct exam *exam, int32_t node, const struct api_vers
     }
 }
 
+static void examine_records(struct exam *exam, int32_t id, const struct api_versions_response *facts)
+{
+    if (facts->skiff_set_aside_logs > 0)
+        exam_add(exam, FINDING_WARNING, "set-aside", id,
+                 EXAM_TEXT(exam, "node %d has set aside records that may have been acknowledged, and that their partition lacks (%d logs)",
+                           id, facts->skiff_set_aside_logs),
+                 "they are in the directories LOG_DIR/*-stray with a file skiff.set-aside. `skiff dump-log --print-data-log --files "
+                 "DIR/*.log` prints them; remove the directory when they are dealt with");
+    if (facts->skiff_store_failing_seconds > 0)
+        exam_add(exam, FINDING_WARNING, "store", id,
+                 EXAM_TEXT(exam, "node %d has had errors of the object store for %d s, and keeps the records that it does not find there",
+                           id, facts->skiff_store_failing_seconds),
+                 "read its log lines with [tier], and check that remote.log.storage.url leads to the same place on all nodes");
+}
+
 void exam_machine(struct exam *exam, const struct client_node *node)
 {
     struct api_versions_request request;
@@ -118,4 +133,5 @@ void exam_machine(struct exam *exam, const struct client_node *node)
                  "upgrade it, or look at `date` and /proc/PID/limits on its host");
     if (facts->skiff_open_files > 0) examine_open_files(exam, node->id, facts->skiff_open_files, facts->skiff_open_files_max);
     examine_disks(exam, node->id, facts);
+    examine_records(exam, node->id, facts);
 }

@@ -74,6 +74,7 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     response->skiff_bytes_out = activity.bytes_out;
     response->skiff_flush_us = activity.median_flush_us;
     response->skiff_damaged_replicas = (int32_t)activity.damaged_replicas;
+    response->skiff_set_aside_logs = activity.set_aside_logs;
     response->skiff_store_failing_seconds = activity.store_failing_s;
     response->skiff_stuck_transactions = (int32_t)hanging_watch_count(call->dispatch->hanging);
 

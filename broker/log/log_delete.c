@@ -154,8 +154,7 @@ static char *join_deleted(const char *directory, const char *name)
     return path;
 }
 
-/* Makes the name TOPIC-PARTITION.UNIQUE-SUFFIX, which no partition can have. */
-static char *new_name(struct env *env, const char *name, const char *suffix)
+char *plog_unique_name(struct env *env, const char *name, const char *suffix)
 {
     char ending[64];
     int size = snprintf(ending, sizeof ending, ".%016llx%016llx-%s", (unsigned long long)env_random64(env),
@@ -199,7 +198,7 @@ enum err plog_remove_directory(struct env *env, const char *log_dir, const char 
 
 enum err plog_set_aside(struct env *env, const char *log_dir, const char *name)
 {
-    char *from = join_deleted(log_dir, name), *aside = new_name(env, name, "stray"), *to = join_deleted(log_dir, aside);
+    char *from = join_deleted(log_dir, name), *aside = plog_unique_name(env, name, "stray"), *to = join_deleted(log_dir, aside);
     enum err err = env_rename(env, from, to);
     if (!err) err = env_commit_wait(env, NULL, 0, &log_dir, 1);
     mem_free(from);
@@ -246,7 +245,7 @@ void plog_resume_deletion(struct plog *log)
 
 static enum err rename_away(struct plog *log)
 {
-    char *name = new_name(log->shared->env, log->name, "delete"), *path = join_deleted(log->log_dir, name);
+    char *name = plog_unique_name(log->shared->env, log->name, "delete"), *path = join_deleted(log->log_dir, name);
     enum err err = env_rename(log->shared->env, log->directory, path);
     mem_free(name);
     if (err) {

@@ -263,6 +263,10 @@ void plog_resume_removals(struct plog *log, int64_t now_us);
 NODISCARD enum err plog_unlink_file(struct plog *log, int64_t base_offset, const char *suffix);
 /* Deletes the files of a segment at once. The caller makes that durable. */
 NODISCARD enum err plog_unlink_segment(struct plog *log, int64_t base_offset);
+/* Finds the batch that contains `offset`. Everything from *position on is cut off. *end is the new log end. */
+NODISCARD enum err segment_find_cut_wait(struct segment *segment, int64_t offset, int64_t *position, int64_t *end);
+/* Makes the name TOPIC-PARTITION.UNIQUE-SUFFIX, which no partition can have. The caller frees it. */
+char *plog_unique_name(struct env *env, const char *name, const char *suffix);
 /* Deletes the index files of a segment that was cut, because they have entries for batches above the cut. */
 NODISCARD enum err plog_unlink_indexes(struct plog *log, int64_t base_offset);
 

@@ -415,8 +415,7 @@ static enum err find_end_before(struct segment_cursor *cursor, int64_t position,
     return err;
 }
 
-/* Finds the batch that contains `offset`. Everything from *position on is cut off. *end is the new log end. */
-static enum err find_cut(struct segment *segment, int64_t offset, int64_t *position, int64_t *end)
+enum err segment_find_cut_wait(struct segment *segment, int64_t offset, int64_t *position, int64_t *end)
 {
     struct segment_cursor cursor;
     struct record_batch head;
@@ -463,7 +462,7 @@ void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op)
     if (!err && offset < plog_end(log)) {
         int64_t position = 0, end = 0;
         uint32_t at = plog_segment_at(log, offset);
-        err = find_cut(log->segments[at], offset, &position, &end);
+        err = segment_find_cut_wait(log->segments[at], offset, &position, &end);
         bool is_damaged = err == ERR_CORRUPT;
         if (is_damaged) err = plog_find_cut_in_damage(log, log->segments[at], offset, &position, &end);
         if (!err && end < log->start) { /* DeleteRecords had moved the log start into that batch */

@@ -87,6 +87,12 @@ struct log_dir *disks_find_home(const struct disks *disks, struct fetch_target t
     return lost_in;
 }
 
+bool log_dir_lists_as_used(const struct log_dir *dir, struct fetch_target target)
+{
+    const struct absent_log *absent = map_get(&dir->absent, MAP_KEY(&target));
+    return absent && absent->listed == LISTED_USED;
+}
+
 void disk_log_note_present(const struct disk_log *log) { forget_absent(log->dir, log->target); }
 
 bool disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t partition)
@@ -218,17 +224,18 @@ static void report_lost_log(struct log_dir *dir, struct fetch_target target)
 
 static enum err check_inventory(struct log_dir *dir)
 {
-    bool is_outdated = strike_found_logs(dir);
+    /* The file comes before meta.properties promises it, so its absence shows an emptied directory. Only a full disk puts that off. */
+    bool is_outdated = strike_found_logs(dir), is_missing = !dir->meta.has_inventory || dir->inventory_err == ERR_NOT_FOUND;
     MAP_FOR_EACH (&dir->absent, struct absent_log, absent)
         if (absent->listed == LISTED_USED) report_lost_log(dir, absent->target);
-    if (!is_outdated) return ERR_OK;
+    if (!is_outdated && !is_missing) return ERR_OK;
     struct writer w;
     writer_init(&w, 1024);
     log_dir_write_inventory(dir, &w);
     enum err err = file_replace_wait(dir->env, dir->path, INVENTORY_FILE, writer_slice(&w));
     writer_deinit(&w);
-    dir->is_inventory_due = err == ERR_NO_SPACE;
-    return dir->is_inventory_due ? ERR_OK : err;
+    dir->is_inventory_due = err == ERR_NO_SPACE && is_outdated;
+    return err == ERR_NO_SPACE ? ERR_OK : err;
 }
 
 enum err disks_check_inventories(struct disks *disks, char *reason, size_t reason_size)

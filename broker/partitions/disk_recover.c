@@ -3,6 +3,7 @@
 #include "broker/partitions/disks_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #include <stdio.h>
 
@@ -205,6 +206,14 @@ static enum err take_opened_log(struct claims *claims, const char *name, struct 
     return opening->err;
 }
 
+/* Without offset checkpoints only the inventory shows that a log had records. */
+static bool has_lost_all_records(const struct log_dir *dir, const struct claims *claims, const struct plog *log)
+{
+    bool has_offsets = claims->recovery_points.is_whole || claims->high_watermarks.is_whole;
+    return !has_offsets && plog_size(log) == 0 &&
+           log_dir_lists_as_used(dir, (struct fetch_target){plog_topic_id(log), plog_partition(log)});
+}
+
 static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struct claims *claims, const char *name, int32_t partition)
 {
     const struct disk_log *twin = map_get(&disks->unclaimed, slice_str(name));
@@ -230,8 +239,17 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
     if (recovery.found == PLOG_CUT)
         log_line(env_logger(disks->env), LOG_WARN, "log", "%s/%s: cut what a crash left of unflushed writes, the log ends at %lld: %s",
                  dir->path, name, (long long)recovery.end, recovery.reason);
+    if (has_lost_all_records(dir, claims, log)) {
+        log_line(
+            env_logger(disks->env), LOG_ERROR, "log",
+            "%s/%s had records, but its segments and the offset checkpoints are gone: this replica leaves the in-sync replicas, and its "
+            "leader refills it",
+            dir->path, name);
+        note_damaged(disks, dir, name, partition);
+        err = log_dir_note_damage(dir);
+    }
     keep_unclaimed(disks, dir, log, min_i64(claim.high_watermark, plog_end(log)));
-    return ERR_OK;
+    return err;
 }
 
 /* ---- one directory ---- */
@@ -249,6 +267,8 @@ static enum err recover_entry(struct disks *disks, struct log_dir *dir, struct c
     struct slice topic;
     int32_t partition = 0;
     if (has_ending(slice_str(name), SLICE_LITERAL("-delete"))) return remove_deleted_entry(dir, name);
+    char path[PATH_BYTES_MAX];
+    if (has_ending(slice_str(name), SLICE_LITERAL(STRAY_ENDING))) disks_note_aside(disks, log_dir_entry(dir, name, path));
     if (!plog_parse_name(slice_str(name), &topic, &partition)) return ERR_OK;
     return recover_disk_log(disks, dir, claims, name, partition);
 }
@@ -273,8 +293,9 @@ static bool claims_gone_records(const struct name_list *names, const struct offs
 static enum err do_without_inventory(struct log_dir *dir, const struct claims *claims)
 {
     bool has_offsets = claims->recovery_points.is_whole || claims->high_watermarks.is_whole;
-    bool is_before_first_checkpoint = dir->inventory_err == ERR_NOT_FOUND && !has_offsets && !dir->was_clean;
-    if (is_before_first_checkpoint) return ERR_OK;
+    /* Older releases wrote the first inventory with the first checkpoint. A journal tells a crash before that from an emptied directory. */
+    bool has_crashed = !dir->was_clean && (!uuid_is_zero(dir->meta.journal_id) || MUTANT("emptied_directory_is_new"));
+    if (dir->inventory_err == ERR_NOT_FOUND && !has_offsets && has_crashed) return ERR_OK;
     bool is_complete = has_offsets && !claims_gone_records(&claims->names, &claims->recovery_points) &&
                        !claims_gone_records(&claims->names, &claims->high_watermarks);
     log_line(env_logger(dir->env), is_complete ? LOG_WARN : LOG_ERROR, "log",

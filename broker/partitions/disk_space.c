@@ -196,11 +196,14 @@ static bool look_at_space(struct log_dir *dir, int64_t now_us)
     return space->total_bytes > 0;
 }
 
-bool log_dir_has_room(const struct log_dir *dir, int64_t bytes)
+int64_t log_dir_room(const struct log_dir *dir)
 {
     const struct log_dir_space *space = &dir->space;
-    return !space->is_full && (space->total_bytes == 0 || space->free_bytes - space->written_bytes - bytes >= limit_of(dir));
+    if (space->is_full) return 0;
+    return space->total_bytes == 0 ? INT64_MAX : max_i64(space->free_bytes - space->written_bytes - limit_of(dir), 0);
 }
+
+bool log_dir_has_room(const struct log_dir *dir, int64_t bytes) { return log_dir_room(dir) >= max_i64(bytes, 1); }
 
 void disk_log_count_written(struct disk_log *log, int64_t bytes) { log_dir_count_written(log->dir, bytes); }
 

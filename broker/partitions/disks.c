@@ -227,6 +227,7 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
     map_init(&disks->wishes, disks->unclaimed.seed);
     list_init(&disks->ended_moves);
     list_init(&disks->discarded);
+    list_init(&disks->asides);
     env_timer_init(&disks->discard, disks_on_discard_timer);
     disks->journaled_max = options->journal_bytes == 0 ? 0 : options->open_files_max / 2;
     plog_shared_init(&disks->logs, env, options->open_files_max - disks->journaled_max, options->tail_bytes_max);
@@ -333,6 +334,7 @@ void disks_destroy(struct disks *disks)
     disks_stop(disks);
     disks_abandon_moves(disks);
     disks_forget_discarded(disks);
+    disks_forget_asides(disks);
     disks_forget_wishes(disks);
     for (size_t i = 0; i < disks->dir_count; i++) abandon_dir(disks->dirs[i]);
     plog_destroy(disks->blank);
@@ -367,6 +369,7 @@ void disks_measure(const struct disks *disks, struct metrics *metrics)
         metrics_put_one(metrics, METRIC_DIR_SIZE_BYTES, dir->entry, (double)dir->space.total_bytes);
         log_dir_measure_space(dir, metrics);
     }
+    metrics_put(metrics, METRIC_SET_ASIDE, disks_count_asides(disks));
     metrics_put(metrics, METRIC_FULL_DIRS, (double)full);
     disks_measure_moves(disks, metrics);
     metrics_put(metrics, METRIC_OFFLINE_DIRS, (double)offline);

@@ -132,6 +132,8 @@ struct uuid log_dir_id(const struct log_dir *dir);
 bool log_dir_is_online(const struct log_dir *dir);
 bool log_dir_is_full(const struct log_dir *dir);
 bool log_dir_is_scarce(const struct log_dir *dir);
+/* How many more bytes would not make it full, as of the last look. */
+int64_t log_dir_room(const struct log_dir *dir);
 /* -1: the directory is offline or full, or will not be full within log.dir.full.warning.ms. */
 int32_t log_dir_full_in_seconds(const struct log_dir *dir);
 /* Of a full or scarce directory: the reason that producers get, with NOT_ENOUGH_REPLICAS. */
@@ -187,6 +189,13 @@ void disk_log_on_error(struct disk_log *log, const char *what, enum err err);
 void disk_log_release(struct disk_log *log);
 /* After disk_log_release(). The log's files are deleted in the background. */
 void disk_log_delete(struct disk_log *log);
+
+/* ---- records that were set aside ----------------------------------------------------------------------------------- */
+
+/* Does nothing unless `path` is a directory of broker/log/log_aside.h. */
+void disks_note_aside(struct disks *disks, const char *path);
+/* How many of them are still there. */
+int32_t disks_count_asides(const struct disks *disks);
 
 /* ---- moves between directories ------------------------------------------------------------------------------------- */
 

@@ -183,6 +183,7 @@ struct disks {
     uint64_t moved_bytes, failed_moves; /* for metrics */
     struct list discarded;              /* disk_discard.c */
     struct env_timer discard;
+    struct list asides; /* disk_aside.c */
 };
 
 static inline void disks_schedule(struct disks *disks) { env_at_turn_end(disks->env, disks->options.turn_end); }
@@ -319,6 +320,7 @@ NODISCARD enum err disks_check_inventories(struct disks *disks, char *reason, si
 /* Changes when the inventory must be written. Costs less than its text. */
 uint64_t log_dir_inventory_stamp(const struct log_dir *dir);
 void log_dir_write_inventory(const struct log_dir *dir, struct writer *w);
+bool log_dir_lists_as_used(const struct log_dir *dir, struct fetch_target target);
 /* The directory in which a log without files must be made; NULL: any. */
 struct log_dir *disks_find_home(const struct disks *disks, struct fetch_target target);
 void disk_log_note_present(const struct disk_log *log);
@@ -367,6 +369,10 @@ NODISCARD enum err log_dir_rename(const struct log_dir *dir, const char *from, c
 void log_dir_discard(struct log_dir *dir, const char *name);
 void disks_on_discard_timer(struct env_timer *timer, int64_t now_us);
 void disks_forget_discarded(struct disks *disks);
+
+/* ---- disk_aside.c ---- */
+
+void disks_forget_asides(struct disks *disks);
 
 /* ---- disk_epoch.c ---- */
 

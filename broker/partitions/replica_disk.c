@@ -4,6 +4,7 @@
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "broker/partitions/replica_tier.h"
+#include "common/checked.h"
 #include "common/mem.h"
 
 #include <stdio.h>
@@ -18,11 +19,48 @@ static void on_log_durable(void *owner, int64_t end, uint32_t truncations, int64
     replica_feed(owner, &event);
 }
 
-static void on_flush_end(void *owner)
+/* Exists while a replica with flush.ms has records that no flush has been asked for. */
+struct planned_flush {
+    struct env_timer timer;
+    const struct replica *replica;
+};
+struct flush_part {
+    struct planned_flush *planned;
+};
+REPLICA_PART(flush);
+
+void replica_flush_cancel(const struct replica *replica)
 {
-    const struct replica *replica = owner;
-    if (partition_needs_flush(&replica->partition) && !replica->partition.settings->counts_unflushed) disk_log_flush(replica->disk);
+    struct planned_flush *planned = flush_part(replica)->planned;
+    if (planned) env_timer_clear(replica->manager->env, &planned->timer);
+    mem_free(planned);
+    flush_part(replica)->planned = NULL;
 }
+
+/* If a flush is under way, this one does not begin. The end of that one plans it again. */
+static void on_flush_due(struct env_timer *timer, int64_t now_us)
+{
+    const struct replica *replica = CONTAINER_OF(timer, struct planned_flush, timer)->replica;
+    (void)now_us;
+    replica_flush_cancel(replica);
+    if (partition_needs_flush(&replica->partition) && !replica->manager->is_closing) disk_log_flush(replica->disk);
+}
+
+void replica_flush_when_due(const struct replica *replica)
+{
+    struct env *env = replica->manager->env;
+    int64_t flush_ms = replica->settings->flush_ms;
+    if (partition_wants_flush(&replica->partition)) {
+        disk_log_flush(replica->disk);
+    } else if (flush_ms < INT64_MAX / 1000 && partition_needs_flush(&replica->partition) && !flush_part(replica)->planned) {
+        struct planned_flush *planned = flush_part(replica)->planned = mem_alloc(sizeof *planned);
+        planned->replica = replica;
+        env_timer_init(&planned->timer, on_flush_due);
+        env_timer_set(env, &planned->timer, saturating_add_i64(env_now_us(env), flush_ms * 1000));
+    }
+}
+
+static void on_flush_end(void *owner) { replica_flush_when_due(owner); }
 
 void replica_truncate(const struct replica *replica, int64_t offset)
 {
@@ -55,6 +93,7 @@ void replica_fail(const struct replica *replica)
     replica_fetcher_forget(replica);
     replica_cleaner_forget(replica);
     replica_tier_forget(replica);
+    replica_aside_forget(replica);
     struct partition_event event = {.type = PARTITION_FAILED, .now_us = env_now_us(replica->manager->env)};
     replica_feed(replica, &event);
 }

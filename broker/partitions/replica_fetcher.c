@@ -326,6 +326,7 @@ static void start_over_at(const struct replica *replica, int64_t offset, int64_t
 {
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     enum tier_restart restart = replica_tier_restart(replica, offset, leader_start);
+    if (restart == TIER_RESTART_PLAIN && !replica_may_drop(replica, offset)) restart = TIER_RESTART_LATER;
     if (restart == TIER_RESTART_LATER) delay(replica);
     if (restart == TIER_RESTART_PLAIN) {
         log_line(env_logger(replica->manager->env), LOG_INFO, "replica",
@@ -356,11 +357,11 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
      * must not be missing. */
     bool is_other =
         leader->end_offset < p->log_start || p->log_start == p->log_end || (target <= p->log_start && !partition_is_vouched_for(p));
-    if (is_other && !disk_log_is_truncating(replica->disk)) {
+    if (is_other && !disk_log_is_truncating(replica->disk) && replica_may_drop(replica, 0)) {
         replica_begin_anew(replica);
         return;
     }
-    if (target >= p->log_end || disk_log_is_truncating(replica->disk)) {
+    if (is_other || target >= p->log_end || disk_log_is_truncating(replica->disk)) {
         delay(replica);
         return;
     }
@@ -368,6 +369,10 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
      * which can only be the first one of a log. */
     if (target <= leader_start) {
         start_over(replica, leader_start);
+        return;
+    }
+    if (!replica_may_drop(replica, target)) {
+        delay(replica);
         return;
     }
     log_line(env_logger(replica->manager->env), LOG_INFO, "replica",
@@ -436,8 +441,9 @@ static bool cut_last_epoch(const struct replica *replica)
     int64_t start = 0;
     bool has_waited = fetcher_part(replica)->failures > FAILURES_TO_WARN;
     if (!has_waited || last <= 0 || partition_is_vouched_for(&replica->partition) || disk_log_is_truncating(replica->disk)) return false;
-    env_mark(replica->manager->env, "a follower cut an epoch that was too high");
     plog_epoch_end(replica->log, last - 1, &found, &start);
+    if (!replica_may_drop(replica, start)) return false;
+    env_mark(replica->manager->env, "a follower cut an epoch that was too high");
     log_line(env_logger(replica->manager->env), LOG_WARN, "replica",
              "%s: the leader goes on with an epoch below our last one, %d: cut at %lld", REPLICA_NAME(replica), last, (long long)start);
     if (start <= replica->partition.log_start) {

@@ -15,10 +15,11 @@
  *   replica_fetcher.c     the connections to leaders elsewhere             struct replica_fetchers
  *   replica_peers.c       questions to other replicas                      struct replica_peers
  *   replica_repair.c      repairs damaged logs from other replicas         struct repairs
+ *   replica_aside.c       keeps records that a leader lacks                nothing
  *   replica_scrub.c       looks for damage                                 struct scrubber
  *   replica_tier.h        tiered storage                                   struct tiers
  *   disks.h               log directories, and the logs in them            struct disks
- *   replica_disk.c        between replicas and disks                       nothing
+ *   replica_disk.c        between replicas and disks                       timers of flush.ms
  *   replica_metrics.c     counters */
 #ifndef SKIFF_BROKER_PARTITIONS_REPLICA_INTERNAL_H
 #define SKIFF_BROKER_PARTITIONS_REPLICA_INTERNAL_H
@@ -54,7 +55,7 @@ struct replica {
      * here and not behind pointers, so that they cost neither allocations nor cache misses. */
     struct {
         uint64_t manager[3], produce[4], fetch[3], fetcher[12], admin[2], retention[2];
-        uint64_t cleaner[5], agreement[1], tier[1];
+        uint64_t cleaner[5], agreement[1], tier[1], aside[1], flush[1];
     } parts;
 };
 
@@ -204,6 +205,9 @@ int64_t replica_trim_dir(void *manager, struct log_dir *dir, int64_t wanted_byte
 #define FETCH_WITHOUT_SPACE (-1)
 
 struct disks *replica_create_disks(struct replica_manager *manager);
+/* Begins the flush that log.flush.policy or flush.messages asks for, or plans the one of flush.ms. */
+void replica_flush_when_due(const struct replica *replica);
+void replica_flush_cancel(const struct replica *replica);
 /* Takes the replica offline. The caller tells the controller. */
 void replica_fail(const struct replica *replica);
 /* Reports that a log could not be read. The replica may have been deleted meanwhile. */
@@ -216,6 +220,13 @@ void replica_restart_log(const struct replica *replica, int64_t offset);
 void replica_tell_full(struct replica_manager *manager);
 /* Writes a reason for too few replicas in sync: the log directories of some brokers are full. Returns false if none is full. */
 bool replica_explain_full_followers(const struct replica *replica, char reason[static REPLICA_REASON_MAX]);
+
+/* ---- replica_aside.c ---- */
+
+/* To be asked before the records from this offset on are cut off, or deleted with the log. False: some may have been acknowledged, and are
+ * being set aside; ask again. */
+NODISCARD bool replica_may_drop(const struct replica *replica, int64_t from);
+void replica_aside_forget(const struct replica *replica);
 
 /* ---- replica_produce.c ---- */
 

@@ -195,7 +195,7 @@ void replica_feed(const struct replica *replica, const struct partition_event *e
     if ((actions.changed & PARTITION_START_MOVED) && replica->partition.role == PARTITION_FOLLOWER)
         disk_log_want_durable_start(replica->disk);
     replica_check_deletions(replica);
-    if (!replica->partition.settings->counts_unflushed && partition_needs_flush(&replica->partition)) disk_log_flush(replica->disk);
+    replica_flush_when_due(replica);
     if (!could_fetch && partition_can_fetch(&replica->partition)) replica_fetcher_on_durable(replica);
 }
 
@@ -237,7 +237,8 @@ static void configure(const struct replica *replica)
 {
     struct partition_event event = {.type = PARTITION_CONFIGURED,
                                     .now_us = env_now_us(replica->manager->env),
-                                    .configured = {.min_insync = (int32_t)min_i64(replica->settings->min_insync, REPLICAS_MAX)}};
+                                    .configured = {.min_insync = (int32_t)min_i64(replica->settings->min_insync, REPLICAS_MAX),
+                                                   .flush_messages = replica->settings->flush_messages}};
     replica_feed(replica, &event);
 }
 
@@ -253,8 +254,10 @@ static void take_throttles(struct replica *replica, const struct image_topic *to
 void replica_reconfigure(const struct replica *replica, const struct image_topic *topic)
 {
     bool lacked_space = replica_lacks_space(replica);
+    int64_t flush_ms = replica->settings->flush_ms;
     replica_settings_unref(replica->settings);
     writable(replica)->settings = replica_settings_ref(replica->manager, topic);
+    if (flush_ms != replica->settings->flush_ms) replica_flush_cancel(replica);
     if (replica_used_log(replica)) plog_configure(replica_used_log(replica), &replica->settings->log);
     take_throttles(writable(replica), topic);
     replica_fetcher_end_delay(replica);
@@ -322,6 +325,7 @@ static void retire(const struct replica *replica)
 {
     replica_cleaner_forget(replica);
     replica_tier_forget(replica);
+    replica_aside_forget(replica);
     replica_stand_by(replica);
     disk_log_release(replica->disk);
 }
@@ -329,6 +333,7 @@ static void retire(const struct replica *replica)
 static void free_replica(struct replica *replica)
 {
     replica_fetch_unwatch(replica);
+    replica_flush_cancel(replica);
     replica_retain_cancel(replica);
     replica_table_remove(replica->manager->table, replica);
     list_remove(&manager_part(replica)->in_manager);
@@ -514,6 +519,7 @@ static void destroy_replica(const struct replica *replica)
     cancel_proposal(replica);
     replica_drop_deletions(replica);
     replica_tier_forget(replica);
+    replica_aside_forget(replica);
     free_replica(writable(replica));
 }
 

@@ -409,11 +409,12 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
     part->base_offset = batch->base_offset;
     part->append_time_ms = batch->append_time_ms;
     part->log_start_offset = replica_first_offset(replica);
-    if (part->request->acks != -1) {
+    part->waiter.required_offset = batch->base_offset + part->last_offset_delta + 1;
+    part->waiter.is_local = part->request->acks == 1;
+    if (part->request->acks == 0 || (part->waiter.is_local && part->waiter.required_offset <= replica->partition.allowed_end)) {
         settle_produce(part);
         return;
     }
-    part->waiter.required_offset = batch->base_offset + part->last_offset_delta + 1;
     part->waiter.leader_epoch = replica->partition.leader_epoch;
     struct partition_event event = {.type = PARTITION_WAITING, .now_us = now_us, .waiting = &part->waiter};
     replica_feed(replica, &event);

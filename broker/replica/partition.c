@@ -69,7 +69,8 @@ isr_set partition_maximal_isr(const struct partition *p)
 
 int64_t partition_held_end(const struct partition *p)
 {
-    return p->settings->counts_unflushed || MUTANT("hw_ignores_own_flush") ? p->log_end : p->durable_end;
+    if (MUTANT("hw_ignores_own_flush")) return p->log_end;
+    return p->settings->counts_unflushed ? p->allowed_end : p->durable_end;
 }
 
 int64_t partition_low_watermark(const struct partition *p, int64_t own_start)
@@ -88,10 +89,15 @@ bool partition_needs_flush(const struct partition *p)
     return p->role != PARTITION_OFFLINE && (p->durable_end < p->log_end || !p->is_truncation_durable);
 }
 
+bool partition_wants_flush(const struct partition *p)
+{
+    return partition_needs_flush(p) && (!p->settings->counts_unflushed || p->allowed_end < p->log_end);
+}
+
 bool partition_can_fetch(const struct partition *p)
 {
     if (p->role != PARTITION_FOLLOWER) return false;
-    bool counts = p->settings->counts_unflushed && p->is_truncation_durable;
+    bool counts = p->settings->counts_unflushed && p->is_truncation_durable && p->allowed_end == p->log_end;
     return counts || !partition_needs_flush(p) || MUTANT("fetch_before_flush");
 }
 
@@ -250,6 +256,7 @@ static void leave_partition_office(struct partition *p, enum kafka_error error, 
 {
     if (MUTANT("fenced_leader_acks")) purgatory_complete(&p->produce, INT64_MAX, &actions->completed);
     purgatory_fail(&p->produce, error, &actions->completed);
+    purgatory_fail(&p->flushes, error, &actions->completed);
     p->proposal_state = PROPOSAL_NONE;
     p->propose_after_us = 0;
     actions->changed |= PARTITION_ROLE_CHANGED;
@@ -301,6 +308,7 @@ static bool stays_in_office(const struct partition *p, const struct partition_as
 static void renew_office(struct partition *p, int32_t leader_epoch, struct partition_actions *actions)
 {
     purgatory_renew(&p->produce, leader_epoch);
+    purgatory_renew(&p->flushes, leader_epoch);
     p->propose_after_us = 0;
     actions->changed |= PARTITION_ROLE_CHANGED;
 }
@@ -388,6 +396,14 @@ static isr_set isr_of_ids(const struct partition *p, const int32_t *ids, size_t 
 
 /* ---- events ---- */
 
+/* To be called when an end of the log or flush.messages has changed. */
+static void move_allowed_end(struct partition *p, struct partition_actions *actions)
+{
+    bool is_met = p->flush_messages == 0 || p->log_end - p->durable_end < p->flush_messages || MUTANT("flush_messages_is_ignored");
+    p->allowed_end = is_met ? p->log_end : max_i64(min_i64(p->allowed_end, p->log_end), p->durable_end);
+    purgatory_complete(&p->flushes, p->allowed_end, &actions->completed);
+}
+
 static void on_assigned(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
 {
     const struct partition_assignment *a = &event->assigned;
@@ -410,6 +426,8 @@ static void on_configured(struct partition *p, const struct partition_event *eve
 {
     ASSERT(event->configured.min_insync > 0);
     p->min_insync = event->configured.min_insync;
+    p->flush_messages = event->configured.flush_messages;
+    move_allowed_end(p, actions);
     if (p->role != PARTITION_LEADER) return;
     advance_watermark(p, actions);
     fail_waiters_below_minimum(p, actions);
@@ -428,6 +446,7 @@ static void on_partition_appended(struct partition *p, const struct partition_ev
     ASSERT(event->log.offset >= p->log_end);
     note_end_of_idleness(p, event->now_us);
     p->log_end = event->log.offset;
+    move_allowed_end(p, actions);
     actions->changed |= PARTITION_END_MOVED;
     if (p->role == PARTITION_LEADER && p->settings->counts_unflushed) advance_watermark(p, actions);
 }
@@ -438,6 +457,7 @@ static void on_flushed(struct partition *p, const struct partition_event *event,
     if (event->log.truncations != p->truncations && !MUTANT("stale_flush_counts")) return;
     p->is_truncation_durable = true;
     p->durable_end = max_i64(p->durable_end, min_i64(event->log.offset, p->log_end));
+    move_allowed_end(p, actions);
     if (p->role == PARTITION_LEADER) advance_watermark(p, actions);
 }
 
@@ -447,6 +467,7 @@ static void on_truncated(struct partition *p, const struct partition_event *even
     ASSERT(event->log.offset >= p->log_start && event->log.offset <= p->log_end);
     p->log_end = event->log.offset;
     p->durable_end = min_i64(p->durable_end, p->log_end);
+    move_allowed_end(p, actions);
     p->truncations++;
     p->is_truncation_durable = false;
     p->high_watermark = min_i64(p->high_watermark, p->log_end);
@@ -463,13 +484,14 @@ static void on_trimmed(struct partition *p, const struct partition_event *event,
     p->log_start = event->log.offset;
     p->high_watermark = max_i64(p->high_watermark, p->log_start);
     p->durable_end = max_i64(p->durable_end, p->log_start);
+    move_allowed_end(p, actions);
     actions->changed |= PARTITION_START_MOVED;
 }
 
 static void on_reset(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
 {
     ASSERT(p->role != PARTITION_LEADER);
-    p->log_start = p->log_end = p->durable_end = p->high_watermark = event->log.offset;
+    p->log_start = p->log_end = p->durable_end = p->allowed_end = p->high_watermark = event->log.offset;
     p->truncations++;
     p->is_truncation_durable = false;
     actions->changed |= PARTITION_END_MOVED | PARTITION_START_MOVED;
@@ -521,7 +543,8 @@ static void on_waiting(struct partition *p, const struct partition_event *event,
     ASSERT(p->role == PARTITION_LEADER);
     ASSERT(waiter->leader_epoch == p->leader_epoch);
     ASSERT(waiter->required_offset <= p->log_end);
-    purgatory_add(&p->produce, waiter);
+    purgatory_add(waiter->is_local ? &p->flushes : &p->produce, waiter);
+    purgatory_complete(&p->flushes, p->allowed_end, &actions->completed);
     purgatory_complete(&p->produce, p->high_watermark, &actions->completed);
     fail_waiters_below_minimum(p, actions);
 }
@@ -583,16 +606,19 @@ void partition_init(struct partition *p, const struct partition_settings *settin
         .log_start = log_start,
         .log_end = log_end,
         .durable_end = max_i64(durable_end, log_start), /* after a crash the recovery point may be below the start of the log */
+        .allowed_end = log_end,
         .is_truncation_durable = true,
         .high_watermark = min_i64(max_i64(high_watermark, log_start), log_end),
     };
     purgatory_init(&p->produce);
+    purgatory_init(&p->flushes);
     partition_invariants(p);
 }
 
 void partition_deinit(struct partition *p)
 {
     purgatory_deinit(&p->produce);
+    purgatory_deinit(&p->flushes);
     mem_free(p->replicas);
 }
 
@@ -630,7 +656,7 @@ void partition_step(struct partition *p, const struct partition_event *event, st
 
 static void check_waiters(const struct partition *p)
 {
-    ASSERT_IMPLIES(p->role != PARTITION_LEADER, purgatory_is_empty(&p->produce));
+    ASSERT_IMPLIES(p->role != PARTITION_LEADER, purgatory_is_empty(&p->produce) && purgatory_is_empty(&p->flushes));
     if (purgatory_is_empty(&p->produce)) return;
     const struct produce_waiter *first = CONTAINER_OF(list_first(&p->produce.waiters), struct produce_waiter, node);
     ASSERT(first->required_offset > p->high_watermark);

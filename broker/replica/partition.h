@@ -91,7 +91,8 @@ struct partition {
     enum partition_role role;
     int32_t leader_id; /* -1: none */
     int32_t leader_epoch, partition_epoch;
-    int32_t min_insync; /* as configured */
+    int32_t min_insync;     /* as configured */
+    int64_t flush_messages; /* flush.messages: fewer records than this may count before they are durable */
 
     struct partition_replica *replicas; /* owned */
     size_t replica_count;
@@ -106,17 +107,19 @@ struct partition {
 
     int64_t log_start, log_end; /* first offset, one past the last */
     int64_t durable_end;        /* <= log_end */
+    int64_t allowed_end;        /* the log end when flush.messages was last met, and at least durable_end */
     uint32_t truncations;       /* counts them: a flush that began before the last truncation does not move durable_end */
     bool is_truncation_durable; /* the last one */
     int64_t high_watermark;
     int64_t epoch_start; /* leader: log_end when this leader epoch began */
 
     struct purgatory produce; /* leader: produce requests that wait for the high watermark */
+    struct purgatory flushes; /* leader: those with acks=1 that wait for allowed_end */
 };
 
 enum partition_event_type {
     PARTITION_ASSIGNED,     /* new metadata: an assignment, or other brokers are eligible */
-    PARTITION_CONFIGURED,   /* min.insync.replicas has changed */
+    PARTITION_CONFIGURED,   /* min.insync.replicas or flush.messages has changed */
     PARTITION_APPENDED,     /* leader or follower: the log has grown and ends at `offset` */
     PARTITION_FLUSHED,      /* a flush that began when `truncations` was as given has made the log durable up to `offset` */
     PARTITION_TRUNCATED,    /* the log now ends at `offset`; that is not durable yet */
@@ -124,7 +127,7 @@ enum partition_event_type {
     PARTITION_RESET,        /* follower: the log was emptied and starts at `offset`, because the leader's log starts above our end */
     PARTITION_FETCHED_BY,   /* leader: a follower fetches from `offset`, which says that it holds everything before */
     PARTITION_FETCHED,      /* follower: the leader's answer came, with its high watermark */
-    PARTITION_WAITING,      /* leader: an acks=all produce was appended and waits for the high watermark */
+    PARTITION_WAITING,      /* leader: a produce was appended, and waits for the high watermark or a flush */
     PARTITION_ISR_ANSWERED, /* leader: the controller has answered a proposal */
     PARTITION_TICK,         /* leader: look for lagging followers. To be fed several times in lag_max_us. */
     PARTITION_REMOVED,      /* this node no longer has the replica, or has no role until the next assignment: waiters fail */
@@ -152,6 +155,7 @@ struct partition_event {
         struct partition_assignment assigned;
         struct {
             int32_t min_insync;
+            int64_t flush_messages; /* 0: no limit */
         } configured;
         struct {
             int64_t offset;
@@ -189,6 +193,9 @@ struct partition_actions {
     struct isr_proposal proposal;
     unsigned changed; /* enum partition_moved */
 };
+
+/* Whether a flush must begin now. With log.flush.policy=os most appends need none. */
+bool partition_wants_flush(const struct partition *partition);
 
 /* Takes the offsets of the log as it was opened, and the high watermark of the checkpoint, which is limited to what the log holds. */
 void partition_init(struct partition *partition, const struct partition_settings *settings, struct uuid topic_id, int32_t index,

@@ -16,6 +16,7 @@ struct produce_waiter {
     int64_t required_offset; /* last offset of the batch + 1: the batch is acknowledged when the high watermark has reached it */
     int32_t leader_epoch;    /* of the append, or a later one if the same node went on leading. No acknowledgement in others (Q-ACK). */
     enum kafka_error error;  /* set on completion */
+    bool is_local;           /* acks=1: it waits for the leader's own flush in place of the high watermark */
 };
 
 struct purgatory {

@@ -102,6 +102,10 @@ static struct topic_settings topic_defaults(const struct config *config)
     settings.lz4_level = config_number(config, CONFIG_COMPRESSION_LZ4_LEVEL);
     settings.zstd_level = config_number(config, CONFIG_COMPRESSION_ZSTD_LEVEL);
     settings.max_message_bytes = config_number(config, CONFIG_MESSAGE_MAX_BYTES);
+    bool has_flush_ms = config->values[CONFIG_LOG_FLUSH_INTERVAL_MS].text.n > 0;
+    settings.flush_ms =
+        max_i64(config_number(config, has_flush_ms ? CONFIG_LOG_FLUSH_INTERVAL_MS : CONFIG_LOG_FLUSH_SCHEDULER_INTERVAL_MS), 0);
+    settings.flush_messages = config_number(config, CONFIG_LOG_FLUSH_INTERVAL_MESSAGES);
     settings.offsets_active_bytes = config_number(config, CONFIG_OFFSETS_TOPIC_SNAPSHOT_MIN_BYTES);
     return settings;
 }

@@ -55,10 +55,12 @@ static void topic_chain(struct chain *chain, const struct asked_node *node, cons
 static void broker_chain(struct chain *chain, const struct asked_node *node, const struct setting *setting)
 {
     const struct config_value *value = &node->file->values[setting - config_table];
+    const char *common = image_configs_get(image_broker_configs(node->image, NO_BROKER), setting->name);
+    /* The cluster has stored the policy that it was founded with, but each node runs that of its file. */
+    if (setting == &config_table[CONFIG_LOG_FLUSH_POLICY] && !slice_equal_str(value->text, common)) common = NULL;
     int32_t id = node->id;
     chain_add_stored(chain, node, setting, image_configs_get(image_broker_configs(node->image, id), setting->name), CONFIG_SOURCE_BROKER);
-    chain_add_stored(chain, node, setting, image_configs_get(image_broker_configs(node->image, NO_BROKER), setting->name),
-                     CONFIG_SOURCE_BROKER_DEFAULT);
+    chain_add_stored(chain, node, setting, common, CONFIG_SOURCE_BROKER_DEFAULT);
     if (value->is_set) chain_add(chain, setting->name, value->text, CONFIG_SOURCE_STATIC);
     bool is_told_when_set = dynamic_config_is_hidden(setting);
     if (setting->default_text && !is_told_when_set)

@@ -5,7 +5,6 @@
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/partition_edit.h"
 
-#define EPOCH_JUMP       1000000
 #define PRODUCER_ID_JUMP INT64_C(1000000000000)
 
 static int32_t first_survivor(struct node_ids nodes, struct node_ids lost)
@@ -49,7 +48,7 @@ static void salvage_partition(struct image_partition *partition, int32_t jump, s
 
 void image_salvage(struct image *image, int32_t generations, struct node_ids lost, const struct config *file)
 {
-    int32_t jump = generations * EPOCH_JUMP;
+    int32_t jump = generations * SALVAGE_EPOCH_JUMP;
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) {
         for (int32_t i = 0; i < topic->partition_count; i++) salvage_partition(&topic->partitions[i], jump, lost);
         if (topic_allows_unclean(image, topic, file)) (void)image_configs_set(&topic->configs, "unclean.leader.election.enable", "false");

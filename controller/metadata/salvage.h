@@ -20,6 +20,11 @@
 #include "common/config/config.h"
 #include "controller/metadata/image.h"
 
+#define SALVAGE_EPOCH_JUMP 1000000
+
+/* Leader epochs below the result were given before the last `skiff recover` that came before `leader_epoch`. */
+static inline int32_t salvage_first_epoch(int32_t leader_epoch) { return leader_epoch - leader_epoch % SALVAGE_EPOCH_JUMP; }
+
 /* `generations`: how many lie between the one that wrote the image and the new one; at least 1. `lost`: nodes whose records are gone.
  * `file`: the config of the controller, or NULL. */
 void image_salvage(struct image *image, int32_t generations, struct node_ids lost, const struct config *file);

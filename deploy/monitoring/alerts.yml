@@ -57,6 +57,13 @@ groups:
           summary: "Replicas on {{ $labels.instance }} with damaged records that no other replica has repaired: {{ $value }}."
           runbook: docs/RUNBOOK.md#skiffreplicadamaged
 
+      - alert: SkiffRecordsSetAside
+        expr: skiff_set_aside_logs > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Directories on {{ $labels.instance }} with records that their partition has lost: {{ $value }}."
+          runbook: docs/RUNBOOK.md#skiffrecordssetaside
+
       - alert: SkiffTransactionHangs
         expr: skiff_transactions_hanging + skiff_transactions_late > 0
         for: 2m

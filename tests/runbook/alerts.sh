@@ -141,6 +141,21 @@ page_skiffreplicadamaged() {
   same "$page: the later record can be read" 1 "$(consume rotten)"
 }
 
+page_skiffrecordssetaside() {
+  lose_the_complete_replica overtaken
+  given admin topic apply overtaken unclean.leader.election.enable=true
+  given produce overtaken 1
+  given cluster restart "$ahead" --wait
+  on_node "$ahead"
+  fires "$HTTP .*: 1\."
+  check "$page: doctor says it" shows "node $ahead has set aside" admin doctor
+  local aside
+  aside=$(find "$TEST_VOLUMES/$ahead" -name 'overtaken-0.*-stray')
+  DATA=$TEST_VOLUMES/$ahead step 1 "Offsets 10 to 14 of overtaken-0"
+  ASIDE=$aside step 2 "offset: 10 .*payload: 1.*offset: 14 .*payload: 5"
+  ASIDE=$aside step 3
+}
+
 page_skifftransactionhangs() {
   set_setting 1 transaction.hanging.grace.ms 40000 && given cluster restart 1 --wait
   create_topic_here ledger

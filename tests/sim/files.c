@@ -34,6 +34,19 @@ static bool begin_change(struct sim_node *node, char kind, uint64_t detail)
     return true;
 }
 
+static void release_vain(struct sim_operation *operation) { sim_free(operation); }
+
+/* A node whose power has failed in this turn does nothing more. The operation is dropped with its env, so that its owner frees it. */
+static bool is_begun_in_vain(struct env *env, struct env_op *op)
+{
+    if (!sim_node_is_dead(node_of(env))) return false;
+    if (!op->dropped) return true;
+    struct sim_operation *operation = sim_alloc(sizeof *operation);
+    *operation = (struct sim_operation){.release = release_vain};
+    sim_operation_begin(sim_env_of(env), operation, op, SIM_SECOND);
+    return true;
+}
+
 static enum err end_change(struct sim_node *node, enum err err)
 {
     if (node->disk.crash_at != 0 && node->disk.operations >= node->disk.crash_at) {
@@ -265,7 +278,7 @@ static void release_read(struct sim_operation *operation)
 void sim_file_pread(struct env *env, struct env_op *op, struct env_file *file, void *into, size_t size, int64_t position, size_t *got)
 {
     struct sim_node *node = node_of(env);
-    if (sim_node_is_dead(node)) return;
+    if (is_begun_in_vain(env, op)) return;
     struct read_operation *read = sim_alloc(sizeof *read);
     *read = (struct read_operation){.operation = {.perform = perform_read, .release = release_read}};
     read->file = env_file_ref(file);
@@ -419,7 +432,7 @@ static void begin_commit(struct env *env, struct env_op *op, struct env_file *co
                          const char *const *directories, size_t directory_count, enum err err)
 {
     struct sim_node *node = node_of(env);
-    if (!begin_change(node, 'f', file_count << 8 ^ directory_count)) return;
+    if (is_begun_in_vain(env, op) || !begin_change(node, 'f', file_count << 8 ^ directory_count)) return;
     /* If the power fails now, the operation is dropped with all others, so that its owner can free it. */
     err = end_change(node, err);
     struct commit_operation *commit = commit_collect(node, files, file_count, directories, directory_count);

@@ -1,0 +1,21 @@
+/* Copies the end of a log to a directory beside it, TOPIC-PARTITION.UNIQUE-stray, before it is cut off. The directory has segment files
+ * without indexes, and a note for the operator. Until it is complete its name ends in -delete, so the next start removes what a crash has
+ * left. The copy does not depend on the log, which may change or go meanwhile. Owner: the log's thread. */
+#ifndef SKIFF_BROKER_LOG_LOG_ASIDE_H
+#define SKIFF_BROKER_LOG_LOG_ASIDE_H
+
+#include "broker/log/log.h"
+
+#define PLOG_ASIDE_NOTE "skiff.set-aside"
+
+struct plog_aside;
+/* With ERR_OK the copy is durable at `path`, which lives during the call. After an error nothing of it is left. The copy frees itself. */
+typedef void plog_aside_done_fn(void *user, enum err err, const char *path);
+/* Of the batch that contains `from`, and all after it. Waits for the disk to find that batch. done() never comes from inside the call.
+ * NULL: that is more than `bytes_max`. Sets *bytes in any case. */
+struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, const char *note, int64_t bytes_max, int64_t *bytes,
+                                    plog_aside_done_fn *done, void *user);
+/* Before done(), which then does not come. */
+void plog_aside_cancel(struct plog_aside *aside);
+
+#endif

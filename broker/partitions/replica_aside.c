@@ -1,0 +1,111 @@
+/* Q-ASIDE. A replica that is told to give up records which may have been acknowledged first copies them to a directory beside its log. Its
+ * leader may lack them only because it has lost them, and then this may be the last copy. */
+#include "broker/log/log_aside.h"
+#include "broker/partitions/replica_fetcher.h"
+#include "broker/partitions/replica_internal.h"
+#include "common/checked.h"
+#include "common/mem.h"
+#include "common/mutant.h"
+#include "controller/metadata/salvage.h"
+
+#include <stdio.h>
+
+#define ASIDE_AGAIN_US 1000000
+
+struct replica_aside {
+    const struct replica *replica;
+    struct plog_aside *copy; /* under way, or NULL */
+    int64_t from, end;
+    uint32_t truncations; /* of the partition when the copy began */
+    bool is_durable, has_told_failure;
+    int64_t again_us;
+};
+struct aside_part {
+    struct replica_aside *aside;
+};
+REPLICA_PART(aside);
+
+void replica_aside_forget(const struct replica *replica)
+{
+    struct replica_aside *aside = aside_part(replica)->aside;
+    if (aside && aside->copy) plog_aside_cancel(aside->copy);
+    mem_free(aside);
+    aside_part(replica)->aside = NULL;
+}
+
+/* A follower learns the high watermark late, and a restart sets it back. The winner of a clean election has all that was committed above
+ * it. Any other leader may not. */
+static int64_t maybe_committed_end(const struct replica *replica)
+{
+    const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
+    bool is_unclean = now && (now->recovering || plog_last_epoch(replica->log) < salvage_first_epoch(now->leader_epoch));
+    return is_unclean ? replica->partition.log_end : replica->partition.high_watermark;
+}
+
+static void tell_aside_failure(struct replica_aside *aside, const char *why)
+{
+    const struct replica *replica = aside->replica;
+    aside->again_us = env_now_us(replica->manager->env) + ASIDE_AGAIN_US;
+    if (aside->has_told_failure) return;
+    aside->has_told_failure = true;
+    log_line(env_logger(replica->manager->env), LOG_ERROR, "replica",
+             "%s: offsets %lld to %lld may have been acknowledged, are no part of the partition's history, and cannot be set aside in %s: "
+             "%s. This replica keeps them, and waits. Make room there, or stop the node and move the replica's directory away",
+             REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, log_dir_path(replica->dir), why);
+}
+
+static void on_set_aside(void *user, enum err err, const char *path)
+{
+    struct replica_aside *aside = user;
+    const struct replica *replica = aside->replica;
+    aside->copy = NULL;
+    aside->is_durable = !err;
+    if (err) {
+        tell_aside_failure(aside, err_text(err));
+        if (err == ERR_IO) disk_log_on_error(replica->disk, "setting records aside", err);
+        return;
+    }
+    disks_note_aside(replica->manager->disks, path);
+    env_mark(replica->manager->env, "a replica set records aside");
+    log_line(env_logger(replica->manager->env), LOG_ERROR, "replica",
+             "%s: offsets %lld to %lld may have been acknowledged, but are no part of the partition's history any more. They are set aside "
+             "in %s: see docs/DAMAGE.md",
+             REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, path);
+    replica_fetcher_end_delay(replica);
+}
+
+static void begin_setting_aside(struct replica_aside *aside, int64_t from)
+{
+    const struct replica *replica = aside->replica;
+    const struct partition *p = &replica->partition;
+    char text[TOPIC_NAME_MAX + 256], id[UUID_TEXT_SIZE];
+    int64_t bytes = 0, room = log_dir_room(replica->dir);
+    aside->from = from;
+    aside->end = p->log_end;
+    aside->truncations = p->truncations;
+    aside->is_durable = false;
+    uuid_text(replica->target.topic_id, id);
+    (void)snprintf(text, sizeof text, "Offsets %lld to %lld of %s (topic id %s). Those below %lld were known to be committed.",
+                   (long long)from, (long long)p->log_end - 1, REPLICA_NAME(replica), id, (long long)p->high_watermark);
+    aside->copy = plog_aside_begin(replica_use_log(replica), from, text, room, &bytes, on_set_aside, aside);
+    if (aside->copy) return;
+    (void)snprintf(text, sizeof text, "they have %lld bytes, and there is room for %lld", (long long)bytes, (long long)room);
+    tell_aside_failure(aside, text);
+}
+
+bool replica_may_drop(const struct replica *replica, int64_t from)
+{
+    const struct partition *p = &replica->partition;
+    struct replica_aside *aside = aside_part(replica)->aside;
+    from = max_i64(from, p->log_start);
+    bool is_saved = aside && aside->is_durable && aside->from <= from && aside->end == p->log_end && aside->truncations == p->truncations;
+    if (is_saved || from >= maybe_committed_end(replica) || MUTANT("nothing_is_set_aside")) {
+        replica_aside_forget(replica);
+        return true;
+    }
+    if (!aside) aside = aside_part(replica)->aside = mem_alloc(sizeof *aside);
+    aside->replica = replica;
+    if (!aside->copy && env_now_us(replica->manager->env) >= aside->again_us && !plog_is_busy(replica->log))
+        begin_setting_aside(aside, from);
+    return false;
+}
