@@ -237,7 +237,7 @@ static void name_replica(const struct replica *replica, uint64_t serial, struct 
         .current_leader_epoch = p->leader_epoch,
         .fetch_offset = p->log_end,
         .last_fetched_epoch = plog_last_epoch(replica->log),
-        .log_start_offset = replica->durable_start,
+        .log_start_offset = replica_tier_told_start(replica, fetcher_part(replica)->leader_start),
         .partition_max_bytes = replica_lacks_space(replica) ? FETCH_WITHOUT_SPACE : bytes_max,
         .high_watermark = INT64_MAX,
     };
@@ -429,7 +429,9 @@ static void learn_offsets(const struct replica *replica, const struct fetch_resp
     struct partition_event event = {
         .type = PARTITION_FETCHED, .now_us = now_us, .fetched = {.leader_high_watermark = part->high_watermark}};
     replica_feed(replica, &event);
+    int64_t told_start = replica_tier_told_start(replica, fetcher_part(replica)->leader_start);
     fetcher_part(replica)->leader_start = part->log_start_offset;
+    if (replica_tier_told_start(replica, part->log_start_offset) > told_start) replica_fetcher_remind(replica);
     follow_start(replica);
 }
 

@@ -47,7 +47,7 @@ static void assign(const struct replica *replica, const struct image_partition *
 {
     bool takes_office = now->leader == replica->manager->options.node_id && now->leader_epoch > replica->partition.leader_epoch;
     replica_tier_update(replica);
-    if (takes_office && !replica_tier_may_lead(replica, now->recovering)) return;
+    if (takes_office && !replica_tier_may_lead(replica, now)) return;
     feed_assignment(replica, now);
     if (tier_part(replica)->tier) replica_tier_update(replica);
 }

@@ -6,6 +6,7 @@
  * To trim is to delete acknowledged records before retention would (D-TRIM). Each replica does so for itself, as with retention. */
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
+#include "broker/partitions/replica_tier.h"
 #include "common/mem.h"
 
 #define TRIM_SEGMENTS_MAX 256 /* in one call, which holds the loop */
@@ -110,9 +111,18 @@ static int64_t replica_bytes_in(const struct replica_manager *m, const struct lo
     return bytes;
 }
 
+/* The next attempt to trim finds the answers. */
+static void look_for_expendable_in_store(const struct replica_manager *m, const struct log_dir *dir)
+{
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
+        if (replica->dir == dir && replica->settings->disk_priority == DISK_PRIORITY_EXPENDABLE)
+            (void)replica_tier_look_for(replica, replica_tier_state(replica)->end);
+}
+
 int64_t replica_trim_dir(void *manager, struct log_dir *dir, int64_t wanted_bytes)
 {
     struct replica_manager *m = manager;
+    if (!m->is_closing) look_for_expendable_in_store(m, dir);
     if (m->is_closing || list_trimmable(m, dir, NULL) == 0) return 0;
     /* What retention would delete at its next check goes first. */
     int64_t before = replica_bytes_in(m, dir);

@@ -30,15 +30,20 @@ static void tell_start(const struct replica *replica)
         replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
 }
 
-static int64_t limit_by_tier(const struct plog *log, const struct image_tier *tier, int64_t limit)
+/* `stored_end`: up to where the store is known to have the records. */
+static int64_t limit_by_tier(const struct plog *log, const struct image_tier *tier, int64_t stored_end, int64_t limit)
 {
-    return tier->is_on && !MUTANT("tier_deletes_uncopied") ? min_i64(limit, max_i64(tier->end, plog_start(log))) : limit;
+    int64_t end = max_i64(min_i64(stored_end, tier->end), plog_start(log));
+    return tier->is_on && !MUTANT("tier_deletes_uncopied") ? min_i64(limit, end) : limit;
 }
+
+struct local_retention {
+    int64_t ms, bytes;
+};
 
 /* With tiered storage only the local limits count here: the leader applies retention.ms and retention.bytes to the start in the metadata.
  * A compacted log stays whole, because the cleaner must see every key. */
-static void delete_old(const struct replica_manager *m, struct plog *log, const struct topic_settings *settings,
-                       const struct image_tier *tier, int64_t limit)
+static struct local_retention local_retention_of(const struct topic_settings *settings, const struct image_tier *tier)
 {
     int64_t retention_ms = settings->is_deleted_by_age ? settings->retention_ms : -1;
     int64_t retention_bytes = settings->is_deleted_by_age ? settings->retention_bytes : -1;
@@ -47,7 +52,7 @@ static void delete_old(const struct replica_manager *m, struct plog *log, const 
         retention_ms = stays_whole ? -1 : settings->local_retention_ms == -2 ? retention_ms : settings->local_retention_ms;
         retention_bytes = stays_whole ? -1 : settings->local_retention_bytes == -2 ? retention_bytes : settings->local_retention_bytes;
     }
-    (void)plog_delete_old_segments(log, retention_ms, retention_bytes, env_wall_ms(m->env), limit_by_tier(log, tier, limit));
+    return (struct local_retention){retention_ms, retention_bytes};
 }
 
 int64_t replica_deletable_end(const struct replica *replica)
@@ -57,7 +62,7 @@ int64_t replica_deletable_end(const struct replica *replica)
 
 int64_t replica_retained_from(const struct replica *replica)
 {
-    return limit_by_tier(replica->log, replica_tier_state(replica), replica_deletable_end(replica));
+    return limit_by_tier(replica->log, replica_tier_state(replica), replica_tier_found_end(replica), replica_deletable_end(replica));
 }
 
 enum kafka_error replica_check_new_start(const struct replica *replica, int64_t offset)
@@ -93,7 +98,10 @@ static void retain(const struct replica *replica)
     const struct image_tier *tier = replica_tier_state(replica);
     if (tier->is_on && plog_advance_start(log, min_i64(tier->start, replica_deletable_end(replica))))
         disk_log_want_durable_start(replica->disk);
-    delete_old(m, log, replica->settings, tier, replica_deletable_end(replica));
+    struct local_retention local = local_retention_of(replica->settings, tier);
+    (void)plog_delete_old_segments(log, local.ms, local.bytes, env_wall_ms(m->env), replica_retained_from(replica));
+    int64_t copied_end = limit_by_tier(log, tier, tier->end, replica_deletable_end(replica));
+    if (tier->is_on) (void)replica_tier_look_for(replica, plog_expired_end(log, local.ms, local.bytes, copied_end));
     expire_uncopied(replica, log);
     if (plog_awaits_age(replica->log)) confirm_oldest_age(m->retention, replica);
     tell_start(replica);
@@ -130,7 +138,10 @@ static void retain_unclaimed(void *manager, struct plog *log, int64_t high_water
     struct topic_settings settings;
     if (!topic || plog_is_busy(log)) return;
     topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, &settings);
-    delete_old(m, log, &settings, image_tier_get(m->image, topic->id, plog_partition(log)), min_i64(high_watermark, plog_flushed_end(log)));
+    const struct image_tier *tier = image_tier_get(m->image, topic->id, plog_partition(log));
+    struct local_retention local = local_retention_of(&settings, tier);
+    int64_t limit = limit_by_tier(log, tier, tier->start, min_i64(high_watermark, plog_flushed_end(log)));
+    (void)plog_delete_old_segments(log, local.ms, local.bytes, env_wall_ms(m->env), limit);
 }
 
 void replica_retain_dir(void *manager, struct log_dir *dir)

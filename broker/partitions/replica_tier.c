@@ -1,4 +1,5 @@
 /* What every replica knows of the store, and reads from it. See replica_tier.h. */
+#include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/tier_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -143,7 +144,14 @@ int64_t replica_tiered_first_offset(const struct replica *replica)
 int64_t replica_tier_followed_start(const struct replica *replica, int64_t leader_start)
 {
     const struct image_tier *state = replica_tier_state(replica);
-    return state->is_on && !MUTANT("tier_follows_local_start") ? min_i64(leader_start, state->end) : leader_start;
+    return state->is_on && !MUTANT("tier_follows_local_start") ? min_i64(leader_start, state->start) : leader_start;
+}
+
+int64_t replica_tier_told_start(const struct replica *replica, int64_t leader_start)
+{
+    const struct image_tier *state = replica_tier_state(replica);
+    if (!state->is_on || replica->durable_start < min_i64(leader_start, state->start)) return replica->durable_start;
+    return max_i64(replica->durable_start, min_i64(min_i64(leader_start, state->end), replica->partition.log_end));
 }
 
 /* ---- reading ---- */
@@ -229,7 +237,9 @@ void replica_tier_update(const struct replica *replica)
     tier->state = *state;
     tier_keeper_update(tier);
     if (!state->is_on) held_manifest_clear(&tier->manifest);
+    if (!state->is_on) tier_check_destroy(tier);
     if (!has_changed) return;
+    replica_fetcher_remind(replica);
     replica_retain_soon(replica);
     replica_check_deletions(replica);
     wake_readers(replica);
@@ -241,6 +251,7 @@ void replica_tier_forget(const struct replica *replica)
     if (!tier) return;
     tier_keeper_destroy(tier);
     tier_seed_destroy(tier);
+    tier_check_destroy(tier);
     if (tier->load) store_cancel(tier->tiers->store, &tier->load->call);
     mem_free(tier->load);
     held_manifest_clear(&tier->manifest);

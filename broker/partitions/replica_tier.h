@@ -2,8 +2,10 @@
  *
  *   replica_tier.c        what every replica knows of the store, and reads from it
  *   replica_tier_seed.c   a replica that begins where the store ends
+ *   replica_tier_check.c  a replica finds its records in the store before it drops them
  *   replica_tier_keep.c   the leader: what to copy, and what to delete
  *   replica_tier_job.c    how it does that
+ *   replica_tier_resume.c what it does when store and metadata disagree
  *   replica_tier_reap.c   the objects of deleted topics
  *
  * partition.log_start is where the log on this node's disk starts. Clients see replica_first_offset(). A replica of a topic that was never
@@ -53,8 +55,20 @@ static inline bool replica_is_offloaded(const struct replica *replica)
 /* For DeleteRecords and retention at the leader. True: the start is raised in the metadata, and the log follows then. False: the caller
  * moves the log's start itself. */
 bool replica_tier_raise_start(const struct replica *replica, int64_t offset);
-/* How far a follower may move its log's start when its leader's is at `leader_start`. The leader may know of a later end of the store. */
+/* How far a follower may move its log's start when its leader's is at `leader_start`. What only the store would have goes by the
+ * follower's own retention. */
 int64_t replica_tier_followed_start(const struct replica *replica, int64_t leader_start);
+/* The log start that a follower tells its leader, which lets it join the ISR only if that is not below its own. Records that the leader
+ * has only in the store are not deleted, so the follower may keep them. */
+int64_t replica_tier_told_start(const struct replica *replica, int64_t leader_start);
+
+/* ---- replica_tier_check.c ---- */
+
+/* The offset below which local records are deleted by the metadata, or were just found in the store. INT64_MAX without tiering. */
+int64_t replica_tier_found_end(const struct replica *replica);
+enum tier_finding { TIER_FOUND, TIER_LOOKING, TIER_MISSING };
+/* Looks for the local records below `end` in the store. Retention runs again when there is news. */
+enum tier_finding replica_tier_look_for(const struct replica *replica, int64_t end);
 
 /* ---- reading below partition.log_start. ERR_AGAIN: the replica's fetches and look-ups are woken when it is worth trying again ---- */
 
@@ -80,6 +94,6 @@ enum tier_restart {
 enum tier_restart replica_tier_restart(const struct replica *replica, int64_t offset, int64_t leader_start);
 /* For a replica that the metadata has made the leader. False: not yet, because its log does not continue what the store has.
  * replica_apply_assignment() is called later. */
-bool replica_tier_may_lead(const struct replica *replica, bool is_unclean);
+bool replica_tier_may_lead(const struct replica *replica, const struct image_partition *now);
 
 #endif

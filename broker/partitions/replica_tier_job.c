@@ -1,6 +1,6 @@
 /* The jobs of a keeper (tier_internal.h). A job is a chain of calls to the store. One that writes a manifest ends with a proposal. */
 #include "broker/log/damage.h"
-#include "broker/partitions/tier_internal.h"
+#include "broker/partitions/tier_job_internal.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
@@ -13,26 +13,6 @@
 #define LISTED_MAX        ((size_t)4 * TIER_SEGMENTS_MAX)
 #define DELETIONS_AT_A_GO 100 /* then other partitions get their turn */
 
-typedef void tier_step_fn(struct tier_job *job);
-
-struct tier_job {
-    struct tier_keeper *keeper;
-    struct store_call call;
-    tier_step_fn *then; /* follows when the call has succeeded */
-    uint32_t attempts;
-    struct env_timer again;
-    struct buf *body;
-    struct tier_objects listed;
-    tier_step_fn *when_listed;
-    struct tier_name name; /* of the manifest that is read or written */
-    size_t deleted_count;
-    struct plog_export *export;
-    Skiff__TierSegment segment;
-};
-
-static struct replica_tier *tier_of_job(const struct tier_job *job) { return job->keeper->tier; }
-static struct env *tier_job_env(const struct tier_job *job) { return tier_of_job(job)->tiers->manager->env; }
-
 /* ---- ends and calls ---- */
 
 void tier_job_cancel(struct tier_keeper *keeper)
@@ -44,22 +24,25 @@ void tier_job_cancel(struct tier_keeper *keeper)
     buf_unref(job->call.bytes);
     buf_unref(job->body);
     tier_objects_deinit(&job->listed);
+    tier_found_deinit(&job->found);
     plog_export_end(job->export);
     mem_free(job);
     keeper->job = NULL;
 }
 
-static void end_tier_job(struct tier_job *job, bool has_failed)
+void tier_job_end(struct tier_job *job, bool has_failed)
 {
     struct tier_keeper *keeper = job->keeper;
     tier_job_cancel(keeper);
     tier_keeper_on_job_end(keeper, has_failed);
 }
 
-static void fail_tier_job(struct tier_job *job, const char *reason)
+void tier_job_abort(struct tier_keeper *keeper) { tier_job_end(keeper->job, false); }
+
+void tier_job_fail(struct tier_job *job, const char *reason)
 {
     tiers_report(tier_of_job(job)->tiers, REPLICA_NAME(tier_of_job(job)->replica), reason);
-    end_tier_job(job, true);
+    tier_job_end(job, true);
 }
 
 /* The job may leave objects that no manifest names. */
@@ -77,19 +60,29 @@ static void on_tier_call_again(struct env_timer *timer, int64_t now_us)
     store_begin(tier_of_job(job)->tiers->store, &job->call);
 }
 
+bool tier_job_call_again(struct tier_job *job)
+{
+    if (job->attempts + 1 >= CALL_ATTEMPTS) return false;
+    buf_unref(job->call.bytes);
+    job->call.bytes = NULL;
+    env_timer_set(tier_job_env(job), &job->again, env_now_us(tier_job_env(job)) + tier_backoff_us(job->attempts++));
+    return true;
+}
+
 static void on_tier_call_done(struct store_call *call, enum err err, int64_t now_us)
 {
     struct tier_job *job = CONTAINER_OF(call, struct tier_job, call);
+    (void)now_us;
     if (!err) {
         job->then(job);
         return;
     }
     tiers_report(tier_of_job(job)->tiers, call->key, call->reason);
     if (call->verb == STORE_PUT) expect_orphans(job);
-    if (job->attempts + 1 < CALL_ATTEMPTS)
-        env_timer_set(tier_job_env(job), &job->again, now_us + tier_backoff_us(job->attempts++));
-    else
-        end_tier_job(job, true);
+    if (err == ERR_DENIED && job->when_denied)
+        job->when_denied(job);
+    else if (!tier_job_call_again(job))
+        tier_job_end(job, true);
 }
 
 static void call_store(struct tier_job *job, const struct store_call *call, tier_step_fn *then)
@@ -102,7 +95,7 @@ static void call_store(struct tier_job *job, const struct store_call *call, tier
     store_begin(tier_of_job(job)->tiers->store, &job->call);
 }
 
-static void call_for_object(struct tier_job *job, struct store_call call, struct tier_object object, tier_step_fn *then)
+void tier_job_call(struct tier_job *job, struct store_call call, struct tier_object object, tier_step_fn *then)
 {
     tier_object_key(tier_place_of(tier_of_job(job)), object, call.key);
     call_store(job, &call, then);
@@ -113,7 +106,7 @@ static void put_tier_bytes(struct tier_job *job, struct tier_object object, stru
 {
     buf_unref(job->body);
     job->body = body;
-    call_for_object(job, (struct store_call){.verb = STORE_PUT, .body = env_piece_buf(body), .crc = crc32c(buf_slice(body))}, object, then);
+    tier_job_call(job, (struct store_call){.verb = STORE_PUT, .body = env_piece_buf(body), .crc = crc32c(buf_slice(body))}, object, then);
 }
 
 static struct tier_name new_tier_name(const struct tier_job *job, int64_t number)
@@ -139,7 +132,7 @@ static void on_tier_page(struct tier_job *job)
         job->when_listed(job);
 }
 
-static void list_tier_objects(struct tier_job *job, tier_step_fn *then)
+void tier_job_list(struct tier_job *job, tier_step_fn *then)
 {
     struct store_call call = {.verb = STORE_LIST};
     tier_partition_prefix(tier_place_of(tier_of_job(job)), call.key);
@@ -149,24 +142,30 @@ static void list_tier_objects(struct tier_job *job, tier_step_fn *then)
 
 /* ---- a new manifest ---- */
 
-static void propose_held_manifest(struct tier_job *job)
+void tier_job_propose_held(struct tier_job *job)
 {
     const Skiff__TierManifest *next = job->keeper->next.message;
     tier_keeper_propose(job->keeper, next->start, next->end);
-    end_tier_job(job, false);
+    tier_job_end(job, false);
 }
 
 static void on_manifest_stored(struct tier_job *job)
 {
     if (held_manifest_decode(&job->keeper->next, job->name, buf_slice(job->body))) {
-        propose_held_manifest(job);
+        tier_job_propose_held(job);
         return;
     }
     expect_orphans(job);
-    fail_tier_job(job, "a segment has too many aborted transactions or producers for the object store");
+    tier_job_fail(job, "a segment has too many aborted transactions or producers for the object store");
 }
 
-static void store_manifest(struct tier_job *job, int64_t end, Skiff__TierSegment *segment)
+void tier_job_put_manifest(struct tier_job *job, struct buf *bytes)
+{
+    job->name = new_tier_name(job, tier_of_job(job)->state.sequence + 1);
+    put_tier_bytes(job, (struct tier_object){job->name, TIER_MANIFEST}, bytes, on_manifest_stored);
+}
+
+void tier_job_store_manifest(struct tier_job *job, int64_t end, Skiff__TierSegment *segment)
 {
     struct replica_tier *tier = tier_of_job(job);
     const Skiff__TierManifest *manifest = tier_current_manifest(tier);
@@ -176,64 +175,7 @@ static void store_manifest(struct tier_job *job, int64_t end, Skiff__TierSegment
                              .segment = segment,
                              .epochs = segment ? &job->export->epochs : NULL};
     if (segment && segment->end <= edit.start) expect_orphans(job);
-    job->name = new_tier_name(job, tier->state.sequence + 1);
-    put_tier_bytes(job, (struct tier_object){job->name, TIER_MANIFEST}, tier_edit_manifest(manifest, &edit), on_manifest_stored);
-}
-
-/* ---- TIER_JOB_RESUME ---- */
-
-static void try_newest_manifest(struct tier_job *job);
-
-static void on_newer_manifest(struct tier_job *job)
-{
-    struct replica_tier *tier = tier_of_job(job);
-    struct held_manifest *next = &job->keeper->next;
-    bool is_sound = held_manifest_decode(next, job->name, buf_slice(job->call.bytes));
-    /* The bytes may have changed on their way. If an older manifest were taken, the next sweep would delete what only this one names. */
-    if (!is_sound && ++job->attempts < CALL_ATTEMPTS) {
-        tiers_report(tier->tiers, job->call.key, "the manifest is damaged");
-        buf_unref(job->call.bytes);
-        job->call.bytes = NULL;
-        env_timer_set(tier_job_env(job), &job->again, env_now_us(tier_job_env(job)) + tier_backoff_us(job->attempts));
-        return;
-    }
-    bool is_whole = is_sound && tier_objects_cover(&job->listed, next->message);
-    bool is_here = is_whole && next->message->end <= replica_visible_end(tier->replica, false);
-    if (!is_here) held_manifest_clear(next);
-    if (!is_whole) {
-        try_newest_manifest(job);
-    } else if (!is_here) {
-        fail_tier_job(job, "the object store has records above this log's high watermark, of which the metadata does not know");
-    } else {
-        log_line(env_logger(tier_job_env(job)), LOG_WARN, "tier",
-                 "%s: the object store has a newer manifest than the metadata: going on from it", REPLICA_NAME(tier->replica));
-        env_mark(tier_job_env(job), "a leader adopted a manifest");
-        job->keeper->sweep_at_us = 0;
-        held_manifest_clear(&tier->manifest); /* the sweep finds the garbage, not a comparison with an unrelated manifest */
-        propose_held_manifest(job);
-    }
-}
-
-/* `skiff recover` may have set the metadata back. Without this the records that were copied since would be swept away. */
-static void try_newest_manifest(struct tier_job *job)
-{
-    struct replica_tier *tier = tier_of_job(job);
-    int64_t local_start = tier->replica->partition.log_start;
-    while (!MUTANT("tier_adopts_nothing") && tier_objects_take_newest(&job->listed, &job->name)) {
-        if (job->name.number <= tier->state.sequence) continue;
-        struct store_call call = {.verb = STORE_GET, .is_whole = true, .size = TIER_OBJECT_BYTES_MAX};
-        call_for_object(job, call, (struct tier_object){job->name, TIER_MANIFEST}, on_newer_manifest);
-        return;
-    }
-    if (!tier->state.is_on) {
-        /* Nothing is written before the metadata knows, so that the deletion of the topic finds it. */
-        tier_keeper_propose(job->keeper, local_start, local_start);
-        end_tier_job(job, false);
-    } else if (tier_current_manifest(tier)) {
-        store_manifest(job, local_start, NULL);
-    } else {
-        fail_tier_job(job, "the object store lacks its manifest. Check remote.log.storage.url; see docs/TIERED.md if the objects are lost");
-    }
+    tier_job_put_manifest(job, tier_edit_manifest(manifest, &edit));
 }
 
 /* ---- TIER_JOB_COPY ---- */
@@ -270,7 +212,7 @@ static void on_segment_stored(struct tier_job *job)
     tier_of_job(job)->tiers->copied_bytes += (uint64_t)job->segment.bytes;
     env_mark(tier_job_env(job),
              job->segment.from < tier_of_job(job)->state.end ? "a compacted segment was copied again" : "a segment was copied");
-    store_manifest(job, job->segment.end, &job->segment);
+    tier_job_store_manifest(job, job->segment.end, &job->segment);
 }
 
 static void on_index_stored(struct tier_job *job)
@@ -298,9 +240,9 @@ static void on_export_failed(struct tier_job *job, enum err err)
     (void)snprintf(reason, sizeof reason, "the segment at offset %lld cannot be copied yet: %s", (long long)job->export->from,
                    err_text(err));
     if (err == ERR_AGAIN)
-        end_tier_job(job, true);
+        tier_job_end(job, true);
     else
-        fail_tier_job(job, reason);
+        tier_job_fail(job, reason);
 }
 
 static void on_exported(void *user, enum err err, int64_t now_us)
@@ -314,14 +256,14 @@ static void on_exported(void *user, enum err err, int64_t now_us)
         return;
     }
     if (export->chunk_count == 0) { /* Kafka's compaction may leave a segment without its last batches */
-        store_manifest(job, export->end, segment);
+        tier_job_store_manifest(job, export->end, segment);
         return;
     }
     segment->bytes = export->batches.length;
     for (size_t i = 0; i < export->chunk_count; i++)
         segment->max_timestamp_ms = max_i64(segment->max_timestamp_ms, export->chunks[i].max_timestamp_ms);
-    call_for_object(job, (struct store_call){.verb = STORE_PUT, .body = export->batches, .crc = export->crc},
-                    tier_object_of(segment, TIER_LOG), on_batches_stored);
+    tier_job_call(job, (struct store_call){.verb = STORE_PUT, .body = export->batches, .crc = export->crc},
+                  tier_object_of(segment, TIER_LOG), on_batches_stored);
 }
 
 static void begin_segment_copy(struct tier_job *job, int64_t from)
@@ -343,19 +285,87 @@ static void begin_segment_copy(struct tier_job *job, int64_t from)
 
 /* ---- TIER_JOB_SWEEP, TIER_JOB_DELETE ---- */
 
+/* Returns whether the store has all that the manifest names. */
+static bool find_missing(struct tier_job *job, const Skiff__TierManifest *manifest)
+{
+    struct tier_keeper *keeper = job->keeper;
+    const struct replica_tier *tier = keeper->tier;
+    char reason[REPLICA_REASON_MAX];
+    int64_t first = INT64_MAX;
+    size_t offloaded = 0;
+    tier_objects_deinit(&keeper->missing);
+    tier_objects_add_missing(&keeper->missing, &job->listed, manifest, tier->state.start);
+    for (size_t i = 0; i < keeper->missing.count; i++) {
+        int64_t from = max_i64(keeper->missing.items[i].name.number, tier->state.start);
+        first = min_i64(first, from);
+        offloaded += from < tier->replica->partition.log_start;
+    }
+    if (keeper->missing.count == 0) return true;
+    env_mark(tier_job_env(job), "a sweep missed segments");
+    (void)snprintf(reason, sizeof reason,
+                   "the object store has lost objects of %zu segments, from offset %lld on. %zu of them are not on this broker any more "
+                   "(see docs/TIERED.md); the others are copied again",
+                   keeper->missing.count, (long long)first, offloaded);
+    tiers_report(tier->tiers, REPLICA_NAME(tier->replica), reason);
+    return false;
+}
+
+/* A later leader deletes what this one still needs. */
+static bool is_replaced_in_store(const struct tier_job *job)
+{
+    for (size_t i = 0; i < job->listed.count; i++)
+        if (job->listed.items[i].name.epoch > job->keeper->epoch) return true;
+    return false;
+}
+
+/* Ends the job if the store lacks something: an object that looks superfluous may be the last copy then. */
+static bool has_found_loss(struct tier_job *job, const Skiff__TierManifest *manifest)
+{
+    const struct replica_tier *tier = tier_of_job(job);
+    bool has_segments = find_missing(job, manifest);
+    bool has_manifest = tier->state.manifest_token == 0 ||
+                        tier_objects_have(&job->listed, (struct tier_object){tier_manifest_name(&tier->state), TIER_MANIFEST});
+    if (has_segments && has_manifest) return false;
+    job->keeper->sweep_at_us = INT64_MAX;
+    expect_orphans(job);
+    if (has_manifest) {
+        tier_job_end(job, false);
+        return true;
+    }
+    tiers_report(tier->tiers, REPLICA_NAME(tier->replica), "the object store has lost its manifest: it is written again");
+    tier_job_store_manifest(job, 0, NULL);
+    return true;
+}
+
+/* What was written before `skiff recover` goes only with a manifest that named it, or because tiering was switched off since. */
+static struct tier_epochs swept_epochs(const struct tier_keeper *keeper)
+{
+    const struct image_tier *state = &keeper->tier->state;
+    int32_t first = salvage_first_epoch(keeper->epoch);
+    return (struct tier_epochs){!state->is_on && state->manifest_epoch >= first ? 0 : first, keeper->epoch};
+}
+
 static void on_swept(struct tier_job *job)
 {
     struct tier_keeper *keeper = job->keeper;
+    const struct image_tier *state = &keeper->tier->state;
     const Skiff__TierManifest *manifest = tier_current_manifest(keeper->tier);
     ASSERT(manifest != NULL && keeper->garbage.count == 0);
-    tier_objects_keep_garbage(&job->listed, manifest, tier_manifest_name(&keeper->tier->state), keeper->epoch);
+    struct tier_epochs epochs = {salvage_first_epoch(keeper->epoch), keeper->epoch};
+    keeper->is_behind = tier_objects_are_ahead(&job->listed, state->sequence, epochs);
+    if (keeper->is_behind) {
+        tier_job_fail(job, TIER_IS_AHEAD);
+        return;
+    }
+    if (!is_replaced_in_store(job) && has_found_loss(job, manifest)) return;
+    tier_objects_keep_garbage(&job->listed, manifest, tier_manifest_name(state), swept_epochs(keeper));
     if (job->listed.count > 0) env_mark(tier_job_env(job), "a sweep found orphans");
     tier_objects_deinit(&keeper->garbage);
     keeper->garbage = job->listed;
     job->listed = (struct tier_objects){0};
     keeper->sweep_at_us = env_now_us(tier_job_env(job)) + keeper->sweep_pause_us;
     keeper->sweep_pause_us *= 2;
-    end_tier_job(job, false);
+    tier_job_end(job, false);
 }
 
 static void delete_garbage(struct tier_job *job);
@@ -370,13 +380,20 @@ static void delete_garbage(struct tier_job *job)
 {
     struct tier_objects *garbage = &job->keeper->garbage;
     if (job->deleted_count < min_size(garbage->count, DELETIONS_AT_A_GO)) {
-        call_for_object(job, (struct store_call){.verb = STORE_DELETE}, garbage->items[job->deleted_count], on_garbage_deleted);
+        tier_job_call(job, (struct store_call){.verb = STORE_DELETE}, garbage->items[job->deleted_count], on_garbage_deleted);
         return;
     }
     garbage->count -= job->deleted_count;
     memmove(garbage->items, garbage->items + job->deleted_count, garbage->count * sizeof *garbage->items);
     if (garbage->count == 0) tier_objects_deinit(garbage);
-    end_tier_job(job, false);
+    tier_job_end(job, false);
+}
+
+/* A bucket may forbid lists or deletions for good. A later sweep finds the garbage again. */
+static void give_up_tidying(struct tier_job *job)
+{
+    tier_objects_deinit(&job->keeper->garbage);
+    tier_job_end(job, true);
 }
 
 void tier_job_begin(struct tier_keeper *keeper, enum tier_job_kind kind, int64_t from)
@@ -384,11 +401,12 @@ void tier_job_begin(struct tier_keeper *keeper, enum tier_job_kind kind, int64_t
     struct tier_job *job = keeper->job = mem_alloc(sizeof *job);
     job->keeper = keeper;
     env_timer_init(&job->again, on_tier_call_again);
+    if (kind == TIER_JOB_SWEEP || kind == TIER_JOB_DELETE) job->when_denied = give_up_tidying;
     switch (kind) {
-    case TIER_JOB_RESUME: list_tier_objects(job, try_newest_manifest); return;
-    case TIER_JOB_RESTATE: store_manifest(job, 0, NULL); return;
+    case TIER_JOB_RESUME: tier_job_resume(job); return;
+    case TIER_JOB_RESTATE: tier_job_store_manifest(job, 0, NULL); return;
     case TIER_JOB_COPY: begin_segment_copy(job, from); return;
-    case TIER_JOB_SWEEP: list_tier_objects(job, on_swept); return;
+    case TIER_JOB_SWEEP: tier_job_list(job, on_swept); return;
     case TIER_JOB_DELETE: delete_garbage(job); return;
     case TIER_JOB_NONE: UNREACHABLE();
     }

@@ -15,6 +15,19 @@ void tier_keeper_look_soon(struct tier_keeper *keeper)
     env_timer_set(keeper_env(keeper), &keeper->look, max_i64(env_now_us(keeper_env(keeper)), keeper->not_before_us));
 }
 
+bool tier_keeper_leads(const struct tier_keeper *keeper)
+{
+    const struct partition *partition = &keeper->tier->replica->partition;
+    return partition_is_leader(partition) && partition->leader_epoch == keeper->epoch;
+}
+
+/* An elected replica that must begin where the store ends cannot lead without the manifest. */
+static bool has_work_before_leading(const struct replica_tier *tier, int32_t epoch)
+{
+    bool lacks_manifest = tier_has_records(&tier->state) && tier->lost_token == tier->state.manifest_token;
+    return lacks_manifest || tier_needs_first_look(tier, epoch);
+}
+
 /* ---- the controller ---- */
 
 static void send_tier_change(struct tier_keeper *keeper)
@@ -58,7 +71,7 @@ void tier_keeper_propose(struct tier_keeper *keeper, int64_t start, int64_t end)
                                              .end = end,
                                              .last_epoch = last && last->end == end ? tier_epoch_at(manifest, end - 1) : -1,
                                              .sequence = manifest ? keeper->next.name.number : keeper->tier->state.sequence + 1,
-                                             .manifest_epoch = keeper->next.name.epoch,
+                                             .manifest_epoch = manifest ? keeper->next.name.epoch : keeper->epoch,
                                              .manifest_token = keeper->next.name.token});
 }
 
@@ -72,6 +85,7 @@ static void on_tier_committed(struct tier_keeper *keeper)
         tier_objects_add_dropped(&keeper->garbage, old->message, keeper->next.message);
     }
     if (!keeper->tier->state.is_on) keeper->sweep_at_us = 0;
+    keeper->is_behind = false;
     held_manifest_clear(old);
     *old = keeper->next;
     keeper->next = (struct held_manifest){0};
@@ -138,13 +152,24 @@ static bool is_outdated_copy(const struct plog *log, const Skiff__TierSegment *c
     return local.base_offset != copy->from || local.end != copy->end || local.bytes != copy->bytes;
 }
 
+void tier_keeper_on_missing(struct tier_keeper *keeper, const Skiff__TierSegment *segment)
+{
+    if (tier_objects_have(&keeper->missing, tier_object_of(segment, TIER_LOG))) return;
+    tier_objects_add(&keeper->missing, tier_object_of(segment, TIER_LOG));
+    tier_objects_sort(&keeper->missing);
+    tier_keeper_look_soon(keeper);
+}
+
 /* Always the first offset that needs it. So no tombstone leaves the store while an earlier segment there has a value of its key. */
 static int64_t first_offset_to_copy(const struct tier_keeper *keeper, const Skiff__TierManifest *manifest)
 {
     const struct plog *log = keeper->tier->replica->log;
     const struct image_tier *state = &keeper->tier->state;
-    for (size_t i = tier_segment_at(manifest, state->start); plog_cleaned_end(log) > 0 && i < manifest->n_segments; i++) {
+    bool may_have_bad_copy = plog_cleaned_end(log) > 0 || keeper->missing.count > 0;
+    for (size_t i = tier_segment_at(manifest, state->start); may_have_bad_copy && i < manifest->n_segments; i++) {
         int64_t from = max_i64(manifest->segments[i]->from, state->start);
+        bool is_missing = tier_objects_have(&keeper->missing, tier_object_of(manifest->segments[i], TIER_LOG));
+        if (is_missing && from >= plog_start(log) && !MUTANT("tier_copies_nothing_again")) return from;
         if (is_outdated_copy(log, manifest->segments[i], from) && !MUTANT("tier_ignores_compaction")) return from;
     }
     return state->end;
@@ -177,6 +202,7 @@ static void close_due_segment(const struct replica *replica)
 
 static enum tier_job_kind next_tidying(const struct tier_keeper *keeper)
 {
+    if (env_now_us(keeper_env(keeper)) < keeper->tidy_not_before_us) return TIER_JOB_NONE;
     if (keeper->garbage.count > 0) return TIER_JOB_DELETE;
     return env_now_us(keeper_env(keeper)) >= keeper->sweep_at_us ? TIER_JOB_SWEEP : TIER_JOB_NONE;
 }
@@ -185,8 +211,9 @@ static enum tier_job_kind next_tier_job(struct tier_keeper *keeper, int64_t *fro
 {
     struct replica_tier *tier = keeper->tier;
     const struct replica *replica = tier->replica;
+    if (!tier_keeper_leads(keeper)) return has_work_before_leading(tier, keeper->epoch) ? TIER_JOB_RESUME : TIER_JOB_NONE;
     if (!replica->settings->is_tiered) return tier->state.sequence > 0 && !tier->state.is_on ? next_tidying(keeper) : TIER_JOB_NONE;
-    if (!tier->state.is_on) return TIER_JOB_RESUME;
+    if (!tier->state.is_on || keeper->is_behind) return TIER_JOB_RESUME;
     const Skiff__TierManifest *manifest = tier_current_manifest(tier);
     if (!manifest) return tier->lost_token == tier->state.manifest_token ? TIER_JOB_RESUME : TIER_JOB_NONE;
     if (replica->partition.log_start > tier->state.end) return TIER_JOB_RESUME;
@@ -210,6 +237,7 @@ static void begin_tier_job(struct tier_keeper *keeper, int64_t now_us)
         return;
     }
     tiers->job_count++;
+    keeper->job_kind = kind;
     tier_job_begin(keeper, kind, from);
 }
 
@@ -226,15 +254,15 @@ static void on_keeper_look(struct env_timer *timer, int64_t now_us)
     const struct topic_settings *settings = replica->settings;
     env_timer_set(keeper_env(keeper), timer, max_i64(now_us + tier_interval_us(tier->tiers), keeper->not_before_us));
     const Skiff__TierManifest *manifest = tier->state.is_on && settings->is_tiered ? tier_current_manifest(tier) : NULL;
-    if (manifest) expire_stored(keeper, manifest);
+    if (manifest && tier_keeper_leads(keeper)) expire_stored(keeper, manifest);
     if (is_keeper_free(keeper) && tier->state.is_on && !settings->is_tiered)
-        propose_tier(keeper, (struct image_tier){.last_epoch = -1, .sequence = tier->state.sequence + 1});
+        propose_tier(keeper, (struct image_tier){.last_epoch = -1, .sequence = tier->state.sequence + 1, .manifest_epoch = keeper->epoch});
     if (!tier->tiers->store) {
         if (settings->is_tiered)
             tiers_report(tier->tiers, REPLICA_NAME(replica), "nothing is copied: this node has no remote.log.storage.url");
         return;
     }
-    if (settings->is_tiered && !settings->is_copy_disabled) close_due_segment(replica);
+    if (settings->is_tiered && !settings->is_copy_disabled && tier_keeper_leads(keeper)) close_due_segment(replica);
     keeper = tier_part(replica)->tier ? tier->keeper : NULL; /* the disk may have failed */
     if (keeper && is_keeper_free(keeper)) begin_tier_job(keeper, now_us);
 }
@@ -251,8 +279,10 @@ static void pass_turn_on(struct tiers *tiers)
 void tier_keeper_on_job_end(struct tier_keeper *keeper, bool has_failed)
 {
     int64_t now_us = env_now_us(keeper_env(keeper));
-    keeper->not_before_us = has_failed ? now_us + tier_backoff_us(keeper->failures) : 0;
-    keeper->failures = has_failed ? keeper->failures + 1 : 0;
+    bool is_tidying = keeper->job_kind == TIER_JOB_SWEEP || keeper->job_kind == TIER_JOB_DELETE;
+    uint32_t *failures = is_tidying ? &keeper->tidy_failures : &keeper->failures;
+    *(is_tidying ? &keeper->tidy_not_before_us : &keeper->not_before_us) = has_failed ? now_us + tier_backoff_us(*failures) : 0;
+    *failures = has_failed ? *failures + 1 : 0;
     keeper->sweep_pause_us = min_i64(keeper->sweep_pause_us, SWEEP_PAUSE_MAX_US);
     tier_keeper_look_soon(keeper);
     pass_turn_on(keeper->tier->tiers);
@@ -272,16 +302,17 @@ void tier_keeper_destroy(struct replica_tier *tier)
     controller_channel_cancel_tier(&keeper->change);
     held_manifest_clear(&keeper->next);
     tier_objects_deinit(&keeper->garbage);
+    tier_objects_deinit(&keeper->missing);
     mem_free(keeper);
     tier->keeper = NULL;
     if (had_job) pass_turn_on(tier->tiers);
 }
 
-static struct tier_keeper *create_tier_keeper(struct replica_tier *tier)
+static struct tier_keeper *create_tier_keeper(struct replica_tier *tier, int32_t epoch)
 {
     struct tier_keeper *keeper = mem_alloc(sizeof *keeper);
     keeper->tier = tier;
-    keeper->epoch = tier->replica->partition.leader_epoch;
+    keeper->epoch = epoch;
     keeper->sweep_pause_us = TIER_GRACE_INTERVALS * tier_interval_us(tier->tiers);
     env_timer_init(&keeper->look, on_keeper_look);
     env_timer_init(&keeper->resend, on_tier_resend);
@@ -293,11 +324,18 @@ void tier_keeper_update(struct replica_tier *tier)
     const struct replica *replica = tier->replica;
     const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
     /* The state may already be that of a later leader, while the replica has not been told its new role. */
-    bool leads = partition_is_leader(&replica->partition) && now && now->leader_epoch == replica->partition.leader_epoch;
-    if (tier->keeper && (!leads || tier->keeper->epoch != replica->partition.leader_epoch)) tier_keeper_destroy(tier);
-    if (!leads) return;
-    if (!tier->keeper) tier->keeper = create_tier_keeper(tier);
+    bool is_elected = now && now->leader == replica->manager->options.node_id;
+    bool leads = is_elected && partition_is_leader(&replica->partition) && now->leader_epoch == replica->partition.leader_epoch;
+    if (tier->keeper && (!is_elected || tier->keeper->epoch != now->leader_epoch)) tier_keeper_destroy(tier);
+    if (!tier->keeper && (leads || (is_elected && has_work_before_leading(tier, now->leader_epoch))))
+        tier->keeper = create_tier_keeper(tier, now->leader_epoch);
     struct tier_keeper *keeper = tier->keeper;
+    if (!keeper) return;
     if (keeper->is_proposing && tier->state.sequence != keeper->change.prior_sequence) on_tier_committed(keeper);
+    /* Tiering is often switched off because the store fails, and on again a moment later. So no job and no pause may delay that. */
+    if (tier->state.is_on && !replica->settings->is_tiered) {
+        keeper->not_before_us = 0;
+        if (keeper->job) tier_job_abort(keeper);
+    }
     tier_keeper_look_soon(keeper);
 }

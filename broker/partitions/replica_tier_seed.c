@@ -2,6 +2,7 @@
  * them after an unclean election. It copies no records. It takes only the *seed*: the snapshot of the producers at that offset. */
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/tier_internal.h"
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 
@@ -92,12 +93,26 @@ static bool has_seed_from(struct tier_seed *seed, int64_t offset)
     return manifest && seed->is_ready;
 }
 
+/* Whether the local log may go. Its committed records are set aside, unless the store has the same ones. */
+static bool may_drop_for_seed(struct replica_tier *tier, int64_t seed_offset)
+{
+    const struct replica *replica = tier->replica;
+    const struct partition *p = &replica->partition;
+    enum tier_finding finding = replica_tier_look_for(replica, min_i64(p->log_end, seed_offset));
+    if (finding == TIER_LOOKING) return false;
+    int64_t last = min_i64(p->high_watermark, seed_offset) - 1;
+    int32_t own = last >= max_i64(p->log_start, tier->state.start) ? plog_epoch_at(replica->log, last) : -1;
+    int32_t stored = replica_tier_epoch_at(replica, last);
+    bool is_stored = finding == TIER_FOUND && (own < 0 || stored < 0 || own == stored);
+    return replica_may_drop(replica, is_stored ? seed_offset : tier->state.start);
+}
+
 /* False: later. */
 static bool restart_from_seed(struct replica_tier *tier, int64_t offset)
 {
     const struct replica *replica = tier->replica;
     struct tier_seed *seed = seed_of(tier);
-    if (!has_seed_from(seed, offset) || plog_is_busy(replica->log)) return false;
+    if (!has_seed_from(seed, offset) || plog_is_busy(replica->log) || !may_drop_for_seed(tier, seed->offset)) return false;
     log_line(env_logger(replica->manager->env), LOG_INFO, "tier",
              "%s: our log ends at %lld; it begins again at %lld, where the object store ends", REPLICA_NAME(replica),
              (long long)replica->partition.log_end, (long long)seed->offset);
@@ -119,7 +134,8 @@ enum tier_restart replica_tier_restart(const struct replica *replica, int64_t of
     return restart_from_seed(tier_part(replica)->tier, offset) ? TIER_RESTART_DONE : TIER_RESTART_LATER;
 }
 
-/* Only an unclean election brings another history. After a clean one, a wrong epoch in the store must not cost the records above it. */
+/* Only an unclean election or `skiff recover` brings another history. After a clean one, a wrong epoch in the store must not cost the
+ * records above it. */
 static bool continues_store(const struct replica *replica, const struct image_tier *state, bool is_unclean)
 {
     if (replica->partition.log_end < state->end) return false;
@@ -128,16 +144,24 @@ static bool continues_store(const struct replica *replica, const struct image_ti
     return epoch < 0 || epoch == state->last_epoch;
 }
 
-bool replica_tier_may_lead(const struct replica *replica, bool is_unclean)
+bool replica_tier_may_lead(const struct replica *replica, const struct image_partition *now)
 {
     struct replica_tier *tier = tier_part(replica)->tier;
     struct env *env = replica->manager->env;
-    if (!tier || !tier->state.is_on || continues_store(replica, &tier->state, is_unclean) || MUTANT("tier_leader_has_other_history"))
-        return true;
+    if (!tier) return true;
+    if (tier_needs_first_look(tier, now->leader_epoch) && !MUTANT("tier_leads_without_first_look")) {
+        env_mark(env, "a leader looked at the object store first");
+        replica_stand_by(replica);
+        env_timer_set(env, &seed_of(tier)->lead, env_now_us(env) + TIER_AGAIN_US);
+        return false;
+    }
+    int32_t first_epoch = salvage_first_epoch(now->leader_epoch);
+    bool is_unclean = now->recovering || (first_epoch > 0 && plog_last_epoch(replica->log) < first_epoch);
+    if (!tier->state.is_on || continues_store(replica, &tier->state, is_unclean) || MUTANT("tier_leader_has_other_history")) return true;
     env_mark(env, "a new leader lacked records of the object store");
     replica_stand_by(replica);
     if (tier_has_records(&tier->state) && restart_from_seed(tier, tier->state.end)) return true;
-    if (!tier_has_records(&tier->state) && !plog_is_busy(replica->log)) {
+    if (!tier_has_records(&tier->state) && !plog_is_busy(replica->log) && replica_may_drop(replica, tier->state.end)) {
         replica_restart_log(replica, tier->state.end);
         return true;
     }

@@ -7,6 +7,7 @@
 #include "broker/tier/tier_manifest.h"
 #include "broker/tier/tier_read.h"
 #include "common/log_limit.h"
+#include "controller/metadata/salvage.h"
 
 #define TIER_AGAIN_US 100000 /* after the first error; see tier_backoff_us() */
 /* A write that failed, or that an earlier leader began, is expected to have arrived or not after so many task intervals. */
@@ -46,6 +47,7 @@ struct replica_tier {
     int64_t load_again_us;
     uint64_t lost_token;        /* the store has said that it has no manifest with this token */
     struct tier_seed *seed;     /* replica_tier_seed.c */
+    struct tier_check *check;   /* replica_tier_check.c */
     struct tier_keeper *keeper; /* only a leader has one */
 };
 
@@ -61,6 +63,11 @@ static inline struct tier_name tier_manifest_name(const struct image_tier *state
 }
 static inline bool tier_has_records(const struct image_tier *state) { return state->is_on && state->start < state->end; }
 static inline int64_t tier_interval_us(const struct tiers *tiers) { return tiers->manager->options.tier.interval_ms * 1000; }
+/* After `skiff recover` the store may be ahead of metadata and log. So a leader first looks there, and commits a manifest of its own. */
+static inline bool tier_needs_first_look(const struct replica_tier *tier, int32_t leader_epoch)
+{
+    return tier->tiers->store && tier->replica->settings->is_tiered && tier->state.manifest_epoch < salvage_first_epoch(leader_epoch);
+}
 /* The manifest that `state` names. NULL: it is being loaded. */
 const Skiff__TierManifest *tier_current_manifest(struct replica_tier *tier);
 /* The same, but an older one will do if it reaches beyond `offset`. */
@@ -78,23 +85,40 @@ int64_t tier_backoff_us(uint32_t failures);
 void tier_seed_wake(struct replica_tier *tier);
 void tier_seed_destroy(struct replica_tier *tier);
 
+/* ---- replica_tier_check.c ---- */
+
+void tier_check_destroy(struct replica_tier *tier);
+
 /* ---- replica_tier_keep.c ---- */
 
-/* What the leader of a partition keeps for one leader epoch. It runs one job at a time. */
+enum tier_job_kind {
+    TIER_JOB_NONE,
+    TIER_JOB_RESUME,  /* find out whether the store knows more than the metadata, and let it end where the local log starts at least */
+    TIER_JOB_RESTATE, /* write a manifest with the new start */
+    TIER_JOB_COPY,    /* copy a segment from an offset on */
+    TIER_JOB_SWEEP,   /* list the partition's objects to find garbage, and what is missing */
+    TIER_JOB_DELETE,  /* delete the garbage */
+};
+
+/* What the leader of a partition keeps for one leader epoch, at times from before it leads. It runs one job at a time. */
 struct tier_keeper {
     struct replica_tier *tier;
     int32_t epoch;
     struct env_timer look, resend;
     struct list_node waiting;
     struct tier_job *job;
-    uint32_t failures; /* of jobs, in a row */
-    int64_t not_before_us;
+    enum tier_job_kind job_kind;
+    /* Failed jobs in a row, and the pause after them. Sweeps and deletions have their own, so that they hold up no copy. */
+    uint32_t failures, tidy_failures;
+    int64_t not_before_us, tidy_not_before_us;
+    bool is_behind; /* the store has manifests that this metadata has not led to: nothing may be written or deleted */
     /* What the controller is asked for. */
     struct alter_tier change;
     int64_t wanted_start;
     bool is_proposing;         /* `change` has the next state, and no job begins until the metadata shows it */
     struct held_manifest next; /* its manifest */
     struct tier_objects garbage;
+    struct tier_objects missing; /* the TIER_LOG objects of segments that the store has lost, sorted */
     int64_t sweep_at_us, sweep_pause_us;
     int64_t seen_end, seen_us; /* the segments up to this offset existed at this time */
 };
@@ -102,6 +126,9 @@ struct tier_keeper {
 void tier_keeper_update(struct replica_tier *tier);
 void tier_keeper_destroy(struct replica_tier *tier);
 void tier_keeper_look_soon(struct tier_keeper *keeper);
+bool tier_keeper_leads(const struct tier_keeper *keeper);
+/* The store lacks this segment. It is copied again if the log still has it. */
+void tier_keeper_on_missing(struct tier_keeper *keeper, const Skiff__TierSegment *segment);
 /* Asks the controller for the state that keeper->next leads to. */
 void tier_keeper_propose(struct tier_keeper *keeper, int64_t start, int64_t end);
 /* To be called by a job when it has ended. */
@@ -109,15 +136,8 @@ void tier_keeper_on_job_end(struct tier_keeper *keeper, bool has_failed);
 
 /* ---- replica_tier_job.c ---- */
 
-enum tier_job_kind {
-    TIER_JOB_NONE,
-    TIER_JOB_RESUME,  /* find out whether the store knows more than the metadata, and let it end where the local log starts at least */
-    TIER_JOB_RESTATE, /* write a manifest with the new start */
-    TIER_JOB_COPY,    /* copy a segment from an offset on */
-    TIER_JOB_SWEEP,   /* list the partition's objects to find garbage */
-    TIER_JOB_DELETE,  /* delete the garbage */
-};
 void tier_job_begin(struct tier_keeper *keeper, enum tier_job_kind kind, int64_t from);
+void tier_job_abort(struct tier_keeper *keeper);
 /* Without tier_keeper_on_job_end(). */
 void tier_job_cancel(struct tier_keeper *keeper);
 

@@ -56,12 +56,12 @@ const Skiff__TierManifest *tier_decode_manifest(struct slice bytes, struct arena
 const Skiff__TierIndex *tier_decode_index(struct slice bytes, int64_t segment_bytes, struct arena *arena)
 {
     const Skiff__TierIndex *index = tier_decode(&skiff__tier_index__descriptor, bytes, arena);
-    int64_t position = 0, end = 0;
+    int64_t position = 0, end = 0, bytes_max = segment_bytes == TIER_ANY_SIZE ? INT32_MAX : segment_bytes;
     for (size_t i = 0; index && i < index->n_chunks; i++) {
         const Skiff__TierChunk *chunk = index->chunks[i];
-        if (chunk->position != position || !is_size_within(chunk->bytes, 1, segment_bytes - position) || chunk->end <= end) return NULL;
+        if (chunk->position != position || !is_size_within(chunk->bytes, 1, bytes_max - position) || chunk->end <= end) return NULL;
         position += chunk->bytes;
         end = chunk->end;
     }
-    return position == segment_bytes ? index : NULL;
+    return position == segment_bytes || segment_bytes == TIER_ANY_SIZE ? index : NULL;
 }

@@ -8,6 +8,7 @@
 
 #define TIER_SEGMENTS_MAX     250000 /* of one partition */
 #define TIER_OBJECT_BYTES_MAX ((int64_t)64 << 20) /* of a manifest or an index */
+#define TIER_ANY_SIZE         (-1)                /* for tier_decode_index() */
 
 /* The message and its checksum. Returns one reference. */
 struct buf *tier_encode(const ProtobufCMessage *message);

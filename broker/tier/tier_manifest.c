@@ -151,48 +151,70 @@ static int compare_tier_objects(const void *left, const void *right)
     return a->name.token < b->name.token ? -1 : a->name.token > b->name.token;
 }
 
-static void sort_tier_objects(struct tier_objects *objects)
+void tier_objects_sort(struct tier_objects *objects)
 {
     if (objects->count > 1) qsort(objects->items, objects->count, sizeof *objects->items, compare_tier_objects);
 }
 
-static bool has_tier_object(const struct tier_objects *sorted, const struct tier_object *object)
+bool tier_objects_have(const struct tier_objects *sorted, struct tier_object object)
 {
-    return sorted->count > 0 && bsearch(object, sorted->items, sorted->count, sizeof *object, compare_tier_objects);
+    return sorted->count > 0 && bsearch(&object, sorted->items, sorted->count, sizeof object, compare_tier_objects);
+}
+
+void tier_objects_add_missing(struct tier_objects *objects, struct tier_objects *listed, const Skiff__TierManifest *manifest, int64_t start)
+{
+    tier_objects_sort(listed);
+    for (size_t i = tier_segment_at(manifest, start); i < manifest->n_segments; i++) {
+        const Skiff__TierSegment *segment = manifest->segments[i];
+        bool is_whole = tier_objects_have(listed, tier_object_of(segment, TIER_LOG)) &&
+                        tier_objects_have(listed, tier_object_of(segment, TIER_INDEX)) &&
+                        (segment->snapshot_bytes == 0 || tier_objects_have(listed, tier_object_of(segment, TIER_SNAPSHOT)));
+        if (!is_whole) tier_objects_add(objects, tier_object_of(segment, TIER_LOG));
+    }
+    tier_objects_sort(objects);
 }
 
 bool tier_objects_cover(struct tier_objects *objects, const Skiff__TierManifest *manifest)
 {
-    struct tier_objects needed = {0};
-    size_t found = 0;
-    tier_objects_add_segments(&needed, manifest);
-    sort_tier_objects(objects);
-    while (found < needed.count && has_tier_object(objects, &needed.items[found])) found++;
-    bool has_all = found == needed.count;
-    tier_objects_deinit(&needed);
+    struct tier_objects missing = {0};
+    tier_objects_add_missing(&missing, objects, manifest, 0);
+    bool has_all = missing.count == 0;
+    tier_objects_deinit(&missing);
     return has_all;
 }
 
-void tier_objects_keep_garbage(struct tier_objects *objects, const Skiff__TierManifest *manifest, struct tier_name name, int32_t epoch)
+void tier_objects_keep_garbage(struct tier_objects *objects, const Skiff__TierManifest *manifest, struct tier_name name,
+                               struct tier_epochs epochs)
 {
     struct tier_objects needed = {0};
     size_t kept = 0;
     tier_objects_add(&needed, (struct tier_object){name, TIER_MANIFEST});
     tier_objects_add_segments(&needed, manifest);
-    sort_tier_objects(&needed);
+    tier_objects_sort(&needed);
     for (size_t i = 0; i < objects->count; i++) {
-        bool is_later = objects->items[i].name.epoch > epoch && !MUTANT("tier_sweeps_later_leader");
-        if (!is_later && !has_tier_object(&needed, &objects->items[i])) objects->items[kept++] = objects->items[i];
+        bool is_later = objects->items[i].name.epoch > epochs.last && !MUTANT("tier_sweeps_later_leader");
+        bool is_forgotten = objects->items[i].name.epoch < epochs.first && !MUTANT("tier_sweeps_what_recover_forgot");
+        if (!is_later && !is_forgotten && !tier_objects_have(&needed, objects->items[i])) objects->items[kept++] = objects->items[i];
     }
     objects->count = kept;
-    sort_tier_objects(objects);
+    tier_objects_sort(objects);
     tier_objects_deinit(&needed);
+}
+
+bool tier_objects_are_ahead(const struct tier_objects *objects, int64_t sequence, struct tier_epochs epochs)
+{
+    for (size_t i = 0; i < objects->count; i++) {
+        struct tier_name name = objects->items[i].name;
+        bool is_judged = objects->items[i].kind == TIER_MANIFEST && name.epoch >= epochs.first && name.epoch <= epochs.last;
+        if (is_judged && name.number > sequence && name.number - sequence > 1) return !MUTANT("tier_sweeps_store_that_is_ahead");
+    }
+    return false;
 }
 
 bool tier_objects_take_newest(struct tier_objects *objects, struct tier_name *name)
 {
     size_t count = 0;
-    sort_tier_objects(objects);
+    tier_objects_sort(objects);
     while (count < objects->count && objects->items[count].kind == TIER_MANIFEST) count++;
     if (count == 0) return false;
     *name = objects->items[count - 1].name;

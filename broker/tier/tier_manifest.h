@@ -35,9 +35,22 @@ void tier_objects_add_segments(struct tier_objects *objects, const Skiff__TierMa
 void tier_objects_add_dropped(struct tier_objects *objects, const Skiff__TierManifest *old, const Skiff__TierManifest *next);
 /* Whether the list has every object of every segment. Sorts the list. */
 bool tier_objects_cover(struct tier_objects *objects, const Skiff__TierManifest *manifest);
-/* Keeps only what the leader of `epoch` may delete when `name` is the partition's manifest: not that, not its segments, and nothing of a
- * later leader. Manifests come first, so that none is left without its segments. */
-void tier_objects_keep_garbage(struct tier_objects *objects, const Skiff__TierManifest *manifest, struct tier_name name, int32_t epoch);
+/* Adds the TIER_LOG object of each segment that ends above `start` and lacks an object in `listed`. Sorts both lists. */
+void tier_objects_add_missing(struct tier_objects *objects, struct tier_objects *listed, const Skiff__TierManifest *manifest,
+                              int64_t start);
+void tier_objects_sort(struct tier_objects *objects);
+bool tier_objects_have(const struct tier_objects *sorted, struct tier_object object);
+
+/* The leader epochs whose objects a leader can judge: not those of a later leader, nor those that its metadata may have forgotten. */
+struct tier_epochs {
+    int32_t first, last;
+};
+/* Keeps only what a leader may delete when `name` is the partition's manifest: not that, not its segments, and nothing of other epochs.
+ * Manifests come first, so that none is left without its segments. */
+void tier_objects_keep_garbage(struct tier_objects *objects, const Skiff__TierManifest *manifest, struct tier_name name,
+                               struct tier_epochs epochs);
+/* Whether a manifest of these epochs is further than a leader can get without a commit after `sequence`. */
+bool tier_objects_are_ahead(const struct tier_objects *objects, int64_t sequence, struct tier_epochs epochs);
 /* Takes the newest manifest out of the list: that of the latest leader, with the highest sequence. False: there is none. */
 bool tier_objects_take_newest(struct tier_objects *objects, struct tier_name *name);
 

@@ -37,12 +37,20 @@ static int32_t partition_of_key(const struct cluster *cluster, const char *key)
     return -1;
 }
 
+/* Where the checker keeps a lost object. No node looks there. */
+static const char *key_of_lost(const char *key, char lost[static STORE_KEY_MAX])
+{
+    (void)snprintf(lost, STORE_KEY_MAX, "lost/%.150s", key);
+    return lost;
+}
+
 /* NULL: the run has failed. */
 static const struct sim_object *needed_object(struct cluster *cluster, uint32_t partition, struct tier_object object)
 {
-    char key[STORE_KEY_MAX];
+    char key[STORE_KEY_MAX], lost[STORE_KEY_MAX];
     tier_object_key(place_in_store(cluster, partition), object, key);
     const struct sim_object *found = sim_store_find(cluster->sim, key);
+    if (!found) found = sim_store_find(cluster->sim, key_of_lost(key, lost));
     if (!found) verdict_fail(&cluster->verdict, "O-WHOLE", "partition %u: the store lacks %s", partition, key);
     return found;
 }
@@ -143,6 +151,31 @@ static void on_store_change(void *context, const char *key, const struct sim_obj
     if (partition < 0 || !tier_parse_key(slice_str(key), &named)) return;
     if (!object) (void)check_store_is_whole(cluster, (uint32_t)partition);
     if (object && named.kind == TIER_LOG) check_stored_is_committed(cluster, (uint32_t)partition, object);
+}
+
+void tiers_lose_object(struct cluster *cluster)
+{
+    struct prng *prng = &cluster->tiers.prng;
+    uint32_t partition = (uint32_t)prng_below(prng, cluster->workload.partition_count);
+    const struct workload_topic *topic = workload_topic_of(&cluster->workload, partition);
+    const struct image_tier *state = &cluster->tiers.states[partition];
+    struct tier_object object = {{state->sequence, state->manifest_epoch, state->manifest_token}, TIER_MANIFEST};
+    char key[STORE_KEY_MAX], lost[STORE_KEY_MAX];
+    struct arena arena;
+    if (!is_owed_in_store(cluster, partition) || state->manifest_token == 0) return;
+    const Skiff__TierManifest *manifest = committed_manifest(cluster, partition, &arena);
+    /* Never both in one partition: a store that has nothing of it looks like another store. */
+    bool loses_segments = topic->is_compacted && !topic->is_unclean && topic->first % 2 == partition % 2;
+    if (manifest && loses_segments && manifest->n_segments > 0)
+        object =
+            tier_object_of(manifest->segments[prng_below(prng, manifest->n_segments)], prng_chance(prng, 1, 2) ? TIER_LOG : TIER_INDEX);
+    arena_deinit(&arena);
+    tier_object_key(place_in_store(cluster, partition), object, key);
+    const struct sim_object *found = sim_store_find(cluster->sim, key);
+    if (!found || loses_segments == (object.kind == TIER_MANIFEST)) return;
+    sim_store_put(cluster->sim, key_of_lost(key, lost), sim_object_bytes(found));
+    sim_store_delete(cluster->sim, key);
+    cluster->tiers.loss_count++;
 }
 
 void tiers_watch_store(struct cluster *cluster) { sim_store_watch(cluster->sim, on_store_change, cluster); }
@@ -248,6 +281,25 @@ static void check_stored_map(struct cluster *cluster, uint32_t partition, struct
     sim_free(local);
 }
 
+static void check_nothing_stays_lost(struct cluster *cluster, uint32_t partition, struct verdict *verdict)
+{
+    struct arena arena;
+    struct tier_objects needed = {0};
+    char key[STORE_KEY_MAX];
+    const struct image_tier *state = &cluster->tiers.states[partition];
+    const Skiff__TierManifest *manifest = committed_manifest(cluster, partition, &arena);
+    if (manifest)
+        tier_objects_add(&needed, (struct tier_object){{state->sequence, state->manifest_epoch, state->manifest_token}, TIER_MANIFEST});
+    if (manifest) tier_objects_add_segments(&needed, manifest);
+    for (size_t i = 0; i < needed.count; i++) {
+        tier_object_key(place_in_store(cluster, partition), needed.items[i], key);
+        if (!sim_store_find(cluster->sim, key))
+            verdict_fail(verdict, "O-WHOLE", "partition %u: the lost %s is not replaced", partition, key);
+    }
+    tier_objects_deinit(&needed);
+    arena_deinit(&arena);
+}
+
 static void check_partition_is_tidy(struct cluster *cluster, uint32_t partition, struct verdict *verdict)
 {
     const struct workload_topic *topic = workload_topic_of(&cluster->workload, partition);
@@ -260,6 +312,7 @@ static void check_partition_is_tidy(struct cluster *cluster, uint32_t partition,
         verdict_fail(verdict, "O-TIDY", "partition %u%s has %zu objects, and needs %zu", partition,
                      topic->is_deleted ? " of a deleted topic" : "", count, needed);
     if (topic->is_deleted) return;
+    check_nothing_stays_lost(cluster, partition, verdict);
     if (!leader || last_segment_base(leader, partition) > cluster->tiers.states[partition].end)
         verdict_fail(verdict, "O-TIDY", "partition %u: nothing is copied from offset %lld on", partition,
                      (long long)cluster->tiers.states[partition].end);
@@ -296,5 +349,7 @@ struct tier_counts tiers_count(const struct cluster *cluster)
                                 .lacking_leaders = sim_mark_count(sim, "a new leader lacked records of the object store"),
                                 .sweeps = sim_mark_count(sim, "a sweep found orphans"),
                                 .late_changes = sim_mark_count(sim, "store: a call took effect after its end"),
-                                .faults = cluster->tiers.fault_count};
+                                .faults = cluster->tiers.fault_count,
+                                .losses = cluster->tiers.loss_count,
+                                .rebuilds = sim_mark_count(sim, "a leader rebuilt a manifest")};
 }

@@ -2,7 +2,8 @@
  * other invariants hold as they are. These come on top:
  *
  *   O-COMMITTED  no object has a record at or above the high watermark
- *   O-WHOLE      the committed manifest exists with all its objects, at every moment, and leaves no offset out
+ *   O-WHOLE      the committed manifest exists with all its objects, at every moment, and leaves no offset out. What the store
+ *                itself has lost is there again in the end
  *   O-HISTORY    its segments have the records that clients were told, also after an unclean election
  *   O-LOCAL      no replica has deleted a record that is neither in the store nor below the partition's committed start
  *   O-MAP        the store of a compacted partition gives the same map as the full history, and in the end has no value that the
@@ -18,14 +19,14 @@
 struct cluster;
 
 struct tier_counts {
-    uint64_t copies, recopies, reads, seeds, lacking_leaders, sweeps, late_changes, faults;
+    uint64_t copies, recopies, reads, seeds, lacking_leaders, sweeps, late_changes, faults, losses, rebuilds;
 };
 struct cluster_tiers {
     bool is_on;
     struct prng prng;
     int64_t interval_ms, cache_bytes, copiers; /* settings of the nodes */
     int64_t fault_mean_us, next_fault_at, undo_at;
-    uint64_t fault_count;
+    uint64_t fault_count, loss_count;
     /* Committed metadata. */
     int64_t index;
     char cluster_id[64];
@@ -41,6 +42,9 @@ void tiers_tick(struct cluster *cluster);
 
 /* checker_tiers.c */
 void tiers_watch_store(struct cluster *cluster);
+/* The store loses an object that the cluster can make again: the committed manifest, or a segment of a topic that stays whole on the
+ * brokers. */
+void tiers_lose_object(struct cluster *cluster);
 /* After an event of that node. `newest`: the newest image of any node that runs. */
 void tiers_look(struct cluster *cluster, const struct checker_view *view, const struct image *newest);
 /* Waits until the store is tidy, and checks it. Drives the simulation. */

@@ -48,11 +48,14 @@ static void spoil_store(struct cluster *cluster)
     struct prng *prng = &cluster->tiers.prng;
     struct sim_store_faults *faults = sim_store_faults(cluster->sim);
     uint64_t nodes = prng_chance(prng, 1, 2) ? SIM_STORE_EVERYBODY : UINT64_C(1) << prng_below(prng, cluster->node_count);
-    switch (prng_below(prng, 5)) {
+    switch (prng_below(prng, 8)) {
     case 0: faults->refused |= nodes; break;
     case 1: faults->unanswered |= nodes; break;
     case 2: faults->failing_percent = (uint32_t)prng_range(prng, 5, 60); break;
     case 3: faults->wrong_percent = (uint32_t)prng_range(prng, 5, 60); break;
+    case 4: faults->forbidden |= 1u << (prng_chance(prng, 1, 2) ? STORE_DELETE : STORE_LIST); break;
+    case 5:
+    case 6: tiers_lose_object(cluster); break;
     default: faults->mean_us = prng_range(prng, 5, 100) * SIM_MS;
     }
     cluster->tiers.fault_count++;

@@ -291,12 +291,13 @@ static void begin_sim_call(struct store *base, struct store_call *call)
     call->bytes = NULL;
     handle->under_way++;
     store->call_counts[call->verb]++;
-    bool is_refused = faults->refused >> node->index & 1, is_unanswered = !is_refused && (faults->unanswered >> node->index & 1);
+    bool is_forbidden = faults->forbidden >> call->verb & 1, is_refused = is_forbidden || (faults->refused >> node->index & 1);
+    bool is_unanswered = !is_refused && (faults->unanswered >> node->index & 1);
     if (is_refused || is_unanswered || prng_chance(&store->prng, faults->failing_percent, 100))
         transfer->reason = is_refused ? "the connection was refused" : is_unanswered ? "no answer came in time" : "an internal error";
     int64_t duration_us = is_unanswered ? faults->timeout_us : 1 + sim_delay(&store->prng, faults->least_us, faults->mean_us);
     if (!is_refused && (call->verb == STORE_PUT || call->verb == STORE_DELETE)) begin_store_change(transfer, duration_us);
-    transfer->operation.err = transfer->reason ? ERR_IO : ERR_OK;
+    transfer->operation.err = is_forbidden ? ERR_DENIED : transfer->reason ? ERR_IO : ERR_OK;
     sim_operation_begin(handle->env, &transfer->operation, &transfer->op, duration_us);
 }
 

@@ -15,6 +15,7 @@ struct sim_store_faults {
     int64_t least_us, mean_us; /* of a call: 500 us and an exponential part of 1 ms at first */
     uint64_t refused;          /* the calls of these nodes fail at once, and have no effect */
     uint64_t unanswered;       /* those of these fail after `timeout_us` */
+    uint32_t forbidden;        /* the verbs, as bits, that fail with ERR_DENIED */
     int64_t timeout_us;        /* 3 s at first */
     uint32_t failing_percent;
     uint32_t wrong_percent; /* of GETs have a flipped bit */

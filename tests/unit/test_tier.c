@@ -136,7 +136,7 @@ START_TEST(o_whole_a_sweep_spares_what_is_named_and_what_later_leaders_wrote)
     ck_assert(!tier_objects_cover(&listed, &manifest));
     tier_objects_add_segments(&listed, &manifest);
     ck_assert(tier_objects_cover(&listed, &manifest));
-    tier_objects_keep_garbage(&listed, &manifest, others[1].name, 4);
+    tier_objects_keep_garbage(&listed, &manifest, others[1].name, (struct tier_epochs){0, 4});
     ck_assert_uint_eq(listed.count, 3);
     ck_assert(listed.items[0].name.token == 3 && listed.items[1].name.token == 2 && listed.items[2].name.token == 8);
     ck_assert(tier_objects_take_newest(&listed, &newest) && newest.token == 2); /* the epoch counts before the sequence */

@@ -31,6 +31,8 @@ static void run_one(uint64_t seed, struct seed_result *result)
     seed_add_count(result, (struct seed_count){"times a new leader lacked stored records", run.tiers.lacking_leaders, .runs_min = 20});
     seed_add_count(result, (struct seed_count){"sweeps that found orphans", run.tiers.sweeps, .runs_min = 20});
     seed_add_count(result, (struct seed_count){"faults of the store", run.tiers.faults, .runs_min = 4});
+    seed_add_count(result, (struct seed_count){"objects lost", run.tiers.losses, .runs_min = 20});
+    seed_add_count(result, (struct seed_count){"manifests rebuilt", run.tiers.rebuilds, .runs_min = 40});
     seed_add_count(result, (struct seed_count){"calls that took effect after their end", run.tiers.late_changes, .runs_min = 20});
     seed_add_count(result, (struct seed_count){"aborted records skipped", run.txns.records_skipped, .runs_min = 20});
 }

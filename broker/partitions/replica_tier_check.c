@@ -1,0 +1,142 @@
+/* O-SEEN. A replica drops local records only after it has itself found them in its store. The metadata only says that one leader was once
+ * told so by its own store, which may be another place, or may have lost them since. */
+#include "broker/partitions/replica_fetcher.h"
+#include "broker/partitions/tier_internal.h"
+#include "common/checked.h"
+#include "common/mem.h"
+#include "common/mutant.h"
+
+#include <stdio.h>
+
+#define FOUND_LASTS_US 10000000
+/* The leader deletes a segment that retention or compaction has replaced, and this node's metadata may not show that yet. */
+#define QUIET_MISSES 2
+
+struct tier_check {
+    struct replica_tier *tier;
+    int64_t found_end, found_us; /* the store had the local records below this offset at this time */
+    int64_t wanted_end;
+    Skiff__TierSegment segment; /* that `call` is about */
+    enum tier_kind kind;
+    struct store_call call;
+    uint32_t failures, misses; /* in a row */
+    struct env_timer again;
+};
+
+static struct env *check_env(const struct tier_check *check) { return check->tier->tiers->manager->env; }
+
+void tier_check_destroy(struct replica_tier *tier)
+{
+    struct tier_check *check = tier->check;
+    if (!check) return;
+    store_cancel(tier->tiers->store, &check->call);
+    env_timer_clear(check_env(check), &check->again);
+    mem_free(check);
+    tier->check = NULL;
+}
+
+static void tell_check_result(const struct tier_check *check)
+{
+    replica_retain_soon(check->tier->replica);
+    tier_seed_wake(check->tier);
+}
+
+static void on_check_failed(struct tier_check *check, enum err err, int64_t now_us)
+{
+    struct replica_tier *tier = check->tier;
+    char reason[STORE_REASON_MAX + 128];
+    check->misses = err == ERR_NOT_FOUND || err == ERR_CORRUPT ? check->misses + 1 : 0;
+    env_timer_set(check_env(check), &check->again, now_us + tier_backoff_us(check->failures++));
+    if (check->misses > 0 && check->misses <= QUIET_MISSES) return;
+    (void)snprintf(reason, sizeof reason, "offsets %lld to %lld stay on this broker, which does not find them in the object store: %s",
+                   (long long)check->segment.from, (long long)check->segment.end - 1, check->call.reason);
+    tiers_report(tier->tiers, REPLICA_NAME(tier->replica), reason);
+    if (check->misses == 0) return;
+    env_mark(check_env(check), "a replica kept a segment that the store lacks");
+    if (tier->keeper) tier_keeper_on_missing(tier->keeper, &check->segment);
+}
+
+static void go_on_checking(struct tier_check *check);
+static void ask_for_last_byte(struct tier_check *check, enum tier_kind kind);
+
+static void on_last_byte(struct store_call *call, enum err err, int64_t now_us)
+{
+    struct tier_check *check = CONTAINER_OF(call, struct tier_check, call);
+    buf_unref(call->bytes);
+    call->bytes = NULL;
+    if (err) {
+        on_check_failed(check, err, now_us);
+    } else if (check->kind == TIER_LOG) {
+        ask_for_last_byte(check, TIER_INDEX);
+    } else {
+        check->failures = check->misses = 0;
+        check->found_end = check->segment.end;
+        check->found_us = now_us;
+        go_on_checking(check);
+        tell_check_result(check);
+    }
+}
+
+/* That shows the object and its size, and needs no right to list. */
+static void ask_for_last_byte(struct tier_check *check, enum tier_kind kind)
+{
+    int64_t size = kind == TIER_LOG ? check->segment.bytes : check->segment.index_bytes;
+    check->kind = kind;
+    check->call = (struct store_call){.verb = STORE_GET, .position = size - 1, .size = 1, .done = on_last_byte};
+    tier_object_key(tier_place_of(check->tier), tier_object_of(&check->segment, kind), check->call.key);
+    store_begin(check->tier->tiers->store, &check->call);
+}
+
+static void go_on_checking(struct tier_check *check)
+{
+    struct replica_tier *tier = check->tier;
+    int64_t now_us = env_now_us(check_env(check));
+    check->found_end = max_i64(check->found_end, max_i64(tier->state.start, tier->replica->partition.log_start));
+    if (check->found_end >= check->wanted_end) return;
+    const Skiff__TierManifest *manifest = tier_manifest_beyond(tier, check->found_end);
+    size_t at = manifest ? tier_segment_at(manifest, check->found_end) : 0;
+    if (manifest && at < manifest->n_segments) {
+        check->segment = *manifest->segments[at];
+        ask_for_last_byte(check, TIER_LOG);
+        return;
+    }
+    if (manifest) { /* compaction has left no batch there */
+        check->found_end = manifest->end;
+        check->found_us = now_us;
+    }
+    env_timer_set(check_env(check), &check->again, now_us + (manifest ? 0 : tier_backoff_us(tier->load_failures)));
+}
+
+/* Those who wait ask again, so a check ends when nobody needs it any more. */
+static void on_check_again(struct env_timer *timer, int64_t now_us)
+{
+    (void)now_us;
+    tell_check_result(CONTAINER_OF(timer, struct tier_check, again));
+}
+
+int64_t replica_tier_found_end(const struct replica *replica)
+{
+    const struct replica_tier *tier = tier_part(replica)->tier;
+    if (!tier || !tier->state.is_on || MUTANT("tier_drops_unseen")) return INT64_MAX;
+    bool is_fresh = tier->check && env_now_us(replica->manager->env) - tier->check->found_us < FOUND_LASTS_US;
+    return max_i64(tier->state.start, is_fresh ? tier->check->found_end : 0);
+}
+
+enum tier_finding replica_tier_look_for(const struct replica *replica, int64_t end)
+{
+    struct replica_tier *tier = tier_part(replica)->tier;
+    int64_t found_end = replica_tier_found_end(replica);
+    if (end <= max_i64(found_end, replica->partition.log_start)) return TIER_FOUND;
+    if (!tier->check) {
+        tier->check = mem_alloc(sizeof *tier->check);
+        tier->check->tier = tier;
+        env_timer_init(&tier->check->again, on_check_again);
+    }
+    struct tier_check *check = tier->check;
+    check->wanted_end = end;
+    if (!check->call.internal && !heap_is_linked(&check->again.node)) {
+        check->found_end = found_end;
+        go_on_checking(check);
+    }
+    return check->misses > QUIET_MISSES ? TIER_MISSING : TIER_LOOKING;
+}

@@ -1,0 +1,181 @@
+/* TIER_JOB_RESUME: what a keeper does when store and metadata may disagree. It lists the partition's objects, and then
+ *
+ *  1. adopts the newest manifest above the metadata's, if that is whole and has this log's history. Before the replica leads, any history
+ *     will do: the log then begins where the store ends.
+ *
+ *  2. Otherwise it leaves newer manifests alone. It goes on beside those from before `skiff recover`. Others belong to another cluster, or
+ *     to a later state of this one, and it does not go on at all.
+ *
+ *  3. It makes the metadata's manifest again from the segments, if the store has lost it. */
+#include "broker/partitions/tier_job_internal.h"
+#include "common/checked.h"
+#include "common/mutant.h"
+
+#include <stdio.h>
+
+static struct store_call get_whole_object(void)
+{
+    return (struct store_call){.verb = STORE_GET, .is_whole = true, .size = TIER_OBJECT_BYTES_MAX};
+}
+
+/* The bytes may have changed on their way, so one reading is no reason to give an object up. */
+static bool read_damaged_again(struct tier_job *job)
+{
+    tiers_report(tier_of_job(job)->tiers, job->call.key, "the object is damaged");
+    return tier_job_call_again(job);
+}
+
+/* ---- a lost manifest ---- */
+
+static void store_rebuilt_manifest(struct tier_job *job)
+{
+    const struct replica_tier *tier = tier_of_job(job);
+    char reason[REPLICA_REASON_MAX];
+    /* A wrong URL looks like a store that has lost everything, and must not become the partition's new place. */
+    struct tier_rebuild rebuild = {.start = tier->state.start,
+                                   .end = tier->state.end,
+                                   .filled_from = job->found.count > 0 ? tier->replica->partition.log_start : INT64_MAX,
+                                   .filler = {.epoch = job->keeper->epoch, .token = env_random64(tier_job_env(job)) | 1}};
+    struct buf *bytes = tier_rebuild_manifest(&job->found, &rebuild);
+    if (rebuild.gap_start < rebuild.gap_end) {
+        buf_unref(bytes);
+        (void)snprintf(reason, sizeof reason,
+                       "the object store lacks its manifest, and offsets %lld to %lld. Check remote.log.storage.url; see docs/TIERED.md if "
+                       "the objects are lost",
+                       (long long)rebuild.gap_start, (long long)rebuild.gap_end - 1);
+        tier_job_fail(job, reason);
+        return;
+    }
+    log_line(env_logger(tier_job_env(job)), LOG_WARN, "tier",
+             "%s: the object store has lost its manifest: it is made again from %zu segments", REPLICA_NAME(tier->replica),
+             job->found.count);
+    env_mark(tier_job_env(job), "a leader rebuilt a manifest");
+    job->keeper->sweep_at_us = 0;
+    tier_job_put_manifest(job, bytes);
+}
+
+static void read_next_index(struct tier_job *job);
+
+static void on_found_snapshot(struct tier_job *job)
+{
+    job->found.segments[job->found.count - 1].snapshot_bytes = (int64_t)job->call.bytes->size;
+    read_next_index(job);
+}
+
+static void on_found_index(struct tier_job *job)
+{
+    struct tier_object snapshot = {job->name, TIER_SNAPSHOT};
+    Skiff__TierSegment *segment = tier_found_add(&job->found, job->name, buf_slice(job->call.bytes));
+    if (!segment && read_damaged_again(job)) return;
+    if (segment) segment->stored_ms = env_wall_ms(tier_job_env(job));
+    if (segment && tier_objects_have(&job->listed, snapshot))
+        tier_job_call(job, (struct store_call){.verb = STORE_GET, .is_whole = true, .size = PRODUCER_SNAPSHOT_BYTES_MAX}, snapshot,
+                      on_found_snapshot);
+    else
+        read_next_index(job);
+}
+
+static void read_next_index(struct tier_job *job)
+{
+    while (job->listed_at < job->listed.count) {
+        struct tier_object object = job->listed.items[job->listed_at++];
+        if (object.kind != TIER_INDEX || !tier_objects_have(&job->listed, (struct tier_object){object.name, TIER_LOG})) continue;
+        job->name = object.name;
+        tier_job_call(job, get_whole_object(), object, on_found_index);
+        return;
+    }
+    store_rebuilt_manifest(job);
+}
+
+/* ---- nothing to adopt ---- */
+
+static void go_on_from_metadata(struct tier_job *job)
+{
+    struct replica_tier *tier = tier_of_job(job);
+    int64_t local_start = tier->replica->partition.log_start;
+    if (job->is_store_ahead) {
+        tier_job_fail(job, TIER_IS_AHEAD);
+    } else if (!tier->state.is_on) {
+        /* Nothing is written before the metadata knows, so that the deletion of the topic finds it. */
+        tier_keeper_propose(job->keeper, local_start, local_start);
+        tier_job_end(job, false);
+    } else if (tier_current_manifest(tier)) {
+        tier_job_store_manifest(job, local_start, NULL);
+    } else if (tier->lost_token == tier->state.manifest_token && !MUTANT("tier_rebuilds_nothing")) {
+        tier_objects_sort(&job->listed);
+        read_next_index(job);
+    } else {
+        tier_job_end(job, true); /* the manifest is being loaded */
+    }
+}
+
+/* ---- newer manifests ---- */
+
+static void try_newest_manifest(struct tier_job *job);
+
+static bool has_other_history(const struct replica *replica, const Skiff__TierManifest *manifest)
+{
+    int64_t last = manifest->end - 1;
+    if (MUTANT("tier_adopts_other_history")) return false;
+    if (manifest->end > replica->partition.log_end) return true;
+    int32_t own = last >= replica->partition.log_start ? plog_epoch_at(replica->log, last) : -1, stored = tier_epoch_at(manifest, last);
+    return own >= 0 && stored >= 0 && own != stored;
+}
+
+static void leave_manifest_alone(struct tier_job *job)
+{
+    held_manifest_clear(&job->keeper->next);
+    if (job->name.epoch >= salvage_first_epoch(job->keeper->epoch))
+        job->is_store_ahead |= job->name.number > tier_of_job(job)->state.sequence + 1;
+    else
+        log_line(
+            env_logger(tier_job_env(job)), LOG_ERROR, "tier",
+            "%s: %s is from before `skiff recover`, and this log does not continue it. Its objects stay in the store, but are not served",
+            REPLICA_NAME(tier_of_job(job)->replica), job->call.key);
+    try_newest_manifest(job);
+}
+
+static void on_newer_manifest(struct tier_job *job)
+{
+    struct replica_tier *tier = tier_of_job(job);
+    struct held_manifest *next = &job->keeper->next;
+    bool is_sound = held_manifest_decode(next, job->name, buf_slice(job->call.bytes)), leads = tier_keeper_leads(job->keeper);
+    if (!is_sound && read_damaged_again(job)) return;
+    if (!is_sound || !tier_objects_cover(&job->listed, next->message) || (leads && has_other_history(tier->replica, next->message))) {
+        leave_manifest_alone(job);
+        return;
+    }
+    if (leads && next->message->end > replica_visible_end(tier->replica, false)) {
+        held_manifest_clear(next);
+        tier_job_fail(job, "the object store has records above this log's high watermark, of which the metadata does not know");
+        return;
+    }
+    log_line(env_logger(tier_job_env(job)), LOG_WARN, "tier",
+             "%s: the object store has a newer manifest than the metadata: going on from it", REPLICA_NAME(tier->replica));
+    env_mark(tier_job_env(job), "a leader adopted a manifest");
+    job->keeper->sweep_at_us = 0;
+    held_manifest_clear(&tier->manifest); /* the sweep finds the garbage, not a comparison with an unrelated manifest */
+    tier_job_propose_held(job);
+}
+
+static void try_newest_manifest(struct tier_job *job)
+{
+    const struct image_tier *state = &tier_of_job(job)->state;
+    job->when_denied = NULL;
+    while (!MUTANT("tier_adopts_nothing") && tier_objects_take_newest(&job->listed, &job->name)) {
+        bool was_left_alone = job->name.epoch < salvage_first_epoch(state->manifest_epoch);
+        if (job->name.number <= state->sequence || was_left_alone) continue;
+        tier_job_call(job, get_whole_object(), (struct tier_object){job->name, TIER_MANIFEST}, on_newer_manifest);
+        return;
+    }
+    go_on_from_metadata(job);
+}
+
+void tier_job_resume(struct tier_job *job)
+{
+    const struct replica_tier *tier = tier_of_job(job);
+    /* A store that forbids lists is never swept either. Without a list, only a gap below the local log cannot be judged. */
+    bool has_gap = tier->state.is_on && tier->replica->partition.log_start > tier->state.end;
+    if (!has_gap && !job->keeper->is_behind) job->when_denied = try_newest_manifest;
+    tier_job_list(job, try_newest_manifest);
+}
