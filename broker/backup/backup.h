@@ -6,6 +6,8 @@
 
 #include "common/slice.h"
 
+#define BACKUP_LACKS "a backup or an object store has no ACLs, users, quotas or settings of brokers: these must be set up again"
+
 struct backup_setting {
     struct slice name, value;
 };
@@ -23,6 +25,7 @@ struct backup_options {
     size_t setting_count;
     /* For a restore from the object store of tiered storage. NULL: not given. */
     const char *store_url, *s3_endpoint, *s3_region, *cluster_id;
+    bool may_rebuild; /* a partition without a fitting manifest is taken from its segments */
 };
 
 bool backup_save(const struct backup_options *options);

@@ -7,7 +7,7 @@
 
 #include "broker/backup/archive.h"
 #include "broker/backup/store_reader.h"
-#include "broker/tier/tier_key.h"
+#include "broker/tier/tier_manifest.h"
 
 struct bucket_partition {
     struct tier_name newest; /* of the manifests that the store had; token 0: it had none */
@@ -28,6 +28,11 @@ static inline const struct bucket_topic *bucket_topic_of(const Skiff__BackupTopi
 Skiff__Backup *bucket_read_catalog(struct job *job);
 /* Fails if a partition has got another manifest since then. */
 bool bucket_check_unchanged(struct job *job, const Skiff__Backup *backup);
+
+/* bucket_rebuild.c */
+/* An encoded manifest of the segments among `objects`, which starts no lower than `least_start`. Returns one reference. */
+struct buf *bucket_rebuild_manifest(struct job *job, const struct bucket_topic *topic, int32_t partition, struct tier_objects *objects,
+                                    int64_t least_start);
 
 /* bucket_records.c */
 /* Hands the batches with the committed records of a partition to `take`, which may be NULL. Completes the partition's numbers in the

@@ -111,6 +111,30 @@ static void keep_newer_topic(struct bucket_survey *survey, struct bucket_topic *
     map_put(&survey->topics, slice_str(topic->saved.name), topic);
 }
 
+static bool note_stored_records(void *has_records, struct slice name)
+{
+    struct tier_object object;
+    *(bool *)has_records |= tier_parse_key(name, &object) && object.kind == TIER_INDEX;
+    return true;
+}
+
+/* The deletion of a topic begins with its description, too. Only the operator can tell that from a loss. */
+static bool leave_out_nameless(struct bucket_survey *survey, struct uuid id, const char *key)
+{
+    char prefix[STORE_KEY_MAX];
+    bool has_records = false;
+    tier_topic_prefix(survey->backup->cluster_id, id, prefix);
+    if (survey->job->options->topic_count == 0 && !store_each_key(survey->job->store, prefix, note_stored_records, &has_records))
+        return false;
+    if (has_records)
+        return job_fail(survey->job,
+                        "the store has segments of a topic, but not %s with its name. Put that back; or, if the topic was being deleted, "
+                        "choose the others with --topic '*'",
+                        key);
+    (void)fprintf(stderr, "note: %s is missing: that topic was deleted or was very new, and is left out\n", key);
+    return true;
+}
+
 static bool note_bucket_topic(void *context, struct slice name)
 {
     struct bucket_survey *survey = context;
@@ -127,8 +151,7 @@ static bool note_bucket_topic(void *context, struct slice name)
     arena_deinit(&arena);
     if (topic) topic->cluster_id = survey->backup->cluster_id;
     if (topic) keep_newer_topic(survey, topic);
-    if (err == ERR_NOT_FOUND) (void)fprintf(stderr, "note: %s is missing: that topic was deleted or was very new, and is left out\n", key);
-    return err == ERR_NOT_FOUND || (topic && manifest_has_room(job));
+    return err == ERR_NOT_FOUND ? leave_out_nameless(survey, id, key) : topic && manifest_has_room(job);
 }
 
 static bool find_bucket_topics(struct bucket_survey *survey)
@@ -208,8 +231,23 @@ static void adopt_tier_manifest(struct partition_walk *walk, const Skiff__TierMa
                       walk->topic->saved.name, walk->partition, (long long)cleaned_end, (long long)manifest->end);
 }
 
-/* Adopts the manifest if the store has all its objects. */
-static bool try_tier_manifest(struct partition_walk *walk, struct tier_name name, bool *is_adopted)
+/* What the manifests of a partition have shown, newest first. */
+struct manifest_search {
+    bool is_adopted;
+    int64_t start, end; /* the highest */
+};
+
+/* The leader copies one segment, and then writes a manifest. So more than one above a manifest's end show that a later one is lost. */
+static bool has_segments_beyond(const struct tier_objects *objects, struct tier_name name, int64_t end)
+{
+    for (size_t i = 0; i < objects->count; i++)
+        if (objects->items[i].kind == TIER_INDEX && objects->items[i].name.epoch >= name.epoch && objects->items[i].name.number > end)
+            return true;
+    return false;
+}
+
+/* Adopts the manifest if the store has all its objects, and nothing shows that the partition went further. */
+static bool try_tier_manifest(struct partition_walk *walk, struct tier_name name, struct manifest_search *search)
 {
     struct job *job = walk->survey->job;
     struct tier_place place = {walk->topic->cluster_id, walk->topic->id, walk->partition};
@@ -221,37 +259,55 @@ static bool try_tier_manifest(struct partition_walk *walk, struct tier_name name
     struct slice bytes = store_read_await(&read);
     const Skiff__TierManifest *manifest = tier_decode_manifest(bytes, &arena);
     if (!manifest && !read.err) fail_unreadable(job, key);
-    *is_adopted = manifest && tier_objects_cover(&walk->objects, manifest);
-    if (*is_adopted) adopt_tier_manifest(walk, manifest, bytes);
-    if (manifest && !*is_adopted) (void)fprintf(stderr, "note: %s lists objects that the store does not have, and does not count\n", key);
+    bool is_whole = manifest && tier_objects_cover(&walk->objects, manifest);
+    search->is_adopted = is_whole && manifest->end >= search->end && !has_segments_beyond(&walk->objects, name, manifest->end);
+    if (manifest) search->start = max_i64(search->start, manifest->start), search->end = max_i64(search->end, manifest->end);
+    if (search->is_adopted) adopt_tier_manifest(walk, manifest, bytes);
+    if (manifest && !search->is_adopted)
+        (void)fprintf(stderr, "note: %s %s, and does not count\n", key,
+                      is_whole ? "ends before the partition does" : "lists objects that the store does not have");
     arena_deinit(&arena);
     store_read_end(&read);
     return manifest && manifest_has_room(job);
+}
+
+static bool adopt_rebuilt_manifest(struct partition_walk *walk, const struct manifest_search *search)
+{
+    struct job *job = walk->survey->job;
+    struct arena arena;
+    struct buf *bytes = bucket_rebuild_manifest(job, walk->topic, walk->partition, &walk->objects, search->start);
+    if (!bytes) return false;
+    const Skiff__TierManifest *manifest = tier_decode_manifest(buf_slice(bytes), &arena);
+    ASSERT(manifest != NULL);
+    adopt_tier_manifest(walk, manifest, buf_slice(bytes));
+    if (manifest->end < search->end)
+        (void)fprintf(stderr, "note: %s-%d: offsets %lld to %lld are lost\n", walk->topic->saved.name, walk->partition,
+                      (long long)manifest->end, (long long)search->end - 1);
+    arena_deinit(&arena);
+    buf_unref(bytes);
+    return manifest_has_room(job);
 }
 
 static bool choose_tier_manifest(struct partition_walk *walk)
 {
     struct job *job = walk->survey->job;
     struct bucket_topic *topic = walk->topic;
-    struct tier_name name;
-    bool is_adopted = false;
-    if (!tier_objects_take_newest(&walk->objects, &name)) {
-        (void)fprintf(stderr, "note: %s-%d has %zu objects but no manifest, as during its first copy: they do not count\n", topic->saved.name,
-                      walk->partition, walk->objects.count);
-        return true;
-    }
+    struct manifest_search search = {0};
+    struct tier_name name = {0};
+    bool has_manifest = tier_objects_take_newest(&walk->objects, &name);
+    if (!has_manifest && !has_segments_beyond(&walk->objects, name, -1)) return true; /* its first copy was under way */
     /* The catalog may be older than the partition. */
     if ((size_t)walk->partition >= topic->saved.n_partitions) grow_bucket_topic(job, topic, (size_t)walk->partition + 1);
     topic->partitions[walk->partition].newest = name;
     walk->is_alive = true;
-    do {
-        if (!try_tier_manifest(walk, name, &is_adopted)) return false;
-    } while (!is_adopted && tier_objects_take_newest(&walk->objects, &name));
-    return is_adopted ||
-           job_fail(job,
-                    "the store has lost segments of %s-%d, or the topic was being deleted: put them back, or choose the other "
-                    "topics with --topic",
-                    topic->saved.name, walk->partition);
+    for (bool has_more = has_manifest; has_more; has_more = !search.is_adopted && tier_objects_take_newest(&walk->objects, &name))
+        if (!try_tier_manifest(walk, name, &search)) return false;
+    if (search.is_adopted) return true;
+    if (job->options->may_rebuild) return adopt_rebuilt_manifest(walk, &search);
+    return job_fail(job,
+                    "the store has lost %s of %s-%d, or was copied while in use, or the topic was being deleted. Put back what is missing, "
+                    "take the segments that are there with --from-segments, or choose the other topics with --topic",
+                    has_manifest ? "segments or the last manifest" : "the manifest", topic->saved.name, walk->partition);
 }
 
 static bool find_bucket_partitions(struct bucket_survey *survey)

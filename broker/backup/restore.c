@@ -368,6 +368,9 @@ bool backup_restore(const struct backup_options *options)
     const Skiff__Backup *backup = open_backup(&job);
     struct topic_to_restore *topics = backup ? arena_calloc(&job.arena, backup->n_topics, sizeof *topics) : NULL;
     bool is_fit = backup && check_both_sides(&job, backup, topics);
-    if (!is_fit) job_fail(&job, "%s\nNothing was restored.", job.reason);
+    if (is_fit)
+        (void)fprintf(stderr, "note: " BACKUP_LACKS "\n");
+    else
+        job_fail(&job, "%s\nNothing was restored.", job.reason);
     return end_restore(&job, is_fit && restore_topics(&job, backup, topics), "The restore is complete. Every record has its old offset.");
 }

@@ -125,6 +125,7 @@ bool backup_save(const struct backup_options *options)
     struct job job;
     job_init(&job, options);
     bool ok = make_backup(&job);
+    if (ok) (void)fprintf(stderr, "note: " BACKUP_LACKS "\n");
     if (ok)
         (void)printf("The backup in %s is complete.\n", options->directory);
     else

@@ -37,9 +37,9 @@ static int take_backup_place(const struct cli_command *command, struct backup_op
     else
         return cli_misused(command,
                            "a backup goes to a directory; remote.storage.enable makes the brokers copy a topic to an object store");
-    if (options->directory && (id || options->s3_endpoint || options->s3_region))
-        return cli_misused(command,
-                           "--cluster-id, --s3-endpoint and --s3-region are for an object store: s3://BUCKET/PREFIX or file:///DIR");
+    if (options->directory && (id || options->may_rebuild || options->s3_endpoint || options->s3_region))
+        return cli_misused(command, "--cluster-id, --from-segments, --s3-endpoint and --s3-region are for an object store: "
+                                    "s3://BUCKET/PREFIX or file:///DIR");
     if (id && (!*id || strchr(id, '/'))) return cli_misused(command, "'%.100s' is no cluster id", id);
     return CLI_OK;
 }
@@ -76,6 +76,8 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
         {"--config", "KEY=VALUE", "a setting for each restored topic; may be repeated", .texts = &line->configs},
         {"--let-expire", NULL, "go on although retention.ms will delete old records", .flag = &line->options.may_expire},
         {"--cluster-id", "ID", "whose topics to take, if the store has those of several clusters", .text = &line->options.cluster_id},
+        {"--from-segments", NULL, "take what the store has of a partition whose manifest is lost or old",
+         .flag = &line->options.may_rebuild},
         {"--s3-endpoint", "URL", "http(s)://HOST:PORT of a store that is not Amazon's", .text = &line->options.s3_endpoint},
         {"--s3-region", "REGION", "of the bucket, if the environment or the AWS profile has none", .text = &line->options.s3_region},
     };

@@ -115,7 +115,7 @@ for twin, age in zip(twins, ("oldest", "newest", "older")):
 Topic(7, "deleted")
 put(Topic(8, "empty", partitions=2).folder + "/alive", b"")
 Topic(9, "grown").fill("late", partition=2)
-Topic(10, None).fill("nameless")
+put(Topic(10, None).folder + "/alive", b"")
 
 # More segments and chunks than are read ahead.
 many = Topic(11, "many")

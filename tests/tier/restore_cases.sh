@@ -31,7 +31,16 @@ damaged "a bit in an index" "index is damaged" "$many/0/*.index" flip
 damaged "a bit in a manifest" "manifest is damaged" "$many/0/*.manifest" flip
 damaged "an empty description of a topic" "topic is damaged" "$many/topic" truncate -s 0
 damaged "a bit in the offsets" "--no-offsets.*offsets/0 is damaged" offsets/0 flip
-damaged "a lost segment" "the store has lost segments of many-0" "$many/0/*.log" rm
+damaged "a lost description of a topic" "has segments of a topic, but not [^ ]*/topic" "$many/topic" rm
+check "the other topics can be chosen" restore --verify "file://$work/copy" --topic '*'
+damaged "a lost manifest" "the store has lost the manifest of many-0.*--from-segments" "$many/0/*.manifest" rm
+matches "its segments have all records" "many-0 is taken from its segments, which have offsets 0 to 199.*checked many: partitions 1, records 200," \
+  "$(restore --verify "file://$work/copy" --from-segments 2>&1)"
+rm "$work/copy/forged/$many"/0/*040-*.log
+refuses "but not across a gap" "no segment with offsets 40 to 59 of many-0" restore --verify "file://$work/copy" --from-segments
+damaged "a lost segment" "the store has lost segments or the last manifest of many-0" "$many/0/*.log" rm
+matches "the segments before it can be taken" "offsets 180 to 199 are lost.*checked many: partitions 1, records 180," \
+  "$(restore --verify "file://$work/copy" --from-segments 2>&1)"
 cp -r "$store/forged" "$work/copy/forged2"
 refuses "two clusters" "2 clusters: choose with --cluster-id among forged, forged2" restore "file://$work/copy"
 check "of which one can be chosen" restore --verify "file://$work/copy" --cluster-id forged2
@@ -57,6 +66,7 @@ noted "with a note" "halfway: group readers had read more than the store has: 1 
 same "the topics are not tiered" "local.retention.ms=-2 remote.storage.enable=false retention.ms=-1" \
   "$(admin configs twin | grep -E '^(remote.storage.enable|(local.)?retention.ms)=' | sort | xargs)"
 noted "with a note" "twin will not be tiered"
+noted "what no store has is named" ".* has no ACLs, users, quotas"
 
 # ---- a store that changes --------------------------------------------------------------------------------------------
 # The command stops when it has printed what the store holds, because no broker answers.
