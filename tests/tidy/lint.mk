@@ -1,4 +1,4 @@
-# Static analysis of everything takes half an hour of CPU time, so a clean file leaves a stamp and is analyzed again only when it or one of
+# Static analysis of everything takes 50 minutes of CPU time, so a clean file leaves a stamp and is analyzed again only when it or one of
 # its headers changes. The stamps' folder is named after the tools: one that is added later sees all files.
 LINT_TOOLS := clang-tidy cppcheck
 LINT_DIR := build/lint/gcc$(subst $() ,,$(LINT_TOOLS:%=+%))
