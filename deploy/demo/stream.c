@@ -221,7 +221,9 @@ static void send_line(struct stream *s)
         error = produce(s, key, line, number);
     }
     if (error) {
-        (void)fprintf(stderr, "\ncannot produce: %s\n", rd_kafka_err2str(error));
+        char why[512] = "";
+        bool is_fatal = rd_kafka_fatal_error(s->producer, why, sizeof why) != RD_KAFKA_RESP_ERR_NO_ERROR;
+        (void)fprintf(stderr, "\ncannot produce: %s\n", is_fatal ? why : rd_kafka_err2str(error));
         (void)pthread_mutex_lock(&s->lock);
         s->failed++;
         s->aborted = true;
