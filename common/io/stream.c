@@ -514,7 +514,10 @@ void io_stream_close(struct env *env, struct env_stream *handle, bool after_drai
 {
     struct io_stream *stream = io_stream_of(handle);
     if (stream->is_closed || stream->is_finishing) return;
-    if (!after_drain || stream->pending_err != ERR_OK || (stream->tls && (stream->is_connecting || tls_is_shaking(stream)))) {
+    bool is_unready = stream->pending_err != ERR_OK || (stream->tls && (stream->is_connecting || tls_is_shaking(stream)));
+    if (!after_drain || is_unready) {
+        /* Without close_notify, clients with OpenSSL 3 report an error. It must not follow an answer that is cut short. */
+        if (stream->tls && !is_unready && !has_output(stream)) tls_say_goodbye(stream);
         io_stream_release(stream);
         return;
     }

@@ -293,6 +293,20 @@ def wrong_host():
     check("unless that check is turned off", all(node.await_start() for node in nodes))
 
 
+def stop_with_close_notify(node):
+    context = tls_context()
+    context.options &= ~getattr(ssl, "OP_IGNORE_UNEXPECTED_EOF", 0)
+    idle = Caller(node.ports["SSL"], context)
+    idle.socket.suppress_ragged_eofs = False
+    idle.ask("ApiVersions", 0, {})
+    node.stop()
+    try:
+        end = idle.socket.recv(1)
+    except OSError as error:
+        end = error
+    same("a node that stops sends close_notify", b"", end)
+
+
 main = Node("main", {"MUTUAL": "SSL", "SSL": "SSL", "ASKING": "SSL", "CONTROLLER": "SSL"}, {
     **TRUST, **AUTHORIZER, "ssl.keystore.location": os.path.abspath("node.pem"), "ssl.client.auth": "required", "super.users": "User:node;User:alice",
     "ssl.principal.mapping.rules": "RULE:^CN=(.*?),OU=People,O=Acme$/$1/L, RULE:^CN=(node)$/$1/",
@@ -304,7 +318,7 @@ for part in (handshakes, optional_certificates, key_updates, key_update_with_ans
     part(main)
 if sys.argv[4:] == ["kernel"]:
     in_kernel(main)
-main.stop()
+stop_with_close_notify(main)
 if not sys.argv[4:]:
     stores()
     flood()
