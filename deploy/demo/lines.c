@@ -37,7 +37,7 @@ bool lines_init(struct lines *lines)
     *lines = (struct lines){0};
     FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
     if (!walk) return false;
-    for (FTSENT *at = fts_read(walk); at; at = fts_read(walk))
+    for (FTSENT *at = fts_read(walk); at && lines->path_count < LINES_FILES_MAX; at = fts_read(walk))
         if (at->fts_info == FTS_F && at->fts_statp->st_size > 0 && is_text(at->fts_path) && access(at->fts_path, R_OK) == 0)
             add_path(lines, at->fts_path);
     (void)fts_close(walk);
@@ -75,10 +75,12 @@ static void file_open_next(struct lines *lines, struct lines_file *file)
     if (file->stream) file->key = mem_strdup(key);
 }
 
-void lines_next(struct lines *lines, struct slice *key, struct slice *line)
+void lines_next(struct lines *lines, uint32_t partition, uint32_t partition_count, struct slice *key, struct slice *line)
 {
+    ASSERT(partition < partition_count && partition_count <= LINES_OPEN);
+    uint32_t files_each = LINES_OPEN / partition_count;
     for (;;) {
-        struct lines_file *file = &lines->open[lines->turn++ % LINES_OPEN];
+        struct lines_file *file = &lines->open[partition * files_each + lines->turn[partition]++ % files_each];
         if (!file->stream) file_open_next(lines, file);
         if (!file->stream) continue;
         ssize_t n = getline(&lines->buffer, &lines->buffer_size, file->stream);

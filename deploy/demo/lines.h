@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-enum { LINES_OPEN = 32, LINE_MAX_BYTES = 64 << 10 };
+enum { LINES_OPEN = 64, LINES_FILES_MAX = 2000, LINE_MAX_BYTES = 64 << 10 };
 
 struct lines_file {
     FILE *stream; /* NULL: free */
@@ -19,7 +19,7 @@ struct lines {
     uint32_t path_count, path_capacity;
     uint32_t next; /* path to open next */
     uint32_t round;
-    uint32_t turn; /* of open[] */
+    uint32_t turn[LINES_OPEN]; /* of each partition among its files in open[] */
     struct lines_file open[LINES_OPEN];
     char *buffer; /* getline's */
     size_t buffer_size;
@@ -28,7 +28,7 @@ struct lines {
 /* False when the machine has no such files. */
 bool lines_init(struct lines *lines);
 void lines_deinit(struct lines *lines);
-/* Both slices are valid until the next call. */
-void lines_next(struct lines *lines, struct slice *key, struct slice *line);
+/* A file gives all its lines to one of at most LINES_OPEN partitions. Both slices are valid until the next call. */
+void lines_next(struct lines *lines, uint32_t partition, uint32_t partition_count, struct slice *key, struct slice *line);
 
 #endif

@@ -55,7 +55,11 @@ static bool run_command(struct stream *s, const char *command)
 {
     int64_t members = 0, limit_ms = 0;
     if (strcmp(command, "describe") == 0) return stream_describe(s, stdout);
-    if (strcmp(command, "await-acks") == 0) return stream_await_acks(s, AWAIT_TIMEOUT_MS);
+    if (strcmp(command, "await-acks") == 0) {
+        bool is_acked = stream_await_acks(s, AWAIT_TIMEOUT_MS);
+        if (!is_acked) stream_print_state(s, stdout);
+        return is_acked;
+    }
     if (strncmp(command, "await-acks ", 11) == 0 && parse_count(command + 11, AWAIT_TIMEOUT_MS, &limit_ms))
         return stream_await_acks(s, (int)limit_ms);
     if (strncmp(command, "await-isr ", 10) == 0 && str_parse_i64(slice_str(command + 10), &members))

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 enum { ADMIN_TIMEOUT_MS = 30000, METADATA_TIMEOUT_MS = 3000, DRAIN_TIMEOUT_MS = 60000, CHECK_EVERY_US = 5000 };
+enum { PACE_MS = 5, BATCH_LINES_MAX = 5000, BATCH_BYTES_MAX = 512 << 10 }; /* a batch of librdkafka holds twice as much */
 
 int64_t stream_now_us(void)
 {
@@ -31,6 +32,7 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, v
 {
     struct stream *s = opaque;
     (void)client;
+    s->unanswered[message->partition]--;
     (void)pthread_mutex_lock(&s->lock);
     if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
         note_ack(s, (uint32_t)(uintptr_t)message->_private, message->partition, message->offset);
@@ -60,6 +62,7 @@ static rd_kafka_t *producer_create(struct stream *s)
         {"acks", "all"},
         {"linger.ms", "5"},
         {"message.timeout.ms", "300000"},
+        {"queue.buffering.max.messages", "1000000"},
         {"request.timeout.ms", s->options.request_timeout_ms},
         {"socket.timeout.ms", s->options.request_timeout_ms},
         {"log_level", "0"},
@@ -168,34 +171,11 @@ bool stream_await_isr(struct stream *s, int members, int timeout_ms)
 
 /* ---- producing ---- */
 
-/* Records without an acknowledgement: at most five seconds' worth, so that a slow cluster slows the stream down. */
-static uint64_t backlog_max(const struct stream *s) { return s->options.lines_per_s ? 5 * s->options.lines_per_s : UINT64_MAX; }
-
-enum turn { TURN_NOW, TURN_LATER, TURN_NEVER };
-
-static enum turn next_turn(struct stream *s, uint64_t sent)
-{
-    (void)pthread_mutex_lock(&s->lock);
-    bool aborted = s->aborted, finishing = s->finishing, is_full = sent - s->verdict.acked >= backlog_max(s);
-    (void)pthread_mutex_unlock(&s->lock);
-    if (aborted || (finishing && sent >= s->options.lines_min)) return TURN_NEVER;
-    if (finishing || s->options.lines_per_s == 0) return TURN_NOW;
-    uint64_t due = (uint64_t)(stream_now_us() - s->started_us) * s->options.lines_per_s / 1000000;
-    return sent <= due && !is_full ? TURN_NOW : TURN_LATER;
-}
-
-/* Waits for its turn, serving acknowledgements meanwhile.  False when the stream is to end. */
-static bool pace(struct stream *s, uint64_t sent)
-{
-    enum turn turn = next_turn(s, sent);
-    for (; turn == TURN_LATER; turn = next_turn(s, sent)) (void)rd_kafka_poll(s->producer, 1);
-    return turn == TURN_NOW;
-}
-
-static rd_kafka_resp_err_t produce(struct stream *s, struct slice key, struct slice line, uint32_t number)
+static rd_kafka_resp_err_t produce(struct stream *s, int32_t partition, struct slice key, struct slice line, uint32_t number)
 {
     rd_kafka_vu_t parts[] = {
         {.vtype = RD_KAFKA_VTYPE_TOPIC, .u.cstr = s->options.topic},
+        {.vtype = RD_KAFKA_VTYPE_PARTITION, .u.i32 = partition},
         {.vtype = RD_KAFKA_VTYPE_KEY, .u.mem = {(void *)(uintptr_t)key.p, key.n}},
         {.vtype = RD_KAFKA_VTYPE_VALUE, .u.mem = {(void *)(uintptr_t)line.p, line.n}},
         {.vtype = RD_KAFKA_VTYPE_HEADER, .u.header = {"n", &number, sizeof number}},
@@ -208,18 +188,15 @@ static rd_kafka_resp_err_t produce(struct stream *s, struct slice key, struct sl
     return code;
 }
 
-static void send_line(struct stream *s)
+static bool send_line(struct stream *s, int32_t partition, size_t *size)
 {
     struct slice key, line;
-    lines_next(&s->lines, &key, &line);
+    lines_next(&s->lines, (uint32_t)partition, (uint32_t)s->options.partitions, &key, &line);
+    *size = key.n + line.n;
     (void)pthread_mutex_lock(&s->lock);
     uint32_t number = verdict_sent(&s->verdict, key, line);
     (void)pthread_mutex_unlock(&s->lock);
-    rd_kafka_resp_err_t error = produce(s, key, line, number);
-    while (error == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
-        (void)rd_kafka_poll(s->producer, 100);
-        error = produce(s, key, line, number);
-    }
+    rd_kafka_resp_err_t error = produce(s, partition, key, line, number);
     if (error) {
         char why[512] = "";
         bool is_fatal = rd_kafka_fatal_error(s->producer, why, sizeof why) != RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -229,14 +206,48 @@ static void send_line(struct stream *s)
         s->aborted = true;
         (void)pthread_mutex_unlock(&s->lock);
     }
+    return !error;
+}
+
+/* A partition gets its next lines when the last ones are answered, so librdkafka holds one batch of it. With a second one waiting it spins
+ * until the first is answered. And before 2.3.0 it gives up for good if, after a disconnection, the second gets the
+ * OUT_OF_ORDER_SEQUENCE_NUMBER that a refusal of the first must cause. Returns how many lines were sent. */
+static uint64_t send_batch(struct stream *s, int32_t partition, uint64_t lines_max)
+{
+    uint64_t count = 0;
+    if (s->unanswered[partition] > 0) return 0;
+    for (size_t bytes = 0; count < lines_max && count < BATCH_LINES_MAX && bytes < BATCH_BYTES_MAX; count++) {
+        size_t size = 0;
+        if (!send_line(s, partition, &size)) break;
+        bytes += size;
+    }
+    s->unanswered[partition] = count;
+    s->sent[partition] += count;
+    return count;
+}
+
+/* How many lines the partition is behind the rate. */
+static uint64_t lines_due(const struct stream *s, int32_t partition)
+{
+    if (s->options.lines_per_s == 0) return UINT64_MAX;
+    uint64_t total = (uint64_t)(stream_now_us() - s->started_us) * s->options.lines_per_s / 1000000;
+    return total / (uint64_t)s->options.partitions + 1 - s->sent[partition];
 }
 
 static void *produce_run(void *argument)
 {
     struct stream *s = argument;
-    for (uint64_t sent = 0; pace(s, sent); sent++) {
-        send_line(s);
-        if (sent % 64 == 0) (void)rd_kafka_poll(s->producer, 0);
+    int64_t progress_us = stream_now_us();
+    for (uint64_t sent = 0;; (void)rd_kafka_poll(s->producer, PACE_MS)) {
+        (void)pthread_mutex_lock(&s->lock);
+        bool aborted = s->aborted, finishing = s->finishing;
+        (void)pthread_mutex_unlock(&s->lock);
+        if (aborted || (finishing && sent >= s->options.lines_min)) break;
+        uint64_t before = sent;
+        for (int32_t p = 0; p < s->options.partitions; p++)
+            sent += send_batch(s, p, finishing ? s->options.lines_min - sent : lines_due(s, p));
+        if (sent > before || !finishing) progress_us = stream_now_us();
+        if (stream_now_us() - progress_us > (int64_t)DRAIN_TIMEOUT_MS * 1000) return NULL;
     }
     rd_kafka_resp_err_t error = rd_kafka_flush(s->producer, DRAIN_TIMEOUT_MS);
     (void)pthread_mutex_lock(&s->lock);
@@ -304,9 +315,17 @@ bool stream_await_acks(struct stream *s, int timeout_ms)
         all = true;
         (void)pthread_mutex_lock(&s->lock);
         for (int32_t p = 0; p < s->options.partitions; p++) all = all && s->gaps[p].acked_awaited;
+        bool aborted = s->aborted;
         (void)pthread_mutex_unlock(&s->lock);
+        if (aborted) return false;
     }
     return true;
+}
+
+void stream_print_state(struct stream *s, FILE *out)
+{
+    rd_kafka_dump(out, s->producer);
+    if (!stream_describe(s, out)) (void)fprintf(out, "no broker describes the topic\n");
 }
 
 void stream_print_gaps(struct stream *s, FILE *out)

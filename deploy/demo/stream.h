@@ -43,6 +43,7 @@ struct stream {
     struct stream_options options;
     rd_kafka_t *producer;
     struct lines lines;
+    uint64_t sent[VERDICT_PARTITIONS_MAX], unanswered[VERDICT_PARTITIONS_MAX]; /* only the producing thread uses these */
     pthread_t thread;
     struct stream_reader live[VERDICT_PARTITIONS_MAX];
 
@@ -69,6 +70,8 @@ bool stream_await_acks(struct stream *s, int timeout_ms);
 bool stream_describe(struct stream *s, FILE *out);
 /* Waits until every partition has a leader and `members` in-sync replicas. Returns false after timeout_ms. */
 bool stream_await_isr(struct stream *s, int members, int timeout_ms);
+/* What librdkafka and the brokers know, for finding out why the stream stands still. */
+void stream_print_state(struct stream *s, FILE *out);
 void stream_print_gaps(struct stream *s, FILE *out);
 /* Sends up to lines_min, flushes, lets the live readers catch up and reads all again from offset 0. */
 bool stream_finish(struct stream *s, FILE *out);

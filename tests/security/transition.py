@@ -23,7 +23,7 @@ class Stream:
         self.topic = topic
         self.process = subprocess.Popen(
             [os.path.join(os.path.dirname(TOOL), "failover-client"), "--bootstrap", BOOTSTRAP, "--topic", topic, "--rate", "1000", "--lines", "1000",
-             *(f"--set={key}={value}" for key, value in settings.items())], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+             *(f"--set={key}={value}" for key, value in settings.items())], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.must("await-acks")
 
     def must(self, command):
