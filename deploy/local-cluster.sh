@@ -128,24 +128,32 @@ write_config() { # NODE
 }
 
 # R, S, T (stopped), Z (ended) ...; nothing when there is no such process.
-state_of() { sed 's/.*) \(.\).*/\1/' "/proc/$1/stat" 2>/dev/null; } # PID
+# These functions start no process, because every wait calls them again and again.
+read_state() { # PID; sets $state
+  state=
+  { read -r state <"/proc/$1/stat"; } 2>/dev/null || true
+  state=${state##*) }
+  state=${state:0:1}
+}
 # The first thread may have ended while another still closes the sockets.
 is_alive() {
-  local threads=("/proc/$1/task"/*)
-  [[ $(state_of "$1") == [^ZX] ]] || ((${#threads[@]} > 1))
+  local threads=("/proc/$1/task"/*) state
+  read_state "$1"
+  [[ $state == [^ZX] ]] || ((${#threads[@]} > 1))
 }
 
 # Whether a process is the node: its last argument is the node's config. A process that is just ending has none.
 is_node() { # PID NODE
-  local line
-  line=$(tr '\0' ' ' <"/proc/$1/cmdline") 2>/dev/null || return 1
-  [[ -z $line || $line == *" $dir/$2/server.properties " ]]
+  local arguments
+  { mapfile -d '' arguments <"/proc/$1/cmdline"; } 2>/dev/null || return 1
+  [[ ${#arguments[@]} == 0 || ${arguments[-1]} == "$dir/$2/server.properties" ]]
 }
 
 # The pid of a node that runs, or nothing: a pid that the system gave to another process meanwhile does not count.
 pid_of() { # NODE
-  local pid
-  pid=$(cat "$dir/$1/pid" 2>/dev/null) && is_number "$pid" && is_alive "$pid" && is_node "$pid" "$1" && echo "$pid"
+  local pid=
+  { read -r pid <"$dir/$1/pid"; } 2>/dev/null || true
+  is_number "$pid" && is_alive "$pid" && is_node "$pid" "$1" && echo "$pid"
   return 0
 }
 
@@ -358,7 +366,9 @@ json_text() { local text=${1//\\/\\\\}; echo "${text//\"/\\\"}"; }
 role_of() { # NODE PID
   local answer
   [[ -n $2 ]] || { echo down; return; }
-  [[ $(state_of "$2") == T ]] && { echo paused; return; }
+  local state
+  read_state "$2"
+  [[ $state == T ]] && { echo paused; return; }
   answer=$("$probe" quorum "$(client_address "$1")" 2>/dev/null) || { echo unknown; return; }
   if [[ $answer == "leader=$1 "* ]]; then echo leader; else echo follower; fi
 }
