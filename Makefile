@@ -11,6 +11,8 @@ endif
 BUILD_CC := $(CC)
 # make V=1 prints the commands
 Q      := $(if $(V),,@)
+# Prints the target and makes its folder without a shell, which would be started for each of a thousand objects.
+BEGIN_CC = $(if $(V),,$(info $()  CC $@))$(if $(realpath $(@D)),,@mkdir -p $(@D))
 B      := build/$(MODE)
 GEN    := build/gen
 .DEFAULT_GOAL := all
@@ -215,8 +217,7 @@ GEN_H += $(PB_H)
 GEN_O += $(PB_O)
 
 build/kmsgc: proto/kmsgc.c
-	@mkdir -p $(@D)
-	$(if $(V),,@echo "  CC $@")
+	$(BEGIN_CC)
 	$(Q)$(BUILD_CC) $(BASE) -O1 $(WARN) -o $@ $<
 $(GEN)/gen/kmsg.h: build/kmsgc $(KMSG)
 	@mkdir -p $(@D)
@@ -229,8 +230,7 @@ $(GEN)/gen/%.pb-c.h: proto/%.proto
 	$(Q)protoc-c -Iproto --c_out=$(@D) $<
 $(GEN)/gen/%.pb-c.c: $(GEN)/gen/%.pb-c.h ;
 $(B)/gen/%.o: $(GEN)/gen/%.c $(GEN_H) | build/inc/.done
-	@mkdir -p $(@D)
-	$(if $(V),,@echo "  CC $@")
+	$(BEGIN_CC)
 	$(Q)$(CC) $(CFLAGS_GEN) -Ibuild/inc/proto -I$(GEN) -I$(GEN)/gen -MMD -MP -c -o $@ $<
 
 # ---- the version -----------------------------------------------------------------------------------------------------
@@ -267,8 +267,7 @@ endif
 
 define LAYER_RULES
 $(B)/$(DIR_$(1))/%.o: $(DIR_$(1))/%.c $(GEN_H) | build/inc/.done
-	@mkdir -p $$(@D)
-	$$(if $$(V),,@echo "  CC $$@")
+	$$(BEGIN_CC)
 	$$(Q)$$(CC) $$(CFLAGS_ALL) $(call FLAGS_OF,$(1)) -Ibuild/inc/$(call VIEW_OF,$(1)) -I$(GEN) -MMD -MP -c -o $$@ $$<
 $(B)/lib$(1).a: $(call OBJ,$(1)) $(if $(filter proto,$(1)),$(GEN_O))
 	@mkdir -p $$(@D)
@@ -283,8 +282,7 @@ PURE_ARCHIVES := $(foreach l,$(PURE),$(B)/lib$(l).a)
 GROUP = -Wl,--start-group $(1) -Wl,--end-group
 
 $(B)/broker/main.o: broker/main.c $(GEN_H) | build/inc/.done
-	@mkdir -p $(@D)
-	$(if $(V),,@echo "  CC $@")
+	$(BEGIN_CC)
 	$(Q)$(CC) $(CFLAGS_ALL) -D_GNU_SOURCE -Ibuild/inc/broker.cli -I$(GEN) -MMD -MP -c -o $@ $<
 $(B)/skiff: $(B)/broker/main.o $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
@@ -292,8 +290,7 @@ $(B)/skiff: $(B)/broker/main.o $(ARCHIVES)
 
 # ---- tests -----------------------------------------------------------------------------------------------------------
 $(B)/tests/%.o: tests/%.c $(GEN_H) | build/inc/.done
-	@mkdir -p $(@D)
-	$(if $(V),,@echo "  CC $@")
+	$(BEGIN_CC)
 	$(Q)$(CC) $(CFLAGS_ALL) -D_GNU_SOURCE -Ibuild/inc/tests -I$(GEN) -MMD -MP -c -o $@ $<
 SIM_OBJ := $(patsubst %.c,$(B)/%.o,$(filter-out tests/sim/main.c,$(sort $(wildcard tests/sim/*.c))))
 $(B)/libsim.a: $(SIM_OBJ)
