@@ -20,8 +20,9 @@ check-build: $(UNIT_QUICK) $(CHECK_C) $(SIM_PROGRAMS:%=$(B)/%)
 
 # A process for each test of libcheck would triple their time: each would end with a search for leaks.
 check test: export CK_FORK := no
-# The default of 256 MB makes each program touch that much fresh memory before it reuses any.
-check test: export ASAN_OPTIONS ?= quarantine_size_mb=32
+# The default of 256 MB makes each program touch that much fresh memory before it reuses any. Recording 30 frames for each
+# allocation is slow, too; a program that is run by hand records them.
+check test: export ASAN_OPTIONS ?= quarantine_size_mb=32:malloc_context_size=5
 check: ## install what is missing, build, run the tests: ten minutes on two cores
 	@$(call PREPARE,tests)
 	@STORE_TOOLS=build/asan tests/run.py $(CHECK_RUN) \

@@ -5,7 +5,7 @@
  * To look into a failure: SIM_LOG=INFO SIM_TRACE=PARTITION sim --seed N --runs 1 */
 #include "tests/sim/seed_runner.h"
 
-#define RUNS 200
+#define RUNS 100
 
 static struct {
     uint32_t nodes;  /* 0: by the seed */

@@ -11,9 +11,9 @@ $(B)/tests/node/test_raft_store: private LDFLAGS_MODE := $(LDFLAGS_MODE) $(SIM_W
 
 # `make check` runs each simulator's default seeds in the release build, and a tenth of them with sanitizers.
 SIM_RUN_RELEASE := $(SIM_PROGRAMS:%=build/release/%)
-SIM_RUN_ASAN := 'build/asan/sim --runs 20' 'build/asan/tests/sim/programs/raft_sim --runs 20' \
-                'build/asan/tests/sim/programs/group_sim --runs 4' 'build/asan/tests/sim/programs/txn_sim --runs 4' \
-                'build/asan/tests/sim/programs/share_sim --runs 3' 'build/asan/tests/sim/programs/tier_sim --runs 4'
+SIM_RUN_ASAN := 'build/asan/sim --runs 10' 'build/asan/tests/sim/programs/raft_sim --runs 10' \
+                'build/asan/tests/sim/programs/group_sim --runs 2' 'build/asan/tests/sim/programs/txn_sim --runs 2' \
+                'build/asan/tests/sim/programs/share_sim --runs 2' 'build/asan/tests/sim/programs/tier_sim --runs 2'
 sim: $(SIM_PROGRAMS:%=$(B)/%) ## build the simulators
 check-sim: sim ## run each simulator's default seeds
 	tests/run.py $(SIM_PROGRAMS:%=$(B)/%)

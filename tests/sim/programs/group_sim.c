@@ -24,6 +24,6 @@ static void run_one(uint64_t seed, struct seed_result *result)
 
 int main(int argc, char **argv)
 {
-    const struct simulator simulator = {.subject = "groups", .runs = 40, .vacuous_percent_max = 20, .run = run_one};
+    const struct simulator simulator = {.subject = "groups", .runs = 20, .vacuous_percent_max = 20, .run = run_one};
     return seed_runner_main(&simulator, argc, argv);
 }

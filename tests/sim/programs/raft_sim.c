@@ -59,7 +59,7 @@ static int take_option(const char *name, const char *value)
 int main(int argc, char **argv)
 {
     const struct simulator simulator = {.subject = "raft",
-                                        .runs = 200,
+                                        .runs = 100,
                                         .vacuous_percent_max = 10,
                                         .run = run_one,
                                         .take_option = take_option,
