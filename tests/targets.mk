@@ -3,7 +3,7 @@
 #   CHECK_NEEDS      tools of the release build that scripts call
 #   CHECK_RUN        scripts that need only the release build
 #   CHECK_RUN_ASAN   scripts that run build/asan/skiff, or what ASAN_NEEDS names
-#   CHECK_C          programs in $(B), which are built with sanitizers; CHECK_C_AGAIN runs some of them once more, in another way
+#   CHECK_C          programs in $(B), which are built with sanitizers
 #   DEPLOY_RUN, COMPAT_RUN, CLIENTS_RUN    scripts of test-deploy, compat and compat-clients
 #   RELEASED_RUN, DEPLOY_RUN_RELEASED      scripts of check and test-deploy that run a released commit
 
@@ -28,8 +28,8 @@ check: ## install what is missing, build, run the tests: ten minutes on two core
 	@STORE_TOOLS=build/asan tests/run.py $(CHECK_RUN) \
 	  --after '$(BUILD) MODE=asan asan-servers' $(CHECK_RUN_ASAN) \
 	  --after '$(BUILD) MODE=release released-build' $(RELEASED_RUN) \
-	  --after '$(BUILD) MODE=release release-tests' $(SIM_RUN_RELEASE) $(subst $(B)/,build/release/,$(UNIT_SLOW_RUN)) \
-	  --after '$(BUILD) MODE=asan check-build' $(call IN_ASAN,$(UNIT_QUICK) $(CHECK_C)) $(CHECK_C_AGAIN) $(SIM_RUN_ASAN)
+	  --after '$(BUILD) MODE=release release-tests' $(SIM_RUN_RELEASE) $(subst $(B)/,build/release/,$(UNIT_SLOW)) \
+	  --after '$(BUILD) MODE=asan check-build' $(call IN_ASAN,$(UNIT_QUICK) $(CHECK_C)) $(SIM_RUN_ASAN)
 
 test: ## run the tests of the folders with changes, or of DIR=broker/log
 	@SCRIPTS="$(CHECK_RUN) $(RELEASED_RUN)" ASAN_SCRIPTS="$(CHECK_RUN_ASAN)" SLOW_PROGRAMS="$(UNIT_SLOW)" tests/folder.sh $(DIR)

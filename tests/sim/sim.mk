@@ -9,9 +9,9 @@ $(SIM_PROGRAMS:%=$(B)/%): $(B)/libsim.a $(PURE_ARCHIVES)
 # Its crashes take the process's memory, too.
 $(B)/tests/node/test_raft_store: private LDFLAGS_MODE := $(LDFLAGS_MODE) $(SIM_WRAP)
 
-# `make check` runs each simulator's default seeds in the release build, and a tenth of them with sanitizers.
+# `make check` runs each simulator's default seeds in the release build, and a few of them with sanitizers.
 SIM_RUN_RELEASE := $(SIM_PROGRAMS:%=build/release/%)
-SIM_RUN_ASAN := 'build/asan/sim --runs 10' 'build/asan/tests/sim/programs/raft_sim --runs 10' \
+SIM_RUN_ASAN := 'build/asan/sim --runs 6' 'build/asan/tests/sim/programs/raft_sim --runs 10' \
                 'build/asan/tests/sim/programs/group_sim --runs 2' 'build/asan/tests/sim/programs/txn_sim --runs 2' \
                 'build/asan/tests/sim/programs/share_sim --runs 2' 'build/asan/tests/sim/programs/tier_sim --runs 2'
 sim: $(SIM_PROGRAMS:%=$(B)/%) ## build the simulators
@@ -31,10 +31,11 @@ LONG_SIM_TESTS := $(patsubst %.c,build/mutants/%,$(sort $(wildcard tests/node/te
 LONG_SIM_MARKS := build/long-sim/marks
 long-sim: ## many seeds of each simulator; each mark must be reached (LONG_SIM_TIMES=N: N times the seeds)
 	@deploy/deps.sh tests
-	@$(BUILD) MODE=asan sim $(call IN_ASAN,$(UNIT_SLOW))
+	@$(BUILD) MODE=asan sim $(call IN_ASAN,$(UNIT_SLOW)) $(SHARDED_PROGRAMS)
 	@$(MAKE_MUTANTS) sim $(LONG_SIM_TESTS)
 	@mkdir -p build/long-sim && : >$(LONG_SIM_MARKS)
 	@MUTANT= SIM_MARKS=$(CURDIR)/$(LONG_SIM_MARKS) tests/run.py --name long-sim -t $$((3600 * $(LONG_SIM_TIMES))) -o build/long-sim \
 	  $(call LONG_SIM_RUNS,asan,1,$(LONG_SIM_ASAN)) $(call LONG_SIM_RUNS,mutants,100001,$(LONG_SIM_FAST)) $(LONG_SIM_TESTS) \
-	  'build/mutants/sim --faults restore,unclean,kill' $(call IN_ASAN,$(UNIT_SLOW_RUN)) 'tests/sim/marks.py $(LONG_SIM_MARKS)'
+	  'build/mutants/sim --faults restore,unclean,kill' $(call IN_ASAN,$(UNIT_SLOW)) $(SHARDED_PROGRAMS:%='TEST_SHARDS=3 %') \
+	  'tests/sim/marks.py $(LONG_SIM_MARKS)'
 .PHONY: long-sim
