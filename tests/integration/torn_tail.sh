@@ -44,11 +44,12 @@ must "all replicas are in sync" await 20 in_sync
 must "a follower is killed" cluster kill "$follower"
 segment=$(segment_of "$follower")
 truncate -s $(($(stat -c %s "$segment") / 2)) "$segment"
-must "half its log is gone; it starts again" cluster restart "$follower"
+# Without --wait the ISR could still be that from before the kill.
+must "half its log is gone; it starts again" cluster restart "$follower" --wait
 must "it is back in sync" await 30 in_sync
 must "the follower is killed again" cluster kill "$follower"
 must "a bit flips in its log" "$tools/tear" flip "$(segment_of "$follower")"
-must "it starts again" cluster restart "$follower"
+must "it starts again" cluster restart "$follower" --wait
 told='torn-0 is damaged: no good batch at offset .* this replica leaves the in-sync replicas'
 must "it says what is damaged and what it does" await 30 shows "$told" node_log "$follower"
 must "it is refilled and back in sync" await 30 in_sync
@@ -57,7 +58,7 @@ must "the leader is killed" cluster kill "$leader"
 led_by_another() { local l; l=$(leader_of "$follower" torn 0); [[ -n $l && $l != -1 && $l != "$leader" ]]; }
 must "another leads" await 30 led_by_another
 check "every record is there without it" cmp <(seq 1 20000) <(numbers)
-must "the old leader comes back" cluster restart "$leader"
+must "the old leader comes back" cluster restart "$leader" --wait
 leader=$(leader_of "$follower" torn 0)
 must "in sync" await 30 in_sync
 must "all stop" cluster stop
