@@ -24,7 +24,7 @@ is_sharing() { [[ $(cat "$work/$group".[0-9] | wc -l) -gt 0 && -s $work/$group.0
 is_committed() { (($(watch offsets "$group" | awk '{ n += $3 } END { print n + 0 }') == $1)); }
 end_members() {
   local member
-  for member in "${!pids[@]}"; do kill "${pids[$member]}" 2>/dev/null; done
+  kill_children TERM "${pids[@]}"
   for member in "${!pids[@]}"; do wait "${pids[$member]}"; done 2>/dev/null
   pids=()
 }

@@ -112,12 +112,22 @@ free_port() { find_free_ports 1; }
 loopback_host() { if getent hosts localhost >/dev/null; then echo localhost; else echo 127.0.0.1; fi; }
 
 # ---- setting up and cleaning up --------------------------------------------------------------------------------------
+# kill_children SIGNAL PID...: passes over those that have ended. Their pids may be another test's by now: a machine with 32,768 pids
+# uses each of them several times in one `make check`.
+kill_children() {
+  local pid stat
+  for pid in "${@:2}"; do
+    { read -r stat <"/proc/$pid/stat"; } 2>/dev/null || continue
+    [[ ${stat##*) } != ?" $$ "* ]] || kill "-$1" "$pid" 2>/dev/null
+  done
+  return 0
+}
 background=()
 leave() {
   local status=$? i
   ((BASHPID == $$)) || exit "$status" # a background job that is killed before it has run its program inherits this trap
   client_abort
-  for i in ${background[@]+"${background[@]}"}; do kill "$i" 2>/dev/null; done
+  kill_children TERM ${background[@]+"${background[@]}"}
   if ((failures > 0 || status != 0)); then
     for i in "$work"/cluster/*/log; do
       [[ -s $i ]] && { echo "--- the end of $i"; tail -n 15 "$i" | cut -c1-300; }

@@ -21,8 +21,8 @@ reason=$(ip link add bridge0 type bridge 2>&1 && ip link set bridge0 up && ip ad
 holders=() servers=()
 end_servers() { # also those that stand still
   ((${#servers[@]})) || return 0
-  kill -CONT "${servers[@]}" 2>/dev/null
-  kill "${servers[@]}" 2>/dev/null
+  kill_children CONT "${servers[@]}"
+  kill_children TERM "${servers[@]}"
   wait "${servers[@]}"
 }
 trap 'status=$?; end_servers; (exit $status); leave' EXIT
