@@ -320,7 +320,10 @@ def case_slow_requests_hold_up_neither_monitoring_nor_the_end_of_the_node():
     until(lambda: len(answered()) >= 4)
     for path in "/metrics", "/health", "/":
         ask(path)
-    same([socket.recv(12) for socket in answered()], [b"HTTP/1.1 503"] * 4)
+    # There may be more than four: the upload that an earlier case broke off can keep its place for 15 s.
+    refusals = [socket.recv(12) for socket in answered()]
+    same(set(refusals), {b"HTTP/1.1 503"})
+    assert len(refusals) <= len(connections) - len(stuck), refusals
     same(workers(0), stuck)
     cluster("resume", 1)
     began = time.monotonic()
