@@ -14,6 +14,7 @@ RESULT = re.compile(r"(not )?ok\b")
 PLAN = re.compile(r"1\.\.(\d+)")
 SKIP = re.compile(r"# *SKIP\b", re.IGNORECASE)
 LINES_SHOWN = 60
+LINES_REPEATED = 8
 
 
 class AllowedSkip(NamedTuple):
@@ -90,7 +91,7 @@ class Report:
         """Without a list, any skip is allowed."""
         self.allowed_skips = allowed_skips
         self.passed = self.failed = self.skipped = 0
-        self.failed_programs: list[str] = []
+        self.failed_programs: dict[str, list[str]] = {}
         self.times: dict[str, Seconds] = {}
 
     def is_allowed(self, program: Program, skip: str) -> bool:
@@ -108,18 +109,28 @@ class Report:
         self.failed += len(tap.failures)
         self.skipped += len(tap.skips)
         if tap.failures:
-            self.failed_programs.append(program.text)
+            self.failed_programs[program.text] = describe_failure(outcome, tap)
         else:
             self.times[program.text] = outcome.seconds
         print_result(program, outcome, tap)
         return not tap.failures
 
     def finish(self, name: str | None, seconds: float) -> int:
-        for text in self.failed_programs:
-            print(f"FAILED  {text}")
+        for text, lines in self.failed_programs.items():
+            print("\n    ".join([f"FAILED  {text}", *lines]))
         print(f"The programs ran for {seconds:.0f} s.")
         print(f"{name + ': ' if name else ''}{self.passed} passed, {self.failed} failed, {self.skipped} skipped")
         return 0 if self.failed == 0 and self.passed > 0 else 1
+
+
+def describe_failure(outcome: Outcome, tap: Tap) -> list[str]:
+    """The first failure and the lines beside it, for the end of the run: CI systems show little more than that."""
+    lines = [line[:200] for line in read_lines(outcome.log) if line and not line.startswith("ok")]
+    first = tap.failures[0][:200]
+    if first not in lines:
+        return [first, *lines[-LINES_REPEATED:]]
+    at = lines.index(first)
+    return lines[max(0, at - LINES_REPEATED) : at + LINES_REPEATED + 1]
 
 
 def print_result(program: Program, outcome: Outcome, tap: Tap) -> None:

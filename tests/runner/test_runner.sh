@@ -24,6 +24,7 @@ same "no program at all is a failure" "0 passed, 0 failed, 0 skipped, status 1" 
 same "so is one that is not there" "0 passed, 1 failed, 0 skipped, status 1" "$(verdict ./absent)"
 fails "a failed test, whatever the exit status" "1 passed, 1 failed, 0 skipped" 'echo ok' 'echo "not ok"'
 fails "a failed test that calls itself skipped" "0 passed, 1 failed, 0 skipped" 'echo "not ok # SKIP"'
+check "the last lines repeat which test has failed" grep -x '    not ok # SKIP' <(tail -n 4 said)
 fails "an exit status" "1 passed, 1 failed, 0 skipped" 'echo ok' 'exit 3'
 fails "a signal" "1 passed, 1 failed, 0 skipped" 'echo ok' 'kill -KILL $$'
 fails "no test" "0 passed, 1 failed, 0 skipped" 'echo okay'
@@ -70,6 +71,17 @@ must "one at a time" run --cores 1 --scripts-per-core 1 ./timed ./short ./long
 same "the longest goes first, and one that runs alone last" "long short timed" "$(xargs <order)"
 same "a program waits for its build" "2 passed, 0 failed, 0 skipped, status 0" "$(verdict --after 'cp good built' ./built)"
 same "and fails with it" "0 passed, 2 failed, 0 skipped, status 1" "$(verdict --after false ./good)"
+
+# ---- cleaning up -----------------------------------------------------------------------------------------------------
+tail -f /dev/null &
+bystander=$! background+=($!)
+program cleaning ". '$root/tests/integration/lib.sh'" 'mkfifo "$work/never" && exec 3<>"$work/never"' \
+  'read -r -u 3 & background+=($! "$1")' 'echo $! >own'
+must "a script ends that lists a pid which another process has got meanwhile" ./cleaning "$bystander"
+check "it has ended its own process" await 60 test ! -e "/proc/$(<own)"
+kill -KILL "$bystander"
+wait "$bystander" 2>/dev/null
+same "and has sent the other no signal" $((128 + 9)) $?
 
 # ---- assertions ------------------------------------------------------------------------------------------------------
 refused() { same "$1" "not ok" "$("${@:2}" 2>/dev/null | grep -oE '^(not )?ok')"; }
