@@ -12,8 +12,8 @@ must "and is the only voter" await 30 voters_are 0
 check "which cannot be removed" fails_with 'Node 0 is the only voter' quorum remove 0
 for node in 1 2; do must "node $node starts" cluster restart "$node"; done
 must "both join by themselves" await 30 voters_are 0,1,2
-same "in one change" 1 "$(node_log 0 | grep -c 'a change is on its way')"
 check "the first node asks for a config that names the others" await 10 has_logged 0 'names only itself'
+same "they have joined in one change" 1 "$(node_log 0 | grep -c 'a change is on its way')"
 must "three brokers serve" await 30 "$probe" ready 3 "$(address_of 0)"
 
 client_start "$bootstrap" changes --rate 2000 --lines 10000
