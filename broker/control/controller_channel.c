@@ -403,7 +403,7 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
 
 static void forget_calls(struct controller_channel *cc)
 {
-    struct controller_rpc *all[] = {&cc->registration, &cc->heartbeat, &cc->alteration, &cc->allocation, &cc->tiering};
+    struct controller_rpc *all[] = {&cc->registration, &cc->heartbeat, &cc->alteration, &cc->allocation, &cc->tiering, &cc->reporting};
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) all[i]->is_out = false;
     cc->is_heartbeat_due = true;
     controller_calls_disconnected(cc);
@@ -446,7 +446,7 @@ struct channel *controller_connect(struct controller_channel *cc, const char *pu
 void controller_channel_on_leader(struct controller_channel *cc, int32_t leader_id, const char *host, uint16_t port, int64_t term)
 {
     (void)term;
-    struct controller_rpc *all[] = {&cc->registration, &cc->heartbeat, &cc->alteration, &cc->allocation, &cc->tiering};
+    struct controller_rpc *all[] = {&cc->registration, &cc->heartbeat, &cc->alteration, &cc->allocation, &cc->tiering, &cc->reporting};
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) all[i]->not_before_us = 0;
     bool is_same = cc->leader_id == leader_id && cc->port == port && leader_id >= 0 && strcmp(cc->host, host) == 0;
     cc->is_heartbeat_due = true;
@@ -627,7 +627,7 @@ struct controller_channel *controller_channel_create(struct env *env, const stru
     lease_init(&cc->lease);
     cc->silence_us = INT64_MIN;
     (void)snprintf(cc->cluster_id, sizeof cc->cluster_id, "%s", disks->claims(disks->user).cluster_id);
-    struct controller_rpc *all[] = {&cc->registration, &cc->heartbeat, &cc->alteration, &cc->allocation, &cc->tiering};
+    struct controller_rpc *all[] = {&cc->registration, &cc->heartbeat, &cc->alteration, &cc->allocation, &cc->tiering, &cc->reporting};
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) all[i]->owner = cc;
     cc->pump.run = on_controller_pump;
     env_timer_init(&cc->timer, on_controller_timer);
@@ -654,6 +654,7 @@ void controller_channel_destroy(struct controller_channel *cc)
     mem_free(cc->rack);
     mem_free(cc->offline);
     mem_free(cc->full);
+    mem_free(cc->log_reports);
     for (size_t i = 0; i < cc->follower_count; i++) mem_free(cc->followers[i].full);
     mem_free(cc);
 }

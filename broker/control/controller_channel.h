@@ -152,6 +152,19 @@ void controller_channel_alter_tier(struct controller_channel *channel, struct al
 /* Does nothing if the item has left. */
 void controller_channel_cancel_tier(struct alter_tier *item);
 
+/* ---- where logs end ---- */
+
+/* LogReport of proto/controller_rpc.proto. */
+struct replica_log_report {
+    struct fetch_target target;
+    int32_t leader_epoch, last_epoch;
+    int64_t end_offset;
+    bool refuses_truncation;
+};
+/* Takes over the array, and sends each report once, in place of those that have not left yet. There is no answer: the caller repeats them
+ * until the metadata shows an election. */
+void controller_channel_report_logs(struct controller_channel *channel, struct replica_log_report *reports, size_t count);
+
 /* ---- producer ids ---- */
 
 struct producer_id_request {

@@ -58,7 +58,7 @@ struct controller_channel {
     bool is_active;
     bool is_gathering;   /* the claims for the next registration */
     bool is_damage_told; /* damaged replicas are named once: when this process registers again, they may be whole again */
-    struct controller_rpc registration, heartbeat, alteration, allocation, tiering;
+    struct controller_rpc registration, heartbeat, alteration, allocation, tiering, reporting;
     bool is_heartbeat_due;
     int64_t next_heartbeat_us;
     int64_t heartbeat_left_us;        /* when the last heartbeat left */
@@ -79,6 +79,8 @@ struct controller_channel {
 
     struct list proposals;    /* struct alter_partition; those with is_sent are in the request under way */
     struct list tier_changes; /* struct alter_tier */
+    struct replica_log_report *log_reports;
+    size_t log_report_count; /* those that are not sent yet */
     struct list id_requests;
     int64_t next_id, ids_left;
     struct list forwards;
@@ -141,6 +143,10 @@ void controller_speak_for_followers(const struct controller_channel *cc, struct 
 /* ---- controller_tier.c ---- */
 
 void controller_send_tier_changes(struct controller_channel *cc);
+
+/* ---- controller_log_reports.c ---- */
+
+void controller_send_log_reports(struct controller_channel *cc);
 
 /* ---- controller_calls.c ---- */
 

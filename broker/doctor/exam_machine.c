@@ -103,8 +103,8 @@ static void examine_records(struct exam *exam, int32_t id, const struct api_vers
         exam_add(exam, FINDING_WARNING, "set-aside", id,
                  EXAM_TEXT(exam, "node %d has set aside records that may have been acknowledged, and that their partition lacks (%d logs)",
                            id, facts->skiff_set_aside_logs),
-                 "they are in the directories LOG_DIR/*-stray with a file skiff.set-aside. `skiff dump-log --print-data-log --files "
-                 "DIR/*.log` prints them; remove the directory when they are dealt with");
+                 "they are in the directories LOG_DIR/*-stray with a file skiff.set-aside. `skiff set-aside restore DIR` produces "
+                 "them again, and `print` shows them; remove the directory when they are dealt with");
     if (facts->skiff_store_failing_seconds > 0)
         exam_add(exam, FINDING_WARNING, "store", id,
                  EXAM_TEXT(exam, "node %d has had errors of the object store for %d s, and keeps the records that it does not find there",

@@ -73,6 +73,7 @@ struct plog_claims {
     int64_t kafka_cleaned_end; /* Apache Kafka has compacted the log up to here, so segments may lack their last batches */
     bool is_clean;             /* .kafka_cleanshutdown existed: no batches are read */
     bool cut_damage; /* cut at the first damage, whatever follows: only if an operator wants it, or the leader fills the log again */
+    const char *aside_name;                 /* with cut_damage: a directory beside the log for what is cut off; NULL: it is deleted */
     const struct journal_contents *journal; /* what the journal of the log directory holds; NULL: nothing */
     /* Optional: is told again and again how many more bytes of batches were read. */
     void (*on_scanned)(void *user, int64_t bytes);

@@ -6,7 +6,9 @@
 
 #include "broker/log/log.h"
 
-#define PLOG_ASIDE_NOTE "skiff.set-aside"
+#define PLOG_ASIDE_NOTE    "skiff.set-aside"
+#define PLOG_ASIDE_REFILL  "skiff.until-refilled" /* "TOPIC-ID PARTITION LAST-EPOCH COMMITTED-END" of struct plog_damage_cut */
+#define PLOG_ASIDE_DAMAGED ".damaged"             /* in place of .log: the bytes of a segment from a bad batch on */
 
 struct plog_aside;
 /* With ERR_OK the copy is durable at `path`, which lives during the call. After an error nothing of it is left. The copy frees itself. */
@@ -17,5 +19,17 @@ struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, const char *
                                     plog_aside_done_fn *done, void *user);
 /* Before done(), which then does not come. */
 void plog_aside_cancel(struct plog_aside *aside);
+
+/* Where recovery cuts a damaged log. */
+struct plog_damage_cut {
+    uint32_t kept_count;   /* segments */
+    bool is_in_segment;    /* the last of them has bytes behind its size, or may have */
+    int64_t end;           /* of the good batches */
+    int32_t last_epoch;    /* theirs; -1: there are none */
+    int64_t committed_end; /* the high watermark of the checkpoint */
+};
+/* Moves the later segments to the directory `name`, and copies the rest of the damaged one there. Makes no directory if there is neither.
+ * Waits for the disk: for recovery only. */
+NODISCARD enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut *cut, const char *name);
 
 #endif

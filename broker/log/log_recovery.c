@@ -14,6 +14,7 @@
  *
  * Below the recovery point, indexes and epochs are trusted: they were durable before the recovery point passed them. For the
  * segment that contains it, see log_save.c. */
+#include "broker/log/log_aside.h"
 #include "broker/log/recovery_internal.h"
 
 #include "common/assert.h"
@@ -247,6 +248,14 @@ static enum err apply_cut(struct recovery *recovery, const struct damage *damage
     enum err err = ERR_OK;
     uint32_t kept = damage->is_found ? damage->segment + !damage->is_gap : log->segment_count;
     struct segment *cut = damage->is_found && !damage->is_gap ? log->segments[damage->segment] : NULL;
+    if (recovery->report->found == PLOG_DAMAGED && recovery->claims->aside_name && !MUTANT("damage_takes_later_segments")) {
+        const struct plog_damage_cut where = {.kept_count = kept,
+                                              .is_in_segment = cut != NULL,
+                                              .end = recovery->report->end,
+                                              .last_epoch = plog_epoch_at(log, recovery->report->end - 1),
+                                              .committed_end = recovery->claims->high_watermark};
+        err = plog_aside_behind_damage(log, &where, recovery->claims->aside_name);
+    }
     while (!err && log->segment_count > kept) err = drop_segment(log, log->segment_count - 1);
     /* A save lies below the recovery point, and a torn tail above it. */
     bool keeps_save = cut && cut->saved_count > 0 && recovery->report->found == PLOG_CUT;
@@ -418,7 +427,7 @@ enum err plog_open(struct plog_shared *shared, const char *log_dir, const char *
     report->found = PLOG_DAMAGED;
     (void)snprintf(report->reason, sizeof report->reason, "a batch that had been flushed is damaged");
     if (!claims->cut_damage) return err;
-    struct plog_claims nothing = {.log_start = claims->log_start, .cut_damage = true};
+    struct plog_claims nothing = {.log_start = claims->log_start, .cut_damage = true, .aside_name = claims->aside_name};
     return open_once(shared, log_dir, name, config, &nothing, log, report);
 }
 

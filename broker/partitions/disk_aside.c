@@ -1,29 +1,67 @@
-/* Remembers where records were set aside (broker/log/log_aside.h), until the operator has removed those directories. See disks.h. */
+/* Remembers where records were set aside (broker/log/log_aside.h), until those directories are removed. See disks.h. */
 #include "broker/log/log_aside.h"
 #include "broker/partitions/disks_internal.h"
 #include "common/mem.h"
+#include "common/str.h"
 
 #include <stdio.h>
 
 struct aside_note {
     struct list_node node;
-    char path[];
+    struct log_dir *dir;
+    bool awaits_refill;
+    struct aside_refill refill;
+    char name[];
 };
 
-static bool is_note_there(struct env *env, const char *path)
+static enum err open_in_aside(const struct aside_note *note, const char *file_name, struct env_file **file)
+{
+    char path[PATH_BYTES_MAX];
+    if ((size_t)snprintf(path, sizeof path, "%s/%s/%s", note->dir->path, note->name, file_name) >= sizeof path) return ERR_LIMIT;
+    return env_open(note->dir->env, path, ENV_OPEN_READ, file);
+}
+
+static bool is_note_there(const struct aside_note *note)
 {
     struct env_file *file = NULL;
-    enum err err = env_open(env, path, ENV_OPEN_READ, &file);
+    enum err err = open_in_aside(note, PLOG_ASIDE_NOTE, &file);
     env_file_unref(file);
     return err != ERR_NOT_FOUND;
 }
 
-void disks_note_aside(struct disks *disks, const char *path)
+static bool parse_refill(struct slice text, struct aside_refill *refill)
 {
-    size_t size = strlen(path) + sizeof "/" PLOG_ASIDE_NOTE;
-    struct aside_note *note = mem_alloc(sizeof *note + size);
-    (void)snprintf(note->path, size, "%s/" PLOG_ASIDE_NOTE, path);
-    if (is_note_there(disks->env, note->path))
+    struct slice word;
+    int64_t numbers[3];
+    if (!str_split(&text, ' ', &word) || !uuid_parse(word, &refill->topic_id)) return false;
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+        if (!str_split(&text, i < 2 ? ' ' : '\n', &word) || !str_parse_i64(word, &numbers[i]) || slice_is_null(text)) return false;
+    refill->partition = (int32_t)numbers[0];
+    refill->last_epoch = (int32_t)numbers[1];
+    refill->committed_end = numbers[2];
+    return true;
+}
+
+/* Only recovery writes that file, so it is read only at the start. */
+static bool read_refill(struct aside_note *note)
+{
+    struct env_file *file = NULL;
+    char text[128];
+    size_t size = 0;
+    enum err err = open_in_aside(note, PLOG_ASIDE_REFILL, &file);
+    if (!err) err = env_pread_wait(note->dir->env, file, text, sizeof text, 0, &size);
+    env_file_unref(file);
+    return !err && parse_refill(slice_make(text, size), &note->refill);
+}
+
+void disks_note_aside(struct disks *disks, const struct log_dir *dir, const char *name)
+{
+    struct aside_note *note = mem_alloc(sizeof *note + strlen(name) + 1);
+    for (size_t i = 0; i < disks->dir_count; i++)
+        if (disks->dirs[i] == dir) note->dir = disks->dirs[i];
+    memcpy(note->name, name, strlen(name) + 1);
+    note->awaits_refill = read_refill(note);
+    if (is_note_there(note))
         list_push_back(&disks->asides, &note->node);
     else
         mem_free(note);
@@ -32,8 +70,22 @@ void disks_note_aside(struct disks *disks, const char *path)
 int32_t disks_count_asides(const struct disks *disks)
 {
     int32_t count = 0;
-    LIST_FOR_EACH (&disks->asides, node) count += is_note_there(disks->env, CONTAINER_OF(node, struct aside_note, node)->path);
+    LIST_FOR_EACH (&disks->asides, node) count += is_note_there(CONTAINER_OF(node, struct aside_note, node));
     return count;
+}
+
+void disks_discard_refilled(struct disks *disks, bool (*is_refilled)(void *context, const struct aside_refill *refill), void *context)
+{
+    LIST_FOR_EACH (&disks->asides, node) {
+        struct aside_note *note = CONTAINER_OF(node, struct aside_note, node);
+        if (!note->awaits_refill || !note->dir->is_online || !is_refilled(context, &note->refill)) continue;
+        env_mark(disks->env, "what recovery had set aside was refilled");
+        log_line(env_logger(disks->env), LOG_INFO, "log", "%s/%s is removed: the replica is in sync again, and has all that was committed",
+                 note->dir->path, note->name);
+        log_dir_discard(note->dir, note->name);
+        list_remove(node);
+        mem_free(note);
+    }
 }
 
 void disks_forget_asides(struct disks *disks)

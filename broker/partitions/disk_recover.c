@@ -146,7 +146,11 @@ static enum err open_damaged(struct disks *disks, struct log_dir *dir, const cha
              dir->path, name, recovery->reason, (long long)recovery->end);
     env_mark(disks->env, "recovery cut a damaged log");
     claim->cut_damage = true;
+    char aside[ENTRY_NAME_SIZE];
+    claim->aside_name = log_dir_unique_name(dir, name, STRAY_ENDING, aside);
     enum err err = plog_open(&disks->logs, dir->path, name, disks->options.log_defaults, claim, log, recovery);
+    claim->aside_name = NULL;
+    disks_note_aside(disks, dir, aside);
     if (err != ERR_CORRUPT) return err;
     log_line(env_logger(disks->env), LOG_ERROR, "log", "%s/%s cannot be repaired and is set aside as -stray: %s", dir->path, name,
              recovery->reason);
@@ -267,8 +271,7 @@ static enum err recover_entry(struct disks *disks, struct log_dir *dir, struct c
     struct slice topic;
     int32_t partition = 0;
     if (has_ending(slice_str(name), SLICE_LITERAL("-delete"))) return remove_deleted_entry(dir, name);
-    char path[PATH_BYTES_MAX];
-    if (has_ending(slice_str(name), SLICE_LITERAL(STRAY_ENDING))) disks_note_aside(disks, log_dir_entry(dir, name, path));
+    if (has_ending(slice_str(name), SLICE_LITERAL(STRAY_ENDING))) disks_note_aside(disks, dir, name);
     if (!plog_parse_name(slice_str(name), &topic, &partition)) return ERR_OK;
     return recover_disk_log(disks, dir, claims, name, partition);
 }
@@ -321,7 +324,8 @@ static void explain_open_error(const struct log_dir *dir, const struct claims *c
 {
     if (err == ERR_NO_SPACE && claims->has_failed_at_damage)
         (void)snprintf(reason, reason_size,
-                       "%s/%s is damaged, and there is no space to begin its repair. Free 1 MiB in that file system, and start again",
+                       "%s/%s is damaged, and there is no space to begin its repair. Free 1 MiB in that file system, plus the size of the "
+                       "damaged segment, and start again",
                        dir->path, name);
     else if (err == ERR_NO_SPACE && claims->journal.count > 0)
         (void)snprintf(reason, reason_size,

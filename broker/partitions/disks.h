@@ -192,8 +192,16 @@ void disk_log_delete(struct disk_log *log);
 
 /* ---- records that were set aside ----------------------------------------------------------------------------------- */
 
-/* Does nothing unless `path` is a directory of broker/log/log_aside.h. */
-void disks_note_aside(struct disks *disks, const char *path);
+/* Does nothing unless `name` is a directory of broker/log/log_aside.h. */
+void disks_note_aside(struct disks *disks, const struct log_dir *dir, const char *name);
+/* The log from which recovery has set records aside, as it was then (struct plog_damage_cut). */
+struct aside_refill {
+    struct uuid topic_id;
+    int32_t partition, last_epoch;
+    int64_t committed_end;
+};
+/* Removes those of these directories for which the function returns true. */
+void disks_discard_refilled(struct disks *disks, bool (*is_refilled)(void *context, const struct aside_refill *refill), void *context);
 /* How many of them are still there. */
 int32_t disks_count_asides(const struct disks *disks);
 

@@ -6,6 +6,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
+#include "controller/metadata/feature_control.h"
 #include "controller/metadata/salvage.h"
 
 #include <stdio.h>
@@ -14,7 +15,8 @@
 
 struct replica_aside {
     const struct replica *replica;
-    struct plog_aside *copy; /* under way, or NULL */
+    const struct log_dir *dir; /* of the copy: the log may move meanwhile */
+    struct plog_aside *copy;   /* under way, or NULL */
     int64_t from, end;
     uint32_t truncations; /* of the partition when the copy began */
     bool is_durable, has_told_failure;
@@ -33,13 +35,37 @@ void replica_aside_forget(const struct replica *replica)
     aside_part(replica)->aside = NULL;
 }
 
+static bool has_unclean_election_since(const struct replica *replica, int32_t epoch)
+{
+    const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
+    if (!now) return false;
+    int32_t first_epoch = max_i32(MUTANT("unclean_election_is_forgotten") ? 0 : now->unclean_epoch, salvage_first_epoch(now->leader_epoch));
+    return now->recovering || (first_epoch > 0 && epoch < first_epoch);
+}
+
+bool replica_follows_unclean_election(const struct replica *replica)
+{
+    return has_unclean_election_since(replica, plog_last_epoch(replica->log));
+}
+
+/* A replica in the ISR has all that was committed, unless an unclean election came between. Below the level those are not recorded. */
+static bool is_refilled(void *manager, const struct aside_refill *refill)
+{
+    const struct replica_manager *m = manager;
+    const struct replica *replica = replica_find(m, refill->topic_id, refill->partition);
+    if (!replica || image_feature_level(m->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return false;
+    const struct partition *p = &replica->partition;
+    bool is_in_sync = (p->role == PARTITION_FOLLOWER || p->role == PARTITION_LEADER) && isr_has(p->isr, p->local);
+    return is_in_sync && p->durable_end >= refill->committed_end && !has_unclean_election_since(replica, refill->last_epoch);
+}
+
+void replica_discard_refilled(struct replica_manager *m) { disks_discard_refilled(m->disks, is_refilled, m); }
+
 /* A follower learns the high watermark late, and a restart sets it back. The winner of a clean election has all that was committed above
  * it. Any other leader may not. */
 static int64_t maybe_committed_end(const struct replica *replica)
 {
-    const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
-    bool is_unclean = now && (now->recovering || plog_last_epoch(replica->log) < salvage_first_epoch(now->leader_epoch));
-    return is_unclean ? replica->partition.log_end : replica->partition.high_watermark;
+    return replica_follows_unclean_election(replica) ? replica->partition.log_end : replica->partition.high_watermark;
 }
 
 static void tell_aside_failure(struct replica_aside *aside, const char *why)
@@ -65,7 +91,7 @@ static void on_set_aside(void *user, enum err err, const char *path)
         if (err == ERR_IO) disk_log_on_error(replica->disk, "setting records aside", err);
         return;
     }
-    disks_note_aside(replica->manager->disks, path);
+    disks_note_aside(replica->manager->disks, aside->dir, strrchr(path, '/') + 1);
     env_mark(replica->manager->env, "a replica set records aside");
     log_line(env_logger(replica->manager->env), LOG_ERROR, "replica",
              "%s: offsets %lld to %lld may have been acknowledged, but are no part of the partition's history any more. They are set aside "
@@ -80,6 +106,7 @@ static void begin_setting_aside(struct replica_aside *aside, int64_t from)
     const struct partition *p = &replica->partition;
     char text[TOPIC_NAME_MAX + 256], id[UUID_TEXT_SIZE];
     int64_t bytes = 0, room = log_dir_room(replica->dir);
+    aside->dir = replica->dir;
     aside->from = from;
     aside->end = p->log_end;
     aside->truncations = p->truncations;

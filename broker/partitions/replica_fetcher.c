@@ -339,13 +339,19 @@ static void start_over_at(const struct replica *replica, int64_t offset, int64_t
 
 static void start_over(const struct replica *replica, int64_t leader_start) { start_over_at(replica, leader_start, leader_start); }
 
-static void on_divergence(const struct replica *replica, const struct fetch_response_diverging_epoch *leader, int64_t leader_start)
+static void on_divergence(const struct replica *replica, const struct fetch_response_partitions *part)
 {
     const struct partition *p = &replica->partition;
+    const struct fetch_response_diverging_epoch *leader = &part->diverging_epoch;
+    int64_t leader_start = part->log_start_offset;
     int32_t own_epoch = -1;
     int64_t own_end = 0;
     plog_epoch_end(replica->log, leader->epoch, &own_epoch, &own_end);
     int64_t target = partition_cut_offset(p, leader->end_offset, own_end);
+    if (replica_refuses_truncation(replica, max_i64(target, leader_start), part->high_watermark)) {
+        delay(replica);
+        return;
+    }
     /* An empty log has its last epoch only from a checkpoint, which is old if the disk was full when the records were deleted. A replica
      * that may be elected has the partition's history, and must keep its end: it forgets the epoch instead. */
     if (p->log_start == p->log_end && partition_is_vouched_for(p) && !disk_log_is_truncating(replica->disk)) {
@@ -531,12 +537,12 @@ static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, 
     const struct replica *replica = replica_find(call->fetcher->manager, topic_id, part->partition_index);
     if (!is_fetcher_wanted(call, replica)) return;
     ASSERT(replica->partition.role == PARTITION_FOLLOWER);
-    if (plog_is_frozen(replica->log))
+    if (plog_is_frozen(replica->log) || replica_is_refusing(replica))
         delay(replica);
     else if (part->error_code != KAFKA_NONE)
         on_error(replica, part);
     else if (part->diverging_epoch.end_offset >= 0)
-        on_divergence(replica, &part->diverging_epoch, part->log_start_offset);
+        on_divergence(replica, part);
     else if (has_unconfirmed_end(replica, part->log_start_offset))
         start_over(replica, part->log_start_offset);
     else if (replica_lacks_space(replica))

@@ -16,6 +16,7 @@
  *   replica_peers.c       questions to other replicas                      struct replica_peers
  *   replica_repair.c      repairs damaged logs from other replicas         struct repairs
  *   replica_aside.c       keeps records that a leader lacks                nothing
+ *   replica_report.c      tells the controller where logs end              struct log_reporter
  *   replica_scrub.c       looks for damage                                 struct scrubber
  *   replica_tier.h        tiered storage                                   struct tiers
  *   disks.h               log directories, and the logs in them            struct disks
@@ -55,7 +56,7 @@ struct replica {
      * here and not behind pointers, so that they cost neither allocations nor cache misses. */
     struct {
         uint64_t manager[3], produce[4], fetch[3], fetcher[12], admin[2], retention[2];
-        uint64_t cleaner[5], agreement[1], tier[1], aside[1], flush[1];
+        uint64_t cleaner[5], agreement[1], tier[1], aside[1], flush[1], report[1];
     } parts;
 };
 
@@ -90,6 +91,7 @@ struct replica_manager {
     struct retention *retention;      /* replica_retention.c */
     struct cleaner *cleaner;          /* replica_cleaner.c */
     struct repairs *repairs;          /* replica_repair.c */
+    struct log_reporter *reporter;    /* replica_report.c */
     struct scrubber *scrubber;        /* replica_scrub.c */
     struct tiers *tiers;              /* replica_tier.c */
     struct replica_fetchers *fetchers;
@@ -227,6 +229,21 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
  * being set aside; ask again. */
 NODISCARD bool replica_may_drop(const struct replica *replica, int64_t from);
 void replica_aside_forget(const struct replica *replica);
+/* Removes what recovery has set aside of replicas that have their records again. */
+void replica_discard_refilled(struct replica_manager *manager);
+/* Whether there was an unclean election or `skiff recover` since this log's last batch, so that the leader may lack committed records. */
+bool replica_follows_unclean_election(const struct replica *replica);
+
+/* ---- replica_report.c ---- */
+
+struct log_reporter *log_reporter_create(struct replica_manager *manager);
+void log_reporter_stop(struct log_reporter *reporter);
+void log_reporter_destroy(struct log_reporter *reporter);
+/* To be called when a partition has lost its leader. */
+void replica_report_soon(struct replica_manager *manager);
+/* To be asked when the leader lacks this follower's records from `offset` on. True: the log stays as it is for this leader epoch. */
+NODISCARD bool replica_refuses_truncation(const struct replica *replica, int64_t offset, int64_t leader_high_watermark);
+bool replica_is_refusing(const struct replica *replica);
 
 /* ---- replica_produce.c ---- */
 

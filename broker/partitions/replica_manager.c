@@ -455,6 +455,7 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->deletions = deletion_queue_create();
     m->cleaner = cleaner_create(m);
     m->retention = retention_create(m);
+    m->reporter = log_reporter_create(m);
     m->tiers = tiers_create(m);
     enum err err = tiers_open(m->tiers, reason);
     if (!err) err = disks_recover(m->disks, reason, REPLICA_REASON_MAX);
@@ -476,6 +477,7 @@ static void stop_timers(struct replica_manager *m)
     repairs_stop(m->repairs);
     scrubber_stop(m->scrubber);
     retention_stop(m->retention);
+    log_reporter_stop(m->reporter);
     tiers_stop(m->tiers);
     disks_stop(m->disks);
 }
@@ -539,6 +541,7 @@ void replica_manager_destroy(struct replica_manager *m)
     scrubber_destroy(m->scrubber);
     deletion_queue_destroy(m->deletions);
     retention_destroy(m->retention);
+    log_reporter_destroy(m->reporter);
     tiers_destroy(m->tiers);
     env_cancel_turn_end(m->env, &m->turn_end);
     disks_destroy(m->disks);

@@ -41,6 +41,7 @@ static void feed_assignment(const struct replica *replica, const struct image_pa
         replica_refuse_queued(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     replica_feed(replica, &event);
     replica_fetcher_assign(replica);
+    if (now->leader == NO_LEADER) replica_report_soon(m);
 }
 
 static void assign(const struct replica *replica, const struct image_partition *now)
@@ -204,6 +205,7 @@ void replica_manager_apply(struct replica_manager *m, const struct image_delta *
     for (uint32_t i = 0; m->options.share.count > 1 && i < delta->topics_configured.count; i++)
         create_returned_replicas(m, delta->topics_configured.items[i]);
     if (delta->brokers.count) apply_brokers(m, &delta->brokers);
+    replica_discard_refilled(m);
 }
 
 static void delete_unknown_replicas(struct replica_manager *m)
@@ -230,6 +232,7 @@ void replica_manager_apply_all(struct replica_manager *m)
     }
     const struct image_broker *broker = NULL;
     for (uint32_t at = 0; (broker = image_next_broker(m->image, &at)) != NULL;) replica_fetchers_on_broker(m, broker->id);
+    replica_discard_refilled(m);
 }
 
 void replica_manager_start(struct replica_manager *m, int64_t broker_epoch)

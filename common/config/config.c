@@ -334,6 +334,13 @@ enum err config_finish(struct config *config)
         return fail_config(config,
                            "authorizer.class.name=%s: Java classes cannot be loaded. For Kafka's own ACLs write " STANDARD_AUTHORIZER,
                            config_text(config, CONFIG_AUTHORIZER_CLASS_NAME));
+    static const enum config_key policies[] = {CONFIG_CREATE_TOPIC_POLICY_CLASS_NAME, CONFIG_ALTER_CONFIG_POLICY_CLASS_NAME};
+    for (size_t i = 0; i < sizeof policies / sizeof *policies; i++)
+        if (config->values[policies[i]].text.n > 0)
+            return fail_config(config,
+                               "%s=%s: Java classes cannot be loaded, so nothing would enforce this policy. Remove the setting, and "
+                               "limit by ACLs who may create and change topics",
+                               config_table[policies[i]].name, config_text(config, policies[i]));
     if (config->values[CONFIG_DRAINED_BROKERS].text.n > 0)
         return fail_config(config, "drained.brokers belongs to the whole cluster, not to one node: remove it, and run skiff node drain");
     char reason[CONFIG_LINE_MAX];

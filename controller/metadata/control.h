@@ -21,6 +21,7 @@ struct control_settings {
     int16_t default_replication_factor; /* default.replication.factor */
     bool is_topic_deletion_enabled;     /* delete.topic.enable */
     uint32_t internal_replicas;         /* offsets.topic.replication.factor: what internal topics grow to as brokers join */
+    int64_t unclean_recovery_ms;        /* unclean.recovery.timeout.ms */
 };
 
 /* The highest skiff.version that all controllers are known to support, and one of them that supports no more. */
@@ -30,6 +31,7 @@ struct controllers_level {
 };
 
 struct asked_node;
+struct log_reports;
 struct told_replicas;
 struct reach;
 
@@ -42,6 +44,7 @@ struct control {
     struct quota_mutation *mutation;      /* quota that new and deleted partitions count for; may be NULL */
     const struct told_replicas *full;     /* replicas without disk space; may be NULL */
     const struct told_replicas *offline;  /* replicas whose log directory is offline; may be NULL */
+    const struct log_reports *logs;       /* where logs end; may be NULL */
     const struct reach *reach;            /* brokers that are cut off; may be NULL */
     struct refusal_log refusals;          /* out */
     struct controllers_level controllers; /* only for decisions about features */

@@ -3,10 +3,13 @@
 #include "common/assert.h"
 #include "common/config/config.h"
 #include "common/mutant.h"
+#include "controller/metadata/feature_control.h"
 #include "controller/metadata/offline_notes.h"
 #include "controller/metadata/told_replicas.h"
 
 #include <stdio.h>
+
+#define REFUSAL_WAIT_US 1000000 /* all running followers learn at about the same time that the leader lacks records */
 
 /* Looked up at each election, as in Kafka. A change of the file counts when the controller starts again. */
 bool topic_allows_unclean(const struct image *image, const struct image_topic *topic, const struct config *file)
@@ -22,6 +25,8 @@ void partition_edit_begin(struct partition_edit *edit, const struct control *con
     ASSERT(partition >= 0 && partition < topic->partition_count);
     *edit = (struct partition_edit){.image = image,
                                     .offline = control->offline,
+                                    .logs = log_reports_get(control->logs, topic, partition),
+                                    .unclean_recovery_us = control->settings->unclean_recovery_ms * 1000,
                                     .refusals = &control->refusals,
                                     .topic = topic,
                                     .partition = partition,
@@ -104,7 +109,8 @@ static void derive_elr(struct partition_edit *edit)
     struct node_ids replicas = state_replicas(&edit->after);
     for (uint32_t i = 0; i < replicas.count; i++) {
         int32_t id = replicas.ids[i];
-        bool held_all = node_ids_contain(image_isr(edit->before), id) || node_ids_contain(image_elr(edit->before), id);
+        bool was_in_sync = node_ids_contain(image_isr(edit->before), id) && !edit->is_isr_dropped;
+        bool held_all = was_in_sync || node_ids_contain(image_elr(edit->before), id);
         if (held_all && (id != edit->dropped || MUTANT("elr_keeps_dropped")) && !node_ids_contain(state_isr(after), id))
             after->elr[after->elr_count++] = id;
     }
@@ -126,18 +132,63 @@ static void become_whole_isr(struct partition_edit *edit, int32_t leader, bool i
     edit->after.isr_count = 1;
     if (is_unclean) {
         edit->after.elr_count = 0;
-        edit->after.recovering = true;
+        edit->after.recovering = edit->is_unclean = true;
         return;
     }
     remove_id(edit->after.elr, &edit->after.elr_count, leader);
     if (effective_edit_minimum(edit) <= 1) edit->after.elr_count = 0;
 }
 
+static bool has_log_reports(const struct partition_edit *edit)
+{
+    return image_feature_level(edit->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
+}
+
+/* NULL unless the replica has reported its log, and may lead. */
+static const struct log_report *candidate_log(const struct partition_edit *edit, int32_t broker_id)
+{
+    return may_lead(edit, broker_id) ? log_report_of(edit->logs, edit->image, broker_id) : NULL;
+}
+
+/* Of equal logs, the first in the order of preference. Sets *count to the number of candidates. */
+static const struct log_report *longest_log(const struct partition_edit *edit, struct node_ids replicas, uint32_t *count)
+{
+    const struct log_report *longest = NULL;
+    *count = 0;
+    for (uint32_t i = 0; i < replicas.count; i++) {
+        const struct log_report *log = candidate_log(edit, replicas.ids[i]);
+        if (!log) continue;
+        ++*count;
+        if (!longest || (log_report_is_ahead(log, longest) && !MUTANT("first_log_wins_election"))) longest = log;
+    }
+    return longest;
+}
+
+/* E4, with log.flush.policy=os. */
+static int32_t longest_after_crashes(const struct partition_edit *edit)
+{
+    uint32_t count = 0;
+    int32_t last = edit->before->last_known_leader;
+    const struct log_report *longest = longest_log(edit, state_replicas(&edit->after), &count);
+    if (!longest || image_broker_get(edit->image, longest->broker_id)->is_flushing) return NO_LEADER;
+    if (count == edit->after.replica_count) return longest->broker_id;
+    /* The wait begins anew with each change, so that a replica whose return has just emptied the ELR has the time to report. */
+    bool has_waited = edit->before->elr_count == 0 && edit->logs->partition_epoch == edit->before->partition_epoch &&
+                      edit->logs->waited_us >= edit->unclean_recovery_us;
+    bool lacks_last_leader = node_ids_contain(state_replicas(&edit->after), last) && !candidate_log(edit, last);
+    return has_waited && !lacks_last_leader && longest->last_epoch >= 0 ? longest->broker_id : NO_LEADER;
+}
+
 /* E4. */
 static int32_t unclean_candidate(const struct partition_edit *edit)
 {
-    if (edit->is_unclean_allowed) return first_of(edit, state_replicas(&edit->after));
+    if (edit->is_unclean_allowed) {
+        uint32_t count = 0;
+        const struct log_report *longest = longest_log(edit, state_replicas(&edit->after), &count);
+        return longest ? longest->broker_id : first_of(edit, state_replicas(&edit->after));
+    }
     if (edit->after.isr_count || edit->after.elr_count) return NO_LEADER;
+    if (has_log_reports(edit) && edit->after.replica_count > 1) return longest_after_crashes(edit);
     int32_t last = edit->before->last_known_leader;
     const struct image_broker *broker = image_broker_get(edit->image, last);
     return broker && !broker->is_flushing && may_lead(edit, last) ? last : NO_LEADER;
@@ -163,6 +214,48 @@ static void elect(struct partition_edit *edit)
     }
     int32_t unclean = unclean_candidate(edit);
     if (unclean != NO_LEADER) become_whole_isr(edit, unclean, true);
+}
+
+/* ---- E8 ---- */
+
+static int32_t first_refusing(const struct partition_edit *edit, struct node_ids replicas)
+{
+    for (uint32_t i = 0; i < replicas.count; i++) {
+        const struct log_report *log = candidate_log(edit, replicas.ids[i]);
+        if (log && log->refuses_truncation) return log->broker_id;
+    }
+    return NO_BROKER;
+}
+
+static bool awaits_more_refusals(const struct partition_edit *edit)
+{
+    struct node_ids replicas = state_replicas(&edit->after);
+    for (uint32_t i = 0; i < replicas.count && edit->logs->waited_us < REFUSAL_WAIT_US; i++) {
+        int32_t id = replicas.ids[i];
+        if (id != edit->before->leader && may_lead(edit, id) && !candidate_log(edit, id)) return true;
+    }
+    return false;
+}
+
+int32_t partition_edit_obey_refusal(struct partition_edit *edit)
+{
+    struct partition_state *after = &edit->after;
+    int32_t refusing = first_refusing(edit, state_replicas(after));
+    if (after->leader == NO_LEADER || refusing == NO_BROKER) return NO_BROKER;
+    int32_t complete = first_refusing(edit, state_isr(after));
+    if (complete == NO_BROKER) complete = first_refusing(edit, state_elr(after));
+    if (complete == NO_BROKER && after->elr_count == 0 && awaits_more_refusals(edit)) return NO_BROKER;
+    edit->is_isr_dropped = true;
+    if (complete != NO_BROKER) {
+        become_whole_isr(edit, complete, false);
+        return complete;
+    }
+    after->isr_count = 0;
+    if (after->elr_count > 0) return refusing;
+    uint32_t count = 0;
+    refusing = longest_log(edit, state_replicas(after), &count)->broker_id;
+    become_whole_isr(edit, refusing, true);
+    return refusing;
 }
 
 static const char *why_not_elected(const struct partition_edit *edit, int32_t broker_id)
@@ -327,10 +420,11 @@ bool partition_edit_finish(struct partition_edit *edit)
         after->last_known_leader = NO_BROKER;
     else if (before->leader != NO_LEADER)
         after->last_known_leader = before->leader;
-    if (edit->is_dropped_empty && after->last_known_leader == edit->dropped) after->last_known_leader = NO_BROKER;
+    if (edit->is_isr_dropped || (edit->is_dropped_empty && after->last_known_leader == edit->dropped)) after->last_known_leader = NO_BROKER;
     if (!is_changed(edit)) return false;
     after->leader_epoch = next_leader_epoch(edit);
     after->partition_epoch = before->partition_epoch + 1;
+    if (edit->is_unclean && has_log_reports(edit)) after->unclean_epoch = after->leader_epoch;
     ASSERT_IMPLIES(after->leader != NO_LEADER, node_ids_contain(state_isr(after), after->leader));
     ASSERT_IMPLIES((int32_t)after->isr_count >= effective_edit_minimum(edit), after->elr_count == 0);
     return true;

@@ -190,6 +190,37 @@ void replication_min_isr_changes(struct control *control, const struct image_top
         if (!image_configs_get(&each->configs, "min.insync.replicas")) apply_min_isr(control, each, min_isr);
 }
 
+/* ---- reports of where logs end --------------------------------------------------------------------------------------- */
+
+static void elect_by_reports(struct control *control, const struct image_topic *topic, int32_t partition)
+{
+    struct partition_edit edit;
+    partition_edit_begin(&edit, control, topic, partition);
+    int32_t leader = edit.before->leader, refusing = partition_edit_obey_refusal(&edit);
+    if (!edit.logs || (leader != NO_LEADER && refusing == NO_BROKER)) return;
+    if (refusing != NO_BROKER)
+        refusal_log_write(&control->refusals, REFUSAL_ELECTION,
+                          "%s-%d loses its leader %d, which lacks committed records that broker %d has", topic->name, partition, leader,
+                          refusing);
+    partition_edit_commit(&edit, control->records);
+    records_cut(control->records);
+}
+
+void replication_elect_reported(struct control *control, const Skiff__ReportLogsRequest *request)
+{
+    struct map seen;
+    map_init(&seen, 0);
+    for (size_t i = 0; i < request->n_logs; i++) {
+        const Skiff__LogReport *log = request->logs[i];
+        struct uuid id;
+        const struct image_topic *topic = pb_uuid(log->topic_id, &id) ? image_topic_by_id(control->image, id) : NULL;
+        if (!topic || log->partition < 0 || log->partition >= topic->partition_count) continue;
+        if (replica_set_add(&seen, control->arena, pb_slice(log->topic_id), log->partition))
+            elect_by_reports(control, topic, log->partition);
+    }
+    map_deinit(&seen);
+}
+
 /* ---- AlterPartition -------------------------------------------------------------------------------------------------- */
 
 /* Epochs are checked first: a leader that is behind must learn that, whatever else is wrong in its request. */

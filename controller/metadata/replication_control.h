@@ -33,5 +33,7 @@ void replication_set_aside(struct control *control);
 uint32_t replication_balance(struct control *control, bool preferred_too, uint32_t count_max);
 /* Adapts the partitions of `topic` (NULL: of all topics) to a change of min.insync.replicas that is in the same batch (P-ISR). */
 void replication_min_isr_changes(struct control *control, const struct image_topic *topic, int32_t min_isr);
+/* Holds the elections that control->logs allows now, for the partitions of the request. */
+void replication_elect_reported(struct control *control, const Skiff__ReportLogsRequest *request);
 
 #endif

@@ -5,6 +5,7 @@
  *   controller_node.c       construction; Raft's callbacks; what the broker is told
  *   controller_operation.c  operations: locks, proposals, commits, answers
  *   controller_requests.c   requests of brokers (20100-20103, 20106)
+ *   controller_log_reports.c  reports of where logs end (20110)
  *   controller_forward.c    clients' admin requests (20104)
  *   controller_tools.c      Kafka's own APIs, for tools
  *   controller_security.c   those of them about ACLs and credentials
@@ -19,6 +20,7 @@
 
 #include "controller/metadata/delta.h"
 #include "controller/metadata/heartbeat.h"
+#include "controller/metadata/log_reports.h"
 #include "controller/metadata/quota.h"
 #include "controller/metadata/reach.h"
 #include "controller/metadata/told_replicas.h"
@@ -100,6 +102,7 @@ struct controller_node {
     struct env_timer election_timer;
     struct heartbeats heartbeats;
     struct told_replicas full, offline;
+    struct log_reports log_reports;
     struct reach reach;
     int64_t set_aside_index; /* of the last records that took leaderships from live brokers */
     struct watch *watch;
@@ -266,5 +269,10 @@ void news_end_office(struct controller_node *node);
 /* controller_metrics.c */
 /* The delta has the changes of a committed batch. */
 void controller_count_elections(struct controller_node *node);
+
+/* ---- controller_log_reports.c ---- */
+
+extern const struct operation_kind REPORT_LOGS;
+void controller_on_log_reports(struct operation *operation);
 
 #endif

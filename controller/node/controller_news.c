@@ -15,7 +15,7 @@
 #define TEXT_MAX    600
 #define ITEM_MAX    400 /* a topic's name and a few brokers */
 
-enum news_kind { NEWS_LOST, NEWS_OFFLINE, NEWS_UNCLEAN, NEWS_BACK, NEWS_MOVED, NEWS_KINDS };
+enum news_kind { NEWS_LOST, NEWS_CRASHED, NEWS_OFFLINE, NEWS_UNCLEAN, NEWS_BACK, NEWS_MOVED, NEWS_KINDS };
 
 struct news_list {
     uint32_t count, shown;
@@ -62,6 +62,14 @@ static void name_eligible(const struct image_partition *partition, char *text, s
     if (count == 0 && partition->last_known_leader == NO_BROKER) (void)snprintf(text, size, "a broker that has lost the log");
 }
 
+/* Rule E4 of controller/metadata/partition_edit.h. */
+static bool elects_longest_log(const struct image *image, const struct image_partition *partition)
+{
+    const struct image_broker *broker = image_broker_get(image, image_replicas(partition).ids[0]);
+    return broker && !broker->is_flushing && partition->replica_count > 1 &&
+           image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
+}
+
 static void collect_change(struct news *news, const struct partition_change *change)
 {
     const struct image_partition *now = partition_change_now(change);
@@ -75,7 +83,8 @@ static void collect_change(struct news *news, const struct partition_change *cha
     if (!is_news && !is_lost) return;
     if (now->leader == NO_LEADER) {
         name_eligible(now, text, sizeof text);
-        add_news(&news->lists[is_lost ? NEWS_LOST : NEWS_OFFLINE], change, text);
+        enum news_kind lost = elects_longest_log(&news->node->image, now) ? NEWS_CRASHED : NEWS_LOST;
+        add_news(&news->lists[is_lost ? lost : NEWS_OFFLINE], change, text);
         return;
     }
     if (had_leader)
@@ -105,6 +114,8 @@ static void tell_news(struct news *news, int64_t now_us)
                        "kafka-leader-election.sh --election-type unclean, which may lose some; its last leader",
                        "partitions have no replica left that proves to have all records, and stay offline until they are elected by "
                        "kafka-leader-election.sh --election-type unclean, which may lose some; their last leaders"},
+        [NEWS_CRASHED] = {LOG_WARN, "partition waits for its replicas to elect the longest log, because all have crashed; its last leader",
+                          "partitions wait for their replicas to elect the longest log, because all have crashed; their last leaders"},
         [NEWS_OFFLINE] = {LOG_ERROR, "partition is offline until a broker with all its records is back",
                           "partitions are offline until brokers with all their records are back"},
         [NEWS_UNCLEAN] = {LOG_WARN, "partition is led by a broker that was not in sync: acknowledged records may be lost",

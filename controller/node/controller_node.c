@@ -215,6 +215,7 @@ static void init_state(struct controller_node *node)
     heartbeats_init(&node->heartbeats, node->config.session_timeout_ms * 1000);
     told_replicas_init(&node->full);
     told_replicas_init(&node->offline);
+    log_reports_init(&node->log_reports);
     watch_create(node);
     news_create(node);
     locks_init(&node->locks);
@@ -250,6 +251,7 @@ static void deinit_state(struct controller_node *node)
     heartbeats_deinit(&node->heartbeats);
     told_replicas_deinit(&node->full);
     told_replicas_deinit(&node->offline);
+    log_reports_deinit(&node->log_reports);
     image_delta_deinit(&node->delta);
     image_deinit(&node->image);
 }

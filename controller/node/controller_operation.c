@@ -98,6 +98,7 @@ struct control operation_control(struct operation *operation)
                             .access = operation->access,
                             .full = full,
                             .offline = &node->offline,
+                            .logs = &node->log_reports,
                             .reach = &node->reach};
 }
 

@@ -150,6 +150,7 @@ void sessions_end(struct controller_node *node)
     heartbeats_resign(&node->heartbeats);
     told_replicas_clear(&node->full);
     told_replicas_clear(&node->offline);
+    log_reports_clear(&node->log_reports);
     env_timer_clear(node->env, &node->session_timer);
     env_timer_clear(node->env, &node->balance_timer);
     node->is_balance_due = false;
@@ -218,6 +219,7 @@ void sessions_on_balance(struct env_timer *timer, int64_t now_us)
     struct controller_node *node = CONTAINER_OF(timer, struct controller_node, balance_timer);
     (void)now_us;
     node->is_balance_due = false;
+    log_reports_expire(&node->log_reports, &node->image);
     operation_submit(operation_create(node, &BALANCE, NULL, SIZE_MAX));
 }
 

@@ -24,6 +24,7 @@ matches "a plug-in's setting is a warning" 'WARN.*our.plugin.colour.*status 0$' 
 
 refused "a wrong value" 'next.properties:[0-9]+: num.partitions=many' num.partitions=many
 refused "a misspelt name" 'did you mean log.retention.hours' log.retention.huors=1
+refused "a policy that nothing would enforce" 'create.topic.policy.class.name=a.B: Java' create.topic.policy.class.name=a.B
 refused "a wrong listener" 'listeners: PLAINTEXT:9092' listeners=PLAINTEXT:9092
 refused "an address of another machine" 'no address 192.0.2.1' admin.http.listener=192.0.2.1:9644
 refused "HTTP without a port" 'admin.http.listener=localhost: give HOST:PORT' admin.http.listener=localhost
@@ -33,3 +34,8 @@ refused "a controller's address without a port" 'bootstrap.servers.*HOST:PORT' "
 refused "the data of another node" 'node.* 0.*7' node.id=7 controller.quorum.voters=
 refused "a file in the place of a directory" 'a file is in the way' "log.dirs=$work/next.properties/data"
 same "no file was made or changed" "$before" "$(files)"
+
+# Only a running node knows what its cluster has stored.
+echo min.insync.replicas=2 >>"$work/cluster/0/server.properties"
+must "the node starts with another min.insync.replicas" cluster restart 0 --wait
+check "and says that the stored one counts" await 20 shows "WARN.*min.insync.replicas=2 in this node's settings has no effect.*stored 1" node_log 0

@@ -1,50 +1,17 @@
 /* Whole nodes, when files are gone or old: no replica that has acknowledged records gives them up for one that lacks them. */
-#include "tests/node/fixture/nodes.h"
+#include "tests/node/one_partition.h"
 
 #include "broker/log/checkpoint.h"
 #include "broker/log/log_aside.h"
-#include "proto/errors.h"
-#include "tests/unit/suite.h"
 
 #include <stdio.h>
 
-#define TOPIC          "kept"
-#define RESOURCE_TOPIC 2
-#define RECORDS        20
-
-static struct fixture *f;
-static struct uuid topic_id;
-
-#define AWAIT(condition)                                                                                                                   \
-    for (int64_t until_us = sim_now_us(f->sim) + (60L * SIM_SECOND); !(condition); sim_run_for(f->sim, 10L * SIM_MS))                      \
-    CHECK_THAT(sim_now_us(f->sim) < until_us, "waited in vain for %s", #condition)
-
-static struct sim_node *host_of(int32_t node) { return f->nodes[node].host.node; }
-
-static struct replica_info replica_on(int32_t node)
-{
-    struct replica_info info = {0};
-    (void)broker_node_replica_info(f->nodes[node].broker, topic_id, 0, &info);
-    return info;
-}
+#define RECORDS          20
+#define WITHOUT_REFUSALS "num.shards=1\ninitial.features=skiff.version=7"
 
 static int32_t asides_on(int32_t node)
 {
     return replica_manager_activity(replicas_with(f->nodes[node].broker, topic_id, 0)).set_aside_logs;
-}
-
-static void set_topic(const char *name, const char *value)
-{
-    CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_TOPIC, TOPIC, name, 0, value), KAFKA_NONE);
-}
-
-/* Nodes 0 and 1 have the replicas, and 0 leads. The other three keep the quorum. */
-static void begin(const char *settings)
-{
-    f = fixture_create_nodes(settings, 5);
-    fixture_create_topic_on(f, TOPIC, (int32_t[]){0, 1}, 2);
-    topic_id = fixture_topic(f, 0, TOPIC)->id;
-    set_topic("min.insync.replicas", "2");
 }
 
 /* The followers know the high watermark, and the checkpoints have it. */
@@ -136,10 +103,11 @@ static void check_set_aside(int64_t first, int64_t end, char note[static PATH_BY
     ck_assert_int_eq(first, end);
 }
 
-/* A copy from after the node's last registration is not noticed. `_i`: it has half of the records, otherwise none. */
-static void let_old_copy_lead(int has_half)
+/* A copy from after the node's last registration is not noticed. `has_half`: it has half of the records, otherwise none. */
+static void let_old_copy_lead(const char *settings, int has_half, const char *min_insync)
 {
-    begin("num.shards=1");
+    begin(settings);
+    set_topic("min.insync.replicas", min_insync);
     if (has_half) produce_and_settle();
     sim_disk_keep_copy(host_of(0));
     produce_and_settle();
@@ -151,7 +119,7 @@ START_TEST(q_aside_a_follower_keeps_what_its_leader_has_lost)
 {
     char note[PATH_BYTES_MAX + 32];
     const int64_t kept = _i ? RECORDS : 0;
-    let_old_copy_lead(_i);
+    let_old_copy_lead(WITHOUT_REFUSALS, _i, "2");
     sim_node_start(host_of(1));
     AWAIT(replica_on(0).isr_count == 2);
     ck_assert(replica_on(1).log_end == kept && asides_on(1) == 1);
@@ -169,7 +137,7 @@ END_TEST
 START_TEST(q_aside_no_power_cut_loses_the_records_meanwhile)
 {
     char note[PATH_BYTES_MAX + 32];
-    let_old_copy_lead(1);
+    let_old_copy_lead(WITHOUT_REFUSALS, 1, "2");
     sim_node_start(host_of(1));
     AWAIT(fixture_is_active(f) || replica_on(1).role == PARTITION_FOLLOWER);
     sim_disk_crash_at(host_of(1), sim_disk_operations(host_of(1)) + 1 + (uint64_t)_i);
@@ -177,6 +145,24 @@ START_TEST(q_aside_no_power_cut_loses_the_records_meanwhile)
     if (!sim_node_is_running(host_of(1))) sim_node_start(host_of(1));
     AWAIT(replica_on(0).isr_count == 2 && sim_node_is_running(host_of(1)));
     check_set_aside(RECORDS, (int64_t)2 * RECORDS, note);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(q_aside_without_room_the_follower_keeps_its_log)
+{
+    char note[PATH_BYTES_MAX + 32];
+    let_old_copy_lead(WITHOUT_REFUSALS, 1, "2");
+    sim_net_partition(f->sim, 1, 2);
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(1).role == PARTITION_FOLLOWER);
+    sim_disk_set_capacity(host_of(1), sim_disk_used(host_of(1)) + 100);
+    sim_net_heal(f->sim);
+    sim_run_for(f->sim, 40L * SIM_SECOND);
+    ck_assert(replica_on(1).log_end == 2L * RECORDS && asides_on(1) == 0);
+    sim_disk_set_capacity(host_of(1), INT64_MAX);
+    AWAIT(replica_on(0).isr_count == 2);
+    check_set_aside(RECORDS, 2L * RECORDS, note);
     fixture_end(f);
 }
 END_TEST
@@ -196,40 +182,150 @@ START_TEST(q_aside_a_tail_that_was_never_committed_is_just_cut)
 }
 END_TEST
 
-/* ---- flush.messages and flush.ms ---- */
+/* ---- records behind damage ---- */
 
-static const char *const policies[] = {"log.flush.policy=fsync", "log.flush.policy=os"};
+struct segment_names {
+    int seen;
+    char second[PATH_BYTES_MAX];
+};
 
-START_TEST(q_dur_with_flush_messages_an_answer_waits_for_the_flush)
+static void find_second_segment(void *context, const char *name, bool is_directory)
 {
-    begin(policies[_i]);
-    set_topic("flush.messages", "1");
-    for (int acks = -1; acks <= 1; acks += 2) {
-        sim_disk_stall_commits(host_of(0), sim_now_us(f->sim) + SIM_SECOND);
-        fixture_fill(f, TOPIC, (int16_t)acks, 1, fixture_batch("flushed"));
-        ck_assert_int_eq(replica_on(0).durable_end, replica_on(0).log_end);
+    struct segment_names *names = context;
+    if (!is_directory && strstr(name, ".log") && ++names->seen == 2) (void)snprintf(names->second, PATH_BYTES_MAX, "/data/kept-0/%s", name);
+}
+
+/* Without a recovery point all segments are read, and the gap ends the log. */
+static void remove_second_segment(struct fixture_node *node)
+{
+    struct segment_names names = {0};
+    CHECK_EQ(env_list(node->host.env, "/data/kept-0", find_second_segment, &names), ERR_OK);
+    CHECK(names.seen > 2 && env_unlink(node->host.env, names.second) == ERR_OK);
+    remove_files(node, "leader-epoch-checkpoint");
+    remove_files(node, "recovery-point-offset-checkpoint");
+}
+
+/* With `_i` there is no other replica, and an unclean election takes what is left. */
+START_TEST(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled)
+{
+    begin_with("num.shards=1\nlog.journal.bytes=0", _i ? 1 : 2);
+    set_topic("segment.ms", "1000");
+    set_topic("unclean.leader.election.enable", _i ? "true" : "false");
+    for (int i = 0; i < 4; i++) {
+        fixture_fill(f, TOPIC, -1, 1, fixture_batch("in a segment of its own"));
+        sim_run_for(f->sim, 2L * SIM_SECOND);
     }
-    sim_disk_stall_commits(host_of(1), sim_now_us(f->sim) + SIM_SECOND);
-    fixture_fill(f, TOPIC, -1, 1, fixture_batch("flushed"));
-    ck_assert_int_eq(replica_on(1).durable_end, 3);
+    restart_both(remove_second_segment, false);
+    ck_assert(replica_on(0).log_end == 1 && asides_on(0) == 1);
+    sim_node_start(host_of(1));
+    sim_run_for(f->sim, 20L * SIM_SECOND);
+    ck_assert(replica_on(0).role == PARTITION_LEADER && replica_on(0).log_end == (_i ? 1 : 4) && asides_on(0) == _i);
     fixture_end(f);
 }
 END_TEST
 
-START_TEST(q_dur_with_the_policy_os_a_flush_comes_after_so_many_records_or_so_long)
+/* ---- a follower that refuses ---- */
+
+static bool is_whole_on(int32_t node, size_t replicas)
 {
-    begin(policies[1]);
-    set_topic("flush.messages", "5");
-    fixture_fill(f, TOPIC, 1, 9, fixture_batch("counted"));
-    sim_run_for(f->sim, 2L * SIM_SECOND);
-    ck_assert_int_eq(replica_on(0).durable_end, 5);
-    set_topic("flush.ms", "500");
+    return replica_on(node).role != PARTITION_IDLE && replica_on(node).isr_count == replicas;
+}
+
+/* `_i` is odd: the copy has half of the records. From 2 on the follower is not in the ELR. */
+START_TEST(q_refuse_a_follower_with_committed_records_takes_over)
+{
+    const int64_t end = _i % 2 ? 2 * RECORDS : RECORDS;
+    let_old_copy_lead("num.shards=1", _i % 2, _i < 2 ? "2" : "1");
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(1).role == PARTITION_LEADER);
+    AWAIT(is_whole_on(0, 2));
+    ck_assert(replica_on(0).log_end == end && replica_on(1).log_end == end && asides_on(0) + asides_on(1) == 0);
+    fixture_end(f);
+}
+END_TEST
+
+/* The leader has acknowledged fewer records of its own than it lost, or with `_i` more. */
+START_TEST(q_refuse_of_two_histories_the_shorter_one_is_set_aside)
+{
+    const int own = _i ? RECORDS + 5 : 5;
+    const int32_t loser = _i;
+    let_old_copy_lead("num.shards=1", 1, "1");
+    fixture_connect(f);
+    fixture_fill(f, TOPIC, -1, own, fixture_batch("of the old copy"));
+    sim_node_start(host_of(1));
+    AWAIT(asides_on(loser) == 1 && is_whole_on(0, 2) && is_whole_on(1, 2));
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    ck_assert_int_eq(replica_on(loser).log_end, RECORDS + (_i ? own : RECORDS));
+    ck_assert(asides_on(loser) == 1 && asides_on(1 - loser) == 0 && is_whole_on(loser, 2));
+    fixture_end(f);
+}
+END_TEST
+
+static const struct image_partition *partition_state(void) { return &fixture_topic(f, 4, TOPIC)->partitions[0]; }
+
+/* Node 2 proves the loss, but lacks the last records itself. */
+START_TEST(q_refuse_the_partition_waits_for_a_replica_that_has_everything)
+{
+    begin_with("num.shards=1", 3);
+    sim_disk_keep_copy(host_of(0));
+    produce_and_settle();
+    sim_node_crash(host_of(2), SIM_CRASH_PROCESS);
+    produce_and_settle();
+    restart_both(NULL, true);
+    AWAIT(replica_on(0).role == PARTITION_LEADER);
+    sim_node_start(host_of(2));
+    AWAIT(partition_state()->leader == NO_LEADER);
+    sim_run_for(f->sim, 40L * SIM_SECOND);
+    ck_assert(partition_state()->leader == NO_LEADER && replica_on(2).log_end == RECORDS);
+    sim_node_start(host_of(1));
+    AWAIT(is_whole_on(0, 3));
+    ck_assert(replica_on(0).log_end == 2L * RECORDS && asides_on(1) + asides_on(2) == 0);
+    fixture_end(f);
+}
+END_TEST
+
+/* The leader has long stopped recovering when node 2 comes back. */
+START_TEST(q_refuse_an_unclean_election_is_not_undone)
+{
+    begin_with("num.shards=1", 3);
+    set_topic("unclean.leader.election.enable", "true");
+    sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
+    AWAIT(replica_on(1).role == PARTITION_LEADER);
+    fixture_connect_to(f, 1);
+    produce_and_settle();
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    sim_node_crash(host_of(2), SIM_CRASH_PROCESS);
+    sim_node_start(host_of(0));
+    AWAIT(replica_on(0).role == PARTITION_LEADER);
+    sim_node_start(host_of(1));
+    AWAIT(is_whole_on(0, 2) && !partition_state()->recovering);
+    sim_node_start(host_of(2));
+    AWAIT(is_whole_on(0, 3));
+    ck_assert(replica_on(2).log_end == 0 && asides_on(2) == 1);
+    fixture_end(f);
+}
+END_TEST
+
+/* ---- log.flush.policy=os ---- */
+
+/* All crash, and node 0, which leads to the last, loses half of its log. With `_i` node 2 stays away. */
+START_TEST(q_leader_after_crashes_without_flushes_the_longest_log_leads)
+{
+    begin_with("num.shards=1\nlog.flush.policy=os\nunclean.recovery.timeout.ms=20000", 3);
+    produce_and_settle();
+    sim_disk_keep_copy(host_of(0));
+    produce_and_settle();
+    sim_node_crash(host_of(2), SIM_CRASH_PROCESS);
     sim_run_for(f->sim, SIM_SECOND);
-    fixture_fill(f, TOPIC, 1, 1, fixture_batch("timed"));
-    sim_run_for(f->sim, 400L * SIM_MS);
-    ck_assert_int_eq(replica_on(0).durable_end, 9);
-    sim_run_for(f->sim, 200L * SIM_MS);
-    ck_assert(replica_on(0).durable_end == 10 && replica_on(1).durable_end == 10);
+    restart_both(NULL, true);
+    sim_node_start(host_of(1));
+    sim_run_for(f->sim, 15L * SIM_SECOND);
+    ck_assert_int_eq(partition_state()->leader, NO_LEADER);
+    if (!_i) sim_node_start(host_of(2));
+    sim_run_for(f->sim, (_i ? 8L : 1L) * SIM_SECOND);
+    ck_assert_int_ne(partition_state()->leader, NO_LEADER);
+    AWAIT(is_whole_on(0, _i ? 2 : 3));
+    ck_assert(replica_on(0).log_end == 2L * RECORDS && asides_on(0) + asides_on(1) == 0);
     fixture_end(f);
 }
 END_TEST
@@ -241,8 +337,13 @@ int main(void)
         TEST_LOOP(q_aside_a_follower_keeps_what_its_leader_has_lost, 0, 2),
         TEST_LOOP(q_aside_no_power_cut_loses_the_records_meanwhile, 0, 16),
         TEST(q_aside_a_tail_that_was_never_committed_is_just_cut),
-        TEST_LOOP(q_dur_with_flush_messages_an_answer_waits_for_the_flush, 0, 2),
-        TEST(q_dur_with_the_policy_os_a_flush_comes_after_so_many_records_or_so_long),
+        TEST(q_aside_without_room_the_follower_keeps_its_log),
+        TEST_LOOP(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled, 0, 2),
+        TEST_LOOP(q_refuse_a_follower_with_committed_records_takes_over, 0, 4),
+        TEST_LOOP(q_refuse_of_two_histories_the_shorter_one_is_set_aside, 0, 2),
+        TEST(q_refuse_the_partition_waits_for_a_replica_that_has_everything),
+        TEST(q_refuse_an_unclean_election_is_not_undone),
+        TEST_LOOP(q_leader_after_crashes_without_flushes_the_longest_log_leads, 0, 2),
     };
     return check_main("set_aside", tests, COUNT_OF(tests), NULL, NULL);
 }

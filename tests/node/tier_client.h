@@ -2,6 +2,7 @@
 #ifndef SKIFF_TESTS_NODE_TIER_CLIENT_H
 #define SKIFF_TESTS_NODE_TIER_CLIENT_H
 
+#include "tests/node/fixture/await.h"
 #include "tests/node/fixture/nodes.h"
 
 #include "broker/log/checkpoint.h"
@@ -70,10 +71,6 @@ static inline bool has_only_needed_objects(void)
     arena_deinit(&arena);
     return is_tidy;
 }
-
-#define AWAIT(condition)                                                                                                                   \
-    for (int64_t until_us = sim_now_us(f->sim) + 60L * SIM_SECOND; !(condition); sim_run_for(f->sim, 10L * SIM_MS))                        \
-    CHECK_THAT(sim_now_us(f->sim) < until_us, "waited in vain for %s", #condition)
 
 /* ---- requests ---- */
 

@@ -4,7 +4,7 @@
 . "$root/tests/released/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the other version is Skiff's"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
-build_released e05a83b || skip_all "$why_not"
+build_released "${RELEASED_COMMIT:-e05a83b}" || skip_all "$why_not"
 declare -A programs=([old]=$released [new]=$skiff)
 skiff=$released
 

@@ -153,7 +153,8 @@ page_skiffrecordssetaside() {
   aside=$(find "$TEST_VOLUMES/$ahead" -name 'overtaken-0.*-stray')
   DATA=$TEST_VOLUMES/$ahead step 1 "Offsets 10 to 14 of overtaken-0"
   ASIDE=$aside step 2 "offset: 10 .*payload: 1.*offset: 14 .*payload: 5"
-  ASIDE=$aside step 3
+  ASIDE=$aside step 3 "Restored 5 records to overtaken-0, from offset 11 on"
+  ASIDE=$aside step 4
 }
 
 page_skifftransactionhangs() {

@@ -46,7 +46,8 @@ static void create_topic(struct client *client, const struct workload_topic *top
         {SLICE_LITERAL("cleanup.policy"), slice_str(topic->is_compacted ? "compact,delete" : "delete")},
         {SLICE_LITERAL("retention.ms"), slice_str(retention)}};
     int32_t count = 3;
-    if (topic->is_unclean) configs[count++] = config_of_topic("unclean.leader.election.enable", "true");
+    if (topic->is_unclean && !client->workload->may_lose_records)
+        configs[count++] = config_of_topic("unclean.leader.election.enable", "true");
     if (topic->is_tiered) {
         configs[count++] = config_of_topic("remote.storage.enable", "true");
         configs[count++] = config_of_topic("local.retention.ms", local_ms);

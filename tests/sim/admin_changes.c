@@ -8,6 +8,7 @@
 
 #define REQUEST_TIMEOUT_US (5 * (int64_t)SIM_SECOND)
 #define RESOURCE_TOPIC     2
+#define ELECTION_UNCLEAN   1
 #define VALUES_MAX         5
 
 /* Nothing that a topic holds may go, or change its meaning, by any of these. */
@@ -92,9 +93,20 @@ static void end_retention(struct client *client)
     }
 }
 
+static void on_elected(struct client_call *call, enum err err, const void *message, int64_t now_us)
+{
+    (void)err, (void)message, (void)now_us;
+    client_refresh(call->client);
+}
+
 void admin_make_changes(struct client *client)
 {
     struct workload *workload = client->workload;
+    if (workload->wants_election && !client_call_is_pending(&client->elect_call)) {
+        struct elect_leaders_request request = {.election_type = ELECTION_UNCLEAN, .topic_partitions_count = -1, .timeout_ms = 3000};
+        workload->wants_election = false;
+        client_send(&client->elect_call, -1, API_ELECT_LEADERS, 2, &request, REQUEST_TIMEOUT_US);
+    }
     if (workload->is_stopping) end_retention(client);
     if (workload->wants_change && !client_call_is_pending(&client->change_call)) {
         workload->wants_change = false;
@@ -111,6 +123,7 @@ void admin_make_changes(struct client *client)
 void admin_changes_init(struct client *client)
 {
     client->change_call = (struct client_call){.client = client, .done = on_answered};
+    client->elect_call = (struct client_call){.client = client, .done = on_elected};
     client->keep_call = (struct client_call){.client = client, .done = on_kept};
     client->unregister_call = (struct client_call){.client = client, .done = on_answered};
 }

@@ -301,7 +301,7 @@ static void see_unclean_election(struct checker *checker, uint32_t partition, co
 {
     const struct checker_partition *p = &checker->partitions[partition];
     if (state->leader == NO_LEADER || state->leader_epoch == p->leader_epoch) return;
-    if (!state->recovering && (p->counted_on >> state->leader & 1)) return;
+    if (!state->recovering && (p->counted_on >> state->leader & 1) && !checker->workload->may_lose_records) return;
     checker->unclean_elections++;
     history_forget(checker->history, partition, state->leader_epoch);
 }

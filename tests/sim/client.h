@@ -93,7 +93,7 @@ struct client {
     struct client_partition partitions[WORKLOAD_PARTITIONS_MAX];
     bool has_begun[WORKLOAD_TOPICS_MAX]; /* to produce and to consume */
     struct client_call metadata_call, create_call, delete_call, move_call, trim_call, change_call, unregister_call, producer_id_call;
-    struct client_call keep_call;
+    struct client_call keep_call, elect_call;
     uint32_t keeping;   /* the topic of keep_call */
     int64_t move_at_us; /* the next reassignment */
     struct client_call dirs_call;

@@ -173,7 +173,10 @@ static enum outcome run_phases(struct cluster *cluster, const struct cluster_opt
     if (!sim_wait(sim, is_born, cluster, BIRTH_US)) return OUTCOME_NO_PROGRESS;
     cluster->injects = !options->is_calm;
     cluster->shares.is_open = true;
-    sim_wait(sim, has_failed, cluster, prng_range(&prng, 5, 20) * SIM_SECOND);
+    if (options->has_mistakes)
+        mistakes_run(cluster);
+    else
+        sim_wait(sim, has_failed, cluster, prng_range(&prng, 5, 20) * SIM_SECOND);
     faults_heal(cluster);
     cluster->workload.is_stopping = true;
     if (!sim_wait(sim, is_settled, cluster, CONVERGE_US)) return OUTCOME_NO_PROGRESS;
@@ -182,6 +185,7 @@ static enum outcome run_phases(struct cluster *cluster, const struct cluster_opt
     if (!is_read) return has_failed(cluster) ? OUTCOME_FAIL : OUTCOME_NO_PROGRESS;
     if (!sim_wait(sim, is_settled, cluster, CONVERGE_US)) return OUTCOME_NO_PROGRESS;
     if (!has_failed(cluster)) cluster_check_logs(cluster);
+    if (!has_failed(cluster) && options->has_mistakes) mistakes_finish(cluster);
     if (!has_failed(cluster) && options->has_shares) cluster_finish_shares(cluster);
     if (!has_failed(cluster) && options->has_tiers) tiers_finish(cluster);
     if (has_failed(cluster)) return OUTCOME_FAIL;
@@ -276,6 +280,7 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
         cluster->has_lost_disk |= cluster->workload.topics[t].min_insync < 2;
     faults_init(cluster, options->faults);
     cluster->checker.counts_memory = cluster->is_flushed_later;
+    if (options->has_mistakes) mistakes_draw(cluster);
     if (options->faults & BIT(ROT)) cluster->segment_bytes = prng_range(&prng, 1000, 4000);
     if (options->has_shares) cluster->segment_bytes = max_i64(cluster->segment_bytes, 2200); /* a batch with delay headers must fit */
     if (cluster->is_enabled[FAULT_RECREATE]) name_topics_by_id(&cluster->workload);
@@ -299,12 +304,16 @@ void cluster_run(const struct cluster_options *options, struct cluster_result *r
     ASSERT(options->shape.first_broker + 2 <= options->shape.node_count); /* min.insync.replicas is 2 */
     cluster_begin(cluster, options);
     *result = (struct cluster_result){.outcome = run_phases(cluster, options)};
-    if (sim_mark_count(cluster->sim, "recovery found a damaged journal") > 0)
+    result->mistakes = cluster->mistakes.counts;
+    bool has_lost_files = result->mistakes.made[MISTAKE_REMOVED_FILES] > 0;
+    if (!has_lost_files && sim_mark_count(cluster->sim, "recovery found a damaged journal") > 0)
         verdict_fail(&cluster->verdict, "J-REUSE", "a node calls its journal damaged, though nothing rots here");
     /* A failed commit loses pages, which is damage, too. */
-    bool may_have_flaws = cluster->fault_counts[FAULT_ROT] + cluster->fault_counts[FAULT_EIO] > 0;
+    bool may_have_flaws = cluster->fault_counts[FAULT_ROT] + cluster->fault_counts[FAULT_EIO] > 0 || has_lost_files;
     if (!may_have_flaws && sim_mark_count(cluster->sim, "log: an inspection found a flaw") > 0)
         verdict_fail(&cluster->verdict, "L-ROT", "a node calls a segment damaged, though nothing has rotted");
+    if (!options->has_mistakes && !may_have_flaws && sim_mark_count(cluster->sim, "a follower refused a truncation") > 0)
+        verdict_fail(&cluster->verdict, "Q-REFUSE", "a follower accuses its leader, though no disk has lost records unnoticed");
     if (result->outcome == OUTCOME_NO_PROGRESS && !rot_is_healed(cluster))
         verdict_fail(&cluster->verdict, "L-ROT", "a flipped bit was not repaired");
     if (has_failed(cluster)) result->outcome = OUTCOME_FAIL;

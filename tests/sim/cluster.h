@@ -8,6 +8,7 @@
 #include "tests/sim/checker.h"
 #include "tests/sim/cluster_tiers.h"
 #include "tests/sim/member.h"
+#include "tests/sim/mistakes.h"
 #include "tests/sim/share_history.h"
 #include "tests/sim/txn_history.h"
 #include "tests/sim/workload.h"
@@ -68,6 +69,7 @@ struct cluster_options {
     bool has_groups; /* the clients are members of a group, too; with faults of group_faults only */
     enum member_protocols protocols;
     bool has_transactions, has_shares, has_tiers;
+    bool has_mistakes;
     bool has_shards; /* otherwise a third of the seeds has */
     uint64_t faults; /* the kinds to choose from, as bits; 0: drawn from the seed */
 };
@@ -80,6 +82,7 @@ struct cluster_result {
     uint64_t events, hash, acked, read, elections, leader_changes, unclean_elections;
     uint64_t faults[FAULT_COUNT];
     uint64_t group_commits, group_reads, rebalances, consumer_heartbeats, offsets_cleanings;
+    struct mistake_counts mistakes;
     struct txn_counts txns;
     struct share_counts shares;
     struct tier_counts tiers;
@@ -104,6 +107,7 @@ struct cluster_node {
     int64_t restart_at; /* when it is dead */
     bool was_running;   /* the supervisor saw it so */
     bool has_bad_disk;  /* something failed there since the process began: it may end */
+    bool is_held_down, has_changed_files; /* by mistakes.c: it is not restarted; it may refuse to start */
     char ended_by[128]; /* the reason that it gave */
     int64_t clock_error_ms, undo_clock_at;
     bool is_clock_stopped;
@@ -126,6 +130,7 @@ struct cluster {
     struct txn_history txns;
     struct share_history shares;
     struct cluster_tiers tiers;
+    struct cluster_mistakes mistakes;
     struct checker checker;
     int32_t members_epoch[WORKLOAD_PARTITIONS_MAX]; /* the partition epoch whose members' logs were read */
     uint32_t node_count;                            /* workload has the other two of its shape */

@@ -201,6 +201,7 @@ static void start_controller(struct process *process)
         .settings = {.file = node->cluster->tiers.is_on ? config : NULL,
                      .default_partitions = 1,
                      .default_replication_factor = 1,
+                     .unclean_recovery_ms = 5000,
                      .is_topic_deletion_enabled = true},
         .defaults = {.min_insync_replicas = node->cluster->workload.txns || node->cluster->workload.shares ? 2 : 1, .is_flushing = true},
         .broker_env = cluster_is_broker(node) ? node->broker_env : NULL,

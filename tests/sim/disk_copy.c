@@ -2,6 +2,7 @@
 #include "tests/sim/sim_internal.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define PATH_SIZE 512
 
@@ -68,4 +69,62 @@ void sim_disk_put_back(struct sim_node *node)
 {
     sim_disk_wipe(node);
     LIST_FOR_EACH (&node->disk.saved, link) put_back(node, CONTAINER_OF(link, struct saved, node));
+}
+
+void sim_disk_put_back_beside(struct sim_node *node, const char *directory)
+{
+    struct list older;
+    list_init(&older);
+    for (struct list_node *link; (link = list_pop_front(&node->disk.saved));) list_push_back(&older, link);
+    sim_disk_keep_copy(node);
+    sim_disk_wipe(node);
+    LIST_FOR_EACH (&older, link) {
+        const struct saved *saved = CONTAINER_OF(link, struct saved, node);
+        if (strstr(saved->path, directory) != saved->path) put_back(node, saved);
+    }
+    LIST_FOR_EACH (&node->disk.saved, link) {
+        const struct saved *saved = CONTAINER_OF(link, struct saved, node);
+        if (strstr(saved->path, directory) == saved->path) put_back(node, saved);
+    }
+    for (struct list_node *link; (link = list_pop_front(&older));) list_push_back(&node->disk.saved, link);
+    disk_forget_copy(&node->disk);
+}
+
+static int compare_saved(const void *a, const void *b)
+{
+    return strcmp((*(const struct saved *const *)a)->path, (*(const struct saved *const *)b)->path);
+}
+
+void sim_disk_remove_files(struct sim_node *node, bool (*is_removed)(void *context, const char *path), void *context)
+{
+    size_t count = 0;
+    sim_disk_keep_copy(node);
+    LIST_FOR_EACH (&node->disk.saved, link) count++;
+    const struct saved **sorted = sim_alloc((count + 1) * sizeof *sorted);
+    count = 0;
+    LIST_FOR_EACH (&node->disk.saved, link) sorted[count++] = CONTAINER_OF(link, struct saved, node);
+    qsort(sorted, count, sizeof *sorted, compare_saved);
+    sim_disk_wipe(node);
+    for (size_t i = 0; i < count; i++)
+        if (sorted[i]->is_directory || !is_removed(context, sorted[i]->path)) put_back(node, sorted[i]);
+    sim_free(sorted);
+    disk_forget_copy(&node->disk);
+}
+
+static void each_file_below(const struct inode *directory, const char *path, sim_file_fn *each, void *context)
+{
+    for (uint32_t i = 0; i < directory->live_entries.count; i++) {
+        const struct entry *entry = &directory->live_entries.at[i];
+        char below[PATH_SIZE];
+        (void)snprintf(below, sizeof below, "%s/%s", path, entry->name);
+        if (entry->inode->is_directory)
+            each_file_below(entry->inode, below, each, context);
+        else
+            each(context, below, slice_make(entry->inode->live.p, entry->inode->live.size));
+    }
+}
+
+void sim_disk_each_file(const struct sim_node *node, sim_file_fn *each, void *context)
+{
+    each_file_below(node->disk.root, "", each, context);
 }

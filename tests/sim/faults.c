@@ -32,7 +32,8 @@ static const uint64_t faults_of_media = FAULT_BIT(FAULT_POWER) | FAULT_BIT(FAULT
                                         FAULT_BIT(FAULT_EIO_READ) | FAULT_BIT(FAULT_EIO_WRITE) | FAULT_BIT(FAULT_WIPE) |
                                         FAULT_BIT(FAULT_VOTE) | FAULT_BIT(FAULT_AMNESIA) | FAULT_BIT(FAULT_DEPOSE);
 
-/* With log.flush.policy=os nobody can tell a killed node from one that lost power. If all were one or the other, the last leader leads. */
+/* With log.flush.policy=os nobody can tell a killed node from one that lost power. If all were one or the other, the election is unclean:
+ * mistakes.c draws that. */
 static const uint64_t faults_that_kill = FAULT_BIT(FAULT_KILL) | FAULT_BIT(FAULT_RESTORE) | FAULT_BIT(FAULT_UNCLEAN) |
                                          FAULT_BIT(FAULT_ROT) | FAULT_BIT(FAULT_AMBUSH) | FAULT_BIT(FAULT_CALENDAR);
 
@@ -311,7 +312,7 @@ static void on_ended(struct cluster_node *node)
     bool is_rotten_and_full = cluster->checker.nodes[node->index].has_rot && node->undo_full_at;
     /* A start must also write the records that a power cut has left only in the journal (docs/STORAGE.md). */
     bool cannot_replay = node->undo_full_at && strstr(node->ended_by, "lacks records that the journal has, and there is no space");
-    if (!node->is_stopping && !node->has_bad_disk && !is_rotten_and_full && !cannot_replay)
+    if (!node->is_stopping && !node->has_bad_disk && !node->has_changed_files && !is_rotten_and_full && !cannot_replay)
         verdict_fail(&cluster->verdict, "N-END", "node %u ended, and its disk was well: %s", node->index, node->ended_by);
     checker_on_crash(&cluster->checker, node->index, false);
     node->controller = NULL;
@@ -326,7 +327,7 @@ static void supervise(struct cluster_node *node)
     bool is_running = sim_node_is_running(node->node);
     if (!is_running && node->was_running) on_ended(node);
     node->was_running = is_running;
-    if (!is_running && now >= node->restart_at) {
+    if (!is_running && now >= node->restart_at && !node->is_held_down) {
         repair_disk(node);
         node->has_bad_disk = false;
         sim_node_start(node->node);

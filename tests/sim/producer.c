@@ -173,6 +173,8 @@ static void on_acked(struct batch *batch, int64_t base_offset, int64_t now_us)
     struct model_producer *producer = batch->producer;
     struct workload *workload = producer->client->workload;
     batch->is_acked = producer->has_acked = true;
+    for (uint32_t i = 0; workload->on_any_ack && i < batch->count; i++)
+        workload->on_any_ack(workload->context, record_value(producer->client->index, producer->partition, batch->first_number + i));
     bool counts = history_counts(&workload->history, producer->partition, batch->asked.leader_epoch);
     for (uint32_t i = 0; counts && i < batch->count; i++) {
         history_acked(&workload->history, record_value(producer->client->index, producer->partition, batch->first_number + i),

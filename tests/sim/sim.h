@@ -170,6 +170,12 @@ void sim_disk_wipe(struct sim_node *node);
 void sim_disk_keep_copy(struct sim_node *node);
 bool sim_disk_has_copy(const struct sim_node *node);
 void sim_disk_put_back(struct sim_node *node);
+/* Puts the copy back, but leaves `directory` as it is. This and the next call use the copy up, and need a node that does not run. */
+void sim_disk_put_back_beside(struct sim_node *node, const char *directory);
+/* Asks for each file, in the order of the paths. */
+void sim_disk_remove_files(struct sim_node *node, bool (*is_removed)(void *context, const char *path), void *context);
+typedef void sim_file_fn(void *context, const char *path, struct slice bytes);
+void sim_disk_each_file(const struct sim_node *node, sim_file_fn *each, void *context);
 /* Tampering and looking, past the process and committed at once. Files must exist for reading; false when it does not. */
 bool sim_disk_read(const struct sim_node *node, const char *path, void *into, size_t capacity, size_t *size);
 void sim_disk_write(struct sim_node *node, const char *path, const void *bytes, size_t size);

@@ -149,12 +149,15 @@ struct workload {
     int16_t produce_version, fetch_version, metadata_version;
     /* Whether that node leads the partition in that epoch, as committed metadata has it. */
     bool (*leads)(void *context, uint32_t partition, int32_t node, int32_t leader_epoch);
+    void (*on_any_ack)(void *context, uint64_t value); /* optional; also for those that the history does not count */
     void *context;
     struct group_history *groups; /* NULL: no group; else every client is a member (member.h) */
     struct txn_history *txns;     /* not NULL: the clients write and read only transactions (txn_history.h) */
     struct share_history *shares; /* not NULL: every client has members of share groups, too (share_history.h) */
     int64_t move_us;              /* mean pause between reassignments of replicas; 0: none */
     bool reads_only_at_end;       /* no Fetch that waits holds up the requests behind it */
+    bool may_lose_records;        /* any new leader may lack some, though no topic allows unclean elections (mistakes.h) */
+    bool wants_election;          /* an unclean one, of all partitions without a leader */
     bool wants_change;            /* of some topic's setting */
     int32_t unregisters;          /* a broker whose registration is to go; WORKLOAD_NOBODY */
     int64_t rests_until_us;       /* no new batches before: logs can be emptied */

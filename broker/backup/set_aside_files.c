@@ -1,0 +1,125 @@
+/* See set_aside_files.h. */
+#include "broker/backup/set_aside_files.h"
+
+#include "broker/backup/set_aside.h"
+#include "broker/log/log_aside.h"
+#include "common/limits.h"
+#include "common/mem.h"
+#include "common/str.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#define ASIDE_NOTE_MAX 1024
+
+/* The note begins "Offsets FIRST to LAST of TOPIC-PARTITION (topic id ID)." */
+static bool parse_aside_note(struct job *job, const char *text, struct set_aside *out)
+{
+    const char *name = strstr(text, " of "), *id = strstr(text, " (topic id "), *end = id ? strchr(id, ')') : NULL;
+    struct slice topic;
+    if (!name || !end || name > id) return false;
+    name += strlen(" of ");
+    if (name > id || !plog_parse_name(slice_make(name, (size_t)(id - name)), &topic, &out->partition)) return false;
+    out->topic = job_keep(job, topic);
+    id += strlen(" (topic id ");
+    return uuid_parse(slice_make(id, (size_t)(end - id)), &out->topic_id);
+}
+
+static bool read_aside_note(struct job *job, struct set_aside *out)
+{
+    const char *path = (const char *)arena_printf(&job->arena, "%s/" PLOG_ASIDE_NOTE, job->options->directory).p;
+    char text[ASIDE_NOTE_MAX] = "";
+    FILE *file = fopen(path, "re");
+    if (!file)
+        return job_fail(job, "cannot read %s: %s. Name a directory LOG_DIR/TOPIC-PARTITION.*-stray that has this file", path,
+                        strerror(errno));
+    bool is_read = fgets(text, sizeof text, file) != NULL;
+    (void)fclose(file);
+    return (is_read && parse_aside_note(job, text, out)) || job_fail(job, "%s does not name a partition and a topic id", path);
+}
+
+static int is_segment_entry(const struct dirent *entry)
+{
+    const char *ending = strrchr(entry->d_name, '.');
+    return ending && strcmp(ending, ".log") == 0;
+}
+
+bool set_aside_open(struct job *job, struct set_aside *out)
+{
+    const char *directory = job->options->directory;
+    struct dirent **entries = NULL;
+    *out = (struct set_aside){0};
+    if (!read_aside_note(job, out)) return false;
+    int count = scandir(directory, &entries, is_segment_entry, alphasort);
+    if (count < 0) return job_fail(job, "cannot list %s: %s", directory, strerror(errno));
+    out->paths = (const char **)arena_calloc(&job->arena, (size_t)count + 1, sizeof(char *));
+    for (int i = 0; i < count; i++) {
+        out->paths[out->path_count++] = (const char *)arena_printf(&job->arena, "%s/%s", directory, entries[i]->d_name).p;
+        free(entries[i]);
+    }
+    free((void *)entries);
+    return count > 0 || job_fail(job, "%s has no file that ends in .log", directory);
+}
+
+/* NULL: the batch is cut short or damaged. */
+static struct buf *read_aside_batch(FILE *file, struct slice prefix, struct record_batch *batch)
+{
+    size_t size = 0;
+    if (record_batch_peek_size(prefix, &size) != ERR_OK || size > ARCHIVE_BATCH_BYTES_MAX) return NULL;
+    struct buf *bytes = buf_create(size);
+    memcpy(bytes->data, prefix.p, prefix.n);
+    bytes->size = prefix.n + fread(bytes->data + prefix.n, 1, size - prefix.n, file);
+    if (record_batch_parse(buf_slice(bytes), batch) == ERR_OK && record_batch_is_crc_valid(batch)) return bytes;
+    buf_unref(bytes);
+    return NULL;
+}
+
+static bool read_aside_file(struct job *job, const char *path, archive_take_fn *take, void *context)
+{
+    FILE *file = fopen(path, "re");
+    if (!file) return job_fail(job, "cannot read %s: %s", path, strerror(errno));
+    bool ok = true;
+    for (size_t position = 0; ok && !feof(file) && !ferror(file);) {
+        uint8_t prefix[RECORD_BATCH_PREFIX];
+        struct record_batch batch;
+        size_t got = fread(prefix, 1, sizeof prefix, file);
+        if (got == 0) break;
+        struct buf *bytes = got == sizeof prefix ? read_aside_batch(file, slice_make(prefix, got), &batch) : NULL;
+        ok = bytes ? take(job, context, &batch)
+                   : job_fail(job, "the batch at byte %zu of %s is damaged or cut short. Another replica may have a whole copy", position,
+                              path);
+        position += bytes ? bytes->size : 0;
+        buf_unref(bytes);
+    }
+    if (ferror(file)) ok = job_fail(job, "cannot read %s: input/output error", path);
+    (void)fclose(file);
+    return ok;
+}
+
+bool set_aside_read(struct job *job, const struct set_aside *aside, archive_take_fn *take, void *context)
+{
+    for (size_t i = 0; i < aside->path_count; i++)
+        if (!read_aside_file(job, aside->paths[i], take, context)) return false;
+    return true;
+}
+
+char *set_aside_list_files(const char *directory)
+{
+    const struct backup_options options = {.directory = directory};
+    struct set_aside aside;
+    struct writer list;
+    struct job job;
+    job_init(&job, &options);
+    writer_init(&list, 0);
+    bool ok = set_aside_open(&job, &aside);
+    if (!ok) (void)fprintf(stderr, "skiff set-aside: %s\n", job.reason);
+    for (size_t i = 0; ok && i < aside.path_count; i++) {
+        writer_bytes(&list, slice_str(aside.paths[i]));
+        writer_u8(&list, i + 1 < aside.path_count ? ',' : 0);
+    }
+    char *text = ok ? mem_strdup((const char *)writer_slice(&list).p) : NULL;
+    writer_deinit(&list);
+    job_deinit(&job);
+    return text;
+}

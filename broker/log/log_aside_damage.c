@@ -1,0 +1,108 @@
+/* Sets aside what recovery is about to cut off behind damage. See log_aside.h. */
+#include "broker/log/log_aside.h"
+
+#include "broker/log/log_internal.h"
+#include "common/checked.h"
+#include "common/limits.h"
+#include "common/mem.h"
+
+#include <stdio.h>
+
+#define TAIL_PIECE_BYTES ((size_t)256 << 10)
+
+static enum err write_text_wait(struct env *env, const char *directory, const char *name, const char *text)
+{
+    char path[PATH_BYTES_MAX];
+    struct env_file *file = NULL;
+    struct slice bytes = slice_str(text);
+    if ((size_t)snprintf(path, sizeof path, "%s/%s", directory, name) >= sizeof path) return ERR_LIMIT;
+    enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &file);
+    if (!err) err = env_pwritev(env, file, &bytes, 1, 0);
+    if (!err) err = env_commit_wait(env, &file, 1, NULL, 0);
+    env_file_unref(file);
+    return err;
+}
+
+static enum err write_damage_notes(struct plog *log, const struct plog_damage_cut *cut, const char *directory)
+{
+    char text[TOPIC_NAME_MAX + 256], id[UUID_TEXT_SIZE];
+    uuid_text(plog_topic_id(log), id);
+    (void)snprintf(text, sizeof text, "Offsets from %lld on of %s (topic id %s). Recovery has cut them off behind damage.\n",
+                   (long long)cut->end, log->name, id);
+    enum err err = env_mkdir(log->shared->env, directory);
+    if (!err) err = write_text_wait(log->shared->env, directory, PLOG_ASIDE_NOTE, text);
+    (void)snprintf(text, sizeof text, "%s %d %d %lld\n", id, plog_partition(log), cut->last_epoch, (long long)cut->committed_end);
+    return err ? err : write_text_wait(log->shared->env, directory, PLOG_ASIDE_REFILL, text);
+}
+
+static enum err copy_tail_wait(struct env *env, struct env_file *from, int64_t position, const char *path)
+{
+    struct env_file *to = NULL;
+    struct buf *piece = buf_create(TAIL_PIECE_BYTES);
+    enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &to);
+    for (int64_t copied = 0; !err; copied += (int64_t)piece->size) {
+        err = env_pread_wait(env, from, piece->data, TAIL_PIECE_BYTES, position + copied, &piece->size);
+        struct slice bytes = buf_slice(piece);
+        if (err || bytes.n == 0) break;
+        err = env_pwritev(env, to, &bytes, 1, copied);
+    }
+    if (!err) err = env_commit_wait(env, &to, 1, NULL, 0);
+    env_file_unref(to);
+    buf_unref(piece);
+    return err;
+}
+
+/* Opens the file of the segment in which the damage lies, if it has bytes behind the good ones. */
+static enum err open_damaged_tail(struct plog *log, const struct segment *segment, struct env_file **file)
+{
+    int64_t size = 0;
+    char *path = segment_path(log->directory, segment->base_offset, ".log");
+    enum err err = env_open(log->shared->env, path, ENV_OPEN_READ, file);
+    mem_free(path);
+    if (!err) err = env_file_size(*file, &size);
+    if (!err && size > segment->size) return ERR_OK;
+    env_file_unref(*file);
+    *file = NULL;
+    return err;
+}
+
+/* The last one first, so that a crash leaves a log without new gaps. */
+static enum err move_later_segments(struct plog *log, uint32_t first, const char *directory)
+{
+    enum err err = ERR_OK;
+    for (uint32_t i = log->segment_count; !err && i-- > first;) {
+        if (log->segments[i]->size == 0) continue;
+        char *from = segment_path(log->directory, log->segments[i]->base_offset, ".log");
+        char *to = segment_path(directory, log->segments[i]->base_offset, ".log");
+        err = env_rename(log->shared->env, from, to);
+        mem_free(from);
+        mem_free(to);
+    }
+    return err;
+}
+
+enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut *cut, const char *name)
+{
+    struct env *env = log->shared->env;
+    char directory[PATH_BYTES_MAX];
+    struct env_file *tail = NULL;
+    bool has_later = false;
+    if ((size_t)snprintf(directory, sizeof directory, "%s/%s", log->log_dir, name) >= sizeof directory) return ERR_LIMIT;
+    for (uint32_t i = cut->kept_count; i < log->segment_count; i++) has_later |= log->segments[i]->size > 0;
+    const struct segment *damaged = cut->is_in_segment ? log->segments[cut->kept_count - 1] : NULL;
+    enum err err = damaged ? open_damaged_tail(log, damaged, &tail) : ERR_OK;
+    if (err || (!tail && !has_later)) return err;
+    err = write_damage_notes(log, cut, directory);
+    if (!err && tail) {
+        char *path = segment_path(directory, cut->end, PLOG_ASIDE_DAMAGED);
+        err = copy_tail_wait(env, tail, damaged->size, path);
+        mem_free(path);
+    }
+    env_file_unref(tail);
+    const char *directories[] = {log->log_dir, directory, log->directory};
+    if (!err) err = env_commit_wait(env, NULL, 0, directories, 2);
+    /* Each start that lacks the space would leave another one. */
+    if (err == ERR_NO_SPACE && plog_remove_directory(env, log->log_dir, name) == ERR_IO) return ERR_IO;
+    if (!err) err = move_later_segments(log, cut->kept_count, directory);
+    return err ? err : env_commit_wait(env, NULL, 0, directories + 1, 2);
+}

@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# A leader is started from an old copy of its disk. First its follower takes over. Then it has acknowledged more than it lost by the time
+# the follower is back, so the follower sets its records aside, and `skiff set-aside` brings them back.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+command -v kcat >/dev/null || skip_all "kcat is not installed"
+
+produce() { seq -f "$1-%g" "$2" | kcat -b "$bootstrap" -P -t kept -p 0 -X acks=all "${@:3}"; } # PREFIX COUNT [OPTION...]
+consume() { kcat -q -b "$bootstrap" -C -e -t "${1:-kept}" -X isolation.level=read_uncommitted; }
+has_isr() { shows "isr=$1( |$)" "$probe" topic "$(address_of 0)" kept; }
+is_led_by() { [[ $(leader_of 0 kept 0) == "$1" ]]; }
+knows_committed() { grep -qx "kept 0 $2" "$work/cluster/$1/data/replication-offset-checkpoint"; } # NODE OFFSET
+set_aside() { "$tools/skiff" set-aside "$@" 2>&1; echo "status $?"; }
+
+# Nodes 1 and 2 have the replicas. The copy lacks the last records, and node 1 is the last to lead.
+restart_from_old_copy() { # END-OF-THE-LOG COMMAND-THAT-PRODUCES...
+  must "node 1 leads" await 30 is_led_by 1
+  must "it is paused" cluster pause 1
+  rm -rf "$work/copy"
+  cp -a "$work/cluster/1/data" "$work/copy"
+  must "and goes on after its disk is copied" cluster resume 1
+  must "more records are acknowledged" "${@:2}"
+  must "node 2 knows that" await 30 knows_committed 2 "$1"
+  cluster kill 2
+  must "node 1 is alone in the ISR" await 30 has_isr 1
+  cluster kill 1
+  rm -rf "$work/cluster/1/data"
+  mv "$work/copy" "$work/cluster/1/data"
+  must "node 1 starts from the copy" cluster restart 1 --wait
+  must "and leads" await 30 is_led_by 1
+}
+
+produce_three_kinds() { produce plain 3 -k key -H kind=plain && produce txn 2 -X transactional.id=one; }
+
+# Node 0 is the only controller.
+configure_roles 3 1 0
+bootstrap=$(address_of 0)
+for node in 0 1 2; do
+  echo replica.high.watermark.checkpoint.interval.ms=200 >>"$work/cluster/$node/server.properties"
+  cluster restart "$node"
+done
+must "three brokers are ready" await 60 "$probe" ready 3 "$bootstrap"
+must "a topic is made" "$tools/skiff" topics --bootstrap-server "$bootstrap" --create --topic kept --replica-assignment 1:2 \
+  --config min.insync.replicas=1
+must "records are acknowledged" produce first 10
+
+restart_from_old_copy 30 produce second 20
+must "node 2 comes back" cluster restart 2 --wait
+must "both are in sync" await 30 has_isr '(1,2|2,1)'
+check "node 2 has refused to truncate" shows "leader 1 lacks offsets 10 to 29, which were committed" node_log 2
+same "consumers get all records" "$(seq -f first-%g 10; seq -f second-%g 20)" "$(consume)"
+prints_nothing "and none is set aside" find "$work/cluster" -name '*-stray'
+
+restart_from_old_copy 36 produce_three_kinds
+must "node 1 acknowledges more than it has lost" produce third 10
+must "node 2 comes back again" cluster restart 2 --wait
+must "and follows" await 30 has_isr '(1,2|2,1)'
+aside=$(find "$work/cluster/2/data" -name 'kept-0.*-stray')
+check "doctor names the command" shows "skiff set-aside restore" bash -c '"$0" doctor --bootstrap-server "$1"; true' "$tools/skiff" "$bootstrap"
+matches "print shows the records" "offset: 30 .*payload: plain-1.*payload: txn-2.*status 0" "$(set_aside print "$aside")"
+
+restore=(restore --bootstrap-server "$bootstrap")
+matches "a directory of a replica is refused" "skiff.set-aside: No such file.*status 1" "$(set_aside "${restore[@]}" "${aside%.*}")"
+matches "so is a topic that does not exist" "has no topic other.*Nothing was restored.*status 1" \
+  "$(set_aside "${restore[@]}" "$aside" --topic other)"
+cp -a "$aside" "$work/damaged"
+truncate -s -1 "$work"/damaged/*.log
+matches "and a copy that is cut short" "is damaged or cut short.*Nothing was restored.*status 1" "$(set_aside "${restore[@]}" "$work/damaged")"
+matches "restore appends them" "Restored 5 records to kept-0, from offset 40 on.*status 0" "$(set_aside "${restore[@]}" "$aside")"
+matches "a second run adds nothing" "Restored 0 records.*earlier run has restored 5.*status 0" "$(set_aside "${restore[@]}" "$aside")"
+same "consumers get both histories" "$(seq -f third-%g 10; seq -f plain-%g 3; seq -f txn-%g 2)" "$(consume | tail -n +31)"
+same "with keys and headers" "key kind=plain" "$(kcat -q -b "$bootstrap" -C -e -t kept -o 40 -c 1 -f '%k %h')"
+
+cp -a "$aside" "$work/open"
+rm "$work"/open/restored-to-*
+truncate -s -78 "$work"/open/*.log # the marker
+must "another topic is made" "$tools/admin" "$bootstrap" create other 1 1
+matches "a transaction without its marker is left out" "Restored 3 records to other-0.*Left out 2 of transactions that had not ended" \
+  "$(set_aside "${restore[@]}" "$work/open" --topic other)"

@@ -1,0 +1,126 @@
+/* K-KEPT and K-LOG (mistakes.h), by the bytes on all disks. */
+#include "tests/sim/cluster.h"
+
+#include "common/checked.h"
+
+#include <stdlib.h>
+
+enum fate { FATE_ACKED = 1, FATE_LOST = 2, FATE_UNKNOWN = 4 };
+enum copy { COPY_IN_LOG = 1, COPY_SET_ASIDE = 2, COPY_KNOWN = 4 /* on a disk that will not cut it off without a copy */ };
+
+struct disk_scan {
+    const struct workload *workload;
+    struct record_flags *copies;
+    int64_t known_ends[WORKLOAD_PARTITIONS_MAX]; /* high watermarks of the node's checkpoints; -1: none */
+    bool knows_all;
+};
+
+static uint8_t *flags_of(struct record_flags *flags, uint64_t value)
+{
+    ASSERT(record_partition(value) < WORKLOAD_PARTITIONS_MAX && record_client(value) < WORKLOAD_CLIENTS_MAX);
+    ASSERT(record_number(value) < MISTAKE_RECORDS_MAX);
+    return &flags->of[record_partition(value)][record_client(value)][record_number(value)];
+}
+
+void copies_on_acked(void *cluster, uint64_t value) { *flags_of(&((struct cluster *)cluster)->mistakes.fates, value) |= FATE_ACKED; }
+
+/* ---- reading the disks ---- */
+
+static bool path_ends_with(const char *path, const char *ending)
+{
+    return strlen(path) >= strlen(ending) && strcmp(path + strlen(path) - strlen(ending), ending) == 0;
+}
+
+/* A line is "topicT PARTITION OFFSET". */
+static void scan_checkpoint(void *context, const char *path, struct slice bytes)
+{
+    struct disk_scan *scan = context;
+    char text[1024] = "";
+    if (!path_ends_with(path, "/replication-offset-checkpoint") || bytes.n == 0) return;
+    ASSERT(bytes.n < sizeof text);
+    memcpy(text, bytes.p, bytes.n);
+    for (char *at = strstr(text, "topic"); at; at = strstr(at, "topic")) {
+        uint64_t topic = strtoull(at + strlen("topic"), &at, 10), index = strtoull(at, &at, 10);
+        int64_t offset = strtoll(at, &at, 10), *known = &scan->known_ends[scan->workload->topics[topic].first + index];
+        *known = *known < 0 ? offset : min_i64(*known, offset);
+    }
+}
+
+static void scan_batch(const struct disk_scan *scan, const struct record_batch *batch, enum copy kind)
+{
+    struct record_iterator it;
+    enum err err = record_iterator_init(&it, batch, 1 << 20);
+    ASSERT(err == ERR_OK);
+    for (struct record record; record_iterator_next(&it, &record);) {
+        uint64_t value = record_identity(&record);
+        bool is_known = scan->knows_all || kind == COPY_SET_ASIDE || record.offset < scan->known_ends[record_partition(value)];
+        *flags_of(scan->copies, value) |= (uint8_t)(kind | (is_known ? COPY_KNOWN : 0));
+    }
+    record_iterator_deinit(&it);
+}
+
+/* Directories that are being deleted or filled by a move do not count, nor does what follows a torn batch. */
+static void scan_segment(void *context, const char *path, struct slice bytes)
+{
+    struct record_batch batch;
+    if (!path_ends_with(path, ".log") || !strstr(path, "/topic") || strstr(path, "-delete/") || strstr(path, "-future/")) return;
+    while (record_batch_parse(bytes, &batch) == ERR_OK && record_batch_is_crc_valid(&batch)) {
+        scan_batch(context, &batch, strstr(path, "-stray/") ? COPY_SET_ASIDE : COPY_IN_LOG);
+        bytes = slice_make(bytes.p + record_batch_size(&batch), bytes.n - record_batch_size(&batch));
+    }
+}
+
+static void scan_disks(struct cluster *cluster, const struct cluster_node *victim, struct record_flags *copies)
+{
+    memset(copies, 0, sizeof *copies);
+    for (uint32_t i = cluster->workload.first_broker; i < cluster->node_count; i++) {
+        const struct cluster_node *node = &cluster->nodes[i];
+        struct disk_scan scan = {
+            .workload = &cluster->workload, .copies = copies, .knows_all = !victim || node == victim || cluster->mistakes.is_calm};
+        memset(scan.known_ends, -1, sizeof scan.known_ends);
+        if (!scan.knows_all) sim_disk_each_file(node->node, scan_checkpoint, &scan);
+        sim_disk_each_file(node->node, scan_segment, &scan);
+    }
+}
+
+/* ---- verdicts ---- */
+
+void copies_before_fault(struct cluster *cluster) { scan_disks(cluster, NULL, &cluster->mistakes.before); }
+
+void copies_after_fault(struct cluster *cluster, const struct cluster_node *victim)
+{
+    struct cluster_mistakes *mistakes = &cluster->mistakes;
+    uint8_t *fates = (uint8_t *)&mistakes->fates;
+    const uint8_t *before = (const uint8_t *)&mistakes->before, *after = (const uint8_t *)&mistakes->after;
+    scan_disks(cluster, victim, &mistakes->after);
+    for (size_t i = 0; i < sizeof mistakes->fates; i++)
+        if (before[i] && !(after[i] & COPY_KNOWN)) fates[i] |= after[i] ? FATE_UNKNOWN : FATE_LOST;
+}
+
+static void check_copies_of(struct cluster *cluster, uint64_t value, bool must_be_in_log)
+{
+    struct cluster_mistakes *mistakes = &cluster->mistakes;
+    uint8_t fate = *flags_of(&mistakes->fates, value), copies = *flags_of(&mistakes->after, value);
+    if (!(fate & FATE_ACKED) || (copies & COPY_IN_LOG)) return;
+    if (copies && !must_be_in_log)
+        mistakes->counts.saved++;
+    else if (fate & FATE_LOST)
+        mistakes->counts.lost++;
+    else if (fate & FATE_UNKNOWN)
+        mistakes->counts.unknown++;
+    else
+        verdict_fail(&cluster->verdict, copies ? "K-LOG" : "K-KEPT",
+                     "partition %u: record %u of client %u was acknowledged, outlasted the faults, and is %s", record_partition(value),
+                     record_number(value), record_client(value), copies ? "only set aside" : "on no disk");
+}
+
+void copies_check(struct cluster *cluster, bool must_be_in_log)
+{
+    struct mistake_counts *counts = &cluster->mistakes.counts;
+    counts->lost = counts->unknown = counts->saved = 0;
+    scan_disks(cluster, NULL, &cluster->mistakes.after);
+    for (uint32_t partition = 0; partition < cluster->workload.partition_count; partition++)
+        for (uint32_t client = 0; client < cluster->workload.client_count; client++)
+            for (uint32_t number = 0; number < MISTAKE_RECORDS_MAX; number++)
+                check_copies_of(cluster, record_value(client, partition, number), must_be_in_log);
+}

@@ -1,0 +1,244 @@
+/* The operator of mistakes.h: stops nodes, changes their files, starts them again, and does what their logs ask for. */
+#include "tests/sim/faults_internal.h"
+
+#include "broker/server/broker_node.h"
+
+#include <stdio.h>
+
+#define METADATA_DIRECTORY "/data/controller" /* it stands for a metadata.log.dir on another disk, which no mistake touches */
+#define SETTLE_US          (60L * SIM_SECOND)
+#define CHECKPOINTED_US    (1500L * SIM_MS) /* a fetch waits for 500 ms, and so does the checkpoint */
+#define PATIENCE_US        (3L * SIM_SECOND)
+
+void mistakes_draw(struct cluster *cluster)
+{
+    struct workload *workload = &cluster->workload;
+    struct prng *prng = &cluster->mistakes.prng;
+    *prng = sim_prng(cluster->sim, "mistakes");
+    cluster->mistakes.is_calm = prng_chance(prng, 1, 2);
+    cluster->is_flushed_later = cluster->checker.counts_memory = prng_chance(prng, 1, 3);
+    cluster->has_lost_disk = true; /* the other faults lose none */
+    workload->may_lose_records = true;
+    workload->on_any_ack = copies_on_acked;
+    workload->move_us = 0;
+    workload->records_max = MISTAKE_RECORDS_MAX / 2;
+    workload->think_us = prng_range(prng, 60, 200) * SIM_MS;
+    for (uint32_t t = 0; t < workload->topic_count; t++) {
+        struct workload_topic *topic = &workload->topics[t];
+        topic->is_unclean = true;
+        topic->is_compacted = false;
+        topic->retention_ms = 0;
+    }
+}
+
+static bool has_verdict(void *cluster) { return ((struct cluster *)cluster)->verdict.id != NULL; }
+
+static void pass_ms(struct cluster *cluster, int64_t least_ms, int64_t most_ms)
+{
+    (void)sim_wait(cluster->sim, has_verdict, cluster, prng_range(&cluster->mistakes.prng, least_ms, most_ms) * SIM_MS);
+}
+
+static bool is_at_rest(void *context)
+{
+    struct cluster *cluster = context;
+    return has_verdict(cluster) || (workload_is_quiet(&cluster->workload) && cluster_is_converged(cluster));
+}
+
+/* ---- stopping and starting ---- */
+
+static void shuffle_nodes(struct cluster *cluster, struct cluster_node *order[static WORKLOAD_NODES_MAX])
+{
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        uint64_t place = prng_below(&cluster->mistakes.prng, i + 1);
+        order[i] = order[place];
+        order[place] = &cluster->nodes[i];
+    }
+}
+
+static bool is_down(void *node) { return !sim_node_is_running(((struct cluster_node *)node)->node); }
+
+static void cut_power_of(struct cluster_node *node)
+{
+    struct cluster *cluster = node->cluster;
+    if (is_down(node)) return;
+    if (cluster->is_flushed_later) copies_before_fault(cluster);
+    faults_crash(node, SIM_CRASH_POWER);
+    if (!cluster->is_flushed_later) return;
+    copies_after_fault(cluster, NULL);
+    checker_on_lost_records(&cluster->checker, node->index);
+}
+
+static void take_down(struct cluster_node *node, enum mistake mistake)
+{
+    struct cluster *cluster = node->cluster;
+    uint64_t how = prng_below(&cluster->mistakes.prng, mistake == MISTAKE_OS_POWER ? 2 : 3);
+    node->is_held_down = true;
+    if (how == 0 && (mistake == MISTAKE_OS_POWER || !cluster->is_flushed_later)) cut_power_of(node);
+    if (how == 2 && !is_down(node) && !node->undo_pause_at) {
+        cluster_stop_node(node);
+        if (sim_wait(cluster->sim, is_down, node, PATIENCE_US)) pass_ms(cluster, 2L * TICK_MS, 2L * TICK_MS); /* the supervisor sees it */
+    }
+    faults_crash(node, SIM_CRASH_PROCESS);
+}
+
+/* Mostly all of them. Controllers without a broker often stay, and then see each broker go. */
+static void take_nodes_down(struct cluster *cluster, enum mistake mistake, const struct cluster_node *victim)
+{
+    struct prng *prng = &cluster->mistakes.prng;
+    struct cluster_node *order[WORKLOAD_NODES_MAX] = {0};
+    int64_t gap_ms = prng_chance(prng, 1, 2) ? 0 : 300;
+    shuffle_nodes(cluster, order);
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        if (order[i] != victim && prng_chance(prng, 1, cluster_is_broker(order[i]) ? 10 : 2)) continue;
+        take_down(order[i], mistake);
+        if (gap_ms) pass_ms(cluster, 0, gap_ms);
+    }
+}
+
+/* All are back within unclean.recovery.timeout.ms, unless K-LOG need not hold. */
+static void bring_nodes_up(struct cluster *cluster)
+{
+    struct prng *prng = &cluster->mistakes.prng;
+    struct cluster_node *order[WORKLOAD_NODES_MAX] = {0};
+    shuffle_nodes(cluster, order);
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        if (!order[i]->is_held_down) continue;
+        order[i]->is_held_down = false;
+        order[i]->restart_at = 0;
+        pass_ms(cluster, 0, !cluster->mistakes.is_calm && prng_chance(prng, 1, 6) ? 8000 : 600);
+    }
+}
+
+/* ---- the mistakes ---- */
+
+struct file_removal {
+    struct prng *prng;
+    uint64_t percent;
+    char directory[CLUSTER_PATH_MAX]; /* of the last segment that was seen */
+    bool is_oldest_removed;
+};
+
+/* The oldest segment of a log goes only with all the others: alone, its loss looks like retention's work (docs/DAMAGE.md). */
+static bool is_file_removed(void *context, const char *path)
+{
+    struct file_removal *removal = context;
+    const char *name = strrchr(path, '/');
+    bool is_removed = prng_chance(removal->prng, removal->percent, 100);
+    if (strstr(path, METADATA_DIRECTORY) == path) return false;
+    if (strlen(name) < strlen(".log") || strcmp(name + strlen(name) - strlen(".log"), ".log") != 0) return is_removed;
+    char directory[CLUSTER_PATH_MAX];
+    (void)snprintf(directory, sizeof directory, "%.*s", (int)(name - path), path);
+    if (strcmp(directory, removal->directory) != 0) removal->is_oldest_removed = is_removed;
+    memcpy(removal->directory, directory, sizeof directory);
+    return is_removed || removal->is_oldest_removed;
+}
+
+static void change_files(struct cluster_node *victim, enum mistake mistake)
+{
+    static const uint64_t percents[] = {10, 50, 90, 100};
+    struct cluster *cluster = victim->cluster;
+    struct file_removal removal = {.prng = &cluster->mistakes.prng};
+    removal.percent = percents[prng_below(removal.prng, sizeof percents / sizeof *percents)];
+    copies_before_fault(cluster);
+    if (mistake == MISTAKE_OLD_COPY)
+        sim_disk_put_back_beside(victim->node, METADATA_DIRECTORY);
+    else
+        sim_disk_remove_files(victim->node, is_file_removed, &removal);
+    copies_after_fault(cluster, victim);
+    checker_on_lost_records(&cluster->checker, victim->index);
+    victim->has_changed_files = cluster->checker.nodes[victim->index].has_rot = true;
+    victim->ended_by[0] = '\0';
+}
+
+/* ---- what the operator does afterwards ---- */
+
+/* Whether a partition has no leader though all brokers serve. */
+static bool awaits_election(struct cluster *cluster)
+{
+    const struct image *image = cluster_newest_image(cluster);
+    bool is_leaderless = false;
+    for (uint32_t i = cluster->workload.first_broker; i < cluster->node_count; i++)
+        if (!image || is_down(&cluster->nodes[i]) || !image_is_active(image, (int32_t)i)) return false;
+    for (uint32_t p = 0; p < cluster->workload.partition_count; p++) is_leaderless |= cluster->checker.partitions[p].leader == NO_LEADER;
+    return is_leaderless;
+}
+
+/* A node that does not start gets a new disk. */
+static void replace_disk(struct cluster_node *victim)
+{
+    struct cluster *cluster = victim->cluster;
+    faults_crash(victim, SIM_CRASH_PROCESS);
+    copies_before_fault(cluster);
+    sim_disk_wipe(victim->node);
+    copies_after_fault(cluster, victim);
+    checker_on_wipe(&cluster->checker, victim->index);
+    victim->has_changed_files = false;
+    cluster->mistakes.counts.replaced_disks++;
+}
+
+static bool is_whole_again(void *cluster) { return has_verdict(cluster) || cluster_is_converged(cluster); }
+
+/* With log.flush.policy=os no election needs the operator. */
+static bool attend_until_whole(struct cluster *cluster, struct cluster_node *victim)
+{
+    bool has_waited = false;
+    for (int64_t waited_us = 0; waited_us < SETTLE_US; waited_us += PATIENCE_US) {
+        if (sim_wait(cluster->sim, is_whole_again, cluster, PATIENCE_US)) return true;
+        cluster->injects = false;
+        if (victim->has_changed_files && victim->ended_by[0] && is_down(victim)) replace_disk(victim);
+        bool is_due = !cluster->is_flushed_later && awaits_election(cluster);
+        cluster->workload.wants_election = is_due && has_waited;
+        cluster->mistakes.counts.operator_elections += cluster->workload.wants_election;
+        has_waited = is_due;
+    }
+    return false;
+}
+
+/* Returns false if the cluster is not whole afterwards. */
+static bool make_mistake(struct cluster *cluster, enum mistake mistake)
+{
+    struct cluster_mistakes *mistakes = &cluster->mistakes;
+    struct workload *workload = &cluster->workload;
+    struct cluster_node *victim = &cluster->nodes[prng_range(&mistakes->prng, workload->first_broker, cluster->node_count - 1)];
+    cluster->injects = !mistakes->is_calm;
+    pass_ms(cluster, 100, 2000);
+    if (mistake == MISTAKE_OLD_COPY) {
+        sim_disk_keep_copy(victim->node);
+        pass_ms(cluster, 100, 3000);
+    }
+    if (mistakes->is_calm) {
+        workload->rests_until_us = INT64_MAX;
+        if (!sim_wait(cluster->sim, is_at_rest, cluster, SETTLE_US)) return false;
+        (void)sim_wait(cluster->sim, has_verdict, cluster, CHECKPOINTED_US);
+    }
+    take_nodes_down(cluster, mistake, victim);
+    if (mistake != MISTAKE_OS_POWER) change_files(victim, mistake);
+    mistakes->counts.made[mistake]++;
+    bring_nodes_up(cluster);
+    if (!attend_until_whole(cluster, victim)) return false;
+    if (mistakes->is_calm) copies_check(cluster, true);
+    victim->has_changed_files = false;
+    workload->rests_until_us = 0;
+    return true;
+}
+
+/* The checker of the quorum allows one new disk in a run. */
+void mistakes_run(struct cluster *cluster)
+{
+    struct prng *prng = &cluster->mistakes.prng;
+    for (int64_t left = prng_range(prng, 1, 2); left > 0 && !has_verdict(cluster) && !cluster->mistakes.counts.replaced_disks; left--) {
+        bool is_power = cluster->is_flushed_later && prng_chance(prng, 3, 4);
+        if (make_mistake(cluster, is_power ? MISTAKE_OS_POWER : (enum mistake)prng_below(prng, MISTAKE_OS_POWER))) continue;
+        char why[256];
+        cluster_explain(cluster, why, sizeof why);
+        verdict_fail(&cluster->verdict, "N-STUCK", "after the mistake: %s", why);
+    }
+    pass_ms(cluster, 300, 1000);
+}
+
+void mistakes_finish(struct cluster *cluster)
+{
+    copies_check(cluster, false);
+    cluster->mistakes.counts.refusals = sim_mark_count(cluster->sim, "a follower refused a truncation");
+    cluster->mistakes.counts.set_aside = sim_mark_count(cluster->sim, "a replica set records aside");
+}
