@@ -10,6 +10,8 @@
 
 #define STORE_KEY_MAX    160 /* with its NUL. Keys have only letters, digits, '-', '_', '.' and '/' */
 #define STORE_REASON_MAX 400
+#define STORE_VERSION_MAX 72
+#define STORE_VERSIONED_BYTES_MAX 4096 /* a larger object may have no version */
 
 /* Texts are copied. NULL: not set. */
 struct store_options {
@@ -26,6 +28,13 @@ enum store_verb {
     STORE_LIST,   /* the keys that begin with `key`, which ends with '/', in byte order */
 };
 
+/* A PUT whose condition does not hold fails with ERR_STALE. A store that has no conditional writes stores the object all the same. */
+enum store_condition {
+    STORE_ALWAYS,
+    STORE_IF_ABSENT,
+    STORE_IF_UNCHANGED, /* since the GET that gave `version`; as STORE_ALWAYS if that is empty */
+};
+
 /* Belongs to the caller, and must live until done() or store_cancel(). */
 struct store_call {
     /* In. */
@@ -37,6 +46,8 @@ struct store_call {
     int64_t position, size;    /* GET. ERR_CORRUPT: the object ends before */
     bool is_whole;             /* GET: the whole object instead. ERR_LIMIT: it has more than `size` bytes */
     char after[STORE_KEY_MAX]; /* LIST: only keys above this one */
+    enum store_condition condition;  /* PUT */
+    char version[STORE_VERSION_MAX]; /* PUT: for the condition. After a GET of a whole object: its version, or empty */
     /* Never comes from inside a call. The store has not tried again: that is up to the caller. */
     void (*done)(struct store_call *call, enum err err, int64_t now_us);
 

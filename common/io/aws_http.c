@@ -51,7 +51,7 @@ static void begin_aws_answer(struct aws_exchange *exchange, int64_t status)
     exchange->status = (long)status;
     exchange->length = exchange->range_first = exchange->range_total = exchange->date_s = -1;
     exchange->is_chunked = exchange->has_etag = false;
-    exchange->bucket_region[0] = exchange->crc32c[0] = 0;
+    exchange->bucket_region[0] = exchange->crc32c[0] = exchange->etag[0] = 0;
 }
 
 static void note_aws_header(struct aws_exchange *exchange, struct slice name, struct slice value)
@@ -70,6 +70,8 @@ static void note_aws_header(struct aws_exchange *exchange, struct slice name, st
         (void)snprintf(exchange->crc32c, sizeof exchange->crc32c, "%.*s", SLICE_ARG(value));
     } else if (is_same_word(name, "etag")) {
         exchange->has_etag = true;
+        if (value.n < sizeof exchange->etag) (void)snprintf(exchange->etag, sizeof exchange->etag, "%.*s", SLICE_ARG(value));
+        if (!aws_is_header_value(exchange->etag)) exchange->etag[0] = 0;
     } else if (is_same_word(name, "date")) {
         (void)snprintf(date, sizeof date, "%.*s", SLICE_ARG(value));
         exchange->date_s = libcurl()->curl_getdate(date, NULL);

@@ -12,7 +12,7 @@
 
 #define AWS_ARENA_BYTES ((size_t)16 << 20)
 #define AWS_TEXT_MAX    ((size_t)32 << 10) /* a token, or another value from a file, a variable or a server */
-#define AWS_HEADERS_MAX 8
+#define AWS_HEADERS_MAX 9
 
 /* ---- aws_text.c ---------------------------------------------------------------------------------------------------- */
 
@@ -84,6 +84,7 @@ struct aws_exchange {
     int64_t length, range_first, range_total, date_s;
     bool is_chunked, has_etag;
     char bucket_region[32];
+    char etag[STORE_VERSION_MAX]; /* with its quotes; also empty if it is too long */
     char crc32c[16];      /* x-amz-checksum-crc32c */
     struct writer answer; /* the caller frees it */
     enum err err;         /* of a callback */

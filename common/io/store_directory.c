@@ -6,6 +6,7 @@
  * says nothing about which objects exist. */
 #include "common/checked.h"
 #include "common/io/store_internal.h"
+#include "common/map.h"
 #include "common/str.h"
 #include "common/writer.h"
 
@@ -15,11 +16,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define DRAFT_PREFIX     ".put~" /* no key has a '~' */
+#define LOCK_NAME        ".lock~" /* conditional PUTs take turns by this file in the root */
 #define DRAFT_AGE_MAX_S  3600    /* a draft that nobody has written to for so long is left from a crash */
 #define SWEEP_EVERY_S    600
 #define COPY_BYTES       ((size_t)256 << 10)
@@ -201,6 +204,42 @@ static bool rename_draft(int root, const char *draft, const char *key)
     return false;
 }
 
+static void write_file_version(struct slice bytes, char version[static STORE_VERSION_MAX])
+{
+    (void)snprintf(version, STORE_VERSION_MAX, "%016" PRIx64, map_hash(0, bytes));
+}
+
+static enum err check_put_condition(const struct visit *visit)
+{
+    const struct store_call *call = &visit->task->call;
+    uint8_t bytes[STORE_VERSIONED_BYTES_MAX + 1];
+    char version[STORE_VERSION_MAX];
+    int fd = open_step_by_step(visit->root, call->key, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && !is_absent(errno)) return fail_with_errno(visit, "open");
+    if (fd < 0) return call->condition == STORE_IF_ABSENT ? ERR_OK : store_fail_condition(visit->task);
+    ssize_t got = read(fd, bytes, sizeof bytes);
+    close_keeping_errno(fd);
+    if (got < 0) return fail_with_errno(visit, "read");
+    write_file_version(slice_make(bytes, (size_t)got), version);
+    return call->condition == STORE_IF_UNCHANGED && strcmp(version, call->version) == 0 ? ERR_OK : store_fail_condition(visit->task);
+}
+
+static enum err publish_draft(const struct visit *visit, const char *draft)
+{
+    return rename_draft(visit->root, draft, visit->task->call.key) ? ERR_OK : fail_with_errno(visit, "create");
+}
+
+/* On a file system without locks, two writers can both pass the check. Nobody waits for the lock, since its holder may be stopped. */
+static enum err publish_draft_on_condition(const struct visit *visit, const char *draft)
+{
+    int lock = openat(visit->root, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+    bool is_contended = lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    enum err err = is_contended ? store_fail_condition(visit->task) : check_put_condition(visit);
+    if (!err) err = publish_draft(visit, draft);
+    if (lock >= 0) close(lock);
+    return err;
+}
+
 static enum err put_file(const struct visit *visit)
 {
     const char *key = visit->task->call.key;
@@ -213,7 +252,7 @@ static enum err put_file(const struct visit *visit)
     sweep_old_drafts(visit, draft);
     enum err err = fill_draft(visit, draft);
     if (close(draft) != 0 && !err) err = fail_with_errno(visit, "write");
-    if (!err && !rename_draft(visit->root, name, key)) err = fail_with_errno(visit, "create");
+    if (!err) err = visit->task->call.condition == STORE_ALWAYS ? publish_draft(visit, name) : publish_draft_on_condition(visit, name);
     if (!err) return flush_parents(visit->root, key) ? ERR_OK : fail_with_errno(visit, "flush the directories of");
     (void)unlinkat(visit->root, name, 0);
     remove_empty_parents(visit->root, key);
@@ -261,6 +300,7 @@ static enum err read_object_file(const struct visit *visit, int fd)
     enum err err = ERR_OK;
     while (!err && call->bytes->size < (size_t)call->size) err = read_next_blocks(visit, fd, env_first_block(window));
     buf_unref(window);
+    if (!err && call->is_whole && call->size <= STORE_VERSIONED_BYTES_MAX) write_file_version(buf_slice(call->bytes), call->version);
     return err;
 }
 

@@ -44,5 +44,6 @@ void store_append_received(struct store_call *call, struct slice bytes);
 /* The two ways in which a GET does not fit an object. */
 enum err store_fail_short(struct store_task *task);
 enum err store_fail_large(struct store_task *task);
+enum err store_fail_condition(struct store_task *task);
 
 #endif

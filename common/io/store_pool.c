@@ -170,6 +170,7 @@ static void finish_store_job(struct lane_job *base, bool tells)
     part_from_caller(job);
     if (job->stage == STORE_JOB_IS_BACK) job->queue->has_moved = true;
     if (!err) call->crc = result->crc;
+    if (!err) memcpy(call->version, result->version, sizeof call->version);
     call->has_more = !err && result->has_more;
     if (err) {
         memcpy(call->reason, result->reason, sizeof call->reason);

@@ -1,29 +1,18 @@
-/* A store in a bucket of S3: PutObject, GetObject, DeleteObject and ListObjectsV2.
+/* A store in a bucket of S3: GetObject, DeleteObject and ListObjectsV2. s3_put.c has PutObject.
  *
  * Callers delete and restore by what they hear here. So "no such object", "too short" and "no more keys" are said only if S3 has said
  * exactly that. Any other answer, such as a proxy's 404 or a body that was cut, is an error of another kind. */
-#include "common/base64.h"
 #include "common/checked.h"
-#include "common/crypto/crypto.h"
-#include "common/io/aws_internal.h"
+#include "common/io/s3_store_internal.h"
 
 #include <inttypes.h>
 
 #define SMALL_ANSWER_MAX ((size_t)16 << 10)
 #define LIST_ANSWER_MAX  ((size_t)8 << 20) /* 1,000 keys of 1,024 bytes, each of them escaped */
-#define MD5_PIECE_BYTES  ((size_t)256 << 10)
 #define EMPTY_PAGES_MAX  1000
 #define FIRST_ROOM_MAX   ((int64_t)64 << 20) /* more only for bytes that have come */
 
-struct s3_store {
-    struct store_backend backend;
-    struct arena arena; /* of `place` */
-    struct s3_place place;
-    struct aws_keyring *keyring;
-    _Atomic bool ignores_crc; /* it has confirmed an object without its checksum */
-};
-
-static enum err fail_odd_answer(const struct s3_request *request, const char *what)
+enum err fail_odd_answer(const struct s3_request *request, const char *what)
 {
     return store_fail(request->exchange.reason, ERR_IO, "%s does not answer as S3 does: %s (s3://%s/%s%s)", request->place->host, what,
                       request->place->bucket, request->place->prefix, request->exchange.task->call.key);
@@ -39,59 +28,6 @@ static enum err delete_s3_object(struct s3_request *request)
     request->exchange.method = "DELETE";
     enum err err = s3_send(request);
     return is_key_missing(request) ? ERR_OK : err;
-}
-
-/* ---- PUT ----------------------------------------------------------------------------------------------------------- */
-
-struct body_reading {
-    struct store_task *task;
-    struct buf *piece;
-    enum err err;
-};
-
-static struct slice next_body_piece(void *context)
-{
-    struct body_reading *reading = context;
-    reading->err = store_read_body(reading->task, reading->piece->data, MD5_PIECE_BYTES, &reading->piece->size);
-    return reading->err ? SLICE_NULL : buf_slice(reading->piece);
-}
-
-static void rewind_body(struct store_task *task)
-{
-    task->body_read = 0;
-    task->body_crc = 0;
-}
-
-static enum err add_md5_header(struct s3_request *request)
-{
-    struct body_reading reading = {request->exchange.task, buf_create(MD5_PIECE_BYTES), ERR_OK};
-    rewind_body(reading.task);
-    struct digest md5 = crypto_md5_of_pieces(next_body_piece, &reading);
-    rewind_body(reading.task);
-    buf_unref(reading.piece);
-    if (reading.err) return reading.err;
-    if (md5.size == 0) return fail_odd_answer(request, "it ignores x-amz-checksum-crc32c, and this OpenSSL forbids MD5");
-    aws_add_header(&request->exchange, "content-md5", (const char *)base64_encode(&request->arena, BASE64_PADDED, digest_slice(&md5)).p);
-    return ERR_OK;
-}
-
-/* Many stores take the header with the CRC without checking it. A store that checks it repeats it in its answer. The others get
- * Content-MD5, which costs a second pass over the body. *is_checked false: the store has the object, but perhaps damaged. */
-static enum err put_s3_object(struct s3_request *request, bool uses_md5, bool *is_checked)
-{
-    const struct store_task *task = request->exchange.task;
-    uint8_t bytes[sizeof task->call.crc];
-    big_endian_store(bytes, task->call.crc, sizeof bytes);
-    const char *crc = (const char *)base64_encode(&request->arena, BASE64_PADDED, slice_make(bytes, sizeof bytes)).p;
-    request->exchange.method = "PUT";
-    aws_add_header(&request->exchange, "content-type", "application/octet-stream");
-    if (!uses_md5) aws_add_header(&request->exchange, "x-amz-checksum-crc32c", crc);
-    enum err err = uses_md5 ? add_md5_header(request) : ERR_OK;
-    if (!err) err = s3_send(request);
-    if (err) return err;
-    if (task->body_read < task->call.body.length) return fail_odd_answer(request, "it confirms an object that it has not got yet");
-    *is_checked = uses_md5 || strcmp(request->exchange.crc32c, crc) == 0;
-    return request->exchange.has_etag ? ERR_OK : fail_odd_answer(request, "it does not confirm the object");
 }
 
 /* ---- GET ----------------------------------------------------------------------------------------------------------- */
@@ -152,6 +88,7 @@ static enum err get_s3_object(struct s3_request *request)
         return store_fail(call->reason, ERR_NOT_FOUND, "there is no object s3://%s/%s", request->place->bucket, request->key);
     if (exchange->status == 416 && !call->is_whole) return store_fail_short(exchange->task);
     if (!err) err = check_object_headers(request);
+    if (!err && call->is_whole) memcpy(call->version, exchange->etag, sizeof call->version);
     if (err || call->is_whole || call->bytes->size == (size_t)call->size) return err;
     return store_fail(call->reason, ERR_RESET, "%s has sent %zu of %" PRId64 " bytes of %s", request->place->host, call->bytes->size,
                       call->size, request->key);
@@ -214,7 +151,7 @@ static enum err list_s3_page(struct s3_request *request, char **token, struct wr
 
 /* ---- the backend --------------------------------------------------------------------------------------------------- */
 
-static void begin_s3_request(struct s3_request *request, struct s3_store *store, struct store_task *task, void **session)
+void begin_s3_request(struct s3_request *request, struct s3_store *store, struct store_task *task, void **session)
 {
     *request = (struct s3_request){.place = &store->place, .keyring = store->keyring, .session = session, .query = "", .code = ""};
     request->exchange = (struct aws_exchange){.method = "GET", .task = task, .answer_max = SMALL_ANSWER_MAX, .reason = task->call.reason};
@@ -222,7 +159,7 @@ static void begin_s3_request(struct s3_request *request, struct s3_store *store,
     request->key = AWS_FORMAT(&request->arena, "%s%s", store->place.prefix, task->call.key);
 }
 
-static void end_s3_request(struct s3_request *request)
+void end_s3_request(struct s3_request *request)
 {
     writer_deinit(&request->exchange.answer);
     arena_deinit(&request->arena);
@@ -251,19 +188,6 @@ static enum err list_s3_objects(struct s3_store *store, struct store_task *task,
     return err;
 }
 
-static enum err put_checked_object(struct s3_store *store, struct store_task *task, void **session)
-{
-    for (;;) {
-        struct s3_request request;
-        bool is_checked = false;
-        begin_s3_request(&request, store, task, session);
-        enum err err = put_s3_object(&request, store->ignores_crc, &is_checked);
-        end_s3_request(&request);
-        if (err || is_checked) return err;
-        store->ignores_crc = true;
-    }
-}
-
 static enum err run_in_s3(struct store_backend *backend, struct store_task *task, void **session)
 {
     struct s3_store *store = CONTAINER_OF(backend, struct s3_store, backend);
@@ -271,7 +195,7 @@ static enum err run_in_s3(struct store_backend *backend, struct store_task *task
     struct s3_request request;
     enum err err = ERR_OK;
     if (call->verb == STORE_LIST) return list_s3_objects(store, task, session);
-    if (call->verb == STORE_PUT) return put_checked_object(store, task, session);
+    if (call->verb == STORE_PUT) return put_s3_object(store, task, session);
     begin_s3_request(&request, store, task, session);
     if (call->verb == STORE_DELETE)
         err = delete_s3_object(&request);

@@ -50,6 +50,8 @@ enum err store_check_call(struct store_call *call)
     if (call->verb == STORE_LIST ? !is_key_prefix(key) : !store_is_key(key))
         return store_fail(call->reason, ERR_INVALID, "'%s' is not a valid key", call->key);
     if (call->verb == STORE_GET && call->is_whole) call->position = 0;
+    if (call->verb == STORE_GET) call->version[0] = 0;
+    if (call->condition == STORE_IF_UNCHANGED && !call->version[0]) call->condition = STORE_ALWAYS;
     if (call->verb == STORE_GET && (call->position < 0 || call->size < 0 || !checked_add_i64(call->position, call->size, &end)))
         return store_fail(call->reason, ERR_INVALID, "%s: no object has %" PRId64 " bytes at %" PRId64, call->key, call->size,
                           call->position);
@@ -110,4 +112,9 @@ enum err store_fail_short(struct store_task *task)
 enum err store_fail_large(struct store_task *task)
 {
     return store_fail(task->call.reason, ERR_LIMIT, "%s has more than %" PRId64 " bytes", task->call.key, task->call.size);
+}
+
+enum err store_fail_condition(struct store_task *task)
+{
+    return store_fail(task->call.reason, ERR_STALE, "%s was not stored: somebody else has written it meanwhile", task->call.key);
 }

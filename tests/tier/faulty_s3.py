@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A small S3 server on loopback that fails as S3 does, when it is told to.
 
-    faulty_s3.py FOLDER [--bucket NAME] [--key ID:SECRET] [--tls PEM] [--port PORT] [--no-crc]
+    faulty_s3.py FOLDER [--bucket NAME] [--key ID:SECRET] [--tls PEM] [--port PORT] [--no-crc] [--no-md5]
 
 Prints its endpoint (http://127.0.0.1:PORT) and serves until it is ended. It has one bucket, `skiff` unless named, whose objects are the
 files FOLDER/KEY: file://FOLDER is the same store. With --key it checks signatures; without, any key will do. A node needs
@@ -215,9 +215,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def answer(self, status, body=b"", headers=()):
         self.wfile.write(body[:self.begin_answer(status, len(body), dict(headers))])
 
+    def check_condition(self, path):
+        version, wants_none = self.headers.get("If-Match"), self.headers.get("If-None-Match") == "*"
+        if not (version or wants_none) or self.server.conditions == "ignored":
+            return
+        if self.server.conditions == "refused":
+            raise Refusal(501, "NotImplemented")
+        if not os.path.exists(path):
+            if version:
+                raise Refusal(404, "NoSuchKey", "There is no such key.")
+            return
+        with open(path, "rb") as file:
+            if version != self.server.etag(hashlib.md5(file.read())) or self.server.conditions == "never match":
+                raise Refusal(412, "PreconditionFailed")
+
     def serve_put(self, path, fault):
         expected, crc = self.server.checks_crc and self.headers.get("x-amz-checksum-crc32c"), Crc32c()
-        expected_md5, md5 = self.headers.get("content-md5"), hashlib.md5()
+        expected_md5, md5 = self.server.checks_md5 and self.headers.get("content-md5"), hashlib.md5()
         with tempfile.NamedTemporaryFile(prefix=DRAFT, dir=self.server.folder, delete=False) as draft:
             try:
                 for piece in self.pieces():
@@ -225,8 +239,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
                     draft.write(piece)
                     if expected:
                         crc.update(piece)
-                    if expected_md5:
-                        md5.update(piece)
+                    md5.update(piece)
                 if expected_md5 and base64.b64encode(md5.digest()).decode() != expected_md5:
                     raise Refusal(400, "BadDigest", "The body does not have its MD5.")
                 if expected and crc.text() != expected:
@@ -235,13 +248,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 if self.mode == "late":
                     self.hang(fault)
                 with self.server.lock:
+                    self.check_condition(path)
                     os.makedirs(os.path.dirname(path), exist_ok=True)
                     os.rename(draft.name, path)
             finally:
                 with contextlib.suppress(FileNotFoundError):
                     os.unlink(draft.name)
         echo = {"x-amz-checksum-crc32c": expected} if expected else {}
-        self.answer(200, headers={"ETag": f'"{random.getrandbits(128):032x}"', **echo})
+        self.answer(200, headers={"ETag": self.server.etag(md5), **echo})
 
     def serve_get(self, path, _):
         try:
@@ -255,6 +269,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             if wanted and first >= total:
                 raise Refusal(416, "InvalidRange")
             status, headers = (206, {"Content-Range": f"bytes {first}-{end - 1}/{total}"}) if wanted else (200, {})
+            if total <= PIECE:
+                headers["ETag"] = self.server.etag(hashlib.md5(file.read()))
             size = self.begin_answer(status, end - first, headers)
             for at in range(0, size, PIECE):
                 data = os.pread(file.fileno(), min(PIECE, size - at), first + at)
@@ -285,13 +301,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Server(http.server.ThreadingHTTPServer):
-    """A test that imports this may change `keys` (id: (secret, token)), `region`, `clock_ahead_s`, `page_keys` and `checks_crc`."""
+    """A test that imports this may change `keys` (id: (secret, token)), `region`, `clock_ahead_s`, `page_keys`, `checks_crc`,
+    `checks_md5`, `encrypts` (no ETag is an MD5) and `conditions` (of PUTs: "obeyed", "ignored", "refused" or "never match")."""
     request_queue_size = 256
 
     def __init__(self, folder, bucket="skiff", tls=None, port=0):
         super().__init__(("127.0.0.1", port), Handler)
         self.folder, self.bucket = os.path.abspath(folder), bucket
         self.keys, self.region, self.clock_ahead_s, self.page_keys, self.checks_crc = {}, "us-east-1", 0, 1000, True
+        self.checks_md5, self.encrypts, self.conditions = True, False, "obeyed"
         self.lock, self.faults, self.healed = threading.RLock(), [], threading.Event()
         self.counts = dict.fromkeys(("PUT", "GET", "DELETE", "LIST", "connections", "hanging") + MODES, 0)
         self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
@@ -304,6 +322,9 @@ class Server(http.server.ThreadingHTTPServer):
     def handle_error(self, request, client_address):
         if not isinstance(sys.exc_info()[1], (ConnectionError, ssl.SSLError)):
             super().handle_error(request, client_address)
+
+    def etag(self, md5):
+        return f'"{md5.hexdigest()[::-1] if self.encrypts else md5.hexdigest()}"'
 
     def count(self, name, step=1):
         with self.lock:
@@ -349,9 +370,10 @@ def main():
     parser.add_argument("--tls", help="a file with the key and the certificate")
     parser.add_argument("--port", type=int, default=0)
     parser.add_argument("--no-crc", action="store_true", help="ignore the CRC of PUTs, as many stores do; it is faster, too")
+    parser.add_argument("--no-md5", action="store_true", help="ignore Content-MD5")
     options = parser.parse_args()
     server = Server(options.folder, options.bucket, options.tls, options.port)
-    server.checks_crc = not options.no_crc
+    server.checks_crc, server.checks_md5 = not options.no_crc, not options.no_md5
     if options.key:
         key_id, _, secret = options.key.partition(":")
         server.keys[key_id] = (secret, None)

@@ -3,6 +3,7 @@
  *   store-call URL [endpoint=URL] [region=NAME] [key=ID] [secret=SECRET] [threads=N]
  *
  *   put KEY TEXT     get KEY [POSITION SIZE]     delete KEY     list PREFIX [AFTER]     (`more` ends a list that goes on)
+ *   create KEY TEXT     replace KEY TEXT     a put if there is no such object, or if it is as the last get has found it
  *   upload KEY FILE [CRC]    download KEY SIZE PIECE-SIZE       the CRC in place of the bytes
  *   &put ...         begins any call in the background queue, and does not wait for it
  *   cancel           all of those
@@ -22,6 +23,7 @@ struct driver {
     struct store_options options;
     struct rig_call background[BACKGROUND_MAX];
     size_t background_count;
+    char version[STORE_VERSION_MAX]; /* from the last get */
 };
 
 static const char *const ERR_NAMES[] = {
@@ -54,7 +56,9 @@ static uint32_t crc_of_file(struct env *env, struct env_piece whole)
 static struct store_call parse_call(struct env *env, const char *verb, const char *first, const char *second)
 {
     struct store_call call = {.verb = STORE_PUT};
-    if (strcmp(verb, "put") == 0) {
+    if (strcmp(verb, "create") == 0) call.condition = STORE_IF_ABSENT;
+    if (strcmp(verb, "replace") == 0) call.condition = STORE_IF_UNCHANGED;
+    if (strcmp(verb, "put") == 0 || call.condition != STORE_ALWAYS) {
         call.body = env_piece_buf(buf_copy(slice_str(first)));
         call.crc = crc32c(slice_str(first));
     } else if (strcmp(verb, "upload") == 0) {
@@ -90,10 +94,12 @@ static void run_call(struct driver *driver, const char *const *words)
     struct rig_call awaited, *made = is_awaited ? &awaited : &driver->background[driver->background_count++];
     struct store_call call = parse_call(driver->rig.env, words[0] + !is_awaited, words[2], words[3]);
     call.is_awaited = is_awaited;
+    memcpy(call.version, driver->version, sizeof call.version);
     rig_begin(&driver->rig, made, words[1], call);
     buf_unref(call.body.buf);
     env_file_unref(call.body.file);
     if (is_awaited) (void)rig_await(made);
+    if (is_awaited && call.verb == STORE_GET) memcpy(driver->version, made->call.version, sizeof driver->version);
     if (is_awaited)
         print_answer(made);
     else

@@ -277,6 +277,33 @@ START_TEST(a_cancelled_call_is_never_answered)
 }
 END_TEST
 
+static enum err put_on_condition(const char *text, struct store_call call)
+{
+    struct rig_call put;
+    struct buf *body = buf_copy(slice_str(text));
+    call.verb = STORE_PUT;
+    call.body = env_piece_buf(body);
+    call.crc = crc32c(buf_slice(body));
+    enum err err = rig_run(&rig, &put, own("k"), call);
+    buf_unref(body);
+    return err;
+}
+
+START_TEST(a_conditional_put_replaces_only_what_was_read)
+{
+    struct rig_call get;
+    struct store_call absent = {.condition = STORE_IF_ABSENT}, unchanged = {.condition = STORE_IF_UNCHANGED};
+    ck_assert_int_eq(put_on_condition("first", absent), ERR_OK);
+    ck_assert_int_eq(put_on_condition("other", absent), ERR_STALE);
+    ck_assert_int_eq(rig_run(&rig, &get, own("k"), (struct store_call){.verb = STORE_GET, .is_whole = true, .size = 9}), ERR_OK);
+    buf_unref(get.call.bytes);
+    memcpy(unchanged.version, get.call.version, sizeof unchanged.version);
+    ck_assert_int_eq(put_on_condition("second", unchanged), ERR_OK);
+    ck_assert_int_eq(put_on_condition("other", unchanged), ERR_STALE);
+    expect_object("k", "second");
+}
+END_TEST
+
 START_TEST(a_loop_that_ends_drops_its_calls)
 {
     struct rig_call calls[8];
@@ -292,6 +319,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(an_object_is_stored_replaced_and_deleted),
+        TEST(a_conditional_put_replaces_only_what_was_read),
         TEST(a_get_gives_exactly_its_range_or_fails),
         TEST(a_range_may_begin_and_end_anywhere_in_a_block),
         TEST(a_get_uses_the_buffer_of_the_caller_if_it_fits),

@@ -161,6 +161,32 @@ def test_a_store_that_ignores_the_crc_keeps_no_damaged_upload(kit):
     store.expect("get other", "NOT_FOUND")
 
 
+def test_a_store_that_checks_nothing_gets_no_damaged_upload_past_us(kit):
+    s3 = kit.s3()
+    s3.checks_crc = s3.checks_md5 = False
+    store = kit.store_at(s3.endpoint)
+    store.expect("put first x")
+    for s3.encrypts, reads in ((False, 0), (True, 1)):
+        before = s3.counts["GET"]
+        store.expect("put whole 0123456789")
+        assert s3.counts["GET"] - before == reads  # an ETag that is the MD5 saves the reading
+        s3.fail(mode="wrong_bytes", verbs="PUT", count=1)
+        store.expect(f"create once{reads} 0123456789")
+        store.expect(f"get once{reads}", "OK 0123456789$")
+        s3.fail(mode="wrong_bytes", verbs="PUT")
+        store.expect("put always 0123456789", "CORRUPT .*other bytes")
+        s3.heal()
+
+
+def test_a_store_without_conditional_writes_gets_plain_ones(kit):
+    s3 = kit.s3()
+    for number, s3.conditions in enumerate(("ignored", "refused", "never match")):
+        store = kit.store_at(s3.endpoint)
+        for call in (f"create k{number} old", f"get k{number}", f"replace k{number} new"):
+            store.expect(call)
+        store.expect(f"get k{number}", "OK new$")
+
+
 def test_a_refusal_says_what_to_do(kit):
     s3 = kit.s3()
     other = kit.store_at(s3.endpoint, url="s3://other")
