@@ -148,7 +148,8 @@ static void print_recovery_report(const struct recover_run *run)
     (void)printf("Lost: whatever the quorum decided after that entry: topics, settings, which replicas are in sync. If the cluster\n"
                  "  went on without this node, the records of that time can be lost, too. Compare --dry-run on all surviving\n"
                  "  nodes, brokers included, and recover the one with the highest term and, within it, the highest entry.\n"
-                 "  Tiered topics keep what the object store has, and need it to get a leader.\n\n"
+                 "  Tiered topics keep what the object store has, and need it to get a leader. This cluster takes the store\n"
+                 "  over once the lost one has left it alone for half a minute.\n\n"
                  "Taken for lost (--lost):");
     for (uint32_t i = 0; i < run->lost_count; i++) (void)printf("%s node %d", i ? "," : "", run->lost[i]);
     (void)printf("%s.\n", run->lost_count ? "" : " no node");

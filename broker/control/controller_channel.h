@@ -146,6 +146,7 @@ struct alter_tier {
     int64_t prior_sequence;
     struct image_tier wanted;
     bool is_topic_cleared; /* in place of all that: the store has nothing of the deleted topic in wanted.key */
+    struct image_store_owner owner; /* in place of all that, unless its sequence is 0 */
 };
 /* Sends the item once, as it is when it leaves. There is no answer: the caller repeats it until the metadata shows the change. */
 void controller_channel_alter_tier(struct controller_channel *channel, struct alter_tier *item);

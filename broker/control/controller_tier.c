@@ -1,6 +1,7 @@
 /* Changes of tiered storage on their way to the controller. See controller_channel.h. */
 #include "broker/control/controller_internal.h"
 #include "common/mem.h"
+#include "controller/metadata/store_owner.h"
 #include "controller/metadata/tier_control.h"
 
 #define TIER_CHANGES_PER_REQUEST 1000
@@ -23,10 +24,16 @@ struct packed_tier_changes {
     Skiff__TierChange changes[TIER_CHANGES_PER_REQUEST], *pointers[TIER_CHANGES_PER_REQUEST];
     Skiff__TierRecord records[TIER_CHANGES_PER_REQUEST];
     ProtobufCBinaryData cleared[TIER_CHANGES_PER_REQUEST];
+    Skiff__StoreOwnerRecord owner;
 };
 
 static void pack_tier_change(struct alter_tier *item, struct packed_tier_changes *packed, Skiff__AlterTierRequest *request)
 {
+    if (item->owner.sequence > 0) {
+        packed->owner = store_owner_to_record(&item->owner);
+        request->store_owner = &packed->owner;
+        return;
+    }
     if (item->is_topic_cleared) {
         packed->cleared[request->n_cleared_topics++] = pb_uuid_data(&item->wanted.key.topic_id);
         return;

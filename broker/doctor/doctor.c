@@ -97,6 +97,7 @@ static struct exam take_exam(const struct cli_command *command, struct bootstrap
     }
     struct progress *progress = progress_begin("asking the brokers");
     exam_addresses(&exam, bootstrap->addresses);
+    exam_store(&exam);
     exam_cluster(&exam);
     progress_end(progress);
     return exam;

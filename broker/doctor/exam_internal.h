@@ -4,6 +4,7 @@
 #define SKIFF_BROKER_DOCTOR_EXAM_INTERNAL_H
 
 #include "broker/client/client.h"
+#include "proto/store_access.h"
 
 #define EXAM_NO_NODE         (-1)
 #define EXAM_TEXT(exam, ...) ((const char *)arena_printf(client_arena((exam)->client), __VA_ARGS__).p)
@@ -23,6 +24,13 @@ struct finding {
     const char *text, *cure;
 };
 
+/* What a broker says about its object store. */
+struct store_report {
+    struct store_report *next;
+    int32_t node;
+    enum store_access access;
+};
+
 struct exam {
     struct client *client;
     struct finding *first, *last;
@@ -31,6 +39,7 @@ struct exam {
     size_t reached_count, partition_count;
     struct slice version; /* of the first node that has told one */
     int32_t version_node;
+    struct store_report *store_reports;
 };
 
 /* `cure` is NULL with FINDING_OK. */
@@ -40,6 +49,9 @@ void exam_add(struct exam *exam, enum finding_level level, const char *check, in
 void exam_addresses(struct exam *exam, const char *bootstrap);
 /* Version, clock, open files and disks. */
 void exam_machine(struct exam *exam, const struct client_node *node);
+/* Keeps a broker's report for exam_store(), which checks that all see one object store, and that it is this cluster's. */
+void exam_note_store(struct exam *exam, int32_t node, int32_t access);
+void exam_store(struct exam *exam);
 /* Nodes that are down, the controller, and the partitions. */
 void exam_cluster(struct exam *exam);
 

@@ -134,4 +134,5 @@ void exam_machine(struct exam *exam, const struct client_node *node)
     if (facts->skiff_open_files > 0) examine_open_files(exam, node->id, facts->skiff_open_files, facts->skiff_open_files_max);
     examine_disks(exam, node->id, facts);
     examine_records(exam, node->id, facts);
+    exam_note_store(exam, node->id, facts->skiff_store_access);
 }

@@ -23,6 +23,7 @@
 #include "broker/settings/topic_settings.h"
 #include "common/store.h"
 #include "controller/metadata/delta.h"
+#include "proto/store_access.h"
 
 struct replica_manager;
 
@@ -416,6 +417,7 @@ struct replica_activity {
     uint32_t damaged_replicas;
     int32_t set_aside_logs;
     int32_t store_failing_s; /* for how long calls to the object store have kept failing */
+    enum store_access store_access;
 };
 struct replica_activity replica_manager_activity(const struct replica_manager *manager);
 /* idle: replicas that do not yet have the role that metadata gives them. offline: replicas in failed log directories. */

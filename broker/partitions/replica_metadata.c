@@ -196,6 +196,7 @@ void replica_manager_apply(struct replica_manager *m, const struct image_delta *
 {
     if (!is_started(m) || m->is_closing) return;
     settings_cache_clear(m->settings);
+    tiers_on_metadata(m->tiers);
     for (uint32_t i = 0; i < delta->topics_removed.count; i++) apply_removed_topic(m, delta->topics_removed.items[i]);
     for (uint32_t i = 0; i < delta->topics_configured.count; i++) apply_topic_config(m, delta->topics_configured.items[i]);
     /* Before the partitions: if min.insync.replicas is raised while an ISR shrinks, the new minimum must already count. */
@@ -220,6 +221,7 @@ void replica_manager_apply_all(struct replica_manager *m)
 {
     if (!is_started(m) || m->is_closing) return;
     settings_cache_clear(m->settings);
+    tiers_on_metadata(m->tiers);
     take_rates(m);
     take_cordons(m);
     cleaner_configure(m->cleaner);

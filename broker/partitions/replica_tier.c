@@ -1,6 +1,7 @@
 /* What every replica knows of the store, and reads from it. See replica_tier.h. */
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/tier_internal.h"
+#include "broker/partitions/tier_owner_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
@@ -288,11 +289,13 @@ enum err tiers_open(struct tiers *tiers, char reason[static REPLICA_REASON_MAX])
     const struct tier_options *options = &m->options.tier;
     char why[STORE_REASON_MAX] = "";
     if (!options->store.url) return ERR_OK;
-    tiers->store = store_open(m->env, &options->store, why);
-    if (!tiers->store) {
+    struct store *store = store_open(m->env, &options->store, why);
+    if (!store) {
         (void)snprintf(reason, REPLICA_REASON_MAX, "the object store of remote.log.storage.url cannot be used: %s", why);
         return ERR_INVALID;
     }
+    tiers->owner = tier_owner_create(tiers, store);
+    tiers->store = tier_owner_store(tiers->owner);
     struct tier_cache_options cache = {.store = tiers->store,
                                        .bytes_max = options->cache_bytes / m->options.share.count,
                                        .loads_max = options->store.awaited_max,
@@ -317,6 +320,16 @@ void tiers_configure(struct tiers *tiers)
     tier_cache_set_rate(tiers->cache, tier_rate_of(m, CONFIG_REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND, m->options.tier.fetch_rate));
 }
 
+void tiers_on_metadata(struct tiers *tiers)
+{
+    if (tiers->owner) tier_owner_on_metadata(tiers->owner);
+}
+
+enum store_access tiers_store_access(const struct tiers *tiers)
+{
+    return tiers->owner && tiers->manager->options.share.index == 0 ? tier_owner_access(tiers->owner) : STORE_ACCESS_NONE;
+}
+
 void tiers_measure(const struct tiers *tiers, struct metrics *metrics)
 {
     int64_t stored_bytes = 0, lag_bytes = 0;
@@ -339,6 +352,7 @@ void tiers_stop(struct tiers *tiers)
 {
     tier_reaper_destroy(tiers->reaper);
     tiers->reaper = NULL;
+    if (tiers->owner) tier_owner_stop(tiers->owner);
 }
 
 void tiers_destroy(struct tiers *tiers)
@@ -346,6 +360,6 @@ void tiers_destroy(struct tiers *tiers)
     ASSERT(list_is_empty(&tiers->replicas));
     tiers_stop(tiers);
     tier_cache_destroy(tiers->cache);
-    store_close(tiers->store);
+    tier_owner_destroy(tiers->owner);
     mem_free(tiers);
 }

@@ -7,6 +7,7 @@
  *   replica_tier_job.c    how it does that
  *   replica_tier_resume.c what it does when store and metadata disagree
  *   replica_tier_reap.c   the objects of deleted topics
+ *   replica_tier_fence.c  writes and deletions wait until the store is known to be this cluster's (tier_owner_internal.h)
  *
  * partition.log_start is where the log on this node's disk starts. Clients see replica_first_offset(). A replica of a topic that was never
  * tiered has nothing of all this but a null pointer. */
@@ -27,6 +28,10 @@ struct tiers *tiers_create(struct replica_manager *manager);
 NODISCARD enum err tiers_open(struct tiers *tiers, char reason[static REPLICA_REASON_MAX]);
 /* To be called when settings of brokers have changed. */
 void tiers_configure(struct tiers *tiers);
+/* To be called when the metadata has changed. */
+void tiers_on_metadata(struct tiers *tiers);
+/* Only the first shard tells. */
+enum store_access tiers_store_access(const struct tiers *tiers);
 void tiers_measure(const struct tiers *tiers, struct metrics *metrics);
 /* For how many seconds errors have followed each other without a long pause; 0: there was none lately. */
 int32_t tiers_failing_s(const struct tiers *tiers);

@@ -16,7 +16,8 @@
 /* One for each replica manager. */
 struct tiers {
     struct replica_manager *manager;
-    struct store *store; /* NULL: this node has none; then there is no cache and no reaper */
+    struct store *store; /* behind the fence. NULL: this node has none; then there is no owner, no cache and no reaper */
+    struct tier_owner *owner;
     struct tier_cache *cache;
     struct tier_reaper *reaper;
     struct list replicas; /* struct replica_tier */

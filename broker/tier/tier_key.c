@@ -18,6 +18,16 @@ static void append_to_key(char key[static STORE_KEY_MAX], const char *text)
     memcpy(key + used, text, size);
 }
 
+void tier_owner_key(const char *cluster_id, char key[static STORE_KEY_MAX])
+{
+    (void)snprintf(key, STORE_KEY_MAX, "%.40s/owner", cluster_id);
+}
+
+void tier_topics_prefix(const char *cluster_id, char key[static STORE_KEY_MAX])
+{
+    (void)snprintf(key, STORE_KEY_MAX, "%.40s/topics/", cluster_id);
+}
+
 void tier_topic_prefix(const char *cluster_id, struct uuid topic_id, char key[static STORE_KEY_MAX])
 {
     char id[UUID_TEXT_SIZE];

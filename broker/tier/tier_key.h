@@ -28,6 +28,10 @@ struct tier_place {
     int32_t partition;
 };
 
+/* CLUSTER/owner. Unlike the others, this object is replaced. */
+void tier_owner_key(const char *cluster_id, char key[static STORE_KEY_MAX]);
+/* CLUSTER/topics/ */
+void tier_topics_prefix(const char *cluster_id, char key[static STORE_KEY_MAX]);
 /* Both end with '/'. */
 void tier_topic_prefix(const char *cluster_id, struct uuid topic_id, char key[static STORE_KEY_MAX]);
 void tier_partition_prefix(struct tier_place place, char key[static STORE_KEY_MAX]);

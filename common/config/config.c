@@ -343,6 +343,8 @@ enum err config_finish(struct config *config)
                                config_table[policies[i]].name, config_text(config, policies[i]));
     if (config->values[CONFIG_DRAINED_BROKERS].text.n > 0)
         return fail_config(config, "drained.brokers belongs to the whole cluster, not to one node: remove it, and run skiff node drain");
+    if (config->values[CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER].number >= 0)
+        return fail_config(config, "remote.log.storage.take.over cannot be set in a file: remove it, and run skiff store take-over");
     char reason[CONFIG_LINE_MAX];
     if (!config_rules_check(config, NULL, reason)) return fail_config(config, "%s", reason);
     if (config->values[CONFIG_PROCESS_ROLES].text.n == 0) set_derived(config, CONFIG_PROCESS_ROLES, slice_str("broker,controller"));

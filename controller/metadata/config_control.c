@@ -269,6 +269,10 @@ static struct refusal check_named(const struct config_edit *edit, struct slice n
     if (listener_key_parse(name, &of_listener))
         return feature_check_level(edit->control, SKIFF_LEVEL_SECURITY, "Settings of single listeners");
     if (!setting) return NOT_REFUSED;
+    if (setting == &config_table[CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER]) {
+        struct refusal refusal = feature_check_level(edit->control, SKIFF_LEVEL_SAFE_DELETION, "Takeovers of the object store");
+        if (is_refused(refusal)) return refusal;
+    }
     if (adds_unchecked_cordon(edit, setting, value))
         return REFUSE(edit->control, INVALID_CONFIG,
                       "A controller can only take directories out of cordoned.log.dirs: ask the broker itself, with --bootstrap-server.");

@@ -50,6 +50,7 @@ static const enum config_key keys[] = {
 static const enum config_key cluster_keys[] = {
     CONFIG_MIN_INSYNC_REPLICAS, CONFIG_UNCLEAN_LEADER_ELECTION_ENABLE, CONFIG_BALANCER_ENABLE,
     CONFIG_BALANCER_DELAY_MS,   CONFIG_BALANCER_BYTES_PER_SECOND,      CONFIG_DRAINED_BROKERS,
+    CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER,
 };
 
 static bool is_default_of_topics(const struct setting *setting)

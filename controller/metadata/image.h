@@ -91,6 +91,19 @@ struct image_tier {
     uint64_t manifest_token;
 };
 
+/* What the owner object of the object store should say (broker/partitions/tier_owner_internal.h). Zeros: no store was claimed yet. */
+struct image_store_owner {
+    int64_t sequence;  /* counts the changes */
+    uint64_t owner_id; /* random; unlike the cluster id, nobody can paste it */
+    /* The last ones that were read back from the store. Generation 0: none. */
+    int64_t generation;
+    uint64_t token;
+    /* Those that a broker is about to write. Generation 0: none. */
+    int64_t next_generation;
+    uint64_t next_token;
+    bool is_recovered; /* by `skiff recover`: the store may have a later generation of this cluster */
+};
+
 /* Settings of one resource that differ from the defaults, in order of their first setting. */
 struct image_config {
     char *name, *value;
@@ -193,6 +206,7 @@ struct image {
     struct map scram_users[2];     /* for each mechanism: name -> Skiff__ScramRecord */
     struct map tokens;             /* id -> Skiff__TokenRecord */
     struct acl_set acls;
+    struct image_store_owner store_owner;
     struct image_feature *features; /* finalized: level_min == level_max */
     uint32_t feature_count;
     int64_t last_broker_epoch; /* greatest ever given */

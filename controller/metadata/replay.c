@@ -5,6 +5,7 @@
 #include "common/mem.h"
 #include "common/str.h"
 #include "controller/metadata/image_edit.h"
+#include "controller/metadata/store_owner.h"
 #include "controller/metadata/tier_control.h"
 #include "gen/metadata.pb-c.h"
 #include "proto/auth/scram.h"
@@ -147,6 +148,14 @@ static const char *apply_tier(struct replay *replay, const Skiff__MetadataRecord
     if (!topic || tier.key.partition < 0 || tier.key.partition >= topic->partition_count) return "a tier of an unknown partition";
     image_set_tier(replay->image, &tier);
     image_delta_touch(replay->delta, topic, tier.key.partition, false);
+    return NULL;
+}
+
+static const char *apply_store_owner(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    struct image_store_owner owner;
+    if (!store_owner_from_record(record->store_owner, &owner)) return "an owner of the object store without valid generations";
+    replay->image->store_owner = owner;
     return NULL;
 }
 
@@ -378,6 +387,7 @@ static apply_fn *const APPLY[] = {
     [SKIFF__METADATA_RECORD__BODY_TOKEN] = apply_token,
     [SKIFF__METADATA_RECORD__BODY_TIER] = apply_tier,
     [SKIFF__METADATA_RECORD__BODY_LEFTOVERS] = apply_leftovers,
+    [SKIFF__METADATA_RECORD__BODY_STORE_OWNER] = apply_store_owner,
 };
 
 /* A record that this build does not fully understand must not be applied: a newer feature level wrote it. */

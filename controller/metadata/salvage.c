@@ -4,6 +4,7 @@
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/partition_edit.h"
+#include "controller/metadata/store_owner.h"
 
 #define PRODUCER_ID_JUMP INT64_C(1000000000000)
 
@@ -56,6 +57,7 @@ void image_salvage(struct image *image, int32_t generations, struct node_ids los
     MAP_FOR_EACH (&image->brokers, struct image_broker, broker) broker->fenced = true;
     image->last_broker_epoch += jump;
     image->next_producer_id += generations * PRODUCER_ID_JUMP;
+    store_owner_salvage(image);
     if (image_feature_level(image, "skiff.version") < SKIFF_LEVEL_VOTER_CHANGES)
         image_set_feature(image, "skiff.version", SKIFF_LEVEL_VOTER_CHANGES);
     image_check(image);

@@ -5,6 +5,7 @@
 #include "common/reader.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/records.h"
+#include "controller/metadata/store_owner.h"
 #include "controller/metadata/tier_control.h"
 #include "proto/pb.h"
 
@@ -147,6 +148,7 @@ void snapshot_write(const struct image *image, struct writer *out)
     write_named_configs(&image->named[NAMED_GROUP], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP, &records);
     write_named_configs(&image->named[NAMED_CLIENT_METRICS], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_CLIENT_METRICS, &records);
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) write_topic(image, topic, &records);
+    if (image->store_owner.sequence > 0) records_add_store_owner(&records, &image->store_owner);
     MAP_FOR_EACH (&image->tiers, struct image_tier, tier) records_add_tier(&records, *tier);
     MAP_FOR_EACH (&image->leftovers, struct uuid, id) records_add_leftovers(&records, *id, false);
     MAP_FOR_EACH (&image->quotas, struct image_quota, quota) write_quota(quota, &records);

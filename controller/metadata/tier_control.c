@@ -4,6 +4,7 @@
 #include "common/checked.h"
 #include "common/mutant.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/store_owner.h"
 #include "proto/pb.h"
 
 /* ---- records ---- */
@@ -86,6 +87,7 @@ static void alter_one_tier(struct control *control, int32_t broker_id, const Ski
 void tier_alter(struct control *control, const Skiff__AlterTierRequest *request)
 {
     if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_TIERS) return;
+    if (request->store_owner) store_owner_alter(control, request->store_owner);
     for (size_t i = 0; i < request->n_changes; i++) alter_one_tier(control, request->broker_id, request->changes[i]);
     for (size_t i = 0; i < request->n_cleared_topics; i++) {
         struct uuid id;

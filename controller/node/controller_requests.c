@@ -284,6 +284,7 @@ static void lock_tiers(struct operation *operation)
 {
     const Skiff__AlterTierRequest *request = operation->message;
     operation_lock_brokers(operation, LOCK_SHARED);
+    if (request->store_owner) operation_lock_name(operation, "store owner");
     for (size_t i = 0; i < request->n_changes; i++)
         if (request->changes[i]->wanted) operation_lock_topic_id(operation, request->changes[i]->wanted->topic_id);
 }

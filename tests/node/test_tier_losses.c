@@ -1,11 +1,6 @@
 /* Whole nodes with a tiered topic, when the store is not what the metadata says: it has lost objects, forbids calls, or is ahead. */
 #include "tests/node/tier_client.h"
 
-#include "controller/metadata/salvage.h"
-#include "controller/metadata/snapshot.h"
-#include "controller/node/raft_recovery.h"
-#include "tests/node/fixture/controllers.h"
-
 static size_t count_objects(const char *ending, bool deletes)
 {
     char prefix[STORE_KEY_MAX];
@@ -161,27 +156,6 @@ END_TEST
 
 /* ---- a store that is ahead ---- */
 
-/* What `skiff recover` does. */
-static void recover_node(struct fixture_node *node)
-{
-    struct controller_node_config config;
-    struct raft_recovery recovery;
-    struct image image;
-    struct writer state = {0};
-    char why[REPLAY_ERROR_MAX];
-    controllers_config(&config, node->id, 1);
-    config.raft.directory = "/data/controller";
-    image_init(&image, 1);
-    ck_assert_int_eq(raft_recovery_open(&recovery, node->host.env, &config.raft), ERR_OK);
-    ck_assert_int_eq(raft_recovery_replay(&recovery, &image, why), ERR_OK);
-    image_salvage(&image, 1, (struct node_ids){0}, NULL);
-    snapshot_write(&image, &state);
-    ck_assert_int_eq(raft_recovery_commit(&recovery, writer_slice(&state)), ERR_OK);
-    raft_recovery_close(&recovery);
-    writer_deinit(&state);
-    image_deinit(&image);
-}
-
 enum { COPY_BEFORE_FIRST_SEGMENT, COPY_WITH_MANIFEST, COPY_OFFLOADED, COPY_KINDS };
 
 /* The node's disk is copied at offset 10, the store goes on to 50, and the copy is put back. */
@@ -205,7 +179,7 @@ static void go_back_to_old_copy(int kind)
 
 static void start_old_copy(bool is_recovered)
 {
-    f->nodes[0].before_start = is_recovered ? recover_node : NULL;
+    f->nodes[0].before_start = is_recovered ? fixture_recover_node : NULL;
     sim_node_start(f->nodes[0].host.node);
     AWAIT(fixture_is_active(f) && replica_on(0).role == PARTITION_LEADER);
     ask_node(0);
@@ -226,11 +200,13 @@ START_TEST(o_ahead_after_recover_the_leader_begins_where_the_store_ends)
 }
 END_TEST
 
-/* The copy takes other records at the store's offsets. After `skiff recover` the store's count, and the others are set aside. */
+/* The copy takes other records at the store's offsets, and even owns the store. After `skiff recover` the store's records count, and the
+ * others are set aside. */
 START_TEST(o_ahead_an_old_copy_of_a_node_changes_nothing_in_the_store)
 {
     go_back_to_old_copy(_i);
     start_old_copy(false);
+    take_store_over();
     size_t count = object_count();
     set_topic("segment.ms", "100");
     set_topic("local.retention.bytes", "0");
@@ -250,7 +226,7 @@ START_TEST(o_ahead_what_recover_has_forgotten_is_not_swept)
 {
     go_back_to_old_copy(COPY_BEFORE_FIRST_SEGMENT);
     sim_store_faults(f->sim)->refused = SIM_STORE_EVERYBODY;
-    f->nodes[0].before_start = recover_node;
+    f->nodes[0].before_start = fixture_recover_node;
     sim_node_start(f->nodes[0].host.node);
     AWAIT(fixture_is_active(f));
     lose_objects("00000040-");

@@ -356,14 +356,17 @@ START_TEST(o_tidy_tiering_is_turned_off_and_on_again)
 }
 END_TEST
 
-/* The leader is cut off with a segment to copy, and reaches the store again long after the topic was deleted. */
+/* The leader is cut off with a segment to copy, and reaches the store again long after the topic was deleted. The others cannot raise the
+ * generation meanwhile, which would keep it out. */
 START_TEST(o_tidy_a_leader_that_missed_the_deletion_leaves_nothing)
 {
     struct slice name = SLICE_LITERAL(TOPIC);
     begin_tiered(3, (int32_t[]){2}, 1);
     produce_and_offload(10);
+    sim_store_faults(f->sim)->forbidden = 1U << STORE_PUT;
     sim_store_faults(f->sim)->refused = 4;
     produce_more(10);
+    AWAIT(asked_image()->store_owner.next_generation > 0 && !sim_store_is_changing(f->sim));
     sim_net_partition(f->sim, 3, 4);
     ask_node(0);
     AWAIT(!image_is_active(asked_image(), 2));
@@ -372,8 +375,10 @@ START_TEST(o_tidy_a_leader_that_missed_the_deletion_leaves_nothing)
     ck_assert_int_eq(response->responses[0].error_code, KAFKA_NONE);
     AWAIT(object_count() == 0);
     sim_run_for(f->sim, 10 * SIM_SECOND);
-    sim_store_faults(f->sim)->refused = 0;
+    sim_store_faults(f->sim)->refused = 3;
+    sim_store_faults(f->sim)->forbidden = 0;
     AWAIT(object_count() > 0);
+    sim_store_faults(f->sim)->refused = 0;
     sim_net_heal(f->sim);
     AWAIT(map_count(&asked_image()->leftovers) == 0);
     ck_assert_uint_eq(object_count(), 0);

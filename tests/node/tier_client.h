@@ -15,6 +15,7 @@
 
 #define TOPIC          "cold"
 #define RESOURCE_TOPIC 2
+#define RESOURCE_BROKER 4
 #define PRODUCER       7
 
 static const char settings[] = "remote.log.storage.system.enable=true\nremote.log.storage.url=s3://simulated\n"
@@ -37,6 +38,11 @@ static inline struct replica_info replica_on(int32_t node)
     struct replica_info info = {0};
     (void)broker_node_replica_info(f->nodes[node].broker, topic_id, 0, &info);
     return info;
+}
+
+static inline enum store_access store_access_on(const struct fixture_node *node)
+{
+    return replica_manager_activity(first_replicas(node->broker)).store_access;
 }
 
 static inline size_t object_count(void)
@@ -77,6 +83,15 @@ static inline bool has_only_needed_objects(void)
 static inline void set_topic(const char *name, const char *value)
 {
     CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_TOPIC, TOPIC, name, 0, value), KAFKA_NONE);
+}
+
+/* What `skiff store take-over` does. */
+static inline void take_store_over(void)
+{
+    char generation[24];
+    (void)snprintf(generation, sizeof generation, "%lld", (long long)asked_image()->store_owner.generation);
+    CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_BROKER, "", "remote.log.storage.take.over", 0, generation), KAFKA_NONE);
+    AWAIT(store_access_on(&f->nodes[asked]) == STORE_ACCESS_OWNER);
 }
 
 static inline void ask_node(int32_t node)

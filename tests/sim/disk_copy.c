@@ -65,10 +65,12 @@ static void put_back(struct sim_node *node, const struct saved *saved)
     disk_find(&node->disk, saved->path)->changed_ms = saved->changed_ms;
 }
 
-void sim_disk_put_back(struct sim_node *node)
+void sim_disk_put_back(struct sim_node *node) { sim_disk_put_copy_of(node, node); }
+
+void sim_disk_put_copy_of(struct sim_node *node, struct sim_node *original)
 {
     sim_disk_wipe(node);
-    LIST_FOR_EACH (&node->disk.saved, link) put_back(node, CONTAINER_OF(link, struct saved, node));
+    LIST_FOR_EACH (&original->disk.saved, link) put_back(node, CONTAINER_OF(link, struct saved, node));
 }
 
 void sim_disk_put_back_beside(struct sim_node *node, const char *directory)

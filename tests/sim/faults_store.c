@@ -22,6 +22,7 @@ void tiers_draw(struct cluster *cluster)
         topic->local_retention_ms = prng_chance(prng, 1, 2) ? (int32_t)prng_range(prng, 1, 1000) : -2;
         topic->local_retention_bytes = topic->local_retention_ms < 0 ? (int32_t)prng_below(prng, 3) * 4000 + 1 : -2;
     }
+    sim_store_faults(cluster->sim)->ignores_conditions = prng_chance(prng, 1, 3);
     tiers_watch_store(cluster);
 }
 
@@ -39,7 +40,7 @@ void tiers_configure_node(const struct cluster *cluster, struct config *config)
 static void mend_store(struct cluster *cluster)
 {
     struct sim_store_faults *faults = sim_store_faults(cluster->sim);
-    *faults = (struct sim_store_faults){.least_us = 500, .mean_us = SIM_MS, .timeout_us = faults->timeout_us, .late_us = faults->late_us};
+    *faults = (struct sim_store_faults){.least_us = 500, .mean_us = SIM_MS, .timeout_us = faults->timeout_us, .late_us = faults->late_us, .ignores_conditions = faults->ignores_conditions};
     cluster->tiers.undo_at = 0;
 }
 

@@ -176,6 +176,8 @@ void sim_disk_put_back_beside(struct sim_node *node, const char *directory);
 void sim_disk_remove_files(struct sim_node *node, bool (*is_removed)(void *context, const char *path), void *context);
 typedef void sim_file_fn(void *context, const char *path, struct slice bytes);
 void sim_disk_each_file(const struct sim_node *node, sim_file_fn *each, void *context);
+/* Gives the node the copy that another one has kept. */
+void sim_disk_put_copy_of(struct sim_node *node, struct sim_node *original);
 /* Tampering and looking, past the process and committed at once. Files must exist for reading; false when it does not. */
 bool sim_disk_read(const struct sim_node *node, const char *path, void *into, size_t capacity, size_t *size);
 void sim_disk_write(struct sim_node *node, const char *path, const void *bytes, size_t size);

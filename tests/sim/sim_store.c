@@ -3,6 +3,7 @@
 
 #include "common/checked.h"
 #include "common/crc32c.h"
+#include "common/map.h"
 #include "common/mem.h"
 #include "tests/sim/sim_internal.h"
 
@@ -17,6 +18,7 @@ struct sim_store {
     size_t count;
     struct list changes; /* that have not taken effect yet */
     uint64_t call_counts[STORE_LIST + 1];
+    uint64_t change_counts[SIM_NODES_MAX];
     void (*on_change)(void *context, const char *key, const struct sim_object *object);
     void *context;
 };
@@ -33,6 +35,7 @@ static struct sim_store *store_of_sim(struct sim *sim)
 
 struct sim_store_faults *sim_store_faults(struct sim *sim) { return &store_of_sim(sim)->faults; }
 uint64_t sim_store_call_count(struct sim *sim, enum store_verb verb) { return store_of_sim(sim)->call_counts[verb]; }
+uint64_t sim_store_change_count(struct sim *sim, const struct sim_node *node) { return store_of_sim(sim)->change_counts[node->index]; }
 bool sim_store_is_changing(struct sim *sim) { return !list_is_empty(&store_of_sim(sim)->changes); }
 
 void sim_store_watch(struct sim *sim, void (*on_change)(void *context, const char *key, const struct sim_object *object), void *context)
@@ -111,6 +114,10 @@ struct store_change {
     struct list_node node;
     char key[STORE_KEY_MAX];
     bool is_deletion;
+    uint32_t node_index;
+    enum store_condition condition;
+    char version[STORE_VERSION_MAX];
+    enum err *outcome; /* the call's; valid while known_at is set */
     struct bytes body;
     struct store_change **known_at; /* the call's pointer to it; NULL: the call has ended */
 };
@@ -124,9 +131,30 @@ static void free_store_change(struct sim *sim, struct store_change *change)
     sim_free(change);
 }
 
+static void write_sim_version(struct slice bytes, char version[static STORE_VERSION_MAX])
+{
+    (void)snprintf(version, STORE_VERSION_MAX, "%016llx", (unsigned long long)map_hash(0, bytes));
+}
+
+static bool is_change_allowed(struct sim *sim, const struct store_change *change)
+{
+    const struct sim_object *object = sim_store_find(sim, change->key);
+    char version[STORE_VERSION_MAX] = "";
+    if (change->condition == STORE_ALWAYS || sim->store->faults.ignores_conditions) return true;
+    if (change->condition == STORE_IF_ABSENT) return !object;
+    if (object) write_sim_version(sim_object_bytes(object), version);
+    return !change->version[0] || strcmp(version, change->version) == 0;
+}
+
 static void apply_store_change(struct sim *sim, struct sim_event *event)
 {
     struct store_change *change = CONTAINER_OF(event, struct store_change, event);
+    if (!is_change_allowed(sim, change)) {
+        if (change->known_at && !*change->outcome) *change->outcome = ERR_STALE;
+        free_store_change(sim, change);
+        return;
+    }
+    sim->store->change_counts[change->node_index]++;
     if (!change->known_at) sim_mark_add(sim, "store: a call took effect after its end");
     if (change->is_deletion)
         sim_store_delete(sim, change->key);
@@ -163,6 +191,7 @@ struct store_handle {
     struct store store;
     struct sim_env *env;
     uint32_t under_way;
+    char prefix[16];
 };
 
 struct store_transfer {
@@ -171,6 +200,7 @@ struct store_transfer {
     struct sim *sim;
     struct store_handle *handle;
     struct store_call *call; /* NULL: cancelled */
+    char key[STORE_KEY_MAX]; /* with the handle's prefix */
     struct store_change *change;
     struct buf *bytes;
     const char *reason;
@@ -179,8 +209,8 @@ struct store_transfer {
 
 static enum err get_sim_object(struct store_transfer *transfer)
 {
-    const struct store_call *call = transfer->call;
-    const struct sim_object *object = sim_store_find(transfer->sim, call->key);
+    struct store_call *call = transfer->call;
+    const struct sim_object *object = sim_store_find(transfer->sim, transfer->key);
     if (!object) return ERR_NOT_FOUND;
     if (call->is_whole && (int64_t)object->size > call->size) return ERR_LIMIT;
     if (!call->is_whole && call->position + call->size > (int64_t)object->size) return ERR_CORRUPT;
@@ -191,18 +221,19 @@ static enum err get_sim_object(struct store_transfer *transfer)
     }
     memcpy(transfer->bytes->data, bytes.p, bytes.n);
     transfer->bytes->size = bytes.n;
+    if (call->is_whole && bytes.n <= STORE_VERSIONED_BYTES_MAX) write_sim_version(bytes, call->version);
     if (transfer->is_wrong && bytes.n > 0) transfer->bytes->data[prng_below(&transfer->sim->store->prng, bytes.n)] ^= 0x10;
     return ERR_OK;
 }
 
 static void list_sim_objects(struct store_transfer *transfer)
 {
-    size_t count = 0, at = 0;
-    const struct sim_object *objects = sim_store_list(transfer->sim, transfer->call->key, &count);
-    while (at < count && strcmp(objects[at].key, transfer->call->after) <= 0) at++;
+    size_t count = 0, at = 0, skip = strlen(transfer->handle->prefix);
+    const struct sim_object *objects = sim_store_list(transfer->sim, transfer->key, &count);
+    while (at < count && strcmp(objects[at].key + skip, transfer->call->after) <= 0) at++;
     size_t end = min_size(count, at + (size_t)prng_range(&transfer->sim->store->prng, 1, PAGE_KEYS_MAX));
     struct buf *page = transfer->bytes = buf_create((end - at) * STORE_KEY_MAX + 1);
-    for (; at < end; at++) page->size += (size_t)sprintf((char *)page->data + page->size, "%s\n", objects[at].key);
+    for (; at < end; at++) page->size += (size_t)sprintf((char *)page->data + page->size, "%s\n", objects[at].key + skip);
     transfer->has_more = end < count;
 }
 
@@ -260,7 +291,11 @@ static void begin_store_change(struct store_transfer *transfer, int64_t duration
     struct store_change *change = transfer->change = sim_alloc(sizeof *change);
     *change = (struct store_change){
         .event.run = apply_store_change, .is_deletion = transfer->call->verb == STORE_DELETE, .known_at = &transfer->change};
-    memcpy(change->key, transfer->call->key, sizeof change->key);
+    change->node_index = transfer->handle->env->node->index;
+    change->condition = transfer->call->condition;
+    change->outcome = &transfer->operation.err;
+    memcpy(change->version, transfer->call->version, sizeof change->version);
+    memcpy(change->key, transfer->key, sizeof change->key);
     list_push_back(&sim->store->changes, &change->node);
     if (!change->is_deletion && !copy_store_body(transfer->call, &change->body)) {
         transfer->reason = "the body has a wrong checksum";
@@ -288,6 +323,7 @@ static void begin_sim_call(struct store *base, struct store_call *call)
                                         .call = call,
                                         .bytes = call->bytes,
                                         .is_wrong = prng_chance(&store->prng, faults->wrong_percent, 100)};
+    (void)snprintf(transfer->key, sizeof transfer->key, "%s%.140s", handle->prefix, call->key);
     call->bytes = NULL;
     handle->under_way++;
     store->call_counts[call->verb]++;
@@ -325,6 +361,8 @@ struct store *sim_store_open(struct env *env, const struct store_options *option
     }
     struct store_handle *handle = mem_alloc(sizeof *handle);
     *handle = (struct store_handle){.store.ops = &store_ops, .env = sim_env_of(env)};
+    const char *slash = strchr(strstr(options->url, "://") + strlen("://"), '/');
+    (void)snprintf(handle->prefix, sizeof handle->prefix, "%s", slash ? slash + 1 : "");
     return &handle->store;
 }
 

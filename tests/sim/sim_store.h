@@ -1,4 +1,5 @@
-/* The simulator's object store (common/store.h). All nodes share it, whatever URL they name. It is empty and well at first.
+/* The simulator's object store (common/store.h). All nodes share it. The keys of a node whose URL is s3://BUCKET/PREFIX/ begin with that
+ * prefix. It is empty and well at first.
  *
  * It does all that the interface allows: calls overtake each other, pages of keys are short, and a write or a deletion may take effect
  * after it has failed, was cancelled, or its process has died. */
@@ -20,6 +21,7 @@ struct sim_store_faults {
     uint32_t failing_percent;
     uint32_t wrong_percent; /* of GETs have a flipped bit */
     int64_t late_us;        /* half of the calls that fail, or whose process dies, take effect all the same, at most so much later */
+    bool ignores_conditions; /* of PUTs */
 };
 struct sim_store_faults *sim_store_faults(struct sim *sim);
 
@@ -42,6 +44,8 @@ void sim_store_delete(struct sim *sim, const char *key);
 void sim_store_watch(struct sim *sim, void (*on_change)(void *context, const char *key, const struct sim_object *object), void *context);
 /* The calls of this kind that have begun. */
 uint64_t sim_store_call_count(struct sim *sim, enum store_verb verb);
+/* The writes and deletions of this node that have taken effect. */
+uint64_t sim_store_change_count(struct sim *sim, const struct sim_node *node);
 /* Whether a write or a deletion is under way, or may still take effect. */
 bool sim_store_is_changing(struct sim *sim);
 

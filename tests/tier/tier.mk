@@ -15,8 +15,10 @@ DEPLOY_NEEDS += $(STORE_PROGRAMS)
 DEPLOY_RUN += tests/tier/stores_long.py
 .PHONY: check-stores
 
-TIER_TESTS := tests/tier/life.sh tests/tier/outages.sh
-CHECK_RUN += $(TIER_TESTS)
+TIER_TESTS := tests/tier/life.sh tests/tier/outages.sh tests/tier/owner.sh
+CHECK_RUN += tests/tier/life.sh tests/tier/outages.sh
+DEPLOY_RUN += tests/tier/owner.sh
+DEPLOY_RUN_RELEASED += tests/tier/released_store.sh
 check-tiered: all $(B)/admin $(B)/probe ## tiered topics on real nodes, also while the store fails
 	tests/run.py $(TIER_TESTS)
 .PHONY: check-tiered

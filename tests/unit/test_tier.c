@@ -2,6 +2,9 @@
 #include "broker/tier/tier_manifest.h"
 #include "common/checked.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/feature_control.h"
+#include "controller/metadata/image_edit.h"
+#include "controller/metadata/store_owner.h"
 #include "controller/metadata/tier_control.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
@@ -259,6 +262,33 @@ START_TEST(o_tidy_the_metadata_names_a_deleted_topic_until_it_is_cleared)
 }
 END_TEST
 
+static bool propose_owner(struct image_store_owner wanted)
+{
+    Skiff__StoreOwnerRecord record = store_owner_to_record(&wanted);
+    Skiff__AlterTierRequest request = SKIFF__ALTER_TIER_REQUEST__INIT;
+    request.store_owner = &record;
+    tier_alter(&meta.control, &request);
+    return meta_commit(&meta) > 0;
+}
+
+START_TEST(o_owner_only_the_next_proposal_counts_and_only_from_its_level)
+{
+    struct image_store_owner first = {.sequence = 1, .owner_id = 7, .generation = 4, .token = 9};
+    begin_with_tier();
+    image_set_feature(&meta.image, FEATURE_SKIFF, SKIFF_LEVEL_TIERS);
+    store_owner_salvage(&meta.image);
+    ck_assert(!propose_owner(first) && meta.image.store_owner.sequence == 0);
+    image_set_feature(&meta.image, FEATURE_SKIFF, SKIFF_LEVEL_SAFE_DELETION);
+    ck_assert(propose_owner(first) && !propose_owner(first));
+    ck_assert(!propose_owner((struct image_store_owner){.sequence = 2, .owner_id = 8, .generation = 5}));
+    ck_assert(!propose_owner((struct image_store_owner){.sequence = 2, .owner_id = 7, .generation = 3}));
+    ck_assert(!propose_owner((struct image_store_owner){.sequence = 2, .owner_id = 7, .generation = 4, .next_generation = 4}));
+    replace_image_by_its_snapshot();
+    ck_assert(meta.image.store_owner.generation == 4 && meta.image.store_owner.token == 9 && meta.image.store_owner.owner_id == 7);
+    meta_deinit(&meta);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -269,6 +299,7 @@ int main(void)
         TEST(o_whole_only_the_leader_of_the_current_epoch_commits),
         TEST(a_late_or_senseless_request_takes_nothing_back),
         TEST(o_tidy_the_metadata_names_a_deleted_topic_until_it_is_cleared),
+        TEST(o_owner_only_the_next_proposal_counts_and_only_from_its_level),
     };
     return check_main("tier", tests, COUNT_OF(tests), NULL, NULL);
 }

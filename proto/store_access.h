@@ -1,0 +1,45 @@
+/* Whose object store a broker sees: SkiffStoreAccess in the answer to ApiVersions. The numbers are sent, so they stay. */
+#ifndef SKIFF_PROTO_STORE_ACCESS_H
+#define SKIFF_PROTO_STORE_ACCESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum store_access {
+    STORE_ACCESS_NONE = 0,      /* it has no store, or is too old to tell */
+    STORE_ACCESS_UNCLAIMED = 1, /* no topic has needed the store yet, or skiff.version is below 8 */
+    STORE_ACCESS_UNKNOWN = 2,
+    STORE_ACCESS_OWNER = 3,
+    /* With these the broker neither writes nor deletes. */
+    STORE_ACCESS_OTHER_CLUSTER = 4,
+    STORE_ACCESS_BEHIND = 5,
+    STORE_ACCESS_OLDER = 6,
+    STORE_ACCESS_MISSING = 7,
+    STORE_ACCESS_DAMAGED = 8,
+};
+
+static inline enum store_access store_access_of(int32_t number)
+{
+    return number >= STORE_ACCESS_NONE && number <= STORE_ACCESS_DAMAGED ? (enum store_access)number : STORE_ACCESS_UNKNOWN;
+}
+
+static inline bool store_access_keeps_out(enum store_access access) { return access >= STORE_ACCESS_OTHER_CLUSTER; }
+
+/* Completes "the object store ...". */
+static inline const char *store_access_text(enum store_access access)
+{
+    switch (access) {
+    case STORE_ACCESS_NONE: return "is not set up";
+    case STORE_ACCESS_UNCLAIMED: return "has no owner yet";
+    case STORE_ACCESS_UNKNOWN: break;
+    case STORE_ACCESS_OWNER: return "is this cluster's";
+    case STORE_ACCESS_OTHER_CLUSTER: return "belongs to another cluster with the same cluster id";
+    case STORE_ACCESS_BEHIND: return "belongs to a later state of this cluster, or to a copy of it";
+    case STORE_ACCESS_OLDER: return "is an older copy of this cluster's store";
+    case STORE_ACCESS_MISSING: return "lacks this cluster's owner object";
+    case STORE_ACCESS_DAMAGED: return "has a damaged owner object";
+    }
+    return "could not be checked yet";
+}
+
+#endif
