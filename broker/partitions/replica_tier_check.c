@@ -1,5 +1,5 @@
-/* O-SEEN. A replica drops local records only after it has itself found them in its store. The metadata only says that one leader was once
- * told so by its own store, which may be another place, or may have lost them since. */
+/* O-SEEN. A replica drops local records only after it has itself read them from its store, with the right checksums. The metadata only
+ * says that one leader was once told so by its own store, which may be another place, or may have lost or damaged them since. */
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/tier_internal.h"
 #include "common/checked.h"
@@ -17,7 +17,9 @@ struct tier_check {
     int64_t found_end, found_us; /* the store had the local records below this offset at this time */
     int64_t wanted_end;
     Skiff__TierSegment segment; /* that `call` is about */
-    enum tier_kind kind;
+    const Skiff__TierIndex *index; /* of that segment, in `arena`, while its chunks are read */
+    struct arena arena;
+    size_t chunk;
     struct store_call call;
     uint32_t failures, misses; /* in a row */
     struct env_timer again;
@@ -25,12 +27,19 @@ struct tier_check {
 
 static struct env *check_env(const struct tier_check *check) { return check->tier->tiers->manager->env; }
 
+static void forget_checked_index(struct tier_check *check)
+{
+    if (check->index) arena_deinit(&check->arena);
+    check->index = NULL;
+}
+
 void tier_check_destroy(struct replica_tier *tier)
 {
     struct tier_check *check = tier->check;
     if (!check) return;
     store_cancel(tier->tiers->store, &check->call);
     env_timer_clear(check_env(check), &check->again);
+    forget_checked_index(check);
     mem_free(check);
     tier->check = NULL;
 }
@@ -45,10 +54,11 @@ static void on_check_failed(struct tier_check *check, enum err err, int64_t now_
 {
     struct replica_tier *tier = check->tier;
     char reason[STORE_REASON_MAX + 128];
+    forget_checked_index(check);
     check->misses = err == ERR_NOT_FOUND || err == ERR_CORRUPT ? check->misses + 1 : 0;
     env_timer_set(check_env(check), &check->again, now_us + tier_backoff_us(check->failures++));
     if (check->misses > 0 && check->misses <= QUIET_MISSES) return;
-    (void)snprintf(reason, sizeof reason, "offsets %lld to %lld stay on this broker, which does not find them in the object store: %s",
+    (void)snprintf(reason, sizeof reason, "offsets %lld to %lld stay on this broker, which cannot read them from the object store: %s",
                    (long long)check->segment.from, (long long)check->segment.end - 1, check->call.reason);
     tiers_report(tier->tiers, REPLICA_NAME(tier->replica), reason);
     if (check->misses == 0) return;
@@ -57,34 +67,78 @@ static void on_check_failed(struct tier_check *check, enum err err, int64_t now_
 }
 
 static void go_on_checking(struct tier_check *check);
-static void ask_for_last_byte(struct tier_check *check, enum tier_kind kind);
 
-static void on_last_byte(struct store_call *call, enum err err, int64_t now_us)
+static void read_for_check(struct tier_check *check, enum tier_kind kind, struct store_call call)
+{
+    check->call = call;
+    check->call.verb = STORE_GET;
+    tier_object_key(tier_place_of(check->tier), tier_object_of(&check->segment, kind), check->call.key);
+    store_begin(check->tier->tiers->store, &check->call);
+}
+
+static enum err fail_as_damaged(struct store_call *call)
+{
+    (void)snprintf(call->reason, sizeof call->reason, "%s is damaged", call->key);
+    return ERR_CORRUPT;
+}
+
+/* What was found before a long run of failures is read again. */
+static void note_found_end(struct tier_check *check, int64_t end, int64_t now_us)
+{
+    bool is_stale = check->failures > 0 && now_us - check->found_us >= FOUND_LASTS_US;
+    check->failures = check->misses = 0;
+    check->found_end = is_stale ? 0 : end;
+    check->found_us = now_us;
+}
+
+static void read_next_chunk(struct tier_check *check);
+
+static void on_checked_chunk(struct store_call *call, enum err err, int64_t now_us)
 {
     struct tier_check *check = CONTAINER_OF(call, struct tier_check, call);
+    const Skiff__TierChunk *chunk = check->index->chunks[check->chunk];
+    buf_unref(call->bytes);
+    call->bytes = NULL;
+    if (!err && call->crc != chunk->crc && !MUTANT("tier_drops_for_damaged_copy")) err = fail_as_damaged(call);
+    if (err) {
+        on_check_failed(check, err, now_us);
+        return;
+    }
+    bool is_last = ++check->chunk == check->index->n_chunks || chunk->end >= check->segment.end;
+    int64_t end = is_last ? check->segment.end : max_i64(chunk->end, check->found_end);
+    note_found_end(check, end, now_us);
+    if (!is_last && check->found_end == end && end < check->wanted_end) {
+        read_next_chunk(check);
+        return;
+    }
+    forget_checked_index(check);
+    go_on_checking(check);
+    tell_check_result(check);
+}
+
+static void read_next_chunk(struct tier_check *check)
+{
+    const Skiff__TierChunk *chunk = check->index->chunks[check->chunk];
+    read_for_check(check, TIER_LOG, (struct store_call){.position = chunk->position, .size = chunk->bytes, .done = on_checked_chunk});
+}
+
+static void on_checked_index(struct store_call *call, enum err err, int64_t now_us)
+{
+    struct tier_check *check = CONTAINER_OF(call, struct tier_check, call);
+    if (!err) check->index = tier_decode_index(buf_slice(call->bytes), check->segment.bytes, &check->arena);
+    if (!err && !check->index) {
+        arena_deinit(&check->arena);
+        err = fail_as_damaged(call);
+    }
     buf_unref(call->bytes);
     call->bytes = NULL;
     if (err) {
         on_check_failed(check, err, now_us);
-    } else if (check->kind == TIER_LOG) {
-        ask_for_last_byte(check, TIER_INDEX);
-    } else {
-        check->failures = check->misses = 0;
-        check->found_end = check->segment.end;
-        check->found_us = now_us;
-        go_on_checking(check);
-        tell_check_result(check);
+        return;
     }
-}
-
-/* That shows the object and its size, and needs no right to list. */
-static void ask_for_last_byte(struct tier_check *check, enum tier_kind kind)
-{
-    int64_t size = kind == TIER_LOG ? check->segment.bytes : check->segment.index_bytes;
-    check->kind = kind;
-    check->call = (struct store_call){.verb = STORE_GET, .position = size - 1, .size = 1, .done = on_last_byte};
-    tier_object_key(tier_place_of(check->tier), tier_object_of(&check->segment, kind), check->call.key);
-    store_begin(check->tier->tiers->store, &check->call);
+    check->chunk = 0;
+    while (check->chunk + 1 < check->index->n_chunks && check->index->chunks[check->chunk]->end <= check->found_end) check->chunk++;
+    read_next_chunk(check);
 }
 
 static void go_on_checking(struct tier_check *check)
@@ -97,12 +151,11 @@ static void go_on_checking(struct tier_check *check)
     size_t at = manifest ? tier_segment_at(manifest, check->found_end) : 0;
     if (manifest && at < manifest->n_segments) {
         check->segment = *manifest->segments[at];
-        ask_for_last_byte(check, TIER_LOG);
+        read_for_check(check, TIER_INDEX, (struct store_call){.size = check->segment.index_bytes, .done = on_checked_index});
         return;
     }
     if (manifest) { /* compaction has left no batch there */
-        check->found_end = manifest->end;
-        check->found_us = now_us;
+        note_found_end(check, manifest->end, now_us);
     }
     env_timer_set(check_env(check), &check->again, now_us + (manifest ? 0 : tier_backoff_us(tier->load_failures)));
 }
@@ -135,7 +188,7 @@ enum tier_finding replica_tier_look_for(const struct replica *replica, int64_t e
     struct tier_check *check = tier->check;
     check->wanted_end = end;
     if (!check->call.internal && !heap_is_linked(&check->again.node)) {
-        check->found_end = found_end;
+        if (check->failures == 0) check->found_end = found_end; /* otherwise only the chunk that failed is tried again */
         go_on_checking(check);
     }
     return check->misses > QUIET_MISSES ? TIER_MISSING : TIER_LOOKING;

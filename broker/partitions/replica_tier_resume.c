@@ -27,14 +27,23 @@ static bool read_damaged_again(struct tier_job *job)
 
 /* ---- a lost manifest ---- */
 
+/* From this offset on a lost segment can be copied again. A log that is about to be emptied for the store's history has none to give. */
+static int64_t first_offset_to_fill(const struct tier_job *job)
+{
+    const struct replica_tier *tier = tier_of_job(job);
+    bool has_records = tier_keeper_leads(job->keeper) || tier_log_continues_store(tier) || MUTANT("tier_fills_gaps_without_records");
+    /* Without an owner object a wrong URL looks like a store that has lost everything, and must not become the partition's new place. */
+    bool is_right_place = job->found.count > 0 || tier->tiers->manager->image->store_owner.generation > 0;
+    return has_records && is_right_place ? tier->replica->partition.log_start : INT64_MAX;
+}
+
 static void store_rebuilt_manifest(struct tier_job *job)
 {
     const struct replica_tier *tier = tier_of_job(job);
     char reason[REPLICA_REASON_MAX];
-    /* A wrong URL looks like a store that has lost everything, and must not become the partition's new place. */
     struct tier_rebuild rebuild = {.start = tier->state.start,
                                    .end = tier->state.end,
-                                   .filled_from = job->found.count > 0 ? tier->replica->partition.log_start : INT64_MAX,
+                                   .filled_from = first_offset_to_fill(job),
                                    .filler = {.epoch = job->keeper->epoch, .token = env_random64(tier_job_env(job)) | 1}};
     struct buf *bytes = tier_rebuild_manifest(&job->found, &rebuild);
     if (rebuild.gap_start < rebuild.gap_end) {

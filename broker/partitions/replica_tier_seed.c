@@ -144,6 +144,8 @@ static bool continues_store(const struct replica *replica, const struct image_ti
     return epoch < 0 || epoch == state->last_epoch;
 }
 
+bool tier_log_continues_store(const struct replica_tier *tier) { return continues_store(tier->replica, &tier->state, true); }
+
 bool replica_tier_may_lead(const struct replica *replica, const struct image_partition *now)
 {
     struct replica_tier *tier = tier_part(replica)->tier;

@@ -85,6 +85,8 @@ int64_t tier_backoff_us(uint32_t failures);
 /* To be called when a manifest or a snapshot has come. */
 void tier_seed_wake(struct replica_tier *tier);
 void tier_seed_destroy(struct replica_tier *tier);
+/* Whether the log reaches the store's end with the same history, even if the replica has won an unclean election. */
+bool tier_log_continues_store(const struct replica_tier *tier);
 
 /* ---- replica_tier_check.c ---- */
 

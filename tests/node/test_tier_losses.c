@@ -43,6 +43,24 @@ START_TEST(o_seen_segments_that_the_store_has_lost_are_copied_again_before_they_
 }
 END_TEST
 
+/* A bit flips in the middle of each segment, or with `_i` of each index. Sizes stay, so no list shows it. */
+START_TEST(o_seen_segments_that_the_store_has_damaged_are_copied_again_before_they_go)
+{
+    char prefix[STORE_KEY_MAX];
+    size_t count = 0;
+    begin_tiered(3, (int32_t[]){0, 1, 2}, 3);
+    produce_and_copy(3);
+    tier_partition_prefix(topic_place(), prefix);
+    struct sim_object *objects = sim_store_list(f->sim, prefix, &count);
+    for (size_t i = 0; i < count; i++)
+        if (strstr(objects[i].key, _i ? ".index" : ".log")) objects[i].bytes[objects[i].size / 2] ^= 1;
+    set_topic("local.retention.bytes", "0");
+    AWAIT(replica_on(0).local_start == 30 && replica_on(1).local_start == 30 && replica_on(2).local_start == 30);
+    read_all_from(0);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(o_seen_a_follower_that_does_not_see_the_store_keeps_its_records_and_joins)
 {
     begin_tiered(3, (int32_t[]){0, 1}, 2);
@@ -103,7 +121,35 @@ START_TEST(o_whole_the_winner_of_an_unclean_election_makes_the_lost_manifest_bef
 }
 END_TEST
 
-/* A wrong URL looks the same, so the leader does not begin with an empty store by itself. */
+/* The winner's log is empty. A manifest that counted on it would name objects that never come, in place of those that are put back. */
+START_TEST(o_whole_a_winner_without_the_records_of_a_lost_segment_waits_until_that_is_put_back)
+{
+    struct arena arena;
+    begin_tiered(5, (int32_t[]){0, 1}, 2);
+    set_topic("min.insync.replicas", "1");
+    set_topic("unclean.leader.election.enable", "true");
+    sim_node_crash(f->nodes[1].host.node, SIM_CRASH_PROCESS);
+    AWAIT(replica_on(0).isr_count == 1);
+    for (int segment = 0; segment < 2; segment++) produce_and_offload(10);
+    const Skiff__TierManifest *manifest = tier_decode_manifest(sim_object_bytes(stored_object(committed_manifest_object())), &arena);
+    struct sim_object lost = *stored_object(tier_object_of(manifest->segments[0], TIER_LOG));
+    struct buf *bytes = buf_copy(sim_object_bytes(&lost));
+    arena_deinit(&arena);
+    lose_objects(".manifest");
+    sim_store_delete(f->sim, lost.key);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_node_start(f->nodes[1].host.node);
+    sim_run_for(f->sim, 15L * SIM_SECOND);
+    sim_store_put(f->sim, lost.key, buf_slice(bytes));
+    buf_unref(bytes);
+    AWAIT(replica_on(1).role == PARTITION_LEADER);
+    ask_node(1);
+    read_all_from(0);
+    fixture_end(f);
+}
+END_TEST
+
+/* The objects may still be put back, so the leader does not give them up by itself. */
 START_TEST(o_whole_a_lost_store_is_given_up_only_by_switching_tiering_off_and_on)
 {
     begin_tiered(1, (int32_t[]){0}, 1);
@@ -244,9 +290,11 @@ int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(o_seen_segments_that_the_store_has_lost_are_copied_again_before_they_go, 0, 2),
+        TEST_LOOP(o_seen_segments_that_the_store_has_damaged_are_copied_again_before_they_go, 0, 2),
         TEST(o_seen_a_follower_that_does_not_see_the_store_keeps_its_records_and_joins),
         TEST_LOOP(o_whole_a_lost_manifest_is_made_again_from_the_segments, 0, 2),
         TEST(o_whole_the_winner_of_an_unclean_election_makes_the_lost_manifest_before_it_leads),
+        TEST(o_whole_a_winner_without_the_records_of_a_lost_segment_waits_until_that_is_put_back),
         TEST(o_whole_a_lost_store_is_given_up_only_by_switching_tiering_off_and_on),
         TEST_LOOP(a_store_that_forbids_deletions_or_lists_gets_its_copies, 0, 2),
         TEST(a_restart_does_not_postpone_the_copy_of_a_quiet_partition),

@@ -23,9 +23,9 @@ check-tiered: all $(B)/admin $(B)/probe ## tiered topics on real nodes, also whi
 	tests/run.py $(TIER_TESTS)
 .PHONY: check-tiered
 
-RESTORE_TESTS := tests/tier/restore.sh tests/tier/restore_cases.sh tests/tier/restore_s3.sh
+RESTORE_TESTS := tests/tier/restore.sh tests/tier/restore_cases.sh tests/tier/restore_s3.sh tests/tier/live_copy.sh
 CHECK_RUN += tests/tier/restore.sh tests/tier/restore_cases.sh
-DEPLOY_RUN += tests/tier/restore_s3.sh
+DEPLOY_RUN += tests/tier/restore_s3.sh tests/tier/live_copy.sh
 check-restore: all $(B)/admin ## restore a cluster from its object store alone
 	tests/run.py $(RESTORE_TESTS)
 .PHONY: check-restore
