@@ -173,7 +173,8 @@ static void try_newest_manifest(struct tier_job *job)
     job->when_denied = NULL;
     while (!MUTANT("tier_adopts_nothing") && tier_objects_take_newest(&job->listed, &job->name)) {
         bool was_left_alone = job->name.epoch < salvage_first_epoch(state->manifest_epoch);
-        if (job->name.number <= state->sequence || was_left_alone) continue;
+        bool is_older = job->name.number <= state->sequence && (state->is_on || !MUTANT("tier_resumes_deleted_manifest"));
+        if (is_older || was_left_alone) continue;
         tier_job_call(job, get_whole_object(), (struct tier_object){job->name, TIER_MANIFEST}, on_newer_manifest);
         return;
     }

@@ -56,6 +56,7 @@ struct checker_partition {
     int32_t epoch_count;
     int32_t *written_ms; /* by offset: the earliest time at which it may have been made; only where records expire */
     int64_t written_capacity, written_end;
+    int64_t stored_end;
     int32_t leader, leader_epoch, partition_epoch; /* committed */
     uint32_t counted_on;                           /* the nodes of its ISR and ELR, as bits */
     struct checker_replica replicas[WORKLOAD_NODES_MAX];

@@ -273,6 +273,16 @@ static void look_at_replica(struct checker *checker, uint32_t partition, const s
     if (state) check_candidates(checker, partition, state);
 }
 
+/* Where the committed metadata has last said that the object store ends. */
+static int64_t stored_end_of(struct checker *checker, uint32_t partition)
+{
+    int32_t index = 0;
+    const struct image_topic *topic = topic_of(checker, partition, &index);
+    int64_t *end = &checker->partitions[partition].stored_end;
+    if (topic) *end = max_i64(*end, image_tier_get(checker->newest, topic->id, index)->end);
+    return *end;
+}
+
 static void look_at_one(void *context, struct uuid topic_id, int32_t index, const struct replica_info *info)
 {
     struct checker *checker = context;
@@ -285,9 +295,9 @@ static void look_at_one(void *context, struct uuid topic_id, int32_t index, cons
         if (checker->counts_memory) seen.durable_end = info->log_end;
         if (topic->retention_ms) allow_expiry(checker, topic->first + (uint32_t)index, &seen, topic->retention_ms);
         /* A replica of a node that stops has forgotten the store, and serves nobody. A follower with old metadata may not know of the
-         * store yet, and sends consumers of older records back to the leader. O-LOCAL checks what both have deleted. */
+         * store yet, and sends consumers of older records back to the leader. Both may lack only what the store has. */
         bool is_only_local = info->role == PARTITION_IDLE || (info->role == PARTITION_FOLLOWER && info->log_start == info->local_start);
-        if (topic->is_tiered && is_only_local)
+        if (topic->is_tiered && is_only_local && info->log_start <= stored_end_of(checker, topic->first + (uint32_t)index))
             seen.log_start = min_i64(info->log_start, checker->history->partitions[topic->first + (uint32_t)index].trim_asked);
         if (topic->is_unclean)
             trace_replica(checker, topic->first + (uint32_t)index, info);

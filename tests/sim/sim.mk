@@ -3,6 +3,7 @@ SIM_WRAP := $(foreach f,alloc calloc realloc free strndup strdup,-Wl,--wrap=mem_
 SIM_PROGRAMS := sim $(addprefix tests/sim/programs/,raft_sim group_sim txn_sim share_sim tier_sim mistake_sim)
 $(B)/sim: $(B)/tests/sim/main.o
 $(addprefix $(B)/,$(filter-out sim,$(SIM_PROGRAMS))): %: %.o
+$(B)/tests/sim/programs/tier_sim: $(patsubst %.c,$(B)/%.o,$(sort $(wildcard tests/sim/tier_scenario/*.c))) $(B)/libfixture.a
 $(SIM_PROGRAMS:%=$(B)/%): $(B)/libsim.a $(PURE_ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $(filter %.o,$^) $(call GROUP,$(filter %.a,$^)) $(LIBS)

@@ -1,5 +1,6 @@
-/* Tiered topics in whole clusters under faults. cluster_tiers.h has the invariants, seed_runner.h the arguments. */
-#include "tests/sim/seed_runner.h"
+/* Tiered topics in whole clusters under faults. Each seed runs a cluster (cluster_tiers.h), and then a scenario
+ * (tier_scenario/scenario.h). seed_runner.h has the arguments. */
+#include "tests/sim/tier_scenario/scenario.h"
 
 #define BIT(name) FAULT_BIT(FAULT_##name)
 
@@ -20,7 +21,7 @@ static struct cluster_options options_of(uint64_t seed)
     return options;
 }
 
-static void run_one(uint64_t seed, struct seed_result *result)
+static void run_cluster(uint64_t seed, struct seed_result *result)
 {
     const struct cluster_options options = options_of(seed);
     const struct cluster_result run = seed_run_cluster(&options, result);
@@ -37,8 +38,29 @@ static void run_one(uint64_t seed, struct seed_result *result)
     seed_add_count(result, (struct seed_count){"aborted records skipped", run.txns.records_skipped, .runs_min = 20});
 }
 
+static bool runs_clusters = true, runs_scenarios = true;
+
+static void run_one(uint64_t seed, struct seed_result *result)
+{
+    if (runs_clusters) run_cluster(seed, result);
+    if (runs_scenarios && !result->failure[0]) scenario_run(seed, result);
+}
+
+static int take_option(const char *name, const char *value)
+{
+    if (strcmp(name, "--only") != 0 || !value) return 0;
+    runs_clusters = strcmp(value, "clusters") == 0;
+    runs_scenarios = strcmp(value, "scenarios") == 0;
+    return runs_clusters || runs_scenarios ? 2 : 0;
+}
+
 int main(int argc, char **argv)
 {
-    const struct simulator simulator = {.subject = "tiered storage", .runs = 40, .vacuous_percent_max = 20, .run = run_one};
+    const struct simulator simulator = {.subject = "tiered storage",
+                                        .runs = 40,
+                                        .vacuous_percent_max = 20,
+                                        .run = run_one,
+                                        .take_option = take_option,
+                                        .usage = "[--only clusters|scenarios]"};
     return seed_runner_main(&simulator, argc, argv);
 }
