@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #define BACKOFF_STEPS_MAX 7         /* 13 s */
+#define DAMAGED_LOADS_MAX 8         /* if a manifest is damaged so many times, then it is so in the store */
 #define CALM_US           120000000 /* without an error for so long, the store counts as working */
 
 static const Skiff__TierManifest empty_manifest = SKIFF__TIER_MANIFEST__INIT;
@@ -83,7 +84,9 @@ static void on_manifest_loaded(struct store_call *call, enum err err, int64_t no
         tier->load_again_us = now_us + tier_backoff_us(tier->load_failures);
     }
     tier->load_failures = has_failed ? tier->load_failures + 1 : 0;
-    if (err == ERR_NOT_FOUND) tier->lost_token = load->name.token;
+    if (!err) tier->damaged_loads = has_failed ? tier->damaged_loads + 1 : 0;
+    bool is_damaged = !err && tier->damaged_loads >= DAMAGED_LOADS_MAX && !MUTANT("tier_waits_for_damaged_manifest");
+    if (err == ERR_NOT_FOUND || is_damaged) tier->lost_token = load->name.token;
     buf_unref(call->bytes);
     mem_free(load);
     tier->load = NULL;
@@ -234,7 +237,7 @@ void replica_tier_update(const struct replica *replica)
     if (!tier && !replica->settings->is_tiered && state->sequence == 0) return;
     if (!tier) tier = tier_part(replica)->tier = create_replica_tier(replica);
     bool has_changed = state->sequence != tier->state.sequence || state->start != tier->state.start;
-    if (state->manifest_token != tier->state.manifest_token) tier->load_again_us = 0;
+    if (state->manifest_token != tier->state.manifest_token) tier->load_again_us = tier->damaged_loads = 0;
     tier->state = *state;
     tier_keeper_update(tier);
     if (!state->is_on) held_manifest_clear(&tier->manifest);

@@ -44,9 +44,9 @@ struct replica_tier {
     struct image_tier state;       /* as in the image */
     struct held_manifest manifest; /* loaded on first use; may be older than `state` */
     struct manifest_load *load;    /* under way, or NULL */
-    uint32_t load_failures;
+    uint32_t load_failures, damaged_loads;
     int64_t load_again_us;
-    uint64_t lost_token;        /* the store has said that it has no manifest with this token */
+    uint64_t lost_token;        /* the store has no manifest with this token, or a damaged one */
     struct tier_seed *seed;     /* replica_tier_seed.c */
     struct tier_check *check;   /* replica_tier_check.c */
     struct tier_keeper *keeper; /* only a leader has one */
