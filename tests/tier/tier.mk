@@ -9,10 +9,10 @@ $(STORE_PROGRAMS): $(B)/store-%: $(B)/tests/tier/store_%.o $(B)/libio.a $(B)/lib
 ASAN_NEEDS += $(STORE_PROGRAMS)
 CHECK_RUN_ASAN += $(STORE_TESTS)
 check-stores: export STORE_TOOLS = $(B)
-check-stores: all $(B)/admin $(B)/probe $(STORE_PROGRAMS) ## the directory and S3 as object stores: also timeouts, 2 GiB, and moto's S3
-	tests/run.py -t 900 $(STORE_TESTS) tests/tier/stores_long.py
+check-stores: all $(B)/admin $(B)/probe $(STORE_PROGRAMS) ## the directory and S3 as object stores: also timeouts, 2 GiB, moto, SeaweedFS and MinIO
+	tests/run.py -t 900 $(STORE_TESTS) tests/tier/stores_long.py tests/tier/other_stores.py
 DEPLOY_NEEDS += $(STORE_PROGRAMS)
-DEPLOY_RUN += tests/tier/stores_long.py
+DEPLOY_RUN += tests/tier/stores_long.py tests/tier/other_stores.py
 .PHONY: check-stores
 
 TIER_TESTS := tests/tier/life.sh tests/tier/outages.sh tests/tier/owner.sh
