@@ -18,9 +18,10 @@
 #define API_VERSIONS_VERSION  3
 #define ALTER_CONFIGS_VERSION 1
 
-static const char USAGE[] = "usage: skiff store take-over [OPTION]...\n\n"
-                            "Makes this cluster the owner of the object store that its brokers keep out of. The owner before stops writing\n"
-                            "and deleting there. Run it only when `skiff doctor` names it.\n";
+static const char USAGE[] =
+    "usage: skiff store take-over [OPTION]...\n\n"
+    "Makes this cluster the owner of the object store that its brokers keep out of. The owner before stops writing\n"
+    "and deleting there. Run it only when `skiff doctor` names it.\n";
 
 struct store_view {
     size_t count, owner_count;
@@ -95,7 +96,8 @@ static int await_takeover(const struct cli_command *command, struct client *clie
     if (!order_takeover(client, SLICE_NULL))
         cli_note(command, "remote.log.storage.take.over is still set for all brokers: %s", client_reason(client));
     if (!is_done)
-        return cli_failed(command, "only %zu of %zu brokers see the store as this cluster's: ask skiff doctor", view.owner_count, view.count);
+        return cli_failed(command, "only %zu of %zu brokers see the store as this cluster's: ask skiff doctor", view.owner_count,
+                          view.count);
     (void)printf("The object store is this cluster's now.\n");
     return CLI_OK;
 }

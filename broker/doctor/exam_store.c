@@ -26,10 +26,12 @@ static void examine_store_report(struct exam *exam, const struct store_report *r
 {
     const char *text = EXAM_TEXT(exam, "the object store of node %d %s", report->node, store_access_text(report->access));
     if (store_access_keeps_out(report->access))
-        exam_add(exam, FINDING_DEGRADED, "store-owner", report->node, EXAM_TEXT(exam, "%s: the node writes and deletes nothing there", text),
+        exam_add(exam, FINDING_DEGRADED, "store-owner", report->node,
+                 EXAM_TEXT(exam, "%s: the node writes and deletes nothing there", text),
                  has_owner ? SAME_PLACE : cure_for_store(report->access));
     else if (report->access == STORE_ACCESS_UNKNOWN)
-        exam_add(exam, FINDING_WARNING, "store-owner", report->node, text, "ask again in half a minute, and read its log lines with [tier]");
+        exam_add(exam, FINDING_WARNING, "store-owner", report->node, text,
+                 "ask again in half a minute, and read its log lines with [tier]");
     else if (report->access == STORE_ACCESS_NONE && has_owner)
         exam_add(exam, FINDING_WARNING, "store-owner", report->node, text, SAME_PLACE);
 }

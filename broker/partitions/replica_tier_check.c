@@ -16,7 +16,7 @@ struct tier_check {
     struct replica_tier *tier;
     int64_t found_end, found_us; /* the store had the local records below this offset at this time */
     int64_t wanted_end;
-    Skiff__TierSegment segment; /* that `call` is about */
+    Skiff__TierSegment segment;    /* that `call` is about */
     const Skiff__TierIndex *index; /* of that segment, in `arena`, while its chunks are read */
     struct arena arena;
     size_t chunk;

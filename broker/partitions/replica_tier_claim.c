@@ -73,7 +73,8 @@ static bool is_takeover(const struct claim_facts *facts, enum store_access acces
  * becomes the store only if no broker sees the current one. */
 static bool may_replace_older(const struct claim_facts *facts)
 {
-    bool has_gone_back = owner_object_equal(facts->seen_before, (struct owner_object){facts->own.owner_id, facts->own.generation, facts->own.token});
+    bool has_gone_back =
+        owner_object_equal(facts->seen_before, (struct owner_object){facts->own.owner_id, facts->own.generation, facts->own.token});
     return (has_gone_back && has_own_generation(facts)) ||
            (is_quiet_for_long(facts, facts->own_age_us) && is_quiet_for_long(facts, facts->seen_age_us));
 }

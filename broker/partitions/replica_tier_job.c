@@ -345,6 +345,20 @@ static struct tier_epochs swept_epochs(const struct tier_keeper *keeper)
     return (struct tier_epochs){!state->is_on && state->manifest_epoch >= first ? 0 : first, keeper->epoch};
 }
 
+/* The leader has its manifest in memory, but other replicas and a restore need the stored one. */
+static void on_own_manifest_read(struct tier_job *job)
+{
+    struct arena arena;
+    bool is_whole = tier_decode_manifest(buf_slice(job->call.bytes), &arena) != NULL;
+    arena_deinit(&arena);
+    if (is_whole) {
+        tier_job_end(job, false);
+    } else if (!tier_job_call_again(job)) {
+        tiers_report(tier_of_job(job)->tiers, job->call.key, "the manifest is damaged: it is written again");
+        tier_job_store_manifest(job, 0, NULL);
+    }
+}
+
 static void on_swept(struct tier_job *job)
 {
     struct tier_keeper *keeper = job->keeper;
@@ -357,7 +371,8 @@ static void on_swept(struct tier_job *job)
         tier_job_fail(job, TIER_IS_AHEAD);
         return;
     }
-    if (!is_replaced_in_store(job) && has_found_loss(job, manifest)) return;
+    bool is_replaced = is_replaced_in_store(job);
+    if (!is_replaced && has_found_loss(job, manifest)) return;
     tier_objects_keep_garbage(&job->listed, manifest, tier_manifest_name(state), swept_epochs(keeper));
     if (job->listed.count > 0) env_mark(tier_job_env(job), "a sweep found orphans");
     tier_objects_deinit(&keeper->garbage);
@@ -365,7 +380,11 @@ static void on_swept(struct tier_job *job)
     job->listed = (struct tier_objects){0};
     keeper->sweep_at_us = env_now_us(tier_job_env(job)) + keeper->sweep_pause_us;
     keeper->sweep_pause_us *= 2;
-    tier_job_end(job, false);
+    if (is_replaced || state->manifest_token == 0)
+        tier_job_end(job, false);
+    else
+        tier_job_call(job, (struct store_call){.verb = STORE_GET, .is_whole = true, .size = TIER_OBJECT_BYTES_MAX},
+                      (struct tier_object){tier_manifest_name(state), TIER_MANIFEST}, on_own_manifest_read);
 }
 
 static void delete_garbage(struct tier_job *job);

@@ -2,6 +2,8 @@
 #include "broker/partitions/tier_internal.h"
 #include "broker/partitions/tier_owner_internal.h"
 #include "common/checked.h"
+#include "common/config/config_rules.h"
+#include "common/config/topic_config.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -22,6 +24,7 @@ struct tier_owner {
     struct store_fence fence;
     struct claim_facts facts;
     bool is_running, is_stopped;
+    bool has_tiered_topic; /* only kept up to date before the first claim */
     int64_t own_since_us, seen_since_us;
     struct env_timer timer;
     struct store_call call;
@@ -41,9 +44,14 @@ static bool is_first_shard(const struct tier_owner *owner) { return owner->tiers
 static bool is_proposer(const struct tier_owner *owner) { return owner->facts.own.next_token == owner->facts.new_token; }
 
 /* A cluster without tiered topics leaves its store alone. */
-static bool is_store_used(const struct tier_owner *owner)
+static bool is_store_used(const struct tier_owner *owner) { return owner->facts.own.owner_id != 0 || owner->has_tiered_topic; }
+
+static bool has_any_tiered_topic(const struct image *image)
 {
-    return owner->facts.own.owner_id != 0 || map_count(&owner_image(owner)->tiers) > 0;
+    const char *name = topic_config_table[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE].name;
+    MAP_FOR_EACH (&image->topics, const struct image_topic, topic)
+        if (topic_flag_is_on(slice_str(image_configs_get(&topic->configs, name)))) return true;
+    return map_count(&image->tiers) > 0;
 }
 
 /* ---- when to read ---- */
@@ -293,8 +301,10 @@ static void on_owner_timer(struct env_timer *timer, int64_t now_us)
 {
     struct tier_owner *owner = CONTAINER_OF(timer, struct tier_owner, timer);
     const struct image_store_owner *proposed = &owner->proposal.owner;
+    if (is_first_shard(owner) && owner->facts.own.owner_id == 0) owner->has_tiered_topic = has_any_tiered_topic(owner_image(owner));
     bool is_busy = is_proposer(owner) || owner->mismatch_since_us != NEVER || proposed->sequence > owner->facts.own.sequence;
     bool is_due = is_busy || store_fence_has_calls(&owner->fence) || (is_first_shard(owner) && is_store_used(owner));
+    if (!is_due && is_first_shard(owner)) read_owner_later(owner, false);
     if (!is_due || owner->call.internal) return;
     owner->read_us = now_us;
     owner->own_at_read = owner->facts.own;

@@ -50,8 +50,8 @@ struct claim_facts {
     enum stored_topics topics;
     /* This shard. */
     int64_t period_us;
-    int64_t first_generation; /* the first one whose token was drawn after the broker started */
-    bool has_calls;           /* behind the fence */
+    int64_t first_generation;   /* the first one whose token was drawn after the broker started */
+    bool has_calls;             /* behind the fence */
     uint64_t new_id, new_token; /* random, and not 0. new_token is in `own` if this shard's proposal was committed */
 };
 
@@ -74,7 +74,7 @@ struct store_fence {
     struct store *inner;
     struct env *env;
     void (*on_held)(struct store_fence *fence);
-    struct list held; /* the oldest first */
+    struct list held;    /* the oldest first */
     uint64_t held_count; /* ever */
     int64_t open_until_us;
 };

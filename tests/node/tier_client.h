@@ -13,10 +13,10 @@
 
 #include <stdio.h>
 
-#define TOPIC          "cold"
-#define RESOURCE_TOPIC 2
+#define TOPIC           "cold"
+#define RESOURCE_TOPIC  2
 #define RESOURCE_BROKER 4
-#define PRODUCER       7
+#define PRODUCER        7
 
 static const char settings[] = "remote.log.storage.system.enable=true\nremote.log.storage.url=s3://simulated\n"
                                "remote.log.manager.task.interval.ms=100\nremote.log.cache.bytes=32768\n"

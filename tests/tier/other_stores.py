@@ -105,9 +105,9 @@ def check_cluster(kit, relay):
     assert relay.left == 0
 
 
-def check_store(kit, port):
+def check_store(kit, port, differences=()):
     wait_until(lambda: has_made_bucket(kit, port), 120)
-    kit.check_contract("s3://skiff/contract", AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}", CK_DEFAULT_TIMEOUT="120", **KEYS)
+    kit.check_contract("s3://skiff/contract", differences, AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}", CK_DEFAULT_TIMEOUT="120", **KEYS)
     relay = kit.serve(Relay(port))
     check_damaged_uploads(kit, relay)
     check_cluster(kit, relay)
@@ -118,7 +118,8 @@ def test_seaweedfs(kit):
     volumes = ["-master.volumeSizeLimitMB=64", "-volume.max=100"]
     s3 = ["-s3", f"-s3.port={port}", f"-s3.port.grpc={free_port()}"]
     start_server(kit, "weed", ["server", f"-dir={kit.folder}", "-ip=127.0.0.1", "-master.telemetry=false", *volumes, *s3], **KEYS)
-    check_store(kit, port)
+    # It answers the GET of a folder, and lists "a/b" before "a-b". No key of Skiff's is a folder, or continues a folder's name so.
+    check_store(kit, port, ("an_object_is_stored_replaced_and_deleted", "keys_are_listed_in_byte_order"))
 
 
 def test_minio(kit):

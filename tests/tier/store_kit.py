@@ -119,10 +119,12 @@ class Kit(contextlib.ExitStack):
     def store_at(self, endpoint, *arguments, url="s3://skiff/p", **variables):
         return self.store(url, *arguments, f"endpoint={endpoint}", f"key={KEY_ID}", f"secret={SECRET}", **variables)
 
-    def check_contract(self, url, **variables):
+    def check_contract(self, url, differences=(), **variables):
+        """`differences`: the tests that this store is known to fail."""
         run = subprocess.run([f"{TOOLS}/store-contract"], env=self.environment(STORE_URL=url, **variables), text=True, check=False,
                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        assert run.returncode == 0 and re.search(r"100%: Checks: [1-9]", run.stdout), run.stdout
+        failed = set(re.findall(r"(?m)^\S+:\d+:[FE]:(\w+):", run.stdout))
+        assert failed == set(differences) and (failed or run.returncode == 0) and re.search(r"%: Checks: [1-9]", run.stdout), run.stdout
 
 
 def run_tests(names):

@@ -43,7 +43,7 @@ struct scenario {
     int64_t acked[SCENARIO_RECORDS_MAX]; /* by offset; 0: nothing was acknowledged there */
     int64_t owed_start, acked_end;
     int32_t cloned_id;  /* the node of which the clone has a snapshot */
-    int32_t only_voter;  /* -1: all nodes vote */
+    int32_t only_voter; /* -1: all nodes vote */
     uint64_t counts[SCENARIO_FAULTS];
 };
 

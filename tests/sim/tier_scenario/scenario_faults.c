@@ -25,7 +25,10 @@ const char *scenario_fault_name(enum scenario_fault fault)
 
 /* ---- nodes ---- */
 
-static struct fixture_node *draw_node(struct scenario *s) { return &s->cluster->nodes[prng_below(&s->prng, (uint64_t)s->cluster->node_count)]; }
+static struct fixture_node *draw_node(struct scenario *s)
+{
+    return &s->cluster->nodes[prng_below(&s->prng, (uint64_t)s->cluster->node_count)];
+}
 static void let_time_pass(struct scenario *s, int64_t most_ms) { sim_run_for(s->sim, prng_range(&s->prng, 0, most_ms) * SIM_MS); }
 
 static bool are_all_in_sync(const struct scenario *s)
@@ -99,7 +102,7 @@ static bool have_outage(struct scenario *s)
 static void lose_or_damage(struct scenario *s, const char *key, bool damages)
 {
     struct sim_object *object = sim_store_find(s->sim, key);
-    if (object && damages) object->bytes[prng_below(&s->prng, object->size)] ^= 1U << prng_below(&s->prng, 8);
+    if (object && damages) object->bytes[prng_below(&s->prng, object->size)] ^= (uint8_t)(1U << prng_below(&s->prng, 8));
     if (!damages) sim_store_delete(s->sim, key);
 }
 
@@ -191,11 +194,14 @@ static bool use_other_store(struct scenario *s)
     node->own_settings = SCENARIO_STORE "/" OTHER_PREFIX;
     sim_run_for(s->sim, sim_store_faults(s->sim)->late_us + 10L * SIM_MS);
     uint64_t changes = sim_store_change_count(s->sim, node->host.node);
-    start_and_join(s, node);
-    if (prng_chance(&s->prng, 2, 3)) scenario_move_leader(s, node->id);
+    sim_node_start(node->host.node);
+    /* It cannot join the ISR if it has to begin where the store ends. */
+    SCENARIO_AWAIT(s, "O-OWNER", are_all_in_sync(s) || store_access_keeps_out(scenario_access(node)));
+    if (are_all_in_sync(s) && prng_chance(&s->prng, 2, 3)) scenario_move_leader(s, node->id);
     scenario_write(s);
     SCENARIO_AWAIT(s, "O-OWNER", store_access_keeps_out(scenario_access(node)));
-    if (sim_store_change_count(s->sim, node->host.node) > changes) scenario_fail(s, "O-OWNER", "node %d has changed the other store", node->id);
+    if (sim_store_change_count(s->sim, node->host.node) > changes)
+        scenario_fail(s, "O-OWNER", "node %d has changed the other store", node->id);
     sim_node_crash(node->host.node, SIM_CRASH_PROCESS);
     node->own_settings = SCENARIO_STORE;
     start_and_join(s, node);
