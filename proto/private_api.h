@@ -23,6 +23,7 @@ enum private_api {
     PRIVATE_API_ALLOCATE_PRODUCER_IDS = 20103,
     PRIVATE_API_FORWARD = 20104,
     PRIVATE_API_ALTER_TIER = 20106,
+    PRIVATE_API_REPORT_DELETED = 20108,
     PRIVATE_API_REPORT_LOGS = 20110,
     /* From every node to the active controller. */
     PRIVATE_API_WATCH = 20105,

@@ -1,5 +1,6 @@
 /* `skiff topic apply`: makes a topic what the command line says, and prints a line for each change. For configuration management. */
 #include "broker/cli/cli.h"
+#include "broker/cli/topic_deleted.h"
 #include "broker/client/client.h"
 #include "broker/command/client_config.h"
 #include "broker/command/options.h"
@@ -19,9 +20,14 @@
 #define BROKER_DEFAULT            (-1)
 #define SOURCE_IS_TOPIC           1 /* ConfigSource of a value that the topic sets itself */
 
-static const char USAGE[] = "usage: skiff topic apply NAME [SETTING=VALUE]...\n\n"
-                            "Creates the topic, or adds partitions and changes the named settings. Prints a line for each change, and\n"
-                            "nothing if the topic already is as described. Deletes nothing.\n";
+static const char USAGE[] = "usage: skiff topic apply NAME [SETTING=VALUE]...\n"
+                            "       skiff topic deleted\n"
+                            "       skiff topic undelete|purge NAME\n\n"
+                            "apply     creates the topic, or adds partitions and changes the named settings. Prints a line for each\n"
+                            "          change, and nothing if the topic already is as described. Deletes nothing.\n"
+                            "deleted   lists the deleted topics that can be brought back, and until when.\n"
+                            "undelete  brings one back, with its records, settings and committed offsets.\n"
+                            "purge     removes one for good, before its time is over.\n";
 
 struct wanted_topic {
     struct client *client;
@@ -155,7 +161,8 @@ static bool apply_wanted_topic(struct wanted_topic *topic)
 
 static int read_wanted_topic(struct wanted_topic *topic, const struct cli_command *command)
 {
-    if (command->word_count < 2 || strcmp(command->words[0], "apply") != 0) return cli_misused(command, "say what to do: apply NAME");
+    if (command->word_count < 2 || strcmp(command->words[0], "apply") != 0)
+        return cli_misused(command, "say what to do: apply NAME, deleted, undelete NAME or purge NAME");
     if (topic->replication_factor > INT16_MAX) return cli_misused(command, "--replication-factor is at most %d", INT16_MAX);
     for (size_t i = 1; i < command->word_count; i++)
         if (strlen(command->words[i]) > INT16_MAX) return cli_misused(command, "an argument is longer than %d bytes", INT16_MAX);
@@ -180,14 +187,21 @@ int command_topic(int argc, char **argv)
     const struct cli_option options[] = {
         CLI_OPTION_BOOTSTRAP(&bootstrap),
         CLI_OPTION_CLIENT_CONFIG(&client_config),
-        {"--partitions", "N", "the number of partitions; it can only grow", .number = &topic.partitions},
-        {"--replication-factor", "N", "replicas of a new topic; an existing one must have at least N", .number = &topic.replication_factor},
-        {"--dry-run", NULL, "check and print the changes, but do not make them", .flag = &topic.is_dry_run}};
-    struct cli_command command = {
-        .name = "topic", .usage = USAGE, .verbs = "apply", .options = options, .option_count = sizeof options / sizeof *options};
+        {"--partitions", "N", "the number of partitions; it can only grow", .number = &topic.partitions, .only_with = "apply"},
+        {"--replication-factor", "N", "replicas of a new topic; an existing one must have at least N", .number = &topic.replication_factor,
+         .only_with = "apply"},
+        {"--dry-run", NULL, "check and print the changes, but do not make them", .flag = &topic.is_dry_run, .only_with = "apply"},
+        {"--id", "ID", "which one, if several deleted topics have the name", .only_with = "undelete purge"},
+        {"--unclean", NULL, "undelete it even if records may be missing", .only_with = "undelete"}};
+    struct cli_command command = {.name = "topic",
+                                  .usage = USAGE,
+                                  .verbs = "apply " TOPIC_DELETED_VERBS,
+                                  .options = options,
+                                  .option_count = sizeof options / sizeof *options};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!client_config_use(&command, client_config)) return CLI_FAILED;
+    if (cli_count(&command, TOPIC_DELETED_VERBS) > 0) return topic_deleted_run(&command, bootstrap);
     status = read_wanted_topic(&topic, &command);
     if (status != CLI_OK) return status;
     topic.client = client_create(bootstrap, APPLY_TIMEOUT_MS, &reason);

@@ -355,7 +355,8 @@ void controller_calls_pump(struct controller_channel *cc, int64_t now_us)
     if (!list_is_empty(&cc->proposals) && controller_rpc_may_go(&cc->alteration, now_us)) send_proposals(cc);
     if (!list_is_empty(&cc->id_requests) && controller_rpc_may_go(&cc->allocation, now_us)) send_allocation(cc);
     if (!list_is_empty(&cc->tier_changes) && controller_rpc_may_go(&cc->tiering, now_us)) controller_send_tier_changes(cc);
-    if (cc->log_report_count > 0 && controller_rpc_may_go(&cc->reporting, now_us)) controller_send_log_reports(cc);
+    if (cc->log_report_count > 0 && controller_rpc_may_go(&cc->log_reporting, now_us)) controller_send_log_reports(cc);
+    if (controller_has_reports(cc) && controller_rpc_may_go(&cc->reporting, now_us)) controller_send_reports(cc);
 }
 
 int64_t controller_calls_next_us(const struct controller_channel *cc)
@@ -366,7 +367,8 @@ int64_t controller_calls_next_us(const struct controller_channel *cc)
     if (is_known && !list_is_empty(&cc->proposals) && !cc->alteration.is_out) at_us = min_i64(at_us, cc->alteration.not_before_us);
     if (is_known && !list_is_empty(&cc->id_requests) && !cc->allocation.is_out) at_us = min_i64(at_us, cc->allocation.not_before_us);
     if (is_known && !list_is_empty(&cc->tier_changes) && !cc->tiering.is_out) at_us = min_i64(at_us, cc->tiering.not_before_us);
-    if (is_known && cc->log_report_count > 0 && !cc->reporting.is_out) at_us = min_i64(at_us, cc->reporting.not_before_us);
+    if (is_known && cc->log_report_count > 0 && !cc->log_reporting.is_out) at_us = min_i64(at_us, cc->log_reporting.not_before_us);
+    if (is_known && controller_has_reports(cc) && !cc->reporting.is_out) at_us = min_i64(at_us, cc->reporting.not_before_us);
     LIST_FOR_EACH (&cc->forwards, node) {
         const struct forward *forward = CONTAINER_OF(node, struct forward, node);
         if (!channel_call_is_pending(&forward->call)) at_us = min_i64(at_us, forward->not_before_us);
@@ -386,4 +388,5 @@ void controller_calls_drop(struct controller_channel *cc)
     while (list_pop_front(&cc->proposals) != NULL) continue;
     while (list_pop_front(&cc->tier_changes) != NULL) continue;
     while (list_pop_front(&cc->id_requests) != NULL) continue;
+    controller_drop_reports(cc);
 }

@@ -401,9 +401,12 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
 
 /* ---- the connection ---- */
 
+#define ALL_RPCS(cc)                                                                                                                       \
+    {&(cc)->registration, &(cc)->heartbeat, &(cc)->alteration, &(cc)->allocation, &(cc)->tiering, &(cc)->reporting, &(cc)->log_reporting}
+
 static void forget_calls(struct controller_channel *cc)
 {
-    struct controller_rpc *all[] = {&cc->registration, &cc->heartbeat, &cc->alteration, &cc->allocation, &cc->tiering, &cc->reporting};
+    struct controller_rpc *all[] = ALL_RPCS(cc);
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) all[i]->is_out = false;
     cc->is_heartbeat_due = true;
     controller_calls_disconnected(cc);
@@ -446,7 +449,7 @@ struct channel *controller_connect(struct controller_channel *cc, const char *pu
 void controller_channel_on_leader(struct controller_channel *cc, int32_t leader_id, const char *host, uint16_t port, int64_t term)
 {
     (void)term;
-    struct controller_rpc *all[] = {&cc->registration, &cc->heartbeat, &cc->alteration, &cc->allocation, &cc->tiering, &cc->reporting};
+    struct controller_rpc *all[] = ALL_RPCS(cc);
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) all[i]->not_before_us = 0;
     bool is_same = cc->leader_id == leader_id && cc->port == port && leader_id >= 0 && strcmp(cc->host, host) == 0;
     cc->is_heartbeat_due = true;
@@ -627,12 +630,14 @@ struct controller_channel *controller_channel_create(struct env *env, const stru
     lease_init(&cc->lease);
     cc->silence_us = INT64_MIN;
     (void)snprintf(cc->cluster_id, sizeof cc->cluster_id, "%s", disks->claims(disks->user).cluster_id);
-    struct controller_rpc *all[] = {&cc->registration, &cc->heartbeat, &cc->alteration, &cc->allocation, &cc->tiering, &cc->reporting};
+    struct controller_rpc *all[] = ALL_RPCS(cc);
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) all[i]->owner = cc;
     cc->pump.run = on_controller_pump;
     env_timer_init(&cc->timer, on_controller_timer);
     list_init(&cc->proposals);
     list_init(&cc->tier_changes);
+    map_init(&cc->topic_reports, 0);
+    map_init(&cc->marker_reports, 0);
     list_init(&cc->id_requests);
     list_init(&cc->forwards);
     return cc;
@@ -652,6 +657,8 @@ void controller_channel_destroy(struct controller_channel *cc)
     }
     mem_free(cc->listeners);
     mem_free(cc->rack);
+    map_deinit(&cc->topic_reports);
+    map_deinit(&cc->marker_reports);
     mem_free(cc->offline);
     mem_free(cc->full);
     mem_free(cc->log_reports);

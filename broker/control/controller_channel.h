@@ -166,6 +166,14 @@ struct replica_log_report {
  * until the metadata shows an election. */
 void controller_channel_report_logs(struct controller_channel *channel, struct replica_log_report *reports, size_t count);
 
+/* ---- deleted topics that are kept ---- */
+
+/* DeletedTopicReport and PendingMarkerRecord of proto/controller_rpc.proto. There is no answer: the caller repeats a report until the
+ * metadata shows its effect. */
+struct image_marker;
+void controller_channel_report_deleted(struct controller_channel *channel, struct uuid topic_id, bool wants_drop, int64_t delay_ms);
+void controller_channel_report_marker(struct controller_channel *channel, const struct image_marker *marker, bool is_removed);
+
 /* ---- producer ids ---- */
 
 struct producer_id_request {

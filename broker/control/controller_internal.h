@@ -58,7 +58,7 @@ struct controller_channel {
     bool is_active;
     bool is_gathering;   /* the claims for the next registration */
     bool is_damage_told; /* damaged replicas are named once: when this process registers again, they may be whole again */
-    struct controller_rpc registration, heartbeat, alteration, allocation, tiering, reporting;
+    struct controller_rpc registration, heartbeat, alteration, allocation, tiering, reporting, log_reporting;
     bool is_heartbeat_due;
     int64_t next_heartbeat_us;
     int64_t heartbeat_left_us;        /* when the last heartbeat left */
@@ -85,6 +85,8 @@ struct controller_channel {
     int64_t next_id, ids_left;
     struct list forwards;
     struct channel *forward_channel; /* the connection for `forwards`; NULL: not open */
+
+    struct map topic_reports, marker_reports; /* controller_deleted.c */
 
     struct follower_view followers[SHARDS_MAX - 1];
     size_t follower_count;
@@ -139,6 +141,15 @@ void controller_tell_followers(const struct controller_channel *cc, struct lease
 /* What a follower does in place of registering and sending heartbeats. */
 void controller_tell_first(struct controller_channel *cc);
 void controller_speak_for_followers(const struct controller_channel *cc, struct arena *arena, Skiff__BrokerHeartbeatRequest *request);
+
+/* ---- controller_deleted.c ---- */
+
+static inline bool controller_has_reports(const struct controller_channel *cc)
+{
+    return map_count(&cc->topic_reports) + map_count(&cc->marker_reports) > 0;
+}
+void controller_send_reports(struct controller_channel *cc);
+void controller_drop_reports(struct controller_channel *cc);
 
 /* ---- controller_tier.c ---- */
 

@@ -42,7 +42,7 @@ void controller_send_log_reports(struct controller_channel *cc)
         log->end_offset = report->end_offset;
         log->refuses_truncation = report->refuses_truncation;
     }
-    controller_send(cc, &cc->reporting, PRIVATE_API_REPORT_LOGS, &request.base, on_log_reports_answer);
+    controller_send(cc, &cc->log_reporting, PRIVATE_API_REPORT_LOGS, &request.base, on_log_reports_answer);
     mem_free((void *)request.logs);
     mem_free(logs);
 }

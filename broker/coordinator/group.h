@@ -68,6 +68,7 @@ enum group_timer_kind {
     GROUP_TIMER_CONSUMER_SESSION,  /* of a member of a consumer group */
     GROUP_TIMER_CONSUMER_DEADLINE, /* of the same: its rebalance timeout */
     GROUP_TIMER_REGEX,             /* of the shard: the next share of its scans */
+    GROUP_TIMER_MOVES,             /* of the shard: the next pass over the offsets of deleted topics */
 };
 struct group_timer {
     struct heap_node node;

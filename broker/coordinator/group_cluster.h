@@ -38,6 +38,9 @@ struct group_cluster {
     /* Empty for a broker without a rack; SLICE_NULL behind the last replica. */
     struct slice (*replica_rack)(const struct group_cluster *cluster, const struct known_topic *topic, int32_t partition, uint32_t replica);
     int32_t (*setting)(const struct group_cluster *cluster, struct slice group_id, enum group_kind kind, enum consumer_setting setting);
+    /* Optional: deleted topics that are kept, under the name that they had. The second finds the one that had it last. */
+    bool (*deleted_by_id)(const struct group_cluster *cluster, struct uuid id, struct known_topic *out);
+    bool (*deleted_by_name)(const struct group_cluster *cluster, struct slice name, struct known_topic *out);
 };
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/hidden_name.h"
 #include "common/mutant.h"
 
 /* ---- OffsetCommit ---- */
@@ -174,7 +175,7 @@ static void fetch_asked(const struct group *group, struct group_request *request
     for (int32_t i = 0; i < in->topics_count; i++) {
         const struct offset_fetch_request_groups_topics *asked = &in->topics[i];
         struct offset_fetch_response_groups_topics *to = &out->topics[i];
-        const struct group_topic *topic = group ? group_offsets_topic(&group->offsets, asked->name) : NULL;
+        const struct group_topic *topic = group && !hidden_name_is(asked->name) ? group_offsets_topic(&group->offsets, asked->name) : NULL;
         to->name = asked->name;
         to->topic_id = asked->topic_id;
         to->partitions_count = asked->partition_indexes_count;
@@ -197,6 +198,7 @@ static void fetch_all(const struct group *group, struct group_request *request)
     struct uuid *ids = arena_calloc(&request->arena, group->offsets.count, sizeof *ids);
     request->fetched_ids = ids;
     MAP_FOR_EACH (&group->offsets.topics, const struct group_topic, topic) {
+        if (hidden_name_is(group_topic_name(topic))) continue;
         to->name = arena_copy(&request->arena, group_topic_name(topic));
         uint32_t count = group_topic_count(topic);
         to->partitions_count = (int32_t)count;
@@ -208,6 +210,7 @@ static void fetch_all(const struct group *group, struct group_request *request)
         }
         to++;
     }
+    out->topics_count = (int32_t)(to - out->topics);
 }
 
 /* A consumer that began at the old offset would process records again whose results a transaction is about to commit (KIP-447). */
@@ -227,6 +230,10 @@ static void withhold_unstable(const struct group *group, struct group_request *r
 void answer_offset_fetch(struct group_shard *shard, struct group_request *request)
 {
     const struct group *group = group_get(shard, request->group_id);
+    if (group && group_awaits_offsets(shard, group)) {
+        request_fail(shard, request, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+        return;
+    }
     request->out.fetch.group_id = request->group_id;
     if (request->in.fetch->topics_count >= 0)
         fetch_asked(group, request);

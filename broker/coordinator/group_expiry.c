@@ -6,6 +6,7 @@
 
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/hidden_name.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 
@@ -32,7 +33,7 @@ static bool is_expired(const struct group_shard *shard, const struct group *grou
 {
     int64_t since_ms = 0;
     struct committed_offset offset = group_topic_at(topic, i);
-    if (!unused_since(group, &offset, &since_ms)) return false;
+    if (!unused_since(group, &offset, &since_ms) || hidden_name_is(group_topic_name(topic))) return false;
     if (staged_has(group, group_topic_name(topic), offset.partition) && !MUTANT("staged_offset_expires")) return false;
     if (offset.expire_ms >= 0) { /* the client chose how long the offset lives: the difference to its commit */
         int64_t lasts_ms = saturating_add_i64(offset.expire_ms, -max_i64(offset.commit_ms, -INT64_MAX));
@@ -174,6 +175,11 @@ static void drop_topic(struct group_shard *shard, struct group *group, struct sl
 
 void on_topic_deleted(struct group_shard *shard, struct slice topic, struct uuid id)
 {
+    struct known_topic kept;
+    if (cluster_has_deleted(shard->config->cluster, id, &kept)) {
+        move_deleted_offsets(shard, &kept);
+        return;
+    }
     MAP_FOR_EACH (&shard->groups, struct group, group) {
         if (group->is_deleting) continue;
         if (group->batch_count > 0 || group->staged_count > 0 || group_offsets_topic(&group->offsets, topic))

@@ -225,6 +225,15 @@ void snapshot_go_on(struct group_shard *shard);
 /* Remembers the group's newest committed metadata record; `value` is copied, and null for a tombstone. */
 void group_note_logged(struct group *group, struct slice value);
 
+/* ---- deleted topics that are kept (group_deleted.c) ---- */
+
+/* `cluster` may be NULL. */
+bool cluster_has_deleted(const struct group_cluster *cluster, struct uuid id, struct known_topic *out);
+/* Moves offsets to where the metadata wants them. `just_deleted` may be NULL. */
+void move_deleted_offsets(struct group_shard *shard, const struct known_topic *just_deleted);
+/* Whether a topic was brought back, but not yet the group's offsets in it. */
+bool group_awaits_offsets(const struct group_shard *shard, const struct group *group);
+
 /* ---- expiry (group_expiry.c) ---- */
 
 void on_expiry(struct group_shard *shard);

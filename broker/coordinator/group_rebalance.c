@@ -257,6 +257,7 @@ void on_group_timer(struct group_shard *shard, struct group_timer *timer)
     case GROUP_TIMER_CONSUMER_SESSION:
     case GROUP_TIMER_CONSUMER_DEADLINE:
     case GROUP_TIMER_REGEX:
+    case GROUP_TIMER_MOVES:
     case GROUP_TIMER_EXPIRY: UNREACHABLE();
     }
     group_account(shard, group);

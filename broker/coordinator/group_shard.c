@@ -18,7 +18,8 @@
  *                   Heartbeat: NONE
  *   APPENDED        asserts                  effects, answers                    -                   on_appended
  *   TICK            -                        sessions, rebalances, expiry        -                   on_tick
- *   TOPIC_DELETED   -                        tombstones                          -                   on_topic_deleted
+ *   TOPIC_DELETED   -                        tombstones, or offsets move         -                   on_topic_deleted
+ *   DELETED_CHANGED -                        offsets move                        -                   move_deleted_offsets
  *   SNAPSHOT        asserts                  its state again, in batches         asserts             on_snapshot
  *   UNLOADED        UNLOADED                 all who wait: NOT_COORDINATOR       -                   on_unloaded */
 #include "broker/coordinator/share_internal.h"
@@ -159,6 +160,7 @@ void request_route(struct group_shard *shard, struct group_request *request)
 void group_shard_init(struct group_shard *shard, const struct group_config *config, uint64_t seed)
 {
     *shard = (struct group_shard){.config = config, .seed = seed, .expiry.kind = GROUP_TIMER_EXPIRY, .scans.timer.kind = GROUP_TIMER_REGEX};
+    shard->moves.timer.kind = GROUP_TIMER_MOVES;
     map_init(&shard->groups, seed);
     map_init(&shard->transactions, seed);
     topic_names_init(&shard->names, seed);
@@ -177,6 +179,7 @@ static void on_loaded(struct group_shard *shard)
     shard->state = GROUP_SHARD_ACTIVE;
     timer_set(shard, &shard->expiry, shard->config->offsets_retention_check_interval_ms);
     MAP_FOR_EACH (&shard->groups, struct group, group) group_resume(shard, group);
+    move_deleted_offsets(shard, NULL);
 }
 
 static void fail_waiting(struct group_shard *shard, struct list *waiting, enum kafka_error error)
@@ -213,6 +216,7 @@ static void on_unloaded(struct group_shard *shard)
     while ((node = list_first(&shard->batches))) unload_batch(shard, CONTAINER_OF(node, struct group_batch, node));
     MAP_FOR_EACH (&shard->groups, struct group, group) unload_group(shard, group);
     timer_cancel(shard, &shard->expiry);
+    timer_cancel(shard, &shard->moves.timer);
     shard->waiting_count = 0;
     shard->snapshot.pending = 0;
     shard->snapshot.state = GROUP_SNAPSHOT_NONE;
@@ -240,6 +244,8 @@ static void on_shard_timer(struct group_shard *shard, struct group_timer *timer)
         on_batch_timeout(shard, CONTAINER_OF(timer, struct group_batch, timer));
     else if (timer->kind == GROUP_TIMER_REGEX)
         on_regex_timer(shard);
+    else if (timer->kind == GROUP_TIMER_MOVES)
+        move_deleted_offsets(shard, NULL);
     else if (timer->kind == GROUP_TIMER_CONSUMER_SESSION || timer->kind == GROUP_TIMER_CONSUMER_DEADLINE)
         on_consumer_timer(shard, timer);
     else
@@ -287,6 +293,9 @@ static void dispatch_shard(struct group_shard *shard, const struct group_event *
     case GROUP_EVENT_TICK: on_shard_tick(shard); break;
     case GROUP_EVENT_TOPIC_DELETED:
         if (is_active) on_topic_deleted(shard, event->topic.name, event->topic.id);
+        break;
+    case GROUP_EVENT_DELETED_CHANGED:
+        if (is_active && map_count(&shard->groups) > 0) timer_set(shard, &shard->moves.timer, 0);
         break;
     case GROUP_EVENT_SNAPSHOT: on_snapshot(shard); break;
     case GROUP_EVENT_UNLOADED:

@@ -120,6 +120,10 @@ struct group_shard {
     uint32_t waiting_count; /* requests that wait for the deletion of their group */
     struct group_snapshot snapshot;
     struct regex_scans scans;
+    struct {
+        struct group_timer timer;
+        uint64_t last_token; /* passes go on until the batches up to this one have ended */
+    } moves;                 /* group_deleted.c */
     struct group_counters counters;
     /* Of the step under way. */
     int64_t now_ms, wall_ms;
@@ -137,6 +141,8 @@ enum group_event_type {
     GROUP_EVENT_TOPIC_DELETED,
     GROUP_EVENT_SNAPSHOT, /* asserts group_shard_can_snapshot() */
     GROUP_EVENT_UNLOADED, /* all waiting requests get NOT_COORDINATOR; batches on their way are forgotten */
+
+    GROUP_EVENT_DELETED_CHANGED, /* a deleted topic that was kept may have been brought back, or purged */
 };
 
 struct group_event {

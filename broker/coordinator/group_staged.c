@@ -190,6 +190,13 @@ bool staged_is_of_topic(const struct staged_key *key, struct uuid topic_id)
     return false;
 }
 
+struct uuid staged_oldest_topic_id(const struct staged_key *key)
+{
+    struct list_node *oldest = list_first(&key->offsets);
+    ASSERT(oldest != NULL);
+    return offset_in_key(oldest)->value.topic_id;
+}
+
 void staged_invariants(const struct group *group)
 {
     uint32_t count = 0;

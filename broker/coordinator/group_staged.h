@@ -36,6 +36,8 @@ void staged_deinit(struct group_shard *shard, struct group *group);
 bool staged_has(const struct group *group, struct slice topic, int32_t partition);
 /* Whether the key has an offset of the topic with this id, or one without an id. */
 bool staged_is_of_topic(const struct staged_key *key, struct uuid topic_id);
+/* The key must have an offset. */
+struct uuid staged_oldest_topic_id(const struct staged_key *key);
 /* For the snapshot: finds or makes the entry, and frees it if nothing needs it any more. */
 struct staged_key *staged_key_for(struct group_shard *shard, struct group *group, struct slice topic, int32_t partition);
 void staged_key_release(struct group_shard *shard, struct staged_key *key);

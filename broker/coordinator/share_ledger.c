@@ -55,6 +55,12 @@ void share_apply_ledger(struct consumer_group *consumer, const struct share_grou
     consumer->bytes += held_set_bytes(ledger);
 }
 
+/* The states of a deleted topic stay as long as it is kept. */
+static bool find_ledger_topic(const struct group_cluster *cluster, struct uuid id, struct known_topic *out)
+{
+    return cluster->topic_by_id(cluster, id, out) || cluster_has_deleted(cluster, id, out);
+}
+
 static struct share_group_state_partition_metadata_value_topic_partitions_info *ledger_topics(const struct group_cluster *cluster,
                                                                                               const struct held_set *ledger,
                                                                                               enum ledger_status status,
@@ -68,7 +74,7 @@ static struct share_group_state_partition_metadata_value_topic_partitions_info *
     struct share_group_state_partition_metadata_value_topic_partitions_info *out = arena_calloc(arena, (size_t)topic_count, sizeof *out);
     for (int32_t i = 0; i < topic_count; i++) {
         struct known_topic topic;
-        if (cluster->topic_by_id(cluster, topics[i].id, &topic))
+        if (find_ledger_topic(cluster, topics[i].id, &topic))
             out[(*count)++] = (struct share_group_state_partition_metadata_value_topic_partitions_info){
                 topic.id, topic.name, topics[i].partitions, topics[i].count};
     }
@@ -114,12 +120,16 @@ void group_shard_share_topics(const struct group_shard *shard, struct arena *are
     const struct group *group = group_shard_find(shard, question->group_id);
     question->topics_count = 0;
     if (!group_is_of_kind(group, GROUP_KIND_SHARE)) return;
+    int32_t count = 0;
     const struct share_group_state_partition_metadata_value_topic_partitions_info *topics =
-        ledger_topics(shard->config->cluster, &group->consumer->ledger, LEDGER_READY, arena, &question->topics_count);
-    question->topics = arena_calloc(arena, (size_t)question->topics_count, sizeof *question->topics);
-    for (int32_t i = 0; i < question->topics_count; i++)
-        question->topics[i] =
+        ledger_topics(shard->config->cluster, &group->consumer->ledger, LEDGER_READY, arena, &count);
+    question->topics = arena_calloc(arena, (size_t)count, sizeof *question->topics);
+    for (int32_t i = 0; i < count; i++) {
+        struct known_topic deleted;
+        if (cluster_has_deleted(shard->config->cluster, topics[i].topic_id, &deleted)) continue;
+        question->topics[question->topics_count++] =
             (struct describe_share_group_offsets_request_topics){topics[i].topic_name, topics[i].partitions, topics[i].partitions_count};
+    }
 }
 
 /* ---- orders ---- */
@@ -179,7 +189,7 @@ static int64_t room_in_ledger(const struct group_cluster *cluster, const struct 
     for (uint32_t i = 0; i < ledger->count; i++) {
         struct known_topic topic;
         if (i == 0 || !uuid_equal(ledger->items[i].topic_id, ledger->items[i - 1].topic_id))
-            exists = cluster->topic_by_id(cluster, ledger->items[i].topic_id, &topic);
+            exists = find_ledger_topic(cluster, ledger->items[i].topic_id, &topic);
         room -= exists;
     }
     return room;
@@ -273,7 +283,7 @@ bool share_erases_states_first(struct group_shard *shard, struct group *group, s
     for (uint32_t i = 0; !error && i < ledger->count; i++) {
         struct known_topic topic;
         bool is_first = i == 0 || !uuid_equal(ledger->items[i].topic_id, ledger->items[i - 1].topic_id);
-        if (is_first && cluster->topic_by_id(cluster, ledger->items[i].topic_id, &topic)) erase_whole_topic(request, &topic);
+        if (is_first && find_ledger_topic(cluster, ledger->items[i].topic_id, &topic)) erase_whole_topic(request, &topic);
     }
     if (!error && request->order.count == 0) return false;
     if (!error) begin_order(shard, group, request, true);

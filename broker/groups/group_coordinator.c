@@ -201,6 +201,7 @@ static void tell_topic_deleted(struct group_coordinator *c, const struct image_t
     struct group_event event = {.type = GROUP_EVENT_TOPIC_DELETED,
                                 .topic = {.name = slice_make(topic->name, topic->name_size), .id = topic->id}};
     uint32_t at = 0;
+    if (image_topic_by_id(c->shell.image, topic->id)) return; /* it has been brought back already */
     for (struct office *office; (office = shell_next_office(&c->shell, &at));) step(office, &event, now_us);
 }
 
@@ -209,6 +210,9 @@ void group_coordinator_apply(struct group_coordinator *c, const struct image_del
     group_image_apply(&c->image, delta);
     shell_apply(&c->shell, delta, now_us);
     for (uint32_t i = 0; i < delta->topics_removed.count; i++) tell_topic_deleted(c, delta->topics_removed.items[i], now_us);
+    uint32_t at = 0;
+    for (struct office *office; delta->deleted_changed && (office = shell_next_office(&c->shell, &at));)
+        step(office, &(struct group_event){.type = GROUP_EVENT_DELETED_CHANGED}, now_us);
 }
 
 void group_coordinator_stop(struct group_coordinator *c, int64_t now_us) { shell_stop(&c->shell, now_us); }

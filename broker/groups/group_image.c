@@ -5,6 +5,7 @@
 #include "common/mem.h"
 #include "common/str.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/security/authorizer.h"
 
 #include <strings.h>
@@ -31,6 +32,26 @@ static bool tell_topic_by_id(const struct group_cluster *cluster, struct uuid id
 static bool tell_next_topic(const struct group_cluster *cluster, uint32_t *position, struct known_topic *out)
 {
     return tell_image_topic(image_next_topic(group_image_of(cluster)->image, position), out);
+}
+
+static bool tell_deleted_topic(const struct image_deleted_topic *deleted, struct known_topic *out)
+{
+    if (!deleted || !tell_image_topic(deleted->topic, out)) return false;
+    out->name = slice_str(deleted->name);
+    return true;
+}
+
+static bool tell_deleted_by_id(const struct group_cluster *cluster, struct uuid id, struct known_topic *out)
+{
+    return tell_deleted_topic(image_deleted_get(group_image_of(cluster)->image, id), out);
+}
+
+static bool tell_deleted_by_name(const struct group_cluster *cluster, struct slice name, struct known_topic *out)
+{
+    const struct image_deleted_topic *last = NULL;
+    MAP_FOR_EACH (&group_image_of(cluster)->image->deleted, const struct image_deleted_topic, deleted)
+        if (slice_equal_str(name, deleted->name)) last = deleted;
+    return tell_deleted_topic(last, out);
 }
 
 /* A subscriber is an address, a blank and a principal. */
@@ -87,7 +108,9 @@ void group_image_init(struct group_image *view, const struct image *image, const
                     .next_topic = tell_next_topic,
                     .may_see = tell_may_see,
                     .replica_rack = tell_replica_rack,
-                    .setting = tell_group_setting},
+                    .setting = tell_group_setting,
+                    .deleted_by_id = tell_deleted_by_id,
+                    .deleted_by_name = tell_deleted_by_name},
         .image = image,
         .config = config,
         .is_consumer_listed = setting_has_word(config, CONFIG_GROUP_COORDINATOR_REBALANCE_PROTOCOLS, "consumer"),

@@ -6,6 +6,8 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
+#include "controller/metadata/feature_control.h"
+#include "controller/metadata/image_deleted.h"
 
 #define MARKERS_VERSION   2
 #define MARKER_TIMEOUT_MS 15000
@@ -188,6 +190,14 @@ static struct write_txn_markers_request_markers describe_marker_job(const struct
                                                       .transaction_version = (int8_t)value->version};
 }
 
+static void add_marker_topic_ids(const struct image *image, struct write_txn_markers_request_markers *marker, struct arena *arena)
+{
+    if (image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return;
+    marker->skiff_topic_ids = arena_calloc(arena, (size_t)marker->topics_count, sizeof *marker->skiff_topic_ids);
+    marker->skiff_topic_ids_count = marker->topics_count;
+    for (int32_t t = 0; t < marker->topics_count; t++) marker->skiff_topic_ids[t] = image_topic_by_name(image, marker->topics[t].name)->id;
+}
+
 /* Neighbours share the row of their transaction and topic. */
 static void fill_markers_request(struct marker_flight *flight, struct arena *arena, struct write_txn_markers_request *request)
 {
@@ -223,6 +233,7 @@ static void launch_marker_flight(struct txn_markers *m, struct marker_flight *fl
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     fill_markers_request(flight, &arena, &request);
+    for (int32_t i = 0; i < request.markers_count; i++) add_marker_topic_ids(m->shell->image, &request.markers[i], &arena);
     list_push_back(&m->remote, &flight->node);
     flight->call = (struct txn_link_call){
         .api_key = API_WRITE_TXN_MARKERS, .api_version = MARKERS_VERSION, .timeout_ms = MARKER_TIMEOUT_MS, .done = on_markers_answered};
@@ -239,13 +250,36 @@ static struct marker_flight *marker_flight_to(struct txn_markers *m, struct list
     return create_marker_flight(m, boarding, broker_id);
 }
 
+/* The producer may have written to any deleted topic of this name that is kept. The metadata must have the marker for each of them. Returns
+ * whether it has. */
+static bool leave_marker_for_deleted(struct txn_markers *m, const struct marker_part *part)
+{
+    const struct txn_value *value = &part->job->entry->value;
+    int32_t partition = part->to->partition;
+    bool is_left = true;
+    MAP_FOR_EACH (&m->shell->image->deleted, const struct image_deleted_topic, deleted) {
+        const struct image_topic *topic = deleted->topic;
+        if (value->producer.id >= deleted->next_producer_id || partition >= topic->partition_count) continue;
+        if (!slice_equal_str(part->to->topic, deleted->name) || MUTANT("deleted_partition_gets_no_marker")) continue;
+        struct image_marker marker = {.key = {topic->id, partition, topic->partitions[partition].leader_epoch, value->producer.id},
+                                      .producer_epoch = value->producer.epoch,
+                                      .coordinator_epoch = part->job->office->leader_epoch,
+                                      .is_abort = value->state == TXN_PREPARE_ABORT};
+        if (image_marker_get(m->shell->image, &marker.key)) continue;
+        controller_channel_report_marker(m->shell->controller, &marker, false);
+        is_left = false;
+    }
+    return is_left;
+}
+
 /* A partition that the image lacks was deleted: a coordinator adds only partitions that it knows, and its successor knows at least as much.
  * A new topic of the same name gets the marker, because the producer may have written to it. */
 static void route_marker_part(struct txn_markers *m, struct list *boarding, struct marker_part *part)
 {
     const struct image_partition *partition = txn_find_partition(m->shell->image, part->to->topic, part->to->partition);
-    if (!partition || partition->leader == NO_LEADER) {
-        settle_marker_part(m, part, partition ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_NONE);
+    bool is_left = leave_marker_for_deleted(m, part);
+    if (!is_left || !partition || partition->leader == NO_LEADER) {
+        settle_marker_part(m, part, !is_left || partition ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_NONE);
         return;
     }
     part->leader_epoch = partition->leader_epoch;
@@ -323,6 +357,13 @@ static bool names_earlier_leader(const struct image *image, const struct write_t
     return false;
 }
 
+/* The sender or this broker has not heard of a deletion or an undelete yet. */
+static bool names_other_topic(const struct image *image, const struct write_txn_markers_request_markers *marker, int32_t t)
+{
+    const struct image_topic *known = image_topic_by_name(image, marker->topics[t].name);
+    return known && t < marker->skiff_topic_ids_count && !uuid_equal(known->id, marker->skiff_topic_ids[t]);
+}
+
 static bool admit_marker_round(struct txn_markers *m, const struct image_broker *sender, int64_t round)
 {
     if (round < 0 || round >> ROUND_SHARD_SHIFT >= SHARDS_MAX) return false;
@@ -346,7 +387,9 @@ bool txn_markers_admit(struct txn_markers *m, const struct write_txn_markers_req
     if (!sender || sender->epoch != request->skiff_broker_epoch || !admit_marker_round(m, sender, request->skiff_round)) return false;
     for (int32_t i = 0; i < request->markers_count; i++)
         for (int32_t t = 0; t < request->markers[i].topics_count; t++)
-            if (names_earlier_leader(m->shell->image, &request->markers[i].topics[t])) return false;
+            if (names_earlier_leader(m->shell->image, &request->markers[i].topics[t]) ||
+                names_other_topic(m->shell->image, &request->markers[i], t))
+                return false;
     return true;
 }
 

@@ -42,6 +42,8 @@ static void delete_topics_error(struct call *call, const struct delete_topics_re
                                                       .topic_id = has_ids ? request->topics[i].topic_id : UUID_ZERO,
                                                       .error_code = error,
                                                       .error_message = text};
+    response.skiff_action = request->skiff_action;
+    if (request->skiff_action) response.skiff_error_code = error;
     call_respond(call, &response);
 }
 

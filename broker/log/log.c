@@ -131,6 +131,7 @@ void plog_unref(struct plog *log)
     mem_free(log->segments);
     mem_free(log->snapshots);
     plog_free_journal(log);
+    plog_forget_delayed(log);
     plog_free_txns(log);
     tail_deinit(&log->tail);
     epoch_cache_deinit(&log->epochs);
@@ -187,6 +188,7 @@ void plog_configure(struct plog *log, const struct plog_config *config)
 {
     if (!config->is_compacted) plog_stop_cleaning(log);
     log->config = *config;
+    plog_plan_delayed(log);
 }
 
 const char *plog_name(const struct plog *log) { return log->name; }

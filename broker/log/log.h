@@ -42,6 +42,10 @@ struct plog_shared {
     /* Optional, set by the owner: a log needs an inspection or a patch (damage.h). Comes from inside reads, so it must only take a note. */
     void (*on_suspect)(void *user, struct uuid topic_id, int32_t partition);
     void *suspect_user;
+    /* Optional, set by the owner: whether that log directory needs the space of deleted segments at once. */
+    bool (*is_filling)(void *user, const char *log_dir);
+    void *filling_user;
+    size_t delaying_logs; /* those with plog_delayed_bytes() */
 };
 /* At most files_max open descriptors, and tail_bytes_max bytes of recent appends in memory. */
 void plog_shared_init(struct plog_shared *shared, struct env *env, uint32_t files_max, size_t tail_bytes_max);
@@ -55,10 +59,11 @@ struct plog_config {
     int64_t segment_index_bytes;       /* segment.index.bytes */
     int64_t index_interval_bytes;      /* index.interval.bytes */
     int64_t producer_id_expiration_ms; /* producer.id.expiration.ms (a broker setting) */
+    int64_t delete_delay_ms;           /* file.delete.delay.ms */
     bool is_log_append_time;           /* message.timestamp.type=LogAppendTime */
     bool is_compacted;                 /* cleanup.policy contains compact */
 };
-/* Kafka's defaults. */
+/* Kafka's defaults, but without a delay. */
 extern const struct plog_config plog_config_default;
 
 /* A new, empty log that starts at offset 0. Writes nothing. The directory of the partition will be in `log_dir`. */
@@ -343,12 +348,17 @@ bool plog_advance_start(struct plog *log, int64_t offset);
  *   - without it the log still has retention_bytes (-1: no such limit);
  *   - it lies below the log start.
  * The active segment is closed if most of it lies below the log start, or if it may be removed like the others. `now_ms` is the wall clock.
- * It is not believed after a jump (L-CLOCK, common/clock_trust.h). Returns the number of segments. Their files are deleted in the
- * background, with Kafka's suffix .deleted. */
+ * It is not believed after a jump (L-CLOCK, common/clock_trust.h). Returns the number of segments. Their files get Kafka's suffix
+ * .deleted, and are deleted after file.delete.delay.ms. */
 uint32_t plog_delete_old_segments(struct plog *log, int64_t retention_ms, int64_t retention_bytes, int64_t now_ms, int64_t high_watermark);
+/* The size of the segments that wait for that delay. plog_end_delays() deletes them soon. */
+int64_t plog_delayed_bytes(const struct plog *log);
+void plog_end_delays(struct plog *log);
 /* The size of the first segment, if it is closed and ends at or below `high_watermark`; otherwise 0. */
 int64_t plog_oldest_bytes(const struct plog *log, int64_t high_watermark);
 
+/* Gives the log and its directory another topic name. Nothing may work on its files. The caller commits the log directory. */
+NODISCARD enum err plog_rename(struct plog *log, const char *topic);
 /* Renames the directory to TOPIC-PARTITION.UNIQUE-delete at once, so that a new log can take the name. Removes the directory in the
  * background when the rename is durable, then calls done() and destroys the log. If a truncation is under way, it takes no further step. */
 void plog_delete(struct plog *log, struct plog_op *op);

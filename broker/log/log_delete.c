@@ -42,7 +42,7 @@ static void drop_front(struct plog *log, uint32_t count)
     bool needs_snapshot = !is_durable && producer_state_count(&log->producers) > 0;
     if (needs_snapshot && has_snapshot) plog_queue_removal(log, first, REMOVAL_PRODUCERS);
     for (uint32_t i = 0; i < count; i++) {
-        plog_queue_removal(log, log->segments[i]->base_offset, REMOVAL_EXPIRED);
+        plog_queue_removal(log, log->segments[i]->base_offset, REMOVAL_EXPIRED)->bytes = log->segments[i]->size;
         segment_destroy(log->segments[i]);
     }
     if (needs_snapshot && !has_snapshot) plog_queue_removal(log, first, REMOVAL_PRODUCERS);
@@ -228,6 +228,11 @@ static void on_deletion_step(struct env_op *op, enum err err, int64_t now_us)
     /* A journaled log has a file open, and NFS cannot remove a directory with such a file. */
     deletion->awaits_write_back = plog_is_journaled(log);
     if (deletion->awaits_write_back) return;
+    if (log->delayed) {
+        deletion->err = plog_remove_oldest_delayed(log);
+        env_commit(log->shared->env, op, NULL, 0, NULL, 0);
+        return;
+    }
     if (log->segment_count > 0) {
         struct segment *segment = log->segments[--log->segment_count];
         deletion->err = plog_unlink_segment(log, segment->base_offset);
@@ -243,11 +248,10 @@ void plog_resume_deletion(struct plog *log)
     if (log->deletion && log->deletion->awaits_write_back) env_commit(log->shared->env, &log->deletion->op, NULL, 0, NULL, 0);
 }
 
-static enum err rename_away(struct plog *log)
+static enum err rename_log_directory(struct plog *log, const char *name)
 {
-    char *name = plog_unique_name(log->shared->env, log->name, "delete"), *path = join_deleted(log->log_dir, name);
-    enum err err = env_rename(log->shared->env, log->directory, path);
-    mem_free(name);
+    char *path = join_deleted(log->log_dir, name);
+    enum err err = log->has_directory || log->has_made_directory ? env_rename(log->shared->env, log->directory, path) : ERR_OK;
     if (err) {
         mem_free(path);
         return err;
@@ -255,6 +259,25 @@ static enum err rename_away(struct plog *log)
     mem_free(log->directory);
     log->directory = path;
     for (uint32_t i = 0; i < log->segment_count; i++) log->segments[i]->directory = path;
+    return ERR_OK;
+}
+
+static enum err rename_away(struct plog *log)
+{
+    char *name = plog_unique_name(log->shared->env, log->name, "delete");
+    enum err err = rename_log_directory(log, name);
+    mem_free(name);
+    return err;
+}
+
+enum err plog_rename(struct plog *log, const char *topic)
+{
+    char name[TOPIC_NAME_MAX + 16];
+    (void)snprintf(name, sizeof name, "%s-%d", topic, log->partition);
+    enum err err = rename_log_directory(log, name);
+    if (err) return err;
+    mem_free(log->name);
+    log->name = mem_strdup(name);
     return ERR_OK;
 }
 

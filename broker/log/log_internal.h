@@ -34,6 +34,7 @@ enum removal_kind {
 struct removal {
     struct list_node node;
     int64_t base_offset;
+    int64_t bytes; /* of an expired segment */
     enum removal_kind kind;
 };
 
@@ -131,6 +132,7 @@ struct plog {
     struct segment_copy *copy;               /* log_copy.c */
     struct producer_replay *replay;          /* log_replay.c */
     struct deletion *deletion;               /* NULL before plog_delete() */
+    struct delayed_segments *delayed;        /* log_delayed.c; NULL: none */
 };
 
 /* ---- log.c --------------------------------------------------------------------------------------------------------- */
@@ -255,7 +257,7 @@ void plog_abandon_copy(struct plog *log);
 
 /* To be called when a step of the truncation has ended: begins the next one. */
 void plog_continue_truncation(struct plog *log, enum err err, int64_t now_us);
-void plog_queue_removal(struct plog *log, int64_t base_offset, enum removal_kind kind);
+struct removal *plog_queue_removal(struct plog *log, int64_t base_offset, enum removal_kind kind);
 void plog_run_removals(struct plog *log);
 /* To be called when a write of leader-epoch-checkpoint has ended: removals wait for it. */
 void plog_resume_removals(struct plog *log, int64_t now_us);
@@ -263,6 +265,8 @@ void plog_resume_removals(struct plog *log, int64_t now_us);
 NODISCARD enum err plog_unlink_file(struct plog *log, int64_t base_offset, const char *suffix);
 /* Deletes the files of a segment at once. The caller makes that durable. */
 NODISCARD enum err plog_unlink_segment(struct plog *log, int64_t base_offset);
+/* The same when they have been renamed to .deleted. */
+NODISCARD enum err plog_unlink_deleted(struct plog *log, int64_t base_offset);
 /* Finds the batch that contains `offset`. Everything from *position on is cut off. *end is the new log end. */
 NODISCARD enum err segment_find_cut_wait(struct segment *segment, int64_t offset, int64_t *position, int64_t *end);
 /* Makes the name TOPIC-PARTITION.UNIQUE-SUFFIX, which no partition can have. The caller frees it. */
@@ -281,6 +285,17 @@ bool plog_is_segment_expired(struct plog *log, struct segment *segment, int64_t 
 
 /* To be called when the log is no longer journaled. */
 void plog_resume_deletion(struct plog *log);
+
+/* ---- log_delayed.c ------------------------------------------------------------------------------------------------- */
+
+/* To be called when the files of a segment have been renamed to .deleted. False: the caller must remove them now. */
+NODISCARD bool plog_delay_removal(struct plog *log, int64_t base_offset, int64_t bytes);
+/* To be called when the delay may have changed. */
+void plog_plan_delayed(struct plog *log);
+/* There must be a delayed segment. */
+NODISCARD enum err plog_remove_oldest_delayed(struct plog *log);
+/* Leaves the files. */
+void plog_forget_delayed(struct plog *log);
 
 /* ---- compaction (clean_internal.h) --------------------------------------------------------------------------------- */
 

@@ -71,6 +71,7 @@ static enum err each_suffix(struct plog *log, int64_t base_offset, enum err (*ac
 }
 
 enum err plog_unlink_segment(struct plog *log, int64_t base_offset) { return each_suffix(log, base_offset, plog_unlink_file); }
+enum err plog_unlink_deleted(struct plog *log, int64_t base_offset) { return each_suffix(log, base_offset, unlink_deleted); }
 
 enum err plog_unlink_indexes(struct plog *log, int64_t base_offset)
 {
@@ -78,12 +79,13 @@ enum err plog_unlink_indexes(struct plog *log, int64_t base_offset)
     return err ? err : plog_unlink_file(log, base_offset, ".timeindex");
 }
 
-void plog_queue_removal(struct plog *log, int64_t base_offset, enum removal_kind kind)
+struct removal *plog_queue_removal(struct plog *log, int64_t base_offset, enum removal_kind kind)
 {
     struct removal *removal = mem_alloc(sizeof *removal);
     removal->base_offset = base_offset;
     removal->kind = kind;
     list_push_back(&log->removals, &removal->node);
+    return removal;
 }
 
 /* A snapshot that is made late lacks the transactions that have ended since. So no older segment may be left that a crash brings back. */
@@ -110,7 +112,8 @@ static enum err begin_log_removal(struct plog *log, const struct removal *remova
 
 static enum err finish_log_removal(struct plog *log, const struct removal *removal)
 {
-    if (removal->kind == REMOVAL_EXPIRED) return each_suffix(log, removal->base_offset, unlink_deleted);
+    if (removal->kind == REMOVAL_EXPIRED)
+        return plog_delay_removal(log, removal->base_offset, removal->bytes) ? ERR_OK : plog_unlink_deleted(log, removal->base_offset);
     /* A truncation may have moved the start down meanwhile. */
     int64_t first = min_i64(removal->base_offset, log->segments[0]->base_offset);
     return removal->kind == REMOVAL_PRODUCERS ? plog_remove_snapshots_below(log, first) : ERR_OK;

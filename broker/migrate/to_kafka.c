@@ -5,6 +5,7 @@
 #include "common/config/topic_config.h"
 #include "controller/metadata/config_control.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/notes.h"
 #include "controller/metadata/quota_control.h"
 #include "proto/pb.h"
@@ -208,6 +209,8 @@ void translate_to_kafka(const struct image *image, struct kraft_snapshot *snapsh
     export_features(&out);
     MAP_FOR_EACH (&image->brokers, const struct image_broker, broker) export_broker(&out, broker);
     MAP_FOR_EACH (&image->topics, const struct image_topic, topic) export_topic(&out, topic);
+    MAP_FOR_EACH (&image->deleted, const struct image_deleted_topic, deleted)
+        findings_refuse(findings, "deleted topic %s is still kept: start Skiff, and run `skiff topic purge` or `undelete`", deleted->name);
     export_other_configs(&out);
     MAP_FOR_EACH (&image->quotas, const struct image_quota, quota) export_quota(&out, quota);
     export_security(&out);

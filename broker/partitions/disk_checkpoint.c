@@ -28,14 +28,16 @@ static int64_t watermark_of(const struct disk_log *log)
     return log->owner ? log->dir->disks->options.events->high_watermark(log->owner) : log->high_watermark;
 }
 
-/* A log without a line counts as 0, here and in Kafka. Returns whether it has written one. */
-static bool write_log_offset(struct writer *w, size_t which, const struct disk_log *log)
+/* A log without a line counts as 0, here and in Kafka. Returns how many it has written. */
+static size_t write_log_offset(struct writer *w, size_t which, const struct disk_log *log)
 {
     int64_t offset = which == 0                      ? plog_recovery_point(log->log)
                      : which == CHECKPOINT_OF_STARTS ? plog_checkpoint_start(log->log)
                                                      : plog_durable_watermark(log->log, watermark_of(log));
-    if (offset != 0) offset_checkpoint_write_entry(w, plog_topic(log->log), plog_partition(log->log), offset);
-    return offset != 0;
+    if (offset == 0) return 0;
+    offset_checkpoint_write_entry(w, plog_topic(log->log), plog_partition(log->log), offset);
+    if (log->alias) offset_checkpoint_write_entry(w, slice_str(log->alias), plog_partition(log->log), offset);
+    return log->alias ? 2 : 1;
 }
 
 static void write_checkpoint_text(const struct log_dir *dir, size_t which, struct used_logs used, struct writer *w)

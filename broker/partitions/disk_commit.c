@@ -144,6 +144,7 @@ void disk_log_delete(struct disk_log *log)
 {
     struct log_dir *dir = log->dir;
     ASSERT(!log->owner);
+    disk_log_end_keeping(log);
     disk_log_end_move(log);
     list_remove(&log->in_dir);
     list_push_back(&dir->deleted, &log->in_dir);

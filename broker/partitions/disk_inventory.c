@@ -112,7 +112,7 @@ bool disks_vouch_for(const struct disks *disks, const char *topic, int32_t parti
     char name[TOPIC_NAME_MAX + 16];
     (void)snprintf(name, sizeof name, "%s-%d", topic, target.partition);
     const struct disk_log *log = map_get(&disks->unclaimed, slice_str(name));
-    bool is_held = log && uuid_equal(log->target.topic_id, target.topic_id);
+    bool is_held = (log && uuid_equal(log->target.topic_id, target.topic_id)) || disks_find_kept(disks, topic_id, partition);
     for (size_t i = 0; i < disks->dir_count; i++) {
         const struct absent_log *absent = map_get(&disks->dirs[i]->absent, MAP_KEY(&target));
         is_held |= absent && absent->listed == LISTED_UNUSED;

@@ -130,6 +130,14 @@ void disk_log_end_move(struct disk_log *log)
     log_dir_discard(dir, move->spare);
 }
 
+bool disk_log_cancel_move(struct disk_log *log)
+{
+    if (log->move && log->move->step < MOVE_ARRIVE) disk_log_end_move(log);
+    return !log->move;
+}
+
+bool disk_log_is_stranded(const struct disk_log *log) { return log->move && log->move->step == MOVE_STUCK; }
+
 static void give_up_move(struct disk_move *move, const char *why)
 {
     log_line(env_logger(move->source->env), LOG_WARN, "log", "%s stays in %s, and does not move to %s: %s", plog_name(move->log->log),
@@ -187,7 +195,8 @@ static void begin_copying(struct disk_move *move)
         give_up_move(move, "there is too little space for it");
         return;
     }
-    enum err err = log_dir_await_inventory(move->source, move->ticket);
+    bool is_name_held = log_dir_holds_name(move->target, plog_name(move->log->log));
+    enum err err = is_name_held ? ERR_AGAIN : log_dir_await_inventory(move->source, move->ticket);
     if (err == ERR_AGAIN) pause_move(move);
     if (err == ERR_NO_SPACE)
         give_up_move(move, "its own directory has no space for " INVENTORY_FILE ". Free some, and ask for the move again");
@@ -300,6 +309,7 @@ static void leave_source(struct disk_move *move)
     log->dir->arrivals++;
     log->writing_start = 0;
     log_dir_note_departure(move->source, log);
+    disk_log_note_moved(log, move->source);
     move->step = MOVE_LEAVE;
     if (log->owner) log->dir->disks->options.events->on_moved(log->owner);
     enum err err = rename_spare(move, log_dir_unique_name(move->source, move->spare, DELETE_ENDING, name));

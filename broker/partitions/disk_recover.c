@@ -172,10 +172,9 @@ static void keep_unclaimed(struct disks *disks, struct log_dir *dir, struct plog
 /* Two directories have a log of this name, for example because one of them was not mounted for a while. The directory with the higher
  * broker epoch was recovered first, and its log is kept. If both have the same epoch, or this one has given up its epoch because of
  * damage, nobody can tell which log is current. Then the replica counts as damaged. */
-static enum err set_twin_aside(struct disks *disks, const struct disk_log *kept, const struct log_dir *dir, const char *name,
-                               int32_t partition)
+enum err disks_set_twin_aside(struct disks *disks, const struct disk_log *kept, const struct log_dir *dir, const char *name,
+                              int32_t partition)
 {
-    ASSERT(kept->dir != dir);
     log_line(env_logger(disks->env), LOG_WARN, "log", "%s/%s is in %s too; the one in %s is set aside", dir->path, name, kept->dir->path,
              dir->path);
     bool has_given_up_epoch = dir->meta.broker_epoch < 0 && dir->meta.has_inventory;
@@ -222,7 +221,7 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
 {
     const struct disk_log *twin = map_get(&disks->unclaimed, slice_str(name));
     if (twin && uuid_equal(plog_topic_id(twin->log), log_dir_read_topic_id(dir, name)))
-        return set_twin_aside(disks, twin, dir, name, partition);
+        return disks_set_twin_aside(disks, twin, dir, name, partition);
     struct plog_claims claim = claims_of_log(dir, claims, name);
     struct plog_recovery recovery = {0};
     struct plog *log = NULL;
@@ -444,6 +443,7 @@ enum err disks_recover(struct disks *disks, char *reason, size_t reason_size)
     err = disks_recover_moves(disks, reason, reason_size);
     size_t count = sort_dirs(disks, sorted);
     if (err == ERR_OK) err = recover_dirs(disks, sorted, count, reason, reason_size);
+    if (err == ERR_OK) err = disks_settle_hidden_twins(disks, reason, reason_size);
     if (err == ERR_OK) err = disks_check_inventories(disks, reason, reason_size);
     disks_settle_originals(disks, err == ERR_OK);
     return err;

@@ -9,7 +9,8 @@
  * this broker is registered.
  *
  * Two steps come before that, for topics that ask for them (replica_priority.c). When less than log.dir.priority.bytes is free above the
- * reserved bytes, expendable topics are trimmed. At half of that the directory is scarce.
+ * reserved bytes, expendable topics are trimmed. At half of that the directory is scarce. Deleted segments and topics that are still
+ * kept go before anything is trimmed.
  *
  * A broker must write meta.properties before it can register, and it must register before anybody can delete topics on it. So each
  * directory has a file that only keeps some space. It is deleted if another program has filled the file system. */
@@ -31,6 +32,7 @@
 
 #define PRIORITY_SHARE       10       /* the default of log.dir.priority.bytes is 1/10 of the total */
 #define FREED_WITHIN_US      30000000 /* so long the space of a deleted file may take to show as free */
+#define DELETED_WITHIN_US    5000000  /* so long trimming counts on the space of deleted segments and topics */
 #define WARNINGS_PER_HORIZON 6
 
 static int64_t reserved_bytes(const struct log_dir *dir)
@@ -188,6 +190,7 @@ static bool look_at_space(struct log_dir *dir, int64_t now_us)
     bool is_full = left < 0 || now_us < space->refused_until_us;
     if (is_full != space->is_full) change_fullness(dir, is_full);
     dir->produce_refusal = NULL;
+    space->is_filling = is_full || space->free_bytes < priority_limit(dir, 8);
     note_scarcity(dir);
     if (is_full)
         refuse_producers(dir);
@@ -223,6 +226,56 @@ void log_dir_on_no_space(struct log_dir *dir)
     if (dir->space.free_bytes < limit_of(dir)) dir->space.refused_until_us = 0;
 }
 
+/* ---- deleted segments and topics ---- */
+
+bool disks_is_filling(void *disks, const char *path)
+{
+    const struct log_dir *dir = NULL;
+    for (size_t i = 0; (dir = disks_dir(disks, i)) != NULL; i++)
+        if (strcmp(dir->path, path) == 0) return dir->space.is_filling;
+    return false;
+}
+
+static int64_t end_segment_delays(struct log_dir *dir)
+{
+    struct list *lists[] = {&dir->attached, &dir->unclaimed};
+    int64_t bytes = 0;
+    for (size_t i = 0; dir->disks->logs.delaying_logs > 0 && i < sizeof lists / sizeof(struct list *); i++)
+        LIST_FOR_EACH (lists[i], node) {
+            bytes += plog_delayed_bytes(disk_log_in_dir(node)->log);
+            plog_end_delays(disk_log_in_dir(node)->log);
+        }
+    return bytes;
+}
+
+/* Returns the bytes that will be free soon. They count only for a while, because kept logs stay if no controller answers. While logs are
+ * being removed, their space does not show yet, so no more are dropped. A directory that is full without a lack of bytes drops all. */
+static int64_t free_deleted_space(struct log_dir *dir, int64_t lacking_bytes, int64_t now_us)
+{
+    struct log_dir_space *space = &dir->space;
+    const struct disks_options *options = &dir->disks->options;
+    int64_t wanted = lacking_bytes > 0 ? lacking_bytes : INT64_MAX, bytes = space->is_filling ? end_segment_delays(dir) : 0;
+    if (space->is_filling && bytes < wanted && list_is_empty(&dir->deleted) && map_count(&dir->disks->kept.logs) > 0)
+        bytes += options->events->drop_kept(options->user, dir, wanted - bytes);
+    if (bytes > 0 && now_us >= space->deleted_again_us) {
+        space->deleted_bytes = bytes;
+        space->deleted_until_us = saturating_add_i64(now_us, DELETED_WITHIN_US);
+        space->deleted_again_us = saturating_add_i64(now_us, FREED_WITHIN_US);
+    }
+    return now_us < space->deleted_until_us ? space->deleted_bytes : 0;
+}
+
+static int64_t deleted_bytes_in(const struct log_dir *dir)
+{
+    int64_t bytes = 0;
+    if (dir->disks->logs.delaying_logs == 0 && map_count(&dir->disks->kept.logs) == 0) return 0;
+    LIST_FOR_EACH (&dir->attached, node) {
+        const struct disk_log *log = disk_log_in_dir(node);
+        bytes += plog_delayed_bytes(log->log) + (log->kept ? plog_size(log->log) : 0);
+    }
+    return bytes;
+}
+
 /* ---- trimming ---- */
 
 /* Deleted segments show as free space late: their files are removed in the background, readers keep them open, and some file systems take
@@ -232,6 +285,7 @@ static void trim_if_wanted(struct log_dir *dir, int64_t now_us)
     struct log_dir_space *space = &dir->space;
     const struct disks_options *options = &dir->disks->options;
     int64_t limit = max_i64(priority_limit(dir, 8), limit_of(dir));
+    limit -= free_deleted_space(dir, limit - space->free_bytes, now_us);
     if (space->free_bytes >= min_i64(limit, space->expected_free_bytes)) space->expected_until_us = 0;
     bool is_expecting = now_us < space->expected_until_us;
     if (!is_expecting) space->expected_free_bytes = space->free_bytes;
@@ -275,6 +329,7 @@ void log_dir_measure_space(const struct log_dir *dir, struct metrics *metrics)
 {
     const struct log_dir_space *space = &dir->space;
     metrics_put_one(metrics, METRIC_DIR_FULL_IN_SECONDS, dir->entry, space->is_full ? 0 : (double)fill_forecast_seconds(&space->forecast));
+    metrics_put_one(metrics, METRIC_DIR_DELETED_BYTES, dir->entry, (double)deleted_bytes_in(dir));
     metrics_put_one(metrics, METRIC_DIR_SCARCE, dir->entry, space->is_scarce || space->is_full);
 }
 

@@ -96,6 +96,7 @@ struct disk_log *disk_log_create(struct log_dir *dir, struct fetch_target target
 
 void disk_log_free(struct disk_log *log)
 {
+    disk_log_end_keeping(log);
     if (list_is_linked(&log->in_dir)) list_remove(&log->in_dir);
     if (list_is_linked(&log->to_save)) list_remove(&log->to_save);
     mem_free(log);
@@ -141,6 +142,15 @@ static struct disk_log *find_namesake_log(struct disks *disks, const char *name)
     return NULL;
 }
 
+void disk_log_end_unclaimed(struct disk_log *log)
+{
+    struct disks *disks = log->dir->disks;
+    list_remove(&log->in_dir);
+    if (map_get(&disks->unclaimed, slice_str(plog_name(log->log))) != log) return;
+    map_remove(&disks->unclaimed, slice_str(plog_name(log->log)));
+    (void)find_namesake_log(disks, plog_name(log->log));
+}
+
 static struct disk_log *find_unclaimed(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id)
 {
     char name[TOPIC_NAME_MAX + 16];
@@ -171,6 +181,22 @@ static bool must_await_checkpoints(struct disks *disks, const char *topic, struc
     return must_wait;
 }
 
+/* A full directory may be unable to rename a kept log for long. So it holds back only a log that would be made in it. */
+static bool must_await_rename(struct disks *disks, const char *topic, struct fetch_target target)
+{
+    char name[TOPIC_NAME_MAX + 16];
+    bool must_wait = false;
+    if (map_count(&disks->kept.logs) == 0) return false;
+    (void)snprintf(name, sizeof name, "%s-%d", topic, target.partition);
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        const struct log_dir *dir = disks->dirs[i];
+        if (dir->is_online && log_dir_holds_name(dir, name))
+            must_wait |= !log_dir_is_full(dir) || dir == dir_of_new_log(disks, topic, target);
+    }
+    disks->kept.is_awaited |= must_wait;
+    return must_wait;
+}
+
 /* Checkpoints name logs by topic and partition, not by id. If one still named a deleted log after a crash, recovery would apply its offsets
  * to a new log of the same name, and call that one damaged because it is shorter. So no log is created until the checkpoints are written
  * without the deleted logs. */
@@ -179,6 +205,9 @@ bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition,
     if (!disks_is_any_online(disks)) return false;
     bool is_found = find_unclaimed(disks, topic, partition, topic_id) != NULL;
     if (!disks_is_any_online(disks)) return false; /* setting a stray log aside has failed in the last directory */
+    struct disk_log *kept = disks_find_kept(disks, topic_id, partition);
+    if (kept) return disk_log_is_back(kept, topic);
+    if (!is_found && must_await_rename(disks, topic, (struct fetch_target){topic_id, partition})) return false;
     if (is_found || !must_await_checkpoints(disks, topic, (struct fetch_target){topic_id, partition})) return true;
     if (!disks->awaits_checkpoint) env_timer_set(disks->env, &disks->checkpoint, env_now_us(disks->env));
     disks->awaits_checkpoint = true;
@@ -188,9 +217,12 @@ bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition,
 struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id,
                               const struct plog_config *config, void *owner)
 {
-    struct disk_log *log = find_unclaimed(disks, topic, partition, topic_id);
+    struct disk_log *log = disks_find_kept(disks, topic_id, partition);
+    if (!log) log = find_unclaimed(disks, topic, partition, topic_id);
     if (log) {
-        map_remove(&disks->unclaimed, slice_str(plog_name(log->log)));
+        if (!log->kept) map_remove(&disks->unclaimed, slice_str(plog_name(log->log)));
+        disk_log_end_keeping(log);
+        log->truncations = 0; /* as its new owner counts them */
         list_remove(&log->in_dir);
         plog_configure(log->log, config);
     } else {
@@ -229,9 +261,14 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
     list_init(&disks->discarded);
     list_init(&disks->asides);
     env_timer_init(&disks->discard, disks_on_discard_timer);
+    map_init(&disks->kept.logs, disks->unclaimed.seed);
+    list_init(&disks->kept.renaming);
+    env_timer_init(&disks->kept.timer, disks_on_rename_timer);
     disks->journaled_max = options->journal_bytes == 0 ? 0 : options->open_files_max / 2;
     plog_shared_init(&disks->logs, env, options->open_files_max - disks->journaled_max, options->tail_bytes_max);
     disks->logs.journal_append_max = options->journal_bytes == 0 ? 0 : (size_t)options->journal_append_max;
+    disks->logs.is_filling = disks_is_filling;
+    disks->logs.filling_user = disks;
     disks->blank = plog_create(&disks->logs, "", "blank", 0, UUID_ZERO, &plog_config_default);
     env_timer_init(&disks->checkpoint, disks_on_checkpoint_timer);
     env_timer_init(&disks->space, disks_on_space_timer);
@@ -255,6 +292,7 @@ void disks_stop(struct disks *disks)
     disks->is_stopped = true;
     env_timer_clear(disks->env, &disks->checkpoint);
     env_timer_clear(disks->env, &disks->space);
+    env_timer_clear(disks->env, &disks->kept.timer);
 }
 
 /* Whether an operation on the directory is under way. */
@@ -340,6 +378,7 @@ void disks_destroy(struct disks *disks)
     plog_destroy(disks->blank);
     plog_shared_deinit(&disks->logs);
     map_deinit(&disks->unclaimed);
+    map_deinit(&disks->kept.logs);
     mem_free(disks->damaged);
     mem_free(disks->lost);
     mem_free(disks);

@@ -6,6 +6,8 @@
  *
  *   unclaimed   The log was found at the start, and metadata has not yet told whether it belongs to a replica of this node.
  *
+ *   kept        The log's topic is deleted, and may be brought back. It has no owner, and a hidden name (common/hidden_name.h).
+ *
  *   round       One commit of a log directory. Only one is under way at a time. All logs that want a flush meanwhile share the next
  *               round, so that a hundred partitions cost one commit.
  *
@@ -61,6 +63,8 @@ struct disk_events {
     void (*on_scarcity)(void *user, const struct log_dir *dir);
     /* Asks to delete so many bytes, if the directory has expendable topics. Returns the bytes that will be free soon. */
     int64_t (*trim)(void *user, struct log_dir *dir, int64_t wanted_bytes);
+    /* The same for kept logs, which go first. */
+    int64_t (*drop_kept)(void *user, const struct log_dir *dir, int64_t wanted_bytes);
 
     /* disks_may_attach() has said no because of a name, and would say yes now. */
     void (*on_names_free)(void *user);
@@ -143,9 +147,9 @@ void log_dir_each_unclaimed(struct log_dir *dir, void (*each)(void *context, str
 /* ---- logs ---------------------------------------------------------------------------------------------------------- */
 
 /* Whether disks_attach() may be called now. False if no directory is online. Also false while a checkpoint on a disk still names a log that
- * was deleted: on_names_free() comes when none does. */
+ * was deleted, or a kept log must be renamed first: on_names_free() comes when that is over. */
 bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id);
-/* Gives the owner the unclaimed log of that name and topic id, or a new log in the emptiest directory. An unclaimed log of that name with
+/* Gives the owner the kept or unclaimed log of that topic id, or a new log in the emptiest directory. An unclaimed log of that name with
  * another topic id is set aside (D-RESURRECT). */
 struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id,
                               const struct plog_config *config, void *owner);
@@ -190,6 +194,18 @@ void disk_log_release(struct disk_log *log);
 /* After disk_log_release(). The log's files are deleted in the background. */
 void disk_log_delete(struct disk_log *log);
 
+/* ---- logs of deleted topics ---------------------------------------------------------------------------------------- */
+
+/* After disk_log_release(), for a log that is not blank. It is kept until disk_log_delete() or disks_attach(). */
+void disk_log_keep(struct disk_log *log);
+/* For the first complete metadata, before any log is attached: keeps the unclaimed logs of deleted topics, and those with hidden names. */
+void disks_keep_unclaimed(struct disks *disks, bool (*is_deleted)(void *context, struct uuid topic_id, int32_t partition), void *context);
+/* Gives a kept log this topic name, in the background. */
+void disk_log_rename(struct disk_log *log, const char *topic);
+/* These two return NULL if there is none. *at begins at 0; logs may be deleted meanwhile. */
+struct disk_log *disks_find_kept(const struct disks *disks, struct uuid topic_id, int32_t partition);
+struct disk_log *disks_next_kept(const struct disks *disks, uint32_t *at);
+
 /* ---- records that were set aside ----------------------------------------------------------------------------------- */
 
 /* Does nothing unless `name` is a directory of broker/log/log_aside.h. */
@@ -215,6 +231,8 @@ struct log_dir *disks_find_dir(const struct disks *disks, struct slice path);
 void log_dir_wish(struct log_dir *dir, struct slice name);
 /* Begins to move the log, in place of an earlier move. Its own directory only cancels. Errors: a directory is offline, or lacks space. */
 NODISCARD enum err disk_log_move(struct disk_log *log, struct log_dir *target);
+/* See on_stranded(). */
+bool disk_log_is_stranded(const struct disk_log *log);
 /* The copy that a move makes. */
 struct disk_future {
     const struct log_dir *dir; /* NULL: there is none */

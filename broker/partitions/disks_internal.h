@@ -23,6 +23,8 @@ struct disk_log {
     struct list_node to_write_back; /* while the log is journaled: in dir->journal.journaled, due or writing_back */
     struct disk_move *move;         /* to another directory, or NULL */
     struct list_node in_target;     /* in `arriving` of that directory */
+    struct kept_log *kept;          /* disk_kept.c; NULL unless its topic is deleted */
+    char *alias;                    /* during a rename: the other topic name, under which checkpoints list it, too */
     bool is_flushing, is_writing_back;
     struct plog_flush flush;    /* under way */
     uint32_t flush_truncations; /* the value of `truncations` when the flush began */
@@ -66,6 +68,10 @@ struct log_dir_space {
     int64_t expected_free_bytes; /* after a trim: what will be free when the file system has given the space back */
     int64_t expected_until_us;
 
+    bool is_filling;       /* it needs the space of what is deleted */
+    int64_t deleted_bytes; /* that will be free soon; they count until deleted_until_us */
+    int64_t deleted_until_us, deleted_again_us;
+
     struct fill_forecast forecast;
     int64_t warn_again_us; /* 0: no warning stands */
 };
@@ -102,6 +108,16 @@ struct log_dir_saves {
     struct env_op commit;
 };
 
+/* disk_kept.c */
+struct kept_logs {
+    struct map logs; /* struct disk_log by target */
+    struct list renaming;
+    struct env_timer timer;
+    int64_t pause_us;
+    bool is_awaited; /* disks_may_attach() said no because of one of them */
+    bool has_news;   /* it may say yes now */
+};
+
 struct log_dir {
     struct env *env;
     struct disks *disks;
@@ -131,6 +147,9 @@ struct log_dir {
     struct fetch_target *held; /* for disks_claims() */
     struct list moves;         /* to this directory; the first one is under way */
     struct list arriving;      /* frozen logs of other directories, which the checkpoints here must name already */
+
+    struct map held_names;   /* names that kept logs have, or are about to get (disk_kept.c) */
+    uint64_t wanted_listing; /* the value of `dropped` that their renames wait for */
 
     struct list to_flush; /* logs that wait for the next round */
     struct list flushing; /* logs in the round that is under way */
@@ -184,6 +203,7 @@ struct disks {
     struct list discarded;              /* disk_discard.c */
     struct env_timer discard;
     struct list asides; /* disk_aside.c */
+    struct kept_logs kept;
 };
 
 static inline void disks_schedule(struct disks *disks) { env_at_turn_end(disks->env, disks->options.turn_end); }
@@ -195,6 +215,8 @@ static inline struct disk_log *disk_log_to_write_back(struct list_node *node) { 
 
 struct disk_log *disk_log_create(struct log_dir *dir, struct fetch_target target);
 void disk_log_free(struct disk_log *log);
+/* Takes the log out of the unclaimed ones, and out of its list. */
+void disk_log_end_unclaimed(struct disk_log *log);
 /* Takes the directory offline. */
 void log_dir_fail(struct log_dir *dir, const char *what, enum err err);
 
@@ -343,10 +365,31 @@ NODISCARD enum err disks_recover_moves(struct disks *disks, char *reason, size_t
 /* After that, when recovery has ended or failed. */
 void disks_settle_originals(struct disks *disks, bool is_recovered);
 
+/* ---- disk_recover.c ---- */
+
+/* `dir` has a second copy of the log `kept`, which is not open. */
+NODISCARD enum err disks_set_twin_aside(struct disks *disks, const struct disk_log *kept, const struct log_dir *dir, const char *name,
+                                        int32_t partition);
+
+/* ---- disk_kept.c, disk_kept_start.c ---- */
+
+/* Whether a kept log has the name TOPIC-PARTITION in this directory. */
+bool log_dir_holds_name(const struct log_dir *dir, const char *name);
+/* Whether the kept log may be attached under this topic name. If not, it is being renamed, and on_names_free() will come. */
+bool disk_log_is_back(struct disk_log *log, const char *topic);
+/* These two do nothing for a log that is not kept. */
+void disk_log_end_keeping(struct disk_log *log);
+void disk_log_note_moved(struct disk_log *log, struct log_dir *source);
+void disks_on_rename_timer(struct env_timer *timer, int64_t now_us);
+/* When the logs of all directories are recovered: one may be there under its hidden name and under its old one. */
+NODISCARD enum err disks_settle_hidden_twins(struct disks *disks, char *reason, size_t reason_size);
+
 /* ---- disk_move.c ---- */
 
 /* Ends the log's move, if it has one, and removes the files that the log does not use. */
 void disk_log_end_move(struct disk_log *log);
+/* The same, unless the log is just changing its directory. Returns whether it has no move now. */
+bool disk_log_cancel_move(struct disk_log *log);
 /* A directory has failed. */
 void disks_wake_moves(struct disks *disks);
 /* Leaves unfinished copies to the next start. False: ask again. */
@@ -390,6 +433,8 @@ void log_dir_on_no_space(struct log_dir *dir);
 bool log_dir_free_kept_space(struct log_dir *dir);
 /* The same for half of it, once: the next start needs the rest. */
 bool log_dir_lend_kept_space(struct log_dir *dir);
+/* For plog_shared. */
+bool disks_is_filling(void *disks, const char *path);
 void disks_on_space_timer(struct env_timer *timer, int64_t now_us);
 void log_dir_measure_space(const struct log_dir *dir, struct metrics *metrics);
 

@@ -235,6 +235,7 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
     dir->path = mem_strdup(shard_folder(path, disks->options.shard, folder));
     dir->is_online = true;
     map_init(&dir->absent, 0);
+    map_init(&dir->held_names, 0);
     struct list *lists[] = {&dir->attached,        &dir->unclaimed,
                             &dir->deleted,         &dir->to_flush,
                             &dir->flushing,        &dir->journal.to_write,
@@ -259,6 +260,7 @@ void log_dir_destroy(struct log_dir *dir)
     ASSERT(list_is_empty(&dir->attached) && list_is_empty(&dir->unused) && list_is_empty(&dir->unclaimed) && list_is_empty(&dir->deleted));
     journal_destroy(dir->journal.ring);
     log_dir_free_absent(dir);
+    map_deinit(&dir->held_names);
     mem_free(dir->held);
     mem_free(dir->entry);
     mem_free(dir->path);

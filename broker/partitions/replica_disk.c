@@ -1,6 +1,7 @@
 /* Connects the replicas with their disks (disks.h): handles the events of the disks, and passes on requests of the replicas. */
 #include "broker/partitions/replica_cleaner.h"
 #include "broker/partitions/replica_damage.h"
+#include "broker/partitions/replica_deleted.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "broker/partitions/replica_tier.h"
@@ -187,6 +188,7 @@ static const struct disk_events disk_events = {
     .on_space_wanted = replica_retain_dir,
     .on_scarcity = replica_on_scarcity,
     .trim = replica_trim_dir,
+    .drop_kept = deleted_logs_drop,
     .on_names_free = on_names_free,
 };
 

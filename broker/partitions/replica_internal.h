@@ -9,6 +9,8 @@
  *   replica_fetch.c       fetch sessions, and requests that wait for news  struct fetch_queue
  *   replica_offsets.c     look-ups that wait for the disk                  struct offset_queue
  *   replica_admin.c       deletions of records                             struct deletion_queue
+ *   replica_deleted.c     logs of deleted topics                           struct deleted_logs
+ *   replica_markers.c     markers that an undeleted partition is owed      struct pending_markers
  *   replica_retention.c   deletion by age and size                         struct retention
  *   replica_priority.c    disk.priority: who is refused or trimmed first   nothing
  *   replica_cleaner.c     compaction                                       struct cleaner
@@ -89,6 +91,8 @@ struct replica_manager {
     struct offset_queue *offsets;     /* replica_offsets.c */
     struct deletion_queue *deletions; /* replica_admin.c */
     struct retention *retention;      /* replica_retention.c */
+    struct deleted_logs *deleted;     /* replica_deleted.c */
+    struct pending_markers *markers;  /* replica_markers.c */
     struct cleaner *cleaner;          /* replica_cleaner.c */
     struct repairs *repairs;          /* replica_repair.c */
     struct log_reporter *reporter;    /* replica_report.c */
@@ -134,6 +138,8 @@ void replica_on_moved(void *owner);
 void replica_stand_by(const struct replica *replica);
 /* Deletes the replica and its log. */
 void replica_delete(const struct replica *replica);
+/* The same, but a log that is not blank is kept (disks.h). */
+void replica_delete_but_keep_log(const struct replica *replica);
 /* Asks for a call at the end of this loop turn. */
 static inline void replica_manager_schedule(struct replica_manager *manager) { env_at_turn_end(manager->env, &manager->turn_end); }
 /* Tells the controller at the end of the turn which replicas have no space. */

@@ -1,6 +1,7 @@
 /* The replicas of a node: how they come, live and go. See replica_manager.h. */
 #include "broker/partitions/replica_cleaner.h"
 #include "broker/partitions/replica_damage.h"
+#include "broker/partitions/replica_deleted.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "broker/partitions/replica_peers.h"
@@ -307,7 +308,7 @@ const struct replica *replica_create(struct replica_manager *m, const struct ima
     m->set->is_full_stale |= replica_lacks_space(replica);
     replica_repair_init(replica);
     configure(replica);
-    if (!log_dir_is_online(replica->dir)) replica_fail(replica);
+    if (!log_dir_is_online(replica->dir) || disk_log_is_stranded(replica->disk)) replica_fail(replica);
     return replica;
 }
 
@@ -343,13 +344,20 @@ static void free_replica(struct replica *replica)
     mem_free(replica);
 }
 
-void replica_delete(const struct replica *replica)
+static void end_replica(const struct replica *replica, void (*end_log)(struct disk_log *log))
 {
     retire(replica);
     replica->manager->set->is_full_stale |= replica_lacks_space(replica);
     (void)replica_use_log(replica);
-    disk_log_delete(replica->disk);
+    end_log(replica->disk);
     free_replica(writable(replica));
+}
+
+void replica_delete(const struct replica *replica) { end_replica(replica, disk_log_delete); }
+
+void replica_delete_but_keep_log(const struct replica *replica)
+{
+    end_replica(replica, plog_is_blank(replica->log) ? disk_log_delete : disk_log_keep);
 }
 
 /* ---- time ---- */
@@ -456,6 +464,8 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->cleaner = cleaner_create(m);
     m->retention = retention_create(m);
     m->reporter = log_reporter_create(m);
+    m->deleted = deleted_logs_create(m);
+    m->markers = pending_markers_create(m);
     m->tiers = tiers_create(m);
     enum err err = tiers_open(m->tiers, reason);
     if (!err) err = disks_recover(m->disks, reason, REPLICA_REASON_MAX);
@@ -542,6 +552,8 @@ void replica_manager_destroy(struct replica_manager *m)
     deletion_queue_destroy(m->deletions);
     retention_destroy(m->retention);
     log_reporter_destroy(m->reporter);
+    deleted_logs_destroy(m->deleted);
+    pending_markers_destroy(m->markers);
     tiers_destroy(m->tiers);
     env_cancel_turn_end(m->env, &m->turn_end);
     disks_destroy(m->disks);

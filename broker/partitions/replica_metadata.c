@@ -1,6 +1,7 @@
 /* Applies metadata to the replicas of this node: which there are, who leads them, and their settings. See replica_manager.h. */
 #include "broker/partitions/replica_cleaner.h"
 #include "broker/partitions/replica_damage.h"
+#include "broker/partitions/replica_deleted.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "broker/partitions/replica_tier.h"
@@ -50,6 +51,7 @@ static void assign(const struct replica *replica, const struct image_partition *
     replica_tier_update(replica);
     if (takes_office && !replica_tier_may_lead(replica, now)) return;
     feed_assignment(replica, now);
+    if (takes_office) pending_markers_look(replica->manager->markers);
     if (tier_part(replica)->tier) replica_tier_update(replica);
 }
 
@@ -124,11 +126,21 @@ void replica_begin_anew(const struct replica *replica)
     if (topic) apply_metadata_partition(m, topic, target.partition);
 }
 
+/* A topic may have been deleted and brought back since the last change that this node has applied. */
+static void remove_if_unknown(const struct replica *replica)
+{
+    struct fetch_target target = replica->target;
+    if (deleted_log_is_kept(replica->manager, target.topic_id, target.partition))
+        replica_delete_but_keep_log(replica);
+    else if (!image_partition_get(replica->manager->image, target.topic_id, target.partition))
+        replica_delete(replica);
+}
+
 static void apply_removed_topic(struct replica_manager *m, const struct image_topic *topic)
 {
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct replica *replica = replica_find(m, topic->id, i);
-        if (replica) replica_delete(replica);
+        if (replica) remove_if_unknown(replica);
     }
 }
 
@@ -198,6 +210,7 @@ void replica_manager_apply(struct replica_manager *m, const struct image_delta *
     settings_cache_clear(m->settings);
     tiers_on_metadata(m->tiers);
     for (uint32_t i = 0; i < delta->topics_removed.count; i++) apply_removed_topic(m, delta->topics_removed.items[i]);
+    if (delta->deleted_changed || delta->broker_configs.count) deleted_logs_apply(m);
     for (uint32_t i = 0; i < delta->topics_configured.count; i++) apply_topic_config(m, delta->topics_configured.items[i]);
     /* Before the partitions: if min.insync.replicas is raised while an ISR shrinks, the new minimum must already count. */
     if (delta->broker_configs.count) apply_broker_configs(m);
@@ -213,7 +226,7 @@ static void delete_unknown_replicas(struct replica_manager *m)
 {
     for (const struct replica *replica = replica_next(m, NULL), *next; replica; replica = next) {
         next = replica_next(m, replica);
-        if (!image_partition_get(m->image, replica->target.topic_id, replica->target.partition)) replica_delete(replica);
+        remove_if_unknown(replica);
     }
 }
 
@@ -227,6 +240,7 @@ void replica_manager_apply_all(struct replica_manager *m)
     cleaner_configure(m->cleaner);
     tiers_configure(m->tiers);
     delete_unknown_replicas(m);
+    deleted_logs_apply(m);
     const struct image_topic *topic = NULL;
     for (uint32_t at = 0; (topic = image_next_topic(m->image, &at)) != NULL;) {
         apply_topic_config(m, topic);
@@ -244,6 +258,7 @@ void replica_manager_start(struct replica_manager *m, int64_t broker_epoch)
     if (m->is_closing) return; /* all logs are released now, but that does not make them strays */
     bool is_first = !is_started(m);
     m->broker_epoch = broker_epoch;
+    if (is_first) disks_keep_unclaimed(m->disks, deleted_log_is_kept, m);
     replica_manager_apply_all(m);
     if (is_first) disks_set_unclaimed_aside(m->disks);
     if (is_first) scrubber_start(m->scrubber);

@@ -2,6 +2,7 @@
  * `acks` holds. If a check takes long, another thread does it (batch_check.h). Later batches for the same partition wait meanwhile, so that
  * the batches of a producer keep their order. */
 #include "broker/partitions/batch_check.h"
+#include "broker/partitions/replica_deleted.h"
 #include "broker/partitions/replica_internal.h"
 #include "broker/partitions/replica_tier.h"
 #include "broker/replica/producer_gaps.h"
@@ -426,6 +427,7 @@ static enum kafka_error check_append(const struct replica *replica, struct produ
     if (error != KAFKA_NONE) return error;
     /* This replica was a follower before, and its truncation has not ended. */
     if (plog_is_busy(replica->log)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (replica_owes_marker(replica)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     bool is_beginning = part->producer_id >= 0 && !plog_knows_producer(replica->log, part->producer_id);
     return is_beginning && follows_refused_batch(part) ? KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER : KAFKA_NONE;
 }

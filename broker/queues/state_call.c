@@ -4,6 +4,7 @@
 #include "broker/queues/state_wire.h"
 #include "common/assert.h"
 #include "common/checked.h"
+#include "controller/metadata/image_deleted.h"
 
 #define PAUSE_FIRST_US  2000
 #define PAUSE_MAX_US    200000
@@ -87,10 +88,11 @@ static void on_state_answered_elsewhere(struct txn_link_call *link_call, const v
     on_state_try_over(call, response ? call->request.error : KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
-static enum kafka_error check_state_key(const struct coordinator_shell *shell, const struct state_key *key)
+static enum kafka_error check_state_key(const struct coordinator_shell *shell, const struct state_key *key, enum state_op op)
 {
     if (shell->is_stopped) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (key->group.n == 0 || key->group.n > INT16_MAX || key->partition < 0) return KAFKA_INVALID_REQUEST;
+    if (op == STATE_DELETE && image_deleted_get(shell->image, key->topic_id)) return KAFKA_NONE;
     return image_partition_get(shell->image, key->topic_id, key->partition) ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
@@ -99,7 +101,7 @@ static void try_state_call(struct state_call *call)
     struct state_caller *caller = call->caller;
     struct coordinator_shell *shell = shell_of_call(call);
     const struct image_topic *topic = image_topic_by_name(shell->image, SLICE_LITERAL(SHARE_STATE_TOPIC));
-    enum kafka_error error = check_state_key(shell, &call->request.key);
+    enum kafka_error error = check_state_key(shell, &call->request.key, call->request.op);
     end_state_try(call);
     if (error) {
         finish_state_call(call, error);

@@ -8,6 +8,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
+#include "controller/metadata/image_deleted.h"
 
 #define NO_OFFSET          (-1)
 #define STATES_PER_LOG     4
@@ -181,11 +182,11 @@ static void on_state_log_grown(struct office *office, int64_t bytes, int64_t end
     core->next_start = NO_OFFSET;
 }
 
-/* The coordinator before this one knew no topic that this broker does not know by now. So an unknown topic was deleted. */
+/* The coordinator before this one knew no topic that this broker does not know by now. So an unknown topic is gone for good. */
 static void delete_orphaned_states(struct office *office)
 {
     MAP_FOR_EACH (&states_in(office)->table.states, const struct share_state, state)
-        if (!image_topic_by_id(office->shell->image, state->key.topic_id)) add_state_job(office, &state->key, STATE_DELETE, NULL);
+        if (!image_topic_or_deleted(office->shell->image, state->key.topic_id)) add_state_job(office, &state->key, STATE_DELETE, NULL);
 }
 
 /* ---- what the shell calls ---- */
@@ -257,8 +258,8 @@ void state_coordinator_apply(struct state_coordinator *c, const struct image_del
 {
     uint32_t at = 0;
     shell_apply(&c->shell, delta, now_us);
-    for (struct office *office; delta->topics_removed.count > 0 && (office = shell_next_office(&c->shell, &at));)
-        delete_orphaned_states(office);
+    bool may_have_orphans = delta->topics_removed.count > 0 || delta->deleted_changed;
+    for (struct office *office; may_have_orphans && (office = shell_next_office(&c->shell, &at));) delete_orphaned_states(office);
 }
 
 void state_coordinator_send(struct state_coordinator *c, int32_t partition, struct state_visit *visit)

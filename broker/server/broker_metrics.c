@@ -1,5 +1,6 @@
 #include "broker/server/broker_metrics.h"
 
+#include "common/hidden_name.h"
 #include "common/str.h"
 
 #include <stdio.h>
@@ -55,7 +56,8 @@ static void put_group(struct group_page *page, const struct group *group)
         metrics_leave_out(page->metrics, group->offsets.count);
         return;
     }
-    MAP_FOR_EACH (&group->offsets.topics, const struct group_topic, topic) put_topic(page, topic);
+    MAP_FOR_EACH (&group->offsets.topics, const struct group_topic, topic)
+        if (!hidden_name_is(group_topic_name(topic))) put_topic(page, topic);
 }
 
 void measure_groups(const struct group_coordinator *groups, struct metrics *metrics)

@@ -83,6 +83,8 @@ static struct topic_settings topic_defaults(const struct config *config)
     settings.log.segment_index_bytes = config_number(config, CONFIG_LOG_INDEX_SIZE_MAX_BYTES);
     settings.log.index_interval_bytes = config_number(config, CONFIG_LOG_INDEX_INTERVAL_BYTES);
     settings.log.producer_id_expiration_ms = config_number(config, CONFIG_PRODUCER_ID_EXPIRATION_MS);
+    settings.log.delete_delay_ms = config_number(config, CONFIG_LOG_SEGMENT_DELETE_DELAY_MS);
+    if (config_is_set(config, CONFIG_LOG_SEGMENT_DELETE_DELAY_MS)) settings.set_delete_delay_ms = settings.log.delete_delay_ms;
     settings.log.is_log_append_time = strcmp(config_text(config, CONFIG_LOG_MESSAGE_TIMESTAMP_TYPE), "LogAppendTime") == 0;
     settings.log.is_compacted = broker_list_has(policy, "compact");
     settings.cleaning.min_lag_ms = config_number(config, CONFIG_LOG_CLEANER_MIN_COMPACTION_LAG_MS);

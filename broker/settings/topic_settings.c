@@ -23,6 +23,7 @@ const struct topic_settings topic_settings_default = {
     .min_insync = 1,
     .flush_messages = INT64_MAX,
     .flush_ms = INT64_MAX,
+    .set_delete_delay_ms = -1,
     .max_message_bytes = 1048588,
     .timestamp_before_max_ms = INT64_MAX,
     .timestamp_after_max_ms = 3600000,
@@ -124,6 +125,7 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
         {TOPIC_CONFIG_LOCAL_RETENTION_BYTES, CONFIG_LOG_LOCAL_RETENTION_BYTES, &out->local_retention_bytes},
         {TOPIC_CONFIG_FLUSH_MESSAGES, CONFIG_LOG_FLUSH_INTERVAL_MESSAGES, &out->flush_messages},
         {TOPIC_CONFIG_FLUSH_MS, CONFIG_LOG_FLUSH_INTERVAL_MS, &out->flush_ms},
+        {TOPIC_CONFIG_FILE_DELETE_DELAY_MS, CONFIG_LOG_SEGMENT_DELETE_DELAY_MS, &out->set_delete_delay_ms},
         {TOPIC_CONFIG_MAX_MESSAGE_BYTES, CONFIG_MESSAGE_MAX_BYTES, &out->max_message_bytes},
         {TOPIC_CONFIG_COMPRESSION_GZIP_LEVEL, CONFIG_COMPRESSION_GZIP_LEVEL, &out->gzip_level},
         {TOPIC_CONFIG_COMPRESSION_LZ4_LEVEL, CONFIG_COMPRESSION_LZ4_LEVEL, &out->lz4_level},
@@ -131,6 +133,7 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
     };
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         *numbers[i].value = number_of(topic_text_of(image, broker_id, topic, numbers[i].key, numbers[i].broker_key), *numbers[i].value);
+    if (out->set_delete_delay_ms >= 0) out->log.delete_delay_ms = out->set_delete_delay_ms;
     /* A single broker cannot have its own value: the controllers, which elect leaders, must see the same one. */
     out->min_insync = number_of(image_topic_config(image, topic, "min.insync.replicas", "min.insync.replicas"), out->min_insync);
     out->log.producer_id_expiration_ms =

@@ -17,6 +17,7 @@ struct topic_settings {
     int64_t local_retention_ms, local_retention_bytes; /* the same for what a tiered topic keeps on the brokers; -2: as above */
     int64_t min_insync;                                /* min.insync.replicas */
     int64_t flush_messages, flush_ms;
+    int64_t set_delete_delay_ms; /* log.delete_delay_ms if somebody has set it; otherwise -1 */
     int64_t max_message_bytes;
     int64_t offsets_active_bytes; /* cleaning.active_bytes_max of the coordinators' topics: a load reads all that is not compacted */
     int64_t timestamp_before_max_ms, timestamp_after_max_ms;

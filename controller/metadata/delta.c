@@ -37,7 +37,7 @@ void image_delta_clear(struct image_delta *delta, struct image *image)
     give_back(delta);
     delta->topics_created.count = delta->topics_configured.count = delta->topics_removed.count = 0;
     delta->brokers.count = delta->broker_configs.count = 0;
-    delta->cluster_changed = delta->features_changed = delta->announce = false;
+    delta->cluster_changed = delta->features_changed = delta->deleted_changed = delta->announce = false;
     delta->serial = next_serial(image);
 }
 

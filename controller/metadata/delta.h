@@ -39,6 +39,7 @@ struct image_delta {
     struct broker_list broker_configs;   /* NO_BROKER: the cluster-wide default */
     bool cluster_changed;                /* the cluster's id */
     bool features_changed;
+    bool deleted_changed; /* something in image.deleted, whose topics have no rows here */
     bool announce; /* other brokers wait until this one has applied the change: send a heartbeat at once */
     uint32_t serial;
 };
@@ -51,7 +52,8 @@ void image_delta_deinit(struct image_delta *delta);
 static inline bool image_delta_is_empty(const struct image_delta *delta)
 {
     return !delta->partition_count && !delta->topics_created.count && !delta->topics_configured.count && !delta->topics_removed.count &&
-           !delta->brokers.count && !delta->broker_configs.count && !delta->cluster_changed && !delta->features_changed;
+           !delta->brokers.count && !delta->broker_configs.count && !delta->cluster_changed && !delta->features_changed &&
+           !delta->deleted_changed;
 }
 
 #endif

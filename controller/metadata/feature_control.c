@@ -2,6 +2,7 @@
 
 #include "common/mutant.h"
 #include "common/str.h"
+#include "controller/metadata/deletion_control.h"
 #include "controller/metadata/scram_control.h"
 
 #include <stdio.h>
@@ -249,4 +250,5 @@ void feature_bootstrap(struct control *control)
         if (level && feature->skiff_level <= skiff_level) records_add_feature(control->records, feature->name, level);
     }
     if (skiff_level >= SKIFF_LEVEL_SECURITY) scram_bootstrap(control);
+    if (skiff_level >= SKIFF_LEVEL_SAFE_DELETION) deletion_bootstrap(control);
 }

@@ -23,6 +23,8 @@ void image_init(struct image *image, uint64_t seed)
     map_init(&image->reassignments, seed);
     map_init(&image->tiers, seed);
     map_init(&image->leftovers, seed);
+    map_init(&image->deleted, seed);
+    map_init(&image->markers, seed);
     map_init(&image->quotas, seed);
     map_init(&image->scram_users[0], seed);
     map_init(&image->scram_users[1], seed);
@@ -113,6 +115,7 @@ void image_deinit(struct image *image)
     for (uint32_t i = 0; i < image->feature_count; i++) mem_free(image->features[i].name);
     mem_free(image->features);
     mem_free(image->cluster_id);
+    image_deinit_deleted(image);
     map_deinit(&image->topics);
     map_deinit(&image->topics_by_id);
     map_deinit(&image->brokers);
@@ -244,7 +247,6 @@ static void drop_reassignments(struct image *image, const struct image_topic *to
 void image_take_topic(struct image *image, struct image_topic *topic)
 {
     drop_reassignments(image, topic);
-    image_drop_tiers(image, topic);
     void *by_name = map_remove(&image->topics, slice_make(topic->name, topic->name_size));
     void *by_id = map_remove(&image->topics_by_id, MAP_KEY(&topic->id));
     ASSERT(by_name == topic && by_id == topic);

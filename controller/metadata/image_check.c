@@ -1,6 +1,7 @@
 #include "controller/metadata/image.h"
 
 #include "common/assert.h"
+#include "controller/metadata/image_deleted.h"
 
 static void check_nodes(const struct image *image, const struct image_partition *p)
 {
@@ -40,6 +41,13 @@ void image_check(const struct image *image)
         partitions += topic->partition_count;
     }
     ASSERT(partitions == image->partition_count);
+    MAP_FOR_EACH (&image->deleted, const struct image_deleted_topic, deleted) {
+        ASSERT(!image_topic_by_id(image, deleted->topic->id));
+        for (int32_t i = 0; i < deleted->topic->partition_count; i++) {
+            check_image_partition(image, deleted->topic, &deleted->topic->partitions[i]);
+            ASSERT(deleted->topic->partitions[i].leader == NO_LEADER);
+        }
+    }
     MAP_FOR_EACH (&image->brokers, struct image_broker, broker) {
         ASSERT(broker->epoch <= image->last_broker_epoch);
         ASSERT(broker->unfenced_epoch <= broker->epoch);

@@ -4,10 +4,11 @@
 #define SKIFF_CONTROLLER_METADATA_IMAGE_EDIT_H
 
 #include "controller/metadata/replay.h"
+#include "gen/metadata.pb-c.h"
 
 /* -- topics -- */
 struct image_topic *image_add_topic(struct image *image, struct uuid id, struct slice name);
-/* Takes the topic out of the image. The caller then owns it. */
+/* Takes the topic out of the image, but not its tiers and markers. The caller then owns it. */
 void image_take_topic(struct image *image, struct image_topic *topic);
 void image_topic_destroy(struct image_topic *topic);
 /* Appends a partition, zeroed and without replicas. */
@@ -25,6 +26,13 @@ void image_set_tier(struct image *image, const struct image_tier *tier);
 void image_set_leftovers(struct image *image, struct uuid topic_id, bool has_some);
 /* Forgets the tiers of a topic, which has leftovers if there were any. */
 void image_drop_tiers(struct image *image, const struct image_topic *topic);
+
+/* -- deleted topics: the replay_...() functions say what is wrong with the record, or return NULL -- */
+const char *replay_deleted_topic(struct image *image, struct image_delta *delta, const Skiff__DeletedTopicRecord *record);
+const char *replay_deletion_clock(struct image *image, struct image_delta *delta, const Skiff__DeletionClockRecord *record);
+const char *replay_pending_marker(struct image *image, const Skiff__PendingMarkerRecord *record);
+void image_drop_markers(struct image *image, struct uuid topic_id);
+void image_deinit_deleted(struct image *image);
 
 /* -- brokers -- */
 struct image_broker *image_add_broker(struct image *image, int32_t id);

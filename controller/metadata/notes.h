@@ -13,6 +13,8 @@
 #define NOTE_BALANCER_FOUNDED  "founded"               /* since the cluster was founded */
 #define NOTE_BALANCER_UPGRADED "upgraded"              /* since an upgrade; the older brokers have got it, too */
 #define NOTE_MOVE_RATE         NOTE_PREFIX "move.rate" /* bytes a second; it is there as long as any NOTE_MOVE is */
+
+#define NOTE_KEEPS_DELETED NOTE_PREFIX "keeps.deleted" /* it keeps deleted topics for an hour, unless a delay is set */
 /* -- of a broker -- */
 #define NOTE_SHARE_DUE NOTE_PREFIX "share.due" /* the balancer has yet to give it its share */
 #define NOTE_CORDONED  NOTE_PREFIX "cordoned"  /* all its log directories are cordoned */

@@ -4,6 +4,7 @@
 
 #include "common/str.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/notes.h"
 #include "controller/metadata/told_replicas.h"
 
@@ -74,7 +75,7 @@ void offline_notes_edit(struct control *control, int32_t broker_id, offline_edit
 {
     const struct image_topic *topic;
     if (!offline_notes_are_kept(control->image)) return;
-    for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));)
+    for (uint32_t at = 0; (topic = image_next_topic_or_deleted(control->image, &at));)
         for (int32_t first = 0; first < topic->partition_count; first += NOTE_PARTITIONS)
             edit_offline_group(control, topic, first, broker_id, edit, context);
 }

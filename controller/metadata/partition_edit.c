@@ -4,6 +4,7 @@
 #include "common/config/config.h"
 #include "common/mutant.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/offline_notes.h"
 #include "controller/metadata/told_replicas.h"
 
@@ -37,6 +38,7 @@ void partition_edit_begin(struct partition_edit *edit, const struct control *con
                                     .is_unclean_allowed = topic_allows_unclean(image, topic, control->settings->file)};
     partition_state_of(image, topic, partition, &edit->after);
     edit->min_isr = image_min_isr_configured(image, topic);
+    if (image_deleted_get(image, topic->id)) edit->barred = image_replicas(edit->before);
 }
 
 static struct node_ids state_isr(const struct partition_state *state) { return (struct node_ids){state->isr, state->isr_count}; }
@@ -83,7 +85,7 @@ static bool is_offline(const struct partition_edit *edit, int32_t broker_id)
 static bool may_lead(const struct partition_edit *edit, int32_t broker_id)
 {
     if (broker_id == edit->leaving || broker_id == NO_BROKER) return false;
-    if (is_offline(edit, broker_id)) return false;
+    if (is_offline(edit, broker_id) || node_ids_contain(edit->barred, broker_id)) return false;
     return broker_id == edit->arriving || image_is_active(edit->image, broker_id);
 }
 

@@ -57,6 +57,7 @@ struct partition_edit {
     bool is_isr_dropped;     /* the members of the ISR before lack committed records (E8) */
     bool is_unclean;         /* out: the election is unclean */
     bool moves_on;           /* the partition epoch grows even if nothing else changes */
+    struct node_ids barred;  /* replicas that may not lead: all, if the topic is deleted (image_deleted.h) */
 };
 
 /* unclean.leader.election.enable. `file`: the config of the controller, or NULL. */

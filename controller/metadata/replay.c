@@ -4,6 +4,7 @@
 #include "common/limits.h"
 #include "common/mem.h"
 #include "common/str.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/store_owner.h"
 #include "controller/metadata/tier_control.h"
@@ -78,6 +79,20 @@ static struct image_topic *topic_of(const struct replay *replay, ProtobufCBinary
     return pb_uuid(id, &uuid) ? image_topic_by_id(replay->image, uuid) : NULL;
 }
 
+static struct image_topic *topic_or_deleted_of(const struct replay *replay, ProtobufCBinaryData id)
+{
+    struct uuid uuid;
+    return pb_uuid(id, &uuid) ? image_topic_or_deleted(replay->image, uuid) : NULL;
+}
+
+static void touch_changed_partition(const struct replay *replay, struct image_topic *topic, int32_t partition)
+{
+    if (image_deleted_get(replay->image, topic->id))
+        replay->delta->deleted_changed = true;
+    else
+        image_delta_touch(replay->delta, topic, partition, false);
+}
+
 /* ---- topics and partitions: each function says what is wrong, or NULL ------------------------------------------------- */
 
 static const char *apply_topic(struct replay *replay, const Skiff__MetadataRecord *record)
@@ -86,7 +101,7 @@ static const char *apply_topic(struct replay *replay, const Skiff__MetadataRecor
     struct uuid id;
     if (!pb_uuid(record->topic->topic_id, &id) || uuid_is_zero(id)) return "a topic without id";
     if (name.n == 0 || name.n > TOPIC_NAME_MAX) return "a topic without a valid name";
-    if (image_topic_by_name(replay->image, name) || image_topic_by_id(replay->image, id)) return "a topic that exists already";
+    if (image_topic_by_name(replay->image, name) || image_topic_or_deleted(replay->image, id)) return "a topic that exists already";
     topic_list_add(&replay->delta->topics_created, image_add_topic(replay->image, id, name));
     return NULL;
 }
@@ -113,7 +128,7 @@ static const char *apply_replay_partition(struct replay *replay, const Skiff__Me
 static const char *apply_partition_change(struct replay *replay, const Skiff__MetadataRecord *record)
 {
     const Skiff__PartitionChangeRecord *body = record->partition_change;
-    struct image_topic *topic = topic_of(replay, body->topic_id);
+    struct image_topic *topic = topic_or_deleted_of(replay, body->topic_id);
     if (!topic || body->partition < 0 || body->partition >= topic->partition_count) return "a change of an unknown partition";
     struct image_partition *partition = &topic->partitions[body->partition];
     struct node_ids replicas = body->n_replicas ? ids_of(body->replicas, body->n_replicas) : image_replicas(partition);
@@ -124,7 +139,7 @@ static const char *apply_partition_change(struct replay *replay, const Skiff__Me
     if (body->state->leader_epoch < partition->leader_epoch) return "a leader epoch that goes back";
     if (body->state->leader != partition->leader && body->state->leader_epoch == partition->leader_epoch)
         return "two leaders in one leader epoch";
-    image_delta_touch(replay->delta, topic, body->partition, false);
+    touch_changed_partition(replay, topic, body->partition);
     if (body->n_replicas) image_partition_set_replicas(partition, replicas);
     set_replay_state(partition, body->state);
     set_reassignment(replay, topic, body->partition, body->state);
@@ -136,18 +151,35 @@ static const char *apply_remove_topic(struct replay *replay, const Skiff__Metada
     struct image_topic *topic = topic_of(replay, record->remove_topic->topic_id);
     if (!topic) return "a removal of an unknown topic";
     image_take_topic(replay->image, topic);
+    image_drop_tiers(replay->image, topic);
+    image_drop_markers(replay->image, topic->id);
     image_delta_topic_removed(replay->delta, topic);
     return NULL;
 }
 
+static const char *apply_deleted_topic(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    return replay_deleted_topic(replay->image, replay->delta, record->deleted_topic);
+}
+
+static const char *apply_deletion_clock(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    return replay_deletion_clock(replay->image, replay->delta, record->deletion_clock);
+}
+
+static const char *apply_pending_marker(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    return replay_pending_marker(replay->image, record->pending_marker);
+}
+
 static const char *apply_tier(struct replay *replay, const Skiff__MetadataRecord *record)
 {
-    struct image_topic *topic = topic_of(replay, record->tier->topic_id);
+    struct image_topic *topic = topic_or_deleted_of(replay, record->tier->topic_id);
     struct image_tier tier;
     if (!tier_from_record(record->tier, &tier)) return "a tier without valid offsets";
     if (!topic || tier.key.partition < 0 || tier.key.partition >= topic->partition_count) return "a tier of an unknown partition";
     image_set_tier(replay->image, &tier);
-    image_delta_touch(replay->delta, topic, tier.key.partition, false);
+    touch_changed_partition(replay, topic, tier.key.partition);
     return NULL;
 }
 
@@ -162,7 +194,7 @@ static const char *apply_store_owner(struct replay *replay, const Skiff__Metadat
 static const char *apply_leftovers(struct replay *replay, const Skiff__MetadataRecord *record)
 {
     struct uuid id;
-    if (!pb_uuid(record->leftovers->topic_id, &id) || image_topic_by_id(replay->image, id)) return "leftovers of no deleted topic";
+    if (!pb_uuid(record->leftovers->topic_id, &id) || image_topic_or_deleted(replay->image, id)) return "leftovers of no deleted topic";
     image_set_leftovers(replay->image, id, !record->leftovers->removed);
     return NULL;
 }
@@ -273,8 +305,12 @@ static const char *apply_config(struct replay *replay, const Skiff__MetadataReco
     const char *value = body->removed ? NULL : body->value;
     if (body->resource == SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC) {
         struct image_topic *topic = image_topic_by_name(replay->image, slice_str(body->resource_name));
-        if (!topic) return "a config of an unknown topic";
-        if (image_configs_set(&topic->configs, body->name, value)) image_delta_configured(replay->delta, topic);
+        struct image_deleted_topic *deleted = topic ? NULL : image_deleted_by_hidden_name(replay->image, slice_str(body->resource_name));
+        if (!topic && !deleted) return "a config of an unknown topic";
+        if (deleted)
+            replay->delta->deleted_changed |= image_configs_set(&deleted->topic->configs, body->name, value);
+        else if (image_configs_set(&topic->configs, body->name, value))
+            image_delta_configured(replay->delta, topic);
         return NULL;
     }
     bool is_group = body->resource == SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP;
@@ -377,6 +413,9 @@ static apply_fn *const APPLY[] = {
     [SKIFF__METADATA_RECORD__BODY_PARTITION] = apply_replay_partition,
     [SKIFF__METADATA_RECORD__BODY_PARTITION_CHANGE] = apply_partition_change,
     [SKIFF__METADATA_RECORD__BODY_REMOVE_TOPIC] = apply_remove_topic,
+    [SKIFF__METADATA_RECORD__BODY_DELETED_TOPIC] = apply_deleted_topic,
+    [SKIFF__METADATA_RECORD__BODY_DELETION_CLOCK] = apply_deletion_clock,
+    [SKIFF__METADATA_RECORD__BODY_PENDING_MARKER] = apply_pending_marker,
     [SKIFF__METADATA_RECORD__BODY_CONFIG] = apply_config,
     [SKIFF__METADATA_RECORD__BODY_PRODUCER_IDS] = apply_producer_ids,
     [SKIFF__METADATA_RECORD__BODY_UNREGISTER_BROKER] = apply_unregister_broker,

@@ -1,6 +1,7 @@
 #include "controller/metadata/replica_claims.h"
 
 #include "common/mutant.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/offline_notes.h"
 #include "controller/metadata/partition_edit.h"
 #include "controller/metadata/told_replicas.h"
@@ -110,7 +111,7 @@ struct refusal replica_claims_check(struct control *control, const struct image_
     struct claim_hearing hearing = {.control = control, .before = before, .request = request};
     const struct image_topic *topic;
     open_claim_hearing(&hearing);
-    for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));)
+    for (uint32_t at = 0; (topic = image_next_topic_or_deleted(control->image, &at));)
         for (int32_t i = 0; !is_refused(refusal) && i < topic->partition_count; i++)
             if (is_needed_and_outdated(&hearing, topic, i))
                 refusal = REFUSE(control, KAFKA_STORAGE_ERROR,

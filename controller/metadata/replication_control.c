@@ -2,6 +2,7 @@
 
 #include "common/assert.h"
 #include "common/mutant.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/partition_edit.h"
 #include "controller/metadata/reach.h"
 #include "controller/metadata/told_replicas.h"
@@ -66,7 +67,7 @@ static void leave_replication_all(struct control *control, int32_t broker_id, en
             replica_set_add(&set, control->arena, pb_slice(lost[l]->topic_id), lost[l]->partitions[p]);
     for (int pass = 0; pass < 2; pass++) {
         struct image_topic *topic;
-        for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));) {
+        for (uint32_t at = 0; (topic = image_next_topic_or_deleted(control->image, &at));) {
             for (int32_t i = 0; i < topic->partition_count; i++) {
                 if ((topic->partitions[i].leader == broker_id) != (pass == 0) || !holds(&topic->partitions[i], broker_id)) continue;
                 enum broker_leaves here = replica_set_has(&set, topic, i) ? how_lost : how;

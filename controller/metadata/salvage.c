@@ -2,6 +2,7 @@
 
 #include "common/limits.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/partition_edit.h"
 #include "controller/metadata/store_owner.h"
@@ -50,7 +51,8 @@ static void salvage_partition(struct image_partition *partition, int32_t jump, s
 void image_salvage(struct image *image, int32_t generations, struct node_ids lost, const struct config *file)
 {
     int32_t jump = generations * SALVAGE_EPOCH_JUMP;
-    MAP_FOR_EACH (&image->topics, struct image_topic, topic) {
+    struct image_topic *topic = NULL;
+    for (uint32_t at = 0; (topic = image_next_topic_or_deleted(image, &at));) {
         for (int32_t i = 0; i < topic->partition_count; i++) salvage_partition(&topic->partitions[i], jump, lost);
         if (topic_allows_unclean(image, topic, file)) (void)image_configs_set(&topic->configs, "unclean.leader.election.enable", "false");
     }

@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/reader.h"
+#include "controller/metadata/deleted_records.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/records.h"
 #include "controller/metadata/store_owner.h"
@@ -88,6 +89,14 @@ static void write_topic(const struct image *image, const struct image_topic *top
     write_configs(&topic->configs, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, topic->name, records);
 }
 
+static void write_deleted_topics(const struct image *image, struct records *records)
+{
+    MAP_FOR_EACH (&image->deleted, const struct image_deleted_topic, deleted) {
+        write_topic(image, deleted->topic, records);
+        records_add_deleted_topic(records, SKIFF__DELETION_STEP__DELETION_STEP_KEEP, deleted->topic->id, deleted);
+    }
+}
+
 static void write_broker_configs(const struct image *image, struct records *records)
 {
     MAP_FOR_EACH (&image->broker_configs, struct image_broker_configs, entry) {
@@ -147,8 +156,10 @@ void snapshot_write(const struct image *image, struct writer *out)
     write_broker_configs(image, &records);
     write_named_configs(&image->named[NAMED_GROUP], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP, &records);
     write_named_configs(&image->named[NAMED_CLIENT_METRICS], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_CLIENT_METRICS, &records);
+    write_deleted_topics(image, &records);
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) write_topic(image, topic, &records);
     if (image->store_owner.sequence > 0) records_add_store_owner(&records, &image->store_owner);
+    MAP_FOR_EACH (&image->markers, const struct image_marker, marker) records_add_pending_marker(&records, *marker, false);
     MAP_FOR_EACH (&image->tiers, struct image_tier, tier) records_add_tier(&records, *tier);
     MAP_FOR_EACH (&image->leftovers, struct uuid, id) records_add_leftovers(&records, *id, false);
     MAP_FOR_EACH (&image->quotas, struct image_quota, quota) write_quota(quota, &records);
@@ -239,8 +250,9 @@ static void diff_tiers(const struct image *now, const struct image *before, stru
 {
     MAP_FOR_EACH (&now->tiers, const struct image_tier, tier) {
         const struct image_tier *old = image_tier_get(before, tier->key.topic_id, tier->key.partition);
-        if (old->sequence != tier->sequence || old->start != tier->start)
-            image_delta_touch(delta, image_topic_by_id(now, tier->key.topic_id), tier->key.partition, false);
+        struct image_topic *topic = image_topic_by_id(now, tier->key.topic_id);
+        if (topic && (old->sequence != tier->sequence || old->start != tier->start))
+            image_delta_touch(delta, topic, tier->key.partition, false);
     }
 }
 
@@ -298,6 +310,7 @@ enum err snapshot_load(struct image *image, struct slice bytes, int64_t index, s
     diff_broker_configs(&fresh, image, delta);
     delta->cluster_changed = strcmp(fresh.cluster_id, image->cluster_id) != 0;
     delta->features_changed = true;
+    delta->deleted_changed = map_count(&image->deleted) + map_count(&fresh.deleted) > 0;
     struct image old = *image;
     *image = fresh;
     image_deinit(&old);

@@ -5,6 +5,8 @@
 #include "common/str.h"
 #include "controller/metadata/assignment.h"
 #include "controller/metadata/config_control.h"
+#include "controller/metadata/deletion_control.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/notes.h"
 #include "controller/metadata/partition_edit.h"
 #include "controller/metadata/placement.h"
@@ -76,6 +78,19 @@ static struct refusal check_collision(struct control *control, const struct map 
     const struct image_topic *topic = may_collide(name) ? map_get(taken, metric_name(control, name)) : NULL;
     if (!topic) return NOT_REFUSED;
     return REFUSE(control, INVALID_TOPIC_EXCEPTION, "Topic '%.*s' collides with existing topic: %s", SLICE_ARG(name), topic->name);
+}
+
+struct refusal topic_check_name_is_free(struct control *control, struct slice name)
+{
+    struct create_topics_request_topics wanted = {.name = name};
+    struct map taken;
+    if (image_topic_by_name(control->image, name))
+        return REFUSE(control, TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.", SLICE_ARG(name));
+    map_init(&taken, image_seed(control->image));
+    note_metric_names(control, &(struct create_topics_request){.topics = &wanted, .topics_count = 1}, &taken);
+    struct refusal refusal = check_collision(control, &taken, name);
+    map_deinit(&taken);
+    return refusal;
 }
 
 /* New and deleted partitions count against the client's quota. */
@@ -198,7 +213,7 @@ static void add_configs(struct control *control, const struct create_topics_requ
 static struct uuid new_topic_id(const struct control *control)
 {
     struct uuid id;
-    while (!uuid_from_random(prng_next(control->prng), prng_next(control->prng), &id) || image_topic_by_id(control->image, id)) {
+    while (!uuid_from_random(prng_next(control->prng), prng_next(control->prng), &id) || image_topic_or_deleted(control->image, id)) {
     }
     return id;
 }
@@ -375,8 +390,7 @@ static struct refusal delete_one_topic(const struct deletion *deletion, const st
         return REFUSE(control, INVALID_REQUEST, "The provided topic name maps to an ID that was already supplied.");
     refusal = count_partitions(control, topic->partition_count);
     if (is_refused(refusal)) return refusal;
-    records_add_remove_topic(control->records, topic->id);
-    records_cut(control->records);
+    deletion_begin(control, topic);
     return NOT_REFUSED;
 }
 

@@ -7,7 +7,7 @@ static const char *stored(const struct image *image, int32_t broker_id, enum con
     return setting_allows(&config_table[key], text) ? text : NULL;
 }
 
-static struct topic_default find_default(const struct control *control, enum topic_config key)
+struct topic_default topic_default_find(const struct control *control, enum topic_config key)
 {
     const struct config *file = control->settings->file;
     enum config_key broker_key = topic_config_broker_key(key);
@@ -25,6 +25,6 @@ static struct topic_default find_default(const struct control *control, enum top
 const struct topic_default *topic_defaults_find(const struct control *control)
 {
     struct topic_default *defaults = arena_calloc(control->arena, TOPIC_CONFIG_COUNT, sizeof *defaults);
-    for (size_t i = 0; i < TOPIC_CONFIG_COUNT; i++) defaults[i] = find_default(control, (enum topic_config)i);
+    for (size_t i = 0; i < TOPIC_CONFIG_COUNT; i++) defaults[i] = topic_default_find(control, (enum topic_config)i);
     return defaults;
 }

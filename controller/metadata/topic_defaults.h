@@ -23,6 +23,7 @@ struct topic_default {
     enum config_source source;
 };
 
+struct topic_default topic_default_find(const struct control *control, enum topic_config key);
 /* An array of TOPIC_CONFIG_COUNT in the arena of `control`. Call it once for a request, because it looks up each setting. */
 const struct topic_default *topic_defaults_find(const struct control *control);
 

@@ -118,8 +118,8 @@ static void lock_deleted_topics(struct operation *operation)
         else
             operation_lock_topic(operation, request->topics[i].name);
     }
-    /* Fencing a broker changes partitions of all topics. */
-    operation_lock_brokers(operation, LOCK_SHARED);
+    /* Fencing a broker changes partitions of all topics. Topics that are deleted already have no locks of their own. */
+    operation_lock_brokers(operation, request->skiff_action ? LOCK_EXCLUSIVE : LOCK_SHARED);
 }
 
 /* Names that belong to other topics now than when the client sent the request. The rest of the request goes on without them. */
@@ -179,6 +179,10 @@ static void add_lost_names(struct operation *operation, const struct lost_names 
 static void decide_delete_topics(struct operation *operation)
 {
     const struct forwarded *forwarded = operation->message;
+    if (((const struct delete_topics_request *)forwarded->kafka)->skiff_action) {
+        deletions_decide_action(operation);
+        return;
+    }
     struct control control = operation_control(operation);
     struct quota_mutation mutation = mutation_of(operation);
     struct delete_topics_response response;

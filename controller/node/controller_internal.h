@@ -13,6 +13,7 @@
  *   controller_sessions.c   dialing, fencing, preferred leaders
  *   controller_watch.c      which brokers are cut off
  *   controller_mover.c      drains, the balancer, cordons
+ *   controller_deleted.c    deleted topics that are kept: their clock, undelete, reports of brokers
  *   controller_news.c       log lines about changes, for people
  *   controller_metrics.c    its part of /metrics */
 #ifndef SKIFF_CONTROLLER_NODE_CONTROLLER_INTERNAL_H
@@ -108,6 +109,7 @@ struct controller_node {
     struct watch *watch;
     struct news *news;
     struct mover *mover;                 /* NULL outside the office */
+    struct deletion_clock *deletions;    /* NULL outside the office */
     struct voter_request *voter_request; /* the one under way, or NULL */
     struct env_timer voter_timer;
     struct locks locks;
@@ -251,6 +253,17 @@ void mover_end_office(struct controller_node *node);
 void mover_on_committed(struct controller_node *node, int64_t now_us);
 /* Notes whether the broker has cordoned all its log directories. */
 void mover_on_heartbeat(struct controller_node *node, const struct image_broker *broker, const Skiff__BrokerHeartbeatRequest *heartbeat);
+
+/* controller_deleted.c */
+extern const struct operation_kind REPORT_DELETED;
+void deletions_begin_office(struct controller_node *node, int64_t now_us);
+void deletions_end_office(struct controller_node *node);
+/* The delta has the changes of a committed batch. */
+void deletions_on_committed(struct controller_node *node, int64_t now_us);
+/* For struct control. */
+int64_t deletions_uncounted_ms(const struct controller_node *node);
+/* For a DeleteTopics request with an action (proto/deleted_action.h). */
+void deletions_decide_action(struct operation *operation);
 
 /* controller_news.c */
 void news_create(struct controller_node *node);

@@ -79,6 +79,7 @@ static void on_controller_committed(void *user, int64_t index, int64_t term, str
     note_applied_term(node, term);
     controller_count_elections(node);
     mover_on_committed(node, now_us);
+    deletions_on_committed(node, now_us);
     news_on_committed(node, now_us);
     note_changes(node, now_us);
     publish_bytes(node, METADATA_UPDATE_RECORDS, bytes, index);
@@ -134,6 +135,7 @@ static void take_controller_office(struct controller_node *node, int64_t now_us)
     sessions_begin(node, now_us);
     watch_begin_office(node, now_us);
     mover_begin_office(node, now_us);
+    deletions_begin_office(node, now_us);
     news_begin_office(node);
 }
 
@@ -145,6 +147,7 @@ static void leave_controller_office(struct controller_node *node)
     sessions_end(node);
     watch_end_office(node);
     mover_end_office(node);
+    deletions_end_office(node);
     news_end_office(node);
 }
 
@@ -244,6 +247,7 @@ static void deinit_state(struct controller_node *node)
     controller_retry_held(node);
     sessions_end(node);
     mover_end_office(node);
+    deletions_end_office(node);
     watch_destroy(node);
     news_destroy(node);
     locks_deinit(&node->locks);

@@ -96,6 +96,8 @@ struct control operation_control(struct operation *operation)
                             .records = &operation->records,
                             .refusals = news_refusals(node),
                             .access = operation->access,
+                            .wall_ms = env_wall_ms(node->env),
+                            .uncounted_ms = deletions_uncounted_ms(node),
                             .full = full,
                             .offline = &node->offline,
                             .logs = &node->log_reports,

@@ -328,6 +328,7 @@ static const struct rpc RPCS[] = {
     {PRIVATE_API_ALLOCATE_PRODUCER_IDS, &skiff__allocate_producer_ids_request__descriptor, &PRODUCER_IDS, operation_submit},
     {PRIVATE_API_ALTER_TIER, &skiff__alter_tier_request__descriptor, &ALTER_TIER, operation_submit},
     {PRIVATE_API_REPORT_LOGS, &skiff__report_logs_request__descriptor, &REPORT_LOGS, controller_on_log_reports},
+    {PRIVATE_API_REPORT_DELETED, &skiff__report_deleted_request__descriptor, &REPORT_DELETED, operation_submit},
     {PRIVATE_API_FORWARD, &skiff__forward_request__descriptor, NULL, controller_on_forward},
     {PRIVATE_API_WATCH, &skiff__watch_request__descriptor, NULL, watch_on_request},
 };

@@ -74,7 +74,8 @@ write_numbers() { seq -f "$1-%g" 3000 | sed 's/.*/&:&/' | kcat -b "$bootstrap" -
 # Everything whose name begins with NAME. Some of it is changed or removed again, so that the metadata has a history.
 fill_cluster() { # NAME
   "$tools/admin" "$bootstrap" create "$1" 3 "$replicas" retention.ms=999999999 segment.ms=600000 &&
-    "$tools/admin" "$bootstrap" create "$1-gone" 1 1 cleanup.policy=compact && await 30 "$tools/admin" "$bootstrap" delete "$1-gone" &&
+    "$tools/admin" "$bootstrap" create "$1-gone" 1 1 cleanup.policy=compact file.delete.delay.ms=0 &&
+    await 30 "$tools/admin" "$bootstrap" delete "$1-gone" &&
     await 30 "$tools/admin" "$bootstrap" partitions "$1" 4 && await 60 is_partition_led "$first_broker" "$1" 3 && write_numbers "$1" &&
     tool configs --alter --topic "$1" --delete-config segment.ms &&
     tool delete-records --offset-json-file <(echo "{\"version\":1,\"partitions\":[{\"topic\":\"$1\",\"partition\":0,\"offset\":7}]}") &&

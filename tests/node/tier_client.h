@@ -20,7 +20,8 @@
 
 static const char settings[] = "remote.log.storage.system.enable=true\nremote.log.storage.url=s3://simulated\n"
                                "remote.log.manager.task.interval.ms=100\nremote.log.cache.bytes=32768\n"
-                               "remote.list.offsets.request.timeout.ms=8000\nlog.retention.check.interval.ms=100\nmin.insync.replicas=1";
+                               "remote.list.offsets.request.timeout.ms=8000\nlog.retention.check.interval.ms=100\nmin.insync.replicas=1\n"
+                               "log.segment.delete.delay.ms=0";
 
 static struct fixture *f;
 static struct uuid topic_id;

@@ -160,7 +160,19 @@ def restart():
     check("a full audit log is renamed", eventually(lambda: os.path.exists("audit.log.1")) and os.path.getsize("audit.log") < 5000)
 
 
-for part in (patterns, consuming, streaming, controllers, without_controller_listener, auditing, restart):
+def undeleting():
+    for verb in ("--create", "--delete"):
+        tool_of("admin", "topics", verb, "--topic", "mistake")
+    same("a user sees no deleted topic that it may not describe", "No deleted topic is kept.", tool_of("bob", "topic", "deleted")[1].strip())
+    for operation, verb, answer in (("Describe", "purge", "needs the right Delete"), ("Delete", "undelete", "needs the rights Create and Delete"),
+                                    ("Create", "undelete", "mistake: undeleted")):
+        acls(f"--add --allow-principal User:bob --operation {operation} --topic mistake")
+        matches(f"with {operation}, too: {answer}", answer, tool_of("bob", "topic", verb, "mistake")[1])
+    acls("--remove --force --topic mistake")
+    tool_of("admin", "topics", "--delete", "--topic", "mistake")
+
+
+for part in (patterns, undeleting, consuming, streaming, controllers, without_controller_listener, auditing, restart):
     part()
 node.stop()
 finish()

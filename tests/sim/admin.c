@@ -5,6 +5,7 @@
 
 #include "common/checked.h"
 #include "tests/sim/txn_history.h"
+#include "tests/sim/undeletes.h"
 
 #include <stdio.h>
 
@@ -36,16 +37,18 @@ static struct create_topics_request_configs config_of_topic(const char *name, co
 
 static void create_topic(struct client *client, const struct workload_topic *topic)
 {
-    char minimum[8], retention[12], local_ms[12], local_bytes[12];
+    char minimum[8], retention[12], local_ms[12], local_bytes[12], delay[12];
+    (void)snprintf(delay, sizeof delay, "%d", topic->delete_delay_ms);
     (void)snprintf(local_ms, sizeof local_ms, "%d", topic->local_retention_ms);
     (void)snprintf(local_bytes, sizeof local_bytes, "%d", topic->local_retention_bytes);
     (void)snprintf(retention, sizeof retention, "%d", topic->retention_ms ? topic->retention_ms : WEEK_MS);
     (void)snprintf(minimum, sizeof minimum, "%d", topic->min_insync);
-    struct create_topics_request_configs configs[7] = {
+    struct create_topics_request_configs configs[8] = {
         {SLICE_LITERAL("min.insync.replicas"), slice_str(minimum)},
         {SLICE_LITERAL("cleanup.policy"), slice_str(topic->is_compacted ? "compact,delete" : "delete")},
         {SLICE_LITERAL("retention.ms"), slice_str(retention)}};
     int32_t count = 3;
+    configs[count++] = config_of_topic("file.delete.delay.ms", delay);
     if (topic->is_unclean && !client->workload->may_lose_records)
         configs[count++] = config_of_topic("unclean.leader.election.enable", "true");
     if (topic->is_tiered) {
@@ -285,6 +288,7 @@ bool admin_step(struct client *client)
         maybe_trim(client);
         admin_move_between_dirs(client);
         admin_make_changes(client);
+        admin_delete_and_undelete(client);
     }
     return is_busy;
 }
@@ -311,7 +315,7 @@ bool admin_is_done(const struct workload *workload)
     for (uint32_t i = 0; i < workload->client_count; i++) {
         if (client_call_is_pending(&workload->clients[i]->move_call)) return false;
     }
-    return true;
+    return undeletes_are_over(workload);
 }
 
 /* ---- lives --------------------------------------------------------------------------------------------------------- */

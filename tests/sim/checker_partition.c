@@ -3,7 +3,9 @@
 #include "tests/sim/sim_internal.h"
 
 #include "common/checked.h"
+#include "controller/metadata/image_deleted.h"
 #include "tests/sim/client.h"
+#include "tests/sim/undeletes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +16,7 @@ static const struct image_topic *topic_of(const struct checker *checker, uint32_
 {
     const struct workload_topic *topic = workload_topic_of(checker->workload, partition);
     *index = (int32_t)(partition - topic->first);
-    return checker->newest && !uuid_is_zero(topic->id) ? image_topic_by_id(checker->newest, topic->id) : NULL;
+    return checker->newest && !uuid_is_zero(topic->id) ? image_topic_or_deleted(checker->newest, topic->id) : NULL;
 }
 
 /* The committed state; NULL before the topic exists, and while nobody who runs knows it. */
@@ -361,6 +363,7 @@ void checker_look_at_replicas(struct checker *checker)
         check_recovery(checker, checker->current.replicas[i]);
         replica_manager_each(checker->current.replicas[i], look_at_one, checker);
     }
+    undeletes_each_kept(&checker->current, look_at_one, checker);
     for (uint32_t partition = 0; partition < checker->workload->partition_count; partition++) see_absent(checker, partition);
 }
 

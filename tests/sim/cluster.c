@@ -133,6 +133,7 @@ static void after_event(void *context)
         cluster_view(&cluster->nodes[i], &view, &raft);
         const struct image *newest = cluster_newest_image(cluster);
         learn_topics(cluster, newest);
+        undeletes_look(cluster, newest);
         checker_look(&cluster->checker, i, &view, newest);
         if (cluster->tiers.is_on) tiers_look(cluster, &view, newest);
         cluster_check_members(cluster);
@@ -173,6 +174,7 @@ static enum outcome run_phases(struct cluster *cluster, const struct cluster_opt
     if (!sim_wait(sim, is_born, cluster, BIRTH_US)) return OUTCOME_NO_PROGRESS;
     cluster->injects = !options->is_calm;
     cluster->shares.is_open = true;
+    cluster->undeletes.is_open = true;
     if (options->has_mistakes)
         mistakes_run(cluster);
     else
@@ -267,6 +269,7 @@ static void cluster_begin(struct cluster *cluster, const struct cluster_options 
     draw_compaction(cluster);
     if (!options->has_groups) draw_retention(cluster);
     if (options->has_tiers) tiers_draw(cluster);
+    undeletes_draw(cluster, options);
     cluster->workload.directories = cluster_directories;
     cluster->workload.directory_count = cluster->directory_count;
     cluster->workload.leads = leads;
@@ -339,6 +342,7 @@ void cluster_run(const struct cluster_options *options, struct cluster_result *r
     result->shares = cluster->shares.counts;
     result->shares.rewrites = sim_mark_count(cluster->sim, "queues: the log of states was written again");
     result->tiers = tiers_count(cluster);
+    result->undeletes = undeletes_count(cluster);
     result->standstill = cluster->standstill;
     memcpy(result->faults, cluster->fault_counts, sizeof result->faults);
     sim_after_each_event(cluster->sim, NULL, NULL);

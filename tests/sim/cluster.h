@@ -11,6 +11,7 @@
 #include "tests/sim/mistakes.h"
 #include "tests/sim/share_history.h"
 #include "tests/sim/txn_history.h"
+#include "tests/sim/undeletes.h"
 #include "tests/sim/workload.h"
 
 struct controller_node;
@@ -70,6 +71,7 @@ struct cluster_options {
     enum member_protocols protocols;
     bool has_transactions, has_shares, has_tiers;
     bool has_mistakes;
+    bool has_undeletes;
     bool has_shards; /* otherwise a third of the seeds has */
     uint64_t faults; /* the kinds to choose from, as bits; 0: drawn from the seed */
 };
@@ -86,6 +88,7 @@ struct cluster_result {
     struct txn_counts txns;
     struct share_counts shares;
     struct tier_counts tiers;
+    struct undelete_counts undeletes;
     int64_t virtual_us;
     struct sim_standstill standstill;
 };
@@ -131,6 +134,7 @@ struct cluster {
     struct share_history shares;
     struct cluster_tiers tiers;
     struct cluster_mistakes mistakes;
+    struct undeletes undeletes;
     struct checker checker;
     int32_t members_epoch[WORKLOAD_PARTITIONS_MAX]; /* the partition epoch whose members' logs were read */
     uint32_t node_count;                            /* workload has the other two of its shape */

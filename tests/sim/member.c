@@ -2,6 +2,7 @@
 #include "tests/sim/client.h"
 
 #include "proto/api.h"
+#include "tests/sim/undeletes.h"
 
 #include <stdio.h>
 
@@ -312,8 +313,11 @@ static void on_read(struct member *member, const struct offset_fetch_response *a
 {
     if (!member_is_fine(member, answer->error_code)) return;
     ASSERT(answer->topics_count == 1 && answer->topics[0].partitions_count == GROUP_PARTITIONS);
-    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++)
-        group_history_read(history_of(member), p, answer->topics[0].partitions[p].committed_offset, member->asked_us);
+    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++) {
+        int64_t offset = answer->topics[0].partitions[p].committed_offset;
+        if (!undeletes_hide_offset(member->client->workload, offset, member->asked_us))
+            group_history_read(history_of(member), p, offset, member->asked_us);
+    }
     if (member->step == MEMBER_READING) member->step = MEMBER_STABLE;
 }
 

@@ -1,6 +1,6 @@
 # Simulated clusters.  The linker gives every allocation to the simulated node that makes it (tests/sim/memory.c).
 SIM_WRAP := $(foreach f,alloc calloc realloc free strndup strdup,-Wl,--wrap=mem_$(f))
-SIM_PROGRAMS := sim $(addprefix tests/sim/programs/,raft_sim group_sim txn_sim share_sim tier_sim mistake_sim)
+SIM_PROGRAMS := sim $(addprefix tests/sim/programs/,raft_sim group_sim txn_sim share_sim tier_sim mistake_sim undelete_sim)
 $(B)/sim: $(B)/tests/sim/main.o
 $(addprefix $(B)/,$(filter-out sim,$(SIM_PROGRAMS))): %: %.o
 $(B)/tests/sim/programs/tier_sim: $(patsubst %.c,$(B)/%.o,$(sort $(wildcard tests/sim/tier_scenario/*.c))) $(B)/libfixture.a
@@ -15,7 +15,7 @@ SIM_RUN_RELEASE := $(SIM_PROGRAMS:%=build/release/%)
 SIM_RUN_ASAN := 'build/asan/sim --runs 6' 'build/asan/tests/sim/programs/raft_sim --runs 10' \
                 'build/asan/tests/sim/programs/group_sim --runs 2' 'build/asan/tests/sim/programs/txn_sim --runs 2' \
                 'build/asan/tests/sim/programs/share_sim --runs 2' 'build/asan/tests/sim/programs/tier_sim --runs 2' \
-                'build/asan/tests/sim/programs/mistake_sim --runs 6'
+                'build/asan/tests/sim/programs/mistake_sim --runs 6' 'build/asan/tests/sim/programs/undelete_sim --runs 2'
 sim: $(SIM_PROGRAMS:%=$(B)/%) ## build the simulators
 check-sim: sim ## run each simulator's default seeds
 	tests/run.py $(SIM_PROGRAMS:%=$(B)/%)
@@ -24,8 +24,8 @@ check-sim: sim ## run each simulator's default seeds
 # The long run: SIMULATOR:SEEDS with sanitizers, and other seeds in the build of `make mutants`, which has all invariants and is about four
 # times as fast. The tests of tests/node run beside them, since they reach marks that random faults do not.
 LONG_SIM_TIMES ?= 1
-LONG_SIM_ASAN := sim:200 raft_sim:200 group_sim:40 txn_sim:40 share_sim:24 tier_sim:40 mistake_sim:100
-LONG_SIM_FAST := sim:800 raft_sim:2000 group_sim:400 txn_sim:400 share_sim:300 tier_sim:300 mistake_sim:1500
+LONG_SIM_ASAN := sim:200 raft_sim:200 group_sim:40 txn_sim:40 share_sim:24 tier_sim:40 mistake_sim:100 undelete_sim:40
+LONG_SIM_FAST := sim:800 raft_sim:2000 group_sim:400 txn_sim:400 share_sim:300 tier_sim:300 mistake_sim:1500 undelete_sim:400
 # $(call LONG_SIM_RUNS,MODE,FIRST-SEED,LIST)
 LONG_SIM_RUNS = $(foreach run,$3,"build/$1/$(filter $(firstword $(subst :, ,$(run))) %/$(firstword $(subst :, ,$(run))),$(SIM_PROGRAMS)) \
                 --seed $2 --runs $$(($(lastword $(subst :, ,$(run))) * $(LONG_SIM_TIMES)))")

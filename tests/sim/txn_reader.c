@@ -3,6 +3,7 @@
 #include "tests/sim/txn_client.h"
 
 #include "common/checked.h"
+#include "tests/sim/undeletes.h"
 
 #define READ_COMMITTED   1
 #define LATEST_TIMESTAMP (-1)
@@ -205,6 +206,7 @@ static void offset_reader_ask(struct txn_call *call)
 static void read_offset(struct txn_offset_reader *reader, uint32_t id, int64_t offset)
 {
     struct txn_history *history = txn_history_of(&reader->call);
+    if (undeletes_hide_offset(history->workload, offset, reader->call.asked_us)) return;
     if (offset < reader->offsets[id])
         verdict_fail(history->workload->verdict, "T-OFF", "the offset of group%u for id%u goes back from %lld to %lld", reader->group, id,
                      (long long)reader->offsets[id], (long long)offset);

@@ -119,6 +119,7 @@ struct workload_topic {
     bool is_unclean; /* any replica may lead */
     bool is_compacted;
     int32_t retention_ms; /* 0: nothing expires */
+    int32_t delete_delay_ms;
     bool is_kept;         /* retention was switched off, for the final read */
     bool is_tiered;
     int32_t local_retention_ms, local_retention_bytes; /* if it is */
@@ -154,6 +155,7 @@ struct workload {
     struct group_history *groups; /* NULL: no group; else every client is a member (member.h) */
     struct txn_history *txns;     /* not NULL: the clients write and read only transactions (txn_history.h) */
     struct share_history *shares; /* not NULL: every client has members of share groups, too (share_history.h) */
+    struct undeletes *undeletes;  /* undeletes.h */
     int64_t move_us;              /* mean pause between reassignments of replicas; 0: none */
     bool reads_only_at_end;       /* no Fetch that waits holds up the requests behind it */
     bool may_lose_records;        /* any new leader may lack some, though no topic allows unclean elections (mistakes.h) */

@@ -12,7 +12,8 @@ tiered=(remote.storage.enable=true segment.bytes=1048576 local.retention.bytes=0
 start_tiered_cluster() { # NODES URL [arguments of local-cluster.sh]
   start_cluster "$1" --set remote.log.storage.system.enable=true --set "remote.log.storage.url=$2" --set admin.http.listener=127.0.0.1:0 \
     --set remote.log.manager.task.interval.ms=100 --set log.retention.check.interval.ms=100 --set log.cleaner.backoff.ms=50 \
-    --set remote.log.cache.bytes=4194304 --set offsets.topic.num.partitions=1 --set replica.fetch.backoff.ms=100 "${@:3}"
+    --set remote.log.cache.bytes=4194304 --set offsets.topic.num.partitions=1 --set replica.fetch.backoff.ms=100 \
+    --set log.segment.delete.delay.ms=0 "${@:3}"
 }
 
 numbered_lines() { awk -v from="$1" -v to="$2" 'BEGIN { for (i = from; i < to; i++) printf "%d:%0200d\n", i, i }'; } # FROM TO

@@ -12,7 +12,7 @@ fi
 tiered_cluster() {
   new_cluster 3 --set remote.log.storage.system.enable=true --set "remote.log.storage.url=$url" "${store_settings[@]}" \
     --set remote.log.manager.task.interval.ms=100 --set log.retention.check.interval.ms=100 --set log.cleaner.backoff.ms=50 \
-    --set transaction.state.log.num.partitions=1
+    --set transaction.state.log.num.partitions=1 --set log.segment.delete.delay.ms=0
 }
 from_store() { restore "$url" "${store_options[@]}" "$@"; }
 store_lists() { await_slowly shows "$1" from_store --verify "${@:2}"; } # REGULAR-EXPRESSION [OPTION...]

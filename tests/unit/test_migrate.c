@@ -4,6 +4,8 @@
 #include "common/prng.h"
 #include "controller/metadata/config_control.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/image_edit.h"
+#include "proto/pb.h"
 #include "proto/schema.h"
 #include "tests/unit/suite.h"
 
@@ -317,6 +319,28 @@ START_TEST(an_export_is_adopted_as_it_was)
 }
 END_TEST
 
+START_TEST(an_export_is_refused_while_a_deleted_topic_is_kept)
+{
+    struct kraft_snapshot exported;
+    struct image_delta delta;
+    Skiff__DeletedTopicRecord deletion;
+    struct uuid id = TOPIC_ID;
+    skiff__deleted_topic_record__init(&deletion);
+    deletion.topic_id = pb_uuid_data(&id);
+    deletion.step = SKIFF__DELETION_STEP__DELETION_STEP_KEEP;
+    add_one_of_each();
+    ck_assert(adopt_written());
+    image_delta_init(&delta, &image);
+    ck_assert_ptr_null(replay_deleted_topic(&image, &delta, &deletion));
+    image_delta_deinit(&delta);
+    kraft_snapshot_begin(&exported, 13, 0, NULL);
+    translate_to_kafka(&image, &exported, &findings);
+    (void)kraft_snapshot_end(&exported, &arena);
+    ck_assert_ptr_nonnull(strstr(refusals(), "skiff topic purge"));
+    writer_deinit(&exported.bytes);
+}
+END_TEST
+
 /* ---- the files of controllers ---- */
 
 static const Skiff__Handover *handover_of(int32_t id, uint8_t directory, int64_t term, int64_t index)
@@ -365,6 +389,7 @@ int main(void)
         TEST(changed_bytes_give_a_refusal_or_a_sound_image),
         TEST(a_hole_between_snapshot_and_segment_is_refused),
         TEST(an_export_is_adopted_as_it_was),
+        TEST(an_export_is_refused_while_a_deleted_topic_is_kept),
         TEST_LOOP(a_later_term_wins_over_a_longer_log, 0, 3),
         TEST(a_controller_with_a_new_disk_is_no_voter),
     };

@@ -1,6 +1,7 @@
 /* The pure parts of tiered storage: keys, manifests, and what the controller lets a leader commit. */
 #include "broker/tier/tier_manifest.h"
 #include "common/checked.h"
+#include "controller/metadata/deletion_control.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/image_edit.h"
@@ -252,6 +253,11 @@ START_TEST(o_tidy_the_metadata_names_a_deleted_topic_until_it_is_cleared)
     replace_image_by_its_snapshot();
     ck_assert(committed_tier()->is_on && committed_tier()->end == 100 && committed_tier()->manifest_token == 1);
     topic_delete(&meta.control, 6, &(struct delete_topics_request){.topics = &named, .topics_count = 1}, &response);
+    meta_commit(&meta);
+    replace_image_by_its_snapshot();
+    ck_assert(committed_tier()->end == 100 && map_count(&meta.image.leftovers) == 0); /* while the topic is kept */
+    meta.control.uncounted_ms = INT32_MAX;
+    deletion_count_time(&meta.control);
     meta_commit(&meta);
     replace_image_by_its_snapshot();
     ck_assert(!committed_tier()->is_on && map_get(&meta.image.leftovers, MAP_KEY(&topic_id)));

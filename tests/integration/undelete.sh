@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# `skiff topic deleted`, `undelete` and `purge` on real nodes: records, offsets and settings come back.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+
+run() { "$tools/skiff" "$1" --bootstrap-server "$bootstrap" "${@:2}"; }
+topic() { run topic "$@" 2>&1; echo "status $?"; }
+says() { matches "$1" "$2" "$(topic "${@:3}" | paste -sd' ')"; } # NAME REGEX ARGUMENT...
+read_as() { run console-consumer --topic orders --group "$1" --from-beginning --max-messages "$2" --timeout-ms 20000 2>/dev/null | xargs; }
+has_no_logs() { [[ -z $(find "$work/cluster" -name 'orders*') ]]; }
+
+start_cluster 3 --set log.dir.priority.bytes=0 --set group.initial.rebalance.delay.ms=0 --set offsets.topic.num.partitions=1
+says "nothing is kept at first" '^No deleted topic is kept. status 0' deleted
+must "a topic" run topics --create --topic orders --partitions 1 --replication-factor 3 --config retention.ms=123456789
+must "with records" run console-producer --topic orders < <(seq 5)
+same "of which a group reads two" "1 2" "$(read_as readers 2)"
+
+must "it is deleted" run topics --delete --topic orders
+says "and listed" 'KEPT-UNTIL orders +[^ ]{22} +1 +complete +20.*status 0' deleted
+id=$(run topic deleted | awk '$1 == "orders" { print $2 }')
+must "its name is free" run topics --create --topic orders --partitions 2 --replication-factor 3
+says "the newer topic is not replaced" 'never replaces a newer topic.* status 1' undelete orders
+must "that is deleted, too" run topics --delete --topic orders
+says "two of one name need an id" '2 deleted topics have this name.* status 1' undelete orders
+says "which must be one" 'is no topic id.* status 2' undelete orders --id 7
+says "an unknown name is refused" 'no deleted topic of this name is kept.* status 1' undelete other
+
+says "the topic comes back" '^orders: undeleted, partitions 1 status 0' undelete orders --id="$id"
+check "with its settings" await 20 shows 'retention.ms=123456789' run topics --describe --topic orders
+same "the group goes on where it was" "3 4 5" "$(read_as readers 3)"
+
+says "the newer one is purged" '^orders: purged status 0' purge orders
+must "the older one is deleted again" run topics --delete --topic orders
+says "and purged" '^orders: purged status 0' purge orders
+check "then their logs go" await 20 has_no_logs

@@ -1,0 +1,84 @@
+/* What a run draws and sees of deleted topics that are kept. See undeletes.h. */
+#include "broker/partitions/replica_internal.h"
+#include "broker/server/broker_node.h"
+#include "common/checked.h"
+#include "controller/metadata/image_deleted.h"
+#include "tests/sim/cluster.h"
+
+#define KEPT_MS 3600000
+
+/* Without undeletes the delay ends within the run, so that purges and the removal of delayed segments meet faults, too. */
+void undeletes_draw(struct cluster *cluster, const struct cluster_options *options)
+{
+    struct prng prng = sim_prng(cluster->sim, "undeletes");
+    struct workload *workload = &cluster->workload;
+    workload->undeletes = &cluster->undeletes;
+    cluster->undeletes.is_on = options->has_undeletes;
+    for (uint32_t t = 0; t < workload->topic_count; t++) {
+        int32_t short_ms = prng_chance(&prng, 1, 3) ? 0 : (int32_t)prng_range(&prng, 10, 3000);
+        workload->topics[t].delete_delay_ms = options->has_undeletes ? KEPT_MS : short_ms;
+    }
+}
+
+static bool takes_any_for_deleted(const struct cluster_node *node)
+{
+    const struct broker_shard *shard = NULL;
+    if (!sim_node_is_running(node->node) || !node->broker) return false;
+    for (uint32_t i = 0; (shard = broker_node_shard(node->broker, i)) != NULL; i++)
+        if (map_count(&broker_shard_image(shard)->deleted) > 0) return true;
+    return false;
+}
+
+void undeletes_look(struct cluster *cluster, const struct image *newest)
+{
+    struct undeletes *undeletes = &cluster->undeletes;
+    if (!undeletes->is_on) return;
+    for (uint32_t n = 0; n < cluster->node_count; n++)
+        if (takes_any_for_deleted(&cluster->nodes[n])) undeletes->hidden_us = sim_now_us(cluster->sim);
+    if (!newest || newest->index <= undeletes->index) return;
+    undeletes->index = newest->index;
+    for (uint32_t t = 0; t < cluster->workload.topic_count; t++) {
+        const struct image_deleted_topic *deleted = image_deleted_get(newest, cluster->workload.topics[t].id);
+        undeletes->counts.deletions += deleted && !undeletes->is_away[t];
+        undeletes->counts.undeletes += !deleted && undeletes->is_away[t];
+        undeletes->is_away[t] = deleted != NULL;
+        if (deleted) undeletes->has_drop[t] = deleted->dropped_count > 0;
+    }
+}
+
+struct undelete_counts undeletes_count(const struct cluster *cluster)
+{
+    struct undelete_counts counts = cluster->undeletes.counts;
+    counts.drops = sim_mark_count(cluster->sim, "a broker dropped the logs of a deleted topic");
+    counts.markers = sim_mark_count(cluster->sim, "a marker was appended after an undelete");
+    return counts;
+}
+
+static struct replica_info describe_kept(const struct replica_manager *manager, const struct disk_log *kept)
+{
+    const struct plog *log = disk_log_view(kept);
+    const struct image_topic *topic = image_topic_or_deleted(manager->image, plog_topic_id(log));
+    bool is_usable = log_dir_is_online(disk_log_dir(kept)) && !disk_log_is_stranded(kept);
+    return (struct replica_info){.role = is_usable ? PARTITION_IDLE : PARTITION_OFFLINE,
+                                 .leader_id = -1,
+                                 .leader_epoch = -1,
+                                 .partition_epoch = topic ? topic->partitions[plog_partition(log)].partition_epoch : -1,
+                                 .local_start = plog_start(log),
+                                 .log_start = plog_start(log),
+                                 .log_end = plog_end(log),
+                                 .durable_end = plog_flushed_end(log),
+                                 .high_watermark = max_i64(disk_log_high_watermark(kept), plog_start(log))};
+}
+
+void undeletes_each_kept(const struct checker_view *view,
+                         void (*each)(void *context, struct uuid topic_id, int32_t partition, const struct replica_info *info),
+                         void *context)
+{
+    for (uint32_t i = 0; i < view->shard_count; i++) {
+        const struct disk_log *kept = NULL;
+        for (uint32_t at = 0; (kept = disks_next_kept(view->replicas[i]->disks, &at)) != NULL;) {
+            struct replica_info info = describe_kept(view->replicas[i], kept);
+            each(context, plog_topic_id(disk_log_view(kept)), plog_partition(disk_log_view(kept)), &info);
+        }
+    }
+}

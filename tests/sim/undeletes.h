@@ -1,0 +1,52 @@
+/* Topics that are deleted by mistake, and brought back. To the checkers and the clients such a topic is one whose brokers have stopped for
+ * a while: all that was promised before still holds. Besides:
+ *
+ *   D-UNDELETE  a log that is kept counts as a replica, so Q-LOST sees it go while the metadata counts on it;
+ *               an undelete is refused for good only if a broker has dropped its logs */
+#ifndef SKIFF_TESTS_SIM_UNDELETES_H
+#define SKIFF_TESTS_SIM_UNDELETES_H
+
+#include "tests/sim/client.h"
+
+struct checker_view;
+struct cluster;
+struct cluster_options;
+struct image;
+struct replica_info;
+
+struct undelete_counts {
+    uint64_t deletions, undeletes, refusals, drops, markers;
+};
+
+struct undeletes {
+    bool is_on;
+    bool is_open; /* the cluster is born */
+    struct undelete_counts counts;
+    /* What the cluster shows. */
+    int64_t index;                      /* of the newest metadata that was seen */
+    bool is_away[WORKLOAD_TOPICS_MAX];  /* deleted there */
+    bool has_drop[WORKLOAD_TOPICS_MAX]; /* and some broker has dropped its logs */
+    int64_t hidden_us;                  /* the last time at which some broker took a topic for deleted */
+    /* The admin. */
+    struct client_call call;
+    uint32_t topic; /* of the call */
+    int64_t next_us;
+};
+
+/* cluster_undeletes.c */
+/* For every run: also draws file.delete.delay.ms. */
+void undeletes_draw(struct cluster *cluster, const struct cluster_options *options);
+void undeletes_look(struct cluster *cluster, const struct image *newest);
+struct undelete_counts undeletes_count(const struct cluster *cluster);
+/* As replica_manager_each(), for the logs that a node keeps. */
+void undeletes_each_kept(const struct checker_view *view,
+                         void (*each)(void *context, struct uuid topic_id, int32_t partition, const struct replica_info *info),
+                         void *context);
+
+/* admin_undeletes.c */
+void admin_delete_and_undelete(struct client *client);
+bool undeletes_are_over(const struct workload *workload);
+/* Whether a coordinator may have answered "no offset" because the topic was deleted. */
+bool undeletes_hide_offset(const struct workload *workload, int64_t offset, int64_t asked_us);
+
+#endif
