@@ -3,6 +3,7 @@
 
 #include "broker/queues/state_batch.h"
 #include "broker/queues/state_wire.h"
+#include "controller/metadata/feature_control.h"
 #include "proto/api.h"
 
 #define STATE_READS_MAX 64
@@ -29,7 +30,9 @@ static void add_state_request(void *context, struct state_request request)
 static const struct state_request *next_state_answer(void *context)
 {
     struct state_exchange *x = context;
-    return &x->batch.requests[x->answered++];
+    struct state_request *request = &x->batch.requests[x->answered++];
+    if (image_feature_level(call_image(x->call), FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) request->created_ms = 0;
+    return request;
 }
 
 static void answer_state_exchange(struct state_batch *batch, int64_t now_us)

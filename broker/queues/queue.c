@@ -121,6 +121,7 @@ static void ask_for_state(struct queue *queue, enum state_op op, struct share_pr
                                                    .key = queue->key,
                                                    .state_epoch = queue->state_epoch,
                                                    .leader_epoch = queue->leader_epoch,
+                                                   .created_ms = queue->state_created_ms,
                                                    .progress = progress},
                                        .timeout_ms = STATE_TIMEOUT_MS,
                                        .done = on_queue_state};
@@ -188,6 +189,7 @@ static void on_queue_state(struct state_call *call, int64_t now_us)
         return;
     }
     queue->state_epoch = request->state_epoch;
+    queue->state_created_ms = request->created_ms;
     queue->stored_start = request->progress.start;
     queue->stored_over_count = request->progress.over_count;
     if (queue->phase == QUEUE_SERVING)

@@ -92,6 +92,7 @@ struct queue {
     uint32_t users; /* entries of sessions */
     enum queue_phase phase;
     int32_t leader_epoch, state_epoch;
+    int64_t state_created_ms;
     struct share_window window; /* while it serves */
     struct state_call state;
     int64_t stored_start, stored_over_count; /* as the last read or write had them */

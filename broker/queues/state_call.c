@@ -4,6 +4,7 @@
 #include "broker/queues/state_wire.h"
 #include "common/assert.h"
 #include "common/checked.h"
+#include "controller/metadata/feature_control.h"
 #include "controller/metadata/image_deleted.h"
 
 #define PAUSE_FIRST_US  2000
@@ -111,7 +112,9 @@ static void try_state_call(struct state_call *call)
     call->broker_id = topic ? topic->partitions[partition].leader : NO_LEADER;
     env_timer_set(shell->env, &call->timer, call->deadline_us);
     if (!topic && !call->is_relayed) caller->create_topic(caller->user, SLICE_LITERAL(SHARE_STATE_TOPIC));
-    if (topic && (call->is_relayed || shell_leads(shell, topic, partition)))
+    bool is_here = topic && (call->is_relayed || shell_leads(shell, topic, partition));
+    if (!is_here && image_feature_level(shell->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) call->request.created_ms = 0;
+    if (is_here)
         state_coordinator_send(caller->coordinator, partition, &call->here);
     else if (call->broker_id == NO_LEADER || !state_wire_send(caller->links, &call->elsewhere, call->broker_id, &call->request))
         on_state_try_over(call, KAFKA_COORDINATOR_NOT_AVAILABLE);

@@ -25,6 +25,7 @@ static bool send_state_write(struct txn_links *links, struct txn_link_call *call
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     part.state_epoch = request->state_epoch;
+    part.skiff_created_ms = request->created_ms;
     part.leader_epoch = request->leader_epoch;
     part.start_offset = request->progress.start;
     part.delivery_complete_count = request->progress.over_count;
@@ -70,6 +71,7 @@ static enum kafka_error take_state_read(const struct read_share_group_state_resp
     if (!part || part->error_code) return part ? (enum kafka_error)part->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
     share_progress_deinit(&request->progress);
     request->state_epoch = part->state_epoch;
+    request->created_ms = part->skiff_created_ms;
     request->progress.start = part->start_offset;
     SHARE_RANGES_FROM(&request->progress, part);
     return share_progress_is_sound(&request->progress) ? KAFKA_NONE : KAFKA_UNKNOWN_SERVER_ERROR;
@@ -117,6 +119,7 @@ void state_wire_take(const void *response, struct state_request *request)
 static void take_written(const struct write_share_group_state_request_partitions *part, struct state_request *request)
 {
     request->state_epoch = part->state_epoch;
+    request->created_ms = part->skiff_created_ms;
     request->leader_epoch = part->leader_epoch;
     request->progress = (struct share_progress){.start = part->start_offset, .over_count = part->delivery_complete_count};
     SHARE_RANGES_FROM(&request->progress, part);
@@ -162,6 +165,7 @@ static void answer_state_read(const struct state_request *request, struct read_s
                               struct arena *arena)
 {
     part->state_epoch = request->state_epoch;
+    part->skiff_created_ms = request->created_ms;
     part->start_offset = request->progress.start;
     SHARE_RANGES_TO(part, &request->progress, arena);
 }

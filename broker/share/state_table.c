@@ -89,6 +89,7 @@ static bool apply_state_snapshot(struct state_table *table, struct slice name, c
         map_put(&table->states, name, state);
         list_push_back(&table->by_snapshot, &state->by_snapshot);
         table->bytes += share_state_bytes(state);
+        table->newest_ms = max_i64(table->newest_ms, state->created_ms);
         merge_into_state(table, state, &progress);
     }
     share_progress_deinit(&progress);
@@ -197,6 +198,9 @@ static enum kafka_error check_state_request(const struct state_table *table, con
     /* A higher epoch is one of a group that had this name before. */
     if (request->state_epoch != -1 && request->state_epoch != state->state_epoch && !MUTANT("share_old_state_writes"))
         return KAFKA_FENCED_STATE_EPOCH;
+    /* The epochs of such a group began at the same number, so they can be equal, too. */
+    if (request->created_ms != 0 && request->created_ms != state->created_ms && !MUTANT("share_deleted_state_writes"))
+        return KAFKA_FENCED_STATE_EPOCH;
     return has_room_for_write(state, &request->progress) ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
 }
 
@@ -215,7 +219,7 @@ enum kafka_error state_table_decide(const struct state_table *table, const struc
         int64_t start = request->progress.start;
         const struct share_state fresh = {.snapshot_epoch = state ? state->snapshot_epoch : -1,
                                           .state_epoch = request->state_epoch,
-                                          .created_ms = wall_ms,
+                                          .created_ms = max_i64(wall_ms, saturating_add_i64(table->newest_ms, 1)),
                                           .progress = {.start = start, .over_count = start == SHARE_UNKNOWN ? SHARE_UNKNOWN : 0}};
         write_state_snapshot(&fresh, state ? state->leader_epoch : 0, wall_ms, &arena, value);
     } else if (request->op != STATE_DELETE) {
@@ -235,6 +239,7 @@ void state_table_answer(const struct state_table *table, struct state_request *r
     const struct share_state *state = find_share_state(table, &request->key);
     if (!state) state = &none;
     request->state_epoch = state->state_epoch;
+    request->created_ms = state->created_ms;
     share_progress_deinit(&request->progress);
     if (request->op == STATE_READ) {
         request->progress = share_progress_copy(&state->progress);

@@ -40,6 +40,7 @@ struct state_request {
     struct state_key key;
     int32_t state_epoch;            /* in: INITIALIZE, WRITE; out: READ, SUMMARY. It rises each time that the state is made anew */
     int32_t leader_epoch;           /* in: READ, WRITE, where -1 is not checked; out: SUMMARY */
+    int64_t created_ms;             /* in: WRITE, where 0 is not checked; out: READ */
     struct share_progress progress; /* owned. In: WRITE, and the start of INITIALIZE; out: READ, SUMMARY */
     enum kafka_error error;
 };
@@ -59,6 +60,7 @@ struct state_table {
     struct map states;       /* name -> struct share_state */
     struct list by_snapshot; /* the oldest snapshot first */
     uint64_t round;          /* the caller raises it to find out which states have got a snapshot since */
+    int64_t newest_ms;       /* the greatest created_ms so far, also of states that are deleted */
     size_t bytes;            /* heap, estimated */
 };
 

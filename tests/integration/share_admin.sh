@@ -9,5 +9,6 @@ member() { python3 "$root/tests/integration/share_member.py" "$bootstrap" "$@"; 
 start_cluster 1 --set log.retention.ms=-1 --set offsets.topic.num.partitions=1 --set share.coordinator.state.topic.num.partitions=1
 same "a group that was deleted and made again begins at its new offset" "0 1 2 3 4 5" "$(member made_anew 0)"
 same "also if the old one had the same start" "0 1 2 3 4 5" "$(member made_anew 1)"
+same "or if a member of the old one accepts its records late" "0 1 2 3 4 5" "$(member accepted_late)"
 matches "a dead-letter topic that could never be created is refused" "Topic name is invalid" \
   "$("$tools/skiff" configs --bootstrap-server "$bootstrap" --alter --group workers --add-config errors.deadletterqueue.topic.name=dlq.a/b 2>&1)"

@@ -8,7 +8,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 import wire_cases as w
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
-from wire_peer import Peer
+from wire_peer import SCHEMA, Peer, kmsg
 
 
 class Member:
@@ -45,6 +45,18 @@ def made_anew(first_accepted):
     former.acknowledge((int(first_accepted), 5, ACCEPT))
     PEER.insist("DeleteGroups", 2, {"GroupsNames": [NAME]})
     begin_at_0()
+    print(*Member("new").fetch())
+
+
+def accepted_late():
+    """The same, but the former member accepts its records only when the group is there again."""
+    begin_at_0()
+    former = Member("former")
+    former.fetch()
+    PEER.insist("DeleteGroups", 2, {"GroupsNames": [NAME]})
+    begin_at_0()
+    late = {**former.session, **acks(PEER, (0, 5, ACCEPT), topic=NAME)}
+    PEER.call("ShareAcknowledge", 1, kmsg.encode(SCHEMA["ShareAcknowledgeRequest"], 1, late), kept=former.socket)
     print(*Member("new").fetch())
 
 

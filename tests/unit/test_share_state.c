@@ -156,6 +156,20 @@ START_TEST(s_once_a_read_fences_the_leaders_before_it)
 }
 END_TEST
 
+/* The new state has the same epoch, and the wall clock stands still. */
+START_TEST(s_reset_a_state_that_is_made_anew_fences_the_writes_for_the_deleted_one)
+{
+    (void)state_of(0);
+    int64_t deleted_ms = answer.created_ms;
+    ASKS(NONE, DELETE, .key = key_of(0));
+    ASKS(NONE, INITIALIZE, .state_epoch = 2, .progress.start = 0);
+    ASKS(FENCED_STATE_EPOCH, WRITE, .state_epoch = 2, .created_ms = deleted_ms, .progress.start = 110);
+    PROGRESS_IS(state_of(0), 0, "");
+    ASKS(NONE, WRITE, .state_epoch = 2, .created_ms = answer.created_ms, .progress.start = 10);
+    PROGRESS_IS(state_of(0), 10, "");
+}
+END_TEST
+
 START_TEST(s_reset_fences_the_writes_and_orders_before_it)
 {
     WRITES(NONE, 2, 3, 10, "12-12y1");
@@ -229,6 +243,7 @@ int main(void)
         TEST(a_write_that_makes_no_sense_is_refused),
         TEST(a_state_has_a_limited_number_of_ranges),
         TEST(s_once_a_read_fences_the_leaders_before_it),
+        TEST(s_reset_a_state_that_is_made_anew_fences_the_writes_for_the_deleted_one),
         TEST(s_reset_fences_the_writes_and_orders_before_it),
         TEST(s_once_a_repeated_order_undoes_nothing),
         TEST(a_deleted_state_takes_no_writes),
