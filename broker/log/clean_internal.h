@@ -31,7 +31,8 @@ NODISCARD enum err plog_set_marks(struct plog *log, struct compaction_marks mark
 /* One walk over adjacent segments. While segment_pass_step() runs, nobody else touches the struct, the compaction or the target. */
 struct segment_pass {
     struct env *env;
-    struct compaction *compaction;
+    struct compaction *compaction; /* NULL: the batches that reach `kept_from` are kept as they are */
+    int64_t kept_from;
     int64_t gaps_end, index_interval_bytes;
     size_t piece_bytes;
     struct pass_source {

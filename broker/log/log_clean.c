@@ -19,7 +19,7 @@
 struct cleaning_job {
     struct plog *log; /* counted */
     struct plog_cleaning *cleaning;
-    struct compaction *compaction;
+    struct compaction *compaction; /* NULL: plog_cut_front() */
     struct segment_pass pass;
     struct producer_state kept_txns;
     int64_t from, to; /* the offsets of the segments in `pass` */
@@ -137,13 +137,14 @@ static void commit_cleaning(struct cleaning_job *job, struct env_file *const *fi
 /* ---- the swap ---- */
 
 static void begin_next_pass(struct cleaning_job *job);
+static void succeed_cleaning(struct cleaning_job *job);
 
 static void leave_pass(struct cleaning_job *job)
 {
     drop_new_files(job);
     drop_cleaning_target(job);
     job->from = job->to;
-    clean_in_chore(job, segment_pass_close, begin_next_pass);
+    clean_in_chore(job, segment_pass_close, job->compaction ? begin_next_pass : succeed_cleaning);
 }
 
 static void finish_swap(struct cleaning_job *job)
@@ -258,13 +259,14 @@ static void begin_pass(struct cleaning_job *job, int64_t end)
     job->from = log->segments[plog_segment_at(log, job->from)]->base_offset;
     job->pass = (struct segment_pass){.env = log->shared->env,
                                       .compaction = job->compaction,
+                                      .kept_from = job->compaction ? 0 : log->start,
                                       .kept_txns = &job->kept_txns,
                                       .gaps_end = plog_gaps_end(log),
                                       .index_interval_bytes = log->config.index_interval_bytes,
                                       .piece_bytes = min_size(max_size(job->cleaning->io_bytes, PASS_PIECE_MIN), PASS_PIECE_MAX),
                                       .offset = job->from};
     enum err err = open_pass_sources(job, end);
-    if (!err && compaction_pass(job->compaction) == COMPACTION_FILTER) err = open_pass_target(job);
+    if (!err && (!job->compaction || compaction_pass(job->compaction) == COMPACTION_FILTER)) err = open_pass_target(job);
     if (!ends_cleaning(job, err)) continue_pass(job);
 }
 
@@ -329,17 +331,29 @@ static struct compaction *create_log_compaction(struct plog *log, const struct p
     return compaction;
 }
 
-void plog_clean(struct plog *log, struct plog_cleaning *cleaning)
+static struct cleaning_job *create_cleaning_job(struct plog *log, struct plog_cleaning *cleaning, int64_t from)
 {
     ASSERT(cleaning->done && !log->cleaning && !log->is_deleted);
-    ASSERT(cleaning->dirt.dirty_end > plog_cleaned_end(log) || cleaning->dirt.is_past_horizon);
     struct cleaning_job *job = mem_alloc(sizeof *job);
-    *job = (struct cleaning_job){.log = log, .cleaning = cleaning, .from = plog_cleaned_end(log), .op.done = on_cleaning_op};
-    job->compaction = create_log_compaction(log, cleaning);
+    *job = (struct cleaning_job){.log = log, .cleaning = cleaning, .from = from, .op.done = on_cleaning_op};
     producer_state_init(&job->kept_txns, log->producers.producers.seed);
     env_timer_init(&job->pause, on_cleaning_pause);
     cleaning->job = log->cleaning = job;
     plog_ref(log);
+    return job;
+}
+
+void plog_cut_front(struct plog *log, struct plog_cleaning *cleaning)
+{
+    ASSERT(plog_may_cut_front(log));
+    begin_pass(create_cleaning_job(log, cleaning, log->segments[0]->base_offset), log->segments[1]->base_offset);
+}
+
+void plog_clean(struct plog *log, struct plog_cleaning *cleaning)
+{
+    ASSERT(cleaning->dirt.dirty_end > plog_cleaned_end(log) || cleaning->dirt.is_past_horizon);
+    struct cleaning_job *job = create_cleaning_job(log, cleaning, plog_cleaned_end(log));
+    job->compaction = create_log_compaction(log, cleaning);
     struct compaction_marks marks = plog_marks(log);
     if (cleaning->dirt.is_past_horizon) marks.purged_end = max_i64(marks.purged_end, min_i64(marks.cleaned_end, cleaning->agreed_end));
     if (!ends_cleaning(job, plog_set_marks(log, marks))) begin_next_pass(job);

@@ -87,4 +87,16 @@ void plog_hold_cleaning(struct plog *log, bool is_held);
 /* For the end of the process, before plog_abandon(). done() does not come. */
 void plog_abandon_cleaning(struct plog_cleaning *cleaning);
 
+/* ---- the front of the first segment, in a log that is not compacted ------------------------------------------------ */
+
+/* For a full disk. Moves the log start into the first segment, so that `retention_bytes` stay (-1: no such limit), and closes the segment.
+ * ERR_NOT_FOUND: nothing was done, because less than half of the segment would go, or the rest cannot be copied. ERR_AGAIN as in
+ * plog_read(). */
+NODISCARD enum err plog_prepare_front_cut(struct plog *log, int64_t retention_bytes, int64_t high_watermark, struct plog_want *want);
+/* False until the log has been flushed since. */
+bool plog_may_cut_front(const struct plog *log);
+/* A cleaning that replaces the first segment by one without the batches below the log start, which must be durable. Of the inputs it needs
+ * only io_bytes and done(). */
+void plog_cut_front(struct plog *log, struct plog_cleaning *cleaning);
+
 #endif

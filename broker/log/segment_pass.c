@@ -45,8 +45,10 @@ static enum err filter_pass_batch(struct segment_pass *pass, const struct record
     struct producer_event event;
     size_t before = writer_size(&pass->out);
     bool is_last = record_batch_next_offset(batch) == pass->sources[pass->source_count - 1].next_offset;
-    enum err err = compaction_filter(pass->compaction, batch, is_last, &pass->out);
+    enum err err = pass->compaction ? compaction_filter(pass->compaction, batch, is_last, &pass->out) : ERR_OK;
     if (err) return err;
+    bool is_live = record_batch_last_offset(batch) >= pass->kept_from + MUTANT("front_cut_takes_live_batch");
+    if (!pass->compaction && is_live) writer_bytes(&pass->out, batch->bytes);
     struct slice kept = slice_make(writer_slice(&pass->out).p + before, writer_size(&pass->out) - before);
     pass->is_changed = pass->is_changed || !slice_equal(kept, batch->bytes);
     if (kept.n == 0) return ERR_OK;

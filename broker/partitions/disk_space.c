@@ -228,6 +228,8 @@ void log_dir_on_no_space(struct log_dir *dir)
 
 /* ---- deleted segments and topics ---- */
 
+bool log_dir_is_filling(const struct log_dir *dir) { return dir->space.is_filling; }
+
 bool disks_is_filling(void *disks, const char *path)
 {
     const struct log_dir *dir = NULL;

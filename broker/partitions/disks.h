@@ -136,6 +136,8 @@ struct uuid log_dir_id(const struct log_dir *dir);
 bool log_dir_is_online(const struct log_dir *dir);
 bool log_dir_is_full(const struct log_dir *dir);
 bool log_dir_is_scarce(const struct log_dir *dir);
+/* Whether it is full, or has less than log.dir.priority.bytes above the reserved bytes. */
+bool log_dir_is_filling(const struct log_dir *dir);
 /* How many more bytes would not make it full, as of the last look. */
 int64_t log_dir_room(const struct log_dir *dir);
 /* -1: the directory is offline or full, or will not be full within log.dir.full.warning.ms. */

@@ -1,6 +1,7 @@
 /* Deletes old records: by age and size, and below log starts that were moved up. Also forgets old producers. */
 #include "broker/log/damage.h"
 #include "broker/log/log_export.h"
+#include "broker/partitions/replica_front.h"
 #include "broker/partitions/replica_tier.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -19,6 +20,7 @@ struct retention {
     struct plog_care care;
     struct fetch_target confirming;
     struct list to_confirm; /* the others, also by retention_part.to_retain */
+    struct front_cuts *cuts;
 };
 
 /* Tells the state machine of the partition where the log starts now. */
@@ -152,6 +154,7 @@ void replica_retain_dir(void *manager, struct log_dir *dir)
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
         if (replica->dir == dir) retain(replica);
     if (is_image_current(m)) log_dir_each_unclaimed(dir, retain_unclaimed, m);
+    front_cuts_begin(m->retention->cuts, dir);
 }
 
 static void expire_producers(const struct replica *replica)
@@ -213,6 +216,7 @@ struct retention *retention_create(struct replica_manager *m)
     struct retention *retention = mem_alloc(sizeof *retention);
     int64_t now_us = env_now_us(m->env);
     retention->manager = m;
+    retention->cuts = front_cuts_create(m);
     list_init(&retention->to_retain);
     list_init(&retention->to_confirm);
     retention->care.done = on_age_confirmed;
@@ -228,10 +232,12 @@ void retention_stop(struct retention *retention)
     env_timer_clear(retention->manager->env, &retention->retention);
     env_timer_clear(retention->manager->env, &retention->producers);
     plog_care_cancel(&retention->care);
+    front_cuts_stop(retention->cuts);
 }
 
 void retention_destroy(struct retention *retention)
 {
     retention_stop(retention);
+    front_cuts_destroy(retention->cuts);
     mem_free(retention);
 }

@@ -183,6 +183,60 @@ START_TEST(records_can_be_deleted_where_all_is_full)
 }
 END_TEST
 
+#define KEPT_BYTES 100000
+
+static struct replica_info replica_of(const struct fixture *f, int32_t node)
+{
+    struct replica_info info = {0};
+    (void)broker_node_replica_info(f->nodes[node].broker, fixture_topic(f, node, "events")->id, 0, &info);
+    return info;
+}
+
+static bool is_cut(void *context)
+{
+    const struct fixture *f = context;
+    return !sim_node_is_running(f->nodes[0].host.node) || replica_of(f, 0).size_bytes < 2 * KEPT_BYTES;
+}
+
+/* One node whose disk is full of one segment, and whose topic is to keep only a little of it. */
+static struct fixture *begin_with_one_segment(void)
+{
+    struct fixture *f = fixture_create("");
+    fixture_create_topic_on(f, "events", (int32_t[]){0}, 1);
+    fixture_fill(f, "events", -1, 100, batch_make(&(struct batch_wish){.records = 4, .value_bytes = 4000, .timestamp_ms = 1000}));
+    sim_disk_set_capacity(f->nodes[0].host.node, sim_disk_used(f->nodes[0].host.node) + 3 * KEPT_BYTES);
+    return f;
+}
+
+START_TEST(retention_bytes_frees_a_full_disk_that_has_only_one_segment)
+{
+    struct fixture *f = begin_with_one_segment();
+    struct sim_node *host = f->nodes[0].host.node;
+    f->settings = "log.dir.reserved.bytes=500000";
+    sim_node_crash(host, SIM_CRASH_PROCESS);
+    sim_node_start(host);
+    ck_assert(sim_wait(f->sim, fixture_is_active, f, 20 * SIM_SECOND));
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    ck_assert_int_eq(produce(f, -1), KAFKA_NOT_ENOUGH_REPLICAS);
+    ck_assert_int_eq(fixture_alter_config(f, 1, 2, "events", "retention.bytes", 0, "100000"), 0);
+    while (_i && replica_of(f, 0).log_start == 0) sim_run_for(f->sim, SIM_MS);
+    if (_i) sim_disk_crash_at(host, sim_disk_operations(host) + (uint64_t)_i * 3);
+    ck_assert(sim_wait(f->sim, is_cut, f, 15 * SIM_SECOND));
+    sim_disk_crash_at(host, 0);
+    if (sim_node_is_running(host)) sim_node_crash(host, SIM_CRASH_POWER);
+    sim_node_start(host);
+    ck_assert(sim_wait(f->sim, fixture_is_active, f, 20 * SIM_SECOND) && sim_wait(f->sim, is_cut, f, 15 * SIM_SECOND));
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    ck_assert_int_eq(produce(f, -1), KAFKA_NONE);
+    int64_t start = replica_of(f, 0).log_start;
+    const struct fetch_response_partitions *answer = fixture_fetch(f, 11, "events", start, 0, "")->responses->partitions;
+    struct record_batch batch;
+    ck_assert_int_eq(record_batch_parse(answer->records, &batch), ERR_OK);
+    ck_assert(batch.base_offset == start && answer->records.n >= KEPT_BYTES && answer->high_watermark == 401);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -190,6 +244,7 @@ int main(void)
         TEST(a_full_leader_gives_its_leadership_away),
         TEST(full_everywhere_means_refused_and_nothing_else),
         TEST(records_can_be_deleted_where_all_is_full),
+        TEST_LOOP(retention_bytes_frees_a_full_disk_that_has_only_one_segment, 0, 16),
         TEST(a_replica_comes_back_though_its_leader_heard_things_in_the_wrong_order),
         TEST(a_leader_names_the_full_disks_of_others),
     };
