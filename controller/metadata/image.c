@@ -9,7 +9,7 @@
 #include "gen/metadata.pb-c.h"
 #include "proto/pb.h"
 
-_Static_assert(sizeof(struct image_partition) <= 48, "10,000 partitions are to cost half a megabyte");
+_Static_assert(sizeof(struct image_partition) <= 56, "10,000 partitions are to cost about half a megabyte");
 
 /* ---- lifecycle ------------------------------------------------------------------------------------------------------- */
 

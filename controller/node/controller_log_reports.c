@@ -14,8 +14,9 @@ static void lock_reported(struct operation *operation)
 static void decide_reported(struct operation *operation)
 {
     struct control control = operation_control(operation);
-    Skiff__Outcome outcome = SKIFF__OUTCOME__INIT;
+    Skiff__Outcome outcome;
     Skiff__ReportLogsResponse response = SKIFF__REPORT_LOGS_RESPONSE__INIT;
+    skiff__outcome__init(&outcome);
     response.outcome = &outcome;
     replication_elect_reported(&control, operation->message);
     operation->answer = pb_pack(&response.base);
