@@ -160,7 +160,7 @@ struct replica_log_report {
     struct fetch_target target;
     int32_t leader_epoch, last_epoch;
     int64_t end_offset;
-    bool refuses_truncation;
+    bool refuses_truncation, lacks_only_oldest;
 };
 /* Takes over the array, and sends each report once, in place of those that have not left yet. There is no answer: the caller repeats them
  * until the metadata shows an election. */

@@ -41,6 +41,7 @@ void controller_send_log_reports(struct controller_channel *cc)
         log->last_epoch = report->last_epoch;
         log->end_offset = report->end_offset;
         log->refuses_truncation = report->refuses_truncation;
+        log->lacks_only_oldest = report->lacks_only_oldest;
     }
     controller_send(cc, &cc->log_reporting, PRIVATE_API_REPORT_LOGS, &request.base, on_log_reports_answer);
     mem_free((void *)request.logs);

@@ -93,6 +93,7 @@ struct plog *plog_alloc(struct plog_shared *shared, const char *log_dir, const c
     log->references = 1;
     log->epochs_missing = log->skipped_from = INT64_MAX;
     log->start_on_disk = -1;
+    log->missing_from = INT64_MAX;
     tail_init(&log->tail, &shared->tails);
     epoch_cache_init(&log->epochs);
     producer_state_init(&log->producers, env_random64(shared->env));

@@ -77,8 +77,10 @@ struct plog_claims {
     int64_t high_watermark;    /* from plog_durable_watermark(), so everything below it was flushed */
     int64_t kafka_cleaned_end; /* Apache Kafka has compacted the log up to here, so segments may lack their last batches */
     bool is_clean;             /* .kafka_cleanshutdown existed: no batches are read */
+    bool is_from_kafka;        /* the directory may be Apache Kafka's, whose checkpoint leaves out a start at the first segment */
     bool cut_damage; /* cut at the first damage, whatever follows: only if an operator wants it, or the leader fills the log again */
-    const char *aside_name;                 /* with cut_damage: a directory beside the log for what is cut off; NULL: it is deleted */
+    bool are_offsets_lost;                  /* the checkpoints are gone, so what looks like a torn write may have been committed */
+    uint64_t aside_seed;                    /* random, for plog_aside_name(). 0: what recovery cuts off is deleted */
     const struct journal_contents *journal; /* what the journal of the log directory holds; NULL: nothing */
     /* Optional: is told again and again how many more bytes of batches were read. */
     void (*on_scanned)(void *user, int64_t bytes);
@@ -145,7 +147,11 @@ int64_t plog_recovery_point(struct plog *log);
  * that fell out of the in-sync set, and on any replica with log.flush.policy=os. The log remembers the value, as with
  * plog_recovery_point(), for the same reason. */
 int64_t plog_durable_watermark(struct plog *log, int64_t high_watermark);
-/* For log-start-offset-checkpoint: the log start, but the earlier one until plog_truncate_fully() has changed the disk. */
+/* The log start. But if recovery has found the oldest segments gone without a known reason, the start that the log had before, until the
+ * start moves again or plog_accept_start() is called. */
+int64_t plog_recorded_start(const struct plog *log);
+void plog_accept_start(struct plog *log);
+/* For log-start-offset-checkpoint: the recorded start, but the earlier one until plog_truncate_fully() has changed the disk. */
 int64_t plog_checkpoint_start(const struct plog *log);
 int64_t plog_size(const struct plog *log);   /* bytes in all segments */
 bool plog_is_failed(const struct plog *log); /* after ERR_IO */

@@ -153,16 +153,19 @@ static void on_aside_file_durable(struct env_op *op, enum err err, int64_t now_u
 }
 
 /* Returns the bytes. If the batch cannot be found, as in a damaged segment, all of that segment is copied. */
-static int64_t list_aside_ranges(struct plog *log, int64_t from, struct plog_aside *aside)
+static int64_t list_aside_ranges(struct plog *log, int64_t from, int64_t end, struct plog_aside *aside)
 {
     int64_t bytes = 0;
     aside->ranges = mem_calloc(log->segment_count, sizeof *aside->ranges);
-    for (uint32_t i = plog_segment_at(log, from); i < log->segment_count; i++) {
+    for (uint32_t i = plog_segment_at(log, from); i < log->segment_count && log->segments[i]->base_offset < end; i++) {
         struct segment *segment = log->segments[i];
         const struct aside_range whole = {segment->base_offset, segment->base_offset, 0, segment->size};
         struct aside_range range = whole;
         if (from > segment->base_offset && segment_find_cut_wait(segment, from, &range.position, &range.first_offset) != ERR_OK)
             range = whole;
+        int64_t position = 0, last_end = 0;
+        bool is_border = end < segment->next_offset && segment_find_cut_wait(segment, end, &position, &last_end) == ERR_OK && last_end == end;
+        if (is_border) range.end = position;
         bytes += range.end - range.position;
         if (range.end > range.position) aside->ranges[aside->count++] = range;
     }
@@ -179,13 +182,13 @@ static enum err write_aside_note(struct plog_aside *aside, const char *note)
     return err ? err : env_pwritev(aside->env, aside->to, lines, sizeof lines / sizeof *lines, 0);
 }
 
-struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, const char *note, int64_t bytes_max, int64_t *bytes,
+struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, int64_t end, const char *note, int64_t bytes_max, int64_t *bytes,
                                     plog_aside_done_fn *done, void *user)
 {
     ASSERT(from >= log->start && !plog_is_busy(log));
     struct plog_aside *aside = mem_alloc(sizeof *aside);
     *aside = (struct plog_aside){.env = log->shared->env, .done = done, .user = user, .op.dropped = on_aside_dropped};
-    *bytes = list_aside_ranges(log, from, aside);
+    *bytes = list_aside_ranges(log, from, end, aside);
     if (*bytes > bytes_max) {
         free_aside(aside);
         return NULL;

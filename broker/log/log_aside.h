@@ -13,9 +13,9 @@
 struct plog_aside;
 /* With ERR_OK the copy is durable at `path`, which lives during the call. After an error nothing of it is left. The copy frees itself. */
 typedef void plog_aside_done_fn(void *user, enum err err, const char *path);
-/* Of the batch that contains `from`, and all after it. Waits for the disk to find that batch. done() never comes from inside the call.
- * NULL: that is more than `bytes_max`. Sets *bytes in any case. */
-struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, const char *note, int64_t bytes_max, int64_t *bytes,
+/* Of the batches from the one that contains `from` to the last one below `end`. Waits for the disk to find these two. done() never comes
+ * from inside the call. NULL: that is more than `bytes_max`. Sets *bytes in any case. */
+struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, int64_t end, const char *note, int64_t bytes_max, int64_t *bytes,
                                     plog_aside_done_fn *done, void *user);
 /* Before done(), which then does not come. */
 void plog_aside_cancel(struct plog_aside *aside);
@@ -23,13 +23,15 @@ void plog_aside_cancel(struct plog_aside *aside);
 /* Where recovery cuts a damaged log. */
 struct plog_damage_cut {
     uint32_t kept_count;   /* segments */
-    bool is_in_segment;    /* the last of them has bytes behind its size, or may have */
+    bool is_in_segment;    /* the last of them may have bytes behind its size that are worth keeping */
     int64_t end;           /* of the good batches */
     int32_t last_epoch;    /* theirs; -1: there are none */
-    int64_t committed_end; /* the high watermark of the checkpoint */
+    int64_t committed_end; /* the high watermark of the checkpoint; INT64_MAX: it is not known */
 };
-/* Moves the later segments to the directory `name`, and copies the rest of the damaged one there. Makes no directory if there is neither.
- * Waits for the disk: for recovery only. */
-NODISCARD enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut *cut, const char *name);
+/* The directory in which recovery sets records of this log aside. The caller frees it. */
+char *plog_aside_name(const char *log_name, uint64_t seed);
+/* Moves the later segments to that directory, and copies the rest of the damaged one there. Makes no directory if there is neither. Waits
+ * for the disk: for recovery only. */
+NODISCARD enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut *cut, uint64_t seed);
 
 #endif

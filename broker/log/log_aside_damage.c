@@ -81,7 +81,7 @@ static enum err move_later_segments(struct plog *log, uint32_t first, const char
     return err;
 }
 
-enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut *cut, const char *name)
+static enum err set_cut_aside(struct plog *log, const struct plog_damage_cut *cut, const char *name)
 {
     struct env *env = log->shared->env;
     char directory[PATH_BYTES_MAX];
@@ -105,4 +105,17 @@ enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut
     if (err == ERR_NO_SPACE && plog_remove_directory(env, log->log_dir, name) == ERR_IO) return ERR_IO;
     if (!err) err = move_later_segments(log, cut->kept_count, directory);
     return err ? err : env_commit_wait(env, NULL, 0, directories + 1, 2);
+}
+
+char *plog_aside_name(const char *log_name, uint64_t seed)
+{
+    return plog_marked_name(log_name, seed, map_hash(seed, slice_str(log_name)), "stray");
+}
+
+enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut *cut, uint64_t seed)
+{
+    char *name = plog_aside_name(log->name, seed);
+    enum err err = set_cut_aside(log, cut, name);
+    mem_free(name);
+    return err;
 }

@@ -21,6 +21,7 @@ static void raise_start(struct plog *log, int64_t start)
 {
     ASSERT(start >= log->start);
     log->start = start;
+    plog_accept_start(log);
     (void)epoch_cache_cut_start(&log->epochs, start);
 }
 
@@ -137,7 +138,10 @@ bool plog_advance_start(struct plog *log, int64_t offset)
 {
     ASSERT(!log->is_deleted);
     offset = min_i64(offset, plog_end(log));
-    if (offset <= log->start) return false;
+    if (offset <= log->start) {
+        log->missing_from = max_i64(log->missing_from, offset);
+        return false;
+    }
     raise_start(log, offset);
     return true;
 }
@@ -154,15 +158,20 @@ static char *join_deleted(const char *directory, const char *name)
     return path;
 }
 
-char *plog_unique_name(struct env *env, const char *name, const char *suffix)
+char *plog_marked_name(const char *name, uint64_t high, uint64_t low, const char *suffix)
 {
     char ending[64];
-    int size = snprintf(ending, sizeof ending, ".%016llx%016llx-%s", (unsigned long long)env_random64(env),
-                        (unsigned long long)env_random64(env), suffix);
+    int size = snprintf(ending, sizeof ending, ".%016llx%016llx-%s", (unsigned long long)high, (unsigned long long)low, suffix);
     ASSERT(size > 0 && (size_t)size < sizeof ending);
     char *whole = mem_alloc(NAME_BYTES_MAX + 1);
     (void)snprintf(whole, NAME_BYTES_MAX + 1, "%.*s%s", NAME_BYTES_MAX - size, name, ending);
     return whole;
+}
+
+char *plog_unique_name(struct env *env, const char *name, const char *suffix)
+{
+    uint64_t low = env_random64(env);
+    return plog_marked_name(name, env_random64(env), low, suffix);
 }
 
 struct listing {

@@ -172,10 +172,13 @@ int64_t plog_durable_watermark(struct plog *log, int64_t high_watermark)
     return durable;
 }
 
+int64_t plog_recorded_start(const struct plog *log) { return min_i64(log->start, log->missing_from); }
+void plog_accept_start(struct plog *log) { log->missing_from = INT64_MAX; }
+
 /* With the new start in the checkpoint, a crash would leave a log that starts there without the snapshot of its producers. */
 int64_t plog_checkpoint_start(const struct plog *log)
 {
-    return log->start_on_disk < 0 ? log->start : min_i64(log->start, log->start_on_disk);
+    return min_i64(plog_recorded_start(log), log->start_on_disk < 0 ? INT64_MAX : log->start_on_disk);
 }
 
 static void on_epochs_written(struct file_replace *replace, enum err err, int64_t now_us)

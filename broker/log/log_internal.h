@@ -125,6 +125,7 @@ struct plog {
     struct plog_op *truncation_done;
     struct env_op truncation_op;
     int64_t truncation_kept; /* the log end after the truncation; 0 when everything is removed */
+    int64_t missing_from;    /* plog_recorded_start(), where that is not the start; otherwise INT64_MAX */
     int64_t start_on_disk;   /* the log start before a plog_truncate_fully() that is under way or has failed; -1: there is none */
     struct truncation_wait *truncation_wait; /* while the truncation waits for space on the disk */
     bool must_replay;                        /* records were cut off: the state of the producers must be made again */
@@ -264,6 +265,8 @@ void plog_resume_removals(struct plog *log, int64_t now_us);
 /* A missing file is no error. */
 NODISCARD enum err plog_unlink_file(struct plog *log, int64_t base_offset, const char *suffix);
 /* Deletes the files of a segment at once. The caller makes that durable. */
+/* plog_unique_name() with these numbers in place of random ones. */
+char *plog_marked_name(const char *name, uint64_t high, uint64_t low, const char *suffix);
 NODISCARD enum err plog_unlink_segment(struct plog *log, int64_t base_offset);
 /* The same when they have been renamed to .deleted. */
 NODISCARD enum err plog_unlink_deleted(struct plog *log, int64_t base_offset);

@@ -67,6 +67,7 @@ static void on_file(void *context, const char *name, bool is_directory)
     if (strcmp(name, ABORT_LIST_FILE) == 0) recovery->has_abort_list = true;
     plog_note_generation(log, name);
     plog_note_marks(log, name);
+    if (ends_with(name, ".deleted") && parse_file_name(name, &offset, &suffix)) recovery->has_expired |= offset >= recovery->claims->log_start;
     for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++)
         if (ends_with(name, leftovers[i])) {
             add_junk(recovery, name);
@@ -144,6 +145,14 @@ static enum err look_at_segments(struct plog *log)
         if (err) return err;
     }
     return ERR_OK;
+}
+
+static void look_for_missing_segments(const struct recovery *recovery)
+{
+    struct plog *log = recovery->log;
+    int64_t start = recovery->claims->log_start;
+    if (recovery->claims->is_from_kafka && log->epochs.count > 0) start = max_i64(start, log->epochs.entries[0].start);
+    if (log->segment_count > 0 && log->segments[0]->base_offset > start && !recovery->has_expired) log->missing_from = start;
 }
 
 /* ---- judge --------------------------------------------------------------------------------------------------------- */
@@ -241,6 +250,22 @@ static enum err cut_segment(struct plog *log, struct segment *segment)
     return err ? err : plog_unlink_indexes(log, segment->base_offset);
 }
 
+/* Behind a torn write, too, whole segments may have been acknowledged: with log.flush.policy=os. A full disk must not keep a node from
+ * starting after an ordinary power cut. */
+static enum err save_what_is_cut(struct recovery *recovery, uint32_t kept, bool is_in_segment)
+{
+    const struct plog_claims *claims = recovery->claims;
+    bool is_damaged = recovery->report->found == PLOG_DAMAGED;
+    if (recovery->report->found == PLOG_WHOLE) return ERR_OK;
+    const struct plog_damage_cut where = {.kept_count = kept,
+                                          .is_in_segment = is_in_segment && is_damaged,
+                                          .end = recovery->report->end,
+                                          .last_epoch = plog_epoch_at(recovery->log, recovery->report->end - 1),
+                                          .committed_end = claims->are_offsets_lost && !is_damaged ? INT64_MAX : claims->high_watermark};
+    enum err err = plog_aside_behind_damage(recovery->log, &where, claims->aside_seed);
+    return err == ERR_NO_SPACE && !is_damaged ? ERR_OK : err;
+}
+
 /* Removes everything after the damage, the last segments first: a crash in between then leaves a shorter log without gaps. */
 static enum err apply_cut(struct recovery *recovery, const struct damage *damage)
 {
@@ -248,14 +273,7 @@ static enum err apply_cut(struct recovery *recovery, const struct damage *damage
     enum err err = ERR_OK;
     uint32_t kept = damage->is_found ? damage->segment + !damage->is_gap : log->segment_count;
     struct segment *cut = damage->is_found && !damage->is_gap ? log->segments[damage->segment] : NULL;
-    if (recovery->report->found == PLOG_DAMAGED && recovery->claims->aside_name && !MUTANT("damage_takes_later_segments")) {
-        const struct plog_damage_cut where = {.kept_count = kept,
-                                              .is_in_segment = cut != NULL,
-                                              .end = recovery->report->end,
-                                              .last_epoch = plog_epoch_at(log, recovery->report->end - 1),
-                                              .committed_end = recovery->claims->high_watermark};
-        err = plog_aside_behind_damage(log, &where, recovery->claims->aside_name);
-    }
+    if (recovery->claims->aside_seed && !MUTANT("damage_takes_later_segments")) err = save_what_is_cut(recovery, kept, cut != NULL);
     while (!err && log->segment_count > kept) err = drop_segment(log, log->segment_count - 1);
     /* A save lies below the recovery point, and a torn tail above it. */
     bool keeps_save = cut && cut->saved_count > 0 && recovery->report->found == PLOG_CUT;
@@ -386,6 +404,7 @@ static enum err run_recovery(struct recovery *recovery)
     if (!err) err = look_at_small_files(recovery);
     if (!err && recovery->has_swap) err = plog_recover_swap(log, recovery->swap_base);
     if (!err) err = look_at_segments(log);
+    if (!err) look_for_missing_segments(recovery);
     if (!err) err = recovery_redo(recovery);
     if (!err) err = recovery_scan(recovery, &damage);
     if (!err) err = judge_recovery(recovery, &damage);
@@ -427,7 +446,7 @@ enum err plog_open(struct plog_shared *shared, const char *log_dir, const char *
     report->found = PLOG_DAMAGED;
     (void)snprintf(report->reason, sizeof report->reason, "a batch that had been flushed is damaged");
     if (!claims->cut_damage) return err;
-    struct plog_claims nothing = {.log_start = claims->log_start, .cut_damage = true, .aside_name = claims->aside_name};
+    struct plog_claims nothing = {.log_start = claims->log_start, .cut_damage = true, .aside_seed = claims->aside_seed};
     return open_once(shared, log_dir, name, config, &nothing, log, report);
 }
 

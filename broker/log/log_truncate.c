@@ -511,6 +511,7 @@ void plog_truncate_fully(struct plog *log, int64_t offset, struct plog_op *op)
     producer_state_clear(&log->producers);
     log->start_on_disk = plog_checkpoint_start(log);
     log->start = log->flushed_end = offset;
+    plog_accept_start(log);
     if (!err) err = drop_snapshots_above(log, -1);
     if (!err) err = unlink_epochs(log);
     begin_truncation(log, 0, err, op);

@@ -15,6 +15,7 @@ struct recovery {
     bool are_epochs_known;
     bool is_older_than_journal;
     bool has_abort_list;
+    bool has_expired; /* retention has left the file of a segment at or above the start of the claims */
     bool has_swap;
     int64_t swap_base;      /* of the file BASE.log.swap */
     int64_t gaps_end;       /* the scan has accepted a gap up to here that the marks of the log do not allow */

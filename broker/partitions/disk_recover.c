@@ -1,5 +1,6 @@
 /* The start: opens the log directories and recovers the logs. Only metadata can tell which logs belong to replicas of this node. Until then
  * they are unclaimed. Logs that metadata does not know are set aside and never attached (D-STRAY, D-RESURRECT). See disks.h. */
+#include "broker/log/log_aside.h"
 #include "broker/partitions/disks_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -101,11 +102,13 @@ struct claims {
     struct journal_copy journal_file;
     struct journal_contents journal;
     int64_t redone_bytes; /* that logs have taken from the journal so far */
+    uint64_t aside_seed;
     bool has_failed_at_damage;
 };
 
 static void load_claims(struct claims *claims, const struct log_dir *dir)
 {
+    claims->aside_seed = env_random64(dir->env) | 1;
     offset_map_load(&claims->recovery_points, dir, CHECKPOINT_RECOVERY_POINT);
     offset_map_load(&claims->log_starts, dir, CHECKPOINT_LOG_START);
     offset_map_load(&claims->high_watermarks, dir, CHECKPOINT_HIGH_WATERMARK);
@@ -146,11 +149,7 @@ static enum err open_damaged(struct disks *disks, struct log_dir *dir, const cha
              dir->path, name, recovery->reason, (long long)recovery->end);
     env_mark(disks->env, "recovery cut a damaged log");
     claim->cut_damage = true;
-    char aside[ENTRY_NAME_SIZE];
-    claim->aside_name = log_dir_unique_name(dir, name, STRAY_ENDING, aside);
     enum err err = plog_open(&disks->logs, dir->path, name, disks->options.log_defaults, claim, log, recovery);
-    claim->aside_name = NULL;
-    disks_note_aside(disks, dir, aside);
     if (err != ERR_CORRUPT) return err;
     log_line(env_logger(disks->env), LOG_ERROR, "log", "%s/%s cannot be repaired and is set aside as -stray: %s", dir->path, name,
              recovery->reason);
@@ -194,6 +193,9 @@ static struct plog_claims claims_of_log(const struct log_dir *dir, const struct 
         .high_watermark = offset_map_get(&claims->high_watermarks, name),
         .kafka_cleaned_end = offset_map_get(&claims->kafka_cleaned_ends, name),
         .is_clean = dir->was_clean,
+        .are_offsets_lost = !claims->recovery_points.is_whole && !claims->high_watermarks.is_whole,
+        .aside_seed = claims->aside_seed,
+        .is_from_kafka = !dir->meta.has_inventory,
         .journal = &claims->journal,
     };
 }
@@ -238,10 +240,20 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
         if (err == ERR_OK) err = open_damaged(disks, dir, name, &claim, &log, &recovery);
         claims->has_failed_at_damage = err != ERR_OK;
     }
+    if (recovery.found != PLOG_WHOLE) {
+        char *aside = plog_aside_name(name, claims->aside_seed);
+        disks_note_aside(disks, dir, aside);
+        mem_free(aside);
+    }
     if (err != ERR_OK || !log) return err;
     if (recovery.found == PLOG_CUT)
         log_line(env_logger(disks->env), LOG_WARN, "log", "%s/%s: cut what a crash left of unflushed writes, the log ends at %lld: %s",
                  dir->path, name, (long long)recovery.end, recovery.reason);
+    if (plog_recorded_start(log) < plog_start(log))
+        log_line(env_logger(disks->env), LOG_WARN, "log",
+                 "%s/%s begins at offset %lld, but its checkpoint says %lld. If its oldest segments were removed by hand, and another "
+                 "replica has them, they are copied again",
+                 dir->path, name, (long long)plog_start(log), (long long)plog_recorded_start(log));
     if (has_lost_all_records(dir, claims, log)) {
         log_line(
             env_logger(disks->env), LOG_ERROR, "log",

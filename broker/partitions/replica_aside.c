@@ -100,7 +100,7 @@ static void on_set_aside(void *user, enum err err, const char *path)
     replica_fetcher_end_delay(replica);
 }
 
-static void begin_setting_aside(struct replica_aside *aside, int64_t from)
+static void begin_setting_aside(struct replica_aside *aside, int64_t from, int64_t end)
 {
     const struct replica *replica = aside->replica;
     const struct partition *p = &replica->partition;
@@ -108,31 +108,38 @@ static void begin_setting_aside(struct replica_aside *aside, int64_t from)
     int64_t bytes = 0, room = log_dir_room(replica->dir);
     aside->dir = replica->dir;
     aside->from = from;
-    aside->end = p->log_end;
+    aside->end = end;
     aside->truncations = p->truncations;
     aside->is_durable = false;
     uuid_text(replica->target.topic_id, id);
     (void)snprintf(text, sizeof text, "Offsets %lld to %lld of %s (topic id %s). Those below %lld were known to be committed.",
-                   (long long)from, (long long)p->log_end - 1, REPLICA_NAME(replica), id, (long long)p->high_watermark);
-    aside->copy = plog_aside_begin(replica_use_log(replica), from, text, room, &bytes, on_set_aside, aside);
+                   (long long)from, (long long)end - 1, REPLICA_NAME(replica), id, (long long)min_i64(p->high_watermark, end));
+    aside->copy = plog_aside_begin(replica_use_log(replica), from, end, text, room, &bytes, on_set_aside, aside);
     if (aside->copy) return;
     (void)snprintf(text, sizeof text, "they have %lld bytes, and there is room for %lld", (long long)bytes, (long long)room);
     tell_aside_failure(aside, text);
 }
 
-bool replica_may_drop(const struct replica *replica, int64_t from)
+bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end)
 {
     const struct partition *p = &replica->partition;
     struct replica_aside *aside = aside_part(replica)->aside;
-    from = max_i64(from, p->log_start);
-    bool is_saved = aside && aside->is_durable && aside->from <= from && aside->end == p->log_end && aside->truncations == p->truncations;
-    if (is_saved || from >= maybe_committed_end(replica) || MUTANT("nothing_is_set_aside")) {
+    bool is_saved = aside && aside->is_durable && aside->from <= from && aside->end == end && aside->truncations == p->truncations;
+    if (is_saved || MUTANT("nothing_is_set_aside")) {
         replica_aside_forget(replica);
         return true;
     }
     if (!aside) aside = aside_part(replica)->aside = mem_alloc(sizeof *aside);
     aside->replica = replica;
     if (!aside->copy && env_now_us(replica->manager->env) >= aside->again_us && !plog_is_busy(replica->log))
-        begin_setting_aside(aside, from);
+        begin_setting_aside(aside, from, end);
     return false;
+}
+
+bool replica_may_drop(const struct replica *replica, int64_t from)
+{
+    from = max_i64(from, replica->partition.log_start);
+    if (from < maybe_committed_end(replica)) return replica_set_aside(replica, from, replica->partition.log_end);
+    replica_aside_forget(replica);
+    return true;
 }

@@ -157,6 +157,7 @@ static const struct replica *begin_result(struct replica_fetch *request, const s
         .high_watermark = -1,
         .last_stable_offset = -1,
         .log_start_offset = -1,
+        .missing_from = replica && is_follower(request) ? replica_missing_from(replica) : -1,
         .preferred_replica = -1,
     };
     enum kafka_error error =
@@ -336,6 +337,7 @@ static void refuse_records(struct fetch_result *result, enum kafka_error error)
                                     .high_watermark = -1,
                                     .last_stable_offset = -1,
                                     .log_start_offset = -1,
+                                    .missing_from = -1,
                                     .leader_id = -1,
                                     .leader_epoch = -1,
                                     .preferred_replica = -1};

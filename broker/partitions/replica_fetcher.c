@@ -237,7 +237,7 @@ static void name_replica(const struct replica *replica, uint64_t serial, struct 
         .current_leader_epoch = p->leader_epoch,
         .fetch_offset = p->log_end,
         .last_fetched_epoch = plog_last_epoch(replica->log),
-        .log_start_offset = replica_tier_told_start(replica, fetcher_part(replica)->leader_start),
+        .log_start_offset = replica_missing_told_start(replica, replica_tier_told_start(replica, fetcher_part(replica)->leader_start)),
         .partition_max_bytes = replica_lacks_space(replica) ? FETCH_WITHOUT_SPACE : bytes_max,
         .high_watermark = INT64_MAX,
     };
@@ -326,7 +326,7 @@ static void start_over_at(const struct replica *replica, int64_t offset, int64_t
 {
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     enum tier_restart restart = replica_tier_restart(replica, offset, leader_start);
-    if (restart == TIER_RESTART_PLAIN && !replica_may_drop(replica, offset)) restart = TIER_RESTART_LATER;
+    if (restart == TIER_RESTART_PLAIN && !(replica_may_drop_missing(replica) && replica_may_drop(replica, offset))) restart = TIER_RESTART_LATER;
     if (restart == TIER_RESTART_LATER) delay(replica);
     if (restart == TIER_RESTART_PLAIN) {
         log_line(env_logger(replica->manager->env), LOG_INFO, "replica",
@@ -436,7 +436,7 @@ static void learn_offsets(const struct replica *replica, const struct fetch_resp
         .type = PARTITION_FETCHED, .now_us = now_us, .fetched = {.leader_high_watermark = part->high_watermark}};
     replica_feed(replica, &event);
     int64_t told_start = replica_tier_told_start(replica, fetcher_part(replica)->leader_start);
-    fetcher_part(replica)->leader_start = part->log_start_offset;
+    fetcher_part(replica)->leader_start = part->skiff_missing_from >= 0 ? part->skiff_missing_from : part->log_start_offset;
     if (replica_tier_told_start(replica, part->log_start_offset) > told_start) replica_fetcher_remind(replica);
     follow_start(replica);
 }
@@ -531,18 +531,29 @@ static bool has_unconfirmed_end(const struct replica *replica, int64_t leader_st
            !replica_lacks_space(replica) && !disk_log_is_truncating(replica->disk);
 }
 
+static bool is_recreated_for_missing_segments(const struct replica *replica, const struct fetch_response_partitions *part)
+{
+    enum start_answer answer = replica_on_leader_start(replica, part->skiff_missing_from, part->log_start_offset);
+    if (answer == START_OVER) replica_recreate(replica);
+    if (answer == START_ASK_AGAIN) replica_fetcher_remind(replica);
+    return answer == START_OVER;
+}
+
 static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, struct uuid topic_id,
                                     const struct fetch_response_partitions *part, int64_t now_us)
 {
     const struct replica *replica = replica_find(call->fetcher->manager, topic_id, part->partition_index);
     if (!is_fetcher_wanted(call, replica)) return;
     ASSERT(replica->partition.role == PARTITION_FOLLOWER);
+    if (part->log_start_offset >= 0) replica_missing_on_answer(replica, part->skiff_missing_from, part->log_start_offset);
     if (plog_is_frozen(replica->log) || replica_is_refusing(replica))
         delay(replica);
     else if (part->error_code != KAFKA_NONE)
         on_error(replica, part);
     else if (part->diverging_epoch.end_offset >= 0)
         on_divergence(replica, part);
+    else if (is_recreated_for_missing_segments(replica, part))
+        return;
     else if (has_unconfirmed_end(replica, part->log_start_offset))
         start_over(replica, part->log_start_offset);
     else if (replica_lacks_space(replica))
@@ -731,6 +742,7 @@ void replica_fetcher_assign(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
     struct replica_fetcher *old = fetcher_part(replica)->fetcher;
+    replica_missing_on_assignment(replica);
     if (p->role != PARTITION_FOLLOWER) {
         replica_fetcher_forget(replica);
         return;

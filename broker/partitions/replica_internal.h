@@ -19,6 +19,7 @@
  *   replica_repair.c      repairs damaged logs from other replicas         struct repairs
  *   replica_aside.c       keeps records that a leader lacks                nothing
  *   replica_report.c      tells the controller where logs end              struct log_reporter
+ *   replica_missing.c     deals with oldest segments that are missing      nothing
  *   replica_scrub.c       looks for damage                                 struct scrubber
  *   replica_tier.h        tiered storage                                   struct tiers
  *   disks.h               log directories, and the logs in them            struct disks
@@ -58,7 +59,7 @@ struct replica {
      * here and not behind pointers, so that they cost neither allocations nor cache misses. */
     struct {
         uint64_t manager[3], produce[4], fetch[3], fetcher[12], admin[2], retention[2];
-        uint64_t cleaner[5], agreement[1], tier[1], aside[1], flush[1], report[1];
+        uint64_t cleaner[5], agreement[1], tier[1], aside[1], flush[1], report[1], missing[3];
     } parts;
 };
 
@@ -160,6 +161,8 @@ void replica_table_destroy(struct replica_table *table);
 /* For a follower whose log start is not part of its leader's history, because an unclean election has thrown away records. If it went on
  * from its start, it would lack acknowledged records below. So this deletes the replica and its log, and creates an empty one. */
 void replica_begin_anew(const struct replica *replica);
+/* The same for another reason, which the caller logs. */
+void replica_recreate(const struct replica *replica);
 /* Gives the replica the role that the image has for it. */
 void replica_apply_assignment(const struct replica *replica);
 
@@ -234,6 +237,8 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
 /* To be asked before the records from this offset on are cut off, or deleted with the log. False: some may have been acknowledged, and are
  * being set aside; ask again. */
 NODISCARD bool replica_may_drop(const struct replica *replica, int64_t from);
+/* The same for the records below `end`, whether they were committed or not. */
+NODISCARD bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end);
 void replica_aside_forget(const struct replica *replica);
 /* Removes what recovery has set aside of replicas that have their records again. */
 void replica_discard_refilled(struct replica_manager *manager);
@@ -249,7 +254,24 @@ void log_reporter_destroy(struct log_reporter *reporter);
 void replica_report_soon(struct replica_manager *manager);
 /* To be asked when the leader lacks this follower's records from `offset` on. True: the log stays as it is for this leader epoch. */
 NODISCARD bool replica_refuses_truncation(const struct replica *replica, int64_t offset, int64_t leader_high_watermark);
+/* The same when the leader lacks its oldest segments, with these offsets. It refuses only while it may be elected. */
+void replica_refuse_start(const struct replica *replica, int64_t from, int64_t end);
 bool replica_is_refusing(const struct replica *replica);
+
+/* ---- replica_missing.c ---- */
+
+/* The first offset of the oldest segments, if they are missing for no known reason; otherwise -1. */
+int64_t replica_missing_from(const struct replica *replica);
+/* To be called with each answer of the leader, whose replica_missing_from() is `missing_from`. */
+void replica_missing_on_answer(const struct replica *replica, int64_t missing_from, int64_t leader_start);
+void replica_missing_on_assignment(const struct replica *replica);
+/* To be asked before a follower starts over. False: it has records that the leader lacks, and they are being set aside; ask again. */
+NODISCARD bool replica_may_drop_missing(const struct replica *replica);
+/* To be called for each fetch: the log start that it names in place of `start`. */
+int64_t replica_missing_told_start(const struct replica *replica, int64_t start);
+enum start_answer { START_KEPT, START_ASK_AGAIN, START_OVER };
+/* To be called with each answer that shows that the leader has this follower's history. */
+NODISCARD enum start_answer replica_on_leader_start(const struct replica *replica, int64_t missing_from, int64_t leader_start);
 
 /* ---- replica_produce.c ---- */
 

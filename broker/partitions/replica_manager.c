@@ -192,9 +192,8 @@ void replica_feed(const struct replica *replica, const struct partition_event *e
     if (actions.changed && replica_used_log(replica)) plog_note_watermark(replica_used_log(replica), replica->partition.high_watermark);
     if (actions.changed || (was_truncating && replica->partition.is_truncation_durable)) replica_fetch_wake(replica);
     if (actions.changed & PARTITION_START_MOVED) replica_retain_soon(replica);
-    /* DeleteRecords waits at the leader until the start is durable on every replica. */
-    if ((actions.changed & PARTITION_START_MOVED) && replica->partition.role == PARTITION_FOLLOWER)
-        disk_log_want_durable_start(replica->disk);
+    /* DeleteRecords waits at the leader until the start is durable on every replica. And by it recovery tells retention from a loss. */
+    if (actions.changed & PARTITION_START_MOVED) disk_log_want_durable_start(replica->disk);
     replica_check_deletions(replica);
     replica_flush_when_due(replica);
     if (!could_fetch && partition_can_fetch(&replica->partition)) replica_fetcher_on_durable(replica);

@@ -206,6 +206,7 @@ struct fetch_result {
     int64_t high_watermark;     /* -1 with an error */
     int64_t last_stable_offset; /* -1 with an error */
     int64_t log_start_offset;   /* -1 with an error, except OFFSET_OUT_OF_RANGE */
+    int64_t missing_from;       /* for a follower: replica_missing_from(); otherwise -1 */
     bool is_diverging;          /* the log of the client diverges from ours; only if the request has last_fetched_epoch */
     int32_t diverging_epoch;
     int64_t diverging_end_offset;

@@ -113,17 +113,23 @@ static void apply_metadata_partition(struct replica_manager *m, const struct ima
         assign(replica, now);
 }
 
-void replica_begin_anew(const struct replica *replica)
+void replica_recreate(const struct replica *replica)
 {
     struct replica_manager *m = replica->manager;
     struct fetch_target target = replica->target;
     ASSERT(replica->partition.role == PARTITION_FOLLOWER);
-    log_line(env_logger(m->env), LOG_WARN, "replica", "%s: our log starts at %lld, which is no part of leader %d's history: beginning anew",
-             REPLICA_NAME(replica), (long long)replica->partition.log_start, replica->partition.leader_id);
-    env_mark(m->env, "a follower began anew");
     replica_delete(replica);
     const struct image_topic *topic = image_topic_by_id(m->image, target.topic_id);
     if (topic) apply_metadata_partition(m, topic, target.partition);
+}
+
+void replica_begin_anew(const struct replica *replica)
+{
+    struct replica_manager *m = replica->manager;
+    log_line(env_logger(m->env), LOG_WARN, "replica", "%s: our log starts at %lld, which is no part of leader %d's history: beginning anew",
+             REPLICA_NAME(replica), (long long)replica->partition.log_start, replica->partition.leader_id);
+    env_mark(m->env, "a follower began anew");
+    replica_recreate(replica);
 }
 
 /* A topic may have been deleted and brought back since the last change that this node has applied. */

@@ -14,7 +14,7 @@ struct log_reporter {
     bool is_due_soon;
 };
 struct report_part {
-    bool has_refused;
+    bool has_refused, is_about_start;
     int32_t refused_epoch;
 };
 REPLICA_PART(report);
@@ -27,6 +27,7 @@ static bool has_reports(const struct replica_manager *m)
 bool replica_is_refusing(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
+    if (report_part(replica)->is_about_start && !partition_is_vouched_for(p)) return false;
     return report_part(replica)->has_refused && report_part(replica)->refused_epoch == p->leader_epoch && p->role == PARTITION_FOLLOWER;
 }
 
@@ -50,7 +51,8 @@ static void on_report_due(struct env_timer *timer, int64_t now_us)
                                                        .leader_epoch = replica->partition.leader_epoch,
                                                        .last_epoch = plog_last_epoch(replica->log),
                                                        .end_offset = replica->partition.log_end,
-                                                       .refuses_truncation = replica_is_refusing(replica)};
+                                                       .refuses_truncation = replica_is_refusing(replica),
+                                                       .lacks_only_oldest = report_part(replica)->is_about_start};
     }
     /* The timer goes on below the level, too, because raising the level changes no partition. */
     if (count > 0) env_timer_set(m->env, timer, now_us + REPORT_AGAIN_US);
@@ -84,6 +86,20 @@ bool replica_refuses_truncation(const struct replica *replica, int64_t offset, i
              REPLICA_NAME(replica), p->leader_id, (long long)offset, (long long)p->high_watermark - 1, p->leader_id);
     replica_report_soon(m);
     return true;
+}
+
+void replica_refuse_start(const struct replica *replica, int64_t from, int64_t end)
+{
+    const struct partition *p = &replica->partition;
+    struct replica_manager *m = replica->manager;
+    if (!has_reports(m) || !partition_is_vouched_for(p) || MUTANT("follower_never_refuses")) return;
+    *report_part(replica) = (struct report_part){.has_refused = true, .is_about_start = true, .refused_epoch = p->leader_epoch};
+    env_mark(m->env, "a follower refused a log start");
+    log_line(env_logger(m->env), LOG_ERROR, "replica",
+             "%s: leader %d lacks offsets %lld to %lld, though it has not deleted them. This replica keeps them, and asks the controller for "
+             "another leader. Were segment files removed from broker %d?",
+             REPLICA_NAME(replica), p->leader_id, (long long)from, (long long)end - 1, p->leader_id);
+    replica_report_soon(m);
 }
 
 struct log_reporter *log_reporter_create(struct replica_manager *m)

@@ -312,12 +312,26 @@ static enum err reshard_dir(struct layout_dir *dir, uint32_t count)
     return err ? err : write_folder_meta(dir->env, dir->path, &dir->meta);
 }
 
+static bool is_new_dir(const struct layout_dir *dir) { return !dir->has_meta && dir->count == 1; }
+
+/* If all meta.properties of a directory were removed, nothing says how many shards it had. Their logs would lie there unseen, and get in
+ * the way of a later change. */
+NOT_INLINED static void set_unused_folders_aside(const struct layout_dir *dir, uint32_t used)
+{
+    char path[PATH_BYTES_MAX];
+    for (uint32_t shard = used; shard < SHARDS_MAX; shard++) {
+        if (walk_folder(dir->env, shard_folder(dir->path, shard, path), true, stop_at_log, NULL) != ERR_EXISTS) continue;
+        enum err err = plog_set_aside(dir->env, dir->path, strrchr(path, '/') + 1);
+        log_line(env_logger(dir->env), LOG_ERROR, "log", "%s has logs, but belongs to no shard of this node; set aside as -stray%s%s", path,
+                 err ? ", which has failed: " : "", err ? err_text(err) : "");
+    }
+}
+
 /* Returns whether it has locked the directory. */
 static bool change_layout(struct layout_dir *dir, uint32_t count)
 {
     char lock[PATH_BYTES_MAX];
-    bool is_new = !dir->has_meta && dir->count == 1;
-    if (is_new || !log_dir_join(dir->path, LOCK_FILE, lock) || env_lock_file(dir->env, lock) != ERR_OK) return false;
+    if (is_new_dir(dir) || !log_dir_join(dir->path, LOCK_FILE, lock) || env_lock_file(dir->env, lock) != ERR_OK) return false;
     enum err err = reshard_dir(dir, count);
     if (!err) env_mark(dir->env, "the number of shards has changed");
     if (err)
@@ -360,6 +374,7 @@ struct shard_layout shard_layout_settle(struct env *env, const char *const *log_
         log_line(env_logger(env), LOG_WARN, "log", "num.shards is %u, but this node goes on with %u, because %s %s", wanted, layout.count,
                  deciding->path, deciding->obstacle);
     for (size_t i = 0; i < dir_count; i++) {
+        if (dirs[i].count > 0) set_unused_folders_aside(&dirs[i], is_new_dir(&dirs[i]) ? layout.count : dirs[i].count);
         bool must_change = dirs[i].is_readable && !dirs[i].obstacle && dirs[i].count != layout.count;
         if (must_change && change_layout(&dirs[i], layout.count)) layout.locked_dirs |= UINT64_C(1) << i;
     }

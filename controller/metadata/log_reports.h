@@ -10,7 +10,7 @@
 struct log_report {
     int32_t broker_id, last_epoch;
     int64_t broker_epoch, end_offset;
-    bool refuses_truncation;
+    bool refuses_truncation, lacks_only_oldest;
 };
 
 struct log_reports_key {

@@ -205,21 +205,110 @@ static void remove_second_segment(struct fixture_node *node)
     remove_files(node, "recovery-point-offset-checkpoint");
 }
 
+/* Each has one record. */
+static void produce_segments(int count)
+{
+    set_topic("segment.ms", "1000");
+    for (int i = 0; i < count; i++) {
+        struct batch_wish wish = {.records = 1, .value_bytes = 10, .timestamp_ms = env_wall_ms(f->nodes[0].host.env)};
+        fixture_fill(f, TOPIC, -1, 1, batch_make(&wish));
+        sim_run_for(f->sim, 2L * SIM_SECOND);
+    }
+}
+
 /* With `_i` there is no other replica, and an unclean election takes what is left. */
 START_TEST(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled)
 {
     begin_with("num.shards=1\nlog.journal.bytes=0", _i ? 1 : 2);
-    set_topic("segment.ms", "1000");
     set_topic("unclean.leader.election.enable", _i ? "true" : "false");
-    for (int i = 0; i < 4; i++) {
-        fixture_fill(f, TOPIC, -1, 1, fixture_batch("in a segment of its own"));
-        sim_run_for(f->sim, 2L * SIM_SECOND);
-    }
+    produce_segments(4);
     restart_both(remove_second_segment, false);
     ck_assert(replica_on(0).log_end == 1 && asides_on(0) == 1);
     sim_node_start(host_of(1));
     sim_run_for(f->sim, 20L * SIM_SECOND);
-    ck_assert(replica_on(0).role == PARTITION_LEADER && replica_on(0).log_end == (_i ? 1 : 4) && asides_on(0) == _i);
+    ck_assert(replica_on(0).isr_count == 2 - (size_t)_i && replica_on(0).log_end == (_i ? 1 : 4));
+    ck_assert_int_eq(asides_on(0), _i);
+    fixture_end(f);
+}
+END_TEST
+
+/* ---- the oldest segment is missing ---- */
+
+static void remove_oldest_segment(struct fixture_node *node) { remove_files(node, "00000000000000000000.log"); }
+
+static void let_node_without_oldest_segment_lead(const char *settings, const char *min_insync)
+{
+    begin(settings);
+    set_topic("min.insync.replicas", min_insync);
+    produce_segments(4);
+    restart_both(remove_oldest_segment, false);
+    f->nodes[0].before_start = NULL;
+    ck_assert(replica_on(0).role == PARTITION_LEADER && replica_on(0).log_start == 1);
+}
+
+/* `_i` is odd: the leader restarts once more before its follower is back. From 2 on the follower is not in the ELR. */
+START_TEST(q_missing_a_follower_with_the_oldest_segment_takes_over_and_refills_the_leader)
+{
+    let_node_without_oldest_segment_lead("num.shards=1", _i < 2 ? "2" : "1");
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    if (_i % 2) sim_node_crash(host_of(0), SIM_CRASH_POWER);
+    if (_i % 2) sim_node_start(host_of(0));
+    AWAIT(replica_on(0).role == PARTITION_LEADER);
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(1).role == PARTITION_LEADER && replica_on(1).isr_count == 2);
+    ck_assert(replica_on(0).log_start == 0 && replica_on(0).log_end == 4);
+    ck_assert(replica_on(1).log_start == 0 && asides_on(0) + asides_on(1) == 0);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(q_missing_below_the_level_the_follower_only_keeps_the_oldest_segment)
+{
+    let_node_without_oldest_segment_lead(WITHOUT_REFUSALS, "2");
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(0).isr_count == 2);
+    fixture_fill(f, TOPIC, -1, 1, fixture_batch("later"));
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    ck_assert(replica_on(0).role == PARTITION_LEADER && replica_on(1).log_start == 0 && asides_on(1) == 0);
+    fixture_end(f);
+}
+END_TEST
+
+static void remove_oldest_segments(struct fixture_node *node)
+{
+    remove_oldest_segment(node);
+    remove_files(node, "00000000000000000001.log");
+}
+
+START_TEST(q_missing_a_follower_that_is_too_far_behind_sets_its_records_aside)
+{
+    char note[PATH_BYTES_MAX + 32];
+    begin("num.shards=1");
+    set_topic("min.insync.replicas", "1");
+    produce_segments(1);
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    produce_segments(3);
+    sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
+    f->nodes[0].before_start = remove_oldest_segments;
+    sim_node_start(host_of(0));
+    sim_node_start(host_of(1));
+    AWAIT(fixture_is_active(f) && replica_on(0).isr_count == 2);
+    ck_assert(replica_on(1).log_start == 2 && asides_on(1) == 1);
+    check_set_aside(0, 1, note);
+    fixture_end(f);
+}
+END_TEST
+
+/* So some operators free a disk. */
+START_TEST(q_missing_without_another_copy_the_partition_goes_on)
+{
+    begin_with("num.shards=1", _i + 1);
+    produce_segments(4);
+    f->nodes[1].before_start = remove_oldest_segment;
+    restart_both(remove_oldest_segment, false);
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(0).role == PARTITION_LEADER && replica_on(0).isr_count == (size_t)_i + 1);
+    ck_assert(replica_on(0).log_start == 1 && replica_on(0).log_end == 4 && asides_on(0) + asides_on(1) == 0);
     fixture_end(f);
 }
 END_TEST
@@ -339,6 +428,10 @@ int main(void)
         TEST(q_aside_a_tail_that_was_never_committed_is_just_cut),
         TEST(q_aside_without_room_the_follower_keeps_its_log),
         TEST_LOOP(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled, 0, 2),
+        TEST_LOOP(q_missing_a_follower_with_the_oldest_segment_takes_over_and_refills_the_leader, 0, 4),
+        TEST(q_missing_below_the_level_the_follower_only_keeps_the_oldest_segment),
+        TEST(q_missing_a_follower_that_is_too_far_behind_sets_its_records_aside),
+        TEST_LOOP(q_missing_without_another_copy_the_partition_goes_on, 0, 2),
         TEST_LOOP(q_refuse_a_follower_with_committed_records_takes_over, 0, 4),
         TEST_LOOP(q_refuse_of_two_histories_the_shorter_one_is_set_aside, 0, 2),
         TEST(q_refuse_the_partition_waits_for_a_replica_that_has_everything),

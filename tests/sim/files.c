@@ -297,8 +297,9 @@ enum err sim_file_rename(struct env *env, const char *from, const char *to)
     if (!parent || !directory_get(parent, from_name, from_size)) return ERR_NOT_FOUND;
     struct inode *new_parent = disk_find_parent(&node->disk, to, &to_name, &to_size);
     if (!new_parent) return ERR_NOT_FOUND;
-    /* A rename between directories is not one change on every file system: only a change of the number of shards may count on it. */
-    ASSERT(parent == new_parent || strstr(from, "/shard") || strstr(to, "/shard"));
+    /* A rename between directories is not one change on every file system: only a change of the number of shards may count on it,
+     * and recovery when it sets segments aside. */
+    ASSERT(parent == new_parent || strstr(from, "/shard") || strstr(to, "/shard") || strstr(to, "-stray/"));
     const struct inode *target = directory_get(new_parent, to_name, to_size);
     if (target && target->is_directory && target->live_entries.count > 0) return ERR_EXISTS;
     if (!begin_change(node, 'r', from_size << 8 ^ to_size)) return ERR_IO;

@@ -3,8 +3,6 @@
 
 #include "broker/server/broker_node.h"
 
-#include <stdio.h>
-
 #define METADATA_DIRECTORY "/data/controller" /* it stands for a metadata.log.dir on another disk, which no mistake touches */
 #define SETTLE_US          (60L * SIM_SECOND)
 #define CHECKPOINTED_US    (1500L * SIM_MS) /* a fetch waits for 500 ms, and so does the checkpoint */
@@ -114,23 +112,12 @@ static void bring_nodes_up(struct cluster *cluster)
 struct file_removal {
     struct prng *prng;
     uint64_t percent;
-    char directory[CLUSTER_PATH_MAX]; /* of the last segment that was seen */
-    bool is_oldest_removed;
 };
 
-/* The oldest segment of a log goes only with all the others: alone, its loss looks like retention's work (docs/DAMAGE.md). */
 static bool is_file_removed(void *context, const char *path)
 {
-    struct file_removal *removal = context;
-    const char *name = strrchr(path, '/');
-    bool is_removed = prng_chance(removal->prng, removal->percent, 100);
-    if (strstr(path, METADATA_DIRECTORY) == path) return false;
-    if (strlen(name) < strlen(".log") || strcmp(name + strlen(name) - strlen(".log"), ".log") != 0) return is_removed;
-    char directory[CLUSTER_PATH_MAX];
-    (void)snprintf(directory, sizeof directory, "%.*s", (int)(name - path), path);
-    if (strcmp(directory, removal->directory) != 0) removal->is_oldest_removed = is_removed;
-    memcpy(removal->directory, directory, sizeof directory);
-    return is_removed || removal->is_oldest_removed;
+    const struct file_removal *removal = context;
+    return strstr(path, METADATA_DIRECTORY) != path && prng_chance(removal->prng, removal->percent, 100);
 }
 
 static void change_files(struct cluster_node *victim, enum mistake mistake)
