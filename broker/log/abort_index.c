@@ -180,7 +180,7 @@ static enum err write_sealed_aborts(struct segment *segment, const char *suffix,
 static enum err unlink_abort_file(const struct segment *segment, const char *suffix)
 {
     char *path = segment_path(segment->directory, segment->base_offset, suffix);
-    enum err err = env_unlink(segment->shared->env, path);
+    enum err err = removal_unlink_other(segment->shared->env, path);
     mem_free(path);
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }

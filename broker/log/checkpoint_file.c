@@ -2,6 +2,7 @@
  * directory. If the rename reached the disk before the data, a crash could leave an empty file. */
 #include "broker/log/checkpoint.h"
 
+#include "broker/log/removal.h"
 #include "common/assert.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -55,7 +56,7 @@ static enum err write_temporary(struct env *env, const char *temporary, struct s
     if (!err) return ERR_OK;
     env_file_unref(*out);
     *out = NULL;
-    return env_unlink(env, temporary) == ERR_IO ? ERR_IO : err;
+    return removal_unlink_other(env, temporary) == ERR_IO ? ERR_IO : err;
 }
 
 enum err file_replace_prepare(struct env *env, const char *directory, const char *name, struct slice bytes, struct env_file **file)
@@ -69,7 +70,7 @@ enum err file_replace_prepare(struct env *env, const char *directory, const char
 enum err file_replace_finish(struct env *env, const char *directory, const char *name)
 {
     char *path = checkpoint_path_of(directory, name, ""), *temporary = checkpoint_path_of(directory, name, TEMPORARY_SUFFIX);
-    enum err err = env_rename(env, temporary, path);
+    enum err err = removal_rename_other(env, temporary, path);
     mem_free(path);
     mem_free(temporary);
     return err;
@@ -89,7 +90,7 @@ enum err file_replace_wait(struct env *env, const char *directory, const char *n
 enum err file_remove_wait(struct env *env, const char *directory, const char *name)
 {
     char *path = checkpoint_path_of(directory, name, "");
-    enum err err = env_unlink(env, path);
+    enum err err = removal_unlink_other(env, path);
     mem_free(path);
     if (err == ERR_NOT_FOUND) return ERR_OK;
     return err ? err : env_commit_wait(env, NULL, 0, &directory, 1);
@@ -113,7 +114,7 @@ static void on_checkpoint_committed(struct env_op *op, enum err err, int64_t now
 {
     struct file_replace *replace = CONTAINER_OF(op, struct file_replace, op);
     if (!err && !replace->is_renamed && !replace->is_cancelled) {
-        err = env_rename(replace->env, replace->temporary, replace->path);
+        err = removal_rename_other(replace->env, replace->temporary, replace->path);
         if (!err) {
             const char *directory = replace->directory;
             replace->is_renamed = true;

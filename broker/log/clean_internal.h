@@ -69,7 +69,7 @@ NODISCARD enum err plog_swap_open(struct plog *log, const struct segment *target
 NODISCARD enum err plog_swap_prepare(struct plog *log, struct segment *target, struct file_set *set);
 NODISCARD enum err plog_swap_decide(struct plog *log, const struct segment *target);
 /* With ERR_OK the log has taken the target. */
-NODISCARD enum err plog_swap_finish(struct plog *log, struct segment *target);
+NODISCARD enum err plog_swap_finish(struct plog *log, struct removal_permit permit, struct segment *target);
 /* In place of any step. Removes the new files. */
 void plog_swap_cancel(struct plog *log, int64_t base_offset);
 

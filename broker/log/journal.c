@@ -1,5 +1,6 @@
 #include "broker/log/journal.h"
 
+#include "broker/log/removal.h"
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -38,7 +39,7 @@ static enum err open_journal_file(struct env *env, const char *directory, unsign
 enum err journal_remove(struct env *env, const char *directory)
 {
     char path[PATH_BYTES_MAX];
-    enum err err = journal_path(directory, path) ? env_unlink(env, path) : ERR_LIMIT;
+    enum err err = journal_path(directory, path) ? removal_unlink_other(env, path) : ERR_LIMIT;
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 

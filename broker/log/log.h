@@ -20,6 +20,7 @@
 #include "broker/log/file_set.h"
 #include "broker/log/journal.h"
 #include "broker/log/producer_state.h"
+#include "broker/log/removal.h"
 #include "broker/log/tail_cache.h"
 #include "common/clock_trust.h"
 #include "common/env.h"
@@ -46,6 +47,7 @@ struct plog_shared {
     bool (*is_filling)(void *user, const char *log_dir);
     void *filling_user;
     size_t delaying_logs; /* those with plog_delayed_bytes() */
+    struct removal_counts removed;
 };
 /* At most files_max open descriptors, and tail_bytes_max bytes of recent appends in memory. */
 void plog_shared_init(struct plog_shared *shared, struct env *env, uint32_t files_max, size_t tail_bytes_max);
@@ -98,6 +100,7 @@ struct plog_recovery {
     int64_t redone_bytes; /* that the files lacked and the journal had */
     int64_t cut_bytes;
     char reason[160]; /* why the log was cut or is damaged, for the operator */
+    struct removal_counts removed; /* by plog_open_apart(); the owner adds them to those of `shared` */
 };
 /* Opens the log in `log_dir`/`name` and recovers it, waiting for the disk: start-up only. ERR_CORRUPT comes with PLOG_DAMAGED: *log is then
  * NULL, and nothing is removed. The caller reports the damage and may set the directory aside. */
@@ -337,6 +340,8 @@ NODISCARD bool plog_repair_fill(const struct plog *log, struct plog_repair *repa
  * takes no appends; plog_end() and the others show the new state at once. */
 struct plog_op {
     void (*done)(struct plog_op *op, enum err err, int64_t now_us);
+    struct removal_cause cause;   /* the caller's */
+    struct removal_permit permit; /* the log's */
 };
 /* Removes all records at and above `offset`, and the whole batch that contains it. done() comes when the cut is durable. The log start
  * stays. */
@@ -357,6 +362,9 @@ bool plog_advance_start(struct plog *log, int64_t offset);
  * It is not believed after a jump (L-CLOCK, common/clock_trust.h). Returns the number of segments. Their files get Kafka's suffix
  * .deleted, and are deleted after file.delete.delay.ms. */
 uint32_t plog_delete_old_segments(struct plog *log, int64_t retention_ms, int64_t retention_bytes, int64_t now_ms, int64_t high_watermark);
+/* The same for another cause than retention. Segments below the log start go for that reason in any case. */
+uint32_t plog_delete_segments_for(struct plog *log, struct removal_cause cause, int64_t retention_ms, int64_t retention_bytes,
+                                  int64_t now_ms, int64_t high_watermark);
 /* The size of the segments that wait for that delay. plog_end_delays() deletes them soon. */
 int64_t plog_delayed_bytes(const struct plog *log);
 void plog_end_delays(struct plog *log);
@@ -369,7 +377,7 @@ NODISCARD enum err plog_rename(struct plog *log, const char *topic);
  * background when the rename is durable, then calls done() and destroys the log. If a truncation is under way, it takes no further step. */
 void plog_delete(struct plog *log, struct plog_op *op);
 /* For start-up; waits for the disk. Removes a directory that a crash left half deleted. */
-NODISCARD enum err plog_remove_directory(struct env *env, const char *log_dir, const char *name);
+NODISCARD enum err plog_remove_directory(struct removal_permit permit, const char *log_dir, const char *name);
 /* For start-up; waits for the disk. Renames the directory to TOPIC-PARTITION.UNIQUE-stray. The node never uses it again; it is kept for the
  * operator. */
 NODISCARD enum err plog_set_aside(struct env *env, const char *log_dir, const char *name);

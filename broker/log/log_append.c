@@ -262,7 +262,7 @@ static enum err rebase(struct plog *log, int64_t base_offset)
     struct segment *empty = plog_active(log);
     ASSERT(log->segment_count == 1 && empty->size == 0);
     char *path = segment_path(log->directory, empty->base_offset, ".log");
-    enum err err = log->has_directory ? env_unlink(log->shared->env, path) : ERR_OK;
+    enum err err = log->has_directory ? removal_unlink(removal_without_loss(log->shared->env), path) : ERR_OK;
     mem_free(path);
     if (err && err != ERR_NOT_FOUND) return plog_check(log, err);
     segment_destroy(empty);

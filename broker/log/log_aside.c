@@ -68,7 +68,7 @@ static void end_aside(struct env_op *op, enum err err, int64_t now_us)
     struct plog_aside *aside = CONTAINER_OF(op, struct plog_aside, op);
     (void)now_us;
     close_aside_files(aside);
-    if (err && plog_remove_directory(aside->env, aside->log_dir, aside->unfinished_name) == ERR_IO) err = ERR_IO;
+    if (err && plog_remove_directory(removal_without_loss(aside->env), aside->log_dir, aside->unfinished_name) == ERR_IO) err = ERR_IO;
     if (aside->done) aside->done(aside->user, err, aside->path);
     free_aside(aside);
 }
@@ -79,7 +79,7 @@ static enum err name_aside(struct plog_aside *aside)
     const char *log_dir = aside->log_dir;
     memcpy(before, aside->path, sizeof before);
     (void)snprintf(aside->path, sizeof aside->path, "%s/%s", log_dir, aside->name);
-    enum err err = env_rename(aside->env, before, aside->path);
+    enum err err = removal_rename_other(aside->env, before, aside->path);
     aside->op.done = end_aside;
     if (!err) env_commit(aside->env, &aside->op, NULL, 0, &log_dir, 1);
     return err;

@@ -74,7 +74,7 @@ static enum err move_later_segments(struct plog *log, uint32_t first, const char
         if (log->segments[i]->size == 0) continue;
         char *from = segment_path(log->directory, log->segments[i]->base_offset, ".log");
         char *to = segment_path(directory, log->segments[i]->base_offset, ".log");
-        err = env_rename(log->shared->env, from, to);
+        err = removal_rename(removal_without_loss(log->shared->env), from, to);
         mem_free(from);
         mem_free(to);
     }
@@ -102,7 +102,7 @@ static enum err set_cut_aside(struct plog *log, const struct plog_damage_cut *cu
     const char *directories[] = {log->log_dir, directory, log->directory};
     if (!err) err = env_commit_wait(env, NULL, 0, directories, 2);
     /* Each start that lacks the space would leave another one. */
-    if (err == ERR_NO_SPACE && plog_remove_directory(env, log->log_dir, name) == ERR_IO) return ERR_IO;
+    if (err == ERR_NO_SPACE && plog_remove_directory(removal_without_loss(env), log->log_dir, name) == ERR_IO) return ERR_IO;
     if (!err) err = move_later_segments(log, cut->kept_count, directory);
     return err ? err : env_commit_wait(env, NULL, 0, directories + 1, 2);
 }

@@ -147,9 +147,19 @@ static void leave_pass(struct cleaning_job *job)
     clean_in_chore(job, segment_pass_close, job->compaction ? begin_next_pass : succeed_cleaning);
 }
 
+/* Without a compaction the job cuts off what lies below the log start. The job's owner logs the result. */
+static struct removal_permit permit_swap(const struct cleaning_job *job)
+{
+    struct plog *log = job->log;
+    struct removal_cause cause = {job->compaction ? REMOVE_COMPACTED : REMOVE_LOG_START, log->start, .has_own_line = true};
+    struct removal_range range = plog_range_of(log, plog_segment_at(log, job->from), plog_segment_at(log, job->to - 1) + 1);
+    if (!job->compaction) range.end = job->pass.kept_from;
+    return plog_permit(log, cause, range);
+}
+
 static void finish_swap(struct cleaning_job *job)
 {
-    if (ends_cleaning(job, plog_swap_finish(job->log, job->pass.target))) return;
+    if (ends_cleaning(job, plog_swap_finish(job->log, permit_swap(job), job->pass.target))) return;
     job->pass.target = NULL;
     job->has_new_files = false;
     commit_cleaning(job, NULL, 0, leave_pass);

@@ -62,7 +62,7 @@ enum err plog_take_copy(struct plog *log)
     struct segment *segment = plog_active(log);
     char *from = segment_path(log->directory, segment->base_offset, COPY_SUFFIX);
     char *to = segment_path(log->directory, segment->base_offset, ".log");
-    enum err err = env_rename(log->shared->env, from, to);
+    enum err err = removal_rename(log->truncation_done->permit, from, to);
     mem_free(from);
     mem_free(to);
     if (!err) segment_replace_file(segment, env_file_ref(log->copy->to));

@@ -260,7 +260,7 @@ enum err care_job_rename(const struct care_job *job, const char *from, const cha
 {
     char *from_path = segment_path(job->log->directory, job->segment->base_offset, from);
     char *to_path = segment_path(job->log->directory, job->segment->base_offset, to);
-    enum err err = env_rename(job->env, from_path, to_path);
+    enum err err = removal_rename_other(job->env, from_path, to_path);
     mem_free(from_path);
     mem_free(to_path);
     return err;

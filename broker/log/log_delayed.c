@@ -12,6 +12,7 @@ struct delayed_segment {
     struct list_node node;
     int64_t base_offset, bytes;
     int64_t since_us;
+    struct removal_permit permit;
 };
 
 struct delayed_segments {
@@ -59,7 +60,7 @@ void plog_forget_delayed(struct plog *log)
 
 enum err plog_remove_oldest_delayed(struct plog *log)
 {
-    enum err err = plog_unlink_deleted(log, oldest_delayed(log->delayed)->base_offset);
+    enum err err = plog_unlink_deleted(log, oldest_delayed(log->delayed)->permit, oldest_delayed(log->delayed)->base_offset);
     forget_oldest_delayed(log);
     return err;
 }
@@ -74,12 +75,13 @@ static void on_delay_over(struct env_timer *timer, int64_t now_us)
     plog_plan_delayed(log);
 }
 
-bool plog_delay_removal(struct plog *log, int64_t base_offset, int64_t bytes)
+bool plog_delay_removal(struct plog *log, const struct removal *removal)
 {
     struct plog_shared *shared = log->shared;
     if (log->config.delete_delay_ms <= 0 || (shared->is_filling && shared->is_filling(shared->filling_user, log->log_dir))) return false;
     struct delayed_segment *segment = mem_alloc(sizeof *segment);
-    *segment = (struct delayed_segment){.base_offset = base_offset, .bytes = bytes, .since_us = env_now_us(shared->env)};
+    *segment = (struct delayed_segment){
+        .base_offset = removal->base_offset, .bytes = removal->bytes, .since_us = env_now_us(shared->env), .permit = removal->permit};
     if (!log->delayed) {
         log->delayed = mem_alloc(sizeof *log->delayed);
         log->delayed->log = log;
@@ -88,7 +90,7 @@ bool plog_delay_removal(struct plog *log, int64_t base_offset, int64_t bytes)
         shared->delaying_logs++;
     }
     list_push_back(&log->delayed->segments, &segment->node);
-    log->delayed->bytes += bytes;
+    log->delayed->bytes += removal->bytes;
     plog_plan_delayed(log);
     return true;
 }

@@ -33,19 +33,30 @@ static enum err create_active(struct plog *log)
     return plog_active(log)->size > 0 ? ERR_OK : plog_open_active(log, &file);
 }
 
+static void expire_segments(struct plog *log, uint32_t from, uint32_t to, struct removal_cause cause)
+{
+    struct removal_permit permit = plog_permit(log, cause, plog_range_of(log, from, to));
+    for (uint32_t i = from; i < to; i++) {
+        struct removal *removal = plog_queue_removal(log, log->segments[i]->base_offset, REMOVAL_EXPIRED);
+        removal->bytes = log->segments[i]->size;
+        removal->permit = permit;
+        segment_destroy(log->segments[i]);
+    }
+}
+
 /* I-DUP. Once the segments are gone, only the snapshot at the new start knows their producers. So it is made durable first. If a full
  * disk had no room for it, it is written after them. */
-static void drop_front(struct plog *log, uint32_t count)
+static void drop_front(struct plog *log, uint32_t count, struct removal_cause cause)
 {
     int64_t first = log->segments[count]->base_offset;
     bool has_snapshot = plog_has_snapshot(log, first);
     bool is_durable = has_snapshot && count <= log->settled_count; /* it was flushed with the indexes of the segment before it */
     bool needs_snapshot = !is_durable && producer_state_count(&log->producers) > 0;
     if (needs_snapshot && has_snapshot) plog_queue_removal(log, first, REMOVAL_PRODUCERS);
-    for (uint32_t i = 0; i < count; i++) {
-        plog_queue_removal(log, log->segments[i]->base_offset, REMOVAL_EXPIRED)->bytes = log->segments[i]->size;
-        segment_destroy(log->segments[i]);
-    }
+    uint32_t below = 0;
+    while (below < count && log->segments[below]->next_offset <= log->start) below++;
+    expire_segments(log, 0, below, (struct removal_cause){.reason = REMOVE_LOG_START, .offset = log->start});
+    expire_segments(log, below, count, cause);
     if (needs_snapshot && !has_snapshot) plog_queue_removal(log, first, REMOVAL_PRODUCERS);
     log->segment_count -= count;
     memmove(log->segments, log->segments + count, log->segment_count * sizeof(struct segment *));
@@ -92,6 +103,13 @@ static bool is_active_dead(const struct plog *log)
 
 uint32_t plog_delete_old_segments(struct plog *log, int64_t retention_ms, int64_t retention_bytes, int64_t now_ms, int64_t high_watermark)
 {
+    struct removal_cause cause = {.reason = REMOVE_RETENTION, .offset = high_watermark};
+    return plog_delete_segments_for(log, cause, retention_ms, retention_bytes, now_ms, high_watermark);
+}
+
+uint32_t plog_delete_segments_for(struct plog *log, struct removal_cause cause, int64_t retention_ms, int64_t retention_bytes,
+                                  int64_t now_ms, int64_t high_watermark)
+{
     log->awaits_age = false;
     if (log->is_failed || log->is_deleted || plog_is_busy(log)) return 0;
     clock_trust_look(&log->shared->clock, now_ms, env_now_us(log->shared->env));
@@ -110,7 +128,7 @@ uint32_t plog_delete_old_segments(struct plog *log, int64_t retention_ms, int64_
     count += takes_all;
     if (count > 0 && create_active(log) != ERR_OK) count = 0;
     if (count > 0) plog_stop_cleaning_below(log, log->segments[count]->base_offset);
-    if (count > 0 && !log->is_failed) drop_front(log, count);
+    if (count > 0 && !log->is_failed) drop_front(log, count, cause);
     if (count == 0 && !log->is_failed) make_up_for_snapshot(log);
     plog_invariants(log);
     return count;
@@ -175,7 +193,7 @@ char *plog_unique_name(struct env *env, const char *name, const char *suffix)
 }
 
 struct listing {
-    struct env *env;
+    struct removal_permit permit;
     const char *directory;
     enum err err;
 };
@@ -185,22 +203,23 @@ static void unlink_listed(void *context, const char *name, bool is_directory)
     struct listing *listing = context;
     if (is_directory || listing->err) return;
     char *path = join_deleted(listing->directory, name);
-    listing->err = env_unlink(listing->env, path);
+    listing->err = removal_unlink(listing->permit, path);
     mem_free(path);
 }
 
-static enum err remove_tree(struct env *env, const char *directory)
+static enum err remove_tree(struct removal_permit permit, const char *directory)
 {
-    struct listing listing = {.env = env, .directory = directory};
+    struct env *env = permit.env;
+    struct listing listing = {.permit = permit, .directory = directory};
     enum err err = env_list(env, directory, unlink_listed, &listing);
     if (err) return err == ERR_NOT_FOUND ? ERR_OK : err;
     return listing.err ? listing.err : env_rmdir(env, directory);
 }
 
-enum err plog_remove_directory(struct env *env, const char *log_dir, const char *name)
+enum err plog_remove_directory(struct removal_permit permit, const char *log_dir, const char *name)
 {
     char *path = join_deleted(log_dir, name);
-    enum err err = remove_tree(env, path);
+    enum err err = remove_tree(permit, path);
     mem_free(path);
     return err;
 }
@@ -208,7 +227,7 @@ enum err plog_remove_directory(struct env *env, const char *log_dir, const char 
 enum err plog_set_aside(struct env *env, const char *log_dir, const char *name)
 {
     char *from = join_deleted(log_dir, name), *aside = plog_unique_name(env, name, "stray"), *to = join_deleted(log_dir, aside);
-    enum err err = env_rename(env, from, to);
+    enum err err = removal_rename_other(env, from, to);
     if (!err) err = env_commit_wait(env, NULL, 0, &log_dir, 1);
     mem_free(from);
     mem_free(aside);
@@ -244,12 +263,12 @@ static void on_deletion_step(struct env_op *op, enum err err, int64_t now_us)
     }
     if (log->segment_count > 0) {
         struct segment *segment = log->segments[--log->segment_count];
-        deletion->err = plog_unlink_segment(log, segment->base_offset);
+        deletion->err = plog_unlink_segment(log, deletion->done->permit, segment->base_offset);
         segment_destroy(segment);
         env_commit(log->shared->env, op, NULL, 0, NULL, 0);
         return;
     }
-    end_log_deletion(log, remove_tree(log->shared->env, log->directory), now_us);
+    end_log_deletion(log, remove_tree(deletion->done->permit, log->directory), now_us);
 }
 
 void plog_resume_deletion(struct plog *log)
@@ -260,7 +279,7 @@ void plog_resume_deletion(struct plog *log)
 static enum err rename_log_directory(struct plog *log, const char *name)
 {
     char *path = join_deleted(log->log_dir, name);
-    enum err err = log->has_directory || log->has_made_directory ? env_rename(log->shared->env, log->directory, path) : ERR_OK;
+    enum err err = log->has_directory || log->has_made_directory ? removal_rename_other(log->shared->env, log->directory, path) : ERR_OK;
     if (err) {
         mem_free(path);
         return err;
@@ -294,6 +313,7 @@ void plog_delete(struct plog *log, struct plog_op *op)
 {
     ASSERT(op->done != NULL && !log->is_deleted);
     const char *log_dir = log->log_dir;
+    op->permit = plog_permit(log, op->cause, (struct removal_range){log->start, plog_end(log), plog_size(log)});
     plog_stop_cleaning(log);
     log->is_deleted = true;
     log->has_directory |= log->has_made_directory;

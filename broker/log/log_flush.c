@@ -107,7 +107,7 @@ static void drop_limit(struct plog *log)
     size_t size = strlen(log->directory) + sizeof RECOVERY_LIMIT_FILE + 1;
     char *path = mem_alloc(size);
     (void)snprintf(path, size, "%s/%s", log->directory, RECOVERY_LIMIT_FILE);
-    enum err err = env_unlink(log->shared->env, path);
+    enum err err = removal_unlink_other(log->shared->env, path);
     mem_free(path);
     if (err && err != ERR_NOT_FOUND) plog_fail(log, err);
     log->has_limit = false;

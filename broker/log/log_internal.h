@@ -35,6 +35,7 @@ struct removal {
     struct list_node node;
     int64_t base_offset;
     int64_t bytes; /* of an expired segment */
+    struct removal_permit permit; /* for that segment */
     enum removal_kind kind;
 };
 
@@ -262,14 +263,22 @@ struct removal *plog_queue_removal(struct plog *log, int64_t base_offset, enum r
 void plog_run_removals(struct plog *log);
 /* To be called when a write of leader-epoch-checkpoint has ended: removals wait for it. */
 void plog_resume_removals(struct plog *log, int64_t now_us);
+/* removal_permit() for records of this log. */
+struct removal_permit plog_permit(struct plog *log, struct removal_cause cause, struct removal_range range);
+/* For recovery, which removes the segments that the last process has `done`: "deleted" or "compacted". */
+struct removal_permit plog_permit_resumed(struct plog *log, const char *done);
+/* The offsets and bytes of the segments from number `from` up to `to`. */
+struct removal_range plog_range_of(const struct plog *log, uint32_t from, uint32_t to);
 /* A missing file is no error. */
+NODISCARD enum err plog_unlink_records(struct plog *log, struct removal_permit permit, int64_t base_offset, const char *suffix);
+/* The same for a file without records. */
 NODISCARD enum err plog_unlink_file(struct plog *log, int64_t base_offset, const char *suffix);
 /* Deletes the files of a segment at once. The caller makes that durable. */
+NODISCARD enum err plog_unlink_segment(struct plog *log, struct removal_permit permit, int64_t base_offset);
 /* plog_unique_name() with these numbers in place of random ones. */
 char *plog_marked_name(const char *name, uint64_t high, uint64_t low, const char *suffix);
-NODISCARD enum err plog_unlink_segment(struct plog *log, int64_t base_offset);
 /* The same when they have been renamed to .deleted. */
-NODISCARD enum err plog_unlink_deleted(struct plog *log, int64_t base_offset);
+NODISCARD enum err plog_unlink_deleted(struct plog *log, struct removal_permit permit, int64_t base_offset);
 /* Finds the batch that contains `offset`. Everything from *position on is cut off. *end is the new log end. */
 NODISCARD enum err segment_find_cut_wait(struct segment *segment, int64_t offset, int64_t *position, int64_t *end);
 /* Makes the name TOPIC-PARTITION.UNIQUE-SUFFIX, which no partition can have. The caller frees it. */
@@ -292,7 +301,7 @@ void plog_resume_deletion(struct plog *log);
 /* ---- log_delayed.c ------------------------------------------------------------------------------------------------- */
 
 /* To be called when the files of a segment have been renamed to .deleted. False: the caller must remove them now. */
-NODISCARD bool plog_delay_removal(struct plog *log, int64_t base_offset, int64_t bytes);
+NODISCARD bool plog_delay_removal(struct plog *log, const struct removal *removal);
 /* To be called when the delay may have changed. */
 void plog_plan_delayed(struct plog *log);
 /* There must be a delayed segment. */

@@ -72,7 +72,7 @@ enum err plog_raise_generation(struct plog *log)
     int64_t generation = ++log->shared->last_generation;
     generation_path(log, log->journal_generation, from);
     generation_path(log, generation, to);
-    enum err err = env_rename(log->shared->env, from, to);
+    enum err err = removal_rename_other(log->shared->env, from, to);
     if (!err) log->journal_generation = generation;
     return err;
 }

@@ -98,7 +98,7 @@ enum err plog_set_marks(struct plog *log, struct compaction_marks marks)
     path_of_marks(log, plog_marks(log), from);
     path_of_marks(log, marks, to);
     if (strcmp(from, to) == 0) return ERR_OK;
-    enum err err = log->marks ? env_rename(env, from, to) : ERR_NOT_FOUND;
+    enum err err = log->marks ? removal_rename_other(env, from, to) : ERR_NOT_FOUND;
     if (err == ERR_NOT_FOUND) err = create_empty_file(env, to);
     if (!err) keep_marks(log, marks);
     return err;
@@ -116,7 +116,7 @@ enum err plog_mark_as_kafkas(struct env *env, const char *directory, int64_t end
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
     if (!old_marks) return create_empty_file(env, path);
     (void)snprintf(old, sizeof old, "%s/%s", directory, old_marks);
-    return env_rename(env, old, path);
+    return removal_rename_other(env, old, path);
 }
 
 /* Our own cleaning gives each segment that it passes its last offset back. */

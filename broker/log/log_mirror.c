@@ -118,7 +118,7 @@ static enum err begin_mirror_pass(struct plog_mirror *mirror)
 static enum err remove_mirror_file(struct plog_mirror *mirror, struct mirror_file *file)
 {
     char path[PATH_BYTES_MAX];
-    enum err err = env_unlink(mirror->piece.env, mirror_path(mirror->directory, file->name, path));
+    enum err err = removal_unlink(removal_without_loss(mirror->piece.env), mirror_path(mirror->directory, file->name, path));
     file_set_add_directory(&mirror->unsynced, mirror->directory);
     map_remove(&mirror->files, slice_str(file->name));
     mem_free(file);

@@ -39,7 +39,8 @@ static int64_t patch_growth(const struct patch *patch) { return (int64_t)patch->
 static void destroy_patch(struct care_job *job)
 {
     struct patch *patch = patch_of(job);
-    if (patch->copy_path && env_unlink(job->env, patch->copy_path)) env_mark(job->env, "log: a splice left its copy to the next start");
+    if (patch->copy_path && removal_unlink_other(job->env, patch->copy_path))
+        env_mark(job->env, "log: a splice left its copy to the next start");
     mem_free(patch->copy_path);
     env_file_unref(patch->copy);
     buf_unref(patch->batches);
@@ -100,7 +101,10 @@ static void take_spliced_copy(struct care_job *job)
     const char *directory = job->log->directory;
     segment_forget_index_files(segment);
     enum err err = plog_unlink_indexes(job->log, segment->base_offset);
-    if (!err) err = care_job_rename(job, SPLICE_SUFFIX, ".log");
+    char *path = segment_path(directory, segment->base_offset, ".log");
+    struct removal_cause cause = {.reason = REMOVE_REPAIRED, .has_own_line = true};
+    if (!err) err = removal_rename(removal_permit(job->env, &job->log->shared->removed, cause, path, NULL), patch->copy_path, path);
+    mem_free(path);
     if (err) {
         care_job_end(job, err);
         return;

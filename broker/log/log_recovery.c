@@ -214,39 +214,52 @@ static enum err judge_recovery(struct recovery *recovery, const struct damage *d
 
 /* ---- apply --------------------------------------------------------------------------------------------------------- */
 
-static enum err unlink_named(struct plog *log, const char *name)
+/* `permit` is for a record file only. */
+static enum err unlink_named(struct plog *log, const struct removal_permit *permit, const char *name)
 {
     size_t size = strlen(log->directory) + strlen(name) + 2;
     char *path = mem_alloc(size);
     (void)snprintf(path, size, "%s/%s", log->directory, name);
-    enum err err = env_unlink(log->shared->env, path);
+    enum err err = permit ? removal_unlink(*permit, path) : removal_unlink_other(log->shared->env, path);
     mem_free(path);
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
+static enum err unlink_junk(const struct recovery *recovery)
+{
+    struct removal_permit permit = {0};
+    enum err err = ERR_OK;
+    for (size_t i = 0; !err && i < recovery->junk_count; i++) {
+        bool has_records = removal_is_record_file(recovery->junk[i]);
+        if (has_records && !permit.env) permit = plog_permit_resumed(recovery->log, "deleted");
+        err = unlink_named(recovery->log, has_records ? &permit : NULL, recovery->junk[i]);
+    }
+    return err;
+}
+
 /* Removes segment number `at`: first its files, then from the log. */
-static enum err drop_segment(struct plog *log, uint32_t at)
+static enum err drop_segment(struct plog *log, struct removal_permit permit, uint32_t at)
 {
     struct segment *segment = log->segments[at];
-    enum err err = plog_unlink_segment(log, segment->base_offset);
+    enum err err = plog_unlink_segment(log, permit, segment->base_offset);
     segment_destroy(segment);
     log->segment_count--;
     memmove(log->segments + at, log->segments + at + 1, (log->segment_count - at) * sizeof(struct segment *));
     return err;
 }
 
-static enum err truncate_file(struct plog *log, struct segment *segment)
+static enum err truncate_file(struct removal_permit permit, struct segment *segment)
 {
     struct env_file *file = NULL;
     bool is_created = false;
     enum err err = segment_open(segment, false, &is_created, &file);
-    return err ? err : env_truncate(log->shared->env, file, segment->size);
+    return err ? err : removal_truncate(permit, file, segment->size);
 }
 
-static enum err cut_segment(struct plog *log, struct segment *segment)
+static enum err cut_segment(struct plog *log, struct removal_permit permit, struct segment *segment)
 {
     segment_forget_index_files(segment);
-    enum err err = truncate_file(log, segment);
+    enum err err = truncate_file(permit, segment);
     return err ? err : plog_unlink_indexes(log, segment->base_offset);
 }
 
@@ -266,6 +279,28 @@ static enum err save_what_is_cut(struct recovery *recovery, uint32_t kept, bool 
     return err == ERR_NO_SPACE && !is_damaged ? ERR_OK : err;
 }
 
+/* The caller of plog_open() logs the cut. */
+static struct removal_permit permit_recovery_cut(const struct recovery *recovery)
+{
+    const struct plog_recovery *report = recovery->report;
+    bool is_torn = report->found == PLOG_CUT;
+    struct removal_cause cause = {is_torn ? REMOVE_TORN : REMOVE_SET_ASIDE, is_torn ? recovery->durable_end : report->end,
+                                  .has_own_line = true};
+    return plog_permit(recovery->log, cause, (struct removal_range){.first = report->end, .bytes = report->cut_bytes});
+}
+
+static enum err drop_all_below_start(const struct recovery *recovery)
+{
+    struct plog *log = recovery->log;
+    struct removal_range range = plog_range_of(log, 0, log->segment_count);
+    range.end = recovery->report->end;
+    struct removal_cause cause = {.reason = REMOVE_LOG_START, .offset = recovery->claims->log_start};
+    struct removal_permit permit = plog_permit(log, cause, range);
+    enum err err = ERR_OK;
+    while (!err && log->segment_count > 0) err = drop_segment(log, permit, log->segment_count - 1);
+    return err;
+}
+
 /* Removes everything after the damage, the last segments first: a crash in between then leaves a shorter log without gaps. */
 static enum err apply_cut(struct recovery *recovery, const struct damage *damage)
 {
@@ -274,19 +309,18 @@ static enum err apply_cut(struct recovery *recovery, const struct damage *damage
     uint32_t kept = damage->is_found ? damage->segment + !damage->is_gap : log->segment_count;
     struct segment *cut = damage->is_found && !damage->is_gap ? log->segments[damage->segment] : NULL;
     if (recovery->claims->aside_seed && !MUTANT("damage_takes_later_segments")) err = save_what_is_cut(recovery, kept, cut != NULL);
-    while (!err && log->segment_count > kept) err = drop_segment(log, log->segment_count - 1);
+    struct removal_permit permit = permit_recovery_cut(recovery);
+    while (!err && log->segment_count > kept) err = drop_segment(log, permit, log->segment_count - 1);
     /* A save lies below the recovery point, and a torn tail above it. */
     bool keeps_save = cut && cut->saved_count > 0 && recovery->report->found == PLOG_CUT;
-    if (!err && cut) err = keeps_save ? truncate_file(log, cut) : cut_segment(log, cut);
+    if (!err && cut) err = keeps_save ? truncate_file(permit, cut) : cut_segment(log, permit, cut);
     for (uint32_t i = log->segment_count; !err && i > 0; i--)
-        if (log->segments[i - 1]->size == 0 && i != log->segment_count) err = drop_segment(log, i - 1);
+        if (log->segments[i - 1]->size == 0 && i != log->segment_count) err = drop_segment(log, removal_without_loss(permit.env), i - 1);
     /* The log ends below its start: its records should have been deleted before, or the cut was below the start. So nothing in it is
      * needed. */
-    bool is_above = recovery->claims->log_start > recovery->report->end;
-    while (!err && is_above && log->segment_count > 0) err = drop_segment(log, log->segment_count - 1);
+    if (!err && recovery->claims->log_start > recovery->report->end) err = drop_all_below_start(recovery);
     if (recovery->has_notes && recovery->report->found == PLOG_DAMAGED) add_junk(recovery, SAVED_INDEX_FILE);
-    for (size_t i = 0; !err && i < recovery->junk_count; i++) err = unlink_named(log, recovery->junk[i]);
-    return err;
+    return err ? err : unlink_junk(recovery);
 }
 
 /* Each file that recovery has written holds a descriptor until it is committed, and the first flush comes only when all logs are open. */
@@ -351,7 +385,7 @@ static enum err apply_derived(struct recovery *recovery)
     while (log->snapshot_count > 0 && log->snapshots[log->snapshot_count - 1] > end) {
         char name[64];
         (void)snprintf(name, sizeof name, "%020lld.snapshot", (long long)log->snapshots[--log->snapshot_count]);
-        enum err err = unlink_named(log, name);
+        enum err err = unlink_named(log, NULL, name);
         if (err) return err;
     }
     struct replayed_txns txns = {0};
@@ -457,7 +491,9 @@ enum err plog_open_apart(struct plog_shared *shared, const char *log_dir, const 
     struct plog_shared own = *shared;
     file_cache_init(&own.files, 2, shared->files.index_bytes_max);
     tail_cache_init(&own.tails, 0);
+    own.removed = (struct removal_counts){0};
     enum err err = plog_open(&own, log_dir, name, config, claims, log, report);
+    report->removed = own.removed;
     if (!err) {
         for (uint32_t i = 0; i < (*log)->segment_count; i++) segment_hand_over((*log)->segments[i], shared);
         (*log)->shared = shared;

@@ -30,10 +30,12 @@ static enum err open_swap_file(struct plog *log, int64_t base_offset, const char
     return err;
 }
 
-static enum err rename_swap_file(struct plog *log, int64_t base_offset, const char *from_suffix, const char *to_suffix)
+/* `permit` NULL: the file has no records. */
+static enum err rename_swap_file(struct plog *log, const struct removal_permit *permit, int64_t base_offset, const char *from_suffix,
+                                 const char *to_suffix)
 {
     char *from = segment_path(log->directory, base_offset, from_suffix), *to = segment_path(log->directory, base_offset, to_suffix);
-    enum err err = env_rename(log->shared->env, from, to);
+    enum err err = permit ? removal_rename(*permit, from, to) : removal_rename_other(log->shared->env, from, to);
     mem_free(from);
     mem_free(to);
     return err;
@@ -75,14 +77,15 @@ enum err plog_swap_prepare(struct plog *log, struct segment *target, struct file
 
 enum err plog_swap_decide(struct plog *log, const struct segment *target)
 {
-    return rename_swap_file(log, target->base_offset, CLEANED_LOG, SWAP_SUFFIX);
+    struct removal_permit permit = removal_without_loss(log->shared->env);
+    return rename_swap_file(log, &permit, target->base_offset, CLEANED_LOG, SWAP_SUFFIX);
 }
 
 void plog_swap_cancel(struct plog *log, int64_t base_offset)
 {
     /* A log may have failed while it removed the old segments. The next start then needs the new one. */
     if (log->is_failed) return;
-    enum err err = plog_unlink_file(log, base_offset, SWAP_SUFFIX);
+    enum err err = plog_unlink_records(log, removal_without_loss(log->shared->env), base_offset, SWAP_SUFFIX);
     if (!err) err = plog_unlink_file(log, base_offset, CLEANED_LOG);
     for (size_t i = 0; !err && i < SWAPPED_INDEXES; i++) err = plog_unlink_file(log, base_offset, swapped_indexes[i].cleaned);
     if (!err) err = plog_unlink_file(log, base_offset, CLEANED_ABORTS);
@@ -111,32 +114,33 @@ static enum err unlink_inner_snapshots(struct plog *log, int64_t from, int64_t t
 static enum err swap_aborts(struct plog *log, const struct segment *target)
 {
     int64_t base = target->base_offset;
-    enum err err = target->aborts ? rename_swap_file(log, base, CLEANED_ABORTS, ABORTS_SUFFIX) : plog_unlink_file(log, base, ABORTS_SUFFIX);
+    enum err err =
+        target->aborts ? rename_swap_file(log, NULL, base, CLEANED_ABORTS, ABORTS_SUFFIX) : plog_unlink_file(log, base, ABORTS_SUFFIX);
     if (err) return err;
-    return target->aborts ? rename_swap_file(log, base, CLEANED_SEAL, SEAL_SUFFIX) : plog_unlink_file(log, base, SEAL_SUFFIX);
+    return target->aborts ? rename_swap_file(log, NULL, base, CLEANED_SEAL, SEAL_SUFFIX) : plog_unlink_file(log, base, SEAL_SUFFIX);
 }
 
 /* After a crash the index under the final name may be the old or the new one. */
 static enum err doubt_swapped_aborts(struct plog *log, struct segment *target, const struct segment *old)
 {
-    enum err err = rename_swap_file(log, target->base_offset, CLEANED_ABORTS, ABORTS_SUFFIX);
+    enum err err = rename_swap_file(log, NULL, target->base_offset, CLEANED_ABORTS, ABORTS_SUFFIX);
     if (err && err != ERR_NOT_FOUND) return err;
     if (!err || old->aborts) plog_doubt_aborts(log, target);
     return plog_unlink_file(log, target->base_offset, SEAL_SUFFIX);
 }
 
 /* Replaces the files, and puts `target` in the place of the segments that it covers. */
-static enum err replace_segments(struct plog *log, struct segment *target, int64_t end, bool has_indexes)
+static enum err replace_segments(struct plog *log, struct removal_permit permit, struct segment *target, int64_t end, bool has_indexes)
 {
     int64_t base = target->base_offset;
     uint32_t first = plog_segment_at(log, base), last = plog_segment_at(log, end - 1);
     ASSERT(first <= last && log->segments[first]->base_offset == base);
     enum err err = unlink_inner_snapshots(log, base, end);
-    for (uint32_t i = last; !err && i > first; i--) err = plog_unlink_segment(log, log->segments[i]->base_offset);
+    for (uint32_t i = last; !err && i > first; i--) err = plog_unlink_segment(log, permit, log->segments[i]->base_offset);
     for (const struct swapped_index *kind = swapped_indexes; !err && kind < swapped_indexes + SWAPPED_INDEXES; kind++)
-        err = has_indexes ? rename_swap_file(log, base, kind->cleaned, kind->final) : plog_unlink_file(log, base, kind->final);
+        err = has_indexes ? rename_swap_file(log, NULL, base, kind->cleaned, kind->final) : plog_unlink_file(log, base, kind->final);
     if (!err) err = has_indexes ? swap_aborts(log, target) : doubt_swapped_aborts(log, target, log->segments[first]);
-    if (!err) err = rename_swap_file(log, base, SWAP_SUFFIX, ".log");
+    if (!err) err = rename_swap_file(log, &permit, base, SWAP_SUFFIX, ".log");
     if (err) return err;
     for (uint32_t i = first; i <= last; i++) segment_destroy(log->segments[i]);
     log->segments[first] = target;
@@ -158,7 +162,7 @@ static void inherit_ages(const struct plog *log, struct segment *target)
     }
 }
 
-enum err plog_swap_finish(struct plog *log, struct segment *target)
+enum err plog_swap_finish(struct plog *log, struct removal_permit permit, struct segment *target)
 {
     inherit_ages(log, target);
     segment_health_distrust(&target->health); /* a cleaning does not check leader epochs */
@@ -166,7 +170,7 @@ enum err plog_swap_finish(struct plog *log, struct segment *target)
     target->is_index_loaded = false;
     target->is_closed = true;
     segment_unload_aborts(target);
-    enum err err = replace_segments(log, target, target->next_offset, true);
+    enum err err = replace_segments(log, permit, target, target->next_offset, true);
     if (err) {
         plog_fail(log, err);
         return ERR_IO;
@@ -206,12 +210,12 @@ enum err plog_recover_swap(struct plog *log, int64_t base_offset)
     const char *directory = log->directory;
     int64_t end = 0;
     bool has_base = log->segment_count > 0 && log->segments[plog_segment_at(log, base_offset)]->base_offset == base_offset;
-    if (!has_base || MUTANT("recovery_drops_swap")) return plog_unlink_file(log, base_offset, SWAP_SUFFIX);
+    if (!has_base || MUTANT("recovery_drops_swap")) return plog_unlink_records(log, removal_without_loss(env), base_offset, SWAP_SUFFIX);
     env_mark(env, "log: a start finished the swap of a cleaned segment");
     struct segment *target = segment_create(log->shared, log->directory, base_offset);
     enum err err = find_swap_end(log, base_offset, &end);
     if (!err) err = env_commit_wait(env, NULL, 0, &directory, 1); /* a killed process may not have committed the name */
-    if (!err) err = replace_segments(log, target, end, false);
+    if (!err) err = replace_segments(log, plog_permit_resumed(log, "compacted"), target, end, false);
     if (err) segment_destroy(target);
     return err ? err : env_commit_wait(env, NULL, 0, &directory, 1);
 }

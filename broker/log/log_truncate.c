@@ -24,6 +24,7 @@
 
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/limits.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 
@@ -37,41 +38,77 @@ static const char *const segment_suffixes[] = {".log", ".index", ".timeindex", A
 
 /* ---- removal of segments ------------------------------------------------------------------------------------------- */
 
-enum err plog_unlink_file(struct plog *log, int64_t base_offset, const char *suffix)
+struct removal_permit plog_permit(struct plog *log, struct removal_cause cause, struct removal_range range)
+{
+    return removal_permit(log->shared->env, &log->shared->removed, cause, log->name, &range);
+}
+
+struct removal_permit plog_permit_resumed(struct plog *log, const char *done)
+{
+    char what[LOG_LINE_MAX];
+    (void)snprintf(what, sizeof what, "the %s segments of %s", done, log->name);
+    return removal_permit(log->shared->env, &log->shared->removed, (struct removal_cause){.reason = REMOVE_RESUMED}, what, NULL);
+}
+
+struct removal_range plog_range_of(const struct plog *log, uint32_t from, uint32_t to)
+{
+    if (from == to) return (struct removal_range){0};
+    struct removal_range range = {.first = log->segments[from]->base_offset, .end = log->segments[to - 1]->next_offset};
+    for (uint32_t i = from; i < to; i++) range.bytes += log->segments[i]->size;
+    return range;
+}
+
+enum err plog_unlink_records(struct plog *log, struct removal_permit permit, int64_t base_offset, const char *suffix)
 {
     char *path = segment_path(log->directory, base_offset, suffix);
-    enum err err = env_unlink(log->shared->env, path);
+    enum err err = removal_unlink(permit, path);
     mem_free(path);
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static enum err rename_deleted(struct plog *log, int64_t base_offset, const char *suffix)
+enum err plog_unlink_file(struct plog *log, int64_t base_offset, const char *suffix)
+{
+    char *path = segment_path(log->directory, base_offset, suffix);
+    enum err err = removal_unlink_other(log->shared->env, path);
+    mem_free(path);
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err rename_deleted(struct plog *log, struct removal_permit permit, int64_t base_offset, const char *suffix)
 {
     char to_suffix[32];
     (void)snprintf(to_suffix, sizeof to_suffix, "%s%s", suffix, DELETED_SUFFIX);
     char *from = segment_path(log->directory, base_offset, suffix), *to = segment_path(log->directory, base_offset, to_suffix);
-    enum err err = env_rename(log->shared->env, from, to);
+    enum err err = removal_rename(permit, from, to);
     mem_free(from);
     mem_free(to);
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static enum err unlink_deleted(struct plog *log, int64_t base_offset, const char *suffix)
+static enum err unlink_deleted(struct plog *log, struct removal_permit permit, int64_t base_offset, const char *suffix)
 {
     char whole_suffix[32];
     (void)snprintf(whole_suffix, sizeof whole_suffix, "%s%s", suffix, DELETED_SUFFIX);
-    return plog_unlink_file(log, base_offset, whole_suffix);
+    return plog_unlink_records(log, permit, base_offset, whole_suffix);
 }
 
-static enum err each_suffix(struct plog *log, int64_t base_offset, enum err (*action)(struct plog *, int64_t, const char *))
+static enum err each_suffix(struct plog *log, struct removal_permit permit, int64_t base_offset,
+                            enum err (*action)(struct plog *, struct removal_permit, int64_t, const char *))
 {
     enum err err = ERR_OK;
-    for (size_t i = 0; !err && i < SUFFIX_COUNT; i++) err = action(log, base_offset, segment_suffixes[i]);
+    for (size_t i = 0; !err && i < SUFFIX_COUNT; i++) err = action(log, permit, base_offset, segment_suffixes[i]);
     return err;
 }
 
-enum err plog_unlink_segment(struct plog *log, int64_t base_offset) { return each_suffix(log, base_offset, plog_unlink_file); }
-enum err plog_unlink_deleted(struct plog *log, int64_t base_offset) { return each_suffix(log, base_offset, unlink_deleted); }
+enum err plog_unlink_segment(struct plog *log, struct removal_permit permit, int64_t base_offset)
+{
+    return each_suffix(log, permit, base_offset, plog_unlink_records);
+}
+
+enum err plog_unlink_deleted(struct plog *log, struct removal_permit permit, int64_t base_offset)
+{
+    return each_suffix(log, permit, base_offset, unlink_deleted);
+}
 
 enum err plog_unlink_indexes(struct plog *log, int64_t base_offset)
 {
@@ -103,8 +140,8 @@ static enum err keep_producers(struct plog *log, const struct removal *removal, 
 static enum err begin_log_removal(struct plog *log, const struct removal *removal, struct file_set *set)
 {
     switch (removal->kind) {
-    case REMOVAL_CUT: return each_suffix(log, removal->base_offset, plog_unlink_file);
-    case REMOVAL_EXPIRED: return each_suffix(log, removal->base_offset, rename_deleted);
+    case REMOVAL_CUT: return plog_unlink_segment(log, log->truncation_done->permit, removal->base_offset);
+    case REMOVAL_EXPIRED: return each_suffix(log, removal->permit, removal->base_offset, rename_deleted);
     case REMOVAL_PRODUCERS: return keep_producers(log, removal, set);
     }
     UNREACHABLE();
@@ -113,7 +150,7 @@ static enum err begin_log_removal(struct plog *log, const struct removal *remova
 static enum err finish_log_removal(struct plog *log, const struct removal *removal)
 {
     if (removal->kind == REMOVAL_EXPIRED)
-        return plog_delay_removal(log, removal->base_offset, removal->bytes) ? ERR_OK : plog_unlink_deleted(log, removal->base_offset);
+        return plog_delay_removal(log, removal) ? ERR_OK : plog_unlink_deleted(log, removal->permit, removal->base_offset);
     /* A truncation may have moved the start down meanwhile. */
     int64_t first = min_i64(removal->base_offset, log->segments[0]->base_offset);
     return removal->kind == REMOVAL_PRODUCERS ? plog_remove_snapshots_below(log, first) : ERR_OK;
@@ -307,7 +344,8 @@ static void cut_file(struct plog *log, int64_t now_us)
     /* A missing file is created: if the log is empty, the file's name tells the next start at which offset the log goes on. */
     if (!err) err = plog_ensure_directory(log);
     if (!err) err = segment_open(segment, true, &is_created, &file);
-    if (!err) err = env_truncate(log->shared->env, file, segment->size);
+    struct removal_permit permit = log->must_replay ? log->truncation_done->permit : removal_without_loss(log->shared->env);
+    if (!err) err = removal_truncate(permit, file, segment->size);
     if (err)
         plog_continue_truncation(log, err, now_us);
     else
@@ -474,6 +512,9 @@ void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op)
         }
         if (!err) err = segment_load_aborts(log->segments[at], end, NULL);
         if (!err) {
+            struct removal_range range = plog_range_of(log, at, log->segment_count);
+            op->permit =
+                plog_permit(log, op->cause, (struct removal_range){max_i64(offset, log->start), range.end, range.bytes - position});
             drop_segments_above(log, at + 1);
             err = segment_cut_wait(log->segments[at], position, end);
             plog_count_segments(log);
@@ -491,7 +532,7 @@ static enum err unlink_epochs(struct plog *log)
     size_t size = strlen(log->directory) + sizeof LEADER_EPOCH_FILE + 1;
     char *path = mem_alloc(size);
     (void)snprintf(path, size, "%s/%s", log->directory, LEADER_EPOCH_FILE);
-    enum err err = env_unlink(log->shared->env, path);
+    enum err err = removal_unlink_other(log->shared->env, path);
     mem_free(path);
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -503,6 +544,10 @@ void plog_truncate_fully(struct plog *log, int64_t offset, struct plog_op *op)
     enum err err = log->is_failed ? ERR_IO : ERR_OK;
     /* An empty file that has the right name stays. Without it, a crash would leave nothing that says where the log ends. */
     bool keeps_file = log->segment_count == 1 && plog_active(log)->size == 0 && plog_active(log)->base_offset == offset;
+    /* If the cause is that of the log's last records, it need not cover those below the new log start. */
+    int64_t first = min_i64(offset, op->cause.offset);
+    if (first < log->start || first >= plog_end(log)) first = log->start;
+    op->permit = plog_permit(log, op->cause, (struct removal_range){first, plog_end(log), plog_size(log)});
     drop_segments_above(log, keeps_file ? 1 : 0);
     if (!keeps_file) (void)plog_push_segment(log, offset);
     plog_count_segments(log);

@@ -291,7 +291,7 @@ static enum err write_file(struct segment *segment, const char *suffix, struct s
     if (!err) file_set_add_file(unsynced, file);
     env_file_unref(file);
     if (err == ERR_NO_SPACE) {
-        err = env_unlink(env, path);
+        err = removal_unlink_other(env, path);
         if (err == ERR_NOT_FOUND) err = ERR_OK;
     }
     mem_free(path);

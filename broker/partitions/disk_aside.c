@@ -82,7 +82,8 @@ void disks_discard_refilled(struct disks *disks, bool (*is_refilled)(void *conte
         env_mark(disks->env, "what recovery had set aside was refilled");
         log_line(env_logger(disks->env), LOG_INFO, "log", "%s/%s is removed: the replica is in sync again, and has all that was committed",
                  note->dir->path, note->name);
-        log_dir_discard(note->dir, note->name);
+        struct removal_cause cause = {.reason = REMOVE_REFILLED, .has_own_line = true};
+        log_dir_discard(note->dir, note->name, disks_permit(disks, cause, note->name));
         list_remove(node);
         mem_free(note);
     }

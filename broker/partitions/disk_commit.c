@@ -111,19 +111,28 @@ static void on_log_truncated(struct plog_op *op, enum err err, int64_t now_us)
     disk_log_free_when_over(log);
 }
 
-static struct plog_op *begin_disk_truncation(struct disk_log *log)
+static struct plog_op *begin_disk_truncation(struct disk_log *log, struct removal_cause cause)
 {
     ASSERT(!log->is_truncating);
     log->is_truncating = true;
     log->truncations++;
     log->truncation.done = on_log_truncated;
+    log->truncation.cause = cause;
     log->dir->operations++;
     disk_log_hurry_write_back(log);
     return &log->truncation;
 }
 
-void disk_log_truncate(struct disk_log *log, int64_t offset) { plog_truncate_to(log->log, offset, begin_disk_truncation(log)); }
-void disk_log_restart(struct disk_log *log, int64_t offset) { plog_truncate_fully(log->log, offset, begin_disk_truncation(log)); }
+void disk_log_truncate(struct disk_log *log, int64_t offset, struct removal_cause cause)
+{
+    plog_truncate_to(log->log, offset, begin_disk_truncation(log, cause));
+}
+
+void disk_log_restart(struct disk_log *log, int64_t offset, struct removal_cause cause)
+{
+    plog_truncate_fully(log->log, offset, begin_disk_truncation(log, cause));
+}
+
 bool disk_log_is_truncating(const struct disk_log *log) { return log->is_truncating; }
 
 /* ---- deletion ---- */
@@ -140,7 +149,7 @@ static void on_log_deleted(struct plog_op *op, enum err err, int64_t now_us)
 }
 
 /* A truncation may still be under way; on_log_truncated() comes in any case. */
-void disk_log_delete(struct disk_log *log)
+void disk_log_delete(struct disk_log *log, struct removal_cause cause)
 {
     struct log_dir *dir = log->dir;
     ASSERT(!log->owner);
@@ -152,6 +161,7 @@ void disk_log_delete(struct disk_log *log)
     dir->operations++;
     log->is_deleting = true;
     log->deletion.done = on_log_deleted;
+    log->deletion.cause = cause;
     disk_log_hurry_write_back(log); /* its open file keeps space on the disk */
     log_dir_note_departure(dir, log);
     plog_delete(log->log, &log->deletion);

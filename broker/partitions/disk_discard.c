@@ -12,6 +12,7 @@ struct discarded {
     struct list_node node;
     struct log_dir *dir;
     uint64_t listing; /* it waits for checkpoints that cover this value of log_dir.dropped */
+    struct removal_permit permit;
     bool is_directory;
     char path[];
 };
@@ -32,7 +33,7 @@ const char *log_dir_unique_name(const struct log_dir *dir, const char *name, con
 enum err log_dir_rename(const struct log_dir *dir, const char *from, const char *to)
 {
     char from_path[PATH_BYTES_MAX], to_path[PATH_BYTES_MAX];
-    return env_rename(dir->env, log_dir_entry(dir, from, from_path), log_dir_entry(dir, to, to_path));
+    return removal_rename_other(dir->env, log_dir_entry(dir, from, from_path), log_dir_entry(dir, to, to_path));
 }
 
 static struct discarded *describe_discarded(struct log_dir *dir, const char *parent, const char *name, bool is_directory)
@@ -50,10 +51,11 @@ static void discard_listed(void *context, const char *name, bool is_directory)
     const struct discarded *parent = context;
     struct discarded *entry = describe_discarded(parent->dir, parent->path, name, is_directory);
     entry->listing = parent->listing;
+    entry->permit = parent->permit;
     list_push_back(&parent->dir->disks->discarded, &entry->node);
 }
 
-void log_dir_discard(struct log_dir *dir, const char *name)
+void log_dir_discard(struct log_dir *dir, const char *name, struct removal_permit permit)
 {
     char unique[ENTRY_NAME_SIZE];
     if (!dir->is_online) return;
@@ -70,6 +72,7 @@ void log_dir_discard(struct log_dir *dir, const char *name)
         return;
     }
     struct discarded *directory = describe_discarded(dir, dir->path, err == ERR_OK ? unique : name, true);
+    directory->permit = permit;
     /* The checkpoints commit the rename. Before that, a power cut could bring back the log's name with only some of the files. */
     if (has_log_name) directory->listing = ++dir->dropped;
     if (env_list(dir->env, directory->path, discard_listed, directory) == ERR_IO) log_dir_fail(dir, "listing the copy of a log", ERR_IO);
@@ -86,7 +89,7 @@ void disks_on_discard_timer(struct env_timer *timer, int64_t now_us)
     bool must_wait = dir->is_online && !log_dir_await_checkpoints(dir, entry->listing);
     env_timer_set(disks->env, timer, now_us + (must_wait ? DISCARD_WAIT_US : DISCARD_EVERY_US));
     if (must_wait) return;
-    if (dir->is_online && (entry->is_directory ? env_rmdir : env_unlink)(disks->env, entry->path) == ERR_IO)
+    if (dir->is_online && (entry->is_directory ? env_rmdir(disks->env, entry->path) : removal_unlink(entry->permit, entry->path)) == ERR_IO)
         log_dir_fail(dir, "removing the copy of a log", ERR_IO);
     list_remove(&entry->node);
     mem_free(entry);

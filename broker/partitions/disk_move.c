@@ -126,8 +126,10 @@ void disk_log_end_move(struct disk_log *log)
     struct disk_move *move = log->move;
     if (!move) return;
     struct log_dir *dir = dir_of_spare(move);
+    struct removal_cause moved = {.reason = REMOVE_MOVED, .has_own_line = true};
+    struct removal_permit permit = dir == move->source ? disks_permit(dir->disks, moved, move->spare) : removal_without_loss(dir->env);
     part_from_log(move);
-    log_dir_discard(dir, move->spare);
+    log_dir_discard(dir, move->spare, permit);
 }
 
 bool disk_log_cancel_move(struct disk_log *log)
@@ -325,7 +327,7 @@ static void complete_move(struct disk_move *move)
     env_mark(log->dir->env, "a log moved to another directory");
     disk_log_end_move(log);
     (void)snprintf(path, sizeof path, "%s/%s/" PLOG_MIRROR_MARK, log->dir->path, plog_name(log->log));
-    if (env_unlink(log->dir->env, path) == ERR_IO) log_dir_fail(log->dir, "ending a move", ERR_IO);
+    if (removal_unlink_other(log->dir->env, path) == ERR_IO) log_dir_fail(log->dir, "ending a move", ERR_IO);
     disk_log_follow_wish(log);
 }
 

@@ -145,7 +145,7 @@ static void set_original_aside(struct move_traces *traces, struct log_dir *targe
 static void restart_unfinished_move(struct log_dir *dir, const char *name, struct slice log_name)
 {
     log_dir_wish(dir, log_name);
-    enum err err = plog_remove_directory(dir->env, dir->path, name);
+    enum err err = plog_remove_directory(removal_without_loss(dir->env), dir->path, name);
     if (err != ERR_OK) log_line(env_logger(dir->env), LOG_WARN, "log", "%s/%s cannot be removed: %s", dir->path, name, err_text(err));
 }
 
@@ -209,7 +209,9 @@ enum err disks_recover_moves(struct disks *disks, char *reason, size_t reason_si
 static void settle_original(const struct placed_name *original, const struct log_dir *target, bool is_target_sound)
 {
     const struct log_dir *source = original->dir;
-    if (is_target_sound && source->is_online && plog_remove_directory(source->env, source->path, original->name) == ERR_OK)
+    struct removal_cause cause = {.reason = REMOVE_MOVED, .has_own_line = true};
+    if (is_target_sound && source->is_online &&
+        plog_remove_directory(disks_permit(source->disks, cause, original->name), source->path, original->name) == ERR_OK)
         log_line(env_logger(source->env), LOG_INFO, "log", "finished a move to %s, and removed its original %s/%s", target->path,
                  source->path, original->name);
     else

@@ -228,6 +228,7 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
     struct plog_recovery recovery = {0};
     struct plog *log = NULL;
     enum err err = take_opened_log(claims, name, &log, &recovery);
+    removal_add_counts(&disks->logs.removed, &recovery.removed);
     /* There may be more space and more descriptors now than the threads had. */
     if (err == ERR_AGAIN || err == ERR_NO_SPACE || err == ERR_LIMIT)
         err = plog_open(&disks->logs, dir->path, name, disks->options.log_defaults, &claim, &log, &recovery);
@@ -274,7 +275,9 @@ static enum err remove_deleted_entry(const struct log_dir *dir, const char *name
 {
     for (size_t i = 0; i < dir->disks->dir_count; i++)
         if (dir->disks->dirs[i]->is_unread) return ERR_OK;
-    return plog_remove_directory(dir->env, dir->path, name);
+    char path[PATH_BYTES_MAX];
+    struct removal_cause cause = {.reason = REMOVE_RESUMED};
+    return plog_remove_directory(disks_permit(dir->disks, cause, log_dir_entry(dir, name, path)), dir->path, name);
 }
 
 static enum err recover_entry(struct disks *disks, struct log_dir *dir, struct claims *claims, const char *name)

@@ -114,7 +114,7 @@ bool log_dir_free_kept_space(struct log_dir *dir)
     if (open_kept(dir, 0, path, &file) != ERR_OK) return false;
     enum err err = env_truncate(dir->env, file, 0); /* frees the space at once; unlink alone would free it later */
     env_file_unref(file);
-    return env_unlink(dir->env, path) == ERR_OK && err == ERR_OK;
+    return removal_unlink_other(dir->env, path) == ERR_OK && err == ERR_OK;
 }
 
 /* ---- looking ---- */

@@ -395,6 +395,11 @@ static void measure_journal(const struct log_dir *dir, struct metrics *metrics)
 
 const struct histogram *disks_flushes(const struct disks *disks) { return &disks->flushes; }
 
+struct removal_permit disks_permit(struct disks *disks, struct removal_cause cause, const char *what)
+{
+    return removal_permit(disks->env, &disks->logs.removed, cause, what, NULL);
+}
+
 void disks_measure(const struct disks *disks, struct metrics *metrics)
 {
     size_t offline = 0, full = 0;
@@ -411,6 +416,7 @@ void disks_measure(const struct disks *disks, struct metrics *metrics)
     metrics_put(metrics, METRIC_SET_ASIDE, disks_count_asides(disks));
     metrics_put(metrics, METRIC_FULL_DIRS, (double)full);
     disks_measure_moves(disks, metrics);
+    removal_measure(&disks->logs.removed, metrics);
     metrics_put(metrics, METRIC_OFFLINE_DIRS, (double)offline);
     metrics_put_histogram(metrics, METRIC_FLUSH_SECONDS, NULL, &disks->flushes);
 }

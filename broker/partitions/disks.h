@@ -128,6 +128,8 @@ bool disks_is_any_online(const struct disks *disks);
 const struct log_dir *disks_dir(const struct disks *disks, size_t i);
 void disks_measure(const struct disks *disks, struct metrics *metrics);
 const struct histogram *disks_flushes(const struct disks *disks);
+/* removal_permit() for a directory that is not open, or for objects in the store. */
+struct removal_permit disks_permit(struct disks *disks, struct removal_cause cause, const char *what);
 
 /* The folder of this shard, and the entry of log.dirs in which it lies. */
 const char *log_dir_path(const struct log_dir *dir);
@@ -181,9 +183,9 @@ int64_t disk_log_high_watermark(const struct disk_log *log);
 /* Flushes the log with the next frame or round. */
 void disk_log_flush(struct disk_log *log);
 /* Cuts the log at `offset`. on_durable() comes when the cut is durable. */
-void disk_log_truncate(struct disk_log *log, int64_t offset);
+void disk_log_truncate(struct disk_log *log, int64_t offset, struct removal_cause cause);
 /* Empties the log; it starts at `offset` from now on. on_durable() comes as above. */
-void disk_log_restart(struct disk_log *log, int64_t offset);
+void disk_log_restart(struct disk_log *log, int64_t offset, struct removal_cause cause);
 bool disk_log_is_truncating(const struct disk_log *log);
 /* Writes the log's start to the checkpoint as soon as possible; then on_start_durable() comes. */
 void disk_log_want_durable_start(struct disk_log *log);
@@ -194,7 +196,7 @@ void disk_log_on_error(struct disk_log *log, const char *what, enum err err);
 /* The owner gets no more events. The log stays in its directory. */
 void disk_log_release(struct disk_log *log);
 /* After disk_log_release(). The log's files are deleted in the background. */
-void disk_log_delete(struct disk_log *log);
+void disk_log_delete(struct disk_log *log, struct removal_cause cause);
 
 /* ---- logs of deleted topics ---------------------------------------------------------------------------------------- */
 

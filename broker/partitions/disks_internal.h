@@ -409,7 +409,7 @@ const char *log_dir_entry(const struct log_dir *dir, const char *name, char path
 const char *log_dir_unique_name(const struct log_dir *dir, const char *name, const char *ending, char unique[static ENTRY_NAME_SIZE]);
 NODISCARD enum err log_dir_rename(const struct log_dir *dir, const char *from, const char *to);
 /* Renames a directory that no log uses to -delete, and removes it in the background. */
-void log_dir_discard(struct log_dir *dir, const char *name);
+void log_dir_discard(struct log_dir *dir, const char *name, struct removal_permit permit);
 void disks_on_discard_timer(struct env_timer *timer, int64_t now_us);
 void disks_forget_discarded(struct disks *disks);
 

@@ -3,6 +3,7 @@
 #include "broker/log/log_aside.h"
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
+#include "broker/partitions/replica_tier.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -24,6 +25,7 @@ struct replica_aside {
 };
 struct aside_part {
     struct replica_aside *aside;
+    struct removal_cause cause; /* for replica_take_drop_cause() */
 };
 REPLICA_PART(aside);
 
@@ -120,6 +122,22 @@ static void begin_setting_aside(struct replica_aside *aside, int64_t from, int64
     tell_aside_failure(aside, text);
 }
 
+/* For a log that has nothing from `from` on. It begins again at the leader's log start, or behind what the object store has. */
+static struct removal_cause cause_below(const struct replica *replica, int64_t from)
+{
+    const struct image_tier *tier = replica_tier_state(replica);
+    bool is_stored = tier->is_on && from > max_i64(tier->start, replica->partition.log_start) && !replica->settings->log.is_compacted;
+    return (struct removal_cause){.reason = is_stored ? REMOVE_IN_STORE : REMOVE_LOG_START, .offset = from};
+}
+
+struct removal_cause replica_take_drop_cause(const struct replica *replica)
+{
+    const struct partition *p = &replica->partition;
+    struct removal_cause cause = aside_part(replica)->cause;
+    aside_part(replica)->cause = (struct removal_cause){0};
+    return p->log_start == p->log_end ? cause_below(replica, p->log_start) : cause;
+}
+
 bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end)
 {
     const struct partition *p = &replica->partition;
@@ -139,7 +157,11 @@ bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end)
 bool replica_may_drop(const struct replica *replica, int64_t from)
 {
     from = max_i64(from, replica->partition.log_start);
-    if (from < maybe_committed_end(replica)) return replica_set_aside(replica, from, replica->partition.log_end);
+    int64_t committed_end = maybe_committed_end(replica), end = replica->partition.log_end;
+    if (from < committed_end && !replica_set_aside(replica, from, end)) return false;
+    struct removal_cause tail = {.reason = from < committed_end ? REMOVE_SET_ASIDE : REMOVE_UNCOMMITTED,
+                                 .offset = min_i64(from, committed_end)};
+    aside_part(replica)->cause = from < end ? tail : cause_below(replica, from);
     replica_aside_forget(replica);
     return true;
 }

@@ -36,7 +36,7 @@ static void ask_to_drop(struct replica_manager *m, const struct image_deleted_to
 {
     for (int32_t i = 0; MUTANT("kept_log_dropped_unasked") && i < deleted->topic->partition_count; i++) {
         struct disk_log *log = disks_find_kept(m->disks, deleted->topic->id, i);
-        if (log) disk_log_delete(log);
+        if (log) disk_log_delete(log, (struct removal_cause){.reason = REMOVE_TOPIC_DELETED});
     }
     if (!MUTANT("kept_log_dropped_unasked")) controller_channel_report_deleted(m->channel, deleted->topic->id, true, 0);
 }
@@ -118,7 +118,7 @@ void deleted_logs_apply(struct replica_manager *m)
         if (is_dropped && told != deleted) tell_of_drop(m, deleted);
         if (is_dropped) told = deleted;
         if (is_dropped || !is_replica_here(m, topic, plog_partition(disk_log_view(log)))) {
-            disk_log_delete(log);
+            disk_log_delete(log, (struct removal_cause){.reason = topic && !deleted ? REMOVE_REASSIGNED : REMOVE_TOPIC_DELETED});
             continue;
         }
         disk_log_rename(log, topic->name);

@@ -73,7 +73,7 @@ void replica_truncate(const struct replica *replica, int64_t offset)
     env_mark(replica->manager->env, "a follower truncated");
     ASSERT(!partition_is_leader(&replica->partition));
     (void)replica_use_log(replica);
-    disk_log_truncate(replica->disk, offset);
+    disk_log_truncate(replica->disk, offset, replica_take_drop_cause(replica));
     replica_feed_log(replica, PARTITION_TRUNCATED, plog_end(replica->log));
 }
 
@@ -82,7 +82,7 @@ void replica_restart_log(const struct replica *replica, int64_t offset)
     env_mark(replica->manager->env, "a follower fell behind its leader's log start");
     ASSERT(!partition_is_leader(&replica->partition));
     (void)replica_use_log(replica);
-    disk_log_restart(replica->disk, offset);
+    disk_log_restart(replica->disk, offset, replica_take_drop_cause(replica));
     replica_feed_log(replica, PARTITION_RESET, offset);
 }
 

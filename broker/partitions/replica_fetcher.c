@@ -534,7 +534,8 @@ static bool has_unconfirmed_end(const struct replica *replica, int64_t leader_st
 static bool is_recreated_for_missing_segments(const struct replica *replica, const struct fetch_response_partitions *part)
 {
     enum start_answer answer = replica_on_leader_start(replica, part->skiff_missing_from, part->log_start_offset);
-    if (answer == START_OVER) replica_recreate(replica);
+    struct removal_cause cause = {.reason = REMOVE_AT_LEADER, .offset = part->log_start_offset, .has_own_line = true};
+    if (answer == START_OVER) replica_recreate(replica, cause);
     if (answer == START_ASK_AGAIN) replica_fetcher_remind(replica);
     return answer == START_OVER;
 }

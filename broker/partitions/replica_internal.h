@@ -59,7 +59,7 @@ struct replica {
      * here and not behind pointers, so that they cost neither allocations nor cache misses. */
     struct {
         uint64_t manager[3], produce[4], fetch[3], fetcher[12], admin[2], retention[2];
-        uint64_t cleaner[5], agreement[1], tier[1], aside[1], flush[1], report[1], missing[3];
+        uint64_t cleaner[5], agreement[1], tier[1], aside[4], flush[1], report[1], missing[3];
     } parts;
 };
 
@@ -138,7 +138,7 @@ void replica_on_moved(void *owner);
 /* Ends the role of the replica until its next assignment. */
 void replica_stand_by(const struct replica *replica);
 /* Deletes the replica and its log. */
-void replica_delete(const struct replica *replica);
+void replica_delete(const struct replica *replica, struct removal_cause cause);
 /* The same, but a log that is not blank is kept (disks.h). */
 void replica_delete_but_keep_log(const struct replica *replica);
 /* Asks for a call at the end of this loop turn. */
@@ -162,7 +162,7 @@ void replica_table_destroy(struct replica_table *table);
  * from its start, it would lack acknowledged records below. So this deletes the replica and its log, and creates an empty one. */
 void replica_begin_anew(const struct replica *replica);
 /* The same for another reason, which the caller logs. */
-void replica_recreate(const struct replica *replica);
+void replica_recreate(const struct replica *replica, struct removal_cause cause);
 /* Gives the replica the role that the image has for it. */
 void replica_apply_assignment(const struct replica *replica);
 
@@ -237,6 +237,8 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
 /* To be asked before the records from this offset on are cut off, or deleted with the log. False: some may have been acknowledged, and are
  * being set aside; ask again. */
 NODISCARD bool replica_may_drop(const struct replica *replica, int64_t from);
+/* Why the records may go for which replica_may_drop() has just returned true. */
+struct removal_cause replica_take_drop_cause(const struct replica *replica);
 /* The same for the records below `end`, whether they were committed or not. */
 NODISCARD bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end);
 void replica_aside_forget(const struct replica *replica);

@@ -343,20 +343,24 @@ static void free_replica(struct replica *replica)
     mem_free(replica);
 }
 
-static void end_replica(const struct replica *replica, void (*end_log)(struct disk_log *log))
+/* `cause` NULL: the log is kept. */
+static void end_replica(const struct replica *replica, const struct removal_cause *cause)
 {
     retire(replica);
     replica->manager->set->is_full_stale |= replica_lacks_space(replica);
     (void)replica_use_log(replica);
-    end_log(replica->disk);
+    if (cause)
+        disk_log_delete(replica->disk, *cause);
+    else
+        disk_log_keep(replica->disk);
     free_replica(writable(replica));
 }
 
-void replica_delete(const struct replica *replica) { end_replica(replica, disk_log_delete); }
+void replica_delete(const struct replica *replica, struct removal_cause cause) { end_replica(replica, &cause); }
 
 void replica_delete_but_keep_log(const struct replica *replica)
 {
-    end_replica(replica, plog_is_blank(replica->log) ? disk_log_delete : disk_log_keep);
+    end_replica(replica, plog_is_blank(replica->log) ? &(struct removal_cause){.reason = REMOVE_TOPIC_DELETED} : NULL);
 }
 
 /* ---- time ---- */

@@ -101,7 +101,7 @@ static void apply_metadata_partition(struct replica_manager *m, const struct ima
     const struct image_partition *now = &topic->partitions[partition];
     const struct replica *replica = replica_find(m, topic->id, partition);
     if (!is_ours(m, topic, partition)) {
-        if (replica) replica_delete(replica);
+        if (replica) replica_delete(replica, (struct removal_cause){.reason = REMOVE_REASSIGNED});
         return;
     }
     if (!replica && must_stay_away(m, topic, partition)) return;
@@ -113,12 +113,12 @@ static void apply_metadata_partition(struct replica_manager *m, const struct ima
         assign(replica, now);
 }
 
-void replica_recreate(const struct replica *replica)
+void replica_recreate(const struct replica *replica, struct removal_cause cause)
 {
     struct replica_manager *m = replica->manager;
     struct fetch_target target = replica->target;
     ASSERT(replica->partition.role == PARTITION_FOLLOWER);
-    replica_delete(replica);
+    replica_delete(replica, cause);
     const struct image_topic *topic = image_topic_by_id(m->image, target.topic_id);
     if (topic) apply_metadata_partition(m, topic, target.partition);
 }
@@ -129,7 +129,7 @@ void replica_begin_anew(const struct replica *replica)
     log_line(env_logger(m->env), LOG_WARN, "replica", "%s: our log starts at %lld, which is no part of leader %d's history: beginning anew",
              REPLICA_NAME(replica), (long long)replica->partition.log_start, replica->partition.leader_id);
     env_mark(m->env, "a follower began anew");
-    replica_recreate(replica);
+    replica_recreate(replica, replica_take_drop_cause(replica));
 }
 
 /* A topic may have been deleted and brought back since the last change that this node has applied. */
@@ -139,7 +139,7 @@ static void remove_if_unknown(const struct replica *replica)
     if (deleted_log_is_kept(replica->manager, target.topic_id, target.partition))
         replica_delete_but_keep_log(replica);
     else if (!image_partition_get(replica->manager->image, target.topic_id, target.partition))
-        replica_delete(replica);
+        replica_delete(replica, (struct removal_cause){.reason = REMOVE_TOPIC_DELETED});
 }
 
 static void apply_removed_topic(struct replica_manager *m, const struct image_topic *topic)

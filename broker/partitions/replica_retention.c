@@ -103,7 +103,9 @@ static void retain(const struct replica *replica)
     if (tier->is_on && plog_advance_start(log, min_i64(tier->start, replica_deletable_end(replica))))
         disk_log_want_durable_start(replica->disk);
     struct local_retention local = local_retention_of(replica->settings, tier);
-    (void)plog_delete_old_segments(log, local.ms, local.bytes, env_wall_ms(m->env), replica_retained_from(replica));
+    struct removal_cause cause = {.reason = REMOVE_RETENTION, .offset = replica->partition.high_watermark};
+    if (tier->is_on) cause = (struct removal_cause){.reason = REMOVE_IN_STORE, .offset = replica_tier_found_end(replica)};
+    (void)plog_delete_segments_for(log, cause, local.ms, local.bytes, env_wall_ms(m->env), replica_retained_from(replica));
     int64_t copied_end = limit_by_tier(log, tier, tier->end, replica_deletable_end(replica));
     if (tier->is_on) (void)replica_tier_look_for(replica, plog_expired_end(log, local.ms, local.bytes, copied_end));
     expire_uncopied(replica, log);
@@ -124,7 +126,9 @@ static void on_age_confirmed(struct plog_care *care, enum err err, int64_t now_u
 
 void replica_retain_bytes(const struct replica *replica, int64_t bytes)
 {
-    (void)plog_delete_old_segments(replica_use_log(replica), -1, bytes, env_wall_ms(replica->manager->env), replica_retained_from(replica));
+    struct removal_cause cause = {.reason = REMOVE_EXPENDABLE, .offset = replica->partition.high_watermark, .has_own_line = true};
+    (void)plog_delete_segments_for(replica_use_log(replica), cause, -1, bytes, env_wall_ms(replica->manager->env),
+                                   replica_retained_from(replica));
     tell_start(replica);
 }
 

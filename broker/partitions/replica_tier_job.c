@@ -391,6 +391,7 @@ static void delete_garbage(struct tier_job *job);
 
 static void on_garbage_deleted(struct tier_job *job)
 {
+    removal_count(job->permit);
     job->deleted_count++;
     delete_garbage(job);
 }
@@ -399,13 +400,25 @@ static void delete_garbage(struct tier_job *job)
 {
     struct tier_objects *garbage = &job->keeper->garbage;
     if (job->deleted_count < min_size(garbage->count, DELETIONS_AT_A_GO)) {
-        tier_job_call(job, (struct store_call){.verb = STORE_DELETE}, garbage->items[job->deleted_count], on_garbage_deleted);
+        struct store_call call = {0};
+        removal_prepare_delete(job->permit, &call);
+        tier_job_call(job, call, garbage->items[job->deleted_count], on_garbage_deleted);
         return;
     }
     garbage->count -= job->deleted_count;
     memmove(garbage->items, garbage->items + job->deleted_count, garbage->count * sizeof *garbage->items);
     if (garbage->count == 0) tier_objects_deinit(garbage);
     tier_job_end(job, false);
+}
+
+static void begin_deleting_garbage(struct tier_job *job)
+{
+    const struct replica *replica = tier_of_job(job)->replica;
+    char what[LOG_LINE_MAX];
+    (void)snprintf(what, sizeof what, "%zu objects of %s in the store", min_size(job->keeper->garbage.count, DELETIONS_AT_A_GO),
+                   REPLICA_NAME(replica));
+    job->permit = disks_permit(replica->manager->disks, (struct removal_cause){.reason = REMOVE_UNLISTED}, what);
+    delete_garbage(job);
 }
 
 /* A bucket may forbid lists or deletions for good. A later sweep finds the garbage again. */
@@ -426,7 +439,7 @@ void tier_job_begin(struct tier_keeper *keeper, enum tier_job_kind kind, int64_t
     case TIER_JOB_RESTATE: tier_job_store_manifest(job, 0, NULL); return;
     case TIER_JOB_COPY: begin_segment_copy(job, from); return;
     case TIER_JOB_SWEEP: tier_job_list(job, on_swept); return;
-    case TIER_JOB_DELETE: delete_garbage(job); return;
+    case TIER_JOB_DELETE: begin_deleting_garbage(job); return;
     case TIER_JOB_NONE: UNREACHABLE();
     }
 }

@@ -28,6 +28,7 @@ struct tier_reaper {
     struct store_call call;
     struct buf *page;  /* the keys of the last LIST */
     struct slice rest; /* those that are not deleted yet */
+    struct removal_permit permit; /* for them */
 };
 
 static void pause_reaper(struct tier_reaper *reaper, int64_t pause_us)
@@ -56,6 +57,13 @@ static void on_topic_found_empty(struct tier_reaper *reaper, int64_t now_us)
     topic->look_at_us = now_us + TIER_GRACE_INTERVALS * tier_interval_us(reaper->tiers);
 }
 
+static void permit_reaping(struct tier_reaper *reaper, const char *prefix)
+{
+    char what[STORE_KEY_MAX + 32];
+    (void)snprintf(what, sizeof what, "the objects below %s in the store", prefix);
+    reaper->permit = disks_permit(reaper->tiers->manager->disks, (struct removal_cause){.reason = REMOVE_TOPIC_DELETED}, what);
+}
+
 /* The description of the topic goes first. Otherwise a restore could find the topic, but not all of its objects. */
 static void on_reaper_call(struct store_call *call, enum err err, int64_t now_us)
 {
@@ -71,6 +79,9 @@ static void on_reaper_call(struct store_call *call, enum err err, int64_t now_us
         reaper->page = call->bytes;
         reaper->rest = buf_slice(call->bytes);
         if (reaper->rest.n == 0) on_topic_found_empty(reaper, now_us);
+        if (reaper->rest.n > 0) permit_reaping(reaper, call->key);
+    } else {
+        removal_count(reaper->permit);
     }
     if (reaper->rest.n == 0 || (!is_new_page && !str_split(&reaper->rest, '\n', &key))) {
         pause_reaper(reaper, 0);
@@ -78,7 +89,8 @@ static void on_reaper_call(struct store_call *call, enum err err, int64_t now_us
     }
     reaper->current->empty_looks = 0;
     reaper->current->was_final = false;
-    *call = (struct store_call){.verb = STORE_DELETE, .done = on_reaper_call};
+    *call = (struct store_call){.done = on_reaper_call};
+    removal_prepare_delete(reaper->permit, call);
     if (is_new_page)
         catalog_topic_key(reaper->tiers->manager->image->cluster_id, reaper->current->cleared.wanted.key.topic_id, call->key);
     else

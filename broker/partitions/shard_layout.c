@@ -78,7 +78,7 @@ static enum err walk_folder(struct env *env, const char *path, bool wants_direct
 NOT_INLINED static enum err move_folder_entry(struct env *env, const char *from, const char *to, const char *name)
 {
     char old[PATH_BYTES_MAX], new[PATH_BYTES_MAX];
-    return log_dir_join(from, name, old) && log_dir_join(to, name, new) ? env_rename(env, old, new) : ERR_LIMIT;
+    return log_dir_join(from, name, old) && log_dir_join(to, name, new) ? removal_rename_other(env, old, new) : ERR_LIMIT;
 }
 
 /* Also of the unfinished copy of a move, so that the move goes on in the right shard. */
@@ -229,7 +229,7 @@ static enum err fold_entry(void *context, const char *path, const char *name)
 static enum err remove_folder_file(void *context, const char *path, const char *name)
 {
     char file[PATH_BYTES_MAX];
-    return log_dir_join(path, name, file) ? env_unlink(((const struct layout_dir *)context)->env, file) : ERR_LIMIT;
+    return log_dir_join(path, name, file) ? removal_unlink_other(((const struct layout_dir *)context)->env, file) : ERR_LIMIT;
 }
 
 NOT_INLINED static enum err fold_shard(struct layout_dir *dir, uint32_t shard)

@@ -23,6 +23,7 @@ struct tier_job {
     tier_step_fn *when_listed;
     struct tier_name name; /* of the manifest that is read or written */
     size_t deleted_count;
+    struct removal_permit permit; /* for the garbage */
     struct plog_export *export;
     Skiff__TierSegment segment;
     bool is_store_ahead;     /* it has a newer manifest that is not from before `skiff recover` */

@@ -178,6 +178,7 @@ static void write_truncated(struct job *job)
     append_many(job, 300);
     commit(job);
     job->op.done = on_truncated;
+    job->op.cause.reason = REMOVE_UNCOMMITTED;
     plog_truncate_to(job->log, plog_end(job->log) / 2, &job->op);
     io_run(job->io);
     fail_if(job->err, "truncate");

@@ -4,6 +4,9 @@ docs: all ## make the tables in docs/ from the code again
 	tests/tidy/docs.sh $(B)/skiff --write
 .PHONY: docs
 
+# Records are removed in one place only.
+CHECK_RUN += tests/tidy/removal.sh
+
 # Linters for the files that af3dc46a did not have (docs/STYLE.md).
 CHECK_RUN += tests/tidy/new_files.py
 LINT_RUN += tests/tidy/test_new_files.py

@@ -286,7 +286,7 @@ static void on_lab_cut(struct plog_op *op, enum err err, int64_t now_us)
 
 static void check_cost_of_truncation(int64_t megabytes)
 {
-    struct plog_op op = {.done = on_lab_cut};
+    struct plog_op op = {.done = on_lab_cut, .cause.reason = REMOVE_UNCOMMITTED};
     (void)take_cost();
     plog_truncate_to(lab.log, plog_end(lab.log) - BATCHES(megabytes), &op);
     io_run(lab.io);
