@@ -223,9 +223,9 @@ void replica_flush_cancel(const struct replica *replica);
 void replica_fail(const struct replica *replica);
 /* Reports that a log could not be read. The replica may have been deleted meanwhile. */
 void replica_on_read_error(struct replica_manager *manager, struct fetch_target target, enum err err);
-/* Cuts the log at `offset`. The replica can fetch again when the cut is durable. */
+/* Cuts the log at `offset`, after replica_may_drop(). The replica can fetch again when the cut is durable. */
 void replica_truncate(const struct replica *replica, int64_t offset);
-/* Empties the log, which then starts at `offset`. */
+/* The same, but empties the log, which then starts at `offset`. */
 void replica_restart_log(const struct replica *replica, int64_t offset);
 /* Tells the controller which replicas have no space. */
 void replica_tell_full(struct replica_manager *manager);

@@ -314,6 +314,7 @@ START_TEST(a_follower_that_starts_over_reports_its_start_as_soon_as_the_disk_has
     struct replica *replica = (struct replica *)(uintptr_t)replica_find(w.manager, world_topic_id(&w, "t"), 0);
     sim_run_for(w.sim, _i * SIM_SECOND / 3);
 
+    ck_assert(replica_may_drop(replica, 100));
     replica_restart_log(replica, 100);
     disk_log_want_durable_start(replica->disk);
     ck_assert(sim_wait(w.sim, has_durable_start, replica, SIM_SECOND / 2));

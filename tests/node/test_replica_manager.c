@@ -811,6 +811,12 @@ START_TEST(a_broker_that_found_its_controllers_late_waits_for_its_old_registrati
 }
 END_TEST
 
+static bool may_cut_at_1(void *context)
+{
+    struct world *w = context;
+    return replica_may_drop(replica_find(w->manager, world_topic_id(w, "t"), 0), 1);
+}
+
 /* The replica is taken away in the middle of a truncation that takes longer than the next log of that name needs to begin. */
 START_TEST(d_resurrect_a_truncation_ends_before_the_next_log_of_that_name_begins)
 {
@@ -825,6 +831,7 @@ START_TEST(d_resurrect_a_truncation_ends_before_the_next_log_of_that_name_begins
     }
     meta_fence(&w.meta, NODE);
     replica_manager_apply(w.manager, &w.meta.delta);
+    ck_assert(sim_wait(w.sim, may_cut_at_1, &w, SIM_SECOND));
     replica_truncate(replica_find(w.manager, world_topic_id(&w, "t"), 0), 1);
     world_delete_topic(&w, "t");
     replica_manager_apply(w.manager, &w.meta.delta);
