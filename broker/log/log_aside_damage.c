@@ -52,6 +52,22 @@ static enum err copy_tail_wait(struct env *env, struct env_file *from, int64_t p
     return err;
 }
 
+static enum err write_entries_wait(struct env *env, const struct plog_damage_cut *cut, const char *directory, const char *ending)
+{
+    struct env_file *file = NULL;
+    int64_t position = 0;
+    char *path = segment_path(directory, cut->entries[0].segment_base, ending);
+    enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
+    for (size_t i = 0; !err && i < cut->entry_count; i++) {
+        err = env_pwritev(env, file, &cut->entries[i].batches, 1, position);
+        position += (int64_t)cut->entries[i].batches.n;
+    }
+    if (!err) err = env_commit_wait(env, &file, 1, NULL, 0);
+    env_file_unref(file);
+    mem_free(path);
+    return err;
+}
+
 /* Opens the file of the segment in which the damage lies, if it has bytes behind the good ones. */
 static enum err open_damaged_tail(struct plog *log, const struct segment *segment, struct env_file **file)
 {
@@ -91,7 +107,7 @@ static enum err set_cut_aside(struct plog *log, const struct plog_damage_cut *cu
     for (uint32_t i = cut->kept_count; i < log->segment_count; i++) has_later |= log->segments[i]->size > 0;
     const struct segment *damaged = cut->is_in_segment ? log->segments[cut->kept_count - 1] : NULL;
     enum err err = damaged ? open_damaged_tail(log, damaged, &tail) : ERR_OK;
-    if (err || (!tail && !has_later)) return err;
+    if (err || (!tail && !has_later && cut->entry_count == 0)) return err;
     err = write_damage_notes(log, cut, directory);
     if (!err && tail) {
         char *path = segment_path(directory, cut->end, PLOG_ASIDE_DAMAGED);
@@ -99,6 +115,7 @@ static enum err set_cut_aside(struct plog *log, const struct plog_damage_cut *cu
         mem_free(path);
     }
     env_file_unref(tail);
+    if (!err && cut->entry_count > 0) err = write_entries_wait(env, cut, directory, has_later ? PLOG_ASIDE_JOURNAL : ".log");
     const char *directories[] = {log->log_dir, directory, log->directory};
     if (!err) err = env_commit_wait(env, NULL, 0, directories, 2);
     /* Each start that lacks the space would leave another one. */

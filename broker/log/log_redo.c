@@ -7,7 +7,7 @@
  *   compaction has rewritten its records        Skipped: they were durable in their file before that.
  *
  *   its generation is higher, its segment is    The log is an older copy, because everything before an entry was durable when the entry was
- *   missing, or that file ends before it        written. The log counts as damaged.
+ *   missing, or that file ends before it        written. The log counts as damaged, and these entries are set aside.
  *
  *   otherwise                                   Its batches are written to their place.
  *
@@ -87,7 +87,11 @@ enum err recovery_redo(struct recovery *recovery)
         if (is_entry_outdated(log, entry)) continue;
         struct segment *segment = segment_of_entry(log, entry);
         recovery->is_older_than_journal = !segment;
-        if (!segment) break;
+        if (!segment) {
+            recovery->unwritten = entry;
+            recovery->unwritten_count = first + count - i;
+            break;
+        }
         if (segment != redo.segment) err = enter_redo_segment(&redo, segment, entry->at);
         if (!err) err = redo_entry(recovery, &redo, entry);
         recovery->durable_end = max_i64(recovery->durable_end, entry->next_offset);

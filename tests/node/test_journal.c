@@ -248,6 +248,34 @@ START_TEST(j_lost_an_older_log_that_the_journal_does_not_continue_is_damaged)
 }
 END_TEST
 
+static void find_set_aside(void *path, const char *name, bool is_directory)
+{
+    if (is_directory && strstr(name, "-stray")) (void)snprintf(path, PATH_BYTES_MAX, BENCH_DIR "/%s/00000000000000000000.log", name);
+}
+
+/* The large append is lost with the file. Only the journal has the two after it, and the start overwrites the journal. */
+START_TEST(j_lost_entries_that_do_not_continue_their_log_are_set_aside)
+{
+    char path[PATH_BYTES_MAX] = "";
+    start_and_fill();
+    struct buf *older = rig_read_file(rig, RIG_SEGMENT(0));
+    append_durably(0, RIG_APPEND_MAX);
+    struct buf *before = rig_read_file(rig, RIG_SEGMENT(0));
+    append_durably(0, 100);
+    append_durably(0, 200);
+    struct buf *whole = rig_read_file(rig, RIG_SEGMENT(0));
+    rig_cut_power(rig, SIM_DISK_KEEP_ALL);
+    put_back(RIG_SEGMENT(0), older);
+    CHECK(rig_start(rig) && env_list(rig->host.env, BENCH_DIR, find_set_aside, path) == ERR_OK && path[0] != '\0');
+    rig_cut_power(rig, SIM_DISK_DROP_ALL);
+    struct buf *aside = rig_read_file(rig, path);
+    CHECK(slice_equal(buf_slice(aside), slice_make(whole->data + before->size, whole->size - before->size)));
+    buf_unref(aside);
+    buf_unref(whole);
+    buf_unref(before);
+}
+END_TEST
+
 START_TEST(j_lost_damage_is_not_forgotten_by_a_start_that_never_registers)
 {
     start_and_fill();
@@ -441,6 +469,7 @@ int main(void)
         TEST(j_lost_a_rotten_frame_before_a_good_one_is_no_torn_end),
         TEST(j_lost_an_older_log_is_completed_if_the_journal_reaches_back),
         TEST_LOOP(j_lost_an_older_log_that_the_journal_does_not_continue_is_damaged, 0, 3),
+        TEST(j_lost_entries_that_do_not_continue_their_log_are_set_aside),
         TEST(j_lost_damage_is_not_forgotten_by_a_start_that_never_registers),
         TEST(j_lost_a_journal_that_was_cut_short_proves_nothing),
         TEST(j_back_a_released_node_finds_its_epoch_only_when_the_files_lack_nothing),
