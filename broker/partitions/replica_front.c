@@ -102,13 +102,13 @@ static void on_front_timer(struct env_timer *timer, int64_t now_us)
         end_front_turn(cuts);
 }
 
-void front_cuts_begin(struct front_cuts *cuts, const struct log_dir *dir)
+void front_cuts_begin(struct front_cuts *cuts)
 {
     struct replica_manager *m = cuts->manager;
     if (cuts->due_count > 0) return;
     cuts->due = mem_realloc(cuts->due, replica_manager_count(m) + 1, sizeof *cuts->due);
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
-        if (replica->dir == dir && may_cut_replica(replica)) cuts->due[cuts->due_count++] = replica->target;
+        if (may_cut_replica(replica) && log_dir_is_full(replica->dir)) cuts->due[cuts->due_count++] = replica->target;
     look_at_front_soon(cuts, 0);
 }
 

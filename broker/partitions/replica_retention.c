@@ -158,7 +158,7 @@ void replica_retain_dir(void *manager, struct log_dir *dir)
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
         if (replica->dir == dir) retain(replica);
     if (is_image_current(m)) log_dir_each_unclaimed(dir, retain_unclaimed, m);
-    front_cuts_begin(m->retention->cuts, dir);
+    front_cuts_begin(m->retention->cuts);
 }
 
 static void expire_producers(const struct replica *replica)

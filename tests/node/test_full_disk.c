@@ -199,9 +199,11 @@ static bool is_cut(void *context)
 }
 
 /* One node whose disk is full of one segment, and whose topic is to keep only a little of it. */
-static struct fixture *begin_with_one_segment(void)
+static struct fixture *begin_with_one_segment(const char *settings)
 {
-    struct fixture *f = fixture_create("");
+    struct fixture *f = fixture_create(settings);
+    fixture_create_topic_on(f, "idle", (int32_t[]){0}, 1);
+    fixture_fill(f, "idle", -1, 1, fixture_batch("value"));
     fixture_create_topic_on(f, "events", (int32_t[]){0}, 1);
     fixture_fill(f, "events", -1, 100, batch_make(&(struct batch_wish){.records = 4, .value_bytes = 4000, .timestamp_ms = 1000}));
     sim_disk_set_capacity(f->nodes[0].host.node, sim_disk_used(f->nodes[0].host.node) + 3 * KEPT_BYTES);
@@ -210,7 +212,7 @@ static struct fixture *begin_with_one_segment(void)
 
 START_TEST(retention_bytes_frees_a_full_disk_that_has_only_one_segment)
 {
-    struct fixture *f = begin_with_one_segment();
+    struct fixture *f = begin_with_one_segment("");
     struct sim_node *host = f->nodes[0].host.node;
     f->settings = "log.dir.reserved.bytes=500000";
     sim_node_crash(host, SIM_CRASH_PROCESS);
@@ -237,6 +239,21 @@ START_TEST(retention_bytes_frees_a_full_disk_that_has_only_one_segment)
 }
 END_TEST
 
+/* One directory has only the idle topic, and comes first in one of the two orders. */
+START_TEST(a_full_directory_with_nothing_to_free_holds_no_other_back)
+{
+    struct fixture *f = begin_with_one_segment("log.dirs=/data,/more");
+    f->settings = _i ? "log.dirs=/data,/more\nlog.dir.reserved.bytes=500000" : "log.dirs=/more,/data\nlog.dir.reserved.bytes=500000";
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_node_start(f->nodes[0].host.node);
+    ck_assert(sim_wait(f->sim, fixture_is_active, f, 20 * SIM_SECOND));
+    fixture_connect(f);
+    ck_assert_int_eq(fixture_alter_config(f, 1, 2, "events", "retention.bytes", 0, "100000"), 0);
+    ck_assert(sim_wait(f->sim, is_cut, f, 15 * SIM_SECOND) && sim_node_is_running(f->nodes[0].host.node));
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -245,6 +262,7 @@ int main(void)
         TEST(full_everywhere_means_refused_and_nothing_else),
         TEST(records_can_be_deleted_where_all_is_full),
         TEST_LOOP(retention_bytes_frees_a_full_disk_that_has_only_one_segment, 0, 16),
+        TEST_LOOP(a_full_directory_with_nothing_to_free_holds_no_other_back, 0, 2),
         TEST(a_replica_comes_back_though_its_leader_heard_things_in_the_wrong_order),
         TEST(a_leader_names_the_full_disks_of_others),
     };
