@@ -4,6 +4,7 @@
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/str.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/partition_edit.h"
 #include "proto/records/record_batch.h"
 
@@ -133,6 +134,9 @@ void recover_report_partitions(const struct image *image, const struct config *c
             if (!is_whole) put_damaged_partition(&table, config, arena_printf(&arena, "%s-%d", topic->name, i), image_replicas(p), lost);
         }
     }
+    MAP_FOR_EACH (&image->deleted, const struct image_deleted_topic, deleted)
+        (void)printf("%s is deleted, and is purged %" PRId64 " s after the start. If it was undeleted since, undelete it again.\n",
+                     deleted->name, deleted->delay_ms / 1000);
     (void)printf("Records: %" PRId64 " of %" PRId64 " partitions have a surviving replica that was in sync at that entry.\n", whole,
                  image->partition_count);
     if (too_few > 0)

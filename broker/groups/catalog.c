@@ -4,6 +4,7 @@
 #include "common/checked.h"
 #include "common/log_limit.h"
 #include "common/mem.h"
+#include "controller/metadata/image_deleted.h"
 
 #define CATALOG_CALLS_MAX 8
 /* The work of one turn, about a millisecond, counted in offsets. */
@@ -138,14 +139,15 @@ static size_t enter_catalog_phase(struct catalog *catalog, enum catalog_phase ph
     return 1;
 }
 
-/* The deletion of a topic's objects may have come before the last write of this shard, so this shard deletes what it wrote. */
+/* The deletion of a topic's objects may have come before the last write of this shard, so this shard deletes what it wrote. A topic
+ * that is kept for an undelete keeps its description: a restore fails on segments without one. */
 static size_t review_catalog_entry(struct catalog *catalog)
 {
     const struct image *image = catalog->sources.image;
     struct catalog_entry *entry = map_next(&catalog->entries, &catalog->position);
     if (!entry) return enter_catalog_phase(catalog, CATALOG_TOPICS);
     if (entry->call) return 1;
-    if (entry->is_of_topic && !catalog_has_topic(image, image_topic_by_id(image, entry->topic_id)))
+    if (entry->is_of_topic && !catalog_has_topic(image, image_topic_or_deleted(image, entry->topic_id)))
         begin_catalog_call(entry, NULL);
     else if (epoch_led_by_catalog(catalog, entry->topic_id, entry->partition) != entry->leader_epoch)
         forget_catalog_entry(entry);

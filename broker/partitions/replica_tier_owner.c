@@ -8,6 +8,7 @@
 #include "common/mem.h"
 #include "common/str.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/store_owner.h"
 
 #include <stdio.h>
@@ -237,7 +238,7 @@ static void note_stored_topic(struct tier_owner *owner, struct slice key, char a
     (void)snprintf(after, STORE_KEY_MAX, "%.*s", SLICE_ARG(key));
     if (owner->facts.topics == STORED_TOPICS_KNOWN || !str_split(&rest, '/', &folder) || !uuid_parse(folder, &id)) return;
     (void)snprintf(after, STORE_KEY_MAX, "%.*s0", (int)(depth + folder.n), (const char *)key.p); /* '0' follows '/' */
-    bool is_known = image_topic_by_id(image, id) || map_get(&image->leftovers, MAP_KEY(&id));
+    bool is_known = image_topic_or_deleted(image, id) || map_get(&image->leftovers, MAP_KEY(&id));
     owner->facts.topics = is_known ? STORED_TOPICS_KNOWN : STORED_TOPICS_FOREIGN;
 }
 

@@ -56,6 +56,8 @@ void image_salvage(struct image *image, int32_t generations, struct node_ids los
         for (int32_t i = 0; i < topic->partition_count; i++) salvage_partition(&topic->partitions[i], jump, lost);
         if (topic_allows_unclean(image, topic, file)) (void)image_configs_set(&topic->configs, "unclean.leader.election.enable", "false");
     }
+    /* The lost quorum may have undeleted a topic. The operator needs time to do that again. */
+    MAP_FOR_EACH (&image->deleted, struct image_deleted_topic, deleted) deleted->left_ms = deleted->delay_ms;
     MAP_FOR_EACH (&image->brokers, struct image_broker, broker) broker->fenced = true;
     image->last_broker_epoch += jump;
     image->next_producer_id += generations * PRODUCER_ID_JUMP;

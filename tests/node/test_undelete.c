@@ -3,6 +3,8 @@
 
 #include "broker/partitions/replica_internal.h"
 #include "broker/server/server_internal.h"
+#include "broker/tier/catalog_key.h"
+#include "broker/tier/tier_key.h"
 #include "controller/metadata/image_deleted.h"
 #include "proto/deleted_action.h"
 #include "tests/sim/sim_internal.h"
@@ -296,11 +298,21 @@ START_TEST(a_marker_for_a_deleted_topic_is_refused_by_a_newer_one)
 }
 END_TEST
 
+/* Of the topic, with those that a restore needs besides the records. */
 static size_t count_objects(void)
 {
+    char prefix[STORE_KEY_MAX];
     size_t count = 0;
-    (void)sim_store_list(f->sim, "", &count);
+    tier_topic_prefix(broker_node_image(f->nodes[0].broker)->cluster_id, topic_id, prefix);
+    (void)sim_store_list(f->sim, prefix, &count);
     return count;
+}
+
+static bool has_stored_description(void)
+{
+    char key[STORE_KEY_MAX];
+    catalog_topic_key(broker_node_image(f->nodes[0].broker)->cluster_id, topic_id, key);
+    return sim_store_find(f->sim, key) != NULL;
 }
 
 START_TEST(d_undelete_a_tiered_topic_keeps_its_objects_until_it_is_purged)
@@ -308,27 +320,41 @@ START_TEST(d_undelete_a_tiered_topic_keeps_its_objects_until_it_is_purged)
     begin(ONE_COPY "remote.log.storage.system.enable=true\nremote.log.storage.url=s3://simulated\n"
                    "remote.log.manager.task.interval.ms=100\nlog.retention.check.interval.ms=100",
           1, 0);
-    size_t without_topic = count_objects();
     set_on_topic("segment.ms", "100");
     set_on_topic("local.retention.bytes", "0");
     set_on_topic("remote.storage.enable", "true");
     produce(10);
-    EVENTUALLY(f, replica_at(f, 0, TOPIC).local_start == 10);
+    EVENTUALLY(f, replica_at(f, 0, TOPIC).local_start == 10 && has_stored_description());
     delete_events();
     sim_run_for(f->sim, 5L * SIM_SECOND);
+    CHECK(has_stored_description());
     cut_power_and_start(0);
     undelete();
     check_records(0, 10);
-    size_t with_topic = count_objects();
+    CHECK(count_objects() > 0);
     delete_events();
     CHECK_EQ(act(DELETED_PURGE, topic_id)->skiff_error_code, KAFKA_NONE);
-    EVENTUALLY(f, count_objects() <= without_topic + 1 && count_logs(0) == 0);
-    CHECK(with_topic > without_topic + 1);
+    EVENTUALLY(f, count_objects() == 0 && count_logs(0) == 0);
     fixture_end(f);
 }
 END_TEST
 
 /* ---- for how long ---- */
+
+START_TEST(d_undelete_the_delay_begins_anew_after_recover)
+{
+    begin(ONE_COPY, 1, 3);
+    set_on_topic(DELAY, "90000");
+    delete_events();
+    sim_run_for(f->sim, 70L * SIM_SECOND);
+    f->nodes[0].before_start = fixture_recover_node;
+    cut_power_and_start(0);
+    sim_run_for(f->sim, 40L * SIM_SECOND);
+    undelete();
+    check_records(0, 3);
+    fixture_end(f);
+}
+END_TEST
 
 START_TEST(d_undelete_the_delay_passes_by_no_wall_clock_and_outlasts_a_restart)
 {
@@ -537,6 +563,7 @@ int main(void)
         TEST_LOOP(d_undelete_a_transaction_that_ended_meanwhile_keeps_its_outcome, 0, 2),
         TEST(a_marker_for_a_deleted_topic_is_refused_by_a_newer_one),
         TEST(d_undelete_a_tiered_topic_keeps_its_objects_until_it_is_purged),
+        TEST(d_undelete_the_delay_begins_anew_after_recover),
         TEST(d_undelete_the_delay_passes_by_no_wall_clock_and_outlasts_a_restart),
         TEST_LOOP(a_delay_of_0_deletes_at_once, 0, 3),
         TEST(an_upgraded_cluster_keeps_topics_only_if_a_delay_is_set),
