@@ -96,6 +96,16 @@ static void read_next_index(struct tier_job *job)
     store_rebuilt_manifest(job);
 }
 
+static void begin_manifest_rebuild(struct tier_job *job)
+{
+    if (job->is_list_denied && !MUTANT("tier_rebuilds_without_list")) {
+        tier_job_fail(job, "the object store has lost its manifest, which is made again only when the store allows lists");
+        return;
+    }
+    tier_objects_sort(&job->listed);
+    read_next_index(job);
+}
+
 /* ---- nothing to adopt ---- */
 
 static void go_on_from_metadata(struct tier_job *job)
@@ -111,8 +121,7 @@ static void go_on_from_metadata(struct tier_job *job)
     } else if (tier_current_manifest(tier)) {
         tier_job_store_manifest(job, local_start, NULL);
     } else if (tier->lost_token == tier->state.manifest_token && !MUTANT("tier_rebuilds_nothing")) {
-        tier_objects_sort(&job->listed);
-        read_next_index(job);
+        begin_manifest_rebuild(job);
     } else {
         tier_job_end(job, true); /* the manifest is being loaded */
     }
@@ -181,11 +190,17 @@ static void try_newest_manifest(struct tier_job *job)
     go_on_from_metadata(job);
 }
 
+static void go_on_without_list(struct tier_job *job)
+{
+    job->is_list_denied = true;
+    try_newest_manifest(job);
+}
+
 void tier_job_resume(struct tier_job *job)
 {
     const struct replica_tier *tier = tier_of_job(job);
-    /* A store that forbids lists is never swept either. Without a list, only a gap below the local log cannot be judged. */
+    /* A store that forbids lists is never swept either. Without a list, a gap below the local log cannot be judged. */
     bool has_gap = tier->state.is_on && tier->replica->partition.log_start > tier->state.end;
-    if (!has_gap && !job->keeper->is_behind) job->when_denied = try_newest_manifest;
+    if (!has_gap && !job->keeper->is_behind) job->when_denied = go_on_without_list;
     tier_job_list(job, try_newest_manifest);
 }

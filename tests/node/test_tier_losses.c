@@ -102,6 +102,25 @@ START_TEST(o_whole_a_lost_manifest_is_made_again_from_the_segments)
 }
 END_TEST
 
+/* The leader has all records, but other replicas may count on the segments that it cannot see. */
+START_TEST(o_whole_a_forbidden_list_is_not_taken_for_an_empty_store)
+{
+    begin_tiered(1, (int32_t[]){0}, 1);
+    produce_and_copy(3);
+    sim_store_faults(f->sim)->refused = SIM_STORE_EVERYBODY;
+    restart_asked_node();
+    int64_t sequence = tier_state().sequence;
+    lose_objects(".manifest");
+    sim_store_faults(f->sim)->forbidden = 1U << STORE_LIST;
+    sim_store_faults(f->sim)->refused = 0;
+    sim_run_for(f->sim, 30L * SIM_SECOND);
+    ck_assert_int_eq(tier_state().sequence, sequence);
+    sim_store_faults(f->sim)->forbidden = 0;
+    AWAIT(tier_state().sequence > sequence && has_only_needed_objects());
+    fixture_end(f);
+}
+END_TEST
+
 /* Its log must begin where the store ends, which takes the manifest. */
 START_TEST(o_whole_the_winner_of_an_unclean_election_makes_the_lost_manifest_before_it_leads)
 {
@@ -293,6 +312,7 @@ int main(void)
         TEST_LOOP(o_seen_segments_that_the_store_has_damaged_are_copied_again_before_they_go, 0, 2),
         TEST(o_seen_a_follower_that_does_not_see_the_store_keeps_its_records_and_joins),
         TEST_LOOP(o_whole_a_lost_manifest_is_made_again_from_the_segments, 0, 2),
+        TEST(o_whole_a_forbidden_list_is_not_taken_for_an_empty_store),
         TEST(o_whole_the_winner_of_an_unclean_election_makes_the_lost_manifest_before_it_leads),
         TEST(o_whole_a_winner_without_the_records_of_a_lost_segment_waits_until_that_is_put_back),
         TEST(o_whole_a_lost_store_is_given_up_only_by_switching_tiering_off_and_on),
