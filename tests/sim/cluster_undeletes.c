@@ -29,6 +29,13 @@ static bool takes_any_for_deleted(const struct cluster_node *node)
     return false;
 }
 
+static bool is_fully_replicated(const struct image_topic *topic)
+{
+    for (int32_t i = 0; topic && i < topic->partition_count; i++)
+        if (topic->partitions[i].isr_count < topic->partitions[i].replica_count) return false;
+    return topic != NULL;
+}
+
 void undeletes_look(struct cluster *cluster, const struct image *newest)
 {
     struct undeletes *undeletes = &cluster->undeletes;
@@ -42,7 +49,8 @@ void undeletes_look(struct cluster *cluster, const struct image *newest)
         undeletes->counts.deletions += deleted && !undeletes->is_away[t];
         undeletes->counts.undeletes += !deleted && undeletes->is_away[t];
         undeletes->is_away[t] = deleted != NULL;
-        if (deleted) undeletes->has_drop[t] = deleted->dropped_count > 0;
+        if (deleted && deleted->dropped_count > 0) undeletes->has_drop[t] = true;
+        if (is_fully_replicated(image_topic_by_id(newest, cluster->workload.topics[t].id))) undeletes->has_drop[t] = false;
     }
 }
 

@@ -25,7 +25,7 @@ struct undeletes {
     /* What the cluster shows. */
     int64_t index;                      /* of the newest metadata that was seen */
     bool is_away[WORKLOAD_TOPICS_MAX];  /* deleted there */
-    bool has_drop[WORKLOAD_TOPICS_MAX]; /* and some broker has dropped its logs */
+    bool has_drop[WORKLOAD_TOPICS_MAX]; /* a broker has dropped its logs, and not all replicas were in sync since */
     int64_t hidden_us;                  /* the last time at which some broker took a topic for deleted */
     /* The admin. */
     struct client_call call;
