@@ -551,6 +551,14 @@ START_TEST(d_undelete_says_so_when_no_complete_replica_is_left)
     check_refused(KAFKA_POLICY_VIOLATION, "No complete replica");
     CHECK_EQ(act(DELETED_UNDELETE_UNCLEAN, topic_id)->skiff_error_code, KAFKA_NONE);
     check_records(0, 5);
+    /* Q-REFUSE. A follower that returns later must still learn of the unclean election. */
+    int32_t unclean_epoch = fixture_topic(f, 2, TOPIC)->partitions->unclean_epoch;
+    give_room(0);
+    give_room(1);
+    delete_events();
+    undelete();
+    check_records(0, 5);
+    CHECK(unclean_epoch > 0 && fixture_topic(f, 2, TOPIC)->partitions->unclean_epoch == unclean_epoch);
     fixture_end(f);
 }
 END_TEST
