@@ -121,8 +121,9 @@ struct claim_step claim_decide(const struct claim_facts *facts)
     if (store_has_next(facts)) return confirm_next(step);
     if (is_takeover(facts, access)) return raise_generation(facts, step, TAKEOVER_JUMP);
     if (is_raise_due(facts, access)) return raise_generation(facts, step, 1);
-    /* The cluster that `skiff recover` took for lost is alive. It keeps its store, also when it stops later. */
-    if (access == STORE_ACCESS_BEHIND && facts->own.is_recovered && facts->seen_before.generation > 0) {
+    /* The cluster that `skiff recover` took for lost is alive. It keeps its store, also when it stops later. A single change may be
+     * a write that it had begun before its end. */
+    if (access == STORE_ACCESS_BEHIND && facts->own.is_recovered && facts->seen_changes > 1) {
         step.action = CLAIM_PROPOSE;
         step.proposal.is_recovered = false;
     }

@@ -270,6 +270,7 @@ static enum owner_read take_owner_object(struct tier_owner *owner, struct slice 
     arena_deinit(&arena);
     if (seen.owner_id == 0 || seen.generation <= 0 || seen.generation > STORE_GENERATION_MAX / 2) return OWNER_DAMAGED;
     if (owner_object_equal(seen, owner->facts.seen)) return OWNER_PRESENT;
+    owner->facts.seen_changes += owner->facts.seen.generation > 0;
     owner->facts.seen_before = owner->facts.seen;
     owner->facts.seen = seen;
     owner->seen_since_us = now_us;

@@ -47,6 +47,7 @@ struct claim_facts {
     enum owner_read read;
     struct owner_object seen, seen_before; /* the last two different ones that were whole; zeros: none */
     int64_t seen_age_us;                   /* since `seen` was first read */
+    uint64_t seen_changes;                 /* how often another one has followed */
     enum stored_topics topics;
     /* This shard. */
     int64_t period_us;

@@ -121,6 +121,28 @@ START_TEST(o_owner_an_older_owner_object_needs_no_command)
 }
 END_TEST
 
+/* The owner object changes once after the recovery, as by a write that the lost cluster had begun. With `_i` it changes twice. */
+START_TEST(o_owner_after_recover_one_late_write_is_no_sign_of_life)
+{
+    begin_tiered(1, (int32_t[]){0}, 1);
+    produce_and_offload(10);
+    uint64_t owner_id = asked_image()->store_owner.owner_id;
+    int64_t later = generation() + 5;
+    f->nodes[0].before_start = fixture_recover_node;
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_POWER);
+    forge_owner(owner_id, later);
+    sim_node_start(f->nodes[0].host.node);
+    AWAIT(fixture_is_active(f));
+    for (int changes = 0; changes <= _i; changes++) {
+        sim_run_for(f->sim, 700L * SIM_MS);
+        forge_owner(owner_id, ++later);
+    }
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    ck_assert_int_eq(store_access_on(&f->nodes[0]), _i ? STORE_ACCESS_BEHIND : STORE_ACCESS_OWNER);
+    fixture_end(f);
+}
+END_TEST
+
 /* The copy is of this very moment, so its metadata matches the store. It has a segment to copy at once. */
 START_TEST(o_owner_a_clone_does_not_get_ahead_of_its_living_original)
 {
@@ -154,6 +176,7 @@ int main(void)
         TEST_LOOP(o_owner_a_cluster_that_keeps_out_does_not_delete_the_objects_of_a_deleted_topic, 0, OWNER_TROUBLES),
         TEST(o_owner_an_order_to_take_over_counts_once),
         TEST_LOOP(o_owner_an_older_owner_object_needs_no_command, 0, 2),
+        TEST_LOOP(o_owner_after_recover_one_late_write_is_no_sign_of_life, 0, 2),
         TEST(o_owner_a_clone_does_not_get_ahead_of_its_living_original),
     };
     return check_main("tier_owner", tests, COUNT_OF(tests), NULL, NULL);
