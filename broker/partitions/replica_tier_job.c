@@ -81,6 +81,8 @@ static void on_tier_call_done(struct store_call *call, enum err err, int64_t now
     if (call->verb == STORE_PUT) expect_orphans(job);
     if (err == ERR_DENIED && job->when_denied)
         job->when_denied(job);
+    else if ((err == ERR_NOT_FOUND || err == ERR_CORRUPT) && job->when_unreadable)
+        job->when_unreadable(job);
     else if (!tier_job_call_again(job))
         tier_job_end(job, true);
 }

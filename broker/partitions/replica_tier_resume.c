@@ -63,6 +63,66 @@ static void store_rebuilt_manifest(struct tier_job *job)
     tier_job_put_manifest(job, bytes);
 }
 
+/* A segment may have been copied again because its first copy was damaged. The sweep deletes whichever copy the manifest leaves out, so
+ * copies of the same offsets are read before one is chosen. */
+static void check_next_doubled(struct tier_job *job);
+static void read_doubled_chunk(struct tier_job *job);
+
+static void on_doubled_damaged(struct tier_job *job)
+{
+    if (read_damaged_again(job)) return;
+    tier_found_remove(&job->found, job->doubled.at);
+    check_next_doubled(job);
+}
+
+static void on_doubled_chunk(struct tier_job *job)
+{
+    if (job->call.crc != job->chunk_crc) {
+        on_doubled_damaged(job);
+        return;
+    }
+    job->chunk++;
+    read_doubled_chunk(job);
+}
+
+static void read_doubled_chunk(struct tier_job *job)
+{
+    struct arena arena;
+    const Skiff__TierSegment *segment = &job->found.segments[job->doubled.at];
+    const Skiff__TierIndex *index = tier_decode_index(buf_slice(job->body), segment->bytes, &arena);
+    if (!index) {
+        on_doubled_damaged(job);
+    } else if (job->chunk < index->n_chunks) {
+        const Skiff__TierChunk *chunk = index->chunks[job->chunk];
+        job->chunk_crc = chunk->crc;
+        tier_job_call(job, (struct store_call){.verb = STORE_GET, .position = chunk->position, .size = chunk->bytes},
+                      tier_object_of(segment, TIER_LOG), on_doubled_chunk);
+    } else {
+        tier_found_pass(&job->found, tier_of_job(job)->state.end, &job->doubled);
+        check_next_doubled(job);
+    }
+    arena_deinit(&arena);
+}
+
+static void on_doubled_index(struct tier_job *job)
+{
+    buf_unref(job->body);
+    job->body = buf_ref(job->call.bytes);
+    job->chunk = 0;
+    read_doubled_chunk(job);
+}
+
+static void check_next_doubled(struct tier_job *job)
+{
+    bool has_more =
+        tier_found_next_doubled(&job->found, tier_of_job(job)->state.end, &job->doubled) && !MUTANT("tier_rebuilds_from_any_copy");
+    job->when_unreadable = has_more ? on_doubled_damaged : NULL;
+    if (has_more)
+        tier_job_call(job, get_whole_object(), tier_object_of(&job->found.segments[job->doubled.at], TIER_INDEX), on_doubled_index);
+    else
+        store_rebuilt_manifest(job);
+}
+
 static void read_next_index(struct tier_job *job);
 
 static void on_found_snapshot(struct tier_job *job)
@@ -93,7 +153,9 @@ static void read_next_index(struct tier_job *job)
         tier_job_call(job, get_whole_object(), object, on_found_index);
         return;
     }
-    store_rebuilt_manifest(job);
+    tier_found_sort(&job->found);
+    job->doubled = (struct tier_found_walk){.start = tier_of_job(job)->state.start};
+    check_next_doubled(job);
 }
 
 static void begin_manifest_rebuild(struct tier_job *job)

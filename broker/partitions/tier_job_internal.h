@@ -16,6 +16,7 @@ struct tier_job {
     struct store_call call;
     tier_step_fn *then;        /* follows when the call has succeeded */
     tier_step_fn *when_denied; /* optional: follows at once when the store forbids the call */
+    tier_step_fn *when_unreadable; /* optional: the same when the object is missing or too short */
     uint32_t attempts;
     struct env_timer again;
     struct buf *body;
@@ -30,6 +31,9 @@ struct tier_job {
     bool is_store_ahead;     /* it has a newer manifest that is not from before `skiff recover` */
     struct tier_found found; /* for a new manifest, from the objects before listed_at */
     size_t listed_at;
+    struct tier_found_walk doubled; /* the segment whose chunks are read; `body` has its index */
+    size_t chunk;
+    uint32_t chunk_crc;
 };
 
 static inline struct replica_tier *tier_of_job(const struct tier_job *job) { return job->keeper->tier; }

@@ -52,6 +52,35 @@ static int compare_found_bases(const void *left, const void *right)
     return a->token < b->token ? -1 : a->token > b->token;
 }
 
+void tier_found_sort(struct tier_found *found)
+{
+    if (found->count > 1) qsort(found->segments, found->count, sizeof *found->segments, compare_found_bases);
+}
+
+bool tier_found_next_doubled(const struct tier_found *found, int64_t end, struct tier_found_walk *walk)
+{
+    for (; walk->at < found->count; tier_found_pass(found, end, walk)) {
+        const Skiff__TierSegment *segment = &found->segments[walk->at];
+        int64_t covered = max_i64(max_i64(walk->covered, walk->start), segment->base_offset);
+        for (size_t i = walk->at + 1; i < found->count && found->segments[i].base_offset <= covered && covered < segment->end; i++)
+            if (found->segments[i].end <= end) covered = max_i64(covered, found->segments[i].end);
+        if (covered >= segment->end && segment->end > walk->start) return true;
+    }
+    return false;
+}
+
+void tier_found_pass(const struct tier_found *found, int64_t end, struct tier_found_walk *walk)
+{
+    const Skiff__TierSegment *segment = &found->segments[walk->at++];
+    if (segment->end <= end) walk->covered = max_i64(walk->covered, segment->end);
+}
+
+void tier_found_remove(struct tier_found *found, size_t at)
+{
+    found->count--;
+    memmove(found->segments + at, found->segments + at + 1, (found->count - at) * sizeof *found->segments);
+}
+
 /* Of two copies by one leader the later one is compacted: it reaches further, or is smaller. */
 static bool is_later_copy(const Skiff__TierSegment *a, const Skiff__TierSegment *b)
 {
@@ -105,7 +134,7 @@ struct buf *tier_rebuild_manifest(struct tier_found *found, struct tier_rebuild 
 {
     struct tier_found chain = {0};
     int64_t found_end = 0;
-    if (found->count > 1) qsort(found->segments, found->count, sizeof *found->segments, compare_found_bases);
+    tier_found_sort(found);
     for (size_t i = 0; i < found->count; i++) found_end = max_i64(found_end, found->segments[i].end);
     if (rebuild->end < 0) rebuild->end = max_i64(found_end, rebuild->start);
     rebuild->gap_start = rebuild->gap_end = 0;

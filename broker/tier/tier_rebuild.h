@@ -15,6 +15,19 @@ struct tier_found {
 /* Returns the segment, whose snapshot_bytes and stored_ms are the caller's to set. NULL: the index is damaged. */
 Skiff__TierSegment *tier_found_add(struct tier_found *found, struct tier_name name, struct slice index_bytes);
 void tier_found_deinit(struct tier_found *found);
+void tier_found_sort(struct tier_found *found);
+void tier_found_remove(struct tier_found *found, size_t at);
+
+/* Over sorted segments. Those that reach beyond `end` stand in for no other. */
+struct tier_found_walk {
+    size_t at;
+    int64_t start;   /* offsets below this do not count */
+    int64_t covered; /* the segments before `at` reach so far */
+};
+/* Stops at the next segment whose offsets other segments have, too. False: there is none. */
+bool tier_found_next_doubled(const struct tier_found *found, int64_t end, struct tier_found_walk *walk);
+/* Goes on behind that segment. */
+void tier_found_pass(const struct tier_found *found, int64_t end, struct tier_found_walk *walk);
 
 struct tier_rebuild {
     /* In. */

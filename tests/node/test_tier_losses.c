@@ -102,6 +102,33 @@ START_TEST(o_whole_a_lost_manifest_is_made_again_from_the_segments)
 }
 END_TEST
 
+/* The segment has a second copy that is damaged, and whose name comes before or with `_i` behind that of the whole one. */
+START_TEST(o_whole_a_manifest_is_not_made_again_from_a_damaged_copy)
+{
+    char key[STORE_KEY_MAX];
+    struct arena arena;
+    begin_tiered(1, (int32_t[]){0}, 1);
+    produce_and_offload(10);
+    sim_store_faults(f->sim)->refused = SIM_STORE_EVERYBODY;
+    restart_asked_node();
+    const Skiff__TierManifest *manifest = tier_decode_manifest(sim_object_bytes(stored_object(committed_manifest_object())), &arena);
+    for (int is_log = 0; is_log < 2; is_log++) {
+        struct tier_object object = tier_object_of(manifest->segments[0], is_log ? TIER_LOG : TIER_INDEX);
+        struct slice bytes = arena_copy(&arena, sim_object_bytes(stored_object(object)));
+        object.name.token = _i ? UINT64_MAX : 1;
+        tier_object_key(topic_place(), object, key);
+        sim_store_put(f->sim, key, bytes);
+        if (is_log) stored_object(object)->bytes[bytes.n / 2] ^= 1;
+    }
+    arena_deinit(&arena);
+    lose_objects(".manifest");
+    sim_store_faults(f->sim)->refused = 0;
+    read_all_from(0);
+    AWAIT(has_only_needed_objects());
+    fixture_end(f);
+}
+END_TEST
+
 /* The leader has all records, but other replicas may count on the segments that it cannot see. */
 START_TEST(o_whole_a_forbidden_list_is_not_taken_for_an_empty_store)
 {
@@ -312,6 +339,7 @@ int main(void)
         TEST_LOOP(o_seen_segments_that_the_store_has_damaged_are_copied_again_before_they_go, 0, 2),
         TEST(o_seen_a_follower_that_does_not_see_the_store_keeps_its_records_and_joins),
         TEST_LOOP(o_whole_a_lost_manifest_is_made_again_from_the_segments, 0, 2),
+        TEST_LOOP(o_whole_a_manifest_is_not_made_again_from_a_damaged_copy, 0, 2),
         TEST(o_whole_a_forbidden_list_is_not_taken_for_an_empty_store),
         TEST(o_whole_the_winner_of_an_unclean_election_makes_the_lost_manifest_before_it_leads),
         TEST(o_whole_a_winner_without_the_records_of_a_lost_segment_waits_until_that_is_put_back),
