@@ -14,8 +14,8 @@ typedef void tier_step_fn(struct tier_job *job);
 struct tier_job {
     struct tier_keeper *keeper;
     struct store_call call;
-    tier_step_fn *then;        /* follows when the call has succeeded */
-    tier_step_fn *when_denied; /* optional: follows at once when the store forbids the call */
+    tier_step_fn *then;            /* follows when the call has succeeded */
+    tier_step_fn *when_denied;     /* optional: follows at once when the store forbids the call */
     tier_step_fn *when_unreadable; /* optional: the same when the object is missing or too short */
     uint32_t attempts;
     struct env_timer again;
