@@ -267,6 +267,7 @@ START_TEST(q_missing_below_the_level_the_follower_only_keeps_the_oldest_segment)
     let_node_without_oldest_segment_lead(WITHOUT_REFUSALS, "2");
     sim_node_start(host_of(1));
     AWAIT(replica_on(0).isr_count == 2);
+    fixture_connect(f);
     fixture_fill(f, TOPIC, -1, 1, fixture_batch("later"));
     sim_run_for(f->sim, 10L * SIM_SECOND);
     ck_assert(replica_on(0).role == PARTITION_LEADER && replica_on(1).log_start == 0 && asides_on(1) == 0);

@@ -186,6 +186,7 @@ static enum outcome run_phases(struct cluster *cluster, const struct cluster_opt
     bool is_read = options->has_transactions ? cluster_finish_txns(cluster) : workload_final_read(&cluster->workload, FINAL_READ_US);
     if (!is_read) return has_failed(cluster) ? OUTCOME_FAIL : OUTCOME_NO_PROGRESS;
     if (!sim_wait(sim, is_settled, cluster, CONVERGE_US)) return OUTCOME_NO_PROGRESS;
+    if (options->has_mistakes) mistakes_await_repairs(cluster);
     if (!has_failed(cluster)) cluster_check_logs(cluster);
     if (!has_failed(cluster) && options->has_mistakes) mistakes_finish(cluster);
     if (!has_failed(cluster) && options->has_shares) cluster_finish_shares(cluster);

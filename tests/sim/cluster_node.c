@@ -113,6 +113,7 @@ static void configure_coordinators(struct config *config, const struct cluster *
     config->values[CONFIG_GROUP_CONSUMER_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
     config->values[CONFIG_GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
     config->values[CONFIG_GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS].number = 100;
+    if (cluster->workload.may_lose_records) config->values[CONFIG_LOG_SCRUB_INTERVAL_MS].number = MISTAKE_SCRUB_MS;
     if (cluster->workload.shares) configure_share_groups(config, cluster);
     if (!txns) return;
     config->values[CONFIG_MIN_INSYNC_REPLICAS].number = 2; /* so that the offsets outlast a lost disk */

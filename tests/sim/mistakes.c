@@ -6,6 +6,7 @@
 #define METADATA_DIRECTORY "/data/controller" /* it stands for a metadata.log.dir on another disk, which no mistake touches */
 #define SETTLE_US          (60L * SIM_SECOND)
 #define CHECKPOINTED_US    (1500L * SIM_MS) /* a fetch waits for 500 ms, and so does the checkpoint */
+#define SCRUB_PASSES_MAX   4
 #define PATIENCE_US        (3L * SIM_SECOND)
 
 void mistakes_draw(struct cluster *cluster)
@@ -221,6 +222,17 @@ void mistakes_run(struct cluster *cluster)
         verdict_fail(&cluster->verdict, "N-STUCK", "after the mistake: %s", why);
     }
     pass_ms(cluster, 300, 1000);
+}
+
+/* Only the scrubber finds that a segment is missing between two others, if nobody reads it. */
+void mistakes_await_repairs(struct cluster *cluster)
+{
+    for (int passes = 0; passes < SCRUB_PASSES_MAX && !has_verdict(cluster); passes++) {
+        cluster_check_logs(cluster);
+        if (!has_verdict(cluster)) return;
+        cluster->verdict.id = NULL;
+        pass_ms(cluster, MISTAKE_SCRUB_MS, MISTAKE_SCRUB_MS);
+    }
 }
 
 void mistakes_finish(struct cluster *cluster)

@@ -12,6 +12,7 @@
 #include "tests/sim/workload.h"
 
 #define MISTAKE_RECORDS_MAX 512 /* of one producer in one partition */
+#define MISTAKE_SCRUB_MS    3000
 
 struct cluster;
 struct cluster_node;
@@ -49,7 +50,8 @@ struct cluster_mistakes {
 void mistakes_draw(struct cluster *cluster);
 /* Takes the place of the phase of faults. Drives the simulation. */
 void mistakes_run(struct cluster *cluster);
-/* When the cluster has converged. */
+/* These two when the cluster has converged. The first returns when the replicas are equal, or should have been for long. */
+void mistakes_await_repairs(struct cluster *cluster);
 void mistakes_finish(struct cluster *cluster);
 
 /* ---- checker_copies.c ---- */
