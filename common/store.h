@@ -10,7 +10,7 @@
 
 #define STORE_KEY_MAX    160 /* with its NUL. Keys have only letters, digits, '-', '_', '.' and '/' */
 #define STORE_REASON_MAX 400
-#define STORE_VERSION_MAX 72
+#define STORE_VERSION_MAX         72
 #define STORE_VERSIONED_BYTES_MAX 4096 /* a larger object may have no version */
 
 /* Texts are copied. NULL: not set. */

@@ -164,7 +164,8 @@ static int64_t list_aside_ranges(struct plog *log, int64_t from, int64_t end, st
         if (from > segment->base_offset && segment_find_cut_wait(segment, from, &range.position, &range.first_offset) != ERR_OK)
             range = whole;
         int64_t position = 0, last_end = 0;
-        bool is_border = end < segment->next_offset && segment_find_cut_wait(segment, end, &position, &last_end) == ERR_OK && last_end == end;
+        bool is_border =
+            end < segment->next_offset && segment_find_cut_wait(segment, end, &position, &last_end) == ERR_OK && last_end == end;
         if (is_border) range.end = position;
         bytes += range.end - range.position;
         if (range.end > range.position) aside->ranges[aside->count++] = range;

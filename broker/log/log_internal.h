@@ -34,7 +34,7 @@ enum removal_kind {
 struct removal {
     struct list_node node;
     int64_t base_offset;
-    int64_t bytes; /* of an expired segment */
+    int64_t bytes;                /* of an expired segment */
     struct removal_permit permit; /* for that segment */
     enum removal_kind kind;
 };

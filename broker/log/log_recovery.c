@@ -67,7 +67,8 @@ static void on_file(void *context, const char *name, bool is_directory)
     if (strcmp(name, ABORT_LIST_FILE) == 0) recovery->has_abort_list = true;
     plog_note_generation(log, name);
     plog_note_marks(log, name);
-    if (ends_with(name, ".deleted") && parse_file_name(name, &offset, &suffix)) recovery->has_expired |= offset >= recovery->claims->log_start;
+    if (ends_with(name, ".deleted") && parse_file_name(name, &offset, &suffix))
+        recovery->has_expired |= offset >= recovery->claims->log_start;
     for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++)
         if (ends_with(name, leftovers[i])) {
             add_junk(recovery, name);

@@ -326,7 +326,8 @@ static void start_over_at(const struct replica *replica, int64_t offset, int64_t
 {
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     enum tier_restart restart = replica_tier_restart(replica, offset, leader_start);
-    if (restart == TIER_RESTART_PLAIN && !(replica_may_drop_missing(replica) && replica_may_drop(replica, offset))) restart = TIER_RESTART_LATER;
+    if (restart == TIER_RESTART_PLAIN && !(replica_may_drop_missing(replica) && replica_may_drop(replica, offset)))
+        restart = TIER_RESTART_LATER;
     if (restart == TIER_RESTART_LATER) delay(replica);
     if (restart == TIER_RESTART_PLAIN) {
         log_line(env_logger(replica->manager->env), LOG_INFO, "replica",

@@ -6,7 +6,7 @@
 #include "common/mutant.h"
 
 struct missing_part {
-    int64_t from, end;    /* the offsets that the leader of `leader_epoch` lacks; end is 0 if there are none */
+    int64_t from, end; /* the offsets that the leader of `leader_epoch` lacks; end is 0 if there are none */
     int32_t leader_epoch;
     bool is_saved;        /* ours of them are set aside */
     bool has_tried_isr;   /* a fetch may have made the leader propose this replica for the ISR, so its log must stay */

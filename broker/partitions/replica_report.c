@@ -95,10 +95,11 @@ void replica_refuse_start(const struct replica *replica, int64_t from, int64_t e
     if (!has_reports(m) || !partition_is_vouched_for(p) || MUTANT("follower_never_refuses")) return;
     *report_part(replica) = (struct report_part){.has_refused = true, .is_about_start = true, .refused_epoch = p->leader_epoch};
     env_mark(m->env, "a follower refused a log start");
-    log_line(env_logger(m->env), LOG_ERROR, "replica",
-             "%s: leader %d lacks offsets %lld to %lld, though it has not deleted them. This replica keeps them, and asks the controller for "
-             "another leader. Were segment files removed from broker %d?",
-             REPLICA_NAME(replica), p->leader_id, (long long)from, (long long)end - 1, p->leader_id);
+    log_line(
+        env_logger(m->env), LOG_ERROR, "replica",
+        "%s: leader %d lacks offsets %lld to %lld, though it has not deleted them. This replica keeps them, and asks the controller for "
+        "another leader. Were segment files removed from broker %d?",
+        REPLICA_NAME(replica), p->leader_id, (long long)from, (long long)end - 1, p->leader_id);
     replica_report_soon(m);
 }
 

@@ -64,7 +64,8 @@ int64_t replica_deletable_end(const struct replica *replica)
 
 int64_t replica_retained_from(const struct replica *replica)
 {
-    if (MUTANT("tier_follower_drops_before_first_copy") && !partition_is_leader(&replica->partition) && replica_tier_state(replica)->end == 0)
+    if (MUTANT("tier_follower_drops_before_first_copy") && !partition_is_leader(&replica->partition) &&
+        replica_tier_state(replica)->end == 0)
         return replica_deletable_end(replica);
     return limit_by_tier(replica->log, replica_tier_state(replica), replica_tier_found_end(replica), replica_deletable_end(replica));
 }

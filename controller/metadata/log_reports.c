@@ -63,7 +63,7 @@ void log_reports_add(struct log_reports *reports, const struct image *image, con
                                     .broker_epoch = broker->epoch,
                                     .end_offset = log->end_offset,
                                     .refuses_truncation = log->refuses_truncation,
-.lacks_only_oldest = log->lacks_only_oldest};
+                                    .lacks_only_oldest = log->lacks_only_oldest};
         add_log_report(find_or_create_reports(reports, key), now, report, now_us);
     }
 }

@@ -224,7 +224,8 @@ static int32_t first_refusing(const struct partition_edit *edit, struct node_ids
 {
     for (uint32_t i = 0; i < replicas.count; i++) {
         const struct log_report *log = candidate_log(edit, replicas.ids[i]);
-        bool is_complete = node_ids_contain(state_isr(&edit->after), replicas.ids[i]) || node_ids_contain(state_elr(&edit->after), replicas.ids[i]);
+        bool is_complete =
+            node_ids_contain(state_isr(&edit->after), replicas.ids[i]) || node_ids_contain(state_elr(&edit->after), replicas.ids[i]);
         if (log && log->refuses_truncation && (is_complete || !log->lacks_only_oldest)) return log->broker_id;
     }
     return NO_BROKER;

@@ -40,7 +40,11 @@ void tiers_configure_node(const struct cluster *cluster, struct config *config)
 static void mend_store(struct cluster *cluster)
 {
     struct sim_store_faults *faults = sim_store_faults(cluster->sim);
-    *faults = (struct sim_store_faults){.least_us = 500, .mean_us = SIM_MS, .timeout_us = faults->timeout_us, .late_us = faults->late_us, .ignores_conditions = faults->ignores_conditions};
+    *faults = (struct sim_store_faults){.least_us = 500,
+                                        .mean_us = SIM_MS,
+                                        .timeout_us = faults->timeout_us,
+                                        .late_us = faults->late_us,
+                                        .ignores_conditions = faults->ignores_conditions};
     cluster->tiers.undo_at = 0;
 }
 

@@ -3,7 +3,6 @@
 #include "common/checked.h"
 #include "controller/metadata/deletion_control.h"
 #include "controller/metadata/feature_control.h"
-#include "controller/metadata/feature_control.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/store_owner.h"
 #include "controller/metadata/tier_control.h"
