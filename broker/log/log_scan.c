@@ -297,6 +297,21 @@ static void stretch_kafkas_segment(struct plog *log, uint32_t i)
         segment->next_offset = max_i64(segment->next_offset, next_offset);
 }
 
+/* Whether a trusted segment, in which no batch is bad, lacks its last records above the high watermark. That is how it looks when the next
+ * file was removed. No other replica need have those records, and then no repair would ever let a follower pass the place. So it counts as
+ * a gap, if what follows can be set aside. */
+static bool lacks_uncommitted_end(const struct recovery *recovery, uint32_t i)
+{
+    struct plog *log = recovery->log;
+    struct segment *segment = log->segments[i];
+    int64_t next_offset = log->segments[i + 1]->base_offset, position = 0, end = 0;
+    if (!recovery->claims->aside_seed || next_offset <= recovery->claims->high_watermark) return false;
+    if (segment->size == 0 || plog_may_end_early(log, segment->base_offset, next_offset))
+        return false;
+    if (!segment->is_closed) return segment->next_offset < next_offset;
+    return segment_find_cut_wait(segment, next_offset - 1, &position, &end) == ERR_OK && position == segment->size;
+}
+
 enum err recovery_scan(struct recovery *recovery, struct damage *damage)
 {
     struct plog *log = recovery->log;
@@ -310,9 +325,10 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
         enum err err = trusts && i == 0 ? pad_emptied_first(recovery) : ERR_OK;
         if (!err && trusts) err = is_last ? take_open(recovery, segment, &needs_scan) : take_closed(recovery, i, &needs_scan);
         if (err) return err;
-        if (!trusts && is_below) {
+        if (trusts && !is_last && !needs_scan) needs_scan = lacks_uncommitted_end(recovery, i);
+        if (!trusts) {
             is_below = false;
-            recovery->first_scanned = i;
+            recovery->first_scanned = (uint32_t)min_i64(recovery->first_scanned, i);
         }
         if (!trusts && segment->base_offset != expected)
             *damage = (struct damage){.is_found = true, .is_gap = true, .offset = expected, .file_size = segment->size};
@@ -320,7 +336,10 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
             reset_segment(segment);
             err = trusts ? scan_segment(recovery, segment, false, damage) : scan_untrusted(recovery, i, damage);
             if (!err && !is_last && !damage->is_found) stretch_kafkas_segment(log, i);
-            if (!err && trusts && !is_last) keep_as_suspect(log, i, damage);
+            if (!err && trusts && !is_last && !damage->is_found && lacks_uncommitted_end(recovery, i))
+                is_below = false;
+            else if (!err && trusts && !is_last)
+                keep_as_suspect(log, i, damage);
         }
         if (err) return err;
         damage->segment = i;

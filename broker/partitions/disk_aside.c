@@ -67,6 +67,19 @@ void disks_note_aside(struct disks *disks, const struct log_dir *dir, const char
         mem_free(note);
 }
 
+enum err disks_set_log_aside(struct disks *disks, const struct log_dir *dir, const char *name, const char *why)
+{
+    char path[PATH_BYTES_MAX], text[TOPIC_NAME_MAX + 256], id[UUID_TEXT_SIZE], unique[ENTRY_NAME_SIZE];
+    const char *parent = dir->path;
+    uuid_text(log_dir_read_topic_id(dir, name), id);
+    (void)snprintf(text, sizeof text, "All offsets of %s (topic id %s). %s\n", name, id, why);
+    enum err err = file_replace_wait(dir->env, log_dir_entry(dir, name, path), PLOG_ASIDE_NOTE, slice_str(text));
+    if (err != ERR_IO) err = log_dir_rename(dir, name, log_dir_unique_name(dir, name, STRAY_ENDING, unique));
+    if (!err) err = env_commit_wait(dir->env, NULL, 0, &parent, 1);
+    if (!err) disks_note_aside(disks, dir, unique);
+    return err;
+}
+
 int32_t disks_count_asides(const struct disks *disks)
 {
     int32_t count = 0;

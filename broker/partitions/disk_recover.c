@@ -153,7 +153,7 @@ static enum err open_damaged(struct disks *disks, struct log_dir *dir, const cha
     if (err != ERR_CORRUPT) return err;
     log_line(env_logger(disks->env), LOG_ERROR, "log", "%s/%s cannot be repaired and is set aside as -stray: %s", dir->path, name,
              recovery->reason);
-    return plog_set_aside(disks->env, dir->path, name);
+    return disks_set_log_aside(disks, dir, name, "Recovery could not repair it.");
 }
 
 static void keep_unclaimed(struct disks *disks, struct log_dir *dir, struct plog *plog, int64_t high_watermark)
@@ -181,6 +181,7 @@ enum err disks_set_twin_aside(struct disks *disks, const struct disk_log *kept, 
         enum err err = log_dir_note_damage(kept->dir);
         if (err != ERR_OK) return err;
         note_damaged(disks, dir, name, partition);
+        return disks_set_log_aside(disks, dir, name, "Another log directory had this log, too.");
     }
     return plog_set_aside(disks->env, dir->path, name);
 }

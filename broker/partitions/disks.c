@@ -113,12 +113,14 @@ static void set_aside(struct disk_log *log)
     map_remove(&dir->disks->unclaimed, slice_str(name));
     log_dir_note_departure(dir, log);
     dir->log_count--;
+    bool has_lost_id = uuid_is_zero(plog_topic_id(log->log)) && plog_size(log->log) > 0;
     plog_destroy(log->log);
     log_line(env_logger(dir->env), LOG_WARN, "log", "%s/%s, topic id %s, belongs to no replica of this node; set aside as -stray",
              dir->path, name, id);
     env_mark(dir->env, "a stray log was set aside");
     disk_log_free(log);
-    enum err err = plog_set_aside(dir->env, dir->path, name);
+    enum err err = has_lost_id ? disks_set_log_aside(dir->disks, dir, name, "Its file partition.metadata was missing.")
+                               : plog_set_aside(dir->env, dir->path, name);
     if (err != ERR_OK) log_dir_fail(dir, "setting a stray log aside", err);
 }
 

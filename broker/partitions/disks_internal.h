@@ -415,6 +415,8 @@ void disks_forget_discarded(struct disks *disks);
 
 /* ---- disk_aside.c ---- */
 
+/* For a log that is not open, and may be the last copy of its records. Without space for its note, it is only renamed. */
+NODISCARD enum err disks_set_log_aside(struct disks *disks, const struct log_dir *dir, const char *name, const char *why);
 void disks_forget_asides(struct disks *disks);
 
 /* ---- disk_epoch.c ---- */
