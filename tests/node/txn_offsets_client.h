@@ -21,7 +21,7 @@
 
 /* Runs the cluster until the condition holds, which may send requests. */
 #define EVENTUALLY(f, condition)                                                                                                           \
-    for (int tries = 0; !(condition); sim_run_for((f)->sim, 20 * SIM_MS)) CHECK_THAT(++tries < 2000, "never: %s", #condition)
+    for (int tries = 0; !(condition); sim_run_for((f)->sim, 20L * SIM_MS)) CHECK_THAT(++tries < 2000, "never: %s", #condition)
 
 struct txn_writer {
     int64_t id;
