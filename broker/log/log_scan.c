@@ -306,8 +306,7 @@ static bool lacks_uncommitted_end(const struct recovery *recovery, uint32_t i)
     struct segment *segment = log->segments[i];
     int64_t next_offset = log->segments[i + 1]->base_offset, position = 0, end = 0;
     if (!recovery->claims->aside_seed || next_offset <= recovery->claims->high_watermark) return false;
-    if (segment->size == 0 || plog_may_end_early(log, segment->base_offset, next_offset))
-        return false;
+    if (segment->size == 0 || plog_may_end_early(log, segment->base_offset, next_offset)) return false;
     if (!segment->is_closed) return segment->next_offset < next_offset;
     return segment_find_cut_wait(segment, next_offset - 1, &position, &end) == ERR_OK && position == segment->size;
 }

@@ -19,7 +19,8 @@ static bool store_has_next(const struct claim_facts *facts)
 
 bool claim_needs_topics(const struct claim_facts *facts)
 {
-    return facts->has_level && facts->own.generation == 0 && (facts->read == OWNER_ABSENT || facts->own.is_recovered);
+    if (facts->own.generation > 0) return facts->read == OWNER_ABSENT && !facts->has_manifests;
+    return facts->has_level && (facts->read == OWNER_ABSENT || facts->own.is_recovered);
 }
 
 /* A store from before skiff.version 8 has no owner object. Its topics tell whose it is. */
@@ -79,6 +80,13 @@ static bool may_replace_older(const struct claim_facts *facts)
            (is_quiet_for_long(facts, facts->own_age_us) && is_quiet_for_long(facts, facts->seen_age_us));
 }
 
+/* The store is empty, and the operator has given up what it had by switching tiering off. No broker sees another one. */
+static bool may_claim_emptied(const struct claim_facts *facts)
+{
+    return facts->read == OWNER_ABSENT && facts->topics == STORED_TOPICS_NONE && !facts->has_manifests &&
+           (facts->own.next_token == facts->new_token || is_quiet_for_long(facts, facts->own_age_us));
+}
+
 /* Whether a new generation is due without a takeover. */
 static bool is_raise_due(const struct claim_facts *facts, enum store_access access)
 {
@@ -86,6 +94,7 @@ static bool is_raise_due(const struct claim_facts *facts, enum store_access acce
     if (access == STORE_ACCESS_UNCLAIMED)
         return is_proposer || ((facts->has_calls || facts->has_manifests) && (facts->own.next_generation == 0 || is_quiet));
     if (access == STORE_ACCESS_OLDER) return is_proposer || may_replace_older(facts);
+    if (access == STORE_ACCESS_MISSING) return may_claim_emptied(facts);
     if (access != STORE_ACCESS_OWNER) return false;
     return is_proposer || is_quiet || (has_own_generation(facts) && facts->own_age_us >= facts->period_us / 4 * 3);
 }

@@ -170,11 +170,12 @@ static void write_owner_object(struct tier_owner *owner, enum store_access acces
     buf_unref(body);
 }
 
-static bool has_any_manifest(const struct image *image)
+static void note_manifests(struct tier_owner *owner)
 {
-    MAP_FOR_EACH (&image->tiers, const struct image_tier, tier)
-        if (tier->manifest_token != 0) return true;
-    return false;
+    struct claim_facts *facts = &owner->facts;
+    facts->has_manifests = false;
+    if (facts->own.generation > 0 && facts->read != OWNER_ABSENT) return;
+    MAP_FOR_EACH (&owner_image(owner)->tiers, const struct image_tier, tier) facts->has_manifests |= tier->manifest_token != 0;
 }
 
 /* If the metadata has moved on during the read, the object may match it as it was before. */
@@ -184,7 +185,7 @@ static struct claim_step decide_on_read(struct tier_owner *owner, int64_t now_us
     facts->own_age_us = now_us - owner->own_since_us;
     facts->seen_age_us = now_us - owner->seen_since_us;
     facts->has_calls = store_fence_has_calls(&owner->fence);
-    facts->has_manifests = facts->own.generation == 0 && has_any_manifest(owner_image(owner));
+    note_manifests(owner);
     struct claim_step step = claim_decide(facts);
     if (step.access == STORE_ACCESS_OWNER || facts->own.sequence == owner->own_at_read.sequence) return step;
     struct claim_facts before = *facts;
@@ -292,6 +293,7 @@ static void on_owner_read(struct store_call *call, enum err err, int64_t now_us)
     memcpy(owner->version, call->version, sizeof owner->version);
     buf_unref(call->bytes);
     call->bytes = NULL;
+    note_manifests(owner);
     facts->topics = claim_needs_topics(facts) ? STORED_TOPICS_NONE : STORED_TOPICS_UNLISTED;
     if (claim_needs_topics(facts))
         list_stored_topics(owner, "");

@@ -41,7 +41,7 @@ struct claim_facts {
     struct image_store_owner own;
     int64_t own_age_us; /* since `own` changed, or the broker started */
     bool has_level;     /* skiff.version allows `own` to change */
-    bool has_manifests; /* only set before the first generation */
+    bool has_manifests; /* only set before the first generation, or without an owner object */
     bool is_ordered;    /* by `skiff store take-over` */
     /* The store. */
     enum owner_read read;

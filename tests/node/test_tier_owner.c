@@ -88,6 +88,28 @@ START_TEST(o_owner_a_cluster_that_keeps_out_does_not_delete_the_objects_of_a_del
 }
 END_TEST
 
+START_TEST(o_owner_an_emptied_store_needs_no_command_once_it_is_given_up)
+{
+    begin_tiered(1, (int32_t[]){0}, 1);
+    produce_and_offload(10);
+    size_t count = 0;
+    for (struct sim_object *first; (first = sim_store_list(f->sim, "", &count)) && count > 0;) {
+        char key[STORE_KEY_MAX];
+        (void)snprintf(key, sizeof key, "%s", first->key);
+        sim_store_delete(f->sim, key);
+    }
+    AWAIT(store_access_on(&f->nodes[0]) == STORE_ACCESS_MISSING);
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    ck_assert_int_eq(store_access_on(&f->nodes[0]), STORE_ACCESS_MISSING);
+    set_topic("remote.log.delete.on.disable", "true");
+    set_topic("remote.storage.enable", "false");
+    sim_run_for(f->sim, 100L * SIM_MS);
+    set_topic("remote.storage.enable", "true");
+    produce_and_offload(10);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(o_owner_an_order_to_take_over_counts_once)
 {
     begin_tiered(1, (int32_t[]){0}, 1);
@@ -174,6 +196,7 @@ int main(void)
         TEST(a_cluster_without_tiered_topics_leaves_its_store_alone),
         TEST_LOOP(o_owner_a_second_cluster_with_the_same_id_keeps_out, 0, 2),
         TEST_LOOP(o_owner_a_cluster_that_keeps_out_does_not_delete_the_objects_of_a_deleted_topic, 0, OWNER_TROUBLES),
+        TEST(o_owner_an_emptied_store_needs_no_command_once_it_is_given_up),
         TEST(o_owner_an_order_to_take_over_counts_once),
         TEST_LOOP(o_owner_an_older_owner_object_needs_no_command, 0, 2),
         TEST_LOOP(o_owner_after_recover_one_late_write_is_no_sign_of_life, 0, 2),
