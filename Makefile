@@ -67,8 +67,8 @@ SAN_asan := -fsanitize=address,undefined -fno-sanitize-recover=all
 SAN_tsan := -fsanitize=thread
 SAN_fuzz := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 ifeq ($(MODE),release)
-CFLAGS_MODE := -O2 $(HARDEN) -fPIE
-LDFLAGS_MODE := $(LDHARD)
+CFLAGS_MODE := -O2 $(HARDEN) -fPIE -ffunction-sections -fdata-sections
+LDFLAGS_MODE := $(LDHARD) -Wl,--gc-sections
 else ifeq ($(MODE),debug)
 CFLAGS_MODE := -O0 -DSKIFF_VERIFY=1
 else ifeq ($(MODE),cov)
@@ -198,7 +198,9 @@ COLD_FLAGS := $(if $(filter release,$(MODE)),-Os,$(if $(filter asan tsan,$(MODE)
 # Tests spend most of their time in these. Elsewhere gcc's address sanitizer checks by calls, which compile in a third less time.
 HOT := common proto records raft log
 BY_CALLS := $(if $(filter asan,$(MODE)$(CC_IS_CLANG)),--param=asan-instrumentation-with-call-threshold=0)
-FLAGS_OF = $(if $(filter $1,$(COLD)),$(COLD_FLAGS)) $(if $(filter $1,$(HOT)),,$(BY_CALLS)) $(if $(filter $1,$(IMPURE)),-D_GNU_SOURCE)
+# These are on no such path either, but tests run them too long to leave them unoptimized.
+SMALL := $(if $(filter release,$(MODE)),cnode schemas settings console)
+FLAGS_OF = $(if $(filter $1,$(COLD) $(SMALL)),$(COLD_FLAGS)) $(if $(filter $1,$(HOT)),,$(BY_CALLS)) $(if $(filter $1,$(IMPURE)),-D_GNU_SOURCE)
 PURE := $(filter-out $(IMPURE),$(LAYERS))
 
 SRC = $(sort $(wildcard $(DIR_$(1))/*.c))
