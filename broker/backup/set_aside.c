@@ -6,6 +6,7 @@
 
 #include "broker/backup/repack.h"
 #include "broker/backup/set_aside_files.h"
+#include "broker/log/log_aside.h"
 #include "common/map.h"
 
 #include <errno.h>
@@ -23,6 +24,7 @@ struct aside_markers {
     struct aside_marker {
         struct aside_marker *next;
         bool is_abort;
+        int64_t bad_bytes; /* that were skipped before it */
     } *first, *last;
 };
 
@@ -31,6 +33,7 @@ struct aside_restore {
     struct map markers; /* struct aside_markers by producer id */
     struct topic_route route;
     int progress_fd;
+    int64_t read_end;   /* of the first reading */
     int64_t done_end;   /* the old offsets below it are restored */
     int64_t merged_end; /* the same, once `merged` is sent */
     struct repack merged;
@@ -47,6 +50,10 @@ static bool note_aside_marker(struct job *job, void *context, const struct recor
 {
     struct aside_restore *r = context;
     struct txn_marker marker;
+    if (batch->base_offset < r->read_end)
+        return job_fail(job, "offset %lld comes after %lld: the files overlap. Put each into a copy of the directory, and restore those",
+                        (long long)batch->base_offset, (long long)r->read_end - 1);
+    r->read_end = record_batch_next_offset(batch);
     if (!record_batch_read_marker(batch, &marker)) return true;
     struct aside_markers *markers = map_get(&r->markers, MAP_KEY(&batch->producer_id));
     if (!markers) {
@@ -56,6 +63,7 @@ static bool note_aside_marker(struct job *job, void *context, const struct recor
     }
     struct aside_marker *added = arena_alloc(&job->arena, sizeof *added);
     added->is_abort = marker.is_abort;
+    added->bad_bytes = r->aside.bad_bytes;
     *(markers->last ? &markers->last->next : &markers->first) = added;
     markers->last = added;
     return true;
@@ -69,6 +77,7 @@ static bool is_aside_batch_visible(struct aside_restore *r, const struct record_
     struct txn_marker marker;
     if (next && record_batch_read_marker(batch, &marker)) markers->first = next->next;
     if (record_batch_is_control(batch)) return false;
+    if (next && next->bad_bytes != r->aside.bad_bytes) next = NULL; /* its own marker may be among the bad bytes */
     if (!record_batch_is_transactional(batch) || (next && !next->is_abort)) return true;
     *(next ? &r->aborted : &r->undecided) += batch->count;
     return false;
@@ -97,6 +106,25 @@ static enum attempt step_find_aside_topic(struct job *job, void *context)
                            topic->partitions_count);
     r->route = topic_route_make(&job->arena, name, topic->topic_id, topic->partitions_count);
     return ATTEMPT_DONE;
+}
+
+static enum attempt step_refuse_compacted(struct job *job, void *context)
+{
+    const char *name = ((const struct aside_restore *)context)->route.name;
+    struct slice key = SLICE_LITERAL("cleanup.policy");
+    struct describe_configs_request_resources asked = {
+        .resource_type = JOB_RESOURCE_TOPIC, .resource_name = slice_str(name), .configuration_keys = &key, .configuration_keys_count = 1};
+    struct describe_configs_request request = {.resources = &asked, .resources_count = 1};
+    const struct describe_configs_response *answer = job_ask(job, JOB_ANY_BROKER, API_DESCRIBE_CONFIGS, &request);
+    if (!answer) return ATTEMPT_AGAIN;
+    if (answer->results_count != 1) return job_misfit(job, API_DESCRIBE_CONFIGS);
+    if (answer->results->error_code) return job_judge(job, answer->results->error_code, answer->results->error_message);
+    if (answer->results->configs_count != 1) return job_misfit(job, API_DESCRIBE_CONFIGS);
+    if (!strstr(job_keep(job, answer->results->configs->value), "compact")) return ATTEMPT_DONE;
+    return JOB_GIVE_UP(job,
+                       "%s is compacted: these records would replace newer values of their keys, and bring deleted keys back. Restore "
+                       "them to a new topic with --topic and compare, or accept that with --topic %s",
+                       name, name);
 }
 
 static enum attempt step_get_producer_id(struct job *job, void *context)
@@ -206,6 +234,8 @@ static void print_aside_result(const struct aside_restore *r)
     if (r->earlier > 0) (void)printf("An earlier run has restored %lld.\n", (long long)r->earlier);
     if (r->aborted > 0) (void)printf("Left out %lld of aborted transactions.\n", (long long)r->aborted);
     if (r->undecided > 0) (void)printf("Left out %lld of transactions that had not ended.\n", (long long)r->undecided);
+    if (r->aside.bad_bytes > 0) (void)printf("Left out %lld damaged bytes.\n", (long long)r->aside.bad_bytes);
+    if (r->aside.journal_count > 0) (void)printf("Left out the file that ends in " PLOG_ASIDE_JOURNAL ", which may repeat the others.\n");
 }
 
 bool set_aside_restore(const struct backup_options *options)
@@ -215,10 +245,14 @@ bool set_aside_restore(const struct backup_options *options)
     job_init(&job, options);
     map_init(&r.markers, 0);
     bool is_ready = set_aside_open(&job, &r.aside) && set_aside_read(&job, &r.aside, note_aside_marker, &r) && job_connect(&job) &&
-                    job_run(&job, step_find_aside_topic, &r) && open_aside_progress(&job, &r) && job_run(&job, step_get_producer_id, &r);
+                    job_run(&job, step_find_aside_topic, &r) && (options->topic_count > 0 || job_run(&job, step_refuse_compacted, &r)) &&
+                    open_aside_progress(&job, &r) && job_run(&job, step_get_producer_id, &r);
     bool ok = is_ready && set_aside_read(&job, &r.aside, take_aside_batch, &r) && produce_merged(&job, &r);
     if (is_ready) print_aside_result(&r);
-    if (ok)
+    bool is_whole = r.aside.bad_bytes == 0 && r.aside.journal_count == 0;
+    if (ok && !is_whole)
+        (void)printf("Keep the directory until you can do without what was left out. Another replica may have a whole copy.\n");
+    else if (ok)
         (void)printf("Remove the directory now. Other nodes may have set the same records aside: restore them only once.\n");
     else
         (void)fprintf(stderr, "skiff set-aside: %s\n%s\n", job.reason,
@@ -227,5 +261,5 @@ bool set_aside_restore(const struct backup_options *options)
     buf_unref(repack_take(&r.merged));
     map_deinit(&r.markers);
     job_deinit(&job);
-    return ok;
+    return ok && is_whole;
 }

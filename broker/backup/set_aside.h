@@ -8,7 +8,8 @@
  * has printed why there are none. */
 char *set_aside_list_files(const char *directory);
 /* Appends the records in options->directory to their partition: of options->topics[0] if there is one, otherwise of their own topic. A
- * later call goes on where an earlier one has ended. Prints what it did, and returns false after it has printed why it failed. */
+ * later call goes on where an earlier one has ended. Prints what it did, and returns false after it has printed why it failed or is not
+ * whole. */
 bool set_aside_restore(const struct backup_options *options);
 
 #endif

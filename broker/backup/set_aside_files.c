@@ -39,10 +39,10 @@ static bool read_aside_note(struct job *job, struct set_aside *out)
     return (is_read && parse_aside_note(job, text, out)) || job_fail(job, "%s does not name a partition and a topic id", path);
 }
 
-static int is_segment_entry(const struct dirent *entry)
+static bool has_aside_ending(const char *path, const char *ending)
 {
-    const char *ending = strrchr(entry->d_name, '.');
-    return ending && strcmp(ending, ".log") == 0;
+    const char *dot = strrchr(path, '.');
+    return dot && strcmp(dot, ending) == 0;
 }
 
 bool set_aside_open(struct job *job, struct set_aside *out)
@@ -51,15 +51,18 @@ bool set_aside_open(struct job *job, struct set_aside *out)
     struct dirent **entries = NULL;
     *out = (struct set_aside){0};
     if (!read_aside_note(job, out)) return false;
-    int count = scandir(directory, &entries, is_segment_entry, alphasort);
+    int count = scandir(directory, &entries, NULL, alphasort);
     if (count < 0) return job_fail(job, "cannot list %s: %s", directory, strerror(errno));
     out->paths = (const char **)arena_calloc(&job->arena, (size_t)count + 1, sizeof(char *));
     for (int i = 0; i < count; i++) {
-        out->paths[out->path_count++] = (const char *)arena_printf(&job->arena, "%s/%s", directory, entries[i]->d_name).p;
+        const char *name = entries[i]->d_name;
+        if (has_aside_ending(name, ".log") || has_aside_ending(name, PLOG_ASIDE_DAMAGED))
+            out->paths[out->path_count++] = (const char *)arena_printf(&job->arena, "%s/%s", directory, name).p;
+        out->journal_count += has_aside_ending(name, PLOG_ASIDE_JOURNAL);
         free(entries[i]);
     }
     free((void *)entries);
-    return count > 0 || job_fail(job, "%s has no file that ends in .log", directory);
+    return out->path_count > 0 || job_fail(job, "%s has no file that ends in .log or " PLOG_ASIDE_DAMAGED, directory);
 }
 
 /* NULL: the batch is cut short or damaged. */
@@ -75,21 +78,34 @@ static struct buf *read_aside_batch(FILE *file, struct slice prefix, struct reco
     return NULL;
 }
 
-static bool read_aside_file(struct job *job, const char *path, archive_take_fn *take, void *context)
+/* A bad batch is skipped by its length. If that is bad, too, the rest of the file is: a search for the next batch could find one inside a
+ * record. Returns the next position. */
+static long skip_bad_batch(FILE *file, struct slice prefix)
+{
+    size_t size = 0;
+    bool has_length = prefix.n == RECORD_BATCH_PREFIX && record_batch_peek_size(prefix, &size) == ERR_OK && size <= ARCHIVE_BATCH_BYTES_MAX;
+    if (!has_length) (void)fseek(file, 0, SEEK_END);
+    return ftell(file);
+}
+
+static bool read_aside_file(struct job *job, struct set_aside *aside, const char *path, archive_take_fn *take, void *context)
 {
     FILE *file = fopen(path, "re");
     if (!file) return job_fail(job, "cannot read %s: %s", path, strerror(errno));
     bool ok = true;
-    for (size_t position = 0; ok && !feof(file) && !ferror(file);) {
+    for (long position = 0; ok && !feof(file) && !ferror(file); position = ftell(file)) {
         uint8_t prefix[RECORD_BATCH_PREFIX];
         struct record_batch batch;
         size_t got = fread(prefix, 1, sizeof prefix, file);
         if (got == 0) break;
         struct buf *bytes = got == sizeof prefix ? read_aside_batch(file, slice_make(prefix, got), &batch) : NULL;
-        ok = bytes ? take(job, context, &batch)
-                   : job_fail(job, "the batch at byte %zu of %s is damaged or cut short. Another replica may have a whole copy", position,
-                              path);
-        position += bytes ? bytes->size : 0;
+        if (bytes)
+            ok = take(job, context, &batch);
+        else if (has_aside_ending(path, PLOG_ASIDE_DAMAGED))
+            aside->bad_bytes += skip_bad_batch(file, slice_make(prefix, got)) - position;
+        else
+            ok =
+                job_fail(job, "the batch at byte %ld of %s is damaged or cut short. Another replica may have a whole copy", position, path);
         buf_unref(bytes);
     }
     if (ferror(file)) ok = job_fail(job, "cannot read %s: input/output error", path);
@@ -97,10 +113,11 @@ static bool read_aside_file(struct job *job, const char *path, archive_take_fn *
     return ok;
 }
 
-bool set_aside_read(struct job *job, const struct set_aside *aside, archive_take_fn *take, void *context)
+bool set_aside_read(struct job *job, struct set_aside *aside, archive_take_fn *take, void *context)
 {
+    aside->bad_bytes = 0;
     for (size_t i = 0; i < aside->path_count; i++)
-        if (!read_aside_file(job, aside->paths[i], take, context)) return false;
+        if (!read_aside_file(job, aside, aside->paths[i], take, context)) return false;
     return true;
 }
 
@@ -115,10 +132,15 @@ char *set_aside_list_files(const char *directory)
     bool ok = set_aside_open(&job, &aside);
     if (!ok) (void)fprintf(stderr, "skiff set-aside: %s\n", job.reason);
     for (size_t i = 0; ok && i < aside.path_count; i++) {
+        if (has_aside_ending(aside.paths[i], PLOG_ASIDE_DAMAGED)) {
+            (void)fprintf(stderr, "skiff set-aside: %s is not shown. To read its whole batches, restore them to a new topic with --topic\n",
+                          aside.paths[i]);
+            continue;
+        }
+        if (writer_slice(&list).n > 0) writer_u8(&list, ',');
         writer_bytes(&list, slice_str(aside.paths[i]));
-        writer_u8(&list, i + 1 < aside.path_count ? ',' : 0);
     }
-    char *text = ok ? mem_strdup((const char *)writer_slice(&list).p) : NULL;
+    char *text = writer_slice(&list).n > 0 ? mem_strndup((const char *)writer_slice(&list).p, writer_slice(&list).n) : NULL;
     writer_deinit(&list);
     job_deinit(&job);
     return text;

@@ -12,10 +12,12 @@ struct set_aside {
     int32_t partition;
     const char **paths; /* of the segment files, by offset */
     size_t path_count;
+    size_t journal_count; /* files with PLOG_ASIDE_JOURNAL, which are not read */
+    int64_t bad_bytes;    /* that the last reading has skipped */
 };
 
 bool set_aside_open(struct job *job, struct set_aside *out);
-/* Hands each batch to `take`, after its CRC is checked. */
-bool set_aside_read(struct job *job, const struct set_aside *aside, archive_take_fn *take, void *context);
+/* Hands each batch to `take`, after its CRC is checked. Only a file with PLOG_ASIDE_DAMAGED may have bad ones, which are skipped. */
+bool set_aside_read(struct job *job, struct set_aside *aside, archive_take_fn *take, void *context);
 
 #endif

@@ -26,7 +26,7 @@ skip_all() { echo "1..0 # SKIP $scenario: $1"; exit 0; }
 # check NAME COMMAND...: ok when the command succeeds; its output is shown when it does not. (Not in a subshell: the client
 # is this shell's child.)
 check() {
-  local name=$1
+  local name=$1 is_checking=1
   shift
   if "$@" >"$work/output" 2>&1; then ok "$name"; else not_ok "$name"; echo "failed: $*"; cat "$work/output"; return 1; fi
 }
@@ -47,11 +47,15 @@ matches() { # NAME REGULAR-EXPRESSION TEXT
 # leave the rest of the answer to the next question, and a tool that dies of SIGPIPE would pass for one that failed.
 shows() {
   local text
-  text=$("${@:2}" 2>&1) && grep -qE -- "$1" <<<"$text"
+  text=$("${@:2}" 2>&1) && grep -qE -- "$1" <<<"$text" || unexpected "$text"
 }
 lacks() { # REGEX COMMAND...: the command succeeds and no line matches
   local text
-  text=$("${@:2}" 2>&1) && ! grep -qE -- "$1" <<<"$text"
+  text=$("${@:2}" 2>&1) && ! grep -qE -- "$1" <<<"$text" || unexpected "$text"
+}
+unexpected() { # TEXT: fails, and leaves the text for check() to show
+  [[ -z ${is_checking-} ]] || tail -n 20 <<<"$1" >&2
+  return 1
 }
 
 # ---- waiting ---------------------------------------------------------------------------------------------------------
@@ -94,6 +98,12 @@ has_raft_leader() { leader=$(raft_leader) && [[ -n $leader ]]; }
 find_raft_leader() { must "there is a Raft leader" await 20 has_raft_leader; } # sets `leader`
 node_pid() { cat "$work/cluster/$1/pid"; }
 node_log() { cat "$work/cluster/$1/log"; }
+# Not by find, which fails if a running node removes a file or folder that it has just listed.
+strays() { # [FILE]: only those that have it
+  compgen -G "$work/cluster/*/data*/*-stray/${1-}"
+  compgen -G "$work/cluster/*/data*/*/*-stray/${1-}"
+  return 0
+}
 # Where a node serves HTTP (admin.http.listener).
 http_of() { node_log "$1" | sed -n 's/.* INFO \[admin\] HTTP on \([^ ]*\): .*/\1/p' | tail -n 1; }
 rss_kb() { awk '$1 == "VmRSS:" { print $2 }' "/proc/$1/status"; }

@@ -5,10 +5,11 @@
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 produce() { seq -f "$1-%g" "$2" | kcat -b "$bootstrap" -P -t kept -p 0 -X acks=all "${@:3}"; } # PREFIX COUNT [OPTION...]
-consume() { kcat -q -b "$bootstrap" -C -e -t "${1:-kept}" -X isolation.level=read_uncommitted; }
+consume() { kcat -q -b "$bootstrap" -C -e -t kept -X isolation.level=read_uncommitted; }
 has_isr() { shows "isr=$1( |$)" "$probe" topic "$(address_of 0)" kept; }
 is_led_by() { [[ $(leader_of 0 kept 0) == "$1" ]]; }
 knows_committed() { grep -qx "kept 0 $2" "$work/cluster/$1/data/replication-offset-checkpoint"; } # NODE OFFSET
+doctor() { "$tools/skiff" doctor --bootstrap-server "$bootstrap" || true; }
 set_aside() { "$tools/skiff" set-aside "$@" 2>&1; echo "status $?"; }
 
 # Nodes 1 and 2 have the replicas. The copy lacks the last records, and node 1 is the last to lead.
@@ -48,14 +49,14 @@ must "node 2 comes back" cluster restart 2 --wait
 must "both are in sync" await 30 has_isr '(1,2|2,1)'
 check "node 2 has refused to truncate" shows "leader 1 lacks offsets 10 to 29, which were committed" node_log 2
 same "consumers get all records" "$(seq -f first-%g 10; seq -f second-%g 20)" "$(consume)"
-prints_nothing "and none is set aside" find "$work/cluster" -name '*-stray'
+prints_nothing "and none is set aside" strays
 
 restart_from_old_copy 36 produce_three_kinds
 must "node 1 acknowledges more than it has lost" produce third 10
 must "node 2 comes back again" cluster restart 2 --wait
 must "and follows" await 30 has_isr '(1,2|2,1)'
 aside=$(find "$work/cluster/2/data" -name 'kept-0.*-stray')
-check "doctor names the command" shows "skiff set-aside restore" bash -c '"$0" doctor --bootstrap-server "$1"; true' "$tools/skiff" "$bootstrap"
+check "doctor names the command" shows "skiff set-aside restore" doctor
 matches "print shows the records" "offset: 30 .*payload: plain-1.*payload: txn-2.*status 0" "$(set_aside print "$aside")"
 
 restore=(restore --bootstrap-server "$bootstrap")
@@ -76,3 +77,16 @@ truncate -s -78 "$work"/open/*.log # the marker
 must "another topic is made" "$tools/admin" "$bootstrap" create other 1 1
 matches "a transaction without its marker is left out" "Restored 3 records to other-0.*Left out 2 of transactions that had not ended" \
   "$(set_aside "${restore[@]}" "$work/open" --topic other)"
+
+# As recovery leaves a directory: the bytes from a bad batch on.
+cp -a "$aside" "$work/bad"
+rm "$work"/bad/restored-to-*
+segment=("$work"/bad/*.log)
+mv "${segment[0]}" "${segment[0]%.log}.damaged"
+sed -i s/plain-1/plain-X/ "$work"/bad/*.damaged
+matches "the whole batches behind a damaged one are restored, and the directory is kept" \
+  "Restored [2-4] records to other-0.*Left out [0-9]+ damaged bytes.*Keep the directory.*status 1" "$(set_aside "${restore[@]}" "$work/bad" --topic other)"
+
+must "the topic becomes a compacted one" "$tools/skiff" topic apply kept cleanup.policy=compact --bootstrap-server "$bootstrap"
+refuses_compacted() { shows "would replace newer values.*--topic kept" set_aside "${restore[@]}" "$aside"; }
+check "old values replace newer ones only if the topic is named" await 20 refuses_compacted
