@@ -156,8 +156,13 @@ bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end)
 
 bool replica_may_drop(const struct replica *replica, int64_t from)
 {
+    return replica_may_drop_committed(replica, from, maybe_committed_end(replica));
+}
+
+bool replica_may_drop_committed(const struct replica *replica, int64_t from, int64_t committed_end)
+{
+    int64_t end = replica->partition.log_end;
     from = max_i64(from, replica->partition.log_start);
-    int64_t committed_end = maybe_committed_end(replica), end = replica->partition.log_end;
     if (from < committed_end && !replica_set_aside(replica, from, end)) return false;
     struct removal_cause tail = {.reason = from < committed_end ? REMOVE_SET_ASIDE : REMOVE_UNCOMMITTED,
                                  .offset = min_i64(from, committed_end)};

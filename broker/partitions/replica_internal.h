@@ -237,9 +237,11 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
 /* To be asked before the records from this offset on are cut off, or deleted with the log. False: some may have been acknowledged, and are
  * being set aside; ask again. */
 NODISCARD bool replica_may_drop(const struct replica *replica, int64_t from);
+/* The same, for a caller who knows better than the high watermark what was committed. */
+NODISCARD bool replica_may_drop_committed(const struct replica *replica, int64_t from, int64_t committed_end);
 /* Why the records may go for which replica_may_drop() has just returned true. */
 struct removal_cause replica_take_drop_cause(const struct replica *replica);
-/* The same for the records below `end`, whether they were committed or not. */
+/* As replica_may_drop(), for the records below `end`, whether they were committed or not. */
 NODISCARD bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end);
 void replica_aside_forget(const struct replica *replica);
 /* Removes what recovery has set aside of replicas that have their records again. */

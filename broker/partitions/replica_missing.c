@@ -14,12 +14,12 @@ struct missing_part {
 };
 REPLICA_PART(missing);
 
-/* A follower of a tiered partition does not follow its leader's local start. */
+/* What the object store has is not missing. */
 int64_t replica_missing_from(const struct replica *replica)
 {
-    int64_t recorded = plog_recorded_start(replica->log);
-    bool is_missing = recorded < replica->partition.log_start && !MUTANT("missing_segments_pass_for_retention");
-    return is_missing && !replica_tier_state(replica)->is_on ? recorded : -1;
+    const struct image_tier *tier = replica_tier_state(replica);
+    int64_t from = max_i64(plog_recorded_start(replica->log), tier->is_on ? tier->end : 0);
+    return from < replica->partition.log_start && !MUTANT("missing_segments_pass_for_retention") ? from : -1;
 }
 
 /* ---- the leader lacks segments ---- */

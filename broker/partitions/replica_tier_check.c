@@ -63,7 +63,7 @@ static void on_check_failed(struct tier_check *check, enum err err, int64_t now_
     tiers_report(tier->tiers, REPLICA_NAME(tier->replica), reason);
     if (check->misses == 0) return;
     env_mark(check_env(check), "a replica kept a segment that the store lacks");
-    if (tier->keeper) tier_keeper_on_missing(tier->keeper, &check->segment);
+    if (tier->keeper && check->segment.bytes > 0) tier_keeper_on_missing(tier->keeper, &check->segment);
 }
 
 static void go_on_checking(struct tier_check *check);
@@ -141,6 +141,16 @@ static void on_checked_index(struct store_call *call, enum err err, int64_t now_
     read_next_chunk(check);
 }
 
+/* Whether the manifest skips local records that compaction cannot have removed: a leader had lost them before it copied them. `next` is the
+ * manifest's segment behind them, or NULL. */
+static bool is_skipped_by_manifest(const struct tier_check *check, const Skiff__TierSegment *next, int64_t end)
+{
+    const struct replica *replica = check->tier->replica;
+    bool is_compacted =
+        replica->settings->log.is_compacted || plog_cleaned_end(replica->log) > check->found_end || (next && next->cleaned_end > end);
+    return check->found_end < end && !is_compacted && !MUTANT("tier_drops_skipped_segments");
+}
+
 static void go_on_checking(struct tier_check *check)
 {
     struct replica_tier *tier = check->tier;
@@ -149,8 +159,16 @@ static void go_on_checking(struct tier_check *check)
     if (check->found_end >= check->wanted_end) return;
     const Skiff__TierManifest *manifest = tier_manifest_beyond(tier, check->found_end);
     size_t at = manifest ? tier_segment_at(manifest, check->found_end) : 0;
-    if (manifest && at < manifest->n_segments) {
-        check->segment = *manifest->segments[at];
+    const Skiff__TierSegment *next = manifest && at < manifest->n_segments ? manifest->segments[at] : NULL;
+    int64_t gap_end = next ? next->from : manifest ? manifest->end : 0;
+    if (is_skipped_by_manifest(check, next, gap_end)) {
+        check->segment = (Skiff__TierSegment){.from = check->found_end, .end = gap_end};
+        (void)snprintf(check->call.reason, sizeof check->call.reason, "a leader has lost them before it copied them");
+        on_check_failed(check, ERR_NOT_FOUND, now_us);
+        return;
+    }
+    if (next) {
+        check->segment = *next;
         read_for_check(check, TIER_INDEX, (struct store_call){.size = check->segment.index_bytes, .done = on_checked_index});
         return;
     }

@@ -7,6 +7,8 @@
 
 #define RESEND_US          500000
 #define SWEEP_PAUSE_MAX_US (INT64_C(86400) * 1000000)
+#define REFUSAL_TAKES_US   5000000
+#define GAP_WAIT_MAX_US    600000000
 
 static struct env *keeper_env(const struct tier_keeper *keeper) { return keeper->tier->tiers->manager->env; }
 
@@ -207,12 +209,25 @@ static enum tier_job_kind next_tidying(const struct tier_keeper *keeper)
     return env_now_us(keeper_env(keeper)) >= keeper->sweep_at_us ? TIER_JOB_SWEEP : TIER_JOB_NONE;
 }
 
+/* Q-MISSING. The next manifest would skip the segments that this log has lost. A follower that has them takes over once it is in sync. The
+ * wait is bounded, because one whose log ends among them gets in sync only after that manifest. */
+static bool awaits_missing_segments(struct tier_keeper *keeper)
+{
+    const struct replica *replica = keeper->tier->replica;
+    int64_t now_us = env_now_us(keeper_env(keeper));
+    if (replica_missing_from(replica) < 0 || MUTANT("tier_skips_missing_segments")) return false;
+    if ((size_t)isr_count(replica->partition.isr) < replica->partition.replica_count)
+        keeper->gap_not_before_us = now_us + tier_interval_us(keeper->tier->tiers) + REFUSAL_TAKES_US;
+    return now_us < min_i64(keeper->gap_not_before_us, keeper->created_us + GAP_WAIT_MAX_US);
+}
+
 static enum tier_job_kind next_tier_job(struct tier_keeper *keeper, int64_t *from)
 {
     struct replica_tier *tier = keeper->tier;
     const struct replica *replica = tier->replica;
     if (!tier_keeper_leads(keeper)) return has_work_before_leading(tier, keeper->epoch) ? TIER_JOB_RESUME : TIER_JOB_NONE;
     if (!replica->settings->is_tiered) return tier->state.sequence > 0 && !tier->state.is_on ? next_tidying(keeper) : TIER_JOB_NONE;
+    if (awaits_missing_segments(keeper)) return TIER_JOB_NONE;
     if (!tier->state.is_on || keeper->is_behind) return TIER_JOB_RESUME;
     const Skiff__TierManifest *manifest = tier_current_manifest(tier);
     if (!manifest) return tier->lost_token == tier->state.manifest_token ? TIER_JOB_RESUME : TIER_JOB_NONE;
@@ -313,6 +328,8 @@ static struct tier_keeper *create_tier_keeper(struct replica_tier *tier, int32_t
     struct tier_keeper *keeper = mem_alloc(sizeof *keeper);
     keeper->tier = tier;
     keeper->epoch = epoch;
+    keeper->created_us = env_now_us(keeper_env(keeper));
+    keeper->gap_not_before_us = keeper->created_us + REFUSAL_TAKES_US;
     keeper->sweep_pause_us = TIER_GRACE_INTERVALS * tier_interval_us(tier->tiers);
     env_timer_init(&keeper->look, on_keeper_look);
     env_timer_init(&keeper->resend, on_tier_resend);

@@ -100,6 +100,8 @@ static bool may_drop_for_seed(struct replica_tier *tier, int64_t seed_offset)
     const struct partition *p = &replica->partition;
     enum tier_finding finding = replica_tier_look_for(replica, min_i64(p->log_end, seed_offset));
     if (finding == TIER_LOOKING) return false;
+    /* Only committed records get into the store, also where a restart has set this replica's high watermark back. */
+    if (finding == TIER_MISSING) return replica_may_drop_committed(replica, tier->state.start, p->log_end);
     int64_t last = min_i64(p->high_watermark, seed_offset) - 1;
     int32_t own = last >= max_i64(p->log_start, tier->state.start) ? plog_epoch_at(replica->log, last) : -1;
     int32_t stored = replica_tier_epoch_at(replica, last);

@@ -123,6 +123,7 @@ struct tier_keeper {
     struct tier_objects garbage;
     struct tier_objects missing; /* the TIER_LOG objects of segments that the store has lost, sorted */
     int64_t sweep_at_us, sweep_pause_us;
+    int64_t created_us, gap_not_before_us; /* see awaits_missing_segments() */
     int64_t seen_end, seen_us; /* the segments up to this offset existed at this time */
 };
 /* Creates, tells or ends the keeper, as the replica's role and state are now. */

@@ -43,6 +43,65 @@ START_TEST(o_seen_segments_that_the_store_has_lost_are_copied_again_before_they_
 }
 END_TEST
 
+/* ---- segments that the leader loses before it has copied them ---- */
+
+static bool is_below_offset_20(void *context, const char *path)
+{
+    (void)context;
+    return strstr(path, "/" TOPIC "-0/0000000000000000000") || strstr(path, "/" TOPIC "-0/0000000000000000001");
+}
+
+/* The store has offsets 0 to 9, the leader 20 to 29, and the follower, which is down, has all. */
+static void let_leader_lose_uncopied_segment(void)
+{
+    begin_tiered(3, (int32_t[]){0, 1}, 2);
+    produce_and_copy(1);
+    sim_store_faults(f->sim)->forbidden = 1U << STORE_PUT;
+    for (int i = 0; i < 2; i++) {
+        produce_more(10);
+        sim_run_for(f->sim, SIM_SECOND);
+    }
+    sim_node_crash(f->nodes[1].host.node, SIM_CRASH_PROCESS);
+    AWAIT(replica_on(0).isr_count == 1);
+    sim_run_for(f->sim, 6L * SIM_SECOND);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_disk_remove_files(f->nodes[0].host.node, is_below_offset_20, NULL);
+    sim_store_faults(f->sim)->forbidden = 0;
+    sim_node_start(f->nodes[0].host.node);
+    AWAIT(replica_on(0).role == PARTITION_LEADER);
+    ck_assert(replica_on(0).local_start == 20 && tier_state().end == 10);
+}
+
+START_TEST(q_missing_a_follower_takes_over_and_copies_what_the_leader_has_lost)
+{
+    let_leader_lose_uncopied_segment();
+    sim_run_for(f->sim, 30L * SIM_SECOND);
+    sim_node_start(f->nodes[1].host.node);
+    AWAIT(replica_on(1).role == PARTITION_LEADER && replica_on(1).isr_count == 2);
+    ask_node(1);
+    set_topic("local.retention.bytes", "0");
+    AWAIT(replica_on(1).local_start == 30);
+    read_all_from(0);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(q_missing_a_follower_that_comes_too_late_sets_aside_what_the_store_lacks)
+{
+    let_leader_lose_uncopied_segment();
+    ask_node(0);
+    set_topic("local.retention.bytes", "0");
+    sim_run_for(f->sim, 600L * SIM_SECOND);
+    AWAIT(tier_state().end == 30);
+    sim_node_start(f->nodes[1].host.node);
+    AWAIT(replica_on(0).isr_count == 2 && replica_on(1).local_start == 30);
+    ck_assert_int_eq(replica_manager_activity(replicas_with(f->nodes[1].broker, topic_id, 0)).set_aside_logs, 1);
+    fixture_end(f);
+}
+END_TEST
+
+/* ---- damaged objects ---- */
+
 /* A bit flips in the middle of each segment, or with `_i` of each index. Sizes stay, so no list shows it. */
 START_TEST(o_seen_segments_that_the_store_has_damaged_are_copied_again_before_they_go)
 {
@@ -337,6 +396,8 @@ int main(void)
     const struct test tests[] = {
         TEST_LOOP(o_seen_segments_that_the_store_has_lost_are_copied_again_before_they_go, 0, 2),
         TEST_LOOP(o_seen_segments_that_the_store_has_damaged_are_copied_again_before_they_go, 0, 2),
+        TEST(q_missing_a_follower_takes_over_and_copies_what_the_leader_has_lost),
+        TEST(q_missing_a_follower_that_comes_too_late_sets_aside_what_the_store_lacks),
         TEST(o_seen_a_follower_that_does_not_see_the_store_keeps_its_records_and_joins),
         TEST_LOOP(o_whole_a_lost_manifest_is_made_again_from_the_segments, 0, 2),
         TEST_LOOP(o_whole_a_manifest_is_not_made_again_from_a_damaged_copy, 0, 2),
