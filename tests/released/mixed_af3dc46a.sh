@@ -4,7 +4,7 @@ export RELEASED_COMMIT=af3dc46a
 . "$(dirname "${BASH_SOURCE[0]}")/upgrade.sh"
 
 start_old_cluster 3 3 0
-start_clients
+start_clients --rate 500
 swap_to new 0 1
 matches "the level is not raised while node 2 is old" "Upgrade these nodes first: 2.status 1" "$(answer_of features upgrade)"
 swap_to new 2
