@@ -57,7 +57,8 @@ for node in 1 2; do cluster restart "$node"; done
 must "the lost two, back after all, follow it" await 30 "$probe" ready 4 "$(address_of 1)" "$(address_of 2)"
 check "without a vote" voters_are 0
 same "and have elected nobody" "$offices" "$(count_offices)"
-check "no log was set aside" lacks . find "$work/cluster" -name '*stray*'
+# A tail that the survivor lacks may be: `recover` counts as an unclean election.
+prints_nothing "no whole log was set aside" strays partition.metadata
 check "they get their votes back" shows '"voters":\[0,1,2\]' quorum add 1 2 --json
 must "the stream goes on" ask await-acks
 must "all replicas are in sync again" ask await-isr 3

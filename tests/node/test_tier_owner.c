@@ -151,8 +151,8 @@ START_TEST(o_owner_after_recover_one_late_write_is_no_sign_of_life)
     uint64_t owner_id = asked_image()->store_owner.owner_id;
     int64_t later = generation() + 5;
     f->nodes[0].before_start = fixture_recover_node;
-    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_POWER);
     forge_owner(owner_id, later);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_POWER);
     sim_node_start(f->nodes[0].host.node);
     AWAIT(fixture_is_active(f));
     for (int changes = 0; changes <= _i; changes++) {
