@@ -10,6 +10,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #define ASIDE_NOTE_MAX 1024
 
@@ -78,34 +79,36 @@ static struct buf *read_aside_batch(FILE *file, struct slice prefix, struct reco
     return NULL;
 }
 
-/* A bad batch is skipped by its length. If that is bad, too, the rest of the file is: a search for the next batch could find one inside a
- * record. Returns the next position. */
-static long skip_bad_batch(FILE *file, struct slice prefix)
+/* A bad batch is skipped by its length. If that is bad, too, all that is `left` of the file is: a search for the next batch could find one
+ * inside a record. */
+static size_t bad_batch_bytes(struct slice prefix, size_t left)
 {
     size_t size = 0;
     bool has_length = prefix.n == RECORD_BATCH_PREFIX && record_batch_peek_size(prefix, &size) == ERR_OK && size <= ARCHIVE_BATCH_BYTES_MAX;
-    if (!has_length) (void)fseek(file, 0, SEEK_END);
-    return ftell(file);
+    return has_length && size < left ? size : left;
 }
 
 static bool read_aside_file(struct job *job, struct set_aside *aside, const char *path, archive_take_fn *take, void *context)
 {
-    FILE *file = fopen(path, "re");
+    struct stat status;
+    FILE *file = stat(path, &status) == 0 ? fopen(path, "re") : NULL;
     if (!file) return job_fail(job, "cannot read %s: %s", path, strerror(errno));
     bool ok = true;
-    for (long position = 0; ok && !feof(file) && !ferror(file); position = ftell(file)) {
+    for (size_t position = 0; ok && position < (size_t)status.st_size && !feof(file) && !ferror(file);) {
         uint8_t prefix[RECORD_BATCH_PREFIX];
         struct record_batch batch;
         size_t got = fread(prefix, 1, sizeof prefix, file);
         if (got == 0) break;
         struct buf *bytes = got == sizeof prefix ? read_aside_batch(file, slice_make(prefix, got), &batch) : NULL;
+        size_t size = bytes ? bytes->size : bad_batch_bytes(slice_make(prefix, got), (size_t)status.st_size - position);
         if (bytes)
             ok = take(job, context, &batch);
         else if (has_aside_ending(path, PLOG_ASIDE_DAMAGED))
-            aside->bad_bytes += skip_bad_batch(file, slice_make(prefix, got)) - position;
+            aside->bad_bytes += (int64_t)size;
         else
             ok =
-                job_fail(job, "the batch at byte %ld of %s is damaged or cut short. Another replica may have a whole copy", position, path);
+                job_fail(job, "the batch at byte %zu of %s is damaged or cut short. Another replica may have a whole copy", position, path);
+        position += size;
         buf_unref(bytes);
     }
     if (ferror(file)) ok = job_fail(job, "cannot read %s: input/output error", path);
