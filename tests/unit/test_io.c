@@ -635,8 +635,12 @@ static void check_drop_cache(const char *base, bool tells_what_is_resident)
     ck_assert_int_eq(env_open(loop.env, place.file, ENV_OPEN_READ | ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file), ERR_OK);
     struct slice slice = SLICE_LITERAL("0123456789");
     ck_assert_int_eq(env_pwritev(loop.env, file, &slice, 1, 0), ERR_OK);
-    ck_assert_int_eq(env_drop_cache(loop.env, file), ERR_OK);
-    enum err err = env_pread_now(loop.env, file, text, sizeof text, 0, &got);
+    enum err err = ERR_OK;
+    /* RWF_NOWAIT starts the read-ahead, and succeeds if the thread is preempted until that has ended. */
+    for (int tries = 0; tries < 1000 && err == ERR_OK; tries++) {
+        ck_assert_int_eq(env_drop_cache(loop.env, file), ERR_OK);
+        err = env_pread_now(loop.env, file, text, sizeof text, 0, &got);
+    }
     ck_assert_int_eq(err, tells_what_is_resident ? ERR_AGAIN : ERR_OK);
     ck_assert_int_eq(env_pread_wait(loop.env, file, text, sizeof text, 0, &got), ERR_OK);
     ck_assert_uint_eq(got, 10);
