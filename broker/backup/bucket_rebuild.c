@@ -3,15 +3,91 @@
 #include "broker/tier/tier_rebuild.h"
 #include "common/checked.h"
 
-static bool read_found_index(struct job *job, struct tier_place place, struct tier_object index, struct tier_found *found)
+/* False: the read has failed for another reason than damage. */
+static bool pass_over_damage(const struct job *job, enum err err)
+{
+    bool is_damage = err == ERR_CORRUPT || err == ERR_LIMIT;
+    if (is_damage) (void)fprintf(stderr, "note: %s. That copy of the segment is left out\n", job->reason);
+    return !err || is_damage;
+}
+
+static enum err read_found_index(struct job *job, struct tier_place place, struct tier_object index, struct tier_found *found)
 {
     char key[STORE_KEY_MAX];
     struct store_read read;
     tier_object_key(place, index, key);
     store_read_sealed(job->store, &read, key, TIER_OBJECT_BYTES_MAX);
     struct slice bytes = store_read_await(&read);
-    bool ok = !read.err && (tier_found_add(found, index.name, bytes) || job_fail(job, "%s is not valid, or has a newer format", key));
+    enum err err = read.err;
+    if (!err && !tier_found_add(found, index.name, bytes)) {
+        job_fail(job, "%s is not valid, or has a newer format", key);
+        err = ERR_INVALID;
+    }
     store_read_end(&read);
+    return err;
+}
+
+static enum err verify_found_segment(struct job *job, struct tier_place place, const Skiff__TierSegment *segment)
+{
+    char key[STORE_KEY_MAX];
+    struct store_read read;
+    struct arena arena;
+    tier_object_key(place, tier_object_of(segment, TIER_INDEX), key);
+    store_read_sealed(job->store, &read, key, segment->index_bytes);
+    const Skiff__TierIndex *index = tier_decode_index(store_read_await(&read), segment->bytes, &arena);
+    tier_object_key(place, tier_object_of(segment, TIER_LOG), key);
+    for (size_t i = 0; index && !read.err && i < index->n_chunks; i++) {
+        store_read_end(&read);
+        store_read_range(job->store, &read, key, index->chunks[i]->position, index->chunks[i]->bytes, index->chunks[i]->crc);
+        (void)store_read_await(&read);
+    }
+    enum err err = read.err;
+    store_read_end(&read);
+    arena_deinit(&arena);
+    return err;
+}
+
+/* A leader copies a damaged segment again, and the store may still have both copies. */
+static bool drop_damaged_duplicates(struct job *job, struct tier_place place, struct tier_found *found, int64_t start)
+{
+    tier_found_sort(found);
+    for (struct tier_found_walk walk = {.start = start}; tier_found_next_doubled(found, INT64_MAX, &walk);) {
+        enum err err = verify_found_segment(job, place, &found->segments[walk.at]);
+        if (!pass_over_damage(job, err)) return false;
+        if (err)
+            tier_found_remove(found, walk.at);
+        else
+            tier_found_pass(found, INT64_MAX, &walk);
+    }
+    return true;
+}
+
+static bool has_found_offset(const struct tier_found *found, int64_t offset)
+{
+    for (size_t i = 0; i < found->count; i++)
+        if (found->segments[i].base_offset <= offset && offset < found->segments[i].end) return true;
+    return false;
+}
+
+/* A damaged index is passed over only if another segment has its first offset. */
+static bool read_found_indexes(struct job *job, struct tier_place place, struct tier_objects *objects, struct tier_found *found)
+{
+    struct tier_objects damaged = {0};
+    bool ok = true;
+    tier_objects_sort(objects);
+    for (size_t i = 0; ok && i < objects->count; i++) {
+        struct tier_object object = objects->items[i];
+        if (object.kind != TIER_INDEX || !tier_objects_have(objects, (struct tier_object){object.name, TIER_LOG})) continue;
+        enum err err = read_found_index(job, place, object, found);
+        if (err) tier_objects_add(&damaged, object);
+        ok = pass_over_damage(job, err);
+    }
+    for (size_t i = 0; ok && i < damaged.count; i++) {
+        char key[STORE_KEY_MAX];
+        tier_object_key(place, damaged.items[i], key);
+        ok = has_found_offset(found, damaged.items[i].name.number) || job_fail(job, "%s is damaged, and the store has no other copy", key);
+    }
+    tier_objects_deinit(&damaged);
     return ok;
 }
 
@@ -44,16 +120,9 @@ struct buf *bucket_rebuild_manifest(struct job *job, const struct bucket_topic *
 {
     struct tier_place place = {topic->cluster_id, topic->id, partition};
     struct tier_found found = {0};
-    int64_t first = INT64_MAX;
-    bool ok = true;
-    tier_objects_sort(objects);
-    for (size_t i = 0; ok && i < objects->count; i++) {
-        struct tier_object object = objects->items[i];
-        if (object.kind != TIER_INDEX || !tier_objects_have(objects, (struct tier_object){object.name, TIER_LOG})) continue;
-        ok = read_found_index(job, place, object, &found);
-        first = min_i64(first, object.name.number);
-    }
-    struct tier_rebuild rebuild = {.start = max_i64(found.count > 0 ? first : 0, least_start), .end = -1, .filled_from = INT64_MAX};
+    bool ok = read_found_indexes(job, place, objects, &found) && drop_damaged_duplicates(job, place, &found, least_start);
+    int64_t first = found.count > 0 ? found.segments[0].base_offset : 0;
+    struct tier_rebuild rebuild = {.start = max_i64(first, least_start), .end = -1, .filled_from = INT64_MAX};
     struct buf *manifest = ok ? tier_rebuild_manifest(&found, &rebuild) : NULL;
     tier_found_deinit(&found);
     if (ok && tell_rebuilt(job, topic, partition, &rebuild)) return manifest;

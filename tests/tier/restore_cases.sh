@@ -36,6 +36,15 @@ check "the other topics can be chosen" restore --verify "file://$work/copy" --to
 damaged "a lost manifest" "the store has lost the manifest of many-0.*--from-segments" "$many/0/*.manifest" rm
 matches "its segments have all records" "many-0 is taken from its segments, which have offsets 0 to 199.*checked many: partitions 1, records 200," \
   "$(restore --verify "file://$work/copy" --from-segments 2>&1)"
+for object in "$work/copy/forged/$many"/0/*040-*.{log,index}; do cp "$object" "${object%040-*}040-99-${object##*-}"; done
+for ending in log index; do
+  flip "$work/copy/forged/$many"/0/*040-99-*.$ending
+  matches "of two copies the one with a damaged $ending is left out" "040-99-[^ ]*$ending is damaged.*checked many: partitions 1, records 200," \
+    "$(restore --verify "file://$work/copy" --from-segments 2>&1)"
+done
+flip "$work/copy/forged/$many"/0/*180-*.index
+refuses "but not the only copy" "180-[^ ]*index is damaged, and the store has no other copy" restore --verify "file://$work/copy" --from-segments
+flip "$work/copy/forged/$many"/0/*180-*.index
 rm "$work/copy/forged/$many"/0/*040-*.log
 refuses "but not across a gap" "no segment with offsets 40 to 59 of many-0" restore --verify "file://$work/copy" --from-segments
 damaged "a lost segment" "the store has lost segments or the last manifest of many-0" "$many/0/*.log" rm
