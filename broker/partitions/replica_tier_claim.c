@@ -80,10 +80,18 @@ static bool may_replace_older(const struct claim_facts *facts)
            (is_quiet_for_long(facts, facts->own_age_us) && is_quiet_for_long(facts, facts->seen_age_us));
 }
 
+static bool has_seen_other_owner(const struct claim_facts *facts)
+{
+    const struct image_store_owner *own = &facts->own;
+    if (facts->seen.generation == 0 || MUTANT("tier_clone_claims_emptied_store")) return false;
+    bool is_own = facts->seen.generation < own->generation || facts->seen.token == own->token || facts->seen.token == own->next_token;
+    return facts->seen.owner_id != own->owner_id || !is_own;
+}
+
 /* The store is empty, and the operator has given up what it had by switching tiering off. No broker sees another one. */
 static bool may_claim_emptied(const struct claim_facts *facts)
 {
-    return facts->read == OWNER_ABSENT && facts->topics == STORED_TOPICS_NONE && !facts->has_manifests &&
+    return facts->read == OWNER_ABSENT && facts->topics == STORED_TOPICS_NONE && !facts->has_manifests && !has_seen_other_owner(facts) &&
            (facts->own.next_token == facts->new_token || is_quiet_for_long(facts, facts->own_age_us));
 }
 

@@ -88,10 +88,8 @@ START_TEST(o_owner_a_cluster_that_keeps_out_does_not_delete_the_objects_of_a_del
 }
 END_TEST
 
-START_TEST(o_owner_an_emptied_store_needs_no_command_once_it_is_given_up)
+static void empty_store_and_give_it_up(void)
 {
-    begin_tiered(1, (int32_t[]){0}, 1);
-    produce_and_offload(10);
     size_t count = 0;
     for (struct sim_object *first; (first = sim_store_list(f->sim, "", &count)) && count > 0;) {
         char key[STORE_KEY_MAX];
@@ -105,6 +103,31 @@ START_TEST(o_owner_an_emptied_store_needs_no_command_once_it_is_given_up)
     set_topic("remote.storage.enable", "false");
     sim_run_for(f->sim, 100L * SIM_MS);
     set_topic("remote.storage.enable", "true");
+}
+
+START_TEST(o_owner_an_emptied_store_needs_no_command_once_it_is_given_up)
+{
+    begin_tiered(1, (int32_t[]){0}, 1);
+    produce_and_offload(10);
+    empty_store_and_give_it_up();
+    produce_and_offload(10);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(o_owner_a_clone_does_not_claim_the_emptied_store_of_its_original)
+{
+    begin_tiered(1, (int32_t[]){0}, 1);
+    produce_and_offload(10);
+    AWAIT(asked_image()->store_owner.next_generation == 0);
+    forge_owner(asked_image()->store_owner.owner_id, generation() + 5);
+    AWAIT(store_access_on(&f->nodes[0]) == STORE_ACCESS_BEHIND);
+    uint64_t changes = changes_by(&f->nodes[0]);
+    empty_store_and_give_it_up();
+    produce_more(10);
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    ck_assert_uint_eq(changes_by(&f->nodes[0]), changes);
+    take_store_over();
     produce_and_offload(10);
     fixture_end(f);
 }
@@ -197,6 +220,7 @@ int main(void)
         TEST_LOOP(o_owner_a_second_cluster_with_the_same_id_keeps_out, 0, 2),
         TEST_LOOP(o_owner_a_cluster_that_keeps_out_does_not_delete_the_objects_of_a_deleted_topic, 0, OWNER_TROUBLES),
         TEST(o_owner_an_emptied_store_needs_no_command_once_it_is_given_up),
+        TEST(o_owner_a_clone_does_not_claim_the_emptied_store_of_its_original),
         TEST(o_owner_an_order_to_take_over_counts_once),
         TEST_LOOP(o_owner_an_older_owner_object_needs_no_command, 0, 2),
         TEST_LOOP(o_owner_after_recover_one_late_write_is_no_sign_of_life, 0, 2),
