@@ -218,7 +218,11 @@ static bool awaits_missing_segments(struct tier_keeper *keeper)
     if (replica_missing_from(replica) < 0 || MUTANT("tier_skips_missing_segments")) return false;
     if ((size_t)isr_count(replica->partition.isr) < replica->partition.replica_count)
         keeper->gap_not_before_us = now_us + tier_interval_us(keeper->tier->tiers) + REFUSAL_TAKES_US;
-    return now_us < min_i64(keeper->gap_not_before_us, keeper->created_us + GAP_WAIT_MAX_US);
+    if (now_us >= min_i64(keeper->gap_not_before_us, keeper->created_us + GAP_WAIT_MAX_US)) return false;
+    tiers_report(keeper->tier->tiers, REPLICA_NAME(replica),
+                 "nothing is copied for up to ten minutes: this leader has lost segments that the object store lacks, and waits for a "
+                 "replica that has them. Start the brokers that are down");
+    return true;
 }
 
 static enum tier_job_kind next_tier_job(struct tier_keeper *keeper, int64_t *from)

@@ -4,6 +4,8 @@
 #include "broker/tier/tier_manifest.h"
 #include "common/checked.h"
 
+#include <stdlib.h>
+
 #define OTHER_PREFIX "other/"
 
 const char *scenario_fault_name(enum scenario_fault fault)
@@ -19,6 +21,7 @@ const char *scenario_fault_name(enum scenario_fault fault)
         [SCENARIO_OTHER_STORE] = "nodes with another store",
         [SCENARIO_RECOVER] = "recoveries from an old snapshot",
         [SCENARIO_CLONE] = "clones",
+        [SCENARIO_REMOVED_SEGMENTS] = "leaders' segments removed before their copy",
     };
     return names[fault];
 }
@@ -31,10 +34,17 @@ static struct fixture_node *draw_node(struct scenario *s)
 }
 static void let_time_pass(struct scenario *s, int64_t most_ms) { sim_run_for(s->sim, prng_range(&s->prng, 0, most_ms) * SIM_MS); }
 
+static size_t committed_isr_count(const struct scenario *s)
+{
+    return image_isr(image_partition_get(scenario_image(s), s->topic_id, 0)).count;
+}
+
+/* The leader may not know yet that a restarted node has left the ISR. */
 static bool are_all_in_sync(const struct scenario *s)
 {
     const struct fixture_node *leader = scenario_leader(s, s->cluster);
-    return fixture_is_active(s->cluster) && leader && scenario_replica(s, leader).isr_count == (size_t)s->cluster->node_count;
+    size_t all = (size_t)s->cluster->node_count;
+    return fixture_is_active(s->cluster) && leader && scenario_replica(s, leader).isr_count == all && committed_isr_count(s) == all;
 }
 
 static void start_and_join(struct scenario *s, struct fixture_node *node)
@@ -226,6 +236,42 @@ static bool switch_off_and_on(struct scenario *s)
     return true;
 }
 
+static bool is_segment_below(void *end, const char *path)
+{
+    const char *name = strrchr(path, '/') + 1;
+    return strstr(path, "/" SCENARIO_TOPIC "-0/0") && strtoll(name, NULL, 10) < *(const int64_t *)end;
+}
+
+/* The store takes nothing, so the disks fill, and an operator removes the leader's oldest segments. The leader is the first to be back. */
+static bool remove_uncopied_segments(struct scenario *s)
+{
+    struct fixture *f = s->cluster;
+    int64_t removed_end = 0;
+    if (f->node_count == 1) return false;
+    scenario_offload(s);
+    sim_store_faults(s->sim)->forbidden = 1U << STORE_PUT;
+    for (int64_t count = prng_range(&s->prng, 2, 3); count > 0; count--) {
+        removed_end = s->acked_end;
+        scenario_write(s);
+        let_time_pass(s, 1500);
+    }
+    SCENARIO_AWAIT(s, "N-STUCK", are_all_in_sync(s));
+    int32_t leader = scenario_leader(s, f)->id;
+    for (int32_t i = 1; i <= f->node_count; i++) {
+        sim_node_crash(f->nodes[(leader + i) % f->node_count].host.node, SIM_CRASH_PROCESS);
+        let_time_pass(s, 300);
+    }
+    sim_disk_remove_files(f->nodes[leader].host.node, is_segment_below, &removed_end);
+    sim_store_faults(s->sim)->forbidden = 0;
+    for (int32_t i = 0; i < f->node_count; i++) {
+        sim_node_start(f->nodes[(leader + i) % f->node_count].host.node);
+        let_time_pass(s, 4000);
+    }
+    SCENARIO_AWAIT(s, "O-SURVIVES", are_all_in_sync(s));
+    write_and_copy(s);
+    return true;
+}
+
 /* All nodes are lost, and one comes back from a snapshot. The store is whole, and has more than that. */
 static bool recover_from_snapshot(struct scenario *s)
 {
@@ -297,6 +343,7 @@ bool scenario_inject(struct scenario *s, enum scenario_fault fault)
     case SCENARIO_OTHER_STORE: return use_other_store(s);
     case SCENARIO_RECOVER: return recover_from_snapshot(s);
     case SCENARIO_CLONE: return start_clone(s);
+    case SCENARIO_REMOVED_SEGMENTS: return remove_uncopied_segments(s);
     case SCENARIO_FAULTS: break;
     }
     return false;
