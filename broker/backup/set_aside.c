@@ -235,7 +235,6 @@ static void print_aside_result(const struct aside_restore *r)
     if (r->aborted > 0) (void)printf("Left out %lld of aborted transactions.\n", (long long)r->aborted);
     if (r->undecided > 0) (void)printf("Left out %lld of transactions that had not ended.\n", (long long)r->undecided);
     if (r->aside.bad_bytes > 0) (void)printf("Left out %lld damaged bytes.\n", (long long)r->aside.bad_bytes);
-    if (r->aside.journal_count > 0) (void)printf("Left out the file that ends in " PLOG_ASIDE_JOURNAL ", which may repeat the others.\n");
 }
 
 bool set_aside_restore(const struct backup_options *options)
@@ -249,7 +248,7 @@ bool set_aside_restore(const struct backup_options *options)
                     open_aside_progress(&job, &r) && job_run(&job, step_get_producer_id, &r);
     bool ok = is_ready && set_aside_read(&job, &r.aside, take_aside_batch, &r) && produce_merged(&job, &r);
     if (is_ready) print_aside_result(&r);
-    bool is_whole = r.aside.bad_bytes == 0 && r.aside.journal_count == 0;
+    bool is_whole = r.aside.bad_bytes == 0;
     if (ok && !is_whole)
         (void)printf("Keep the directory until you can do without what was left out. Another replica may have a whole copy.\n");
     else if (ok)

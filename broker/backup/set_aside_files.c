@@ -59,7 +59,6 @@ bool set_aside_open(struct job *job, struct set_aside *out)
         const char *name = entries[i]->d_name;
         if (has_aside_ending(name, ".log") || has_aside_ending(name, PLOG_ASIDE_DAMAGED))
             out->paths[out->path_count++] = (const char *)arena_printf(&job->arena, "%s/%s", directory, name).p;
-        out->journal_count += has_aside_ending(name, PLOG_ASIDE_JOURNAL);
         free(entries[i]);
     }
     free((void *)entries);

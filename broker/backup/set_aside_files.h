@@ -12,8 +12,7 @@ struct set_aside {
     int32_t partition;
     const char **paths; /* of the segment files, by offset */
     size_t path_count;
-    size_t journal_count; /* files with PLOG_ASIDE_JOURNAL, which are not read */
-    int64_t bad_bytes;    /* that the last reading has skipped */
+    int64_t bad_bytes; /* that the last reading has skipped */
 };
 
 bool set_aside_open(struct job *job, struct set_aside *out);

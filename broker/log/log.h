@@ -98,6 +98,7 @@ struct plog_recovery {
     int64_t end; /* where the good batches end */
     int64_t scanned_bytes;
     int64_t redone_bytes; /* that the files lacked and the journal had */
+    size_t unwritten_entries; /* so many of its last entries in the journal do not continue the log. The caller sets them aside */
     int64_t cut_bytes;
     char reason[160]; /* why the log was cut or is damaged, for the operator */
     struct removal_counts removed; /* by plog_open_apart(); the owner adds them to those of `shared` */
@@ -154,6 +155,8 @@ int64_t plog_durable_watermark(struct plog *log, int64_t high_watermark);
  * start moves again or plog_accept_start() is called. */
 int64_t plog_recorded_start(const struct plog *log);
 void plog_accept_start(struct plog *log);
+/* For a log that has begun again at the start of another one, whose recorded start is `from`. */
+void plog_note_missing(struct plog *log, int64_t from);
 /* For log-start-offset-checkpoint: the recorded start, but the earlier one until plog_truncate_fully() has changed the disk. */
 int64_t plog_checkpoint_start(const struct plog *log);
 int64_t plog_size(const struct plog *log);   /* bytes in all segments */

@@ -9,7 +9,6 @@
 #define PLOG_ASIDE_NOTE    "skiff.set-aside"
 #define PLOG_ASIDE_REFILL  "skiff.until-refilled" /* "TOPIC-ID PARTITION LAST-EPOCH COMMITTED-END" of struct plog_damage_cut */
 #define PLOG_ASIDE_DAMAGED ".damaged"             /* in place of .log: the bytes of a segment from a bad batch on */
-#define PLOG_ASIDE_JOURNAL ".journal"             /* in place of .log: batches of the journal that later segments may have, too */
 
 struct plog_aside;
 /* With ERR_OK the copy is durable at `path`, which lives during the call. After an error nothing of it is left. The copy frees itself. */
@@ -28,14 +27,14 @@ struct plog_damage_cut {
     int64_t end;           /* of the good batches */
     int32_t last_epoch;    /* theirs; -1: there are none */
     int64_t committed_end; /* the high watermark of the checkpoint; INT64_MAX: it is not known */
-
-    const struct journal_entry *entries; /* those that do not continue the log. The start is about to overwrite the journal */
-    size_t entry_count;
 };
 /* The directory in which recovery sets records of this log aside. The caller frees it. */
 char *plog_aside_name(const char *log_name, uint64_t seed);
-/* Moves the later segments to that directory, and copies the rest of the damaged one and the entries there. Makes no directory if there
- * is none of these. Waits for the disk: for recovery only. */
+/* Moves the later segments to that directory, and copies the rest of the damaged one there. Makes no directory if there is neither. Waits
+ * for the disk: for recovery only. */
 NODISCARD enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut *cut, uint64_t seed);
+/* Writes journal entries of one log to the new directory `name`, before the start overwrites the journal. Waits for the disk. */
+NODISCARD enum err plog_aside_entries(struct env *env, const char *log_dir, const char *name, const char *log_name,
+                                      const struct journal_entry *entries, size_t count);
 
 #endif

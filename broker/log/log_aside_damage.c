@@ -1,4 +1,4 @@
-/* Sets aside what recovery is about to cut off behind damage. See log_aside.h. */
+/* Sets aside what recovery is about to cut off behind damage, or to overwrite in the journal. See log_aside.h. */
 #include "broker/log/log_aside.h"
 
 #include "broker/log/log_internal.h"
@@ -23,17 +23,33 @@ static enum err write_text_wait(struct env *env, const char *directory, const ch
     return err;
 }
 
-static enum err write_damage_notes(struct plog *log, const struct plog_damage_cut *cut, const char *directory)
+/* What the two notes of a directory say. */
+struct aside_notes {
+    const char *log_name, *cause;
+    struct uuid topic_id;
+    int32_t partition, last_epoch;
+    int64_t first, committed_end;
+};
+
+static enum err create_with_notes(struct env *env, const char *directory, const struct aside_notes *notes)
 {
     char text[TOPIC_NAME_MAX + 256], id[UUID_TEXT_SIZE];
-    uuid_text(plog_topic_id(log), id);
-    (void)snprintf(text, sizeof text, "Offsets from %lld on of %s (topic id %s). Recovery has cut them off behind damage.\n",
-                   (long long)cut->end, log->name, id);
-    enum err err = env_mkdir(log->shared->env, directory);
-    if (!err) err = write_text_wait(log->shared->env, directory, PLOG_ASIDE_NOTE, text);
-    (void)snprintf(text, sizeof text, "%s %d %d %lld\n", id, plog_partition(log), cut->last_epoch, (long long)cut->committed_end);
-    return err ? err : write_text_wait(log->shared->env, directory, PLOG_ASIDE_REFILL, text);
+    uuid_text(notes->topic_id, id);
+    (void)snprintf(text, sizeof text, "Offsets from %lld on of %s (topic id %s). %s\n", (long long)notes->first, notes->log_name, id,
+                   notes->cause);
+    enum err err = env_mkdir(env, directory);
+    if (!err) err = write_text_wait(env, directory, PLOG_ASIDE_NOTE, text);
+    (void)snprintf(text, sizeof text, "%s %d %d %lld\n", id, notes->partition, notes->last_epoch, (long long)notes->committed_end);
+    return err ? err : write_text_wait(env, directory, PLOG_ASIDE_REFILL, text);
 }
+
+/* Each start that lacks the space would leave another unfinished directory. */
+static enum err remove_if_no_space(struct env *env, const char *log_dir, const char *name, enum err err)
+{
+    return err == ERR_NO_SPACE && plog_remove_directory(removal_without_loss(env), log_dir, name) == ERR_IO ? ERR_IO : err;
+}
+
+/* ---- segments ---- */
 
 static enum err copy_tail_wait(struct env *env, struct env_file *from, int64_t position, const char *path)
 {
@@ -49,22 +65,6 @@ static enum err copy_tail_wait(struct env *env, struct env_file *from, int64_t p
     if (!err) err = env_commit_wait(env, &to, 1, NULL, 0);
     env_file_unref(to);
     buf_unref(piece);
-    return err;
-}
-
-static enum err write_entries_wait(struct env *env, const struct plog_damage_cut *cut, const char *directory, const char *ending)
-{
-    struct env_file *file = NULL;
-    int64_t position = 0;
-    char *path = segment_path(directory, cut->entries[0].segment_base, ending);
-    enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
-    for (size_t i = 0; !err && i < cut->entry_count; i++) {
-        err = env_pwritev(env, file, &cut->entries[i].batches, 1, position);
-        position += (int64_t)cut->entries[i].batches.n;
-    }
-    if (!err) err = env_commit_wait(env, &file, 1, NULL, 0);
-    env_file_unref(file);
-    mem_free(path);
     return err;
 }
 
@@ -107,19 +107,24 @@ static enum err set_cut_aside(struct plog *log, const struct plog_damage_cut *cu
     for (uint32_t i = cut->kept_count; i < log->segment_count; i++) has_later |= log->segments[i]->size > 0;
     const struct segment *damaged = cut->is_in_segment ? log->segments[cut->kept_count - 1] : NULL;
     enum err err = damaged ? open_damaged_tail(log, damaged, &tail) : ERR_OK;
-    if (err || (!tail && !has_later && cut->entry_count == 0)) return err;
-    err = write_damage_notes(log, cut, directory);
+    if (err || (!tail && !has_later)) return err;
+    const struct aside_notes notes = {.log_name = log->name,
+                                      .cause = "Recovery has cut them off behind damage.",
+                                      .topic_id = plog_topic_id(log),
+                                      .partition = plog_partition(log),
+                                      .last_epoch = cut->last_epoch,
+                                      .first = cut->end,
+                                      .committed_end = cut->committed_end};
+    err = create_with_notes(env, directory, &notes);
     if (!err && tail) {
         char *path = segment_path(directory, cut->end, PLOG_ASIDE_DAMAGED);
         err = copy_tail_wait(env, tail, damaged->size, path);
         mem_free(path);
     }
     env_file_unref(tail);
-    if (!err && cut->entry_count > 0) err = write_entries_wait(env, cut, directory, has_later ? PLOG_ASIDE_JOURNAL : ".log");
     const char *directories[] = {log->log_dir, directory, log->directory};
     if (!err) err = env_commit_wait(env, NULL, 0, directories, 2);
-    /* Each start that lacks the space would leave another one. */
-    if (err == ERR_NO_SPACE && plog_remove_directory(removal_without_loss(env), log->log_dir, name) == ERR_IO) return ERR_IO;
+    err = remove_if_no_space(env, log->log_dir, name, err);
     if (!err) err = move_later_segments(log, cut->kept_count, directory);
     return err ? err : env_commit_wait(env, NULL, 0, directories + 1, 2);
 }
@@ -135,4 +140,65 @@ enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut
     enum err err = set_cut_aside(log, cut, name);
     mem_free(name);
     return err;
+}
+
+/* ---- journal entries ---- */
+
+/* The frame's checksum covers the batch, which was valid when it was appended. */
+static struct record_batch first_batch_of_entry(const struct journal_entry *entry)
+{
+    struct record_batch batch;
+    enum err err = record_batch_parse(entry->batches, &batch);
+    ASSERT(err == ERR_OK);
+    return batch;
+}
+
+static enum err write_entries_wait(struct env *env, const char *path, const struct journal_entry *entries, size_t count)
+{
+    struct env_file *file = NULL;
+    int64_t position = 0;
+    enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
+    for (size_t i = 0; !err && i < count; i++) {
+        err = env_pwritev(env, file, &entries[i].batches, 1, position);
+        position += (int64_t)entries[i].batches.n;
+    }
+    if (!err) err = env_commit_wait(env, &file, 1, NULL, 0);
+    env_file_unref(file);
+    return err;
+}
+
+/* Leaves out the entries whose offsets were written again after a truncation. Returns how many are in `kept`. */
+static size_t keep_current_entries(const struct journal_entry *entries, size_t count, struct journal_entry *kept)
+{
+    size_t kept_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        while (kept_count > 0 && kept[kept_count - 1].next_offset > first_batch_of_entry(&entries[i]).base_offset) kept_count--;
+        kept[kept_count++] = entries[i];
+    }
+    return kept_count;
+}
+
+enum err plog_aside_entries(struct env *env, const char *log_dir, const char *name, const char *log_name,
+                            const struct journal_entry *entries, size_t count)
+{
+    char directory[PATH_BYTES_MAX];
+    ASSERT(count > 0);
+    if ((size_t)snprintf(directory, sizeof directory, "%s/%s", log_dir, name) >= sizeof directory) return ERR_LIMIT;
+    struct journal_entry *kept = mem_calloc(count, sizeof *kept);
+    count = keep_current_entries(entries, count, kept);
+    const struct record_batch first = first_batch_of_entry(kept);
+    const struct aside_notes notes = {.log_name = log_name,
+                                      .cause = "The journal had them, and their log was gone or older.",
+                                      .topic_id = kept->topic_id,
+                                      .partition = kept->partition,
+                                      .last_epoch = first.partition_leader_epoch,
+                                      .first = first.base_offset,
+                                      .committed_end = kept[count - 1].next_offset};
+    char *path = segment_path(directory, first.base_offset, ".log");
+    enum err err = create_with_notes(env, directory, &notes);
+    if (!err) err = write_entries_wait(env, path, kept, count);
+    if (!err) err = env_commit_wait(env, NULL, 0, (const char *[]){log_dir, directory}, 2);
+    mem_free(path);
+    mem_free(kept);
+    return remove_if_no_space(env, log_dir, name, err);
 }

@@ -174,6 +174,7 @@ int64_t plog_durable_watermark(struct plog *log, int64_t high_watermark)
 
 int64_t plog_recorded_start(const struct plog *log) { return min_i64(log->start, log->missing_from); }
 void plog_accept_start(struct plog *log) { log->missing_from = INT64_MAX; }
+void plog_note_missing(struct plog *log, int64_t from) { log->missing_from = from; }
 
 /* With the new start in the checkpoint, a crash would leave a log that starts there without the snapshot of its producers. */
 int64_t plog_checkpoint_start(const struct plog *log)

@@ -275,9 +275,7 @@ static enum err save_what_is_cut(struct recovery *recovery, uint32_t kept, bool 
                                           .is_in_segment = is_in_segment && is_damaged,
                                           .end = recovery->report->end,
                                           .last_epoch = plog_epoch_at(recovery->log, recovery->report->end - 1),
-                                          .committed_end = claims->are_offsets_lost && !is_damaged ? INT64_MAX : claims->high_watermark,
-                                          .entries = recovery->unwritten,
-                                          .entry_count = recovery->unwritten_count};
+                                          .committed_end = claims->are_offsets_lost && !is_damaged ? INT64_MAX : claims->high_watermark};
     enum err err = plog_aside_behind_damage(recovery->log, &where, claims->aside_seed);
     return err == ERR_NO_SPACE && !is_damaged ? ERR_OK : err;
 }

@@ -88,8 +88,7 @@ enum err recovery_redo(struct recovery *recovery)
         struct segment *segment = segment_of_entry(log, entry);
         recovery->is_older_than_journal = !segment;
         if (!segment) {
-            recovery->unwritten = entry;
-            recovery->unwritten_count = first + count - i;
+            recovery->report->unwritten_entries = first + count - i;
             break;
         }
         if (segment != redo.segment) err = enter_redo_segment(&redo, segment, entry->at);

@@ -14,8 +14,6 @@ struct recovery {
     int64_t durable_end; /* everything below it was durable once: damage there cannot come from a power cut */
     bool are_epochs_known;
     bool is_older_than_journal;
-    const struct journal_entry *unwritten; /* in that case: the entries that do not continue the log */
-    size_t unwritten_count;
     bool has_abort_list;
     bool has_expired; /* retention has left the file of a segment at or above the start of the claims */
     bool has_swap;

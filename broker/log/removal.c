@@ -68,7 +68,7 @@ static bool is_segment_file_with(const char *path, const char *suffix)
 bool removal_is_record_file(const char *path)
 {
     return is_segment_file_with(path, ".log") || is_segment_file_with(path, ".log.swap") || is_segment_file_with(path, ".log.deleted") ||
-           is_segment_file_with(path, ".damaged") || is_segment_file_with(path, ".journal");
+           is_segment_file_with(path, ".damaged");
 }
 
 enum err removal_unlink(struct removal_permit permit, const char *path)

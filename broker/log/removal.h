@@ -1,7 +1,7 @@
 /* D-REMOVAL. All code of the broker that unlinks, truncates or overwrites a file with records, or deletes them in the object store, does it
  * here. tests/tidy/removal.sh checks that.
  *
- *   record file   BASE.log, BASE.log.swap, BASE.log.deleted, BASE.damaged or BASE.journal.
+ *   record file   BASE.log, BASE.log.swap, BASE.log.deleted or BASE.damaged.
  *
  *   cause         A reason of removal.def, and the offset that is its evidence. It comes from the code that decides.
  *

@@ -2,6 +2,7 @@
 #include "broker/log/log_aside.h"
 #include "broker/partitions/disks_internal.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <stdio.h>
@@ -77,6 +78,47 @@ enum err disks_set_log_aside(struct disks *disks, const struct log_dir *dir, con
     if (err != ERR_IO) err = log_dir_rename(dir, name, log_dir_unique_name(dir, name, STRAY_ENDING, unique));
     if (!err) err = env_commit_wait(dir->env, NULL, 0, &parent, 1);
     if (!err) disks_note_aside(disks, dir, unique);
+    return err;
+}
+
+enum err log_dir_set_entries_aside(struct log_dir *dir, const char *log_name, const struct journal_entry *entries, size_t count)
+{
+    char unique[ENTRY_NAME_SIZE];
+    if (MUTANT("start_overwrites_unused_entries")) return ERR_OK;
+    enum err err =
+        plog_aside_entries(dir->env, dir->path, log_dir_unique_name(dir, log_name, STRAY_ENDING, unique), log_name, entries, count);
+    if (err) return err;
+    log_line(env_logger(dir->env), LOG_WARN, "log", "the journal has records that no log continues. They are set aside in %s/%s", dir->path,
+             unique);
+    disks_note_aside(dir->disks, dir, unique);
+    return ERR_OK;
+}
+
+/* A log that was deleted or moved has left the inventory. Only its topic's id is known, which stands in for the name. */
+static enum err set_aside_if_listed(struct log_dir *dir, const struct journal_entry *entries, size_t count)
+{
+    char id[UUID_TEXT_SIZE], name[UUID_TEXT_SIZE + 16];
+    struct fetch_target target = {entries->topic_id, entries->partition};
+    if (dir->inventory_err == ERR_OK && !map_get(&dir->absent, MAP_KEY(&target))) return ERR_OK;
+    uuid_text(target.topic_id, id);
+    (void)snprintf(name, sizeof name, "%s-%d", id, target.partition);
+    return log_dir_set_entries_aside(dir, name, entries, count);
+}
+
+enum err log_dir_set_orphaned_entries_aside(struct log_dir *dir, const struct journal_contents *journal)
+{
+    bool *has_log = mem_calloc(journal->count + 1, sizeof *has_log); /* by the first entry of each log */
+    size_t first = 0;
+    enum err err = ERR_OK;
+    LIST_FOR_EACH (&dir->unclaimed, node) {
+        struct fetch_target target = disk_log_in_dir(node)->target;
+        if (journal_contents_find(journal, target.topic_id, target.partition, &first) > 0) has_log[first] = true;
+    }
+    for (size_t at = 0, count = 0; !err && at < journal->count; at += count) {
+        count = journal_contents_find(journal, journal->entries[at].topic_id, journal->entries[at].partition, &first);
+        if (!has_log[at]) err = set_aside_if_listed(dir, &journal->entries[at], count);
+    }
+    mem_free(has_log);
     return err;
 }
 

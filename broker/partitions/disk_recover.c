@@ -13,11 +13,14 @@
 struct name_list {
     char **names;
     size_t count, capacity;
+    bool has_journal, has_kafka_checkpoint;
 };
 
 static void collect_directory(void *context, const char *name, bool is_directory)
 {
     struct name_list *list = context;
+    list->has_journal |= strcmp(name, JOURNAL_FILE) == 0;
+    list->has_kafka_checkpoint |= strcmp(name, CHECKPOINT_KAFKA_CLEANER) == 0;
     /* `kafka-storage.sh format` creates __cluster_metadata-0 for Kafka's own controllers. It is not one of our logs. */
     if (!is_directory || strcmp(name, "__cluster_metadata-0") == 0) return;
     if (list->count == list->capacity) {
@@ -186,6 +189,12 @@ enum err disks_set_twin_aside(struct disks *disks, const struct disk_log *kept, 
     return plog_set_aside(disks->env, dir->path, name);
 }
 
+/* meta.properties alone does not tell: it has none of our keys either if it was lost, and the node has not registered since. */
+static bool was_last_used_by_kafka(const struct log_dir *dir, const struct name_list *names)
+{
+    return !dir->meta.has_inventory && ((names->has_kafka_checkpoint && !names->has_journal) || MUTANT("new_identity_passes_for_kafka"));
+}
+
 static struct plog_claims claims_of_log(const struct log_dir *dir, const struct claims *claims, const char *name)
 {
     return (struct plog_claims){
@@ -196,7 +205,7 @@ static struct plog_claims claims_of_log(const struct log_dir *dir, const struct 
         .is_clean = dir->was_clean,
         .are_offsets_lost = !claims->recovery_points.is_whole && !claims->high_watermarks.is_whole,
         .aside_seed = claims->aside_seed,
-        .is_from_kafka = !dir->meta.has_inventory,
+        .is_from_kafka = was_last_used_by_kafka(dir, &claims->names),
         .journal = &claims->journal,
     };
 }
@@ -220,6 +229,12 @@ static bool has_lost_all_records(const struct log_dir *dir, const struct claims 
            log_dir_lists_as_used(dir, (struct fetch_target){plog_topic_id(log), plog_partition(log)});
 }
 
+static enum err set_last_entries_aside(struct log_dir *dir, const struct journal_contents *journal, const struct plog *log, size_t count)
+{
+    size_t first = 0, all = journal_contents_find(journal, plog_topic_id(log), plog_partition(log), &first);
+    return log_dir_set_entries_aside(dir, plog_name(log), &journal->entries[first + all - count], count);
+}
+
 static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struct claims *claims, const char *name, int32_t partition)
 {
     const struct disk_log *twin = map_get(&disks->unclaimed, slice_str(name));
@@ -236,6 +251,7 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
     if (err == ERR_NO_SPACE && log_dir_free_kept_space(dir))
         err = plog_open(&disks->logs, dir->path, name, disks->options.log_defaults, &claim, &log, &recovery);
     claims->redone_bytes += recovery.redone_bytes;
+    size_t unwritten_entries = recovery.unwritten_entries;
     if (err == ERR_CORRUPT) {
         note_damaged(disks, dir, name, partition);
         err = log_dir_note_damage(dir);
@@ -265,6 +281,7 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
         note_damaged(disks, dir, name, partition);
         err = log_dir_note_damage(dir);
     }
+    if (err == ERR_OK && unwritten_entries > 0) err = set_last_entries_aside(dir, &claims->journal, log, unwritten_entries);
     keep_unclaimed(disks, dir, log, min_i64(claim.high_watermark, plog_end(log)));
     return err;
 }
@@ -389,7 +406,14 @@ static enum err finish_dir_recovery(struct log_dir *dir, struct claims *claims, 
     if (claims->journal.count > 0)
         log_line(env_logger(dir->env), LOG_INFO, "log", "%s: the journal had %lld bytes of records, of which the logs lacked %lld",
                  dir->path, (long long)claims->journal.batch_bytes, (long long)claims->redone_bytes);
-    enum err err = dir->inventory_err == ERR_OK ? ERR_OK : do_without_inventory(dir, claims);
+    enum err err = log_dir_set_orphaned_entries_aside(dir, &claims->journal);
+    if (err != ERR_OK) {
+        (void)snprintf(reason, reason_size,
+                       "%s/" JOURNAL_FILE " has records of a log that is gone, and they cannot be set aside: %s. That takes up to %lld KiB",
+                       dir->path, err_text(err), (long long)(claims->journal_file.size >> 10));
+        return err;
+    }
+    err = dir->inventory_err == ERR_OK ? ERR_OK : do_without_inventory(dir, claims);
     if (err != ERR_OK) {
         (void)snprintf(reason, reason_size, "%s/" CHECKPOINT_META " cannot be written: %s", dir->path, err_text(err));
         return err;

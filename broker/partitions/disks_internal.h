@@ -417,6 +417,10 @@ void disks_forget_discarded(struct disks *disks);
 
 /* For a log that is not open, and may be the last copy of its records. Without space for its note, it is only renamed. */
 NODISCARD enum err disks_set_log_aside(struct disks *disks, const struct log_dir *dir, const char *name, const char *why);
+/* For entries of the journal that recovery could not write to their log. */
+NODISCARD enum err log_dir_set_entries_aside(struct log_dir *dir, const char *log_name, const struct journal_entry *entries, size_t count);
+/* For those whose log is gone. To be called when the directory's logs are open, before its journal begins again. */
+NODISCARD enum err log_dir_set_orphaned_entries_aside(struct log_dir *dir, const struct journal_contents *journal);
 void disks_forget_asides(struct disks *disks);
 
 /* ---- disk_epoch.c ---- */

@@ -334,6 +334,7 @@ static void start_over_at(const struct replica *replica, int64_t offset, int64_t
                  "%s: our log ends at %lld, the leader's starts at %lld: starting over", REPLICA_NAME(replica),
                  (long long)replica->partition.log_end, (long long)leader_start);
         replica_restart_log(replica, offset);
+        replica_missing_on_restart(replica);
     }
     if (fetcher_part(replica)->state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
 }

@@ -271,6 +271,8 @@ void replica_missing_on_answer(const struct replica *replica, int64_t missing_fr
 void replica_missing_on_assignment(const struct replica *replica);
 /* To be asked before a follower starts over. False: it has records that the leader lacks, and they are being set aside; ask again. */
 NODISCARD bool replica_may_drop_missing(const struct replica *replica);
+/* To be called when a follower has started over. It then lacks what its leader lacks. */
+void replica_missing_on_restart(const struct replica *replica);
 /* To be called for each fetch: the log start that it names in place of `start`. */
 int64_t replica_missing_told_start(const struct replica *replica, int64_t start);
 enum start_answer { START_KEPT, START_ASK_AGAIN, START_OVER };

@@ -50,9 +50,12 @@ void replica_missing_on_answer(const struct replica *replica, int64_t missing_fr
     refuse_if_electable(replica);
 }
 
+/* The controller refuses what a leader of an earlier epoch has proposed. */
 void replica_missing_on_assignment(const struct replica *replica)
 {
-    if (replica->partition.role == PARTITION_LEADER) missing_part(replica)->has_tried_isr = false;
+    struct missing_part *part = missing_part(replica);
+    int32_t epoch = replica->partition.leader_epoch;
+    if (part->leader_epoch != epoch) *part = (struct missing_part){.leader_epoch = epoch};
     refuse_if_electable(replica);
 }
 
@@ -65,7 +68,16 @@ bool replica_may_drop_missing(const struct replica *replica)
     return part->is_saved;
 }
 
-/* No leader takes a follower into the ISR whose start is below its own. */
+/* Otherwise this replica would pass the leader's start on as a deletion when it leads. */
+void replica_missing_on_restart(const struct replica *replica)
+{
+    const struct missing_part *part = missing_part(replica);
+    if (part->end > 0 && part->end == replica->partition.log_start && !MUTANT("copied_log_hides_missing_segments"))
+        plog_note_missing(replica_use_log(replica), part->from);
+}
+
+/* No leader takes a follower into the ISR whose start is below its own. Where segments are missing, the name of the first file makes the
+ * start durable, not the checkpoint. */
 int64_t replica_missing_told_start(const struct replica *replica, int64_t start)
 {
     struct missing_part *part = missing_part(replica);
@@ -73,6 +85,7 @@ int64_t replica_missing_told_start(const struct replica *replica, int64_t start)
     part->is_only_looking = !part->has_tried_isr && replica_missing_from(replica) >= 0 && !partition_is_vouched_for(&replica->partition);
     part->has_tried_isr = !part->is_only_looking;
     if (part->is_only_looking) return -1;
+    if (replica_missing_from(replica) >= 0) start = max_i64(start, replica->partition.log_start);
     return find_what_leader_lacks(replica, &from, &end) && start >= part->from ? max_i64(start, end) : start;
 }
 

@@ -30,7 +30,7 @@ restart_from_old_copy() { # END-OF-THE-LOG COMMAND-THAT-PRODUCES...
   must "and leads" await 30 is_led_by 1
 }
 
-produce_three_kinds() { produce plain 3 -k key -H kind=plain && produce txn 2 -X transactional.id=one; }
+produce_three_kinds() { produce plain 3 -k key -H kind=plain -X batch.num.messages=1 && produce txn 2 -X transactional.id=one; }
 
 # Node 0 is the only controller.
 configure_roles 3 1 0
@@ -66,6 +66,9 @@ matches "so is a topic that does not exist" "has no topic other.*Nothing was res
 cp -a "$aside" "$work/damaged"
 truncate -s -1 "$work"/damaged/*.log
 matches "and a copy that is cut short" "is damaged or cut short.*Nothing was restored.*status 1" "$(set_aside "${restore[@]}" "$work/damaged")"
+cp -a "$aside" "$work/twice"
+cp "$aside"/*.log "$work/twice/00000000000000000031.log"
+matches "and files that overlap" "the files overlap.*Nothing was restored.*status 1" "$(set_aside "${restore[@]}" "$work/twice")"
 matches "restore appends them" "Restored 5 records to kept-0, from offset 40 on.*status 0" "$(set_aside "${restore[@]}" "$aside")"
 matches "a second run adds nothing" "Restored 0 records.*earlier run has restored 5.*status 0" "$(set_aside "${restore[@]}" "$aside")"
 same "consumers get both histories" "$(seq -f third-%g 10; seq -f plain-%g 3; seq -f txn-%g 2)" "$(consume | tail -n +31)"
@@ -85,7 +88,7 @@ segment=("$work"/bad/*.log)
 mv "${segment[0]}" "${segment[0]%.log}.damaged"
 sed -i s/plain-1/plain-X/ "$work"/bad/*.damaged
 matches "the whole batches behind a damaged one are restored, and the directory is kept" \
-  "Restored [2-4] records to other-0.*Left out [0-9]+ damaged bytes.*Keep the directory.*status 1" "$(set_aside "${restore[@]}" "$work/bad" --topic other)"
+  "Restored 4 records to other-0.*Left out [0-9]+ damaged bytes.*Keep the directory.*status 1" "$(set_aside "${restore[@]}" "$work/bad" --topic other)"
 
 must "the topic becomes a compacted one" "$tools/skiff" topic apply kept cleanup.policy=compact --bootstrap-server "$bootstrap"
 refuses_compacted() { shows "would replace newer values.*--topic kept" set_aside "${restore[@]}" "$aside"; }

@@ -250,7 +250,7 @@ END_TEST
 
 static void find_set_aside(void *path, const char *name, bool is_directory)
 {
-    if (is_directory && strstr(name, "-stray")) (void)snprintf(path, PATH_BYTES_MAX, BENCH_DIR "/%s/00000000000000000000.log", name);
+    if (is_directory && strstr(name, "-stray")) (void)snprintf(path, PATH_BYTES_MAX, BENCH_DIR "/%s/00000000000000000004.log", name);
 }
 
 /* The large append is lost with the file. Only the journal has the two after it, and the start overwrites the journal. */

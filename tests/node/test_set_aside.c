@@ -232,6 +232,35 @@ START_TEST(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_ref
 }
 END_TEST
 
+static void remove_log_directory(struct fixture_node *node)
+{
+    struct removal removal = {node->host.env, "/data/kept-0", ""};
+    CHECK_EQ(env_list(removal.env, removal.directory, remove_matching, &removal), ERR_OK);
+    CHECK_EQ(env_rmdir(removal.env, removal.directory), ERR_OK);
+}
+
+/* The start overwrites the journal, which has the last copy on this node. */
+START_TEST(q_aside_what_the_journal_has_of_a_removed_log_stays_until_the_replica_is_refilled)
+{
+    char note[PATH_BYTES_MAX + 32];
+    begin("num.shards=1");
+    produce_and_settle();
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    fixture_fill(f, TOPIC, -1, 3, fixture_batch("journaled"));
+    sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    f->nodes[1].before_start = remove_log_directory;
+    sim_node_start(host_of(1));
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    ck_assert_int_eq(asides_on(1), 1);
+    check_set_aside(RECORDS, RECORDS + 3, note);
+    sim_node_start(host_of(0));
+    AWAIT(replica_on(0).isr_count == 2 && asides_on(1) == 0);
+    ck_assert_int_eq(replica_on(1).log_end, RECORDS + 3);
+    fixture_end(f);
+}
+END_TEST
+
 /* ---- the oldest segment is missing ---- */
 
 static void remove_oldest_segment(struct fixture_node *node) { remove_files(node, "00000000000000000000.log"); }
@@ -296,6 +325,55 @@ START_TEST(q_missing_a_follower_that_is_too_far_behind_sets_its_records_aside)
     AWAIT(fixture_is_active(f) && replica_on(0).isr_count == 2);
     ck_assert(replica_on(1).log_start == 2 && asides_on(1) == 1);
     check_set_aside(0, 1, note);
+    fixture_end(f);
+}
+END_TEST
+
+/* The epochs begin with the second segment, as an earlier start without the first one leaves them. */
+static void remove_oldest_segment_and_identity(struct fixture_node *node)
+{
+    remove_oldest_segment(node);
+    CHECK_EQ(file_replace_wait(node->host.env, "/data/kept-0", "leader-epoch-checkpoint", SLICE_LITERAL("0\n1\n0 1\n")), ERR_OK);
+    CHECK_EQ(env_unlink(node->host.env, "/data/" CHECKPOINT_META), ERR_OK);
+}
+
+/* Until the node has registered again, its meta.properties looks like Apache Kafka's, whose checkpoint has no log starts. */
+START_TEST(q_missing_is_not_forgotten_with_meta_properties)
+{
+    begin("num.shards=1");
+    produce_segments(4);
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    f->nodes[1].before_start = remove_oldest_segment_and_identity;
+    sim_node_start(host_of(1));
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    AWAIT(fixture_is_active(f) && replica_on(0).isr_count == 2);
+    ck_assert(replica_on(1).log_start == 0 && replica_on(1).log_end == 4);
+    fixture_end(f);
+}
+END_TEST
+
+/* Node 2 gets its log from node 0, which has lost the oldest segment. With `_i` it restarts then. It leads when node 1 is back. */
+START_TEST(q_missing_passes_on_to_a_follower_that_copies_such_a_log)
+{
+    begin_with("num.shards=1", 3);
+    set_topic("min.insync.replicas", "1");
+    sim_node_crash(host_of(2), SIM_CRASH_PROCESS);
+    produce_segments(4);
+    restart_both(remove_oldest_segment, false);
+    f->nodes[0].before_start = NULL;
+    sim_node_start(host_of(2));
+    AWAIT(replica_on(0).isr_count == 2 && replica_on(2).log_start == 1);
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    if (_i) sim_node_crash(host_of(2), SIM_CRASH_POWER);
+    if (_i) sim_node_start(host_of(2));
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
+    AWAIT(replica_on(2).role == PARTITION_LEADER);
+    sim_node_start(host_of(0));
+    AWAIT(replica_on(2).isr_count == 2);
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(1).role == PARTITION_LEADER && replica_on(1).isr_count == 3);
+    for (int32_t node = 0; node < 3; node++) ck_assert(replica_on(node).log_start == 0 && replica_on(node).log_end == 4);
     fixture_end(f);
 }
 END_TEST
@@ -429,9 +507,12 @@ int main(void)
         TEST(q_aside_a_tail_that_was_never_committed_is_just_cut),
         TEST(q_aside_without_room_the_follower_keeps_its_log),
         TEST_LOOP(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled, 0, 2),
+        TEST(q_aside_what_the_journal_has_of_a_removed_log_stays_until_the_replica_is_refilled),
         TEST_LOOP(q_missing_a_follower_with_the_oldest_segment_takes_over_and_refills_the_leader, 0, 4),
         TEST(q_missing_below_the_level_the_follower_only_keeps_the_oldest_segment),
         TEST(q_missing_a_follower_that_is_too_far_behind_sets_its_records_aside),
+        TEST(q_missing_is_not_forgotten_with_meta_properties),
+        TEST_LOOP(q_missing_passes_on_to_a_follower_that_copies_such_a_log, 0, 2),
         TEST_LOOP(q_missing_without_another_copy_the_partition_goes_on, 0, 2),
         TEST_LOOP(q_refuse_a_follower_with_committed_records_takes_over, 0, 4),
         TEST_LOOP(q_refuse_of_two_histories_the_shorter_one_is_set_aside, 0, 2),
