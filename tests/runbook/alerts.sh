@@ -99,10 +99,10 @@ page_skiffuncleanelection() {
   step 1 "unclean-0 \(broker $behind\)"
   step 2 "unclean.leader.election.enable"
   on_node "$ahead"
-  DATA=$(dirname "$(find "$TEST_VOLUMES/$ahead" -name unclean-0)") PARTITION=0 SAVED=$work/saved step 3
-  step 4
+  step 3
   same "$page: the topic has the records of the elected replica" 10 "$(consume unclean | wc -l)"
-  check "$page: the copy has more" test "$(cat "$work"/saved/unclean-0/*.log | wc -c)" -gt "$(cat "$TEST_VOLUMES/$ahead"/*/unclean-0/*.log | wc -c)"
+  check "$page: the others are set aside" shows "Offsets 10 to 14 " cat "$TEST_VOLUMES/$ahead"/*/unclean-0.*-stray/skiff.set-aside
+  given rm -r "$TEST_VOLUMES/$ahead"/*/unclean-0.*-stray
 }
 
 page_skiffdiskfailed() {
