@@ -12,6 +12,7 @@
 struct bucket_partition {
     struct tier_name newest; /* of the manifests that the store had; token 0: it had none */
     struct slice manifest;   /* the encoded one that counts; empty: none */
+    bool was_copied;         /* the topic's description says that it had a manifest */
 };
 /* Each topic in the manifest of a bucket is one of these. */
 struct bucket_topic {

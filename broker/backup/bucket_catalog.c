@@ -100,6 +100,10 @@ static struct bucket_topic *make_bucket_topic(struct job *job, struct uuid id, c
         setting->is_own = told->settings[i]->is_own;
     }
     grow_bucket_topic(job, topic, (size_t)told->partitions);
+    for (size_t i = 0; i < told->n_copied_partitions; i++) {
+        if (told->copied_partitions[i] < 0 || told->copied_partitions[i] >= told->partitions) return NULL;
+        topic->partitions[told->copied_partitions[i]].was_copied = true;
+    }
     return manifest_is_topic_sound(&topic->saved) ? topic : NULL;
 }
 
@@ -310,6 +314,20 @@ static bool choose_tier_manifest(struct partition_walk *walk)
                     has_manifest ? "segments or the last manifest" : "the manifest", topic->saved.name, walk->partition);
 }
 
+static bool check_copied_partitions(struct job *job, const struct bucket_topic *topic)
+{
+    for (size_t p = 0; p < topic->saved.n_partitions; p++) {
+        if (!topic->partitions[p].was_copied || topic->partitions[p].manifest.n > 0) continue;
+        if (!job->options->may_rebuild)
+            return job_fail(job,
+                            "the store has lost all segments and the manifest of %s-%zu. Put them back, take the other partitions with "
+                            "--from-segments, or choose the other topics with --topic",
+                            topic->saved.name, p);
+        (void)fprintf(stderr, "note: %s-%zu: all its records are lost\n", topic->saved.name, p);
+    }
+    return true;
+}
+
 static bool find_bucket_partitions(struct bucket_survey *survey)
 {
     Skiff__Backup *backup = survey->backup;
@@ -322,6 +340,7 @@ static bool find_bucket_partitions(struct bucket_survey *survey)
             (void)fprintf(stderr, "note: %s was deleted, and is left out: the store has only its settings\n", topic->saved.name);
             continue;
         }
+        if (!check_copied_partitions(survey->job, topic)) return false;
         backup->topics[kept++] = &topic->saved;
         map_put(&survey->topics, MAP_KEY(&topic->id), topic);
     }

@@ -91,6 +91,19 @@ static bool read_found_indexes(struct job *job, struct tier_place place, struct 
     return ok;
 }
 
+/* A lost index looks like an upload or a deletion that was under way. */
+static void name_segments_without_index(struct tier_place place, const struct tier_objects *objects, const struct tier_found *found)
+{
+    for (size_t i = 0; i < objects->count; i++) {
+        char key[STORE_KEY_MAX];
+        struct tier_object object = objects->items[i];
+        if (object.kind != TIER_LOG || tier_objects_have(objects, (struct tier_object){object.name, TIER_INDEX})) continue;
+        tier_object_key(place, object, key);
+        if (!has_found_offset(found, object.name.number))
+            (void)fprintf(stderr, "note: %s has no index, and its records are left out. It has the format of a local segment\n", key);
+    }
+}
+
 static bool is_compacted_topic(const Skiff__BackupTopic *topic)
 {
     for (size_t i = 0; i < topic->n_settings; i++)
@@ -121,6 +134,7 @@ struct buf *bucket_rebuild_manifest(struct job *job, const struct bucket_topic *
     struct tier_place place = {topic->cluster_id, topic->id, partition};
     struct tier_found found = {0};
     bool ok = read_found_indexes(job, place, objects, &found) && drop_damaged_duplicates(job, place, &found, least_start);
+    if (ok) name_segments_without_index(place, objects, &found);
     int64_t first = found.count > 0 ? found.segments[0].base_offset : 0;
     struct tier_rebuild rebuild = {.start = max_i64(first, least_start), .end = -1, .filled_from = INT64_MAX};
     struct buf *manifest = ok ? tier_rebuild_manifest(&found, &rebuild) : NULL;

@@ -46,6 +46,8 @@ static const Skiff__Backup *open_backup(struct job *job)
         (void)printf("A backup of cluster %s, begun at %s by skiff %s.\n", backup->cluster_id, when, backup->made_by);
     else if (backup->began_ms > 0)
         (void)printf("The store of cluster %s. Its newest segment of these topics is from %s.\n", backup->cluster_id, when);
+    else if (job->options->may_rebuild) /* only a manifest has the times */
+        (void)printf("The store of cluster %s.\n", backup->cluster_id);
     else
         (void)printf("The store of cluster %s. It has no segment of these topics.\n", backup->cluster_id);
     (void)fflush(stdout);

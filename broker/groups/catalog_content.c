@@ -6,6 +6,7 @@
 #include "common/mem.h"
 #include "controller/metadata/config_control.h"
 #include "controller/metadata/config_describe.h"
+#include "controller/metadata/feature_control.h"
 #include "controller/metadata/topic_defaults.h"
 #include "gen/catalog.pb-c.h"
 #include "proto/codec.h"
@@ -53,6 +54,15 @@ static void add_catalog_settings(const struct catalog_sources *sources, struct a
     }
 }
 
+/* A restore could not tell a partition whose objects are all lost from one that has none yet. Older releases refuse the field. */
+static void add_copied_partitions(const struct image *image, const struct image_topic *topic, Skiff__CatalogTopic *out)
+{
+    if (image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return;
+    out->copied_partitions = mem_calloc((size_t)topic->partition_count, sizeof *out->copied_partitions);
+    for (int32_t i = 0; i < topic->partition_count; i++)
+        if (image_tier_get(image, topic->id, i)->manifest_token != 0) out->copied_partitions[out->n_copied_partitions++] = i;
+}
+
 struct catalog_content catalog_describe_topic(const struct catalog_sources *sources, const struct image_topic *topic)
 {
     Skiff__CatalogTopic message;
@@ -64,12 +74,14 @@ struct catalog_content catalog_describe_topic(const struct catalog_sources *sour
     message.partitions = topic->partition_count;
     message.replication_factor = topic->partitions[0].replica_count - (int32_t)leaving.count;
     add_catalog_settings(sources, &arena, &message);
+    add_copied_partitions(sources->image, topic, &message);
     /* The index rises with every change of the cluster, so the hash is made without it. */
     struct buf *lasting = pb_pack(&message.base);
     message.metadata_index = sources->image->index;
     struct catalog_content content = {.bytes = tier_encode(&message.base), .hash = map_hash(0, buf_slice(lasting))};
     content.crc = crc32c(buf_slice(content.bytes));
     buf_unref(lasting);
+    mem_free(message.copied_partitions);
     arena_deinit(&arena);
     return content;
 }

@@ -7,7 +7,12 @@
 if ! declare -F open_store >/dev/null; then
   open_store() { mkdir "$work/store" && url=file://$work/store store_settings=() store_options=(); }
   before_the_loss() { :; }
-  after_the_loss() { :; }
+  after_the_loss() {
+    local topic
+    cp -r "$work/store" "$work/partial"
+    topic=$(grep -l codecs "$work"/partial/*/topics/*/topic) && rm -r "${topic%/topic}/1"
+    refuses "a store that lacks a whole partition" "lost all segments and the manifest of codecs-1" "$program" restore --verify "file://$work/partial"
+  }
 fi
 tiered_cluster() {
   new_cluster 3 --set remote.log.storage.system.enable=true --set "remote.log.storage.url=$url" "${store_settings[@]}" \

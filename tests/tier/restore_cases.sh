@@ -44,7 +44,8 @@ for ending in log index; do
 done
 flip "$work/copy/forged/$many"/0/*180-*.index
 refuses "but not the only copy" "180-[^ ]*index is damaged, and the store has no other copy" restore --verify "file://$work/copy" --from-segments
-flip "$work/copy/forged/$many"/0/*180-*.index
+rm "$work/copy/forged/$many"/0/*180-*.index
+matches "a segment without its index is named" "180-[^ ]*log has no index.*records 180," "$(restore --verify "file://$work/copy" --from-segments 2>&1)"
 rm "$work/copy/forged/$many"/0/*040-*.log
 refuses "but not across a gap" "no segment with offsets 40 to 59 of many-0" restore --verify "file://$work/copy" --from-segments
 damaged "a lost segment" "the store has lost segments or the last manifest of many-0" "$many/0/*.log" rm
