@@ -85,6 +85,19 @@ static bool is_aside_batch_visible(struct aside_restore *r, const struct record_
 
 /* ---- the topic ---- */
 
+/* Records of a log that was gone have their topic's id in place of its name. */
+static enum attempt step_name_aside_topic(struct job *job, void *context)
+{
+    struct set_aside *aside = context;
+    char id[UUID_TEXT_SIZE];
+    uuid_text(aside->topic_id, id);
+    if (strcmp(aside->topic, id) != 0) return ATTEMPT_DONE;
+    const struct metadata_response *answer = job_ask_metadata(job, JOB_ANY_BROKER, NULL);
+    for (int32_t i = 0; answer && i < answer->topics_count; i++)
+        if (uuid_equal(answer->topics[i].topic_id, aside->topic_id)) aside->topic = job_keep(job, answer->topics[i].name);
+    return answer ? ATTEMPT_DONE : ATTEMPT_AGAIN;
+}
+
 static enum attempt step_find_aside_topic(struct job *job, void *context)
 {
     struct aside_restore *r = context;
@@ -244,8 +257,9 @@ bool set_aside_restore(const struct backup_options *options)
     job_init(&job, options);
     map_init(&r.markers, 0);
     bool is_ready = set_aside_open(&job, &r.aside) && set_aside_read(&job, &r.aside, note_aside_marker, &r) && job_connect(&job) &&
-                    job_run(&job, step_find_aside_topic, &r) && (options->topic_count > 0 || job_run(&job, step_refuse_compacted, &r)) &&
-                    open_aside_progress(&job, &r) && job_run(&job, step_get_producer_id, &r);
+                    job_run(&job, step_name_aside_topic, &r.aside) && job_run(&job, step_find_aside_topic, &r) &&
+                    (options->topic_count > 0 || job_run(&job, step_refuse_compacted, &r)) && open_aside_progress(&job, &r) &&
+                    job_run(&job, step_get_producer_id, &r);
     bool ok = is_ready && set_aside_read(&job, &r.aside, take_aside_batch, &r) && produce_merged(&job, &r);
     if (is_ready) print_aside_result(&r);
     bool is_whole = r.aside.bad_bytes == 0;

@@ -2,6 +2,7 @@
 #include "broker/backup/set_aside_files.h"
 
 #include "broker/backup/set_aside.h"
+#include "broker/log/checkpoint.h"
 #include "broker/log/log_aside.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -9,6 +10,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -27,14 +29,29 @@ static bool parse_aside_note(struct job *job, const char *text, struct set_aside
     return uuid_parse(slice_make(id, (size_t)(end - id)), &out->topic_id);
 }
 
+/* A whole log without a note is named TOPIC-PARTITION.UNIQUE-stray, and has its topic's id in a file. */
+static bool identify_stray_log(struct job *job, struct set_aside *out)
+{
+    char path[PATH_MAX], text[ASIDE_NOTE_MAX];
+    struct slice topic;
+    const char *name = realpath(job->options->directory, path) ? strrchr(path, '/') + 1 : "", *dot = strrchr(name, '.');
+    const char *ending = dot ? strrchr(dot, '-') : NULL;
+    if (!ending || strcmp(ending, "-stray") != 0 || !plog_parse_name(slice_make(name, (size_t)(dot - name)), &topic, &out->partition))
+        return false;
+    out->topic = job_keep(job, topic);
+    FILE *file = fopen((const char *)arena_printf(&job->arena, "%s/" CHECKPOINT_PARTITION, path).p, "re");
+    if (!file) return false;
+    size_t size = fread(text, 1, sizeof text, file);
+    (void)fclose(file);
+    return partition_metadata_parse(slice_make(text, size), &out->topic_id);
+}
+
 static bool read_aside_note(struct job *job, struct set_aside *out)
 {
     const char *path = (const char *)arena_printf(&job->arena, "%s/" PLOG_ASIDE_NOTE, job->options->directory).p;
     char text[ASIDE_NOTE_MAX] = "";
     FILE *file = fopen(path, "re");
-    if (!file)
-        return job_fail(job, "cannot read %s: %s. Name a directory LOG_DIR/TOPIC-PARTITION.*-stray that has this file", path,
-                        strerror(errno));
+    if (!file) return job_fail(job, "cannot read %s: %s. Name a directory LOG_DIR/TOPIC-PARTITION.*-stray", path, strerror(errno));
     bool is_read = fgets(text, sizeof text, file) != NULL;
     (void)fclose(file);
     return (is_read && parse_aside_note(job, text, out)) || job_fail(job, "%s does not name a partition and a topic id", path);
@@ -51,7 +68,7 @@ bool set_aside_open(struct job *job, struct set_aside *out)
     const char *directory = job->options->directory;
     struct dirent **entries = NULL;
     *out = (struct set_aside){0};
-    if (!read_aside_note(job, out)) return false;
+    if (!read_aside_note(job, out) && !identify_stray_log(job, out)) return false;
     int count = scandir(directory, &entries, NULL, alphasort);
     if (count < 0) return job_fail(job, "cannot list %s: %s", directory, strerror(errno));
     out->paths = (const char **)arena_calloc(&job->arena, (size_t)count + 1, sizeof(char *));

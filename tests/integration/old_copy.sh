@@ -90,6 +90,16 @@ sed -i s/plain-1/plain-X/ "$work"/bad/*.damaged
 matches "the whole batches behind a damaged one are restored, and the directory is kept" \
   "Restored 4 records to other-0.*Left out [0-9]+ damaged bytes.*Keep the directory.*status 1" "$(set_aside "${restore[@]}" "$work/bad" --topic other)"
 
+# As recovery leaves the journal's records of a log that is gone.
+cp -a "$aside" "$work/nameless"
+rm "$work"/nameless/restored-to-*
+sed -i -E 's/of kept-0 \(topic id ([^)]*)\)/of \1-0 (topic id \1)/' "$work/nameless/skiff.set-aside"
+matches "a topic is found by its id" "Restored 5 records to kept-0.*status 0" "$(set_aside "${restore[@]}" "$work/nameless")"
+
+mkdir "$work/kept-0.0-stray"
+cp "$aside"/*.log "${aside%.*}/partition.metadata" "$work/kept-0.0-stray"
+matches "a stray log needs no note" "Restored 5 records to kept-0.*status 0" "$(set_aside "${restore[@]}" "$work/kept-0.0-stray/")"
+
 must "the topic becomes a compacted one" "$tools/skiff" topic apply kept cleanup.policy=compact --bootstrap-server "$bootstrap"
 refuses_compacted() { shows "would replace newer values.*--topic kept" set_aside "${restore[@]}" "$aside"; }
 check "old values replace newer ones only if the topic is named" await 20 refuses_compacted
