@@ -7,7 +7,7 @@
 #include "broker/log/log.h"
 
 #define PLOG_ASIDE_NOTE    "skiff.set-aside"
-#define PLOG_ASIDE_REFILL  "skiff.until-refilled" /* "TOPIC-ID PARTITION LAST-EPOCH COMMITTED-END" of struct plog_damage_cut */
+#define PLOG_ASIDE_REFILL  "skiff.until-refilled" /* the fields of struct aside_refill in one line, with spaces between them */
 #define PLOG_ASIDE_DAMAGED ".damaged"             /* in place of .log: the bytes of a segment from a bad batch on */
 
 struct plog_aside;
@@ -19,6 +19,16 @@ struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, int64_t end,
                                     plog_aside_done_fn *done, void *user);
 /* Before done(), which then does not come. */
 void plog_aside_cancel(struct plog_aside *aside);
+
+/* What a replica must have again before a directory that recovery has made may go. */
+struct aside_refill {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t last_epoch;    /* an unclean election after this epoch keeps the directory */
+    int64_t committed_end; /* INT64_MAX: it is not known */
+    int64_t end;           /* of the last batch in the directory; 0: none can be read */
+    int32_t end_epoch;     /* of that batch. A log that has this epoch there has all batches before it, too */
+};
 
 /* Where recovery cuts a damaged log. */
 struct plog_damage_cut {

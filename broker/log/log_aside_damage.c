@@ -26,20 +26,27 @@ static enum err write_text_wait(struct env *env, const char *directory, const ch
 /* What the two notes of a directory say. */
 struct aside_notes {
     const char *log_name, *cause;
-    struct uuid topic_id;
-    int32_t partition, last_epoch;
-    int64_t first, committed_end;
+    int64_t first;
+    struct aside_refill refill;
 };
+
+static void note_last_batch(struct aside_refill *refill, const struct record_batch *batch)
+{
+    refill->end = saturating_add_i64(batch->base_offset, (int64_t)batch->last_offset_delta + 1);
+    refill->end_epoch = batch->partition_leader_epoch;
+}
 
 static enum err create_with_notes(struct env *env, const char *directory, const struct aside_notes *notes)
 {
     char text[TOPIC_NAME_MAX + 256], id[UUID_TEXT_SIZE];
-    uuid_text(notes->topic_id, id);
+    const struct aside_refill *refill = &notes->refill;
+    uuid_text(refill->topic_id, id);
     (void)snprintf(text, sizeof text, "Offsets from %lld on of %s (topic id %s). %s\n", (long long)notes->first, notes->log_name, id,
                    notes->cause);
     enum err err = env_mkdir(env, directory);
     if (!err) err = write_text_wait(env, directory, PLOG_ASIDE_NOTE, text);
-    (void)snprintf(text, sizeof text, "%s %d %d %lld\n", id, notes->partition, notes->last_epoch, (long long)notes->committed_end);
+    (void)snprintf(text, sizeof text, "%s %d %d %lld %lld %d\n", id, refill->partition, refill->last_epoch,
+                   (long long)refill->committed_end, (long long)refill->end, refill->end_epoch);
     return err ? err : write_text_wait(env, directory, PLOG_ASIDE_REFILL, text);
 }
 
@@ -82,6 +89,28 @@ static enum err open_damaged_tail(struct plog *log, const struct segment *segmen
     return err;
 }
 
+/* Goes from header to header, as `skiff set-aside` does. A rotten offset or epoch matches no log, so the directory then stays. */
+static enum err find_last_batch(struct plog *log, const struct segment *segment, int64_t position, struct aside_refill *refill)
+{
+    struct env_file *file = NULL;
+    int64_t file_size = 0;
+    char *path = segment_path(log->directory, segment->base_offset, ".log");
+    enum err err = env_open(log->shared->env, path, ENV_OPEN_READ, &file);
+    if (!err) err = env_file_size(file, &file_size);
+    for (size_t size = 0, got = 0; !err; position += (int64_t)size) {
+        uint8_t header[RECORD_BATCH_HEADER];
+        struct record_batch batch;
+        size_t parsed_size = 0;
+        err = env_pread_wait(log->shared->env, file, header, sizeof header, position, &got);
+        if (err || record_batch_peek_size(slice_make(header, got), &size) != ERR_OK || position + (int64_t)size > file_size) break;
+        if (record_batch_parse_header(slice_make(header, got), &batch, &parsed_size) == ERR_OK && batch.base_offset >= refill->end)
+            note_last_batch(refill, &batch);
+    }
+    env_file_unref(file);
+    mem_free(path);
+    return err;
+}
+
 /* The last one first, so that a crash leaves a log without new gaps. */
 static enum err move_later_segments(struct plog *log, uint32_t first, const char *directory)
 {
@@ -108,14 +137,14 @@ static enum err set_cut_aside(struct plog *log, const struct plog_damage_cut *cu
     const struct segment *damaged = cut->is_in_segment ? log->segments[cut->kept_count - 1] : NULL;
     enum err err = damaged ? open_damaged_tail(log, damaged, &tail) : ERR_OK;
     if (err || (!tail && !has_later)) return err;
-    const struct aside_notes notes = {.log_name = log->name,
-                                      .cause = "Recovery has cut them off behind damage.",
-                                      .topic_id = plog_topic_id(log),
-                                      .partition = plog_partition(log),
-                                      .last_epoch = cut->last_epoch,
-                                      .first = cut->end,
-                                      .committed_end = cut->committed_end};
-    err = create_with_notes(env, directory, &notes);
+    struct aside_notes notes = {.log_name = log->name,
+                                .cause = "Recovery has cut them off behind damage.",
+                                .first = cut->end,
+                                .refill = {plog_topic_id(log), plog_partition(log), cut->last_epoch, .committed_end = cut->committed_end}};
+    for (uint32_t i = log->segment_count; !err && notes.refill.end == 0 && i-- > cut->kept_count;)
+        err = find_last_batch(log, log->segments[i], 0, &notes.refill);
+    if (!err && tail && notes.refill.end == 0) err = find_last_batch(log, damaged, damaged->size, &notes.refill);
+    if (!err) err = create_with_notes(env, directory, &notes);
     if (!err && tail) {
         char *path = segment_path(directory, cut->end, PLOG_ASIDE_DAMAGED);
         err = copy_tail_wait(env, tail, damaged->size, path);
@@ -187,13 +216,15 @@ enum err plog_aside_entries(struct env *env, const char *log_dir, const char *na
     struct journal_entry *kept = mem_calloc(count, sizeof *kept);
     count = keep_current_entries(entries, count, kept);
     const struct record_batch first = first_batch_of_entry(kept);
-    const struct aside_notes notes = {.log_name = log_name,
-                                      .cause = "The journal had them, and their log was gone or older.",
-                                      .topic_id = kept->topic_id,
-                                      .partition = kept->partition,
-                                      .last_epoch = first.partition_leader_epoch,
-                                      .first = first.base_offset,
-                                      .committed_end = kept[count - 1].next_offset};
+    struct aside_notes notes = {.log_name = log_name,
+                                .cause = "The journal had them, and their log was gone or older.",
+                                .first = first.base_offset,
+                                .refill = {kept->topic_id, kept->partition, .last_epoch = first.partition_leader_epoch}};
+    struct record_batch batch;
+    for (struct slice left = kept[count - 1].batches; record_batch_parse(left, &batch) == ERR_OK;) {
+        note_last_batch(&notes.refill, &batch);
+        left = slice_make(left.p + record_batch_size(&batch), left.n - record_batch_size(&batch));
+    }
     char *path = segment_path(directory, first.base_offset, ".log");
     enum err err = create_with_notes(env, directory, &notes);
     if (!err) err = write_entries_wait(env, path, kept, count);

@@ -33,13 +33,15 @@ static bool is_note_there(const struct aside_note *note)
 static bool parse_refill(struct slice text, struct aside_refill *refill)
 {
     struct slice word;
-    int64_t numbers[3];
+    int64_t numbers[5];
     if (!str_split(&text, ' ', &word) || !uuid_parse(word, &refill->topic_id)) return false;
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
-        if (!str_split(&text, i < 2 ? ' ' : '\n', &word) || !str_parse_i64(word, &numbers[i]) || slice_is_null(text)) return false;
+        if (!str_split(&text, i < 4 ? ' ' : '\n', &word) || !str_parse_i64(word, &numbers[i]) || slice_is_null(text)) return false;
     refill->partition = (int32_t)numbers[0];
     refill->last_epoch = (int32_t)numbers[1];
     refill->committed_end = numbers[2];
+    refill->end = numbers[3];
+    refill->end_epoch = (int32_t)numbers[4];
     return true;
 }
 
@@ -100,6 +102,7 @@ static enum err set_aside_if_listed(struct log_dir *dir, const struct journal_en
     char id[UUID_TEXT_SIZE], name[UUID_TEXT_SIZE + 16];
     struct fetch_target target = {entries->topic_id, entries->partition};
     if (dir->inventory_err == ERR_OK && !map_get(&dir->absent, MAP_KEY(&target))) return ERR_OK;
+    if (log_dir_has_original_of(dir, target)) return ERR_OK; /* a move writes the log back first */
     uuid_text(target.topic_id, id);
     (void)snprintf(name, sizeof name, "%s-%d", id, target.partition);
     return log_dir_set_entries_aside(dir, name, entries, count);

@@ -2,8 +2,12 @@
 #include "broker/partitions/disks_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #define CHECKPOINT_AGAIN_US 10000 /* the wait after a checkpoint that could not be written */
+/* The wait for an inventory grows with its size, so that many new logs share one write. */
+#define INVENTORY_WAIT_US         20000
+#define INVENTORY_WAIT_PER_LOG_US 50
 
 static const char *const checkpoint_names[LOG_DIR_CHECKPOINTS] = {CHECKPOINT_RECOVERY_POINT, CHECKPOINT_LOG_START,
                                                                   CHECKPOINT_HIGH_WATERMARK, INVENTORY_FILE};
@@ -263,6 +267,25 @@ bool log_dir_write_checkpoints_wait(struct log_dir *dir)
 }
 
 /* ---- time ---- */
+
+void log_dir_want_inventory(const struct log_dir *dir)
+{
+    struct env_timer *timer = &dir->disks->inventory;
+    if (dir->disks->is_stopped || heap_is_linked(&timer->node) || MUTANT("inventory_waits_for_checkpoint")) return;
+    env_timer_set(dir->env, timer, env_now_us(dir->env) + INVENTORY_WAIT_US + (int64_t)dir->log_count * INVENTORY_WAIT_PER_LOG_US);
+}
+
+void disks_on_inventory_timer(struct env_timer *timer, int64_t now_us)
+{
+    (void)now_us;
+    struct disks *disks = CONTAINER_OF(timer, struct disks, inventory);
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        struct log_dir *dir = disks->dirs[i];
+        if (!dir->is_online) continue;
+        if (dir->checkpoints[CHECKPOINT_OF_LOGS].is_under_way) log_dir_want_inventory(dir);
+        write_checkpoint(dir, CHECKPOINT_OF_LOGS);
+    }
+}
 
 /* Some operations of a log have no callback: removing old segments, and writing its epochs. This finds the logs where one has failed. */
 static void notice_failed_logs(struct used_logs used)

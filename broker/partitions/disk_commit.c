@@ -36,7 +36,9 @@ void disk_log_enter_flush(struct disk_log *log, struct list *under_way)
 void disk_log_end_flush(struct disk_log *log, enum err err, int64_t now_us)
 {
     const struct disk_events *events = log->dir->disks->options.events;
+    bool was_unused = plog_flushed_end(log->log) == 0;
     bool has_moved = plog_flush_done(log->log, &log->flush, err) || MUTANT("stale_flush_counts");
+    if (was_unused && has_moved) log_dir_want_inventory(log->dir);
     list_remove(&log->to_sync);
     log->is_flushing = false;
     if (err == ERR_OK && has_moved && has_listener(log)) events->on_durable(log->owner, log->flush.end, log->flush_truncations, now_us);

@@ -206,6 +206,20 @@ enum err disks_recover_moves(struct disks *disks, char *reason, size_t reason_si
     return traces.err;
 }
 
+bool log_dir_has_original_of(const struct log_dir *source, struct fetch_target target)
+{
+    char name[ENTRY_NAME_SIZE];
+    struct slice topic;
+    int32_t partition = 0;
+    for (size_t i = 0; i < source->disks->dir_count; i++)
+        MAP_FOR_EACH (&source->disks->dirs[i]->originals, struct placed_name, original) {
+            if (original->dir != source || !plog_parse_name(slice_str(name_before_unique(original->name, name)), &topic, &partition))
+                continue;
+            if (partition == target.partition && uuid_equal(log_dir_read_topic_id(source, original->name), target.topic_id)) return true;
+        }
+    return false;
+}
+
 static void settle_original(const struct placed_name *original, const struct log_dir *target, bool is_target_sound)
 {
     const struct log_dir *source = original->dir;

@@ -221,12 +221,11 @@ static enum err take_opened_log(struct claims *claims, const char *name, struct 
     return opening->err;
 }
 
-/* Without offset checkpoints only the inventory shows that a log had records. */
+/* Without offset checkpoints only the inventory shows that a log had records. One that retention has emptied still has its end. */
 static bool has_lost_all_records(const struct log_dir *dir, const struct claims *claims, const struct plog *log)
 {
     bool has_offsets = claims->recovery_points.is_whole || claims->high_watermarks.is_whole;
-    return !has_offsets && plog_size(log) == 0 &&
-           log_dir_lists_as_used(dir, (struct fetch_target){plog_topic_id(log), plog_partition(log)});
+    return !has_offsets && plog_end(log) == 0 && log_dir_lists_as_used(dir, (struct fetch_target){plog_topic_id(log), plog_partition(log)});
 }
 
 static enum err set_last_entries_aside(struct log_dir *dir, const struct journal_contents *journal, const struct plog *log, size_t count)
@@ -482,6 +481,7 @@ enum err disks_recover(struct disks *disks, char *reason, size_t reason_size)
     if (err != ERR_OK) return err;
     err = disks_recover_moves(disks, reason, reason_size);
     size_t count = sort_dirs(disks, sorted);
+    disks->earlier_broker_epoch = count > 0 ? sorted[0]->meta.broker_epoch : -1;
     if (err == ERR_OK) err = recover_dirs(disks, sorted, count, reason, reason_size);
     if (err == ERR_OK) err = disks_settle_hidden_twins(disks, reason, reason_size);
     if (err == ERR_OK) err = disks_check_inventories(disks, reason, reason_size);

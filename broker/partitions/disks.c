@@ -102,6 +102,16 @@ void disk_log_free(struct disk_log *log)
     mem_free(log);
 }
 
+/* NULL: no acknowledged record depends on it. */
+static const char *why_stray_matters(const struct disks *disks, const struct plog *log)
+{
+    const struct disk_events *events = disks->options.events;
+    if (plog_size(log) == 0) return NULL;
+    if (uuid_is_zero(plog_topic_id(log))) return "Its file partition.metadata was missing.";
+    bool may_be_last = events->may_be_last_copy && events->may_be_last_copy(disks->options.user, log, disks->earlier_broker_epoch);
+    return may_be_last ? "The metadata has no such replica on this node, after it was recovered or after an unclean election." : NULL;
+}
+
 /* The log belongs to no replica of this node (D-STRAY, D-RESURRECT). */
 static void set_aside(struct disk_log *log)
 {
@@ -113,14 +123,13 @@ static void set_aside(struct disk_log *log)
     map_remove(&dir->disks->unclaimed, slice_str(name));
     log_dir_note_departure(dir, log);
     dir->log_count--;
-    bool has_lost_id = uuid_is_zero(plog_topic_id(log->log)) && plog_size(log->log) > 0;
+    const char *why = why_stray_matters(dir->disks, log->log);
     plog_destroy(log->log);
     log_line(env_logger(dir->env), LOG_WARN, "log", "%s/%s, topic id %s, belongs to no replica of this node; set aside as -stray",
              dir->path, name, id);
     env_mark(dir->env, "a stray log was set aside");
     disk_log_free(log);
-    enum err err = has_lost_id ? disks_set_log_aside(dir->disks, dir, name, "Its file partition.metadata was missing.")
-                               : plog_set_aside(dir->env, dir->path, name);
+    enum err err = why ? disks_set_log_aside(dir->disks, dir, name, why) : plog_set_aside(dir->env, dir->path, name);
     if (err != ERR_OK) log_dir_fail(dir, "setting a stray log aside", err);
 }
 
@@ -273,6 +282,7 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
     disks->logs.filling_user = disks;
     disks->blank = plog_create(&disks->logs, "", "blank", 0, UUID_ZERO, &plog_config_default);
     env_timer_init(&disks->checkpoint, disks_on_checkpoint_timer);
+    env_timer_init(&disks->inventory, disks_on_inventory_timer);
     env_timer_init(&disks->space, disks_on_space_timer);
     env_timer_set(env, &disks->checkpoint, saturating_add_i64(env_now_us(env), options->checkpoint_interval_ms * 1000));
     return disks;
@@ -293,6 +303,7 @@ void disks_stop(struct disks *disks)
 {
     disks->is_stopped = true;
     env_timer_clear(disks->env, &disks->checkpoint);
+    env_timer_clear(disks->env, &disks->inventory);
     env_timer_clear(disks->env, &disks->space);
     env_timer_clear(disks->env, &disks->kept.timer);
 }

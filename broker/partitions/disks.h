@@ -68,6 +68,10 @@ struct disk_events {
 
     /* disks_may_attach() has said no because of a name, and would say yes now. */
     void (*on_names_free)(void *user);
+
+    /* Optional. Whether the operator must hear of a log that belongs to no replica of this node. Usually its topic was deleted, or its
+     * replica moved, while the node was down. The epoch is the highest that the directories had at the start. */
+    bool (*may_be_last_copy)(void *user, const struct plog *log, int64_t earlier_broker_epoch);
 };
 struct disks_options {
     int32_t node_id;
@@ -214,12 +218,7 @@ struct disk_log *disks_next_kept(const struct disks *disks, uint32_t *at);
 
 /* Does nothing unless `name` is a directory of broker/log/log_aside.h. */
 void disks_note_aside(struct disks *disks, const struct log_dir *dir, const char *name);
-/* The log from which recovery has set records aside, as it was then (struct plog_damage_cut). */
-struct aside_refill {
-    struct uuid topic_id;
-    int32_t partition, last_epoch;
-    int64_t committed_end;
-};
+struct aside_refill;
 /* Removes those of these directories for which the function returns true. */
 void disks_discard_refilled(struct disks *disks, bool (*is_refilled)(void *context, const struct aside_refill *refill), void *context);
 /* How many of them are still there. */

@@ -183,7 +183,8 @@ struct disks {
     bool has_registered;
     bool awaits_checkpoint;     /* disks_may_attach() said no, because a checkpoint on a disk may still have the name */
     bool awaits_dir_with_space; /* and that disk was not full: ask again when only full ones are left */
-    struct env_timer checkpoint, space;
+    struct env_timer checkpoint, inventory, space;
+    int64_t earlier_broker_epoch; /* the highest that a directory had at the start */
     struct histogram flushes;
     struct {
         void (*done)(void *user, enum err err, int64_t now_us);
@@ -330,6 +331,9 @@ uint64_t log_dir_inventory_ticket(const struct log_dir *dir);
 NODISCARD enum err log_dir_await_inventory(struct log_dir *dir, uint64_t ticket);
 /* Causes on_start_durable(), which does not come for a frozen log. */
 void disk_log_confirm_start(struct disk_log *log);
+/* To be called when a log's first records are durable. Until the inventory says so, the loss of its directory would not be noticed. */
+void log_dir_want_inventory(const struct log_dir *dir);
+void disks_on_inventory_timer(struct env_timer *timer, int64_t now_us);
 void disks_on_checkpoint_timer(struct env_timer *timer, int64_t now_us);
 void log_dir_write_wanted_starts(struct log_dir *dir);
 NODISCARD bool log_dir_write_checkpoints_wait(struct log_dir *dir);
@@ -364,6 +368,8 @@ void disks_forget_wishes(struct disks *disks);
 NODISCARD enum err disks_recover_moves(struct disks *disks, char *reason, size_t reason_size);
 /* After that, when recovery has ended or failed. */
 void disks_settle_originals(struct disks *disks, bool is_recovered);
+/* Until that call: whether this start has finished a move of the log out of `source`. */
+bool log_dir_has_original_of(const struct log_dir *source, struct fetch_target target);
 
 /* ---- disk_recover.c ---- */
 

@@ -37,9 +37,9 @@ void replica_aside_forget(const struct replica *replica)
     aside_part(replica)->aside = NULL;
 }
 
-static bool has_unclean_election_since(const struct replica *replica, int32_t epoch)
+static bool has_unclean_election_since(const struct replica_manager *m, struct fetch_target target, int32_t epoch)
 {
-    const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
+    const struct image_partition *now = image_partition_get(m->image, target.topic_id, target.partition);
     if (!now) return false;
     int32_t first_epoch = max_i32(MUTANT("unclean_election_is_forgotten") ? 0 : now->unclean_epoch, salvage_first_epoch(now->leader_epoch));
     return now->recovering || (first_epoch > 0 && epoch < first_epoch);
@@ -47,10 +47,31 @@ static bool has_unclean_election_since(const struct replica *replica, int32_t ep
 
 bool replica_follows_unclean_election(const struct replica *replica)
 {
-    return has_unclean_election_since(replica, plog_last_epoch(replica->log));
+    return has_unclean_election_since(replica->manager, replica->target, plog_last_epoch(replica->log));
 }
 
-/* A replica in the ISR has all that was committed, unless an unclean election came between. Below the level those are not recorded. */
+/* A broker epoch that has gone back or jumped shows metadata from an old copy or from `skiff recover`, which may lack the log's topic. */
+bool replica_may_be_last_copy(void *manager, const struct plog *log, int64_t earlier_broker_epoch)
+{
+    const struct replica_manager *m = manager;
+    bool is_recovered = m->broker_epoch / SALVAGE_EPOCH_JUMP > earlier_broker_epoch / SALVAGE_EPOCH_JUMP;
+    return is_recovered || m->broker_epoch <= earlier_broker_epoch ||
+           has_unclean_election_since(m, (struct fetch_target){plog_topic_id(log), plog_partition(log)}, plog_last_epoch(log));
+}
+
+/* Records below the partition's start have gone by retention or DeleteRecords. */
+static bool has_history_of(const struct replica *replica, const struct aside_refill *refill)
+{
+    const struct partition *p = &replica->partition;
+    int64_t last = refill->end - 1;
+    if (MUTANT("refill_believes_isr")) return true;
+    if (replica_missing_from(replica) >= 0 || last >= p->durable_end) return false;
+    if (last < replica_first_offset(replica)) return true;
+    return (last >= p->log_start ? plog_epoch_at(replica->log, last) : replica_tier_epoch_at(replica, last)) == refill->end_epoch;
+}
+
+/* A replica in the ISR has all that was committed, unless an unclean election came between, or its leader has lost records, too. Below the
+ * level unclean elections are not recorded. */
 static bool is_refilled(void *manager, const struct aside_refill *refill)
 {
     const struct replica_manager *m = manager;
@@ -58,7 +79,8 @@ static bool is_refilled(void *manager, const struct aside_refill *refill)
     if (!replica || image_feature_level(m->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return false;
     const struct partition *p = &replica->partition;
     bool is_in_sync = (p->role == PARTITION_FOLLOWER || p->role == PARTITION_LEADER) && isr_has(p->isr, p->local);
-    return is_in_sync && p->durable_end >= refill->committed_end && !has_unclean_election_since(replica, refill->last_epoch);
+    return is_in_sync && p->durable_end >= refill->committed_end && !has_unclean_election_since(m, replica->target, refill->last_epoch) &&
+           has_history_of(replica, refill);
 }
 
 void replica_discard_refilled(struct replica_manager *m) { disks_discard_refilled(m->disks, is_refilled, m); }

@@ -190,6 +190,7 @@ static const struct disk_events disk_events = {
     .trim = replica_trim_dir,
     .drop_kept = deleted_logs_drop,
     .on_names_free = on_names_free,
+    .may_be_last_copy = replica_may_be_last_copy,
 };
 
 struct disks *replica_create_disks(struct replica_manager *m)

@@ -243,6 +243,8 @@ NODISCARD bool replica_may_drop_committed(const struct replica *replica, int64_t
 struct removal_cause replica_take_drop_cause(const struct replica *replica);
 /* As replica_may_drop(), for the records below `end`, whether they were committed or not. */
 NODISCARD bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end);
+/* For struct disk_events. */
+bool replica_may_be_last_copy(void *manager, const struct plog *log, int64_t earlier_broker_epoch);
 void replica_aside_forget(const struct replica *replica);
 /* Removes what recovery has set aside of replicas that have their records again. */
 void replica_discard_refilled(struct replica_manager *manager);

@@ -261,6 +261,74 @@ START_TEST(q_aside_what_the_journal_has_of_a_removed_log_stays_until_the_replica
 }
 END_TEST
 
+START_TEST(d_claim_a_log_that_is_removed_before_its_first_checkpoint_is_missed)
+{
+    begin("num.shards=1\nreplica.high.watermark.checkpoint.interval.ms=60000");
+    fixture_fill(f, TOPIC, -1, RECORDS, fixture_batch("acknowledged"));
+    restart_both(remove_log_directory, false);
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(1).isr_count == 2);
+    ck_assert(replica_on(0).log_end == RECORDS && replica_on(1).log_end == RECORDS);
+    fixture_end(f);
+}
+END_TEST
+
+/* Any change of the metadata makes the nodes look at what they have set aside. */
+static void check_asides_stay_on_follower(int32_t count)
+{
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    fixture_connect(f);
+    set_topic("segment.ms", "2000");
+    sim_run_for(f->sim, SIM_SECOND);
+    ck_assert_int_eq(asides_on(1), count);
+}
+
+/* The leader is an old copy, and its new records get the offsets of those that the follower's recovery has set aside. */
+START_TEST(q_aside_a_refill_with_another_history_removes_nothing)
+{
+    begin("num.shards=1\nlog.journal.bytes=0");
+    produce_segments(1);
+    sim_disk_keep_copy(host_of(0));
+    produce_segments(3);
+    restart_both(NULL, true);
+    f->nodes[1].before_start = remove_second_segment;
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(0).isr_count == 2 && asides_on(1) == 1);
+    fixture_connect(f);
+    produce_segments(4);
+    check_asides_stay_on_follower(1);
+    fixture_end(f);
+}
+END_TEST
+
+/* Node 0 is away while its replica is taken from it. With `_i` it had the only copy, and node 1 was elected uncleanly. */
+START_TEST(q_aside_a_stray_log_raises_the_alert_if_it_may_be_the_last_copy)
+{
+    struct alter_partition_reassignments_request_partitions partition = {.replicas = (int32_t[]){1}, .replicas_count = 1};
+    struct alter_partition_reassignments_request_topics topic = {
+        .name = SLICE_LITERAL(TOPIC), .partitions = &partition, .partitions_count = 1};
+    struct alter_partition_reassignments_request move = {.timeout_ms = 10000, .topics = &topic, .topics_count = 1};
+    char stray[PATH_BYTES_MAX] = "";
+    begin("num.shards=1");
+    set_topic("min.insync.replicas", "1");
+    set_topic("unclean.leader.election.enable", "true");
+    if (_i) sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    produce_and_settle();
+    sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
+    if (_i) sim_node_start(host_of(1));
+    AWAIT(replica_on(1).role == PARTITION_LEADER);
+    fixture_connect_to(f, 1);
+    move.allow_replication_factor_change = true;
+    (void)fixture_ask(f, API_ALTER_PARTITION_REASSIGNMENTS, 1, &move);
+    sim_run_for(f->sim, SIM_SECOND);
+    sim_node_start(host_of(0));
+    AWAIT(fixture_is_active(f));
+    CHECK(env_list(f->nodes[0].host.env, "/data", find_stray, stray) == ERR_OK && stray[0]);
+    ck_assert_int_eq(asides_on(0), _i);
+    fixture_end(f);
+}
+END_TEST
+
 /* ---- the oldest segment is missing ---- */
 
 static void remove_oldest_segment(struct fixture_node *node) { remove_files(node, "00000000000000000000.log"); }
@@ -374,6 +442,26 @@ START_TEST(q_missing_passes_on_to_a_follower_that_copies_such_a_log)
     sim_node_start(host_of(1));
     AWAIT(replica_on(1).role == PARTITION_LEADER && replica_on(1).isr_count == 3);
     for (int32_t node = 0; node < 3; node++) ck_assert(replica_on(node).log_start == 0 && replica_on(node).log_end == 4);
+    fixture_end(f);
+}
+END_TEST
+
+static void remove_three_oldest_segments(struct fixture_node *node)
+{
+    remove_oldest_segments(node);
+    remove_files(node, "00000000000000000002.log");
+}
+
+/* Offset 2 is only in what the follower's recovery has set aside, and offset 0 in what it sets aside to start over. */
+START_TEST(q_missing_a_refill_without_the_oldest_segments_removes_nothing)
+{
+    begin("num.shards=1\nlog.journal.bytes=0");
+    produce_segments(4);
+    restart_both(remove_three_oldest_segments, false);
+    f->nodes[1].before_start = remove_second_segment;
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(0).isr_count == 2);
+    check_asides_stay_on_follower(2);
     fixture_end(f);
 }
 END_TEST
@@ -508,6 +596,10 @@ int main(void)
         TEST(q_aside_without_room_the_follower_keeps_its_log),
         TEST_LOOP(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled, 0, 2),
         TEST(q_aside_what_the_journal_has_of_a_removed_log_stays_until_the_replica_is_refilled),
+        TEST(d_claim_a_log_that_is_removed_before_its_first_checkpoint_is_missed),
+        TEST(q_aside_a_refill_with_another_history_removes_nothing),
+        TEST_LOOP(q_aside_a_stray_log_raises_the_alert_if_it_may_be_the_last_copy, 0, 2),
+        TEST(q_missing_a_refill_without_the_oldest_segments_removes_nothing),
         TEST_LOOP(q_missing_a_follower_with_the_oldest_segment_takes_over_and_refills_the_leader, 0, 4),
         TEST(q_missing_below_the_level_the_follower_only_keeps_the_oldest_segment),
         TEST(q_missing_a_follower_that_is_too_far_behind_sets_its_records_aside),
