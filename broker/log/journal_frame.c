@@ -74,6 +74,16 @@ static struct uuid load_uuid(struct reader *r)
     return id;
 }
 
+bool journal_read_identity(struct slice head, struct journal_identity *identity)
+{
+    struct reader r = reader_make(head);
+    bool has_magic = reader_u32(&r) == JOURNAL_MAGIC;
+    (void)reader_u32(&r);
+    identity->directory_id = load_uuid(&r);
+    identity->journal_id = load_uuid(&r);
+    return has_magic && reader_ok(&r);
+}
+
 static bool is_frame_in_place(const struct journal_frame *frame, size_t at)
 {
     if (frame->ring_bytes <= 0 || frame->ring_bytes > INT32_MAX || frame->position > POSITION_LIMIT) return false;

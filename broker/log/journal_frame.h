@@ -49,6 +49,10 @@ size_t journal_frame_seal(uint8_t *bytes, const struct journal_frame *frame);
 /* The position of the frame after this one. A frame is never split: the last one of a lap may reach beyond the ring. */
 int64_t journal_frame_next(const struct journal_frame *frame);
 
+/* From the first JOURNAL_FRAME_HEAD bytes of a file. A frame always begins there, so they are never those of a record. False: no journal.
+ */
+NODISCARD bool journal_read_identity(struct slice head, struct journal_identity *identity);
+
 /* What segment files may lack. */
 struct journal_contents {
     struct journal_entry *entries; /* by log; those of a log by generation and offset. They point into the bytes of the file. */

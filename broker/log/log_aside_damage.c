@@ -217,7 +217,7 @@ enum err plog_aside_entries(struct env *env, const char *log_dir, const char *na
     count = keep_current_entries(entries, count, kept);
     const struct record_batch first = first_batch_of_entry(kept);
     struct aside_notes notes = {.log_name = log_name,
-                                .cause = "The journal had them, and their log was gone or older.",
+                                .cause = "The journal had them, and recovery could not write them to their log.",
                                 .first = first.base_offset,
                                 .refill = {kept->topic_id, kept->partition, .last_epoch = first.partition_leader_epoch}};
     struct record_batch batch;

@@ -90,22 +90,38 @@ enum err log_dir_set_entries_aside(struct log_dir *dir, const char *log_name, co
     enum err err =
         plog_aside_entries(dir->env, dir->path, log_dir_unique_name(dir, log_name, STRAY_ENDING, unique), log_name, entries, count);
     if (err) return err;
-    log_line(env_logger(dir->env), LOG_WARN, "log", "the journal has records that no log continues. They are set aside in %s/%s", dir->path,
-             unique);
+    log_line(env_logger(dir->env), LOG_WARN, "log",
+             "the journal has records that cannot be written to their log. They are set aside in %s/%s", dir->path, unique);
     disks_note_aside(dir->disks, dir, unique);
     return ERR_OK;
 }
 
-/* A log that was deleted or moved has left the inventory. Only its topic's id is known, which stands in for the name. */
-static enum err set_aside_if_listed(struct log_dir *dir, const struct journal_entry *entries, size_t count)
+/* An entry has only its topic's id, which stands in for the name. */
+static enum err set_aside_by_topic_id(struct log_dir *dir, const struct journal_entry *entries, size_t count)
 {
     char id[UUID_TEXT_SIZE], name[UUID_TEXT_SIZE + 16];
+    uuid_text(entries->topic_id, id);
+    (void)snprintf(name, sizeof name, "%s-%d", id, entries->partition);
+    return log_dir_set_entries_aside(dir, name, entries, count);
+}
+
+enum err log_dir_set_journal_aside(struct log_dir *dir, const struct journal_contents *journal)
+{
+    enum err err = ERR_OK;
+    for (size_t at = 0, first = 0, count = 0; !err && at < journal->count; at += count) {
+        count = journal_contents_find(journal, journal->entries[at].topic_id, journal->entries[at].partition, &first);
+        err = set_aside_by_topic_id(dir, &journal->entries[at], count);
+    }
+    return err;
+}
+
+/* A log that was deleted or moved has left the inventory. */
+static enum err set_aside_if_listed(struct log_dir *dir, const struct journal_entry *entries, size_t count)
+{
     struct fetch_target target = {entries->topic_id, entries->partition};
     if (dir->inventory_err == ERR_OK && !map_get(&dir->absent, MAP_KEY(&target))) return ERR_OK;
     if (log_dir_has_original_of(dir, target)) return ERR_OK; /* a move writes the log back first */
-    uuid_text(target.topic_id, id);
-    (void)snprintf(name, sizeof name, "%s-%d", id, target.partition);
-    return log_dir_set_entries_aside(dir, name, entries, count);
+    return set_aside_by_topic_id(dir, entries, count);
 }
 
 enum err log_dir_set_orphaned_entries_aside(struct log_dir *dir, const struct journal_contents *journal)

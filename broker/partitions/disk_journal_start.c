@@ -35,11 +35,34 @@ static void give_up_claims(struct log_dir *dir, const char *what)
     dir->meta.broker_epoch = -1;
 }
 
+/* A journal with another directory's id has outlived its meta.properties. Nothing tells whether the logs have changed since, so its
+ * records are not written to them. One that cannot be read stops no start: usually it has been retired. */
+static enum err rescue_unnamed_journal(struct log_dir *dir, struct journal_copy *copy, char *reason, size_t reason_size)
+{
+    struct journal_identity identity;
+    struct journal_contents contents;
+    size_t got = 0;
+    if (dir->was_clean || journal_copy_init(copy, dir->env, dir->path) != ERR_OK) return ERR_OK;
+    enum err err = env_pread_wait(dir->env, copy->file, copy->bytes, min_size(copy->size, ENV_BLOCK), 0, &got);
+    if (err || !journal_read_identity(slice_make(copy->bytes, got), &identity)) return ERR_OK;
+    if (uuid_equal(identity.directory_id, dir->meta.directory_id)) return ERR_OK;
+    err = env_pread_wait(dir->env, copy->file, copy->bytes, copy->size, 0, &got);
+    journal_contents_parse(&contents, slice_make(copy->bytes, err ? 0 : got), identity);
+    if (!err) err = log_dir_set_journal_aside(dir, &contents);
+    journal_contents_deinit(&contents);
+    if (err)
+        (void)snprintf(reason, reason_size,
+                       "%s/" JOURNAL_FILE " is older than meta.properties, and its records cannot be set aside: %s. To start without them, "
+                       "move it away",
+                       dir->path, err_text(err));
+    return err;
+}
+
 enum err log_dir_read_journal(struct log_dir *dir, struct journal_copy *copy, struct journal_contents *contents, char *reason,
                               size_t reason_size)
 {
     size_t got = 0;
-    if (uuid_is_zero(dir->meta.journal_id)) return ERR_OK;
+    if (uuid_is_zero(dir->meta.journal_id)) return rescue_unnamed_journal(dir, copy, reason, reason_size);
     enum err err = journal_copy_init(copy, dir->env, dir->path);
     if (err == ERR_NOT_FOUND) {
         contents->is_damaged = true;

@@ -425,6 +425,7 @@ void disks_forget_discarded(struct disks *disks);
 NODISCARD enum err disks_set_log_aside(struct disks *disks, const struct log_dir *dir, const char *name, const char *why);
 /* For entries of the journal that recovery could not write to their log. */
 NODISCARD enum err log_dir_set_entries_aside(struct log_dir *dir, const char *log_name, const struct journal_entry *entries, size_t count);
+NODISCARD enum err log_dir_set_journal_aside(struct log_dir *dir, const struct journal_contents *journal);
 /* For those whose log is gone. To be called when the directory's logs are open, before its journal begins again. */
 NODISCARD enum err log_dir_set_orphaned_entries_aside(struct log_dir *dir, const struct journal_contents *journal);
 void disks_forget_asides(struct disks *disks);

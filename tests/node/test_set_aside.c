@@ -239,8 +239,10 @@ static void remove_log_directory(struct fixture_node *node)
     CHECK_EQ(env_rmdir(removal.env, removal.directory), ERR_OK);
 }
 
-/* The start overwrites the journal, which has the last copy on this node. */
-START_TEST(q_aside_what_the_journal_has_of_a_removed_log_stays_until_the_replica_is_refilled)
+static void remove_identity(struct fixture_node *node) { CHECK_EQ(env_unlink(node->host.env, "/data/" CHECKPOINT_META), ERR_OK); }
+
+/* The start overwrites the journal, which may have the last copy. The log is gone, or with `_i` the file that names the journal. */
+START_TEST(q_aside_what_recovery_cannot_take_from_the_journal_stays_until_the_replica_is_refilled)
 {
     char note[PATH_BYTES_MAX + 32];
     begin("num.shards=1");
@@ -249,7 +251,7 @@ START_TEST(q_aside_what_the_journal_has_of_a_removed_log_stays_until_the_replica
     fixture_fill(f, TOPIC, -1, 3, fixture_batch("journaled"));
     sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
     sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
-    f->nodes[1].before_start = remove_log_directory;
+    f->nodes[1].before_start = _i ? remove_identity : remove_log_directory;
     sim_node_start(host_of(1));
     sim_run_for(f->sim, 10L * SIM_SECOND);
     ck_assert_int_eq(asides_on(1), 1);
@@ -402,7 +404,7 @@ static void remove_oldest_segment_and_identity(struct fixture_node *node)
 {
     remove_oldest_segment(node);
     CHECK_EQ(file_replace_wait(node->host.env, "/data/kept-0", "leader-epoch-checkpoint", SLICE_LITERAL("0\n1\n0 1\n")), ERR_OK);
-    CHECK_EQ(env_unlink(node->host.env, "/data/" CHECKPOINT_META), ERR_OK);
+    remove_identity(node);
 }
 
 /* Until the node has registered again, its meta.properties looks like Apache Kafka's, whose checkpoint has no log starts. */
@@ -595,7 +597,7 @@ int main(void)
         TEST(q_aside_a_tail_that_was_never_committed_is_just_cut),
         TEST(q_aside_without_room_the_follower_keeps_its_log),
         TEST_LOOP(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled, 0, 2),
-        TEST(q_aside_what_the_journal_has_of_a_removed_log_stays_until_the_replica_is_refilled),
+        TEST_LOOP(q_aside_what_recovery_cannot_take_from_the_journal_stays_until_the_replica_is_refilled, 0, 2),
         TEST(d_claim_a_log_that_is_removed_before_its_first_checkpoint_is_missed),
         TEST(q_aside_a_refill_with_another_history_removes_nothing),
         TEST_LOOP(q_aside_a_stray_log_raises_the_alert_if_it_may_be_the_last_copy, 0, 2),

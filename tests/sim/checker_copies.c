@@ -1,12 +1,18 @@
 /* K-KEPT and K-LOG (mistakes.h), by the bytes on all disks. */
 #include "tests/sim/cluster.h"
 
+#include "broker/log/journal.h"
 #include "common/checked.h"
 
 #include <stdlib.h>
 
 enum fate { FATE_ACKED = 1, FATE_LOST = 2, FATE_UNKNOWN = 4 };
-enum copy { COPY_IN_LOG = 1, COPY_SET_ASIDE = 2, COPY_KNOWN = 4 /* on a disk that will not cut it off without a copy */ };
+enum copy {
+    COPY_IN_LOG = 1,
+    COPY_SET_ASIDE = 2,
+    COPY_KNOWN = 4,     /* in a segment that will not be cut off without a copy */
+    COPY_IN_JOURNAL = 8 /* after a power cut this may be the only one */
+};
 
 struct disk_scan {
     const struct workload *workload;
@@ -54,20 +60,38 @@ static void scan_batch(const struct disk_scan *scan, const struct record_batch *
     for (struct record record; record_iterator_next(&it, &record);) {
         uint64_t value = record_identity(&record);
         bool is_known = scan->knows_all || kind == COPY_SET_ASIDE || record.offset < scan->known_ends[record_partition(value)];
-        *flags_of(scan->copies, value) |= (uint8_t)(kind | (is_known ? COPY_KNOWN : 0));
+        *flags_of(scan->copies, value) |= (uint8_t)(kind | (is_known && kind != COPY_IN_JOURNAL ? COPY_KNOWN : 0));
     }
     record_iterator_deinit(&it);
+}
+
+static void scan_batches(const struct disk_scan *scan, struct slice bytes, enum copy kind)
+{
+    struct record_batch batch;
+    while (record_batch_parse(bytes, &batch) == ERR_OK && record_batch_is_crc_valid(&batch)) {
+        scan_batch(scan, &batch, kind);
+        bytes = slice_make(bytes.p + record_batch_size(&batch), bytes.n - record_batch_size(&batch));
+    }
 }
 
 /* Directories that are being deleted or filled by a move do not count, nor does what follows a torn batch. */
 static void scan_segment(void *context, const char *path, struct slice bytes)
 {
-    struct record_batch batch;
-    if (!path_ends_with(path, ".log") || !strstr(path, "/topic") || strstr(path, "-delete/") || strstr(path, "-future/")) return;
-    while (record_batch_parse(bytes, &batch) == ERR_OK && record_batch_is_crc_valid(&batch)) {
-        scan_batch(context, &batch, strstr(path, "-stray/") ? COPY_SET_ASIDE : COPY_IN_LOG);
-        bytes = slice_make(bytes.p + record_batch_size(&batch), bytes.n - record_batch_size(&batch));
-    }
+    if (!path_ends_with(path, ".log") || strstr(path, "-delete/") || strstr(path, "-future/")) return;
+    if (strstr(path, "-stray/"))
+        scan_batches(context, bytes, COPY_SET_ASIDE);
+    else if (strstr(path, "/topic"))
+        scan_batches(context, bytes, COPY_IN_LOG);
+}
+
+static void scan_journal(void *context, const char *path, struct slice bytes)
+{
+    struct journal_identity identity;
+    struct journal_contents contents;
+    if (!path_ends_with(path, "/" JOURNAL_FILE) || !journal_read_identity(bytes, &identity)) return;
+    journal_contents_parse(&contents, bytes, identity);
+    for (size_t i = 0; i < contents.count; i++) scan_batches(context, contents.entries[i].batches, COPY_IN_JOURNAL);
+    journal_contents_deinit(&contents);
 }
 
 static void scan_disks(struct cluster *cluster, const struct cluster_node *victim, struct record_flags *copies)
@@ -80,6 +104,7 @@ static void scan_disks(struct cluster *cluster, const struct cluster_node *victi
         memset(scan.known_ends, -1, sizeof scan.known_ends);
         if (!scan.knows_all) sim_disk_each_file(node->node, scan_checkpoint, &scan);
         sim_disk_each_file(node->node, scan_segment, &scan);
+        sim_disk_each_file(node->node, scan_journal, &scan);
     }
 }
 
@@ -93,14 +118,16 @@ void copies_after_fault(struct cluster *cluster, const struct cluster_node *vict
     uint8_t *fates = (uint8_t *)&mistakes->fates;
     const uint8_t *before = (const uint8_t *)&mistakes->before, *after = (const uint8_t *)&mistakes->after;
     scan_disks(cluster, victim, &mistakes->after);
-    for (size_t i = 0; i < sizeof mistakes->fates; i++)
-        if (before[i] && !(after[i] & COPY_KNOWN)) fates[i] |= after[i] ? FATE_UNKNOWN : FATE_LOST;
+    for (size_t i = 0; i < sizeof mistakes->fates; i++) {
+        bool has_survived = before[i] == COPY_IN_JOURNAL ? after[i] != 0 : (after[i] & COPY_KNOWN) != 0;
+        if (before[i] && !has_survived) fates[i] |= after[i] & COPY_IN_LOG ? FATE_UNKNOWN : FATE_LOST;
+    }
 }
 
 static void check_copies_of(struct cluster *cluster, uint64_t value, bool must_be_in_log)
 {
     struct cluster_mistakes *mistakes = &cluster->mistakes;
-    uint8_t fate = *flags_of(&mistakes->fates, value), copies = *flags_of(&mistakes->after, value);
+    uint8_t fate = *flags_of(&mistakes->fates, value), copies = *flags_of(&mistakes->after, value) & (COPY_IN_LOG | COPY_SET_ASIDE);
     if (!(fate & FATE_ACKED) || (copies & COPY_IN_LOG)) return;
     if (copies && !must_be_in_log)
         mistakes->counts.saved++;

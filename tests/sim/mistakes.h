@@ -5,7 +5,8 @@
  *   K-LOG   It is in the log if all replicas were in sync and knew the high watermark, and nobody wrote until they were back.
  *
  * After removed files or an old copy of a disk, K-KEPT covers a follower's records only below the high watermark in its checkpoint. It
- * cannot tell the others from a tail that was never committed (docs/DAMAGE.md). */
+ * cannot tell the others from a tail that was never committed (docs/DAMAGE.md). A journal counts as a copy of the records that no segment
+ * had before the fault. */
 #ifndef SKIFF_TESTS_SIM_MISTAKES_H
 #define SKIFF_TESTS_SIM_MISTAKES_H
 
