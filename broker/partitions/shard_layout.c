@@ -356,7 +356,8 @@ static const struct layout_dir *find_deciding_dir(struct layout_dir *dirs, size_
     }
     for (struct layout_dir *dir = dirs; has_obstacle && dir < dirs + count; dir++) {
         if (dir->count == wanted && has_any_data(dir)) dir->obstacle = find_obstacle(dir, SHARDS_MAX);
-        if (dir->obstacle && (!deciding || dir->meta.broker_epoch > deciding->meta.broker_epoch)) deciding = dir;
+        bool knows_more = deciding && is_new_dir(deciding) && !is_new_dir(dir); /* without any meta.properties its count is a guess */
+        if (dir->obstacle && (!deciding || knows_more || dir->meta.broker_epoch > deciding->meta.broker_epoch)) deciding = dir;
     }
     return deciding;
 }
@@ -374,7 +375,7 @@ struct shard_layout shard_layout_settle(struct env *env, const char *const *log_
         log_line(env_logger(env), LOG_WARN, "log", "num.shards is %u, but this node goes on with %u, because %s %s", wanted, layout.count,
                  deciding->path, deciding->obstacle);
     for (size_t i = 0; i < dir_count; i++) {
-        if (dirs[i].count > 0) set_unused_folders_aside(&dirs[i], is_new_dir(&dirs[i]) ? layout.count : dirs[i].count);
+        if (dirs[i].count > 0) set_unused_folders_aside(&dirs[i], dirs[i].has_meta ? dirs[i].count : layout.count);
         bool must_change = dirs[i].is_readable && !dirs[i].obstacle && dirs[i].count != layout.count;
         if (must_change && change_layout(&dirs[i], layout.count)) layout.locked_dirs |= UINT64_C(1) << i;
     }

@@ -459,6 +459,23 @@ START_TEST(d_shards_a_directory_with_another_number_is_offline_in_all_shards)
 }
 END_TEST
 
+static bool is_identity_outside_other_shards(void *context, const char *path)
+{
+    (void)context;
+    return strstr(path, "/" CHECKPOINT_META) && !strstr(path, "/other/shard") && !strstr(path, "/controller/");
+}
+
+START_TEST(d_shards_the_directory_that_still_knows_its_number_decides)
+{
+    struct fixture *f = create_with_history("num.shards=3\nlog.dirs=/data,/other");
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_disk_remove_files(f->nodes[0].host.node, is_identity_outside_other_shards, NULL);
+    start_with(f, 0, "num.shards=3\nlog.dirs=/data,/other");
+    CHECK_EQ(shard_count_of(f), 3);
+    fixture_end(f);
+}
+END_TEST
+
 /* The controller takes a missing replica for one in the offline directory, and leaves it its claim. */
 START_TEST(d_claim_a_shard_makes_no_empty_log_while_another_has_an_offline_directory)
 {
@@ -509,6 +526,7 @@ int main(void)
         TEST(d_shards_the_number_stays_after_a_crash),
         TEST(d_shards_one_stays_until_the_directory_has_seen_the_version),
         TEST(d_shards_a_power_cut_at_each_step_of_the_change_loses_nothing),
+        TEST(d_shards_the_directory_that_still_knows_its_number_decides),
         TEST(d_shards_a_directory_with_another_number_is_offline_in_all_shards),
         TEST(d_claim_a_shard_makes_no_empty_log_while_another_has_an_offline_directory),
     };
