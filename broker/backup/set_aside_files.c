@@ -63,22 +63,24 @@ static bool has_aside_ending(const char *path, const char *ending)
     return dot && strcmp(dot, ending) == 0;
 }
 
+static int compare_aside_paths(const void *a, const void *b) { return strcmp(*(const char *const *)a, *(const char *const *)b); }
+
 bool set_aside_open(struct job *job, struct set_aside *out)
 {
     const char *directory = job->options->directory;
-    struct dirent **entries = NULL;
     *out = (struct set_aside){0};
     if (!read_aside_note(job, out) && !identify_stray_log(job, out)) return false;
-    int count = scandir(directory, &entries, NULL, alphasort);
-    if (count < 0) return job_fail(job, "cannot list %s: %s", directory, strerror(errno));
-    out->paths = (const char **)arena_calloc(&job->arena, (size_t)count + 1, sizeof(char *));
-    for (int i = 0; i < count; i++) {
-        const char *name = entries[i]->d_name;
-        if (has_aside_ending(name, ".log") || has_aside_ending(name, PLOG_ASIDE_DAMAGED))
-            out->paths[out->path_count++] = (const char *)arena_printf(&job->arena, "%s/%s", directory, name).p;
-        free(entries[i]);
-    }
-    free((void *)entries);
+    DIR *listing = opendir(directory);
+    if (!listing) return job_fail(job, "cannot list %s: %s", directory, strerror(errno));
+    size_t capacity = 1;
+    while (readdir(listing)) capacity++;
+    rewinddir(listing);
+    out->paths = (const char **)arena_calloc(&job->arena, capacity, sizeof(char *));
+    for (const struct dirent *entry; out->path_count < capacity && (entry = readdir(listing));)
+        if (has_aside_ending(entry->d_name, ".log") || has_aside_ending(entry->d_name, PLOG_ASIDE_DAMAGED))
+            out->paths[out->path_count++] = (const char *)arena_printf(&job->arena, "%s/%s", directory, entry->d_name).p;
+    (void)closedir(listing);
+    qsort((void *)out->paths, out->path_count, sizeof(char *), compare_aside_paths);
     return out->path_count > 0 || job_fail(job, "%s has no file that ends in .log or " PLOG_ASIDE_DAMAGED, directory);
 }
 

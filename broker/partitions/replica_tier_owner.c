@@ -41,7 +41,7 @@ struct tier_owner {
 
 static struct env *owner_env(const struct tier_owner *owner) { return owner->tiers->manager->env; }
 static const struct image *owner_image(const struct tier_owner *owner) { return owner->tiers->manager->image; }
-static bool is_first_shard(const struct tier_owner *owner) { return owner->tiers->manager->options.share.index == 0; }
+static bool is_on_first_shard(const struct tier_owner *owner) { return owner->tiers->manager->options.share.index == 0; }
 static bool is_proposer(const struct tier_owner *owner) { return owner->facts.own.next_token == owner->facts.new_token; }
 
 /* A cluster without tiered topics leaves its store alone. */
@@ -109,7 +109,7 @@ static void keep_out_of_store(struct tier_owner *owner, enum store_access access
                    "`skiff doctor` says",
                    store_access_text(access), (long long)(facts->read == OWNER_PRESENT ? facts->seen.generation : 0),
                    (long long)facts->own.generation, advice_on_access(access));
-    if (access != owner->access && is_first_shard(owner)) {
+    if (access != owner->access && is_on_first_shard(owner)) {
         log_line(env_logger(owner_env(owner)), LOG_ERROR, "tier", "%s", reason);
         env_mark(owner_env(owner), "a broker kept out of the object store");
     }
@@ -125,7 +125,7 @@ static void note_store_access(struct tier_owner *owner, enum store_access access
         if (is_mismatch_lasting(owner, access, now_us)) keep_out_of_store(owner, access);
         return;
     }
-    if (store_access_keeps_out(owner->access) && is_first_shard(owner))
+    if (store_access_keeps_out(owner->access) && is_on_first_shard(owner))
         log_line(env_logger(owner_env(owner)), LOG_INFO, "tier", "the object store %s", store_access_text(access));
     owner->mismatch_since_us = NEVER;
     owner->access = access;
@@ -305,10 +305,10 @@ static void on_owner_timer(struct env_timer *timer, int64_t now_us)
 {
     struct tier_owner *owner = CONTAINER_OF(timer, struct tier_owner, timer);
     const struct image_store_owner *proposed = &owner->proposal.owner;
-    if (is_first_shard(owner) && owner->facts.own.owner_id == 0) owner->has_tiered_topic = has_any_tiered_topic(owner_image(owner));
+    if (is_on_first_shard(owner) && owner->facts.own.owner_id == 0) owner->has_tiered_topic = has_any_tiered_topic(owner_image(owner));
     bool is_busy = is_proposer(owner) || owner->mismatch_since_us != NEVER || proposed->sequence > owner->facts.own.sequence;
-    bool is_due = is_busy || store_fence_has_calls(&owner->fence) || (is_first_shard(owner) && is_store_used(owner));
-    if (!is_due && is_first_shard(owner)) read_owner_later(owner, false);
+    bool is_due = is_busy || store_fence_has_calls(&owner->fence) || (is_on_first_shard(owner) && is_store_used(owner));
+    if (!is_due && is_on_first_shard(owner)) read_owner_later(owner, false);
     if (!is_due || owner->call.internal) return;
     owner->read_us = now_us;
     owner->own_at_read = owner->facts.own;

@@ -256,11 +256,13 @@ static void check_cost_of_fetches(int64_t offset)
     ck_assert_int_eq(plog_find_timestamp(lab.log, FIRST_MS + offset, INT64_MAX, &found), ERR_OK);
     ck_assert_int_eq(found.offset, offset);
     ck_assert_int_le(lab.cost.opens, 3);
-    ck_assert_int_le(take_cost().read_bytes, 24 * KB);
+    struct cost first_cost = take_cost();
+    ck_assert_int_le(first_cost.read_bytes, 24 * KB);
     ck_assert_int_eq(plog_read(lab.log, &read), ERR_OK);
     ck_assert_int_eq(read.next_offset, offset + BATCHES(1));
     ck_assert_int_le(lab.cost.opens, 1);
-    ck_assert_int_le(take_cost().read_bytes, 1100 * KB); /* the batches are checked */
+    struct cost second_cost = take_cost();
+    ck_assert_int_le(second_cost.read_bytes, 1100 * KB); /* the batches are checked */
     plog_read_release(&read);
 }
 
@@ -388,7 +390,8 @@ START_TEST(many_logs_open_in_parallel_and_stop_together)
     disks = start_lab_disks(&progress);
     ck_assert(lab.awaited <= 0 && progress.remaining_logs == 0);
     ck_assert_int_eq(progress.read_bytes, BATCH_BYTES * 5 * MANY_LOGS);
-    ck_assert_int_eq(cost_of_stop(disks).commits, 4);
+    struct cost stop_cost = cost_of_stop(disks);
+    ck_assert_int_eq(stop_cost.commits, 4);
 
     disks = start_lab_disks(NULL);
     ck_assert_int_le(lab.cost.opens, 6 * MANY_LOGS + 30);
