@@ -206,6 +206,11 @@ static enum err judge_recovery(struct recovery *recovery, const struct damage *d
                        "it ends at offset %lld, and the journal has later records that do not follow there: it may be an older copy",
                        (long long)report->end);
     }
+    /* Retention leaves an empty segment. Checkpoints from before the log start cannot show that nothing was in it. */
+    if (log->segment_count == 0 && !log->has_limit && recovery->claims->aside_seed && recovery->durable_end < log_start) {
+        report->found = PLOG_DAMAGED;
+        (void)snprintf(report->reason, sizeof report->reason, "it starts at offset %lld, and has no segment file", (long long)log_start);
+    }
     if (err || report->found == PLOG_DAMAGED || report->end >= recovery->durable_end) return err;
     report->found = PLOG_DAMAGED;
     (void)snprintf(report->reason, sizeof report->reason, "it ends at offset %lld, and everything below %lld had been flushed",

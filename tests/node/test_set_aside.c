@@ -275,6 +275,24 @@ START_TEST(d_claim_a_log_that_is_removed_before_its_first_checkpoint_is_missed)
 }
 END_TEST
 
+static void remove_segments(struct fixture_node *node) { remove_files(node, ".log"); }
+
+/* Only the checkpoint of log starts has been written. */
+START_TEST(d_claim_a_log_with_a_start_and_no_segment_is_damaged)
+{
+    struct delete_records_request_partitions half = {.offset = RECORDS / 2};
+    struct delete_records_request_topics topic = {.name = SLICE_LITERAL(TOPIC), .partitions = &half, .partitions_count = 1};
+    begin("num.shards=1\nlog.journal.bytes=0\nreplica.high.watermark.checkpoint.interval.ms=60000");
+    fixture_fill(f, TOPIC, -1, RECORDS, fixture_batch("acknowledged"));
+    (void)fixture_ask(f, API_DELETE_RECORDS, 2, &(struct delete_records_request){.topics = &topic, .topics_count = 1, .timeout_ms = 10000});
+    restart_both(remove_segments, false);
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(1).isr_count == 2);
+    ck_assert(replica_on(0).log_end == RECORDS && replica_on(1).log_end == RECORDS);
+    fixture_end(f);
+}
+END_TEST
+
 /* Any change of the metadata makes the nodes look at what they have set aside. */
 static void check_asides_stay_on_follower(int32_t count)
 {
@@ -599,6 +617,7 @@ int main(void)
         TEST_LOOP(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled, 0, 2),
         TEST_LOOP(q_aside_what_recovery_cannot_take_from_the_journal_stays_until_the_replica_is_refilled, 0, 2),
         TEST(d_claim_a_log_that_is_removed_before_its_first_checkpoint_is_missed),
+        TEST(d_claim_a_log_with_a_start_and_no_segment_is_damaged),
         TEST(q_aside_a_refill_with_another_history_removes_nothing),
         TEST_LOOP(q_aside_a_stray_log_raises_the_alert_if_it_may_be_the_last_copy, 0, 2),
         TEST(q_missing_a_refill_without_the_oldest_segments_removes_nothing),
