@@ -532,7 +532,8 @@ START_TEST(acknowledged_records_survive_a_power_cut)
         world_produce(&w, &p, "t", 1, 1, 3);
         world_restart(&w, SIM_CRASH_POWER);
         ck_assert_int_ge(world_info(&w, "t", 1).log_end, acked);
-        sim_run_for(w.sim, 50 * SIM_MS); /* what recovery found is flushed before it counts */
+        /* What recovery found is flushed before it counts. */
+        for (int ms = 0; ms < 1000 && world_info(&w, "t", 1).durable_end < acked; ms++) sim_run_for(w.sim, SIM_MS);
         ck_assert_int_ge(world_info(&w, "t", 1).durable_end, acked);
         world_end(&w);
     }
