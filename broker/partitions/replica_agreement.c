@@ -157,6 +157,12 @@ static void on_gaps_answer(struct peer_call *call, const Skiff__ReplicaResponse 
     if (err) disk_log_on_error(replica->disk, "noting the gaps of compaction", err);
 }
 
+void replica_agreement_on_restart(const struct replica *replica)
+{
+    struct agreement *agreement = agreement_part(replica)->agreement;
+    if (agreement) agreement->restarted_end = agreement->missed_end;
+}
+
 bool replica_ask_about_gaps(const struct replica *replica)
 {
     struct agreement *agreement = agreement_of(replica);
@@ -164,7 +170,6 @@ bool replica_ask_about_gaps(const struct replica *replica)
         log_line(env_logger(replica->manager->env), LOG_INFO, "cleaner",
                  "%s: the leader has removed tombstones below offset %lld that this log has not seen", REPLICA_NAME(replica),
                  (long long)agreement->missed_end);
-        agreement->restarted_end = agreement->missed_end;
         return false;
     }
     agreement->gaps.done = on_gaps_answer;

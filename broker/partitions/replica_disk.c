@@ -83,6 +83,7 @@ void replica_restart_log(const struct replica *replica, int64_t offset)
     ASSERT(!partition_is_leader(&replica->partition));
     (void)replica_use_log(replica);
     disk_log_restart(replica->disk, offset, replica_take_drop_cause(replica));
+    replica_agreement_on_restart(replica);
     replica_feed_log(replica, PARTITION_RESET, offset);
 }
 
