@@ -20,6 +20,7 @@
 #define STATE_TIMEOUT_MS 20000 /* below the 30 s that clients wait for an answer */
 #define RELOAD_PAUSE_US  100000
 #define STATE_TRUST_US   5000000 /* after the coordinator's last answer; then a fetch asks whether the offsets were reset */
+#define FETCH_PAUSE_US   250000  /* so does the first fetch after such a pause, in which the group may have been empty */
 
 enum kafka_error queues_check_leader(const struct queues *queues, struct share_target target)
 {
@@ -156,7 +157,9 @@ static void on_queue_placed(struct queue *queue, const struct read_wish *wish, c
  * meanwhile. At the end of its log that queue saves nothing, and so would not find out. */
 void queue_check_for_reset(struct queue *queue, bool is_new_user)
 {
-    bool is_due = is_new_user || env_now_us(queue->queues->env) - queue->answered_us > STATE_TRUST_US;
+    int64_t now_us = env_now_us(queue->queues->env);
+    bool has_paused = list_is_empty(&queue->fetchers) && now_us - queue->fetch_ended_us > FETCH_PAUSE_US;
+    bool is_due = is_new_user || has_paused || now_us - queue->answered_us > STATE_TRUST_US;
     if (is_due && queue->phase == QUEUE_SERVING && !state_call_is_running(&queue->state) && !MUTANT("share_misses_reset"))
         ask_for_state(queue, STATE_SUMMARY, (struct share_progress){0});
 }

@@ -97,6 +97,7 @@ struct queue {
     struct state_call state;
     int64_t stored_start, stored_over_count; /* as the last read or write had them */
     int64_t answered_us;                     /* of the last call */
+    int64_t fetch_ended_us;
     int64_t placed;                          /* PLACING: the end of the log, once that is known */
     /* The settings as they were at this index of the metadata. */
     int64_t settings_index;

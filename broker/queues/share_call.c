@@ -19,6 +19,7 @@ void share_part_stop_fetching(struct share_part *part, enum kafka_error error)
     struct share_call *call = part->call;
     if (!part->fetched) return;
     if (part->fetched->users == 0) queue_wake(part->fetched);
+    part->fetched->fetch_ended_us = env_now_us(part->fetched->queues->env);
     list_remove(&part->in_fetchers);
     part->fetched = NULL;
     if (part->bytes == 0) part->error = error;
