@@ -9,6 +9,8 @@
 #include "broker/backup/store_reader.h"
 #include "broker/tier/tier_manifest.h"
 
+#define CHUNK_BYTES_MAX (2 * (int64_t)ARCHIVE_BATCH_BYTES_MAX)
+
 struct bucket_partition {
     struct tier_name newest; /* of the manifests that the store had; token 0: it had none */
     struct slice manifest;   /* the encoded one that counts; empty: none */

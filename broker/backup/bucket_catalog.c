@@ -284,6 +284,7 @@ static bool adopt_rebuilt_manifest(struct partition_walk *walk, const struct man
     const Skiff__TierManifest *manifest = tier_decode_manifest(buf_slice(bytes), &arena);
     ASSERT(manifest != NULL);
     adopt_tier_manifest(walk, manifest, buf_slice(bytes));
+    job->incomplete_count += manifest->end < search->end;
     if (manifest->end < search->end)
         (void)fprintf(stderr, "note: %s-%d: offsets %lld to %lld are lost\n", walk->topic->saved.name, walk->partition,
                       (long long)manifest->end, (long long)search->end - 1);
@@ -324,6 +325,7 @@ static bool check_copied_partitions(struct job *job, const struct bucket_topic *
                             "--from-segments, or choose the other topics with --topic",
                             topic->saved.name, p);
         (void)fprintf(stderr, "note: %s-%zu: all its records are lost\n", topic->saved.name, p);
+        job->incomplete_count++;
     }
     return true;
 }

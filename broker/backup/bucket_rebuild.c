@@ -37,6 +37,7 @@ static enum err verify_found_segment(struct job *job, struct tier_place place, c
     const Skiff__TierIndex *index = tier_decode_index(store_read_await(&read), segment->bytes, &arena);
     tier_object_key(place, tier_object_of(segment, TIER_LOG), key);
     for (size_t i = 0; index && !read.err && i < index->n_chunks; i++) {
+        if (index->chunks[i]->bytes > CHUNK_BYTES_MAX) continue; /* the restore refuses it */
         store_read_end(&read);
         store_read_range(job->store, &read, key, index->chunks[i]->position, index->chunks[i]->bytes, index->chunks[i]->crc);
         (void)store_read_await(&read);

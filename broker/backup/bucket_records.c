@@ -11,7 +11,6 @@
 #define SEGMENTS_AHEAD  4
 #define CHUNKS_AHEAD    (STORE_READS_MAX - SEGMENTS_AHEAD)
 #define BYTES_AHEAD     ((int64_t)32 << 20) /* no further chunk is asked for beyond this */
-#define CHUNK_BYTES_MAX (2 * (int64_t)ARCHIVE_BATCH_BYTES_MAX)
 
 struct segment_ahead {
     const Skiff__TierSegment *segment;

@@ -23,6 +23,7 @@ struct job {
     uint64_t connects;          /* how often the brokers were looked up */
     bool *is_silent;            /* for each of client_nodes(): it has not answered since the last look-up */
     const char *cluster_id;
+    int32_t incomplete_count; /* partitions that are known to lack records, and are restored all the same */
     char reason[1024];
 };
 

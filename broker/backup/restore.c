@@ -346,6 +346,9 @@ static bool restore_topics(struct job *job, const Skiff__Backup *backup, const s
 
 static bool end_restore(struct job *job, bool ok, const char *success)
 {
+    if (ok && job->incomplete_count > 0)
+        ok = job_fail(job, "the store has lost records of %d partitions, as noted above. All other records were taken",
+                      job->incomplete_count);
     if (ok)
         (void)printf("%s\n", success);
     else

@@ -51,6 +51,7 @@ refuses "but not across a gap" "no segment with offsets 40 to 59 of many-0" rest
 damaged "a lost segment" "the store has lost segments or the last manifest of many-0" "$many/0/*.log" rm
 matches "the segments before it can be taken" "offsets 180 to 199 are lost.*checked many: partitions 1, records 180," \
   "$(restore --verify "file://$work/copy" --from-segments 2>&1)"
+refuses "but that is no success" "has lost records of 1 partitions" restore --verify "file://$work/copy" --from-segments
 cp -r "$store/forged" "$work/copy/forged2"
 refuses "two clusters" "2 clusters: choose with --cluster-id among forged, forged2" restore "file://$work/copy"
 check "of which one can be chosen" restore --verify "file://$work/copy" --cluster-id forged2
