@@ -105,6 +105,13 @@ static void examine_records(struct exam *exam, int32_t id, const struct api_vers
                            id, facts->skiff_set_aside_logs),
                  "they are in the directories LOG_DIR/*-stray with a file skiff.set-aside. `skiff set-aside restore DIR` produces "
                  "them again, and `print` shows them; remove the directory when they are dealt with");
+    if (facts->skiff_unconfirmed_tails > 0)
+        exam_add(exam, FINDING_OK, "unconfirmed-tails", id,
+                 EXAM_TEXT(exam,
+                           "node %d keeps %d tails of logs that were cut after an outage, in LOG_DIR/*-stray. If a broker was started "
+                           "from an old copy of its disk, they may have been acknowledged: run `skiff set-aside restore DIR`",
+                           id, facts->skiff_unconfirmed_tails),
+                 NULL);
     if (facts->skiff_store_failing_seconds > 0)
         exam_add(exam, FINDING_WARNING, "store", id,
                  EXAM_TEXT(exam, "node %d has had errors of the object store for %d s, and keeps the records that it does not find there",

@@ -293,6 +293,7 @@ static void merge_doctor_facts(struct call *call, void *ours, const void *theirs
     into->skiff_store_access = max_i32(into->skiff_store_access, from->skiff_store_access);
     into->skiff_damaged_replicas += from->skiff_damaged_replicas;
     into->skiff_set_aside_logs += from->skiff_set_aside_logs;
+    into->skiff_unconfirmed_tails += from->skiff_unconfirmed_tails;
     into->skiff_stuck_transactions += from->skiff_stuck_transactions;
     into->skiff_flush_us = max_i64(into->skiff_flush_us, from->skiff_flush_us);
     /* All shards look at the same file systems, but not at the same moment. */

@@ -9,6 +9,8 @@
 #define PLOG_ASIDE_NOTE    "skiff.set-aside"
 #define PLOG_ASIDE_REFILL  "skiff.until-refilled" /* the fields of struct aside_refill in one line, with spaces between them */
 #define PLOG_ASIDE_DAMAGED ".damaged"             /* in place of .log: the bytes of a segment from a bad batch on */
+/* Begins the second line of the note of a tail that was probably never committed. The fields of struct aside_refill follow. */
+#define PLOG_ASIDE_UNCONFIRMED "\nunconfirmed "
 
 struct plog_aside;
 /* With ERR_OK the copy is durable at `path`, which lives during the call. After an error nothing of it is left. The copy frees itself. */

@@ -10,7 +10,7 @@
 struct aside_note {
     struct list_node node;
     struct log_dir *dir;
-    bool awaits_refill;
+    enum aside_kind kind;
     struct aside_refill refill;
     char name[];
 };
@@ -45,16 +45,23 @@ static bool parse_refill(struct slice text, struct aside_refill *refill)
     return true;
 }
 
-/* Only recovery writes that file, so it is read only at the start. */
-static bool read_refill(struct aside_note *note)
+/* Reads the fields that follow `prefix` in one of the directory's files. */
+static bool read_refill(struct aside_note *note, const char *file_name, const char *prefix)
 {
     struct env_file *file = NULL;
-    char text[128];
+    char text[1024] = "";
     size_t size = 0;
-    enum err err = open_in_aside(note, PLOG_ASIDE_REFILL, &file);
-    if (!err) err = env_pread_wait(note->dir->env, file, text, sizeof text, 0, &size);
+    enum err err = open_in_aside(note, file_name, &file);
+    if (!err) err = env_pread_wait(note->dir->env, file, text, sizeof text - 1, 0, &size);
     env_file_unref(file);
-    return !err && parse_refill(slice_make(text, size), &note->refill);
+    const char *found = err ? NULL : strstr(text, prefix);
+    return found && parse_refill(slice_str(found + strlen(prefix)), &note->refill);
+}
+
+static enum aside_kind read_aside_kind(struct aside_note *note)
+{
+    if (read_refill(note, PLOG_ASIDE_REFILL, "")) return ASIDE_UNTIL_REFILLED;
+    return read_refill(note, PLOG_ASIDE_NOTE, PLOG_ASIDE_UNCONFIRMED) ? ASIDE_UNCONFIRMED : ASIDE_KEPT;
 }
 
 void disks_note_aside(struct disks *disks, const struct log_dir *dir, const char *name)
@@ -63,7 +70,7 @@ void disks_note_aside(struct disks *disks, const struct log_dir *dir, const char
     for (size_t i = 0; i < disks->dir_count; i++)
         if (disks->dirs[i] == dir) note->dir = disks->dirs[i];
     memcpy(note->name, name, strlen(name) + 1);
-    note->awaits_refill = read_refill(note);
+    note->kind = read_aside_kind(note);
     if (is_note_there(note))
         list_push_back(&disks->asides, &note->node);
     else
@@ -141,22 +148,28 @@ enum err log_dir_set_orphaned_entries_aside(struct log_dir *dir, const struct jo
     return err;
 }
 
-int32_t disks_count_asides(const struct disks *disks)
+struct aside_counts disks_count_asides(const struct disks *disks)
 {
-    int32_t count = 0;
-    LIST_FOR_EACH (&disks->asides, node) count += is_note_there(CONTAINER_OF(node, struct aside_note, node));
-    return count;
+    struct aside_counts counts = {0};
+    LIST_FOR_EACH (&disks->asides, node) {
+        const struct aside_note *note = CONTAINER_OF(node, struct aside_note, node);
+        *(note->kind == ASIDE_UNCONFIRMED ? &counts.unconfirmed : &counts.others) += is_note_there(note);
+    }
+    return counts;
 }
 
-void disks_discard_refilled(struct disks *disks, bool (*is_refilled)(void *context, const struct aside_refill *refill), void *context)
+void disks_discard_asides(struct disks *disks, enum aside_kind kind, bool (*may_go)(void *context, const struct aside_refill *refill),
+                          void *context)
 {
+    bool is_refill = kind == ASIDE_UNTIL_REFILLED;
+    ASSERT(kind != ASIDE_KEPT);
     LIST_FOR_EACH (&disks->asides, node) {
         struct aside_note *note = CONTAINER_OF(node, struct aside_note, node);
-        if (!note->awaits_refill || !note->dir->is_online || !is_refilled(context, &note->refill)) continue;
-        env_mark(disks->env, "what recovery had set aside was refilled");
-        log_line(env_logger(disks->env), LOG_INFO, "log", "%s/%s is removed: the replica is in sync again, and has all that was committed",
-                 note->dir->path, note->name);
-        struct removal_cause cause = {.reason = REMOVE_REFILLED, .has_own_line = true};
+        if (note->kind != kind || !note->dir->is_online || !may_go(context, &note->refill)) continue;
+        if (is_refill) env_mark(disks->env, "what recovery had set aside was refilled");
+        log_line(env_logger(disks->env), LOG_INFO, "log", "%s/%s is removed: %s", note->dir->path, note->name,
+                 is_refill ? "the replica is in sync again, and has all that was committed" : "the partition's start has passed it");
+        struct removal_cause cause = {.reason = is_refill ? REMOVE_REFILLED : REMOVE_TAIL_EXPIRED, .has_own_line = true};
         log_dir_discard(note->dir, note->name, disks_permit(disks, cause, note->name));
         list_remove(node);
         mem_free(note);

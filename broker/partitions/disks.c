@@ -426,7 +426,9 @@ void disks_measure(const struct disks *disks, struct metrics *metrics)
         metrics_put_one(metrics, METRIC_DIR_SIZE_BYTES, dir->entry, (double)dir->space.total_bytes);
         log_dir_measure_space(dir, metrics);
     }
-    metrics_put(metrics, METRIC_SET_ASIDE, disks_count_asides(disks));
+    struct aside_counts asides = disks_count_asides(disks);
+    metrics_put(metrics, METRIC_SET_ASIDE, asides.others);
+    metrics_put(metrics, METRIC_UNCONFIRMED_TAILS, asides.unconfirmed);
     metrics_put(metrics, METRIC_FULL_DIRS, (double)full);
     disks_measure_moves(disks, metrics);
     removal_measure(&disks->logs.removed, metrics);

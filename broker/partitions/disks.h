@@ -219,10 +219,19 @@ struct disk_log *disks_next_kept(const struct disks *disks, uint32_t *at);
 /* Does nothing unless `name` is a directory of broker/log/log_aside.h. */
 void disks_note_aside(struct disks *disks, const struct log_dir *dir, const char *name);
 struct aside_refill;
+enum aside_kind {
+    ASIDE_KEPT,           /* only the operator removes it */
+    ASIDE_UNTIL_REFILLED, /* recovery has made it */
+    ASIDE_UNCONFIRMED     /* a tail that was committed only if the leader runs on an old copy of its disk */
+};
 /* Removes those of these directories for which the function returns true. */
-void disks_discard_refilled(struct disks *disks, bool (*is_refilled)(void *context, const struct aside_refill *refill), void *context);
+void disks_discard_asides(struct disks *disks, enum aside_kind kind, bool (*may_go)(void *context, const struct aside_refill *refill),
+                          void *context);
+struct aside_counts {
+    int32_t unconfirmed, others;
+};
 /* How many of them are still there. */
-int32_t disks_count_asides(const struct disks *disks);
+struct aside_counts disks_count_asides(const struct disks *disks);
 
 /* ---- moves between directories ------------------------------------------------------------------------------------- */
 

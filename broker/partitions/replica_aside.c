@@ -20,7 +20,7 @@ struct replica_aside {
     struct plog_aside *copy;   /* under way, or NULL */
     int64_t from, end;
     uint32_t truncations; /* of the partition when the copy began */
-    bool is_durable, has_told_failure;
+    bool is_unconfirmed, is_durable, has_told_failure;
     int64_t again_us;
 };
 struct aside_part {
@@ -83,7 +83,23 @@ static bool is_refilled(void *manager, const struct aside_refill *refill)
            has_history_of(replica, refill);
 }
 
-void replica_discard_refilled(struct replica_manager *m) { disks_discard_refilled(m->disks, is_refilled, m); }
+void replica_discard_refilled(struct replica_manager *m) { disks_discard_asides(m->disks, ASIDE_UNTIL_REFILLED, is_refilled, m); }
+
+static bool is_tail_expired(void *manager, const struct aside_refill *tail)
+{
+    const struct replica *replica = replica_find(manager, tail->topic_id, tail->partition);
+    return replica && replica_missing_from(replica) < 0 && replica_first_offset(replica) >= tail->end;
+}
+
+void replica_discard_expired_tails(struct replica_manager *m) { disks_discard_asides(m->disks, ASIDE_UNCONFIRMED, is_tail_expired, m); }
+
+/* A leader from the ELR has come back with nobody to catch up from. If it runs on an old copy of its disk, nothing shows that but the
+ * followers' longer logs. Writes that were under way during the outage look the same. */
+static bool follows_election_from_elr(const struct replica *replica, int64_t from)
+{
+    const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
+    return now && plog_epoch_at(replica->log, from) < now->elr_epoch && now->elr_epoch > 0 && !MUTANT("unconfirmed_tail_is_cut");
+}
 
 /* A follower learns the high watermark late, and a restart sets it back. The winner of a clean election has all that was committed above
  * it. Any other leader may not. */
@@ -104,6 +120,25 @@ static void tell_aside_failure(struct replica_aside *aside, const char *why)
              REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, log_dir_path(replica->dir), why);
 }
 
+static void tell_set_aside(const struct replica_aside *aside, const char *path)
+{
+    const struct replica *replica = aside->replica;
+    struct env *env = replica->manager->env;
+    if (aside->is_unconfirmed) {
+        env_mark(env, "a replica kept an unconfirmed tail");
+        log_line(env_logger(env), LOG_INFO, "replica",
+                 "%s: the leader lacks offsets %lld to %lld. They were not acknowledged, unless it was started from an old copy of its "
+                 "disk. A copy stays in %s",
+                 REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, path);
+        return;
+    }
+    env_mark(env, "a replica set records aside");
+    log_line(env_logger(env), LOG_ERROR, "replica",
+             "%s: offsets %lld to %lld may have been acknowledged, but are no part of the partition's history any more. They are set aside "
+             "in %s: see docs/DAMAGE.md",
+             REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, path);
+}
+
 static void on_set_aside(void *user, enum err err, const char *path)
 {
     struct replica_aside *aside = user;
@@ -116,28 +151,29 @@ static void on_set_aside(void *user, enum err err, const char *path)
         return;
     }
     disks_note_aside(replica->manager->disks, aside->dir, strrchr(path, '/') + 1);
-    env_mark(replica->manager->env, "a replica set records aside");
-    log_line(env_logger(replica->manager->env), LOG_ERROR, "replica",
-             "%s: offsets %lld to %lld may have been acknowledged, but are no part of the partition's history any more. They are set aside "
-             "in %s: see docs/DAMAGE.md",
-             REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, path);
+    tell_set_aside(aside, path);
     replica_fetcher_end_delay(replica);
 }
 
-static void begin_setting_aside(struct replica_aside *aside, int64_t from, int64_t end)
+static void begin_setting_aside(struct replica_aside *aside, int64_t from, int64_t end, bool is_unconfirmed)
 {
     const struct replica *replica = aside->replica;
     const struct partition *p = &replica->partition;
-    char text[TOPIC_NAME_MAX + 256], id[UUID_TEXT_SIZE];
+    char text[TOPIC_NAME_MAX + 512], id[UUID_TEXT_SIZE];
     int64_t bytes = 0, room = log_dir_room(replica->dir);
     aside->dir = replica->dir;
     aside->from = from;
     aside->end = end;
     aside->truncations = p->truncations;
+    aside->is_unconfirmed = is_unconfirmed;
     aside->is_durable = false;
     uuid_text(replica->target.topic_id, id);
     (void)snprintf(text, sizeof text, "Offsets %lld to %lld of %s (topic id %s). Those below %lld were known to be committed.",
                    (long long)from, (long long)end - 1, REPLICA_NAME(replica), id, (long long)min_i64(p->high_watermark, end));
+    if (is_unconfirmed)
+        (void)snprintf(text + strlen(text), sizeof text - strlen(text), PLOG_ASIDE_UNCONFIRMED "%s %d %d %lld %lld %d", id,
+                       replica->target.partition, plog_epoch_at(replica->log, from), (long long)p->high_watermark, (long long)end,
+                       plog_last_epoch(replica->log));
     aside->copy = plog_aside_begin(replica_use_log(replica), from, end, text, room, &bytes, on_set_aside, aside);
     if (aside->copy) return;
     (void)snprintf(text, sizeof text, "they have %lld bytes, and there is room for %lld", (long long)bytes, (long long)room);
@@ -160,11 +196,12 @@ struct removal_cause replica_take_drop_cause(const struct replica *replica)
     return p->log_start == p->log_end ? cause_below(replica, p->log_start) : cause;
 }
 
-bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end)
+static bool set_range_aside(const struct replica *replica, int64_t from, int64_t end, bool is_unconfirmed)
 {
     const struct partition *p = &replica->partition;
     struct replica_aside *aside = aside_part(replica)->aside;
-    bool is_saved = aside && aside->is_durable && aside->from <= from && aside->end == end && aside->truncations == p->truncations;
+    bool is_saved = aside && aside->is_durable && aside->from <= from && aside->end == end && aside->truncations == p->truncations &&
+                    (is_unconfirmed || !aside->is_unconfirmed);
     if (is_saved || MUTANT("nothing_is_set_aside")) {
         replica_aside_forget(replica);
         return true;
@@ -172,9 +209,11 @@ bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end)
     if (!aside) aside = aside_part(replica)->aside = mem_alloc(sizeof *aside);
     aside->replica = replica;
     if (!aside->copy && env_now_us(replica->manager->env) >= aside->again_us && !plog_is_busy(replica->log))
-        begin_setting_aside(aside, from, end);
+        begin_setting_aside(aside, from, end, is_unconfirmed);
     return false;
 }
+
+bool replica_set_aside(const struct replica *replica, int64_t from, int64_t end) { return set_range_aside(replica, from, end, false); }
 
 bool replica_may_drop(const struct replica *replica, int64_t from)
 {
@@ -185,9 +224,9 @@ bool replica_may_drop_committed(const struct replica *replica, int64_t from, int
 {
     int64_t end = replica->partition.log_end;
     from = max_i64(from, replica->partition.log_start);
-    if (from < committed_end && !replica_set_aside(replica, from, end)) return false;
-    struct removal_cause tail = {.reason = from < committed_end ? REMOVE_SET_ASIDE : REMOVE_UNCOMMITTED,
-                                 .offset = min_i64(from, committed_end)};
+    bool needs_copy = from < committed_end || (from < end && follows_election_from_elr(replica, from));
+    if (needs_copy && !set_range_aside(replica, from, end, from >= committed_end)) return false;
+    struct removal_cause tail = {.reason = needs_copy ? REMOVE_SET_ASIDE : REMOVE_UNCOMMITTED, .offset = needs_copy ? from : committed_end};
     aside_part(replica)->cause = from < end ? tail : cause_below(replica, from);
     replica_aside_forget(replica);
     return true;

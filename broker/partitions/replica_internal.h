@@ -248,6 +248,8 @@ bool replica_may_be_last_copy(void *manager, const struct plog *log, int64_t ear
 void replica_aside_forget(const struct replica *replica);
 /* Removes what recovery has set aside of replicas that have their records again. */
 void replica_discard_refilled(struct replica_manager *manager);
+/* Removes the unconfirmed tails that lie below their partition's start. */
+void replica_discard_expired_tails(struct replica_manager *manager);
 /* Whether there was an unclean election or `skiff recover` since this log's last batch, so that the leader may lack committed records. */
 bool replica_follows_unclean_election(const struct replica *replica);
 

@@ -416,7 +416,7 @@ void replica_manager_measure(const struct replica_manager *manager, struct metri
 struct replica_activity {
     int64_t records_in, bytes_in, bytes_out, median_flush_us;
     uint32_t damaged_replicas;
-    int32_t set_aside_logs;
+    int32_t set_aside_logs, unconfirmed_tails;
     int32_t store_failing_s; /* for how long calls to the object store have kept failing */
     enum store_access store_access;
 };

@@ -198,11 +198,13 @@ void replica_manager_measure(const struct replica_manager *m, struct metrics *me
 struct replica_activity replica_manager_activity(const struct replica_manager *m)
 {
     const struct traffic *traffic = &m->counters.traffic;
+    struct aside_counts asides = disks_count_asides(m->disks);
     return (struct replica_activity){.records_in = (int64_t)traffic->messages_in,
                                      .bytes_in = (int64_t)traffic->bytes_in,
                                      .bytes_out = (int64_t)traffic->bytes_out,
                                      .damaged_replicas = repairs_count(m->repairs),
-                                     .set_aside_logs = disks_count_asides(m->disks),
+                                     .set_aside_logs = asides.others,
+                                     .unconfirmed_tails = asides.unconfirmed,
                                      .store_failing_s = tiers_failing_s(m->tiers),
                                      .store_access = tiers_store_access(m->tiers),
                                      .median_flush_us = (int64_t)histogram_quantile_us(disks_flushes(m->disks), 0.5, env_now_us(m->env))};

@@ -178,11 +178,12 @@ static void on_producer_check(struct env_timer *timer, int64_t now_us)
 
 static void on_retention(struct env_timer *timer, int64_t now_us)
 {
-    const struct replica_manager *m = CONTAINER_OF(timer, struct retention, retention)->manager;
+    struct replica_manager *m = CONTAINER_OF(timer, struct retention, retention)->manager;
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
         retain(replica);
         if (m->options.counts_unflushed && partition_needs_flush(&replica->partition)) disk_log_flush(replica->disk);
     }
+    replica_discard_expired_tails(m);
     env_timer_set(m->env, timer, saturating_add_i64(now_us, m->options.retention_check_ms * 1000));
 }
 

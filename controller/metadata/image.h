@@ -33,6 +33,7 @@ struct image_partition {
     int32_t partition_epoch;   /* +1 with every change */
     int32_t last_known_leader; /* while there is no leader: the one before; otherwise NO_BROKER */
     int32_t unclean_epoch;     /* leader epoch of the last unclean election from SKIFF_LEVEL_SAFE_DELETION on; 0: none */
+    int32_t elr_epoch;         /* the same for the last election from the ELR */
     uint32_t touched;          /* serial of the last delta (delta.h) with a row for this partition */
     uint8_t replica_count, isr_count, elr_count;
     bool recovering; /* the leader was elected uncleanly, and has not confirmed that yet */

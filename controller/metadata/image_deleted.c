@@ -60,6 +60,7 @@ static void copy_topic_content(struct image *image, struct image_topic *to, cons
         copy->partition_epoch = source->partition_epoch;
         copy->last_known_leader = source->last_known_leader;
         copy->unclean_epoch = source->unclean_epoch;
+        copy->elr_epoch = source->elr_epoch;
         copy->recovering = source->recovering;
     }
     for (uint32_t i = 0; i < from->configs.count; i++)

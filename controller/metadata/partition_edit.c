@@ -429,6 +429,7 @@ bool partition_edit_finish(struct partition_edit *edit)
     after->leader_epoch = next_leader_epoch(edit);
     after->partition_epoch = before->partition_epoch + 1;
     if (edit->is_unclean && has_log_reports(edit)) after->unclean_epoch = after->leader_epoch;
+    if (node_ids_contain(image_elr(before), after->leader) && has_log_reports(edit)) after->elr_epoch = after->leader_epoch;
     ASSERT_IMPLIES(after->leader != NO_LEADER, node_ids_contain(state_isr(after), after->leader));
     ASSERT_IMPLIES((int32_t)after->isr_count >= effective_edit_minimum(edit), after->elr_count == 0);
     return true;

@@ -98,6 +98,7 @@ void partition_state_of(const struct image *image, const struct image_topic *top
                                     .partition_epoch = partition->partition_epoch,
                                     .last_known_leader = partition->last_known_leader,
                                     .unclean_epoch = partition->unclean_epoch,
+                                    .elr_epoch = partition->elr_epoch,
                                     .recovering = partition->recovering};
     out->isr_count = copy_record_ids(out->isr, image_isr(partition));
     out->elr_count = copy_record_ids(out->elr, image_elr(partition));
@@ -115,6 +116,7 @@ static void partition_state_to_pb(struct partition_state *state, Skiff__Partitio
     out->partition_epoch = state->partition_epoch;
     out->last_known_leader = state->last_known_leader;
     out->unclean_epoch = state->unclean_epoch;
+    out->elr_epoch = state->elr_epoch;
     out->recovering = state->recovering;
     out->n_isr = state->isr_count, out->isr = state->isr;
     out->n_elr = state->elr_count, out->elr = state->elr;

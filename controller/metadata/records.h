@@ -23,7 +23,7 @@ struct records {
 
 /* What can change in a partition, outside an image (struct PartitionState in metadata.proto). */
 struct partition_state {
-    int32_t leader, leader_epoch, partition_epoch, last_known_leader, unclean_epoch;
+    int32_t leader, leader_epoch, partition_epoch, last_known_leader, unclean_epoch, elr_epoch;
     bool recovering;
     uint32_t replica_count, isr_count, elr_count, adding_count, removing_count;
     int32_t replicas[REPLICAS_MAX], isr[REPLICAS_MAX], elr[REPLICAS_MAX], adding[REPLICAS_MAX], removing[REPLICAS_MAX];

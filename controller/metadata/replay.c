@@ -62,6 +62,7 @@ static void set_replay_state(struct image_partition *partition, const Skiff__Par
     partition->partition_epoch = state->partition_epoch;
     partition->last_known_leader = state->last_known_leader;
     partition->unclean_epoch = state->unclean_epoch;
+    partition->elr_epoch = state->elr_epoch;
     partition->recovering = state->recovering;
     image_partition_set_isr(partition, ids_of(state->isr, state->n_isr), ids_of(state->elr, state->n_elr));
 }

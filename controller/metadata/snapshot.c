@@ -215,9 +215,9 @@ static enum err build(struct image *fresh, struct slice bytes, int64_t index, ch
 static bool partition_equal(const struct image_partition *a, const struct image_partition *b)
 {
     return a->partition_epoch == b->partition_epoch && a->leader_epoch == b->leader_epoch && a->leader == b->leader &&
-           a->last_known_leader == b->last_known_leader && a->unclean_epoch == b->unclean_epoch && a->recovering == b->recovering &&
-           node_ids_equal(image_replicas(a), image_replicas(b)) && node_ids_equal(image_isr(a), image_isr(b)) &&
-           node_ids_equal(image_elr(a), image_elr(b));
+           a->last_known_leader == b->last_known_leader && a->unclean_epoch == b->unclean_epoch && a->elr_epoch == b->elr_epoch &&
+           a->recovering == b->recovering && node_ids_equal(image_replicas(a), image_replicas(b)) &&
+           node_ids_equal(image_isr(a), image_isr(b)) && node_ids_equal(image_elr(a), image_elr(b));
 }
 
 static bool configs_equal(const struct image_configs *a, const struct image_configs *b)

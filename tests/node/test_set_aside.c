@@ -167,6 +167,36 @@ START_TEST(q_aside_without_room_the_follower_keeps_its_log)
 }
 END_TEST
 
+static int32_t unconfirmed_tails_on(int32_t node)
+{
+    return replica_manager_activity(replicas_with(f->nodes[node].broker, topic_id, 0)).unconfirmed_tails;
+}
+
+/* The follower dies before its checkpoint has the high watermark. */
+START_TEST(q_aside_an_unconfirmed_tail_stays_until_retention_passes_it)
+{
+    char note[PATH_BYTES_MAX + 32];
+    begin("num.shards=1\nlog.retention.check.interval.ms=500");
+    set_topic("min.insync.replicas", "2");
+    produce_and_settle();
+    sim_disk_keep_copy(host_of(0));
+    fixture_fill(f, TOPIC, -1, RECORDS, fixture_batch("acknowledged"));
+    restart_both(NULL, true);
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(0).isr_count == 2);
+    sim_node_crash(host_of(1), SIM_CRASH_POWER);
+    sim_node_start(host_of(1));
+    AWAIT(fixture_is_active(f) && replica_on(0).isr_count == 2);
+    fixture_connect(f);
+    produce_and_settle();
+    ck_assert(unconfirmed_tails_on(1) == 1 && asides_on(1) == 0);
+    check_set_aside(RECORDS, 2L * RECORDS, note);
+    set_topic("retention.ms", "1");
+    AWAIT(unconfirmed_tails_on(1) == 0);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(q_aside_a_tail_that_was_never_committed_is_just_cut)
 {
     begin("num.shards=1");
@@ -177,7 +207,7 @@ START_TEST(q_aside_a_tail_that_was_never_committed_is_just_cut)
     AWAIT(replica_on(1).role == PARTITION_LEADER);
     sim_net_heal(f->sim);
     AWAIT(replica_on(1).isr_count == 2);
-    ck_assert(replica_on(0).log_end == RECORDS && asides_on(0) == 0);
+    ck_assert(replica_on(0).log_end == RECORDS && asides_on(0) == 0 && unconfirmed_tails_on(0) == 0);
     fixture_end(f);
 }
 END_TEST
@@ -612,6 +642,7 @@ int main(void)
         TEST_LOOP(d_claim_a_replica_whose_files_were_removed_is_not_elected, 0, 2),
         TEST_LOOP(q_aside_a_follower_keeps_what_its_leader_has_lost, 0, 2),
         TEST_LOOP(q_aside_no_power_cut_loses_the_records_meanwhile, 0, 16),
+        TEST(q_aside_an_unconfirmed_tail_stays_until_retention_passes_it),
         TEST(q_aside_a_tail_that_was_never_committed_is_just_cut),
         TEST(q_aside_without_room_the_follower_keeps_its_log),
         TEST_LOOP(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled, 0, 2),

@@ -2,23 +2,12 @@
 #include "tests/sim/cluster.h"
 
 #include "broker/log/journal.h"
-#include "common/checked.h"
 
-#include <stdlib.h>
-
-enum fate { FATE_ACKED = 1, FATE_LOST = 2, FATE_UNKNOWN = 4 };
+enum fate { FATE_ACKED = 1, FATE_LOST = 2 };
 enum copy {
     COPY_IN_LOG = 1,
     COPY_SET_ASIDE = 2,
-    COPY_KNOWN = 4,     /* in a segment that will not be cut off without a copy */
-    COPY_IN_JOURNAL = 8 /* after a power cut this may be the only one */
-};
-
-struct disk_scan {
-    const struct workload *workload;
-    struct record_flags *copies;
-    int64_t known_ends[WORKLOAD_PARTITIONS_MAX]; /* high watermarks of the node's checkpoints; -1: none */
-    bool knows_all;
+    COPY_IN_JOURNAL = 4 /* after a power cut this may be the only one */
 };
 
 static uint8_t *flags_of(struct record_flags *flags, uint64_t value)
@@ -37,39 +26,20 @@ static bool path_ends_with(const char *path, const char *ending)
     return strlen(path) >= strlen(ending) && strcmp(path + strlen(path) - strlen(ending), ending) == 0;
 }
 
-/* A line is "topicT PARTITION OFFSET". */
-static void scan_checkpoint(void *context, const char *path, struct slice bytes)
-{
-    struct disk_scan *scan = context;
-    char text[1024] = "";
-    if (!path_ends_with(path, "/replication-offset-checkpoint") || bytes.n == 0) return;
-    ASSERT(bytes.n < sizeof text);
-    memcpy(text, bytes.p, bytes.n);
-    for (char *at = strstr(text, "topic"); at; at = strstr(at, "topic")) {
-        uint64_t topic = strtoull(at + strlen("topic"), &at, 10), index = strtoull(at, &at, 10);
-        int64_t offset = strtoll(at, &at, 10), *known = &scan->known_ends[scan->workload->topics[topic].first + index];
-        *known = *known < 0 ? offset : min_i64(*known, offset);
-    }
-}
-
-static void scan_batch(const struct disk_scan *scan, const struct record_batch *batch, enum copy kind)
+static void scan_batch(struct record_flags *copies, const struct record_batch *batch, enum copy kind)
 {
     struct record_iterator it;
     enum err err = record_iterator_init(&it, batch, 1 << 20);
     ASSERT(err == ERR_OK);
-    for (struct record record; record_iterator_next(&it, &record);) {
-        uint64_t value = record_identity(&record);
-        bool is_known = scan->knows_all || kind == COPY_SET_ASIDE || record.offset < scan->known_ends[record_partition(value)];
-        *flags_of(scan->copies, value) |= (uint8_t)(kind | (is_known && kind != COPY_IN_JOURNAL ? COPY_KNOWN : 0));
-    }
+    for (struct record record; record_iterator_next(&it, &record);) *flags_of(copies, record_identity(&record)) |= (uint8_t)kind;
     record_iterator_deinit(&it);
 }
 
-static void scan_batches(const struct disk_scan *scan, struct slice bytes, enum copy kind)
+static void scan_batches(struct record_flags *copies, struct slice bytes, enum copy kind)
 {
     struct record_batch batch;
     while (record_batch_parse(bytes, &batch) == ERR_OK && record_batch_is_crc_valid(&batch)) {
-        scan_batch(scan, &batch, kind);
+        scan_batch(copies, &batch, kind);
         bytes = slice_make(bytes.p + record_batch_size(&batch), bytes.n - record_batch_size(&batch));
     }
 }
@@ -94,33 +64,29 @@ static void scan_journal(void *context, const char *path, struct slice bytes)
     journal_contents_deinit(&contents);
 }
 
-static void scan_disks(struct cluster *cluster, const struct cluster_node *victim, struct record_flags *copies)
+static void scan_disks(struct cluster *cluster, struct record_flags *copies)
 {
     memset(copies, 0, sizeof *copies);
     for (uint32_t i = cluster->workload.first_broker; i < cluster->node_count; i++) {
         const struct cluster_node *node = &cluster->nodes[i];
-        struct disk_scan scan = {
-            .workload = &cluster->workload, .copies = copies, .knows_all = !victim || node == victim || cluster->mistakes.is_calm};
-        memset(scan.known_ends, -1, sizeof scan.known_ends);
-        if (!scan.knows_all) sim_disk_each_file(node->node, scan_checkpoint, &scan);
-        sim_disk_each_file(node->node, scan_segment, &scan);
-        sim_disk_each_file(node->node, scan_journal, &scan);
+        sim_disk_each_file(node->node, scan_segment, copies);
+        sim_disk_each_file(node->node, scan_journal, copies);
     }
 }
 
 /* ---- verdicts ---- */
 
-void copies_before_fault(struct cluster *cluster) { scan_disks(cluster, NULL, &cluster->mistakes.before); }
+void copies_before_fault(struct cluster *cluster) { scan_disks(cluster, &cluster->mistakes.before); }
 
-void copies_after_fault(struct cluster *cluster, const struct cluster_node *victim)
+void copies_after_fault(struct cluster *cluster)
 {
     struct cluster_mistakes *mistakes = &cluster->mistakes;
     uint8_t *fates = (uint8_t *)&mistakes->fates;
     const uint8_t *before = (const uint8_t *)&mistakes->before, *after = (const uint8_t *)&mistakes->after;
-    scan_disks(cluster, victim, &mistakes->after);
+    scan_disks(cluster, &mistakes->after);
     for (size_t i = 0; i < sizeof mistakes->fates; i++) {
-        bool has_survived = before[i] == COPY_IN_JOURNAL ? after[i] != 0 : (after[i] & COPY_KNOWN) != 0;
-        if (before[i] && !has_survived) fates[i] |= after[i] & COPY_IN_LOG ? FATE_UNKNOWN : FATE_LOST;
+        bool has_survived = before[i] == COPY_IN_JOURNAL ? after[i] != 0 : (after[i] & ~COPY_IN_JOURNAL) != 0;
+        if (before[i] && !has_survived) fates[i] |= FATE_LOST;
     }
 }
 
@@ -133,8 +99,6 @@ static void check_copies_of(struct cluster *cluster, uint64_t value, bool must_b
         mistakes->counts.saved++;
     else if (fate & FATE_LOST)
         mistakes->counts.lost++;
-    else if (fate & FATE_UNKNOWN)
-        mistakes->counts.unknown++;
     else
         verdict_fail(&cluster->verdict, copies ? "K-LOG" : "K-KEPT",
                      "partition %u: record %u of client %u was acknowledged, outlasted the faults, and is %s", record_partition(value),
@@ -144,8 +108,8 @@ static void check_copies_of(struct cluster *cluster, uint64_t value, bool must_b
 void copies_check(struct cluster *cluster, bool must_be_in_log)
 {
     struct mistake_counts *counts = &cluster->mistakes.counts;
-    counts->lost = counts->unknown = counts->saved = 0;
-    scan_disks(cluster, NULL, &cluster->mistakes.after);
+    counts->lost = counts->saved = 0;
+    scan_disks(cluster, &cluster->mistakes.after);
     for (uint32_t partition = 0; partition < cluster->workload.partition_count; partition++)
         for (uint32_t client = 0; client < cluster->workload.client_count; client++)
             for (uint32_t number = 0; number < MISTAKE_RECORDS_MAX; number++)

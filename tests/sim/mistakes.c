@@ -63,7 +63,7 @@ static void cut_power_of(struct cluster_node *node)
     if (cluster->is_flushed_later) copies_before_fault(cluster);
     faults_crash(node, SIM_CRASH_POWER);
     if (!cluster->is_flushed_later) return;
-    copies_after_fault(cluster, NULL);
+    copies_after_fault(cluster);
     checker_on_lost_records(&cluster->checker, node->index);
 }
 
@@ -132,7 +132,7 @@ static void change_files(struct cluster_node *victim, enum mistake mistake)
         sim_disk_put_back_beside(victim->node, METADATA_DIRECTORY);
     else
         sim_disk_remove_files(victim->node, is_file_removed, &removal);
-    copies_after_fault(cluster, victim);
+    copies_after_fault(cluster);
     checker_on_lost_records(&cluster->checker, victim->index);
     victim->has_changed_files = cluster->checker.nodes[victim->index].has_rot = true;
     victim->ended_by[0] = '\0';
@@ -158,7 +158,7 @@ static void replace_disk(struct cluster_node *victim)
     faults_crash(victim, SIM_CRASH_PROCESS);
     copies_before_fault(cluster);
     sim_disk_wipe(victim->node);
-    copies_after_fault(cluster, victim);
+    copies_after_fault(cluster);
     checker_on_wipe(&cluster->checker, victim->index);
     victim->has_changed_files = false;
     cluster->mistakes.counts.replaced_disks++;
@@ -240,4 +240,5 @@ void mistakes_finish(struct cluster *cluster)
     copies_check(cluster, false);
     cluster->mistakes.counts.refusals = sim_mark_count(cluster->sim, "a follower refused a truncation");
     cluster->mistakes.counts.set_aside = sim_mark_count(cluster->sim, "a replica set records aside");
+    cluster->mistakes.counts.unconfirmed_tails = sim_mark_count(cluster->sim, "a replica kept an unconfirmed tail");
 }

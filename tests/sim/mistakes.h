@@ -4,9 +4,7 @@
  *   K-KEPT  An acknowledged record of which some disk still had a copy after each fault is in the log in the end, or is set aside.
  *   K-LOG   It is in the log if all replicas were in sync and knew the high watermark, and nobody wrote until they were back.
  *
- * After removed files or an old copy of a disk, K-KEPT covers a follower's records only below the high watermark in its checkpoint. It
- * cannot tell the others from a tail that was never committed (docs/DAMAGE.md). A journal counts as a copy of the records that no segment
- * had before the fault. */
+ * A journal counts as a copy of the records that no segment had before the fault. */
 #ifndef SKIFF_TESTS_SIM_MISTAKES_H
 #define SKIFF_TESTS_SIM_MISTAKES_H
 
@@ -27,9 +25,8 @@ enum mistake {
 
 struct mistake_counts {
     uint64_t made[MISTAKE_COUNT];
-    uint64_t refusals, set_aside, operator_elections, replaced_disks;
+    uint64_t refusals, set_aside, unconfirmed_tails, operator_elections, replaced_disks;
     uint64_t lost;    /* acknowledged records of which a fault took the last copy */
-    uint64_t unknown; /* those of which it left only copies that were not known to be committed */
     uint64_t saved;   /* those that are only in a directory that was set aside */
 };
 
@@ -58,10 +55,9 @@ void mistakes_finish(struct cluster *cluster);
 /* ---- checker_copies.c ---- */
 
 void copies_on_acked(void *cluster, uint64_t value);
-/* These two stand around a fault, and excuse the records whose last copy it takes. `victim`: the node whose files were changed behind
- * Skiff's back, or NULL after a power cut. */
+/* These two stand around a fault, and excuse the records whose last copy it takes. */
 void copies_before_fault(struct cluster *cluster);
-void copies_after_fault(struct cluster *cluster, const struct cluster_node *victim);
+void copies_after_fault(struct cluster *cluster);
 /* Checks K-LOG or K-KEPT, and counts. */
 void copies_check(struct cluster *cluster, bool must_be_in_log);
 

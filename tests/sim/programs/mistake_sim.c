@@ -20,7 +20,7 @@ static void run_one(uint64_t seed, struct seed_result *result)
         {"tails set aside", run.set_aside, .runs_min = RUNS},
         {"acknowledged records only set aside", run.saved, .runs_min = RUNS},
         {"taken by a fault", run.lost, .runs_min = RUNS},
-        {"cut because no replica knew them to be committed", run.unknown, .runs_min = 0},
+        {"unconfirmed tails kept", run.unconfirmed_tails, .runs_min = RUNS},
         {"elections by the operator", run.operator_elections, .runs_min = 0},
         {"disks replaced", run.replaced_disks, .runs_min = 0},
     };
