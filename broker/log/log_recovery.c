@@ -180,6 +180,10 @@ static enum err judge_damage(struct recovery *recovery, const struct damage *dam
     bool is_torn = false;
     report->found = PLOG_DAMAGED;
     report->cut_bytes = cut_bytes_of(recovery->log, damage);
+    /* A log that starts over counts as flushed up to its start. The first batch that it then fetches may begin below that. */
+    bool is_first_batch = damage->segment == 0 && !damage->is_gap && recovery->log->segments[0]->size == 0;
+    if (is_first_batch && !recovery->claims->is_clean && recovery->durable_end == recovery->claims->log_start)
+        recovery->durable_end = min_i64(recovery->durable_end, damage->offset);
     if (recovery->claims->is_clean || damage->offset < recovery->durable_end) {
         explain_damage(recovery, damage, "this had been flushed");
         return ERR_OK;
