@@ -145,11 +145,14 @@ static void expire_stored(struct tier_keeper *keeper, const Skiff__TierManifest 
 
 /* ---- what to copy ---- */
 
+/* A replica may have fetched its log from one that was compacted further than it has been itself. */
+static int64_t compacted_end(const struct plog *log) { return max_i64(plog_cleaned_end(log), plog_gaps_end(log)); }
+
 /* Whether the log has lost records of this segment since it was copied. */
 static bool is_outdated_copy(const struct plog *log, const Skiff__TierSegment *copy, int64_t from)
 {
     struct plog_closed_segment local;
-    bool is_cleaned = plog_cleaned_end(log) > max_i64(copy->cleaned_end, from) || plog_purged_end(log) > max_i64(copy->purged_end, from);
+    bool is_cleaned = compacted_end(log) > max_i64(copy->cleaned_end, from) || plog_purged_end(log) > max_i64(copy->purged_end, from);
     if (!is_cleaned || from < plog_start(log) || !plog_closed_segment_at(log, from, &local)) return false;
     return local.base_offset != copy->from || local.end != copy->end || local.bytes != copy->bytes;
 }
@@ -167,7 +170,7 @@ static int64_t first_offset_to_copy(const struct tier_keeper *keeper, const Skif
 {
     const struct plog *log = keeper->tier->replica->log;
     const struct image_tier *state = &keeper->tier->state;
-    bool may_have_bad_copy = plog_cleaned_end(log) > 0 || keeper->missing.count > 0;
+    bool may_have_bad_copy = compacted_end(log) > 0 || keeper->missing.count > 0;
     for (size_t i = tier_segment_at(manifest, state->start); may_have_bad_copy && i < manifest->n_segments; i++) {
         int64_t from = max_i64(manifest->segments[i]->from, state->start);
         bool is_missing = tier_objects_have(&keeper->missing, tier_object_of(manifest->segments[i], TIER_LOG));
