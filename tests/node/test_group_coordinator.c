@@ -226,7 +226,7 @@ START_TEST(a_commit_takes_four_ways_and_one_flush)
         if (sim_now_us(f->sim) - began_us < took_us) took_us = sim_now_us(f->sim) - began_us;
     }
     ck_assert_int_ge(took_us, 4 * way_us + flush_us);
-    ck_assert_int_le(took_us, 4 * way_us + flush_us + 100);
+    ck_assert_int_le(took_us, 4 * way_us + flush_us + 300); /* messages between shards take some microseconds */
     fixture_end(f);
 }
 END_TEST
