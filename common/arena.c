@@ -59,23 +59,21 @@ static void grow_arena(struct arena *arena, size_t size)
     arena->end = arena->at + want;
 }
 
+static size_t padded_size(size_t size) { return size ? (size + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT : ALIGNMENT; }
+
 void *arena_try_alloc(struct arena *arena, size_t size)
 {
-    if (size > SIZE_MAX - ALIGNMENT) return NULL;
-    size_t padded = (size + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
-    if (padded == 0) padded = ALIGNMENT;
-    if (padded > arena->cap - arena->used) return NULL;
-    if (padded > (size_t)(arena->end - arena->at)) grow_arena(arena, padded);
-    void *pointer = arena->at;
-    arena->at += padded;
-    arena->used += padded;
-    return pointer;
+    return size > SIZE_MAX / 2 || padded_size(size) > arena_room(arena) ? NULL : arena_alloc(arena, size);
 }
 
 void *arena_alloc(struct arena *arena, size_t size)
 {
-    void *pointer = arena_try_alloc(arena, size);
-    ASSERT(pointer != NULL);
+    ASSERT(size <= SIZE_MAX / 2);
+    size_t padded = padded_size(size);
+    if (padded > (size_t)(arena->end - arena->at)) grow_arena(arena, padded);
+    void *pointer = arena->at;
+    arena->at += padded;
+    arena->used += padded;
     return pointer;
 }
 

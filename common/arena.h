@@ -25,8 +25,9 @@ struct arena_mark arena_mark(const struct arena *arena);
 void arena_rewind(struct arena *arena, struct arena_mark mark);
 /* Zeroed, aligned to 16; NULL when the cap would be passed.  Size 0 gives a valid pointer. */
 void *arena_try_alloc(struct arena *arena, size_t size);
-/* The same for sizes that no client or peer chooses. Asserts instead of returning NULL. */
+/* The same, but it passes the cap. A loop whose allocations a client can multiply ends when arena_room() is 0. */
 void *arena_alloc(struct arena *arena, size_t size);
+static inline size_t arena_room(const struct arena *arena) { return arena->used < arena->cap ? arena->cap - arena->used : 0; }
 void *arena_calloc(struct arena *arena, size_t count, size_t size);
 struct slice arena_copy(struct arena *arena, struct slice bytes);
 /* A formatted string in the arena (NUL-terminated; the NUL is not counted). */

@@ -24,12 +24,13 @@ struct buf *buf_copy(struct slice bytes)
     return buf;
 }
 
-struct buf *buf_shrink(struct buf *buf)
+struct buf *buf_resize(struct buf *buf, size_t capacity)
 {
     ASSERT(atomic_load_explicit(&buf->references, memory_order_relaxed) == 1);
-    struct buf *smaller = mem_realloc(buf, 1, sizeof *buf + buf->size);
-    smaller->capacity = smaller->size;
-    return smaller;
+    ASSERT(buf->size <= capacity && capacity <= SIZE_MAX - sizeof(struct buf));
+    struct buf *other = mem_realloc(buf, 1, sizeof *buf + capacity);
+    other->capacity = capacity;
+    return other;
 }
 
 struct buf *buf_ref(struct buf *buf)

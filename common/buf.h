@@ -19,8 +19,10 @@ struct buf {
 /* One reference, size 0.  The data is not zeroed. */
 struct buf *buf_create(size_t capacity);
 struct buf *buf_copy(struct slice bytes);
+/* For the only holder. The system moves the pages of a large one without copying them. */
+struct buf *buf_resize(struct buf *buf, size_t capacity);
 /* Frees the memory behind the bytes in use. The caller must hold the only reference; the buffer may move. */
-struct buf *buf_shrink(struct buf *buf);
+static inline struct buf *buf_shrink(struct buf *buf) { return buf_resize(buf, buf->size); }
 struct buf *buf_ref(struct buf *buf);
 /* Drops a reference. `buf` may be NULL. */
 void buf_unref(struct buf *buf);

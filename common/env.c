@@ -12,7 +12,7 @@
 
 void env_init(struct env *env, const struct env_ops *ops, const struct logger *logger, int64_t now_us)
 {
-    *env = (struct env){.ops = ops, .logger = logger, .now_us = now_us};
+    *env = (struct env){.ops = ops, .logger = logger, .now_us = now_us, .budgets = {.logger = logger, .now_us = &env->now_us}};
     heap_init(&env->timers);
     list_init(&env->turn_ends);
 }
@@ -23,6 +23,7 @@ int64_t env_wall_ms(struct env *env) { return env->ops->wall_ms(env); }
 int64_t env_clock_ns(struct env *env) { return env->ops->clock_ns(env); }
 uint64_t env_random64(struct env *env) { return env->ops->random64(env); }
 int64_t env_now_us(struct env *env) { return env->now_us; }
+struct budget_watch *env_budgets(struct env *env) { return &env->budgets; }
 const struct logger *env_logger(struct env *env) { return env->logger; }
 
 void env_timer_init(struct env_timer *timer, void (*fire)(struct env_timer *timer, int64_t now_us))

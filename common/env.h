@@ -13,6 +13,7 @@
 #ifndef SKIFF_COMMON_ENV_H
 #define SKIFF_COMMON_ENV_H
 
+#include "common/budget.h"
 #include "common/buf.h"
 #include "common/err.h"
 #include "common/heap.h"
@@ -38,6 +39,7 @@ uint64_t env_random64(struct env *env);
 /* Nanoseconds of the monotonic clock at this moment, while env_now_us() stands still within a turn. To measure what work costs, never for
  * deadlines. */
 int64_t env_clock_ns(struct env *env);
+struct budget_watch *env_budgets(struct env *env);
 /* The time of the current turn, for code that is started outside a callback. */
 int64_t env_now_us(struct env *env);
 const struct logger *env_logger(struct env *env);
@@ -355,6 +357,7 @@ struct env {
     int64_t now_us; /* of this turn; the implementation sets it before callbacks */
     struct heap timers;
     struct list turn_ends;
+    struct budget_watch budgets;
 };
 /* First members of every implementation's file and stream structs. */
 struct env_file {

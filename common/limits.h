@@ -1,4 +1,5 @@
-/* Every bound of the system, with its reason.  A limit that is also a Kafka setting has its default in config.def. */
+/* Every bound of the system, with its reason.  A limit that is also a Kafka setting has its default in config.def. Those that
+ * follow the memory limit are in budgets.def. */
 #ifndef SKIFF_COMMON_LIMITS_H
 #define SKIFF_COMMON_LIMITS_H
 
@@ -20,7 +21,7 @@
 #define ANSWER_BYTES_MAX        (128u << 20) /* one answer without records; Metadata of 100,000 partitions takes 20 MB while it is made */
 #define ANSWERS_BYTES_MAX       (64u << 20)  /* unread answers of all connections; beyond it those are closed that read nothing */
 #define TURN_ANSWER_BYTES       (256u << 10) /* answers to one connection before others have their turn: one large Metadata */
-#define WAITING_FETCH_BYTES_MAX (64u << 20)  /* fetches that wait for data; beyond it they are answered with what there is */
+#define TURN_TIME_NS            5000000      /* the same for the time that its requests take */
 #define GROUPS_PER_REQUEST_MAX  10000        /* each takes some bytes in the request, and half a KB of memory until it is answered */
 #define CONFIG_NAMES_MAX        1000         /* settings named for one resource: more than there are */
 #define UNANSWERED_REQUESTS_MAX 64           /* per connection; idempotent producers keep 5, librdkafka pipelines more */
@@ -41,11 +42,9 @@
 /* -- replication -- */
 #define PRODUCER_BATCHES_KEPT     5      /* per producer and partition: Kafka clients keep at most 5 in flight */
 #define FETCH_SESSIONS_MAX        1000   /* Kafka's max.incremental.fetch.session.cache.slots */
-#define FETCH_SESSION_ENTRIES_MAX 500000 /* partitions in the sessions of consumers: 120 MB; then fetches go without a session */
 #define PRODUCER_ID_BLOCK         1000   /* ids that a broker takes from the controller at a time, as Kafka */
 
 /* -- coordinators -- */
-#define GROUP_SHARD_BYTES_MAX      (256u << 20) /* one partition of __consumer_offsets: 8 M offsets; then no new groups, members, offsets */
 #define GROUP_PENDING_MEMBERS_MAX  10000 /* per group: member ids that no client has joined with; each expires after a session timeout */
 #define GROUP_WAITING_REQUESTS_MAX 10000 /* per shard: requests that wait until a group is deleted, which takes one append */
 #define GROUP_BATCH_RECORDS_MAX    1000  /* tombstones per append: far below any max.message.bytes */

@@ -2,6 +2,7 @@
 
 #include "common/checked.h"
 #include "common/limits.h"
+#include "common/map.h"
 #include "proto/codec_fields.h"
 
 const char *codec_name(enum kmsg kmsg)
@@ -180,6 +181,9 @@ struct decoder {
     struct reader r;
     struct arena *arena;
     bool is_over_budget;
+    struct decode_limits *limits; /* NULL: none. They shrink with what is read. */
+    const uint8_t *counted;       /* the bytes before this one have been taken from the limits */
+    uint8_t copies;               /* for the next list */
 };
 
 static void decode_struct(struct decoder *d, uint16_t index, uint8_t *base);
@@ -193,6 +197,25 @@ static void *take_codec(struct decoder *d, size_t count, size_t size)
     d->is_over_budget = true;
     reader_fail(&d->r);
     return NULL;
+}
+
+/* Takes `entries` and the bytes that were read from the limits. Fails if they are used up. */
+static bool spend_limits(struct decoder *d, size_t entries)
+{
+    struct decode_limits *limits = d->limits;
+    if (!limits || !reader_ok(&d->r)) return reader_ok(&d->r);
+    size_t bytes = (size_t)(d->r.p - d->counted);
+    limits->has_too_many_entries = entries > limits->entries;
+    limits->has_too_many_bytes = bytes > limits->field_bytes;
+    if (limits->has_too_many_entries || limits->has_too_many_bytes) {
+        d->is_over_budget = true;
+        reader_fail(&d->r);
+        return false;
+    }
+    limits->entries -= entries;
+    limits->field_bytes -= bytes;
+    d->counted = d->r.p;
+    return true;
 }
 
 /* Reads the length of a string, bytes or array. -1 means null. Fails if null is not allowed here, or if the length is below -1. */
@@ -212,6 +235,7 @@ static void decode_slice(struct decoder *d, const struct schema_op *op, struct s
     int64_t length = decode_length(d, op, op->type == SCHEMA_STRING);
     if (op->type == SCHEMA_STRING && length > STRING_MAX) reader_fail(&d->r);
     *out = length < 0 ? SLICE_NULL : reader_bytes(&d->r, (size_t)length);
+    if (d->limits && op->type == SCHEMA_RECORDS) d->counted += out->n;
 }
 
 /* Reads a nullable struct that is no array element. It begins with a byte, which is negative if the struct is null. */
@@ -263,6 +287,35 @@ static size_t element_wire_min(const struct schema_op *op)
     return op->flags & SCHEMA_COMPACT ? 1 : 2;
 }
 
+/* How often the entry has come, this time included. */
+static size_t count_copy(struct decoder *d, struct map *seen, struct slice entry)
+{
+    size_t *count = map_get(seen, entry);
+    if (!count) map_put(seen, entry, count = arena_alloc(d->arena, sizeof *count));
+    return ++*count;
+}
+
+/* Returns how many are kept. An entry is paid for before it is read, so that one whose inner list passes a limit is kept, too. */
+static size_t decode_entries(struct decoder *d, const struct schema_op *op, size_t count, uint8_t *elements)
+{
+    const struct schema_op element = op_element(op);
+    size_t size = op_element_size(op), cost = size > 1, kept = 0;
+    uint8_t copies = d->copies;
+    struct map seen = {.seed = copies ? d->limits->seed : 0};
+    d->copies = 0;
+    for (size_t i = 0; i < count && spend_limits(d, cost); i++) {
+        const uint8_t *start = d->r.p;
+        decode_scalar(d, &element, elements + kept * size);
+        if (copies && count > copies && reader_ok(&d->r) && count_copy(d, &seen, slice_make(start, (size_t)(d->r.p - start))) > copies)
+            d->limits->entries += cost;
+        else
+            kept++;
+    }
+    d->copies = copies;
+    if (copies) map_deinit(&seen);
+    return kept;
+}
+
 static void decode_array(struct decoder *d, const struct schema_op *op, void *at)
 {
     int64_t count = decode_length(d, op, false);
@@ -274,12 +327,10 @@ static void decode_array(struct decoder *d, const struct schema_op *op, void *at
         return;
     }
     size_t size = op_element_size(op);
-    uint8_t *elements = take_codec(d, (size_t)count, size);
-    const struct schema_op element = op_element(op);
-    for (size_t i = 0; i < (size_t)count && reader_ok(&d->r); i++) decode_scalar(d, &element, elements + i * size);
-    if (!reader_ok(&d->r)) return;
+    uint8_t *elements = take_codec(d, d->limits && size > 1 ? min_size((size_t)count, d->limits->entries) : (size_t)count, size);
+    if (!elements) return;
     *(void **)at = elements;
-    *array_count(at) = (int32_t)count;
+    *array_count(at) = (int32_t)decode_entries(d, op, (size_t)count, elements);
 }
 
 static void decode_field(struct decoder *d, const struct schema_op *op, void *at)
@@ -293,7 +344,7 @@ static void decode_field(struct decoder *d, const struct schema_op *op, void *at
 /* Reads a tagged field, whose value must fill `bytes` exactly. */
 static void decode_tagged(struct decoder *d, const struct schema_op *op, struct slice bytes, void *at)
 {
-    struct decoder inner = {.r = reader_make(bytes), .arena = d->arena};
+    struct decoder inner = {.r = reader_make(bytes), .arena = d->arena, .limits = d->limits, .counted = d->counted};
     if ((op->flags & SCHEMA_POINTER) && (op->flags & SCHEMA_NULLABLE) && slice_equal(bytes, SLICE_LITERAL("\0"))) {
         *(void **)at = NULL; /* under a tag a null struct is 0, elsewhere -1 */
         return;
@@ -301,6 +352,7 @@ static void decode_tagged(struct decoder *d, const struct schema_op *op, struct 
     decode_field(&inner, op, at);
     if (!reader_done(&inner.r)) reader_fail(&d->r);
     d->is_over_budget |= inner.is_over_budget;
+    d->counted = inner.counted;
 }
 
 /* Skips unknown tags, since newer peers may add fields to a version in this way. */
@@ -360,4 +412,15 @@ enum err codec_decode_request(enum kmsg kmsg, int16_t version, struct slice byte
 {
     struct reader r = reader_make(bytes);
     return codec_decode(kmsg, version, &r, arena, message);
+}
+
+enum err codec_decode_limited(enum kmsg kmsg, int16_t version, struct slice bytes, struct decode_limits *limits, struct arena *arena,
+                              void *message)
+{
+    struct decoder d = {.r = reader_make(bytes), .arena = arena, .limits = limits, .counted = bytes.p, .copies = limits->copies};
+    memset(message, 0, codec_struct_size(kmsg));
+    decode_struct(&d, message_layout(kmsg, version), message);
+    (void)reader_bytes(&d.r, d.r.left); /* bytes behind the message would be forwarded with it */
+    if (spend_limits(&d, 0)) return ERR_OK;
+    return d.is_over_budget ? ERR_LIMIT : ERR_CORRUPT;
 }

@@ -40,6 +40,18 @@ NODISCARD enum err codec_decode_exact(enum kmsg kmsg, int16_t version, struct sl
 /* The same for a client's request: ignores further bytes behind the message, as Kafka does. librdkafka 2.x leaves three zero bytes behind a
  * Metadata request for all topics. */
 NODISCARD enum err codec_decode_request(enum kmsg kmsg, int16_t version, struct slice bytes, struct arena *arena, void *message);
+/* What a request may contain. Decoding stops where it passes a limit. */
+struct decode_limits {
+    size_t entries;     /* of all lists, but those of single bytes */
+    size_t field_bytes; /* all but records */
+    uint8_t copies;     /* of equal entries in the message's own lists only so many are kept, and counted; 0: all */
+    uint64_t seed;      /* for finding those */
+    /* Out. */
+    bool has_too_many_entries, has_too_many_bytes;
+};
+/* As codec_decode_request(). After ERR_LIMIT the message has the entries that were read, and later fields are zero or null. */
+NODISCARD enum err codec_decode_limited(enum kmsg kmsg, int16_t version, struct slice bytes, struct decode_limits *limits,
+                                        struct arena *arena, void *message);
 
 /* Finds an int32 field by its name, only in the message itself, not in inner structs. NULL: the version has no such field. */
 int32_t *codec_find_i32(enum kmsg kmsg, int16_t version, void *message, const char *name);

@@ -121,12 +121,14 @@ static void copy_equal(struct const_part from, struct part to)
     }
 }
 
-/* Whether the elements of the request's list have the field with which those of the response's list begin. */
+/* Whether the elements of the request's list have the field that names those of the response's list. */
 static bool is_answered_by(const struct schema_op *asked, const struct schema_op *answered)
 {
     size_t count = 0;
     const struct schema_op *ops = ops_of(answered->layout, &count);
-    return count > 0 && find_equal_field(asked->layout, ops);
+    for (size_t i = 0; i < count; i++)
+        if (!(ops[i].flags & SCHEMA_ERROR) && !is_message(&ops[i])) return find_equal_field(asked->layout, &ops[i]) != NULL;
+    return false;
 }
 
 /* ---- the answer ---------------------------------------------------------------------------------------------------- */
@@ -143,7 +145,7 @@ static void fill_lists(struct refusal *refusal, struct const_part request, struc
 /* Allocates a list of the response. NULL: the arena has no room for it. */
 static void *new_refusal_list(struct refusal *refusal, enum kmsg_struct of, size_t element_size, size_t count)
 {
-    refusal->is_too_much |= count > (refusal->arena->cap - refusal->arena->used) / (element_size + ARENA_SLACK);
+    refusal->is_too_much |= count > arena_room(refusal->arena) / (element_size + ARENA_SLACK);
     return refusal->is_too_much ? NULL : codec_new(refusal->arena, of, count);
 }
 
@@ -260,13 +262,12 @@ bool refusal_fill(int16_t api_key, int16_t api_version, const void *request, int
 {
     struct refusal refusal = {.arena = arena, .error = error, .message = message};
     struct part to = {message_layout(api_response(api_key), api_version), response};
-    ASSERT(arena->used <= arena->cap);
     codec_set_defaults(api_response(api_key), response);
+    const struct schema_op *top_error = find_error(to.layout);
+    if (top_error) fill_error(&refusal, to);
     if (api_key == API_ALTER_CLIENT_QUOTAS)
         name_quota_entries(&refusal, request, response);
-    else if (find_error(to.layout))
-        fill_error(&refusal, to);
-    else
+    else if (!top_error || top_error->tag > 0) /* a tagged one is Skiff's own, which Kafka's clients do not read */
         fill_lists(&refusal, (struct const_part){message_layout(api_request(api_key), api_version), request}, to);
     if (api_key == API_ALTER_PARTITION_REASSIGNMENTS) list_reassignments(&refusal, request, response);
     return !refusal.is_too_much;

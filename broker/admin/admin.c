@@ -1,6 +1,7 @@
 #include "broker/admin/admin.h"
 
 #include "broker/admin/http_acceptor.h"
+#include "broker/admin/http_connections.h"
 #include "broker/admin/http_library.h"
 #include "broker/admin/http_listen.h"
 #include "broker/admin/https_relay.h"
@@ -12,8 +13,6 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#define CONNECTIONS_MAX        64 /* Prometheus keeps one open, people a few */
-#define CONNECTIONS_PER_IP_MAX 32
 #define CONNECTION_BYTES       ((size_t)16384) /* a request's head and an answer's */
 #define CONNECTION_TIMEOUT_S   15u
 #define STACK_BYTES            ((size_t)262144)
@@ -49,6 +48,7 @@ struct admin {
     char version[32];
     struct http_library library;
     struct MHD_Daemon *daemon;
+    struct http_connections connections;
     struct https_relay *relay;      /* NULL: no TLS */
     struct listen_sockets sockets;  /* none with TLS; the daemon takes the first */
     struct http_acceptor *acceptor; /* for the other sockets; NULL: there are none */
@@ -109,6 +109,15 @@ static void fill_process_page(const struct admin *admin, uint64_t left_out, stru
     process_measure(metrics);
 }
 
+static void put_limits_reached(const struct admin *admin, const struct round *round, struct metrics *metrics)
+{
+    for (enum budget budget = 0; budget < BUDGET_COUNT; budget++) {
+        uint64_t count = budget == BUDGET_HTTP_CONNECTIONS ? admin->connections.closed_count : 0;
+        for (size_t i = 0; i < round->count; i++) count += question_report(round->questions[i])->limits_reached[budget];
+        metrics_put_one(metrics, METRIC_LIMIT_REACHED, budget_label(budget), (double)count);
+    }
+}
+
 /* A group's offsets and their partitions may be in different shards, so lags take a second round. Returns whether it was complete. */
 static bool merge_shard_pages(struct admin *admin, const struct round *round, struct metrics *broker)
 {
@@ -146,7 +155,8 @@ static void write_metric_pages(const struct admin *admin, const struct round *ro
     for (size_t i = 0; i < round->count; i++)
         if (!broker || !round->loops[i]->add_lags) pages[count++] = &question_report(round->questions[i])->metrics;
     for (size_t i = 0; i < count; i++) left_out += pages[i]->left_out;
-    metrics_init(&own, 1); /* the only metric with labels has one series */
+    metrics_init(&own, BUDGET_COUNT);
+    put_limits_reached(admin, round, &own);
     fill_process_page(admin, left_out, &own);
     pages[count++] = &own;
     answer->status = HTTP_OK;
@@ -269,6 +279,7 @@ static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connec
     struct slice body = slice_make(upload, *upload_size);
     (void)version;
     *upload_size = 0;
+    http_connections_touch(&admin->connections, connection);
     if (*request) return site_continue(*request, body);
     bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
     for (size_t i = 0; is_get && i < PAGE_COUNT; i++)
@@ -289,8 +300,8 @@ static enum err start_http_daemon(struct admin *admin, int socket, char *reason)
 {
     unsigned flags = MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME | (socket < 0 ? MHD_USE_NO_LISTEN_SOCKET : 0);
     admin->daemon = admin->library.start_daemon(
-        flags, 0, NULL, NULL, on_http_request, admin, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX,
-        MHD_OPTION_PER_IP_CONNECTION_LIMIT, (unsigned)CONNECTIONS_PER_IP_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
+        flags, 0, NULL, NULL, on_http_request, admin, MHD_OPTION_CONNECTION_LIMIT, http_connections_hard_limit(&admin->connections),
+        MHD_OPTION_NOTIFY_CONNECTION, http_connections_notify, &admin->connections, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
         MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S, MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, MHD_OPTION_NOTIFY_COMPLETED,
         site_on_completed, NULL, socket < 0 ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, socket, MHD_OPTION_END);
     if (admin->daemon) return ERR_OK; /* the library owns the socket, also when this fails */
@@ -317,12 +328,14 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
 {
     ASSERT(options->loop_count > 0 && options->loop_count <= ADMIN_LOOPS_MAX);
     bool has_tls = options->config && config_flag(options->config, CONFIG_ADMIN_HTTP_TLS);
-    struct https_relay_options https = {options->config, options->listener, CONNECTIONS_MAX, serve_decrypted, NULL, NULL};
     struct admin *admin = mem_alloc(sizeof *admin);
+    http_connections_init(&admin->connections, &admin->library, "admin.http.listener",
+                          config_budget(options->config, BUDGET_HTTP_CONNECTIONS));
+    struct https_relay_options https = {
+        options->config, options->listener, http_connections_hard_limit(&admin->connections), serve_decrypted, admin, NULL};
     *out = NULL;
     admin->options = *options;
     admin->loop_count = options->loop_count;
-    https.user = admin;
     (void)snprintf(admin->version, sizeof admin->version, "%s", options->version);
     admin->gate = gate_create();
     admin->site = site_create(&(struct site_options){.http = &admin->library,

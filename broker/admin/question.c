@@ -16,6 +16,7 @@ struct question_gate {
 
 struct question {
     struct env_message message;
+    struct env *env;
     struct question_gate *gate;
     report_fn *fill;
     void *user;
@@ -109,6 +110,7 @@ static void deliver_question(struct env_message *message, int64_t now_us)
     struct question *question = CONTAINER_OF(message, struct question, message);
     bool is_answered = is_question_wanted(question);
     question->report.metrics.now_us = now_us;
+    memcpy(question->report.limits_reached, env_budgets(question->env)->counts, sizeof question->report.limits_reached);
     if (is_answered) question->fill(question->user, &question->report);
     stop_question(question, is_answered);
 }
@@ -123,6 +125,7 @@ struct question *question_ask(struct question_gate *gate, struct env *loop, repo
     struct question *question = mem_alloc(sizeof *question);
     question->message = (struct env_message){.deliver = deliver_question, .dropped = drop_question};
     question->gate = gate;
+    question->env = loop;
     question->fill = fill;
     question->user = user;
     question->report.wants_metrics = wants_metrics;

@@ -17,6 +17,7 @@
 struct report {
     bool wants_metrics;     /* in: fill `metrics`, too */
     struct metrics metrics; /* out */
+    uint64_t limits_reached[BUDGET_COUNT]; /* begins with the counts of the loop's env */
     bool is_ready;
     char reason[REPORT_REASON_MAX]; /* why it is not ready */
     struct writer quorum;           /* out, unless metrics are wanted: members of a JSON object about the controllers; may be empty */

@@ -2,6 +2,7 @@
 #include "broker/cli/cli.h"
 #include "broker/dashboard/page_order.h"
 #include "broker/handlers/dispatch.h"
+#include "common/budget.h"
 #include "common/config/client_metrics_config.h"
 #include "common/config/group_config.h"
 #include "common/metrics.h"
@@ -69,6 +70,32 @@ static void print_metrics_table(void)
     }
 }
 
+static void print_budget_size(enum budget budget, int64_t memory_bytes)
+{
+    size_t size = budget_size(budget, memory_bytes, 1);
+    if (strstr(budget_label(budget), "_bytes"))
+        (void)printf(" %zu MiB |", size >> 20);
+    else
+        (void)printf(" %.0zu |", size);
+}
+
+static void print_limits_table(void)
+{
+    static const char *const docs[] = {
+#define BUDGET(id, label, kind, most, memory_per_unit, least, doc) doc,
+#include "common/budgets.def"
+#undef BUDGET
+    };
+    (void)printf("| limit | with 64 MiB | with 512 MiB | at most | |\n|---|--:|--:|--:|---|\n");
+    for (enum budget budget = 0; budget < BUDGET_COUNT; budget++) {
+        (void)printf("| %s |", budget_label(budget));
+        print_budget_size(budget, 64 << 20);
+        print_budget_size(budget, 512 << 20);
+        print_budget_size(budget, 0);
+        (void)printf(" %s |\n", docs[budget]);
+    }
+}
+
 int command_internal(int argc, char **argv)
 {
     const char *what = argc > 1 ? argv[1] : "";
@@ -83,7 +110,10 @@ int command_internal(int argc, char **argv)
         print_resource_table(client_metrics_config_table, CLIENT_METRICS_CONFIG_COUNT);
     else if (strcmp(what, "metrics-table") == 0)
         print_metrics_table();
+    else if (strcmp(what, "limits-table") == 0)
+        print_limits_table();
     else
-        return fprintf(stderr, "skiff internal: api-table, config-table, group-table, subscription-table or metrics-table\n"), 1;
+        return fprintf(stderr, "skiff internal: api-table, config-table, group-table, limits-table, subscription-table or metrics-table\n"),
+               1;
     return 0;
 }

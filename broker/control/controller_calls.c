@@ -3,7 +3,6 @@
 #include "common/checked.h"
 #include "common/mem.h"
 
-#define REQUEST_ARENA_MAX     (64 << 20)
 #define PROPOSALS_PER_REQUEST 5000 /* of METADATA_RECORDS_PER_OPERATION_MAX: one request stays one atomic append */
 
 #define FORWARD_AGAIN_US 20000 /* a new controller is known about that soon */
@@ -109,7 +108,7 @@ static void on_alteration_answer(struct channel_call *call, enum err err, struct
 static void send_proposals(struct controller_channel *cc)
 {
     struct arena arena;
-    arena_init(&arena, REQUEST_ARENA_MAX);
+    arena_init(&arena, SIZE_MAX);
     Skiff__AlterPartitionRequest request;
     skiff__alter_partition_request__init(&request);
     Skiff__Sender sender = controller_sender(cc);
@@ -286,17 +285,15 @@ static void name_forwarded_client(const struct access *client, struct arena *are
 static struct buf *encode_forward(struct controller_channel *cc, const struct forward *forward)
 {
     struct arena arena;
-    arena_init(&arena, REQUEST_ARENA_MAX);
+    arena_init(&arena, SIZE_MAX);
     Skiff__ForwardRequest request;
     skiff__forward_request__init(&request);
     Skiff__Sender sender = controller_sender(cc);
-    uint8_t *body = arena_alloc(&arena, forward->body.n);
-    if (forward->body.n) memcpy(body, forward->body.p, forward->body.n);
     request.sender = &sender;
     name_forwarded_client(forward->client, &arena, &request);
     request.api_key = forward->api_key;
     request.api_version = forward->api_version;
-    request.body = (ProtobufCBinaryData){forward->body.n, body};
+    request.body = pb_lend_bytes(forward->body);
     request.resolved = list_resolved(forward, &arena);
     request.n_resolved = forward->resolved_count;
     struct buf *encoded = pb_pack(&request.base);

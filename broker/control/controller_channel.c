@@ -181,8 +181,6 @@ static void on_registration_answer(struct channel_call *call, enum err err, stru
     arena_deinit(&arena);
 }
 
-#define REQUEST_ARENA_MAX (64 << 20) /* enough for a hundred thousand damaged replicas */
-
 static Skiff__Listener **list_listeners(struct controller_channel *cc, struct arena *arena)
 {
     Skiff__Listener **pointers = arena_calloc(arena, cc->options.listener_count, sizeof *pointers);
@@ -257,7 +255,7 @@ Skiff__PartitionList **controller_partition_lists(struct arena *arena, const str
 static void send_registration(struct controller_channel *cc)
 {
     struct arena arena;
-    arena_init(&arena, REQUEST_ARENA_MAX);
+    arena_init(&arena, SIZE_MAX);
     Skiff__RegisterBrokerRequest request;
     skiff__register_broker_request__init(&request);
     Skiff__Sender sender = controller_sender(cc);
@@ -376,7 +374,7 @@ static void on_heartbeat_answer(struct channel_call *call, enum err err, struct 
 static void send_controller_heartbeat(struct controller_channel *cc, int64_t now_us)
 {
     struct arena arena;
-    arena_init(&arena, REQUEST_ARENA_MAX);
+    arena_init(&arena, SIZE_MAX);
     Skiff__BrokerHeartbeatRequest request;
     skiff__broker_heartbeat_request__init(&request);
     Skiff__Sender sender = controller_sender(cc);

@@ -414,7 +414,8 @@ void group_destroy(struct group_shard *shard, struct group *group)
     group_forget_members(shard, group);
     consumer_destroy(shard, group);
     staged_deinit(shard, group);
-    shard->bytes -= group->accounted;
+    shard->bytes -= group->accounted.used;
+    pool_release(shard->config->pool, &group->accounted);
     map_remove(&shard->groups, group->id);
     map_deinit(&group->members);
     map_deinit(&group->instances);

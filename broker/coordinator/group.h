@@ -43,6 +43,7 @@
 
 #include "common/heap.h"
 #include "common/list.h"
+#include "common/pool.h"
 
 struct group_request;
 struct group_batch;
@@ -143,7 +144,7 @@ struct group {
     struct list waiting;   /* ... here: struct group_request */
     struct group_reasons reasons;
     size_t bytes;     /* heap of members, pending ids and staged offsets, estimated */
-    size_t accounted; /* what the shard has counted for this group */
+    struct pool_holding accounted; /* what the shard has counted for this group */
 };
 
 static inline uint32_t group_member_count(const struct group *group) { return map_count(&group->members); }

@@ -150,13 +150,23 @@ void on_offset_commit(struct group_shard *shard, struct group_request *request)
 
 /* ---- OffsetFetch ---- */
 
-static void fill_fetched(struct arena *arena, const struct committed_offset *offset, int32_t index,
+/* False: the answer has passed its budget. */
+static bool take_answer_room(struct group_request *request, size_t bytes)
+{
+    if (!request->room) return true;
+    request->is_too_much |= bytes > *request->room;
+    *request->room = request->is_too_much ? 0 : *request->room - bytes;
+    return !request->is_too_much;
+}
+
+static void fill_fetched(struct group_request *request, const struct committed_offset *offset, int32_t index,
                          struct offset_fetch_response_groups_topics_partitions *out)
 {
     out->partition_index = index;
     out->committed_offset = offset ? offset->offset : -1;
     out->committed_leader_epoch = offset ? offset->leader_epoch : -1;
-    out->metadata = offset ? arena_copy(arena, offset->metadata) : SLICE_LITERAL("");
+    out->metadata = offset && take_answer_room(request, sizeof *out + offset->metadata.n) ? arena_copy(&request->arena, offset->metadata)
+                                                                                          : SLICE_LITERAL("");
     out->error_code = KAFKA_NONE;
 }
 
@@ -183,7 +193,7 @@ static void fetch_asked(const struct group *group, struct group_request *request
         for (int32_t k = 0; k < to->partitions_count; k++) {
             struct committed_offset offset;
             bool is_known = group_offsets_find(topic, asked->partition_indexes[k], &offset) && is_of_topic(&offset, asked->topic_id);
-            fill_fetched(&request->arena, is_known ? &offset : NULL, asked->partition_indexes[k], &to->partitions[k]);
+            fill_fetched(request, is_known ? &offset : NULL, asked->partition_indexes[k], &to->partitions[k]);
         }
     }
 }
@@ -191,6 +201,7 @@ static void fetch_asked(const struct group *group, struct group_request *request
 static void fetch_all(const struct group *group, struct group_request *request)
 {
     struct offset_fetch_response_groups *out = &request->out.fetch;
+    if (group && !take_answer_room(request, group->offsets.count * sizeof(struct uuid))) return;
     out->topics_count = group ? (int32_t)map_count(&group->offsets.topics) : 0;
     out->topics = CODEC_NEW(&request->arena, offset_fetch_response_groups_topics, (size_t)out->topics_count);
     if (!group) return;
@@ -205,7 +216,7 @@ static void fetch_all(const struct group *group, struct group_request *request)
         to->partitions = CODEC_NEW(&request->arena, offset_fetch_response_groups_topics_partitions, count);
         for (uint32_t k = 0; k < count; k++) {
             struct committed_offset offset = group_topic_at(topic, k);
-            fill_fetched(&request->arena, &offset, offset.partition, &to->partitions[k]);
+            fill_fetched(request, &offset, offset.partition, &to->partitions[k]);
             *ids++ = offset.topic_id;
         }
         to++;
@@ -221,7 +232,7 @@ static void withhold_unstable(const struct group *group, struct group_request *r
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             struct offset_fetch_response_groups_topics_partitions *out = &topic->partitions[k];
             if (!staged_has(group, topic->name, out->partition_index) || MUTANT("staged_offset_is_stable")) continue;
-            fill_fetched(&request->arena, NULL, out->partition_index, out);
+            fill_fetched(request, NULL, out->partition_index, out);
             out->error_code = KAFKA_UNSTABLE_OFFSET_COMMIT;
         }
     }

@@ -59,6 +59,9 @@ struct group_request {
     bool require_stable;     /* OFFSET_FETCH: wait for what is being committed */
     bool is_transactional;   /* OFFSET_COMMIT: it is a TxnOffsetCommit of producer_id, and `version` is one of that API */
     int64_t producer_id;
+    uint64_t user;    /* of common/pool.h */
+    size_t *room;     /* OFFSET_FETCH: the bytes that the answers to the client's request may still take; NULL: any */
+    bool is_too_much; /* out: they were not enough, and the answer is incomplete */
     union {
         const struct join_group_request *join; /* v0: rebalance_timeout_ms is taken from the session timeout */
         const struct sync_group_request *sync;

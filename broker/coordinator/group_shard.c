@@ -55,19 +55,27 @@ void request_fail(struct group_shard *shard, struct group_request *request, enum
     request_complete(shard, request);
 }
 
-bool shard_is_full(const struct group_shard *shard) { return group_shard_bytes(shard) >= shard->config->bytes_max; }
-
-bool shard_is_exhausted(const struct group_shard *shard)
+/* For the group and the user of the request that is being served. */
+static bool is_pool_used_up(const struct group_shard *shard, size_t percent)
 {
-    return group_shard_bytes(shard) >= shard->config->bytes_max + shard->config->bytes_max / 4;
+    const struct pool *pool = shard->config->pool;
+    if (pool->used < pool->size / 2) return false;
+    const struct group_request *request = shard->request;
+    const struct group *group = request ? map_get(&shard->groups, request->group_id) : NULL;
+    if (pool_percent_used(pool, group ? &group->accounted : NULL, request ? request->user : POOL_NO_USER) < percent) return false;
+    shard->actions->lacks_memory = true;
+    return true;
 }
+
+bool shard_is_full(const struct group_shard *shard) { return is_pool_used_up(shard, 100); }
+bool shard_is_exhausted(const struct group_shard *shard) { return is_pool_used_up(shard, 125); }
 
 void group_account(struct group_shard *shard, struct group *group)
 {
     size_t bytes = group->bytes + group->offsets.bytes + consumer_bytes(group->consumer);
     shard->bytes += bytes;
-    shard->bytes -= group->accounted;
-    group->accounted = bytes;
+    shard->bytes -= group->accounted.used;
+    pool_set(shard->config->pool, &group->accounted, bytes);
 }
 
 bool request_waits(struct group_shard *shard, struct group *group, struct group_request *request)
@@ -125,7 +133,11 @@ static void on_shard_request(struct group_shard *shard, struct group_request *re
         request_fail(shard, request, error);
         return;
     }
+    shard->request = request;
     request_route(shard, request);
+    shard->request = NULL;
+    struct group *group = request->type == GROUP_OFFSET_FETCH ? NULL : map_get(&shard->groups, request->group_id);
+    if (group) pool_assign(shard->config->pool, &group->accounted, request->user);
 }
 
 void request_route(struct group_shard *shard, struct group_request *request)
@@ -309,6 +321,7 @@ void group_shard_step(struct group_shard *shard, const struct group_event *event
     ASSERT(event->now_ms >= shard->now_ms);
     list_init(&actions->appends);
     list_init(&actions->completed);
+    actions->lacks_memory = false;
     shard->now_ms = event->now_ms;
     shard->wall_ms = event->wall_ms;
     stamp_clock_look(&shard->clock, event->wall_ms, event->now_ms);
@@ -347,9 +360,9 @@ static void check_shard_groups(const struct group_shard *shard)
         LIST_FOR_EACH (&group->waiting, node) waiting++;
         ASSERT(batches == group->batch_count);
         ASSERT_IMPLIES(group->is_deleting, batches > 0);
-        ASSERT(group->accounted == group->bytes + group->offsets.bytes + consumer_bytes(group->consumer));
+        ASSERT(group->accounted.used == group->bytes + group->offsets.bytes + consumer_bytes(group->consumer));
         offsets += group->offsets.count;
-        bytes += group->accounted;
+        bytes += group->accounted.used;
     }
     ASSERT(offsets == shard->offset_count);
     ASSERT(bytes == shard->bytes);

@@ -47,7 +47,7 @@ struct group_config {
     int32_t offsets_commit_timeout_ms;
     int64_t offsets_retention_ms;
     int64_t offsets_retention_check_interval_ms;
-    size_t bytes_max; /* memory of one shard: GROUP_SHARD_BYTES_MAX, less in tests */
+    struct pool *pool; /* the memory of the groups of all shards */
     /* For groups whose members only send heartbeats. */
     const struct group_cluster *cluster;
     int32_t group_consumer_max_size, group_share_max_size, group_streams_max_size;
@@ -128,6 +128,7 @@ struct group_shard {
     /* Of the step under way. */
     int64_t now_ms, wall_ms;
     struct group_actions *actions;
+    const struct group_request *request; /* may be NULL */
 };
 
 enum group_event_type {
@@ -170,6 +171,7 @@ struct group_actions {
     struct list appends;   /* struct group_append */
     struct list completed; /* struct group_request */
     int64_t deadline_ms;   /* INT64_MAX: none */
+    bool lacks_memory;     /* something could not grow */
 };
 
 /* The seed is for hash tables (common/map.h). */

@@ -158,7 +158,7 @@ int32_t java_string_hash(struct slice text)
 {
     uint32_t hash = 0;
     for (size_t at = 0; at < text.n;) {
-        uint32_t code = next_code_point(text, &at);
+        uint32_t code = text.p[at] < 0x80 ? text.p[at++] : next_code_point(text, &at);
         if (code >= 0x10000) {
             hash = 31 * hash + (0xd800 + ((code - 0x10000) >> 10));
             code = 0xdc00 + ((code - 0x10000) & 0x3ff);

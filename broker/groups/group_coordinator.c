@@ -4,6 +4,7 @@
 #include "broker/groups/group_log.h"
 
 #include "common/assert.h"
+#include "common/checked.h"
 #include "common/limits.h"
 #include "common/mem.h"
 
@@ -13,6 +14,7 @@ struct group_coordinator {
     struct coordinator_shell shell;
     struct group_config config;
     struct group_image image;
+    struct pool pool;
     uint64_t closed_epochs[GROUP_KINDS]; /* what shards have counted that are gone */
     int64_t snapshot_bytes_min;
 };
@@ -62,12 +64,24 @@ static void take_actions(struct office *office, struct group_actions *actions, i
     }
 }
 
+static void tell_group_lacks_memory(const struct office *office, struct slice group_id)
+{
+    const struct pool *pool = &groups_of(office)->pool;
+    const struct group *group = map_get(&shard_in(office)->groups, group_id);
+    budget_reached(env_budgets(office->shell->env), BUDGET_GROUP_BYTES,
+                   "group %.*s gets no more members or offsets. It has %zu bytes of memory, and all groups %zu of %zu; one group may have "
+                   "half, and one user three quarters. Delete groups, or raise the node's memory limit",
+                   (int)min_size(group_id.n, CLIENT_ID_MAX), (const char *)group_id.p, group ? group->accounted.used : 0, pool->used,
+                   pool->size);
+}
+
 static void step(struct office *office, struct group_event *event, int64_t now_us)
 {
     struct group_actions actions;
     event->now_ms = now_us / 1000;
     event->wall_ms = env_wall_ms(office->shell->env);
     group_shard_step(shard_in(office), event, &actions);
+    if (actions.lacks_memory && event->type == GROUP_EVENT_REQUEST) tell_group_lacks_memory(office, event->request->group_id);
     take_actions(office, &actions, now_us);
 }
 
@@ -179,7 +193,6 @@ static struct group_config config_of(const struct config *config)
         .offsets_commit_timeout_ms = (int32_t)config_number(config, CONFIG_OFFSETS_COMMIT_TIMEOUT_MS),
         .offsets_retention_ms = config_number(config, CONFIG_OFFSETS_RETENTION_MINUTES) * 60000,
         .offsets_retention_check_interval_ms = config_number(config, CONFIG_OFFSETS_RETENTION_CHECK_INTERVAL_MS),
-        .bytes_max = GROUP_SHARD_BYTES_MAX,
     };
 }
 
@@ -191,6 +204,8 @@ struct group_coordinator *group_coordinator_create(struct env *env, const struct
         .binding = &group_binding, .env = env, .image = image, .replicas = replicas, .controller = controller, .node_id = node_id};
     shell_init(&c->shell);
     c->config = config_of(config);
+    c->config.pool = &c->pool;
+    c->pool.size = config_budget(config, BUDGET_GROUP_BYTES);
     group_image_init(&c->image, image, config, &c->config);
     c->snapshot_bytes_min = config_number(config, CONFIG_OFFSETS_TOPIC_SNAPSHOT_MIN_BYTES);
     return c;

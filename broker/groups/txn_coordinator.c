@@ -1,6 +1,7 @@
 /* See txn_coordinator.h. */
 #include "broker/groups/txn_internal.h"
 
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "controller/metadata/feature_control.h"
@@ -176,9 +177,10 @@ struct txn_coordinator *txn_coordinator_create(struct env *env, const struct con
         .timeout_max_ms = (int32_t)config_number(config, CONFIG_TRANSACTION_MAX_TIMEOUT_MS),
         .expiration_ms = config_number(config, CONFIG_TRANSACTIONAL_ID_EXPIRATION_MS),
         .expiration_interval_ms = config_number(config, CONFIG_TRANSACTION_REMOVE_EXPIRED_TRANSACTION_CLEANUP_INTERVAL_MS),
-        .bytes_max = TXN_SHARD_BYTES_MAX,
+        .pool = &c->pool,
         .first_epoch = first_producer_epoch,
     };
+    c->pool.size = config_budget(config, BUDGET_TRANSACTION_BYTES);
     c->markers = (struct txn_markers){.shell = &c->shell, .groups = groups, .done = on_txn_marked};
     clock_trust_init(&c->trust, env_wall_ms(env), env_now_us(env));
     shell_init(&c->shell);
@@ -253,14 +255,15 @@ static enum kafka_error look_up_txn_partitions(const struct image *image, struct
     return error;
 }
 
-static void warn_if_txn_shard_full(struct txn_coordinator *c, const struct office *office, int64_t now_us)
+static void warn_if_txn_pool_full(struct txn_coordinator *c, const struct txn_request *request)
 {
-    const struct txn_shard *shard = txn_shard_of(office);
-    if (shard->bytes <= c->config.bytes_max) return;
-    log_line_limited(env_logger(c->shell.env), &c->refusal_log, now_us, "refused transactions", "transactions",
-                     TRANSACTIONS_TOPIC "-%d holds %u transactional ids in %zu MiB and takes no new ones: let producers keep their ids, or "
-                                        "lower transactional.id.expiration.ms",
-                     office->partition, map_count(&shard->entries), shard->bytes >> 20);
+    if (pool_percent_used(&c->pool, NULL, request->user) < 99) return; /* a new id counts before it is judged */
+    budget_reached(env_budgets(c->shell.env), BUDGET_TRANSACTION_BYTES,
+                   "transactional ids take %zu of %zu bytes, of which one user may have three quarters. The user of %.*s gets no new ones: "
+                   "let producers keep their ids, or "
+                   "lower transactional.id.expiration.ms",
+                   c->pool.used, c->pool.size, (int)min_size(request->transactional_id.n, CLIENT_ID_MAX),
+                   (const char *)request->transactional_id.p);
 }
 
 void txn_coordinator_send(struct txn_coordinator *c, struct txn_call *call)
@@ -274,7 +277,7 @@ void txn_coordinator_send(struct txn_coordinator *c, struct txn_call *call)
         call->done(call);
         return;
     }
-    if (request->type == TXN_INIT) warn_if_txn_shard_full(c, office, now_us);
+    if (request->type == TXN_INIT) warn_if_txn_pool_full(c, request);
     step_txn_office(office, (struct txn_event){.type = TXN_EVENT_REQUEST, .request = request}, now_us);
 }
 

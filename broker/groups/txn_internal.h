@@ -21,6 +21,7 @@ struct txn_coordinator {
     struct txn_markers markers;
     struct txn_verifier verifier;
     uint64_t ended_counts[TXN_BY_EARLIER_COORDINATOR + 1];
+    struct pool pool;
     struct log_limit timeout_log, refusal_log;
 };
 

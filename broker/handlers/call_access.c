@@ -44,11 +44,7 @@ bool call_may_begin(const struct call *call, const void *message)
 
 bool call_fill_refusal(struct call *call, const void *message, enum kafka_error error, struct slice text, void *response)
 {
-    size_t cap = call->arena.cap;
-    call->arena.cap = call->arena.used + ANSWER_BYTES_MAX;
-    bool fits = refusal_fill(call->api_key, call->api_version, message, (int16_t)error, text, &call->arena, response);
-    call->arena.cap = cap;
-    return fits;
+    return refusal_fill(call->api_key, call->api_version, message, (int16_t)error, text, &call->arena, response);
 }
 
 /* Where Kafka's refusal is not made of the defaults of the fields. */

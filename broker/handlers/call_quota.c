@@ -134,7 +134,6 @@ const void *call_with_throttle(struct call *call, const void *response, int32_t 
 {
     enum kmsg kmsg = api_response(call->api_key);
     if (throttle_ms == 0) return response;
-    call->arena.cap = SIZE_MAX; /* an answer that just fits must not fail for this copy */
     void *copy = arena_alloc(&call->arena, codec_struct_size(kmsg));
     memcpy(copy, response, codec_struct_size(kmsg));
     int32_t *field = codec_find_i32(kmsg, call->api_version, copy, THROTTLE_TIME);

@@ -86,6 +86,7 @@ static enum request_progress forward_passed(struct call *call, struct alteration
 
 static bool decode_told(struct call *call, struct slice told, void *response)
 {
+    call->arena.cap = SIZE_MAX; /* the changes are made, so the client must hear of them */
     return codec_decode_exact(api_response(call->api_key), call->api_version, told, &call->arena, response) == ERR_OK;
 }
 

@@ -16,7 +16,6 @@
 
 #define NOT_TIMED          SIZE_MAX        /* the shard with the connection counts the request */
 #define PIECES_NEAR        16              /* pieces of an answer that need no allocation */
-#define RESPONSE_BYTES_MAX (1024ull << 20) /* structs of one answer; handlers refuse an answer above ANSWER_BYTES_MAX long before */
 
 const struct handler handlers[] = {
 #define HANDLER(api_key_, version_min_, version_max_, function, operation_, resource_, scope_)                                             \
@@ -75,19 +74,9 @@ void call_close(struct call *call, const char *format, ...)
     call_end(call);
 }
 
-bool call_is_too_much(const struct call *call) { return call->arena.used > ANSWER_BYTES_MAX; }
+bool call_is_too_much(const struct call *call) { return arena_room(&call->arena) == 0; }
 
-bool call_has_room(const struct call *call, size_t count, size_t size)
-{
-    return !call_is_too_much(call) && count <= (ANSWER_BYTES_MAX - call->arena.used) / size;
-}
-
-enum request_progress call_refuse_too_much(struct call *call)
-{
-    call_close(call, "the answer to %s (key %d) takes more than %u MB: ask for less at a time", api_name(call->api_key), call->api_key,
-               ANSWER_BYTES_MAX >> 20);
-    return REQUEST_DONE;
-}
+bool call_has_room(const struct call *call, size_t count, size_t size) { return count < arena_room(&call->arena) / size; }
 
 void call_release_frame(struct call *call)
 {
@@ -125,6 +114,31 @@ void call_respond(struct call *call, const void *response)
         request_respond_buf(call->request, writer_take(&w));
     }
     call_end(call);
+}
+
+enum request_progress call_refuse_too_much(struct call *call)
+{
+    struct request_origin origin = request_origin(call->request);
+    struct writer w;
+    begin_answer(call, &w, 256);
+    /* Answers of several shards are merged by position, so a refusal cannot be one of them. */
+    bool may_answer = call->request->frame && !call->request->stand_in;
+    if (request_refuse_cost(&call->cost, may_answer ? call->body : SLICE_NULL, env_budgets(call->dispatch->env), origin.principal,
+                            origin.peer, &w)) {
+        request_respond_buf(call->request, writer_take(&w));
+        call_end(call);
+    } else {
+        writer_deinit(&w);
+        call_close(call, "its %s passes the limit %s", api_name(call->api_key), budget_label(call->cost.budget));
+    }
+    return REQUEST_DONE;
+}
+
+enum request_progress call_refuse_entries(struct call *call, size_t entries_max)
+{
+    call->cost.budget = BUDGET_REQUEST_ENTRIES;
+    call->cost.size = entries_max;
+    return call_refuse_too_much(call);
 }
 
 void call_respond_encoded(struct call *call, struct buf *frame, struct slice body)
@@ -223,6 +237,21 @@ void call_send_pieces(struct call *call, const void *response, call_records_fn *
 
 /* ---- dispatch ------------------------------------------------------------------------------------------------------ */
 
+static struct request_cost cost_of_request(const struct dispatch *dispatch, const struct request *request)
+{
+    return (struct request_cost){.api_key = request->api_key,
+                                 .api_version = request->api_version,
+                                 .memory_limit_bytes = dispatch->config->memory_limit_bytes,
+                                 .partition_count = dispatch->image->partition_count,
+                                 .seed = image_seed(dispatch->image)};
+}
+
+/* Whether a short name in the request may stand for much in the response. */
+static bool describes_things(const struct handler *handler)
+{
+    return handler->operation == ACL_DESCRIBE || handler->operation == ACL_DESCRIBE_CONFIGS || handler->api_key == API_DESCRIBE_PRODUCERS;
+}
+
 static enum request_progress refuse_request(struct dispatch *dispatch, struct request *request, const char *what)
 {
     dispatch->refused_count++;
@@ -232,12 +261,12 @@ static enum request_progress refuse_request(struct dispatch *dispatch, struct re
 
 /* Answers UNSUPPORTED_VERSION to a request that this broker does not serve, but whose format it knows. Some clients do not ask for our
  * versions, or ignore them. If the broker closed the connection instead, they would try again and again. */
-static bool answer_unserved(const struct request *request, struct slice body, struct arena *arena, struct writer *answer)
+static bool answer_unserved(struct request_cost cost, const struct request *request, struct slice body, struct arena *arena,
+                            struct writer *answer)
 {
-    enum kmsg kmsg = api_request(request->api_key);
-    void *message = arena_try_alloc(arena, codec_struct_size(kmsg));
-    if (!message || codec_decode_request(kmsg, request->api_version, body, arena, message) != ERR_OK) return false;
-    arena->cap = arena->used + ANSWER_BYTES_MAX;
+    void *message = NULL;
+    if (request_decode(&cost, body, arena, &message) != ERR_OK) return false;
+    arena->cap = arena->used + request_response_budget(&cost, NULL);
     struct slice reason =
         arena_printf(arena, "This broker does not serve %s version %d.", api_name(request->api_key), request->api_version);
     void *response = arena_alloc(arena, codec_struct_size(api_response(request->api_key)));
@@ -254,9 +283,9 @@ static enum request_progress refuse_unserved(struct dispatch *dispatch, struct r
     bool is_readable =
         refusal_is_possible(request->api_key, request->api_version) && frame_parse_request(buf_slice(request->frame), &frame) == ERR_OK;
     if (!is_readable) return refuse_request(dispatch, request, what);
-    arena_init(&arena, codec_decode_budget(frame.body.n));
+    arena_init(&arena, SIZE_MAX);
     writer_init(&answer, 64);
-    if (answer_unserved(request, frame.body, &arena, &answer)) {
+    if (answer_unserved(cost_of_request(dispatch, request), request, frame.body, &arena, &answer)) {
         dispatch->refused_count++;
         request_respond_buf(request, writer_take(&answer));
     } else {
@@ -283,7 +312,7 @@ static struct call *call_create(struct dispatch *dispatch, struct request *reque
     call->handler = handler;
     call_find_access(call);
     call_meter(call);
-    call->arena.cap = call->arena.used + codec_decode_budget(body.n);
+    call->cost = cost_of_request(dispatch, request);
     return call;
 }
 
@@ -311,15 +340,14 @@ enum request_progress dispatch_request(void *user, struct request *request)
     if (!has_version && !is_api_versions) return refuse_unserved(dispatch, request, "a version that is not served");
     if (frame_parse_request(buf_slice(request->frame), &frame)) return refuse_request(dispatch, request, "a malformed header");
     struct call *call = call_create(dispatch, request, handler, frame.body);
-    enum kmsg kmsg = api_request(request->api_key);
-    void *message = arena_try_alloc(&call->arena, codec_struct_size(kmsg));
-    ASSERT(message != NULL);
-    enum err err = has_version ? codec_decode_request(kmsg, request->api_version, frame.body, &call->arena, message) : ERR_OK;
+    void *message = has_version ? NULL : arena_alloc(&call->arena, sizeof(struct api_versions_request));
+    enum err err = has_version ? request_decode(&call->cost, frame.body, &call->arena, &message) : ERR_OK;
+    if (err == ERR_LIMIT) return call_refuse_too_much(call);
     if (err) {
         call_close(call, "a malformed request: %s (key %d) version %d", api_name(request->api_key), request->api_key, request->api_version);
         return REQUEST_DONE;
     }
-    call->arena.cap = RESPONSE_BYTES_MAX;
+    call->arena.cap = call->arena.used + request_response_budget(&call->cost, has_version && describes_things(handler) ? message : NULL);
     if (request->api_key == API_SHARE_FETCH) share_tag_connection(dispatch, request);
     shard_set home = shard_set_of_home(dispatch);
     shard_set shards = dispatch->shard_count > 1 && !request->stand_in ? shard_route(call, message) : home;
@@ -329,7 +357,9 @@ enum request_progress dispatch_request(void *user, struct request *request)
     enum request_progress progress = handler->handle(call, message);
     bool has_ended = dispatch->running != call;
     dispatch->running = NULL;
-    if (!has_ended) call_pause(call);
+    if (has_ended) return progress;
+    call_pause(call);
+    request_hold_memory(request, (int64_t)call->arena.used);
     return progress;
 }
 

@@ -156,7 +156,12 @@ static void begin_wait(struct fetch_call *f)
 {
     struct dispatch *dispatch = f->call->dispatch;
     f->held_bytes = f->call->arena.used + f->fetch.partition_count * sizeof(struct fetch_entry);
-    if (dispatch->waiting_fetch_bytes + f->held_bytes > WAITING_FETCH_BYTES_MAX) f->fetch.max_wait_ms = 0;
+    if (dispatch->waiting_fetch_bytes + f->held_bytes > config_budget(dispatch->config, BUDGET_WAITING_FETCH_BYTES)) {
+        f->fetch.max_wait_ms = 0;
+        budget_reached(env_budgets(dispatch->env), BUDGET_WAITING_FETCH_BYTES,
+                       "fetches that wait take %zu bytes, so one of %zu bytes is answered at once", dispatch->waiting_fetch_bytes,
+                       f->held_bytes);
+    }
     dispatch->waiting_fetch_bytes += f->held_bytes;
 }
 

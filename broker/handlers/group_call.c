@@ -13,13 +13,6 @@ struct group_fan *group_fan_create(struct call *call, size_t count, group_fan_fn
     return fan;
 }
 
-enum request_progress group_fan_refuse(struct call *call, int32_t count)
-{
-    ASSERT(count > GROUPS_PER_REQUEST_MAX);
-    call_close(call, "%d groups in one request; at most %d can be asked about at a time", count, GROUPS_PER_REQUEST_MAX);
-    return REQUEST_DONE;
-}
-
 static void destroy_group_call(struct group_fan *fan)
 {
     for (size_t i = 0; i < fan->count; i++)
@@ -31,7 +24,10 @@ static void finish_one_group_call(struct group_fan *fan)
 {
     ASSERT(fan->pending > 0);
     if (--fan->pending > 0) return;
-    fan->answer(fan);
+    if (fan->is_too_much)
+        (void)call_refuse_too_much(fan->call);
+    else
+        fan->answer(fan);
     destroy_group_call(fan);
 }
 
@@ -60,6 +56,7 @@ static void on_done(struct group_call *group, int64_t now_us)
     struct dispatch *dispatch = fan->call->dispatch;
     bool is_awaited = group->request.order.count > 0 && group->request.type != GROUP_SHARE_HEARTBEAT;
     (void)now_us;
+    fan->is_too_much |= group->request.is_too_much;
     group->done = on_order_carried_out;
     if (group->request.order.count > 0) share_order_run(queues_states(dispatch->queues), dispatch->groups, group, is_awaited);
     if (!is_awaited) finish_one_group_call(fan);
@@ -74,6 +71,8 @@ struct group_request *group_fan_ask(struct group_fan *fan, size_t item, enum gro
     to->is_asked = true;
     to->group.done = on_done;
     group_request_init(&to->group.request, type, fan->call->api_version, group_id);
+    to->group.request.user = pool_user_of(slice_str(request_origin(fan->call->request).principal));
+    to->group.request.room = &fan->room;
     return &to->group.request;
 }
 
@@ -88,6 +87,7 @@ enum request_progress group_fan_send(struct group_fan *fan)
 {
     struct dispatch *dispatch = fan->call->dispatch;
     int64_t now_us = env_now_us(dispatch->env);
+    fan->room = arena_room(&fan->call->arena);
     fan->pending = 1; /* for this function: the call may be answered only when all requests have been sent */
     for (size_t i = 0; i < fan->count; i++) fan->pending += fan->items[i].is_asked;
     for (size_t i = 0; i < fan->count; i++)

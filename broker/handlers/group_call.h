@@ -17,6 +17,8 @@ struct group_fan_item {
 struct group_fan {
     struct call *call;
     size_t count, pending;
+    size_t room; /* what is left of the budget of the response */
+    bool is_too_much;
     bool can_release_frame; /* the answer needs nothing of the request's frame, so it can be released: the call may wait for minutes */
     group_fan_fn *answer;   /* called when all items are done: makes the response out of items[] */
     void *context;          /* for the handler; in the call's arena */
@@ -24,8 +26,6 @@ struct group_fan {
 };
 
 struct group_fan *group_fan_create(struct call *call, size_t count, group_fan_fn *answer);
-/* Refuses a request that names more than GROUPS_PER_REQUEST_MAX groups. */
-enum request_progress group_fan_refuse(struct call *call, int32_t count);
 /* Sends the requests that group_fan_ask() has made, and answers the call when all are done. */
 enum request_progress group_fan_send(struct group_fan *fan);
 /* Returns the coordinator request of one item, for the caller to fill. Items without this call are not sent. */

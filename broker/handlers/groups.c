@@ -197,7 +197,7 @@ static size_t borrowed_member_bytes(const struct consumer_group_describe_respons
 enum request_progress handle_consumer_group_describe(struct call *call, const void *message)
 {
     const struct consumer_group_describe_request *request = message;
-    if (request->group_ids_count > GROUPS_PER_REQUEST_MAX) return group_fan_refuse(call, request->group_ids_count);
+    if (request->group_ids_count > GROUPS_PER_REQUEST_MAX) return call_refuse_entries(call, GROUPS_PER_REQUEST_MAX);
     struct consumer_group_describe_response response = {.groups_count = request->group_ids_count};
     response.groups = CODEC_NEW(&call->arena, consumer_group_describe_response_groups, (size_t)response.groups_count);
     size_t borrowed = 0;
@@ -294,7 +294,7 @@ static size_t take_distinct(const struct call *call, const struct delete_groups_
 enum request_progress handle_delete_groups(struct call *call, const void *message)
 {
     const struct delete_groups_request *request = message;
-    if (request->groups_names_count > GROUPS_PER_REQUEST_MAX) return group_fan_refuse(call, request->groups_names_count);
+    if (request->groups_names_count > GROUPS_PER_REQUEST_MAX) return call_refuse_entries(call, GROUPS_PER_REQUEST_MAX);
     struct slice *names = arena_calloc(&call->arena, (size_t)request->groups_names_count, sizeof *names);
     size_t count = take_distinct(call, request, names);
     struct group_fan *fan = group_fan_create(call, count, answer_group_delete);

@@ -19,6 +19,7 @@
 #include "proto/codec.h"
 #include "proto/errors.h"
 #include "proto/net/connection.h"
+#include "proto/request_cost.h"
 
 struct call {
     struct dispatch *dispatch;
@@ -29,7 +30,8 @@ struct call {
     struct slice body; /* the encoded request without its header; in the frame */
     int64_t received_us;
     size_t timed_as; /* index in dispatch.times */
-    struct arena arena;
+    struct arena arena; /* its cap is the budget of the response */
+    struct request_cost cost;
     void *state; /* for a handler that waits; in the arena */
     /* Metered: the client has a quota of time (call_quota.c). Throttled: it must be silent for a while after the answer. */
     bool is_metered, is_throttled;
@@ -51,12 +53,14 @@ void call_respond_encoded(struct call *call, struct buf *frame, struct slice bod
 void call_finish(struct call *call);
 /* Ends the call, closes the connection and logs the reason. */
 void call_close(struct call *call, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Whether the call's arena, which holds mostly the answer, has outgrown ANSWER_BYTES_MAX. A handler whose answer is not bounded by the
+/* Whether the call's arena, which holds mostly the answer, has outgrown its budget. A handler whose answer is not bounded by the
  * request's size checks this from time to time, and ends the call with call_refuse_too_much(). */
 bool call_is_too_much(const struct call *call);
 /* Whether the arena could take `count` more items of `size` bytes without outgrowing that limit. */
 bool call_has_room(const struct call *call, size_t count, size_t size);
 enum request_progress call_refuse_too_much(struct call *call);
+/* For an API that takes fewer entries than BUDGET_REQUEST_ENTRIES. */
+enum request_progress call_refuse_entries(struct call *call, size_t entries_max);
 /* With unstable.api.versions.enable, which Kafka's tests set, InitProducerId has one more version than handlers.def says. */
 int16_t handler_version_max(const struct dispatch *dispatch, const struct handler *handler);
 /* Marks the call as another broker's: it has no quota of time. */

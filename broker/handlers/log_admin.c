@@ -258,8 +258,7 @@ enum request_progress handle_alter_replica_log_dirs(struct call *call, const voi
     for (int32_t d = 0; d < request->dirs_count; d++)
         for (int32_t t = 0; t < request->dirs[d].topics_count; t++, topic_count++)
             partition_count += (size_t)request->dirs[d].topics[t].partitions_count;
-    if (partition_count > TOPIC_PARTITIONS_MAX || !call_has_room(call, topic_count + partition_count, sizeof *response.results))
-        return call_refuse_too_much(call);
+    if (!call_has_room(call, topic_count + partition_count, sizeof *response.results)) return call_refuse_too_much(call);
     response.results = arena_calloc(&call->arena, topic_count, sizeof *response.results);
     for (int32_t d = 0; d < request->dirs_count; d++)
         for (int32_t t = 0; t < request->dirs[d].topics_count; t++)

@@ -158,14 +158,20 @@ static void answer_metadata(struct call *call, const void *message)
     call_respond(call, &response);
 }
 
+/* An id with different names beside it is no repeat for the decoder. */
 static void each_metadata_leader(const struct call *call, const void *message, leader_visit_fn *visit, void *context)
 {
     const struct metadata_request *request = message;
-    for (int32_t i = 0; i < request->topics_count; i++) {
+    struct map visited;
+    bool is_done = false;
+    map_init(&visited, image_seed(call_image(call)));
+    for (int32_t i = 0; !is_done && i < request->topics_count; i++) {
         const struct image_topic *topic = find_metadata_topic(call_image(call), &request->topics[i]);
-        for (int32_t p = 0; topic && p < topic->partition_count; p++)
-            if (visit(context, topic->partitions[p].leader)) return;
+        if (!topic || is_told(&visited, topic, &request->topics[i]) || !call_may_see(call, slice_make(topic->name, topic->name_size)))
+            continue;
+        for (int32_t p = 0; !is_done && p < topic->partition_count; p++) is_done = visit(context, topic->partitions[p].leader);
     }
+    map_deinit(&visited);
 }
 
 static const struct leader_question WHO_LEADS = {each_metadata_leader, answer_metadata, 0};

@@ -213,7 +213,7 @@ static enum kafka_error *resolve_offsets_topics(struct call *call, struct offset
 static enum request_progress send_offset_fetch(struct call *call, const struct offset_fetch_request *request)
 {
     bool is_single = call->api_version < GROUPS_FROM;
-    if (!is_single && request->groups_count > GROUPS_PER_REQUEST_MAX) return group_fan_refuse(call, request->groups_count);
+    if (!is_single && request->groups_count > GROUPS_PER_REQUEST_MAX) return call_refuse_entries(call, GROUPS_PER_REQUEST_MAX);
     size_t count = is_single ? 1 : (size_t)request->groups_count;
     struct map told; /* groups that were asked for all their topics: only once each, because the answer may be large */
     struct fetch_context *context = arena_alloc(&call->arena, sizeof *context);

@@ -90,6 +90,7 @@ static void merge_relayed_answers(struct relay *relay)
     struct call *call = relay->call;
     enum kmsg kmsg = api_response(call->api_key);
     void *merged = NULL;
+    call->arena.cap = call->arena.used + relay->leg_count * call->cost.size;
     for (size_t i = 0; i < relay->leg_count; i++) {
         void *answer = arena_alloc(&call->arena, codec_struct_size(kmsg));
         struct slice body = body_of_relayed(call, relay->legs[i].stand_in.answer);

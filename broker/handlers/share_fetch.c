@@ -316,7 +316,7 @@ enum request_progress handle_share_fetch(struct call *call, const void *message)
     EACH_SHARE_PARTITION(request) count++;
     if (!call_has_room(call, count, 2 * sizeof(struct share_part))) return call_refuse_too_much(call);
     struct share_session *session = share_session_enter(call->dispatch->queues, request->group_id, request->member_id, epoch,
-                                                        request_origin(call->request).tag, &error);
+                                                        request_origin(call->request).tag, request_origin(call->request).principal, &error);
     if (session && epoch != SHARE_EPOCH_CLOSE && !update_share_session(session, request)) {
         share_session_close(session);
         error = KAFKA_SHARE_SESSION_LIMIT_REACHED;
@@ -343,9 +343,9 @@ enum request_progress handle_share_acknowledge(struct call *call, const void *me
     if (flaw) return refuse_share_call(call, message, KAFKA_INVALID_REQUEST, slice_str(flaw));
     EACH_SHARE_PARTITION(request) count++;
     if (!call_has_room(call, count, 2 * sizeof(struct share_part))) return call_refuse_too_much(call);
-    struct share_session *session =
-        epoch == SHARE_EPOCH_OPEN ? NULL
-                                  : share_session_enter(call->dispatch->queues, request->group_id, request->member_id, epoch, 0, &error);
+    struct share_session *session = epoch == SHARE_EPOCH_OPEN ? NULL
+                                                              : share_session_enter(call->dispatch->queues, request->group_id,
+                                                                                    request->member_id, epoch, 0, "", &error);
     if (!session) return refuse_share_call(call, message, error, SLICE_NULL);
     struct share_exchange *x = begin_share_exchange(call, request->group_id, count, request->is_renew_ack);
     EACH_SHARE_PARTITION(request) TAKE_SHARE_ACKS(x, request->topics[t], request->topics[t].partitions[p]);

@@ -64,7 +64,7 @@ static size_t borrowed_share_bytes(const struct share_group_describe_response_gr
 enum request_progress handle_share_group_describe(struct call *call, const void *message)
 {
     const struct share_group_describe_request *request = message;
-    if (request->group_ids_count > GROUPS_PER_REQUEST_MAX) return group_fan_refuse(call, request->group_ids_count);
+    if (request->group_ids_count > GROUPS_PER_REQUEST_MAX) return call_refuse_entries(call, GROUPS_PER_REQUEST_MAX);
     struct share_group_describe_response response = {.groups_count = request->group_ids_count};
     response.groups = CODEC_NEW(&call->arena, share_group_describe_response_groups, (size_t)response.groups_count);
     size_t borrowed = 0;
@@ -125,7 +125,7 @@ enum request_progress handle_alter_share_group_offsets(struct call *call, const 
         part->topics[part->topics_count++] = in->topics[t];
         count += (size_t)in->topics[t].partitions_count;
     }
-    if (count > STATE_BATCH_MAX) return call_refuse_too_much(call);
+    if (count > STATE_BATCH_MAX) return call_refuse_entries(call, STATE_BATCH_MAX);
     struct group_fan *fan = group_fan_create(call, 1, answer_share_alter);
     fan->context = &parts[0];
     group_fan_ask(fan, 0, GROUP_SHARE_ALTER, in->group_id)->in.share_alter = &parts[1];

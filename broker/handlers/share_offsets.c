@@ -179,7 +179,7 @@ enum request_progress handle_describe_share_group_offsets(struct call *call, con
 {
     const struct describe_share_group_offsets_request *request = message;
     if (!has_share_groups(call)) return refuse_without_share_groups(call, message);
-    if (request->groups_count > GROUPS_PER_REQUEST_MAX) return group_fan_refuse(call, request->groups_count);
+    if (request->groups_count > GROUPS_PER_REQUEST_MAX) return call_refuse_entries(call, GROUPS_PER_REQUEST_MAX);
     struct offsets_exchange *x = arena_alloc(&call->arena, sizeof *x);
     *x = (struct offsets_exchange){.batch = {.timeout_ms = STATES_TIMEOUT_MS, .done = on_share_summaries},
                                    .call = call,

@@ -51,7 +51,8 @@ enum request_progress handle_share_state(struct call *call, const void *message)
     if (!has_share_groups(call)) return refuse_without_share_groups(call, message);
     state_wire_each(call->api_key, message, count_state_request, &count);
     /* A read answers with a whole state. Brokers ask for one at a time. */
-    if (count > (call->api_key == API_READ_SHARE_GROUP_STATE ? STATE_READS_MAX : STATE_BATCH_MAX)) return call_refuse_too_much(call);
+    size_t count_max = call->api_key == API_READ_SHARE_GROUP_STATE ? STATE_READS_MAX : STATE_BATCH_MAX;
+    if (count > count_max) return call_refuse_entries(call, count_max);
     struct state_exchange *x = arena_alloc(&call->arena, sizeof *x);
     *x = (struct state_exchange){.call = call, .message = message};
     x->batch = (struct state_batch){.requests = arena_calloc(&call->arena, count, sizeof *x->batch.requests),

@@ -162,7 +162,7 @@ static size_t describe_streams_group(struct call *call, struct slice id, struct 
 enum request_progress handle_streams_group_describe(struct call *call, const void *message)
 {
     const struct streams_group_describe_request *request = message;
-    if (request->group_ids_count > GROUPS_PER_REQUEST_MAX) return group_fan_refuse(call, request->group_ids_count);
+    if (request->group_ids_count > GROUPS_PER_REQUEST_MAX) return call_refuse_entries(call, GROUPS_PER_REQUEST_MAX);
     struct streams_group_describe_response response = {.groups_count = request->group_ids_count};
     response.groups = CODEC_NEW(&call->arena, streams_group_describe_response_groups, (size_t)response.groups_count);
     size_t borrowed = 0;

@@ -32,9 +32,11 @@ static void on_txn_item_done(struct txn_call *item)
 
 static enum request_progress txn_fan_send(struct txn_fan *fan)
 {
+    uint64_t user = pool_user_of(slice_str(request_origin(fan->call->request).principal));
     for (size_t i = 0; i < fan->count; i++) {
         fan->items[i].done = on_txn_item_done;
         fan->items[i].user = fan;
+        fan->items[i].request.user = user;
         txn_coordinator_send(fan->call->dispatch->transactions, &fan->items[i]);
     }
     if (--fan->pending > 0) return REQUEST_PARKED;

@@ -311,10 +311,11 @@ uint32_t plog_segment_at(const struct plog *log, int64_t offset)
 
 enum err plog_open_active(struct plog *log, struct env_file **file)
 {
-    bool is_created = false;
+    bool is_created = false, was_open = plog_active(log)->file != NULL;
     enum err err = plog_ensure_directory(log);
     if (!err) err = segment_open(plog_active(log), true, &is_created, file);
     if (!err && is_created) file_set_add_directory(&log->unsynced, log->directory);
+    if (!err && !was_open) log->shared->reserve_opens += (*file)->is_from_reserve;
     return plog_check(log, err);
 }
 

@@ -39,6 +39,7 @@ struct plog_shared {
     bool is_space_short;       /* set by the owner when a disk is nearly full: then no space is reserved ahead of the appends */
     size_t journal_append_max; /* set by the owner: a flush of more bytes than this does not go through the journal; 0: none does */
     size_t fresh_bytes;        /* log_journal.c */
+    uint32_t reserve_opens;    /* appends that opened a file when few descriptors were left; the owner sets it back */
     int64_t last_generation;
     /* Optional, set by the owner: a log needs an inspection or a patch (damage.h). Comes from inside reads, so it must only take a note. */
     void (*on_suspect)(void *user, struct uuid topic_id, int32_t partition);

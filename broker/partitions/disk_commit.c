@@ -7,6 +7,9 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 
+/* The reserve of descriptors is a quarter of open_files_max, and a log that rolls holds up to six until its flush. */
+#define RESERVE_OPENS_SHARE 64
+
 static bool has_listener(const struct disk_log *log) { return log->owner && log->dir->is_online; }
 
 void disk_log_free_when_over(struct disk_log *log)
@@ -94,6 +97,37 @@ void log_dir_start_commit(struct log_dir *dir)
         file_set_commit(&set, dir->env, &dir->commit);
     }
     file_set_deinit(&set);
+}
+
+/* ---- descriptors ---- */
+
+static bool is_any_flush_pending(const struct disks *disks)
+{
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        const struct log_dir *dir = disks->dirs[i];
+        bool is_pending =
+            dir->is_committing || dir->journal.is_writing || !list_is_empty(&dir->to_flush) || !list_is_empty(&dir->journal.to_write);
+        if (dir->is_online && is_pending) return true;
+    }
+    return false;
+}
+
+bool disks_may_append(struct disks *disks)
+{
+    if (disks->logs.reserve_opens <= disks->options.open_files_max / RESERVE_OPENS_SHARE) return true;
+    if (!disks->is_freeing_descriptors) {
+        budget_reached(
+            env_budgets(disks->env), BUDGET_OPEN_FILES,
+            "few file descriptors are left, so appends wait until all logs are flushed. Raise the limit of open files (ulimit -n)");
+        for (size_t i = 0; i < disks->dir_count; i++)
+            LIST_FOR_EACH (&disks->dirs[i]->attached, node) {
+                struct disk_log *log = disk_log_in_dir(node);
+                if (plog_flushed_end(log->log) < plog_end(log->log)) disk_log_flush(log);
+            }
+    }
+    disks->is_freeing_descriptors = is_any_flush_pending(disks);
+    if (!disks->is_freeing_descriptors) disks->logs.reserve_opens = 0;
+    return !disks->is_freeing_descriptors;
 }
 
 /* ---- truncation ---- */

@@ -186,6 +186,9 @@ int64_t disk_log_high_watermark(const struct disk_log *log);
 
 /* Flushes the log with the next frame or round. */
 void disk_log_flush(struct disk_log *log);
+/* A log holds its files open from an append to the next flush. False: descriptors run out, and all logs are being flushed: ask again soon.
+ */
+NODISCARD bool disks_may_append(struct disks *disks);
 /* Cuts the log at `offset`. on_durable() comes when the cut is durable. */
 void disk_log_truncate(struct disk_log *log, int64_t offset, struct removal_cause cause);
 /* Empties the log; it starts at `offset` from now on. on_durable() comes as above. */

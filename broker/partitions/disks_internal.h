@@ -182,6 +182,7 @@ struct disks {
     bool is_stopped;
     bool has_registered;
     bool awaits_checkpoint;     /* disks_may_attach() said no, because a checkpoint on a disk may still have the name */
+    bool is_freeing_descriptors; /* disks_may_append() waits for flushes */
     bool awaits_dir_with_space; /* and that disk was not full: ask again when only full ones are left */
     struct env_timer checkpoint, inventory, space;
     int64_t earlier_broker_epoch; /* the highest that a directory had at the start */

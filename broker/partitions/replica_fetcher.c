@@ -469,6 +469,10 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
                                int64_t now_us)
 {
     struct plog_follower_append appended = {0};
+    if (!disks_may_append(replica->manager->disks)) {
+        delay(replica);
+        return;
+    }
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     enum err err = plog_append_follower(replica_use_log(replica), frame, (size_t)(part->records.p - frame->data), part->records.n,
                                         fetcher_part(replica)->asked_leader_epoch, &appended);

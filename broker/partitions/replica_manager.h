@@ -90,6 +90,7 @@ struct replica_manager_options {
     struct slice cordoned_dirs;              /* cordoned.log.dirs of the file; borrowed */
     bool is_rack_aware;                      /* replica.selector.class=RackAwareReplicaSelector */
     uint32_t fetch_sessions_max;             /* max.incremental.fetch.session.cache.slots */
+    size_t fetch_session_entries_max;        /* 0: as without a memory limit */
     uint32_t open_files_max;
     uint32_t recovery_threads;                   /* num.recovery.threads.per.data.dir */
     struct recovery_progress *recovery_progress; /* optional */

@@ -14,6 +14,8 @@
 #include <stdio.h>
 
 #define APPEND_BATCHES_MAX 64 /* of one partition in one append call */
+#define APPENDS_NS           (4 * (int64_t)TURN_TIME_NS) /* then the loop reads its sockets; a first append makes a directory and files */
+#define DESCRIPTORS_AGAIN_US 1000
 #define TIMEOUT_AGAIN_US   1000
 
 struct produce_part {
@@ -28,6 +30,8 @@ struct produce_queue {
     struct list waiting;   /* requests */
     struct list answered;  /* requests: done() is due */
     struct producer_gaps gaps;
+    struct env_timer resume;         /* while it is set, nothing is appended */
+    struct replica_manager *manager; /* for the timer */
 };
 
 static void refuse_replica_produce(struct produce_partition *part, enum kafka_error error)
@@ -488,12 +492,29 @@ static void append_some(const struct replica *replica, int64_t now_us)
     if (err != ERR_OK) disk_log_on_error(replica->disk, "an append", err);
 }
 
+static void on_appends_resumed(struct env_timer *timer, int64_t now_us)
+{
+    (void)now_us;
+    replica_manager_schedule(CONTAINER_OF(timer, struct produce_queue, resume)->manager);
+}
+
 void replica_produce_append(struct replica_manager *m, int64_t now_us)
 {
-    struct list_node *node = NULL;
-    while ((node = list_pop_front(&m->produces->to_append)) != NULL) {
+    struct produce_queue *queue = m->produces;
+    if (list_is_empty(&queue->to_append) || heap_is_linked(&queue->resume.node)) return;
+    int64_t end_ns = env_clock_ns(m->env) + APPENDS_NS;
+    bool is_first = true;
+    for (struct list_node *node; (node = list_first(&queue->to_append)); is_first = false) {
+        bool has_time = is_first || env_clock_ns(m->env) < end_ns;
+        if (!has_time || !disks_may_append(m->disks)) {
+            queue->manager = m;
+            env_timer_set(m->env, &queue->resume, now_us + (has_time ? DESCRIPTORS_AGAIN_US : 1));
+            return;
+        }
         const struct replica *replica = replica_of_produce(CONTAINER_OF(node, struct produce_part, to_append));
-        while (next_checked(replica) && !plog_is_frozen(replica->log)) append_some(replica, now_us);
+        list_remove(node);
+        if (!plog_is_frozen(replica->log)) append_some(replica, now_us);
+        if (next_checked(replica) && !plog_is_frozen(replica->log) && !list_is_linked(node)) list_push_front(&queue->to_append, node);
     }
 }
 
@@ -522,6 +543,7 @@ struct produce_queue *produce_queue_create(struct env *env)
 {
     struct produce_queue *queue = mem_alloc(sizeof *queue);
     queue->checker = batch_checker_create(env);
+    env_timer_init(&queue->resume, on_appends_resumed);
     list_init(&queue->to_append);
     list_init(&queue->waiting);
     list_init(&queue->answered);
@@ -534,6 +556,7 @@ void produce_queue_destroy(struct produce_queue *queue, struct env *env)
     struct list_node *node = NULL;
     while ((node = list_pop_front(&queue->waiting)) != NULL) env_timer_clear(env, &CONTAINER_OF(node, struct replica_produce, node)->timer);
     while (list_pop_front(&queue->answered) != NULL) continue;
+    env_timer_clear(env, &queue->resume);
     batch_checker_destroy(queue->checker);
     producer_gaps_deinit(&queue->gaps);
     mem_free(queue);

@@ -5,17 +5,24 @@
 #include "common/metrics.h"
 #include "common/mutant.h"
 
+#define ROUND_QUEUES_MAX 1000 /* then the loop reads its sockets */
+
 /* Only those that are awake now: work may wake a queue again. */
 static void work_on_queues(struct soon *soon, int64_t now_us)
 {
     struct queues *queues = CONTAINER_OF(soon, struct queues, work);
     struct list awake;
     list_init(&awake);
-    for (struct list_node *node; (node = list_pop_front(&queues->awake));) list_push_back(&awake, node);
+    size_t count = 0;
+    for (struct list_node *node; count < ROUND_QUEUES_MAX && (node = list_pop_front(&queues->awake)); count++) list_push_back(&awake, node);
+    bool has_more = !list_is_empty(&queues->awake);
     for (struct list_node *node; (node = list_pop_front(&awake));) work_on_queue(CONTAINER_OF(node, struct queue, in_awake), now_us);
     share_calls_answer(queues, now_us);
     soon_cancel(soon); /* so that the next round comes after the reads that this one has begun */
-    if (!list_is_empty(&queues->awake) || !list_is_empty(&queues->due)) soon_ask(soon);
+    if (has_more)
+        soon_yield(soon);
+    else if (!list_is_empty(&queues->awake) || !list_is_empty(&queues->due))
+        soon_ask(soon);
 }
 
 struct queues *queues_create(const struct queues_options *options)
@@ -28,6 +35,7 @@ struct queues *queues_create(const struct queues_options *options)
                                                            .controller = options->controller,
                                                            .node_id = options->node_id};
     queues->coordinator.rewrite_bytes_min = config_number(options->config, CONFIG_OFFSETS_TOPIC_SNAPSHOT_MIN_BYTES) / 4;
+    queues->coordinator.pool.size = config_budget(options->config, BUDGET_SHARE_STATE_BYTES);
     state_coordinator_init(&queues->coordinator);
     queues->states =
         (struct state_caller){.coordinator = &queues->coordinator, .create_topic = options->create_topic, .user = options->user};

@@ -60,7 +60,7 @@ struct session_entry {
 
 /* Finds the session and counts its epoch on, or opens it. It ends with the connection of that tag at the latest. NULL: *error says why. */
 struct share_session *share_session_enter(struct queues *queues, struct slice group, struct slice member, int32_t epoch,
-                                          uint64_t connection, enum kafka_error *error);
+                                          uint64_t connection, const char *principal, enum kafka_error *error);
 /* False: the broker has no room for it. */
 NODISCARD bool share_session_add(struct share_session *session, struct share_target target);
 void share_session_forget(struct share_session *session, struct share_target target);

@@ -139,7 +139,10 @@ void queue_cancel_letters(struct queue *queue);
 
 /* ---- sessions and calls (share_session.c, share_call.c) ---- */
 
+enum share_owner { SHARE_OWNER_USER, SHARE_OWNER_GROUP, SHARE_OWNER_CONNECTION, SHARE_OWNER_LEVELS };
+
 struct share_session {
+    uint64_t owners[SHARE_OWNER_LEVELS];
     struct queues *queues;
     struct writer name;
     struct slice group; /* in the name */

@@ -1,9 +1,8 @@
 /* See queues.h. */
 #include "broker/queues/queues_internal.h"
 
+#include "common/checked.h"
 #include "common/mem.h"
-
-#define SESSION_ENTRIES_MAX 100000 /* of all sessions; each may have a queue */
 
 struct share_connection {
     uint64_t tag;
@@ -54,9 +53,60 @@ void queues_on_disconnect(struct queues *queues, uint64_t tag)
         share_session_close(CONTAINER_OF(list_first(&connection->sessions), struct share_session, in_connection));
 }
 
-/* Takes over the name. */
-static struct share_session *open_share_session(struct queues *queues, struct writer name, size_t group_size, uint64_t tag)
+/* ---- sharing the room ---- */
+
+static size_t session_amount(const struct share_session *session, enum budget budget)
 {
+    return budget == BUDGET_SHARE_SESSIONS ? 1 : map_count(&session->entries) * entry_weight(session);
+}
+
+/* Looks at the sessions whose owners above `level` are those of `wanting`. If another owner at that level has more than the one of
+ * `wanting` would have, returns its largest session. */
+static struct share_session *session_of_larger_owner(const struct queues *queues, const uint64_t *wanting, size_t level, enum budget budget,
+                                                     size_t wanted)
+{
+    struct owner_total {
+        size_t amount;
+        struct share_session *largest;
+    } *totals = mem_calloc(map_count(&queues->sessions) + 1, sizeof *totals), *most = totals;
+    struct map owners;
+    map_init(&owners, queues->seed);
+    MAP_FOR_EACH (&queues->sessions, struct share_session, session) {
+        if (memcmp(session->owners, wanting, level * sizeof *wanting) != 0) continue;
+        struct owner_total *total = map_get(&owners, MAP_KEY(&session->owners[level]));
+        if (!total) map_put(&owners, MAP_KEY(&session->owners[level]), total = &totals[map_count(&owners)]);
+        total->amount += session_amount(session, budget);
+        if (!total->largest || session_amount(session, budget) >= session_amount(total->largest, budget)) total->largest = session;
+        if (total->amount > most->amount) most = total;
+    }
+    const struct owner_total *own = map_get(&owners, MAP_KEY(&wanting[level]));
+    struct share_session *found = most->amount > (own ? own->amount : 0) + wanted ? most->largest : NULL;
+    map_deinit(&owners);
+    mem_free(totals);
+    return found;
+}
+
+/* Closes a session of whoever has most, so that nobody can keep the others out. False: that is the one who wants more. */
+static bool make_share_room(struct queues *queues, const uint64_t *wanting, struct slice group, enum budget budget, size_t wanted)
+{
+    struct share_session *other = NULL;
+    for (size_t level = 0; !other && level < SHARE_OWNER_LEVELS; level++)
+        other = session_of_larger_owner(queues, wanting, level, budget, wanted);
+    if (other) group = other->group;
+    budget_reached(env_budgets(queues->env), budget,
+                   "this broker has %u share sessions with %zu partitions, and no room for more. A session of group %.*s is %s",
+                   map_count(&queues->sessions), queues->entry_count, (int)min_size(group.n, CLIENT_ID_MAX), (const char *)group.p,
+                   other ? "closed for one whose user, group or connection has less" : "refused");
+    if (other) share_session_close(other);
+    return other != NULL;
+}
+
+/* ---- requests ---- */
+
+/* Takes over the name. */
+static struct share_session *open_share_session(struct queues *queues, struct writer name, size_t group_size, const uint64_t *owners)
+{
+    uint64_t tag = owners[SHARE_OWNER_CONNECTION];
     struct share_connection *connection = map_get(&queues->connections, MAP_KEY(&tag));
     if (!connection) {
         connection = mem_alloc(sizeof *connection);
@@ -66,6 +116,7 @@ static struct share_session *open_share_session(struct queues *queues, struct wr
     }
     struct share_session *session = mem_alloc(sizeof *session);
     *session = (struct share_session){.queues = queues, .name = name, .epoch = 1, .connection = connection};
+    memcpy(session->owners, owners, sizeof session->owners);
     struct slice bytes = writer_slice(&session->name);
     session->group = slice_make(bytes.p, group_size);
     session->member = map_hash(queues->seed, bytes);
@@ -85,7 +136,7 @@ static enum kafka_error step_share_session(struct share_session *session, int32_
 }
 
 struct share_session *share_session_enter(struct queues *queues, struct slice group, struct slice member, int32_t epoch,
-                                          uint64_t connection, enum kafka_error *error)
+                                          uint64_t connection, const char *principal, enum kafka_error *error)
 {
     struct writer name;
     writer_init(&name, 96);
@@ -95,9 +146,12 @@ struct share_session *share_session_enter(struct queues *queues, struct slice gr
     struct share_session *session = map_get(&queues->sessions, writer_slice(&name));
     *error = KAFKA_NONE;
     if (epoch == SHARE_EPOCH_OPEN) {
+        const uint64_t owners[SHARE_OWNER_LEVELS] = {map_hash(queues->seed, slice_str(principal)), map_hash(queues->seed, group),
+                                                     connection};
         if (session) destroy_share_session(session);
-        if (map_count(&queues->sessions) < config_number(queues->options.config, CONFIG_GROUP_SHARE_MAX_SHARE_SESSIONS))
-            return open_share_session(queues, name, group.n, connection);
+        if (map_count(&queues->sessions) < config_number(queues->options.config, CONFIG_GROUP_SHARE_MAX_SHARE_SESSIONS) ||
+            make_share_room(queues, owners, group, BUDGET_SHARE_SESSIONS, 1))
+            return open_share_session(queues, name, group.n, owners);
         *error = KAFKA_SHARE_SESSION_LIMIT_REACHED;
     } else
         *error = step_share_session(session, epoch);
@@ -109,8 +163,10 @@ bool share_session_add(struct share_session *session, struct share_target target
 {
     struct queues *queues = session->queues;
     if (map_get(&session->entries, share_target_key(&target))) return true;
-    if (queues->entry_count + entry_weight(session) > SESSION_ENTRIES_MAX || map_count(&queues->all) >= 2 * SESSION_ENTRIES_MAX)
-        return false;
+    size_t entries_max = config_budget(queues->options.config, BUDGET_SHARE_SESSION_ENTRIES);
+    while (queues->entry_count + entry_weight(session) > entries_max)
+        if (!make_share_room(queues, session->owners, session->group, BUDGET_SHARE_SESSION_ENTRIES, entry_weight(session))) return false;
+    if (map_count(&queues->all) >= 2 * entries_max) return false; /* queues outlive their entries until their locks end */
     struct session_entry *entry = mem_alloc(sizeof *entry);
     *entry = (struct session_entry){.target = target, .must_tell = true};
     map_put(&session->entries, share_target_key(&entry->target), entry);

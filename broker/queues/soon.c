@@ -28,6 +28,12 @@ void soon_init(struct soon *soon, struct env *env, void (*run)(struct soon *soon
 
 void soon_ask(struct soon *soon) { env_at_turn_end(soon->env, &soon->turn_end); }
 
+void soon_yield(struct soon *soon)
+{
+    soon->runs = RUNS_PER_TURN;
+    soon_ask(soon);
+}
+
 void soon_cancel(struct soon *soon)
 {
     env_cancel_turn_end(soon->env, &soon->turn_end);

@@ -16,6 +16,8 @@ struct soon {
 
 void soon_init(struct soon *soon, struct env *env, void (*run)(struct soon *soon, int64_t now_us));
 void soon_ask(struct soon *soon);
+/* From inside run(): the next run comes in the next turn. */
+void soon_yield(struct soon *soon);
 void soon_cancel(struct soon *soon);
 
 #endif

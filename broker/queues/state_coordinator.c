@@ -103,6 +103,12 @@ static void advance_state_line(struct office *office, struct state_line *line)
         }
         writer_deinit(&line->record_key);
         writer_deinit(&line->record_value);
+        if (job->op == STATE_INITIALIZE && error == KAFKA_COORDINATOR_NOT_AVAILABLE)
+            budget_reached(env_budgets(office->shell->env), BUDGET_SHARE_STATE_BYTES,
+                           "share group %.*s gets no more partitions: the states take %zu of %zu bytes, of which one group may have three "
+                           "quarters. Delete share groups, or raise the node's memory limit",
+                           (int)min_size(line->key.group.n, CLIENT_ID_MAX), (const char *)line->key.group.p, core->table.pool->used,
+                           core->table.pool->size);
         end_state_job(core, job, shell_holds_lease(office->shell) ? error : KAFKA_NOT_COORDINATOR);
     }
     destroy_state_line(core, line);
@@ -196,6 +202,7 @@ static void open_states(struct office *office)
     struct state_core *core = states_in(office);
     uint64_t seed = env_random64(office->shell->env);
     state_table_init(&core->table, seed);
+    core->table.pool = &CONTAINER_OF(office->shell, struct state_coordinator, shell)->pool;
     map_init(&core->lines, seed);
     map_init(&core->by_token, seed);
     core->next_start = NO_OFFSET;

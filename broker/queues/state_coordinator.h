@@ -10,6 +10,7 @@
 
 struct state_coordinator {
     struct coordinator_shell shell;
+    struct pool pool;
     int64_t rewrite_bytes_min; /* a log is written again when it has grown by this, and by four times its states */
 };
 

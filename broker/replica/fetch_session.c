@@ -128,7 +128,8 @@ static void end_session(struct fetch_session *session)
 void fetch_session_cache_init(struct fetch_session_cache *cache, uint32_t slots, uint64_t seed,
                               void (*on_end)(void *user, struct fetch_session *session), void *user)
 {
-    *cache = (struct fetch_session_cache){.slots = slots, .seed = seed, .on_end = on_end, .user = user};
+    *cache = (struct fetch_session_cache){
+        .slots = slots, .entries_max = budget_size(BUDGET_FETCH_SESSION_ENTRIES, 0, 1), .seed = seed, .on_end = on_end, .user = user};
     map_init(&cache->sessions, seed);
     list_init(&cache->by_use);
 }
@@ -157,7 +158,11 @@ static void touch(struct fetch_session *session, int64_t now_us)
  * entries live only as long as the fetch. */
 static bool has_room_for(const struct fetch_session_cache *cache, const struct fetch_session_request *request)
 {
-    return request->is_follower || request->position_count <= FETCH_SESSION_ENTRIES_MAX - cache->entry_count;
+    if (request->is_follower || cache->entry_count + request->position_count <= cache->entries_max) return true;
+    budget_reached(cache->budgets, BUDGET_FETCH_SESSION_ENTRIES,
+                   "fetch sessions have %zu of %zu partitions, so a consumer of %zu more goes without one", cache->entry_count,
+                   cache->entries_max, (size_t)request->position_count);
+    return false;
 }
 
 /* Frees a place in the cache: ends the session that was not used for longest if it is idle. A follower, which needs a session most, may

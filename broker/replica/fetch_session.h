@@ -19,6 +19,7 @@
 #ifndef SKIFF_BROKER_REPLICA_FETCH_SESSION_H
 #define SKIFF_BROKER_REPLICA_FETCH_SESSION_H
 
+#include "common/budget.h"
 #include "common/limits.h"
 #include "common/list.h"
 #include "common/map.h"
@@ -75,7 +76,8 @@ struct fetch_session {
 struct fetch_session_cache {
     struct map sessions; /* by id */
     struct list by_use;  /* least recently used first */
-    size_t entry_count;  /* of consumers; at most FETCH_SESSION_ENTRIES_MAX */
+    size_t entry_count, entries_max; /* of consumers */
+    struct budget_watch *budgets;    /* may be NULL */
     uint32_t slots;
     uint64_t seed;
     /* The session ends, because it was evicted, replaced or closed: answer its parked request, and unlink the watches of its entries. */

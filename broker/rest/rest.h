@@ -38,6 +38,8 @@ void rest_take_update(struct rest *rest, const struct metadata_update *update);
 void rest_activate(struct rest *rest);
 /* Any thread. Does not wait for the registry loop. */
 void rest_measure(struct rest *rest, struct metrics *metrics);
+/* Those that made room for new ones. Any thread. */
+uint64_t rest_closed_connections(const struct rest *rest);
 /* NULL is a no-op. */
 void rest_close(struct rest *rest);
 

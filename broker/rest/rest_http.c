@@ -182,7 +182,8 @@ static enum MHD_Result on_rest_request(void *user, struct MHD_Connection *connec
 {
     struct rest_visit *visit = *request;
     struct slice bytes = slice_make(upload, *upload_size);
-    (void)user, (void)connection, (void)path, (void)version;
+    (void)user, (void)path, (void)version;
+    http_connections_touch(&visit->rest->connections, connection);
     *upload_size = 0;
     if (!visit->method) return begin_visit(visit, method);
     bool is_back_with_head = visit->is_head_only;
@@ -238,16 +239,20 @@ static void serve_rest_client(void *user, int socket, const struct env_stream *s
     http_library_adopt(&rest->http, rest->daemon, socket, env_stream_peer(stream));
 }
 
+uint64_t rest_closed_connections(const struct rest *rest) { return rest->connections.closed_count; }
+
 enum err rest_http_open(struct rest *rest, char reason[static CONFIG_LINE_MAX])
 {
     const struct config *config = rest->options.config;
-    unsigned connections_max = (unsigned)config_number(config, CONFIG_SCHEMA_REGISTRY_MAX_CONNECTIONS);
+    http_connections_init(&rest->connections, &rest->http, "schema.registry.listener",
+                          (size_t)config_number(config, CONFIG_SCHEMA_REGISTRY_MAX_CONNECTIONS));
+    unsigned connections_max = http_connections_hard_limit(&rest->connections);
     struct https_relay_options relay = {
         config, config_text(config, CONFIG_SCHEMA_REGISTRY_LISTENER), connections_max, serve_rest_client, rest, rest_on_tls_refused};
     rest->doorbell.deliver = on_rest_doorbell;
     rest->daemon = rest->http.start_daemon(
         MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_rest_request,
-        rest, MHD_OPTION_CONNECTION_LIMIT, connections_max, MHD_OPTION_PER_IP_CONNECTION_LIMIT, connections_max / 2,
+        rest, MHD_OPTION_CONNECTION_LIMIT, connections_max, MHD_OPTION_NOTIFY_CONNECTION, http_connections_notify, &rest->connections,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES, MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S,
         MHD_OPTION_URI_LOG_CALLBACK, create_rest_visit, rest, MHD_OPTION_NOTIFY_COMPLETED, destroy_rest_visit, NULL, MHD_OPTION_END);
     enum err err = !rest->daemon ? ERR_IO

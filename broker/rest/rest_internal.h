@@ -7,6 +7,7 @@
 #ifndef SKIFF_BROKER_REST_REST_INTERNAL_H
 #define SKIFF_BROKER_REST_REST_INTERNAL_H
 
+#include "broker/admin/http_connections.h"
 #include "broker/admin/http_library.h"
 #include "broker/admin/https_relay.h"
 #include "broker/registry/registry.h"
@@ -58,6 +59,7 @@ struct rest {
     struct env *env;
     struct http_library http;
     struct MHD_Daemon *daemon;
+    struct http_connections connections;
     struct https_relay *relay;
     bool has_thread;
     /* The loop's. */

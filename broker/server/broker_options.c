@@ -57,7 +57,8 @@ struct server_limits broker_server_limits(const struct config *config)
             memory_bytes = config_number(config, CONFIG_QUEUED_MAX_REQUEST_BYTES);
     int64_t idle_ms = config_number(config, CONFIG_CONNECTIONS_MAX_IDLE_MS);
     if (memory_bytes <= 0) memory_bytes = default_request_memory(config);
-    return (struct server_limits){.frame_bytes_max = (int32_t)frame_bytes,
+    return (struct server_limits){.frame_bytes_max = (int32_t)min_i64(frame_bytes, (int64_t)config_budget(config, BUDGET_REQUEST_BYTES)),
+                                  .pending_bytes_max = (int64_t)config_budget(config, BUDGET_PENDING_BYTES),
                                   .memory_bytes_max = memory_bytes,
                                   .idle_timeout_us = idle_ms > 0 && idle_ms < INT64_MAX / 1000 ? idle_ms * 1000 : 0,
                                   .connections_max = (uint32_t)config_number(config, CONFIG_MAX_CONNECTIONS),
@@ -167,6 +168,7 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.priority_bytes = config_number(config, CONFIG_LOG_DIR_PRIORITY_BYTES);
     options.full_warning_ms = config_number(config, CONFIG_LOG_DIR_FULL_WARNING_MS);
     options.fetch_sessions_max = (uint32_t)config_number(config, CONFIG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
+    options.fetch_session_entries_max = config_budget(config, BUDGET_FETCH_SESSION_ENTRIES);
     const char *selector = config_text(config, CONFIG_REPLICA_SELECTOR_CLASS);
     options.is_rack_aware = selector && strcmp(selector, "org.apache.kafka.common.replica.RackAwareReplicaSelector") == 0;
     options.throttled_rates[THROTTLE_LEADER] = config_number(config, CONFIG_LEADER_REPLICATION_THROTTLED_RATE);

@@ -55,6 +55,7 @@ static size_t share_state_bytes(const struct share_state *state)
 static void drop_share_state(struct state_table *table, struct share_state *state)
 {
     table->bytes -= share_state_bytes(state);
+    if (table->pool) pool_release(table->pool, &state->memory);
     map_remove(&table->states, slice_make(state->name, state->name_size));
     list_remove(&state->by_snapshot);
     share_progress_deinit(&state->progress);
@@ -66,6 +67,9 @@ static void merge_into_state(struct state_table *table, struct share_state *stat
     table->bytes -= share_state_bytes(state);
     share_progress_merge(&state->progress, progress);
     table->bytes += share_state_bytes(state);
+    if (!table->pool) return;
+    pool_set(table->pool, &state->memory, share_state_bytes(state));
+    if (!state->memory.user) pool_assign(table->pool, &state->memory, pool_user_of(state->key.group));
 }
 
 static bool apply_state_snapshot(struct state_table *table, struct slice name, const struct share_snapshot_value *value)
@@ -188,7 +192,10 @@ static enum kafka_error check_state_request(const struct state_table *table, con
     enum state_op op = request->op;
     if (op == STATE_DELETE) return KAFKA_NONE;
     if (op != STATE_READ && !share_progress_is_sound(&request->progress)) return KAFKA_INVALID_REQUEST;
-    if (op == STATE_INITIALIZE && !state) return table->bytes < GROUP_SHARD_BYTES_MAX ? KAFKA_NONE : KAFKA_COORDINATOR_NOT_AVAILABLE;
+    if (op == STATE_INITIALIZE && !state)
+        return !table->pool || pool_percent_used(table->pool, NULL, pool_user_of(request->key.group)) < 100
+                   ? KAFKA_NONE
+                   : KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (!state) return KAFKA_INVALID_REQUEST;
     if (op == STATE_INITIALIZE) return request->state_epoch < state->state_epoch ? KAFKA_FENCED_STATE_EPOCH : KAFKA_NONE;
     if (op == STATE_REWRITE) return KAFKA_NONE;

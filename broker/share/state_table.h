@@ -12,6 +12,7 @@
 #include "broker/share/share_progress.h"
 #include "common/list.h"
 #include "common/map.h"
+#include "common/pool.h"
 #include "common/uuid.h"
 #include "common/writer.h"
 #include "proto/errors.h"
@@ -46,6 +47,7 @@ struct state_request {
 };
 
 struct share_state {
+    struct pool_holding memory;
     struct state_key key; /* points into `name` */
     int32_t snapshot_epoch, state_epoch, leader_epoch;
     int64_t created_ms;
@@ -62,6 +64,7 @@ struct state_table {
     uint64_t round;          /* the caller raises it to find out which states have got a snapshot since */
     int64_t newest_ms;       /* the greatest created_ms so far, also of states that are deleted */
     size_t bytes;            /* heap, estimated */
+    struct pool *pool;       /* counts that for all tables, with groups as its users; may be NULL */
 };
 
 void state_table_init(struct state_table *table, uint64_t seed);

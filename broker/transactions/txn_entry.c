@@ -21,13 +21,12 @@ static void set_txn_value(struct txn_shard *shard, struct txn_entry *entry, stru
 {
     entry->value = value;
     entry->record = value.partition_count > 0 ? buf_ref(record) : NULL;
-    shard->bytes += txn_entry_bytes(entry);
+    pool_set(shard->config.pool, &entry->memory, txn_entry_bytes(entry));
     shard->counts[value.state]++;
 }
 
 static void drop_txn_value(struct txn_shard *shard, struct txn_entry *entry)
 {
-    shard->bytes -= txn_entry_bytes(entry);
     shard->counts[entry->value.state]--;
     mem_free(entry->value.partitions);
     buf_unref(entry->record);
@@ -69,6 +68,7 @@ void txn_entry_destroy(struct txn_shard *shard, struct txn_entry *entry)
     if (entry->append) drop_txn_append(shard, entry);
     unschedule_txn_entry(shard, entry);
     drop_txn_value(shard, entry);
+    pool_release(shard->config.pool, &entry->memory);
     map_remove(&shard->entries, entry->id);
     mem_free(entry);
 }

@@ -20,7 +20,6 @@ void txn_shard_init(struct txn_shard *shard, const struct txn_config *config, ui
 void txn_shard_deinit(struct txn_shard *shard)
 {
     MAP_FOR_EACH (&shard->entries, struct txn_entry, entry) txn_entry_destroy(shard, entry);
-    ASSERT(shard->bytes == 0);
     map_deinit(&shard->entries);
     map_deinit(&shard->appends);
     heap_deinit(&shard->timers);
@@ -89,6 +88,7 @@ static void take_txn_request(struct txn_shard *shard, struct txn_request *reques
         return;
     }
     request->entry = txn_entry_obtain(shard, request->transactional_id);
+    if (request->type == TXN_INIT) pool_assign(shard->config.pool, &request->entry->memory, request->user);
     request->deadline_ms = shard->event->now_ms + TXN_WAIT_MS;
     list_push_back(&request->entry->requests, &request->node);
     list_push_back(&shard->requests, &request->by_age);

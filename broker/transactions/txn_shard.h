@@ -9,19 +9,18 @@
 #include "common/clock_trust.h"
 #include "common/heap.h"
 #include "common/list.h"
-#include "common/map.h"
+#include "common/pool.h"
 #include "proto/errors.h"
 
 #define TXN_WAIT_MS              5000         /* every request is answered within this time */
 #define TXN_MARKERS_SLOW_MS      1000         /* no request of another broker waits for markers that are older */
 #define TXN_REQUESTS_MAX         10000        /* unanswered in one shard */
-#define TXN_SHARD_BYTES_MAX      (64u << 20)  /* 200,000 ids; then no new ones, and at twice as much no new partitions */
 #define TXN_PARTITIONS_BYTES_MAX (512u << 10) /* in one record: 130,000 partitions, and half of max.message.bytes */
 
 struct txn_config {
     int32_t timeout_max_ms;
     int64_t expiration_ms, expiration_interval_ms;
-    size_t bytes_max;
+    struct pool *pool;   /* of all shards. When it is used up there are no new ids, and a quarter later no new partitions. */
     int16_t first_epoch; /* of a new id */
 };
 
@@ -37,6 +36,7 @@ struct txn_request {
     int32_t timeout_ms;               /* TXN_INIT */
     struct txn_partition *partitions; /* TXN_ADD, TXN_VERIFY */
     size_t partition_count;
+    uint64_t user; /* of common/pool.h */
     /* Out. */
     enum kafka_error error;
     struct txn_producer granted; /* what the client goes on with */
@@ -69,6 +69,7 @@ struct txn_entry {
     struct buf *record;        /* holds the names of value.partitions */
     struct txn_append *append; /* NULL: none is under way */
     struct list requests;
+    struct pool_holding memory;
     struct list_node starved;
     struct heap_node timer;
     int64_t opened_ms, touched_ms;
@@ -125,7 +126,6 @@ struct txn_shard {
     struct map entries; /* by id. One in TXN_DEAD has requests or an append, but no record. */
     uint32_t counts[TXN_STATE_COUNT];
     uint64_t records_loaded, records_skipped;
-    size_t bytes;
     /* For the shard. */
     struct map appends; /* by token */
     struct heap timers;

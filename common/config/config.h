@@ -6,6 +6,7 @@
 #define SKIFF_COMMON_CONFIG_CONFIG_H
 
 #include "common/arena.h"
+#include "common/budget.h"
 #include "common/config/setting.h"
 #include "common/err.h"
 
@@ -57,6 +58,11 @@ static inline bool config_flag(const struct config *config, enum config_key key)
 static inline const char *config_text(const struct config *config, enum config_key key) { return (const char *)config->values[key].text.p; }
 static inline bool config_is_set(const struct config *config, enum config_key key) { return config->values[key].is_set; }
 static inline int32_t config_node_id(const struct config *config) { return (int32_t)config_number(config, CONFIG_NODE_ID); }
+/* `config` may be NULL. */
+static inline size_t config_budget(const struct config *config, enum budget budget)
+{
+    return config ? budget_size(budget, config->memory_limit_bytes, config_number(config, CONFIG_NUM_SHARDS)) : budget_size(budget, 0, 1);
+}
 
 /* What somebody meant otherwise who wrote this value into a file: quotes around it, a comment behind it. NULL: nothing. */
 const char *config_slip(struct slice text);

@@ -70,9 +70,11 @@ int32_t access_operations(const struct access *access, enum acl_resource resourc
         [ACL_GROUP] = BIT_OF(READ) | BIT_OF(DELETE),
         [ACL_CLUSTER] = BIT_OF(CREATE) | BIT_OF(ALTER) | BIT_OF(CLUSTER_ACTION) | BIT_OF(IDEMPOTENT_WRITE)};
     int32_t allowed = of_all | own[resource];
-    for (enum acl_operation each = ACL_READ; !access_is_unlimited(access) && each < ACL_OPERATION_END; each++)
-        if ((allowed & 1 << each) && !access_would_allow(access, each, resource, name)) allowed &= ~(1 << each);
-    return allowed;
+    if (access_is_unlimited(access)) return allowed;
+    if (!access->acls) return 0;
+    struct acl_question question = question_of(access, ACL_ALL, resource, name);
+    struct acl_rights rights = acl_set_rights(access->acls, &question);
+    return !rights.is_covered && access->allows_without_acl ? allowed : (int32_t)((uint32_t)allowed & rights.granted & ~rights.denied);
 }
 
 enum kafka_error access_error(enum acl_resource resource)

@@ -17,6 +17,11 @@ struct acl_holder {
     struct list entries;
     char principal[];
 };
+/* Principals whose hashes collide share one, which is harmless. */
+struct acl_grants {
+    uint64_t key;
+    struct list entries;
+};
 
 const char *acl_operation_name(enum acl_operation operation)
 {
@@ -125,6 +130,33 @@ static void count_prefix_length(struct acl_set *set, size_t size, bool is_added)
         memmove(set->prefix_lengths + at, set->prefix_lengths + at + 1, (--set->prefix_length_count - at) * sizeof *set->prefix_lengths);
 }
 
+static uint64_t grants_key(const struct acl_set *set, int resource, int operation, struct slice principal)
+{
+    return map_hash(set->entries.seed, principal) + (uint64_t)resource * ACL_OPERATION_END + (uint64_t)operation;
+}
+
+static void add_grant(struct acl_set *set, struct acl_entry *entry)
+{
+    uint64_t key = grants_key(set, entry->acl.resource, entry->acl.operation, entry->acl.principal);
+    struct acl_grants *grants = map_get(&set->grants, MAP_KEY(&key));
+    if (!grants) {
+        grants = mem_alloc(sizeof *grants);
+        grants->key = key;
+        list_init(&grants->entries);
+        map_put(&set->grants, MAP_KEY(&grants->key), grants);
+    }
+    list_push_back(&grants->entries, &entry->in_grants);
+}
+
+static void remove_grant(struct acl_set *set, struct acl_entry *entry)
+{
+    uint64_t key = grants_key(set, entry->acl.resource, entry->acl.operation, entry->acl.principal);
+    const struct acl_grants *grants = map_get(&set->grants, MAP_KEY(&key));
+    ASSERT(grants != NULL);
+    list_remove(&entry->in_grants);
+    if (list_is_empty(&grants->entries)) mem_free(map_remove(&set->grants, MAP_KEY(&key)));
+}
+
 void acl_set_add(struct acl_set *set, const struct acl *acl)
 {
     ASSERT(acl_check(acl) == NULL);
@@ -146,6 +178,7 @@ void acl_set_add(struct acl_set *set, const struct acl *acl)
                 holder);
     }
     list_push_back(&holder->entries, &entry->of_principal);
+    if (acl->permission == ACL_ALLOW) add_grant(set, entry);
     map_put(&set->entries, acl_key(entry), entry);
     set->bytes += entry->key_size;
     set->fingerprint ^= map_hash(set->entries.seed, acl_key(entry));
@@ -160,6 +193,7 @@ static void remove_acl_entry(struct acl_set *set, struct acl_entry *entry)
     struct acl_holder *holder = map_get(&holders->by_principal, acl->principal);
     ASSERT(holder != NULL);
     list_remove(&entry->of_principal);
+    if (acl->permission == ACL_ALLOW) remove_grant(set, entry);
     if (list_is_empty(&holder->entries)) mem_free(map_remove(&holders->by_principal, acl->principal));
     if (map_count(&holders->by_principal) == 0) {
         map_deinit(&holders->by_principal);
@@ -181,6 +215,7 @@ void acl_set_init(struct acl_set *set, uint64_t seed)
 {
     *set = (struct acl_set){0};
     map_init(&set->entries, seed);
+    map_init(&set->grants, seed);
     for (size_t i = 0; i < 2 * (size_t)ACL_RESOURCE_END; i++) map_init(&set->patterns[i / 2][i % 2], seed);
 }
 
@@ -188,78 +223,146 @@ void acl_set_deinit(struct acl_set *set)
 {
     MAP_FOR_EACH (&set->entries, struct acl_entry, entry) remove_acl_entry(set, entry);
     map_deinit(&set->entries);
+    map_deinit(&set->grants);
     for (size_t i = 0; i < 2 * (size_t)ACL_RESOURCE_END; i++) map_deinit(&set->patterns[i / 2][i % 2]);
     mem_free(set->prefix_lengths);
 }
 
+/* ---- filters ---- */
+
+struct acl_search {
+    const struct acl *filter;
+    void (*visit)(void *context, const struct acl *acl);
+    void *context;
+    size_t looks;
+};
+
+static void search_holder(struct acl_search *search, const struct acl_holder *holder)
+{
+    if (!holder) return;
+    LIST_FOR_EACH (&holder->entries, node) {
+        const struct acl *acl = &CONTAINER_OF(node, struct acl_entry, of_principal)->acl;
+        if (acl_matches_filter(acl, search->filter)) search->visit(search->context, acl);
+        search->looks++;
+    }
+}
+
+static void search_pattern(struct acl_search *search, const struct acl_holders *holders)
+{
+    if (!holders) return;
+    search->looks++;
+    if (map_count(&holders->by_principal) > 1 && !slice_is_null(search->filter->principal))
+        search_holder(search, map_get(&holders->by_principal, search->filter->principal));
+    else
+        MAP_FOR_EACH (&holders->by_principal, const struct acl_holder, holder) search_holder(search, holder);
+}
+
+size_t acl_set_find(const struct acl_set *set, const struct acl *filter, void (*visit)(void *context, const struct acl *acl), void *context)
+{
+    struct acl_search search = {.filter = filter, .visit = visit, .context = context};
+    for (size_t i = 2 * (size_t)ACL_TOPIC; i < 2 * (size_t)ACL_RESOURCE_END; i++) {
+        const struct map *patterns = &set->patterns[i / 2][i % 2];
+        if (!fits_number((int8_t)(i / 2), filter->resource) || map_count(patterns) == 0) continue;
+        if (!slice_is_null(filter->name) && filter->pattern != ACL_MATCH)
+            search_pattern(&search, map_get(patterns, filter->name));
+        else
+            MAP_FOR_EACH (patterns, const struct acl_holders, holders) search_pattern(&search, holders);
+    }
+    return search.looks;
+}
+
 /* ---- checks ---- */
 
+#define OPERATION_BIT(operation) (1u << (operation))
+
 /* Who may use a resource may also describe it. A denial reaches no further than its own operation. */
-static bool is_about_operation(const struct acl *acl, enum acl_operation asked)
+static uint32_t operations_of_acl(const struct acl *acl)
 {
     int8_t has = acl->operation;
-    if (has == ACL_ALL || has == (int8_t)asked) return true;
-    if (acl->permission == ACL_DENY) return false;
-    if (asked == ACL_DESCRIBE) return has == ACL_READ || has == ACL_WRITE || has == ACL_DELETE || has == ACL_ALTER;
-    return asked == ACL_DESCRIBE_CONFIGS && has == ACL_ALTER_CONFIGS;
+    if (has == ACL_ALL) return UINT32_MAX;
+    if (acl->permission == ACL_DENY) return OPERATION_BIT(has);
+    if (has == ACL_READ || has == ACL_WRITE || has == ACL_DELETE || has == ACL_ALTER)
+        return OPERATION_BIT(has) | OPERATION_BIT(ACL_DESCRIBE);
+    return OPERATION_BIT(has) | (has == ACL_ALTER_CONFIGS ? OPERATION_BIT(ACL_DESCRIBE_CONFIGS) : 0);
 }
 
-static bool applies_to_question(const struct acl_entry *entry, const struct acl_question *question)
+static bool is_for_address(const struct acl_entry *entry, const char *address)
 {
-    bool is_host = slice_equal_str(entry->acl.host, ACL_WILDCARD) || (*entry->address && strcmp(entry->address, question->address) == 0);
-    return is_host && is_about_operation(&entry->acl, question->operation);
+    return slice_equal_str(entry->acl.host, ACL_WILDCARD) || (*entry->address && strcmp(entry->address, address) == 0);
 }
 
-static enum acl_verdict stronger_verdict(enum acl_verdict a, enum acl_verdict b)
-{
-    if (MUTANT("acl_allow_beats_deny") && (a == ACL_GRANTED || b == ACL_GRANTED)) return ACL_GRANTED;
-    return a > b ? a : b;
-}
-
-static enum acl_verdict judge_pattern(const struct map *patterns, struct slice name, const struct acl_question *question)
+static void add_pattern_rights(const struct map *patterns, struct slice name, const struct acl_question *question,
+                               struct acl_rights *rights)
 {
     const struct acl_holders *holders = map_get(patterns, name);
     const char *principals[] = {question->principal, ACL_EVERYBODY};
-    enum acl_verdict verdict = holders ? ACL_NOT_GRANTED : ACL_UNCOVERED;
+    rights->is_covered |= holders != NULL;
     for (size_t i = 0; holders && i < sizeof principals / sizeof *principals; i++) {
         const struct acl_holder *holder = map_get(&holders->by_principal, slice_str(principals[i]));
         if (!holder) continue;
         LIST_FOR_EACH (&holder->entries, node) {
             const struct acl_entry *entry = CONTAINER_OF(node, struct acl_entry, of_principal);
-            if (applies_to_question(entry, question))
-                verdict = stronger_verdict(verdict, entry->acl.permission == ACL_DENY ? ACL_DENIED : ACL_GRANTED);
+            if (is_for_address(entry, question->address))
+                *(entry->acl.permission == ACL_DENY ? &rights->denied : &rights->granted) |= operations_of_acl(&entry->acl);
         }
     }
-    return verdict;
 }
 
 /* By the wildcard and the prefixes of the name, which cover every longer name, too. */
-static enum acl_verdict judge_wider_patterns(const struct acl_set *set, struct slice name, const struct acl_question *question)
+static struct acl_rights rights_by_wider_patterns(const struct acl_set *set, struct slice name, const struct acl_question *question)
 {
     const struct map *patterns = set->patterns[question->resource];
-    enum acl_verdict verdict = judge_pattern(&patterns[false], SLICE_LITERAL(ACL_WILDCARD), question);
+    struct acl_rights rights = {0};
+    add_pattern_rights(&patterns[false], SLICE_LITERAL(ACL_WILDCARD), question, &rights);
     for (uint32_t i = 0; i < set->prefix_length_count && set->prefix_lengths[i].size <= name.n; i++)
-        verdict = stronger_verdict(verdict, judge_pattern(&patterns[true], slice_make(name.p, set->prefix_lengths[i].size), question));
-    return verdict;
+        add_pattern_rights(&patterns[true], slice_make(name.p, set->prefix_lengths[i].size), question, &rights);
+    return rights;
+}
+
+struct acl_rights acl_set_rights(const struct acl_set *set, const struct acl_question *question)
+{
+    struct slice name = slice_is_null(question->name) ? SLICE_LITERAL("") : question->name;
+    struct acl_rights rights = rights_by_wider_patterns(set, name, question);
+    add_pattern_rights(&set->patterns[question->resource][false], name, question, &rights);
+    if (MUTANT("acl_allow_beats_deny")) rights.denied &= ~rights.granted;
+    return rights;
 }
 
 enum acl_verdict acl_set_judge(const struct acl_set *set, const struct acl_question *question)
 {
-    struct slice name = slice_is_null(question->name) ? SLICE_LITERAL("") : question->name;
-    return stronger_verdict(judge_pattern(&set->patterns[question->resource][false], name, question),
-                            judge_wider_patterns(set, name, question));
+    struct acl_rights rights = acl_set_rights(set, question);
+    uint32_t asked = OPERATION_BIT(question->operation);
+    return rights.denied & asked ? ACL_DENIED : rights.granted & asked ? ACL_GRANTED : rights.is_covered ? ACL_NOT_GRANTED : ACL_UNCOVERED;
+}
+
+static bool has_undenied_grant(const struct acl_set *set, const struct acl_question *question, int operation, const char *principal)
+{
+    uint64_t key = grants_key(set, (int)question->resource, operation, slice_str(principal));
+    const struct acl_grants *grants = map_get(&set->grants, MAP_KEY(&key));
+    if (!grants) return false;
+    LIST_FOR_EACH (&grants->entries, node) {
+        const struct acl_entry *entry = CONTAINER_OF(node, struct acl_entry, in_grants);
+        const struct acl *acl = &entry->acl;
+        if (acl->resource != (int8_t)question->resource || acl->operation != operation || !is_for_address(entry, question->address))
+            continue;
+        if (!slice_equal_str(acl->principal, principal)) continue;
+        bool is_literal = acl->pattern == ACL_LITERAL;
+        struct slice least = is_literal && slice_equal_str(acl->name, ACL_WILDCARD) ? SLICE_LITERAL("") : acl->name;
+        struct acl_rights rights = rights_by_wider_patterns(set, least, question);
+        if (is_literal) add_pattern_rights(&set->patterns[acl->resource][false], acl->name, question, &rights);
+        if (!(rights.denied & OPERATION_BIT(question->operation))) return true;
+    }
+    return false;
 }
 
 bool acl_set_grants_any(const struct acl_set *set, const struct acl_question *question)
 {
-    MAP_FOR_EACH (&set->entries, const struct acl_entry, entry) {
-        const struct acl *acl = &entry->acl;
-        if (acl->resource != (int8_t)question->resource || acl->permission != ACL_ALLOW || !applies_to_question(entry, question)) continue;
-        if (!slice_equal_str(acl->principal, question->principal) && !slice_equal_str(acl->principal, ACL_EVERYBODY)) continue;
-        bool is_literal = acl->pattern == ACL_LITERAL;
-        struct slice least = is_literal && slice_equal_str(acl->name, ACL_WILDCARD) ? SLICE_LITERAL("") : acl->name;
-        if (is_literal && judge_pattern(&set->patterns[acl->resource][false], acl->name, question) == ACL_DENIED) continue;
-        if (judge_wider_patterns(set, least, question) != ACL_DENIED) return true;
+    for (int8_t operation = ACL_ALL; operation < ACL_OPERATION_END; operation++) {
+        if (!(operations_of_acl(&(struct acl){.operation = operation, .permission = ACL_ALLOW}) & OPERATION_BIT(question->operation)))
+            continue;
+        if (has_undenied_grant(set, question, operation, question->principal) ||
+            has_undenied_grant(set, question, operation, ACL_EVERYBODY))
+            return true;
     }
     return false;
 }

@@ -45,7 +45,7 @@ bool acl_matches_filter(const struct acl *acl, const struct acl *filter);
 
 struct acl_entry {
     struct acl acl; /* its texts are NUL-terminated, and lie in `key` */
-    struct list_node of_principal;
+    struct list_node of_principal, in_grants;
     char address[IP_TEXT_MAX]; /* the host in the form that connections have; "": it is no address */
     size_t key_size;
     uint8_t key[];
@@ -53,6 +53,7 @@ struct acl_entry {
 struct acl_set {
     struct map entries;                       /* key -> struct acl_entry, in order of creation */
     struct map patterns[ACL_RESOURCE_END][2]; /* literal and prefixed: name -> struct acl_holders */
+    struct map grants;                        /* resource type, operation and principal -> the ACLs that allow it */
     struct acl_length {
         uint32_t size, count;
     } * prefix_lengths; /* ascending */
@@ -66,6 +67,10 @@ bool acl_set_has(const struct acl_set *set, const struct acl *acl);
 /* Both do nothing if that is so already. The ACL must pass acl_check(). */
 void acl_set_add(struct acl_set *set, const struct acl *acl);
 void acl_set_remove(struct acl_set *set, const struct acl *acl);
+/* Visits the ACLs that match, those of one pattern in a row. Returns how many patterns and ACLs it has looked at: few if the filter has a
+ * name. */
+size_t acl_set_find(const struct acl_set *set, const struct acl *filter, void (*visit)(void *context, const struct acl *acl),
+                    void *context);
 
 struct acl_question {
     const char *principal, *address;
@@ -76,6 +81,12 @@ struct acl_question {
 /* Each outranks those before it. */
 enum acl_verdict { ACL_UNCOVERED /* no ACL of anybody covers the resource */, ACL_NOT_GRANTED, ACL_GRANTED, ACL_DENIED };
 enum acl_verdict acl_set_judge(const struct acl_set *set, const struct acl_question *question);
+/* The same for all operations, with a bit for each. Ignores that of the question. */
+struct acl_rights {
+    uint32_t granted, denied;
+    bool is_covered;
+};
+struct acl_rights acl_set_rights(const struct acl_set *set, const struct acl_question *question);
 /* Whether an ACL allows the operation on some resource of the type, and none denies it on all that this one covers. Ignores the name. */
 bool acl_set_grants_any(const struct acl_set *set, const struct acl_question *question);
 

@@ -4,10 +4,10 @@
 
 #include <stdlib.h>
 
-#define ACLS_MAX        200000 /* in a cluster; each takes about 1 KB on every node */
 #define INVALID_FILTER  "The filter has an unknown type, operation or permission."
 #define ACL_BYTES_MAX   (32 << 20)
-#define COMPARISONS_MAX 20000000 /* of filters with ACLs in one request: some tenths of a second of the controller's loop */
+#define LOOKS_MAX       1000000 /* at ACLs and patterns, for the filters of one request: some hundredths of a second */
+#define SORTED_MAX      20000   /* sorting more would hold the loop; Kafka sorts none */
 
 struct acl acl_of_creation(const struct create_acls_request_creations *c)
 {
@@ -34,9 +34,13 @@ static struct refusal create_one_acl(struct control *control, const struct acl *
     const char *wrong = acl_check(acl);
     if (wrong) return REFUSE(control, INVALID_REQUEST, "%s", wrong);
     if (acl_set_has(stored, acl) || acl_set_has(created, acl)) return NOT_REFUSED;
-    if (map_count(&stored->entries) + map_count(&created->entries) >= ACLS_MAX || stored->bytes + created->bytes >= ACL_BYTES_MAX)
-        return REFUSE(control, POLICY_VIOLATION, "A cluster has at most %d ACLs, of %d MB together: use prefixes.", ACLS_MAX,
-                      ACL_BYTES_MAX >> 20);
+    size_t most = config_budget(control->settings->file, BUDGET_ACLS);
+    if (map_count(&stored->entries) + map_count(&created->entries) >= most || stored->bytes + created->bytes >= ACL_BYTES_MAX) {
+        struct refusal refusal = REFUSE(control, POLICY_VIOLATION, "A cluster has at most %zu ACLs, of %d MB together: use prefixes.", most,
+                                        ACL_BYTES_MAX >> 20);
+        budget_reached(control->budgets, BUDGET_ACLS, "%.*s", SLICE_ARG(refusal.message));
+        return refusal;
+    }
     acl_set_add(created, acl);
     return NOT_REFUSED;
 }
@@ -64,22 +68,23 @@ void acl_create(struct control *control, const struct create_acls_request *reque
 
 /* ---- DeleteAcls ---- */
 
+/* Pointers to ACLs, one after the other. */
+static void collect_acl(void *found, const struct acl *acl) { writer_bytes(found, slice_make(&acl, sizeof(const struct acl *))); }
+static size_t count_found_acls(const struct writer *found) { return writer_size(found) / sizeof(const struct acl *); }
+static const struct acl **found_acls(const struct writer *found) { return (const struct acl **)(void *)found->buf->data; }
+
 /* `room` is the number of ACLs that the request may still delete. */
-static struct refusal delete_by_filter(struct control *control, const struct acl *filter, size_t *room,
-                                       struct delete_acls_response_filter_results *result)
+static struct refusal delete_found_acls(struct control *control, const struct writer *found, size_t *room,
+                                        struct delete_acls_response_filter_results *result)
 {
-    const struct map *entries = &control->image->acls.entries;
-    size_t count = 0;
-    if (!is_valid_acl_filter(filter)) return REFUSE(control, INVALID_REQUEST, INVALID_FILTER);
-    MAP_FOR_EACH (entries, const struct acl_entry, entry) count += acl_matches_filter(&entry->acl, filter);
+    size_t count = count_found_acls(found);
     if (count > *room)
         return REFUSE(control, INVALID_REQUEST, "Cannot remove more than %d acls in a single delete operation.",
                       METADATA_RECORDS_PER_OPERATION_MAX);
     *room -= count;
     result->matching_acls = arena_calloc(control->arena, count, sizeof *result->matching_acls);
-    MAP_FOR_EACH (entries, const struct acl_entry, entry) {
-        const struct acl *acl = &entry->acl;
-        if (!acl_matches_filter(acl, filter)) continue;
+    for (size_t i = 0; i < count; i++) {
+        const struct acl *acl = found_acls(found)[i];
         records_add_acl(control->records, acl, true);
         result->matching_acls[result->matching_acls_count++] =
             (struct delete_acls_response_matching_acls){.resource_type = acl->resource,
@@ -93,41 +98,83 @@ static struct refusal delete_by_filter(struct control *control, const struct acl
     return NOT_REFUSED;
 }
 
+/* None of the filters counts: a DENY must not go without the ALLOW that the request names, too. */
+static void refuse_all_filters(struct control *control, int32_t fitting_count, struct delete_acls_response *response)
+{
+    struct refusal refusal = REFUSE(control, INVALID_REQUEST, "Give at most %d filters at a time, or name their resources.", fitting_count);
+    budget_reached(control->budgets, BUDGET_REQUEST_ENTRIES, "a DeleteAcls is refused. %.*s", SLICE_ARG(refusal.message));
+    records_rollback(control->records);
+    for (int32_t i = 0; i < response->filter_results_count; i++)
+        response->filter_results[i] =
+            (struct delete_acls_response_filter_results){.error_code = (int16_t)refusal.error, .error_message = refusal.message};
+}
+
 void acl_delete(struct control *control, const struct delete_acls_request *request, struct delete_acls_response *response)
 {
-    size_t room = METADATA_RECORDS_PER_OPERATION_MAX, filters_max = COMPARISONS_MAX / (map_count(&control->image->acls.entries) + 1);
-    struct refusal of_all = NOT_REFUSED;
-    if ((size_t)request->filters_count > filters_max)
-        of_all = REFUSE(control, INVALID_REQUEST, "Give at most %zu filters at a time.", filters_max);
+    size_t room = METADATA_RECORDS_PER_OPERATION_MAX, looks = 0;
+    int32_t i = 0;
     *response = (struct delete_acls_response){.filter_results_count = request->filters_count};
     response->filter_results = arena_calloc(control->arena, (size_t)request->filters_count, sizeof *response->filter_results);
-    for (int32_t i = 0; i < request->filters_count; i++) {
+    for (; i < request->filters_count && looks < LOOKS_MAX; i++) {
         const struct delete_acls_request_filters *f = &request->filters[i];
         struct acl filter = {f->resource_type_filter, f->pattern_type_filter, f->operation,  f->permission_type,
                              f->resource_name_filter, f->principal_filter,    f->host_filter};
-        struct refusal refusal = is_refused(of_all) ? of_all : delete_by_filter(control, &filter, &room, &response->filter_results[i]);
+        struct writer found = {0};
+        struct refusal refusal = {KAFKA_INVALID_REQUEST, SLICE_LITERAL(INVALID_FILTER)};
+        if (is_valid_acl_filter(&filter)) {
+            looks += acl_set_find(&control->image->acls, &filter, collect_acl, &found);
+            refusal = delete_found_acls(control, &found, &room, &response->filter_results[i]);
+        }
+        writer_deinit(&found);
         response->filter_results[i].error_code = (int16_t)refusal.error;
         response->filter_results[i].error_message = refusal.message;
     }
+    if (i < request->filters_count) refuse_all_filters(control, i, response);
     records_cut(control->records);
 }
 
 /* ---- DescribeAcls ---- */
 
-static int compare_acl_patterns(const struct acl *a, const struct acl *b)
+static int compare_acl_patterns(const void *left, const void *right)
 {
-    return a->resource != b->resource ? a->resource - b->resource
-           : a->pattern != b->pattern ? a->pattern - b->pattern
-                                      : slice_compare(a->name, b->name);
+    const struct describe_acls_response_resources *a = left, *b = right;
+    return a->resource_type != b->resource_type ? a->resource_type - b->resource_type
+           : a->pattern_type != b->pattern_type ? a->pattern_type - b->pattern_type
+                                                : slice_compare(a->resource_name, b->resource_name);
 }
 
 static int compare_described_acls(const void *left, const void *right)
 {
-    const struct acl *a = left, *b = right;
-    int order = compare_acl_patterns(a, b);
-    if (order == 0) order = slice_compare(a->principal, b->principal);
+    const struct describe_acls_response_acls *a = left, *b = right;
+    int order = slice_compare(a->principal, b->principal);
     if (order == 0) order = slice_compare(a->host, b->host);
-    return order ? order : a->operation != b->operation ? a->operation - b->operation : a->permission - b->permission;
+    return order ? order : a->operation != b->operation ? a->operation - b->operation : a->permission_type - b->permission_type;
+}
+
+struct acl_listing {
+    struct arena *arena;
+    struct describe_acls_response *response;
+    struct describe_acls_response_acls *rows, last;
+    size_t count;
+};
+
+/* Copies the texts: the ACLs lie all over the heap, and the encoder would miss the processor's cache for each once more. */
+static void list_acl(void *context, const struct acl *acl)
+{
+    struct acl_listing *listing = context;
+    struct describe_acls_response *response = listing->response;
+    struct describe_acls_response_resources pattern = {
+        .resource_type = acl->resource, .resource_name = acl->name, .pattern_type = acl->pattern, .acls = &listing->rows[listing->count]};
+    if (listing->count == 0 || compare_acl_patterns(&pattern, &response->resources[response->resources_count - 1]) != 0) {
+        pattern.resource_name = arena_copy(listing->arena, acl->name);
+        response->resources[response->resources_count++] = pattern;
+    }
+    response->resources[response->resources_count - 1].acls_count++;
+    if (!slice_equal(listing->last.principal, acl->principal)) listing->last.principal = arena_copy(listing->arena, acl->principal);
+    if (!slice_equal(listing->last.host, acl->host)) listing->last.host = arena_copy(listing->arena, acl->host);
+    listing->last.operation = acl->operation;
+    listing->last.permission_type = acl->permission;
+    listing->rows[listing->count++] = listing->last;
 }
 
 void acl_describe(const struct image *image, bool has_authorizer, const struct describe_acls_request *request, struct arena *arena,
@@ -135,26 +182,18 @@ void acl_describe(const struct image *image, bool has_authorizer, const struct d
 {
     struct acl filter = {request->resource_type_filter, request->pattern_type_filter, request->operation,  request->permission_type,
                          request->resource_name_filter, request->principal_filter,    request->host_filter};
-    size_t count = 0;
     *response = (struct describe_acls_response){.error_message = SLICE_LITERAL("")};
     if (!has_authorizer || !is_valid_acl_filter(&filter)) {
         response->error_code = has_authorizer ? KAFKA_INVALID_REQUEST : KAFKA_SECURITY_DISABLED;
         response->error_message = slice_str(has_authorizer ? INVALID_FILTER : "No Authorizer is configured on the broker");
         return;
     }
-    struct acl *found = arena_calloc(arena, map_count(&image->acls.entries), sizeof *found);
-    MAP_FOR_EACH (&image->acls.entries, const struct acl_entry, entry)
-        if (acl_matches_filter(&entry->acl, &filter)) found[count++] = entry->acl;
-    qsort(found, count, sizeof *found, compare_described_acls);
-    struct describe_acls_response_acls *rows = arena_calloc(arena, count, sizeof *rows);
-    response->resources = arena_calloc(arena, count, sizeof *response->resources);
-    for (size_t i = 0; i < count; i++) {
-        const struct acl *acl = &found[i];
-        if (i == 0 || compare_acl_patterns(acl, acl - 1) != 0)
-            response->resources[response->resources_count++] = (struct describe_acls_response_resources){
-                .resource_type = acl->resource, .resource_name = acl->name, .pattern_type = acl->pattern, .acls = &rows[i]};
-        response->resources[response->resources_count - 1].acls_count++;
-        rows[i] = (struct describe_acls_response_acls){
-            .principal = acl->principal, .host = acl->host, .operation = acl->operation, .permission_type = acl->permission};
-    }
+    size_t most = map_count(&image->acls.entries);
+    struct acl_listing listing = {.arena = arena, .response = response, .rows = arena_calloc(arena, most, sizeof *listing.rows)};
+    response->resources = arena_calloc(arena, most, sizeof *response->resources);
+    (void)acl_set_find(&image->acls, &filter, list_acl, &listing);
+    if (listing.count > SORTED_MAX) return;
+    qsort(response->resources, (size_t)response->resources_count, sizeof *response->resources, compare_acl_patterns);
+    for (int32_t i = 0; i < response->resources_count; i++)
+        qsort(response->resources[i].acls, (size_t)response->resources[i].acls_count, sizeof *listing.rows, compare_described_acls);
 }

@@ -12,6 +12,7 @@
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/dynamic_rules.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/group_settings_usage.h"
 #include "controller/metadata/notes.h"
 #include "controller/metadata/replication_control.h"
 #include "controller/metadata/topic_control.h"
@@ -23,7 +24,6 @@
 #define CONFIG_VALUE_MAX INT16_MAX /* Kafka's longest string; CONFIG_APPEND could make a list longer */
 
 /* Settings of groups and of client metrics stay in the memory of every node until somebody removes them. */
-#define CONFIGURED_GROUPS_MAX 100000
 #define SUBSCRIPTIONS_MAX     1000
 #define CONFIGURED_NAME_MAX   1000
 #define GROUP_VALUE_MAX       100
@@ -48,7 +48,8 @@ struct config_edit {
 struct alteration {
     bool changes_brokers, changes_topics; /* whether min.insync.replicas has changed for them so far */
     const struct topic_default *defaults; /* NULL until they are needed */
-    uint32_t named_added;                 /* at most so many groups and subscriptions get their first config */
+    uint32_t subscriptions_added;         /* at most so many get their first config */
+    struct group_settings_usage usage;
 };
 
 static const char *config_text_of(struct control *control, struct slice s)
@@ -117,12 +118,13 @@ static struct refusal begin_named(struct config_edit *edit, enum named_kind kind
     if (memchr(name.p, 0, name.n)) return REFUSE(control, INVALID_REQUEST, "%s cannot be stored under a name with a zero byte.", what);
     if (name.n > CONFIGURED_NAME_MAX)
         return REFUSE(control, POLICY_VIOLATION, "%s need a name of at most %d bytes, not %zu.", what, CONFIGURED_NAME_MAX, name.n);
-    uint32_t count_max = kind == NAMED_GROUP ? CONFIGURED_GROUPS_MAX : SUBSCRIPTIONS_MAX;
     edit->resource_name = config_text_of(control, name);
     edit->now = image_named_configs(control->image, kind, name);
     read_stored(edit, edit->own);
-    if (edit->now->count == 0 && map_count(&control->image->named[kind]) + ++edit->alteration->named_added > count_max)
-        return REFUSE(control, POLICY_VIOLATION, "%s are kept for at most %u names: remove those that are not used.", what, count_max);
+    if (kind != NAMED_GROUP && edit->now->count == 0 &&
+        map_count(&control->image->named[kind]) + ++edit->alteration->subscriptions_added > SUBSCRIPTIONS_MAX)
+        return REFUSE(control, POLICY_VIOLATION, "%s are kept for at most %d names: remove those that are not used.", what,
+                      SUBSCRIPTIONS_MAX);
     return MUTANT("group_config_before_its_level") ? NOT_REFUSED : feature_check_level(control, SKIFF_LEVEL_TRANSACTIONS, what);
 }
 
@@ -350,6 +352,7 @@ static struct refusal put_config(struct config_edit *edit, struct slice name, st
     if (is_same) return NOT_REFUSED;
     refusal = check_min_isr_alone(edit, name);
     if (is_refused(refusal)) return refusal;
+    edit->control->records->omits_repeated_group = image_feature_level(edit->control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
     records_add_config(edit->control->records, (Skiff__ConfigResource)edit->type, edit->resource_name, key,
                        slice_is_null(value) ? NULL : config_text_of(edit->control, value));
     note_min_isr(edit, name, value);
@@ -373,6 +376,8 @@ static struct refusal check_config_changes(struct config_edit *edit)
     char now[CONFIG_LINE_MAX], after[CONFIG_LINE_MAX];
     if (edit->type == CONFIG_RESOURCE_GROUP && !group_config_check(edit->control->settings->file, edit->own, after))
         return REFUSE(edit->control, INVALID_CONFIG, "%s", after);
+    if (edit->type == CONFIG_RESOURCE_GROUP)
+        return group_settings_admit(edit->control, &edit->alteration->usage, edit->resource_name, edit->own);
     if (!edit->topic) return NOT_REFUSED;
     if (!edit->alteration->defaults) edit->alteration->defaults = topic_defaults_find(edit->control);
     read_stored(edit, before);

@@ -284,7 +284,7 @@ bool config_describe(const struct asked_node *node, const struct describe_config
     *response = (struct describe_configs_response){.results_count = request->resources_count};
     response->results = arena_calloc(node->arena, (size_t)request->resources_count, sizeof *response->results);
     for (int32_t i = 0; i < request->resources_count; i++) {
-        if (node->arena->used > ANSWER_BYTES_MAX) return false;
+        if (arena_room(node->arena) == 0) return false;
         describe_config_resource(node, request, &request->resources[i], &response->results[i]);
     }
     return true;

@@ -4,7 +4,7 @@
 
 #include "controller/metadata/dynamic_rules.h"
 
-/* Returns false if the arena has outgrown ANSWER_BYTES_MAX. */
+/* Returns false if the arena has outgrown its cap. */
 NODISCARD bool config_describe(const struct asked_node *node, const struct describe_configs_request *request,
                                struct describe_configs_response *response);
 /* Of groups, only those with settings of their own are listed. */

@@ -47,6 +47,7 @@ struct control {
     const struct log_reports *logs;       /* where logs end; may be NULL */
     const struct reach *reach;            /* brokers that are cut off; may be NULL */
     struct refusal_log refusals;          /* out */
+    struct budget_watch *budgets;         /* out; may be NULL */
     struct controllers_level controllers; /* only for decisions about features */
     const struct access *access;          /* what the client may do; NULL: no client has asked */
     const struct asked_node *asked;       /* this controller, if a client has sent it changes of configs itself; otherwise NULL */

@@ -50,12 +50,14 @@ void records_cut(struct records *records)
     if (records->open_count > METADATA_RECORDS_PER_OPERATION_MAX && records->cut_count > 0) split_at_cut(records);
     records->cut_size = writer_size(&records->open);
     records->cut_count = records->open_count;
+    records->last_group = NULL;
 }
 
 void records_rollback(struct records *records)
 {
     if (records->open.buf) records->open.buf->size = records->cut_size;
     records->open_count = records->cut_count;
+    records->last_group = NULL;
 }
 
 struct buf **records_take(struct records *records, uint32_t *count)
@@ -78,6 +80,7 @@ void records_add(struct records *records, Skiff__MetadataRecord *record)
     size_t written = skiff__metadata_record__pack(record, writer_reserve(&records->open, size));
     ASSERT(written == size);
     records->open_count++;
+    records->last_group = NULL;
 }
 
 /* ---- partitions ------------------------------------------------------------------------------------------------------ */
@@ -252,7 +255,8 @@ void records_add_config(struct records *records, Skiff__ConfigResource resource,
     Skiff__ConfigRecord body;
     skiff__config_record__init(&body);
     body.resource = resource;
-    body.resource_name = pb_lend(resource_name);
+    body.has_same_resource = resource_name == records->last_group;
+    body.resource_name = pb_lend(body.has_same_resource ? "" : resource_name);
     body.name = pb_lend(name);
     body.value = pb_lend(value ? value : "");
     body.removed = !value;
@@ -260,6 +264,7 @@ void records_add_config(struct records *records, Skiff__ConfigResource resource,
     skiff__metadata_record__init(&record);
     record.body_case = SKIFF__METADATA_RECORD__BODY_CONFIG, record.config = &body;
     records_add(records, &record);
+    if (records->omits_repeated_group && resource == SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP) records->last_group = resource_name;
 }
 
 void records_add_acl(struct records *records, const struct acl *acl, bool is_removed)

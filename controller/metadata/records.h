@@ -19,6 +19,8 @@ struct records {
     size_t cut_size; /* size of `open` at the last cut */
     uint32_t cut_count;
     bool announce;
+    bool omits_repeated_group; /* config records in a row name their group once; needs SKIFF_LEVEL_SAFE_DELETION */
+    const char *last_group;    /* of the last record, if there was no cut since; only compared */
 };
 
 /* What can change in a partition, outside an image (struct PartitionState in metadata.proto). */

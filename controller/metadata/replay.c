@@ -444,10 +444,20 @@ static void say_replay(char why[REPLAY_ERROR_MAX], int64_t index, size_t record,
     if (why) (void)snprintf(why, REPLAY_ERROR_MAX, "metadata entry %lld, record %zu: %s", (long long)index, record, wrong);
 }
 
+static const char *restore_resource_name(const Skiff__MetadataBatch *batch, size_t at)
+{
+    Skiff__MetadataRecord *record = batch->records[at];
+    if (record->body_case != SKIFF__METADATA_RECORD__BODY_CONFIG || !record->config->has_same_resource) return NULL;
+    if (at == 0 || batch->records[at - 1]->body_case != SKIFF__METADATA_RECORD__BODY_CONFIG) return "a config without its resource";
+    record->config->resource_name = batch->records[at - 1]->config->resource_name;
+    return NULL;
+}
+
 static enum err apply_batch(struct replay *replay, const Skiff__MetadataBatch *batch, char why[REPLAY_ERROR_MAX])
 {
     for (size_t i = 0; i < batch->n_records; i++) {
         const char *wrong = check_known(batch->records[i]);
+        if (!wrong) wrong = restore_resource_name(batch, i);
         if (!wrong) continue;
         say_replay(why, replay->index, i, wrong);
         return ERR_CORRUPT;

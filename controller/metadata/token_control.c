@@ -7,7 +7,7 @@
 #include "proto/auth/scram.h"
 #include "proto/pb.h"
 
-#define TOKENS_MAX                10000
+#define REQUESTER_SHARE           10 /* one requester may have this part of all tokens */
 #define RENEWERS_MAX              16
 #define TOKEN_PRINCIPAL_BYTES_MAX 1024
 #define OWNERS_ASKED_MAX          100 /* each is compared with every token */
@@ -97,17 +97,25 @@ static enum kafka_error name_token_parties(struct control *control, const struct
     return KAFKA_NONE;
 }
 
-/* Returns how many tokens stay. */
-static uint32_t remove_expired_tokens(struct control *control, int64_t wall_ms)
+/* Removes the tokens that have expired. Returns whether the requester may have another one. */
+static bool make_room_for_token(struct control *control, int64_t wall_ms)
 {
-    uint32_t count = 0;
+    size_t count = 0, own_count = 0, most = config_budget(control->settings->file, BUDGET_TOKENS);
+    const struct access *access = control->access;
     MAP_FOR_EACH (&control->image->tokens, const Skiff__TokenRecord, token) {
-        if (token->expiry_ms < wall_ms)
+        if (token->expiry_ms < wall_ms) {
             remove_token(control, token);
-        else
-            count++;
+            continue;
+        }
+        count++;
+        own_count += strcmp(token->requester, access->principal) == 0;
     }
-    return count;
+    if (count < most && (own_count < most / REQUESTER_SHARE || access->is_super_user)) return true;
+    budget_reached(control->budgets, BUDGET_TOKENS,
+                   "%.200s gets no delegation token: it has requested %zu of at most %zu, and the cluster has %zu of at most %zu. Expire "
+                   "those that are not used",
+                   access->principal, own_count, most / REQUESTER_SHARE, count, most);
+    return false;
 }
 
 /* Gives the token its id and its keys, and returns its HMAC. */
@@ -147,7 +155,7 @@ void token_create(struct control *control, int64_t wall_ms, const struct create_
     enum kafka_error error = check_token_request(control);
     if (!error) error = name_token_parties(control, request, &token);
     if (!error) error = feature_check_level(control, SKIFF_LEVEL_SECURITY, "Delegation tokens").error;
-    if (!error && remove_expired_tokens(control, wall_ms) >= TOKENS_MAX) error = KAFKA_POLICY_VIOLATION;
+    if (!error && !make_room_for_token(control, wall_ms)) error = KAFKA_POLICY_VIOLATION;
     response->error_code = (int16_t)error;
     if (error) return;
     response->issue_timestamp_ms = token.issue_ms = wall_ms;
@@ -201,6 +209,9 @@ void token_expire(struct control *control, int64_t wall_ms, const struct expire_
 {
     const Skiff__TokenRecord *token = NULL;
     enum kafka_error error = find_own_token(control, request->hmac, &token);
+    /* Unlike in Kafka: tokens have a limit here, so the operator must be able to make room. */
+    if (error == KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH && control->access->is_super_user && request->expiry_time_period_ms < 0)
+        error = KAFKA_NONE;
     int64_t expiry_ms = saturating_add_i64(wall_ms, max_i64(request->expiry_time_period_ms, 0));
     if (!error && request->expiry_time_period_ms < 0)
         remove_token(control, token);

@@ -128,35 +128,41 @@ struct lost_names {
     int32_t count;
 };
 
-static bool has_gone_over(const struct operation *operation, struct slice name)
+/* Puts the names into `gone`. */
+static void find_lost_names(const struct operation *operation, struct map *gone)
 {
-    const struct forwarded *forwarded = operation->message;
-    const struct image_topic *topic = slice_is_null(name) ? NULL : image_topic_by_name(&operation->controller->image, name);
-    struct uuid meant;
-    for (size_t i = 0; topic && i < forwarded->request->n_resolved; i++) {
-        const Skiff__ResolvedTopic *resolved = forwarded->request->resolved[i];
-        if (slice_equal(pb_slice(resolved->name), name) && pb_uuid(resolved->topic_id, &meant)) return !uuid_equal(meant, topic->id);
+    const Skiff__ForwardRequest *request = ((const struct forwarded *)operation->message)->request;
+    const struct image *image = &operation->controller->image;
+    map_init(gone, image_seed(image));
+    for (size_t i = 0; i < request->n_resolved; i++) {
+        struct slice name = pb_slice(request->resolved[i]->name);
+        const struct image_topic *topic = image_topic_by_name(image, name);
+        struct uuid meant;
+        if (topic && pb_uuid(request->resolved[i]->topic_id, &meant) && !uuid_equal(meant, topic->id) && !map_get(gone, name))
+            map_put(gone, name, gone);
     }
-    return false;
 }
 
 static struct lost_names take_out_lost_names(struct operation *operation, struct delete_topics_request *request)
 {
     int32_t names = 0, topics = 0;
     struct lost_names lost = {0};
+    struct map gone;
+    find_lost_names(operation, &gone);
     lost.items = arena_calloc(&operation->arena, (size_t)request->topic_names_count + (size_t)request->topics_count, sizeof *lost.items);
     for (int32_t i = 0; i < request->topic_names_count; i++) {
-        if (has_gone_over(operation, request->topic_names[i]))
+        if (map_get(&gone, request->topic_names[i]))
             lost.items[lost.count++] = request->topic_names[i];
         else
             request->topic_names[names++] = request->topic_names[i];
     }
     for (int32_t i = 0; i < request->topics_count; i++) {
-        if (has_gone_over(operation, request->topics[i].name))
+        if (map_get(&gone, request->topics[i].name))
             lost.items[lost.count++] = request->topics[i].name;
         else
             request->topics[topics++] = request->topics[i];
     }
+    map_deinit(&gone);
     request->topic_names_count = names;
     request->topics_count = topics;
     return lost;
@@ -460,17 +466,16 @@ void controller_on_forward(struct operation *operation)
         forward_refuse(operation, KAFKA_UNSUPPORTED_VERSION, "the controller does not serve this request");
         return;
     }
-    enum kmsg kmsg = api_request(api->key);
+    struct request_cost cost = controller_cost_of(operation->controller, api->key, (int16_t)request->api_version);
     struct forwarded *forwarded = arena_alloc(&operation->arena, sizeof *forwarded);
     forwarded->request = request;
     forwarded->is_direct = operation->request->api_key != PRIVATE_API_FORWARD;
-    forwarded->kafka = arena_alloc(&operation->arena, codec_struct_size(kmsg));
     operation->message = forwarded;
     operation->kind = &api->kind;
-    /* Limits the memory for decoding by the size of the request. */
-    operation->arena.cap = operation->arena.used + codec_decode_budget(request->body.len);
-    enum err err = codec_decode_request(kmsg, (int16_t)request->api_version, pb_slice(request->body), &operation->arena, forwarded->kafka);
-    operation->arena.cap = SIZE_MAX;
+    enum err err = request_decode(&cost, pb_slice(request->body), &operation->arena, &forwarded->kafka);
+    if (err == ERR_LIMIT && !forwarded->is_direct)
+        budget_reached(env_budgets(operation->controller->env), cost.budget, "a forwarded %s of %.200s is refused: the limit here is %zu",
+                       api_name(api->key), request->principal, cost.size);
     if (err != ERR_OK) {
         forward_refuse(operation, KAFKA_INVALID_REQUEST, "the forwarded request cannot be read");
         return;

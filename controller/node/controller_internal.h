@@ -30,6 +30,7 @@
 #include "gen/controller_rpc.pb-c.h"
 #include "gen/kmsg.h"
 #include "proto/private_api.h"
+#include "proto/request_cost.h"
 
 /* ---- operations ------------------------------------------------------------------------------------------------------ */
 
@@ -203,7 +204,10 @@ void controller_on_tool_request(struct controller_node *node, struct request *re
 /* The part of an answer to a Kafka request that follows the correlation id; NULL: it would be too large. */
 struct buf *controller_encode_answer(int16_t api_key, int16_t api_version, const void *response);
 /* Sends the error in the form of the request's API and version. Closes the connection if the request cannot be read. */
-void controller_refuse_tool(struct request *request, enum kafka_error error, const char *message);
+void controller_refuse_tool(struct controller_node *node, struct request *request, enum kafka_error error, const char *message);
+struct request_cost controller_cost_of(const struct controller_node *node, int16_t api_key, int16_t api_version);
+/* Answers a tool whose request has passed the limit in `cost`. */
+void controller_refuse_cost(struct controller_node *node, struct request *request, const struct request_cost *cost);
 /* For a request about settings that no broker has checked. The result lives in the arena. */
 const struct asked_node *controller_as_asked(const struct controller_node *node, const struct access *access, struct arena *arena);
 /* The response borrows from the request, and has the rest in the arena. */

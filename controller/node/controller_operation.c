@@ -95,6 +95,7 @@ struct control operation_control(struct operation *operation)
                             .arena = &operation->arena,
                             .records = &operation->records,
                             .refusals = news_refusals(node),
+                            .budgets = env_budgets(node->env),
                             .access = operation->access,
                             .wall_ms = env_wall_ms(node->env),
                             .uncounted_ms = deletions_uncounted_ms(node),

@@ -29,7 +29,7 @@ struct held_request {
 void controller_refuse(struct controller_node *node, struct request *request, enum kafka_error error, const char *message)
 {
     if (request->api_key < PRIVATE_API_PROBE) {
-        controller_refuse_tool(request, error, message);
+        controller_refuse_tool(node, request, error, message);
         return;
     }
     Skiff__Outcome outcome;

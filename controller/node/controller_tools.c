@@ -30,6 +30,7 @@ struct tool_call {
     int16_t api_version; /* of the answer */
     struct access access;
     struct arena arena;
+    struct request_cost cost;
 };
 
 #define UNCHECKED ACL_OPERATION_END
@@ -98,29 +99,53 @@ static void answer_tool(struct tool_call *call, const void *response)
 
 /* ---- refusals -------------------------------------------------------------------------------------------------------- */
 
-static struct buf *make_refusal(const struct request *request, struct slice body, struct arena *arena, int16_t error, struct slice text)
+struct request_cost controller_cost_of(const struct controller_node *node, int16_t api_key, int16_t api_version)
 {
-    enum kmsg kmsg = api_request(request->api_key);
-    void *message = arena_try_alloc(arena, codec_struct_size(kmsg));
-    if (!message || codec_decode_request(kmsg, request->api_version, body, arena, message) != ERR_OK) return NULL;
-    arena->cap = arena->used + ANSWER_BYTES_MAX;
-    void *response = arena_alloc(arena, codec_struct_size(api_response(request->api_key)));
-    if (!refusal_fill(request->api_key, request->api_version, message, error, text, arena, response)) return NULL;
-    return controller_encode_answer(request->api_key, request->api_version, response);
+    return (struct request_cost){.api_key = api_key,
+                                 .api_version = api_version,
+                                 .memory_limit_bytes = node->config.settings.file ? node->config.settings.file->memory_limit_bytes : 0,
+                                 .partition_count = node->image.partition_count,
+                                 .seed = image_seed(&node->image)};
 }
 
-void controller_refuse_tool(struct request *request, enum kafka_error error, const char *message)
+void controller_refuse_cost(struct controller_node *node, struct request *request, const struct request_cost *cost)
 {
+    struct request_origin origin = request_origin(request);
+    struct frame_request frame;
+    struct writer w = {0};
+    struct slice body = frame_parse_request(buf_slice(request->frame), &frame) == ERR_OK ? frame.body : SLICE_NULL;
+    if (api_response_header_version(request->api_key, request->api_version) > 0) writer_u8(&w, 0);
+    if (request_refuse_cost(cost, body, env_budgets(node->env), origin.principal, origin.peer, &w))
+        request_respond_buf(request, writer_take(&w));
+    else
+        request_close(request, "its %s passes the limit %s", api_name(request->api_key), budget_label(cost->budget));
+    writer_deinit(&w);
+}
+
+static struct buf *make_refusal(struct request_cost *cost, const void *message, struct arena *arena, int16_t error, struct slice text)
+{
+    arena->cap = arena->used + request_response_budget(cost, NULL);
+    void *response = arena_alloc(arena, codec_struct_size(api_response(cost->api_key)));
+    if (!refusal_fill(cost->api_key, cost->api_version, message, error, text, arena, response)) return NULL;
+    return controller_encode_answer(cost->api_key, cost->api_version, response);
+}
+
+void controller_refuse_tool(struct controller_node *node, struct request *request, enum kafka_error error, const char *message)
+{
+    struct request_cost cost = controller_cost_of(node, request->api_key, request->api_version);
     struct frame_request frame;
     struct arena arena;
-    struct buf *body = NULL;
-    arena_init(&arena, codec_decode_budget(request->frame->size));
-    if (frame_parse_request(buf_slice(request->frame), &frame) == ERR_OK)
-        body = make_refusal(request, frame.body, &arena, (int16_t)error, *message ? slice_str(message) : SLICE_NULL);
+    void *decoded = NULL;
+    arena_init(&arena, SIZE_MAX);
+    enum err err =
+        frame_parse_request(buf_slice(request->frame), &frame) ? ERR_CORRUPT : request_decode(&cost, frame.body, &arena, &decoded);
+    struct buf *body = err ? NULL : make_refusal(&cost, decoded, &arena, (int16_t)error, *message ? slice_str(message) : SLICE_NULL);
     if (body)
         request_respond_buf(request, body);
-    else
+    else if (err == ERR_CORRUPT)
         request_close(request, "a malformed request: %s version %d", api_name(request->api_key), request->api_version);
+    else
+        controller_refuse_cost(node, request, &cost);
     arena_deinit(&arena);
 }
 
@@ -231,6 +256,7 @@ static void serve_describe_cluster(struct tool_call *call, const void *message)
     }
     if (request->endpoint_type != ENDPOINT_CONTROLLERS) {
         bool is_known = request->endpoint_type == ENDPOINT_BROKERS;
+        response.endpoint_type = ENDPOINT_BROKERS; /* the default: version 0 can say no other */
         response.error_code = is_known ? KAFKA_MISMATCHED_ENDPOINT_TYPE : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
         response.error_message =
             is_known ? SLICE_LITERAL("The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of type BROKER")
@@ -400,7 +426,7 @@ static void serve_describe_configs(struct tool_call *call, const void *message)
     if (config_describe(controller_as_asked(call->node, &call->access, &call->arena), message, &response))
         answer_tool(call, &response);
     else
-        request_close(call->request, "the answer to DescribeConfigs takes more than %u MB: ask for less at a time", ANSWER_BYTES_MAX >> 20);
+        controller_refuse_cost(call->node, call->request, &call->cost);
 }
 
 static void serve_list_config_resources(struct tool_call *call, const void *message)
@@ -445,13 +471,14 @@ static const struct tool_api *find_tool(int16_t key)
 
 static void serve(struct tool_call *call, const struct tool_api *api, struct slice body)
 {
-    enum kmsg kmsg = api_request(api->key);
-    void *message = arena_alloc(&call->arena, codec_struct_size(kmsg));
-    call->arena.cap = call->arena.used + codec_decode_budget(body.n);
-    enum err err = codec_decode_request(kmsg, call->api_version, body, &call->arena, message);
-    call->arena.cap = SIZE_MAX;
+    void *message = NULL;
+    call->cost = controller_cost_of(call->node, api->key, call->api_version);
+    enum err err = request_decode(&call->cost, body, &call->arena, &message);
+    if (err == ERR_OK) call->arena.cap = call->arena.used + request_response_budget(&call->cost, message);
     if (err == ERR_OK)
         api->serve(call, message);
+    else if (err == ERR_LIMIT)
+        controller_refuse_cost(call->node, call->request, &call->cost);
     else
         request_close(call->request, "a malformed request: %s version %d", api_name(api->key), call->api_version);
 }
@@ -481,7 +508,7 @@ void controller_on_tool_request(struct controller_node *node, struct request *re
     struct tool_call call = {node, request, request->api_version, .access = authorizer_access_of_request(node->authorizer, request)};
     /* The audit log is not told that these reads are allowed, though DescribeCluster needs Alter here, as in Kafka. */
     if (api->on_cluster != UNCHECKED && access_denies_cluster(&call.access, api->on_cluster)) {
-        controller_refuse_tool(request, KAFKA_CLUSTER_AUTHORIZATION_FAILED, kafka_error_message(KAFKA_CLUSTER_AUTHORIZATION_FAILED));
+        controller_refuse_tool(node, request, KAFKA_CLUSTER_AUTHORIZATION_FAILED, kafka_error_message(KAFKA_CLUSTER_AUTHORIZATION_FAILED));
         return;
     }
     arena_init(&call.arena, SIZE_MAX);

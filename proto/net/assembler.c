@@ -41,11 +41,7 @@ static bool make_room_in_assembler(struct assembler *assembler, size_t available
     if (old && have < old->capacity) return true;
     size_t capacity = min_size(max_size((size_t)assembler->whole_max, (have + available) * GROWTH_FACTOR), frame_size);
     if (assembler->may_grow && !assembler->may_grow(assembler, capacity)) return false;
-    struct buf *bigger = buf_create(capacity);
-    if (have) memcpy(bigger->data, old->data, have);
-    bigger->size = have;
-    buf_unref(old);
-    assembler->unfinished = bigger;
+    assembler->unfinished = old ? buf_resize(old, capacity) : buf_create(capacity);
     return true;
 }
 

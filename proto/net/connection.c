@@ -8,6 +8,7 @@
 #include "common/limits.h"
 #include "common/mem.h"
 #include "common/reader.h"
+#include "proto/api.h"
 #include "proto/net/stand_in.h"
 
 #include <stdarg.h>
@@ -58,6 +59,7 @@ static void end_connection(struct connection *connection)
     memory_abandon(connection);
     env_timer_clear(connection->server->env, &connection->unmute);
     relief_on_drained(connection);
+    relief_add_pending(connection, -connection->pending_bytes, 0);
     for (struct list_node *node; (node = list_pop_front(&connection->requests));) {
         struct request *request = CONTAINER_OF(node, struct request, node);
         memory_release(request->memory, request->charged);
@@ -98,6 +100,18 @@ void connection_refuse(struct connection *connection, enum server_cause cause, c
 
 /* ---- answers ------------------------------------------------------------------------------------------------------- */
 
+static bool counts_as_pending(const struct request *request)
+{
+    return api_is_known(request->api_key) && request->api_key != API_FETCH && request->api_key != API_SHARE_FETCH;
+}
+
+void request_hold_memory(struct request *request, int64_t bytes)
+{
+    if (!request->connection || !counts_as_pending(request)) return;
+    relief_add_pending(request->connection, bytes - request->pending_bytes, 0);
+    request->pending_bytes = bytes;
+}
+
 static void write_answer(struct connection *connection, const struct request *request, const struct env_piece *pieces, size_t count)
 {
     int64_t size = 4, in_memory = FRAME_HEADER_BYTES;
@@ -113,6 +127,7 @@ static void write_answer(struct connection *connection, const struct request *re
     struct env_piece first = env_piece_buf(header);
     env_write(connection->server->env, connection->stream, &first, 1);
     if (count) env_write(connection->server->env, connection->stream, pieces, count);
+    if (counts_as_pending(request)) relief_add_pending(connection, 0, in_memory);
     connection->turn_bytes += in_memory;
     connection->server->turn_bytes += in_memory;
     bool is_too_much = relief_on_answer(connection, in_memory);
@@ -124,6 +139,7 @@ static void forget_request(struct connection *connection, struct request *reques
     list_remove(&request->node);
     ASSERT(connection->request_count > 0);
     connection->request_count--;
+    if (request->pending_bytes > 0) request_hold_memory(request, 0);
     memory_release(request->memory, request->charged);
     request->charged = 0;
 }
@@ -152,7 +168,7 @@ static bool may_start(const struct connection *connection)
 {
     return connection->stream && !connection->is_ending && !connection->blocking && !connection->is_output_full &&
            connection->muted_until_us == 0 && connection->request_count < UNANSWERED_REQUESTS_MAX &&
-           !list_is_linked(&connection->waiting_node);
+           connection->pending_bytes <= OUTPUT_BYTES_MAX && !list_is_linked(&connection->waiting_node);
 }
 
 static void finish_connection(struct request *request, const struct env_piece *pieces, size_t count)
@@ -178,6 +194,9 @@ static void finish_connection(struct request *request, const struct env_piece *p
             request_free(request);
             return;
         }
+        int64_t bytes = 0;
+        for (size_t i = 0; i < count; i++) bytes += pieces[i].length;
+        request_hold_memory(request, bytes);
     }
     flush(connection);
 }
@@ -309,20 +328,32 @@ static void refuse_size(struct connection *connection)
 {
     const struct assembler *assembler = &connection->assembler;
     const char *guess = assembler_guess(assembler->length);
+    env_budgets(connection->server->env)->counts[BUDGET_REQUEST_BYTES] += !guess && assembler->frame_size > assembler->frame_bytes_max;
     connection_refuse(connection, SERVER_BAD_FRAME, "a frame of %d bytes is not between %d and %d (%s)%s%s", assembler->frame_size,
                       assembler->frame_bytes_min, assembler->frame_bytes_max,
-                      connection_proof(connection) == PROOF_PENDING ? "sasl.server.max.receive.size" : "socket.request.max.bytes",
+                      connection_proof(connection) == PROOF_PENDING ? "sasl.server.max.receive.size"
+                                                                    : "socket.request.max.bytes, or a third of the memory limit",
                       guess ? ": this looks like " : "", guess ? guess : "");
 }
 
-/* Starts the requests in *input. Stops when no request may start, or when the answers of this turn have TURN_ANSWER_BYTES: then other
- * connections come first. */
+/* After one long turn the loop's timers come first, or a crowd could have the broker fenced. */
+static bool must_queue(const struct connection *connection)
+{
+    const struct server *server = connection->server;
+    return server->long_turn_us == env_now_us(server->env) || (connection->had_long_turn && !list_is_empty(&server->ready));
+}
+
+/* Starts the requests in *input. Stops when no request may start, or when this turn has taken TURN_TIME_NS or its answers have
+ * TURN_ANSWER_BYTES: then other connections come first. */
 static void pump_connection(struct connection *connection, struct slice *input)
 {
+    struct server *server = connection->server;
+    int64_t end_ns = env_clock_ns(server->env) + TURN_TIME_NS;
+    bool is_long = false;
     ASSERT(!connection->is_pumping);
     connection->is_pumping = true;
     connection->turn_bytes = 0;
-    while (input->n > 0 && may_start(connection) && connection->turn_bytes < TURN_ANSWER_BYTES) {
+    while (input->n > 0 && may_start(connection) && connection->turn_bytes < TURN_ANSWER_BYTES && !is_long) {
         if (assembler_is_idle(&connection->assembler)) connection->frame_started_us = env_now_us(connection->server->env);
         struct buf *frame = NULL;
         switch (assembler_feed(&connection->assembler, input, &frame)) {
@@ -331,7 +362,9 @@ static void pump_connection(struct connection *connection, struct slice *input)
         case ASSEMBLER_NO_SPACE: ASSERT(list_is_linked(&connection->waiting_node)); break;
         case ASSEMBLER_BAD_SIZE: refuse_size(connection); break;
         }
+        if (frame) connection->had_long_turn = is_long = env_clock_ns(server->env) > end_ns;
     }
+    if (is_long) server->long_turn_us = env_now_us(server->env);
     connection->is_pumping = false;
 }
 
@@ -358,7 +391,7 @@ static void offer_room(struct connection *connection)
 
 static void on_connection_bytes(struct connection *connection, struct slice input)
 {
-    if (!connection->held) pump_connection(connection, &input);
+    if (!connection->held && !must_queue(connection)) pump_connection(connection, &input);
     if (!connection->stream) {
         maybe_free(connection);
         return;

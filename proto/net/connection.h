@@ -11,6 +11,8 @@
  *  - Reading stops while UNANSWERED_REQUESTS_MAX requests are unanswered, while much output is queued, and while the node's request memory
  *    is used up.
  *
+ *  - Its turn ends with the request after which it has taken TURN_TIME_NS. Others are served before it goes on.
+ *
  *  - An idle connection holds no buffer.
  *
  * Limits of all connections together: request memory for incoming frames, and ANSWERS_BYTES_MAX for answers that wait to leave. A
@@ -61,6 +63,7 @@ struct request {
     size_t answer_count;
     struct request_memory *memory; /* to which `charged` bytes go back */
     int64_t charged;
+    int64_t pending_bytes; /* its share of connection->pending_bytes */
     bool is_finished, is_silent, ends_connection;
 };
 
@@ -75,6 +78,8 @@ void request_finish(struct request *request);
 void request_close(struct request *request, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Serves SaslHandshake and SaslAuthenticate. A handler passes them on as soon as it can look users up. */
 enum request_progress request_serve_sasl(struct request *request);
+/* Tells what the handler keeps in memory while the request waits. */
+void request_hold_memory(struct request *request, int64_t bytes);
 /* Lets the connection's next requests start, though this one is not finished. */
 void request_unblock(struct request *request);
 /* Gives the frame's request memory back before the answer, for example when the records are appended. Slices into the frame become invalid,
@@ -123,6 +128,7 @@ void connection_close(struct connection *connection);
 struct server_limits {
     int32_t frame_bytes_max;         /* socket.request.max.bytes */
     int64_t memory_bytes_max;        /* queued.max.request.bytes */
+    int64_t pending_bytes_max;       /* BUDGET_PENDING_BYTES; 0: no limit */
     int64_t idle_timeout_us;         /* connections.max.idle.ms; 0: never */
     uint32_t connections_max;        /* max.connections */
     uint32_t connections_per_ip_max; /* max.connections.per.ip, for addresses that server->overrides does not name */
@@ -193,7 +199,9 @@ struct server {
     struct env_timer linger_timer;
     int64_t turn_bytes;    /* of answers, since the server last went through `ready` */
     int64_t answers_bytes; /* answers in memory that clients have not read yet; never too low, but perhaps too high */
-    struct env_timer ready_timer;
+    int64_t pending_bytes; /* of all connections, with their unread_bytes */
+    int64_t long_turn_us;  /* the last turn of the loop in which a connection took TURN_TIME_NS */
+    struct env_timer ready_timer, pending_timer;
     /* A look is a check of all connections that runs on a timer (relief.c). */
     struct look {
         struct env_timer timer;

@@ -51,6 +51,10 @@ struct connection {
     int64_t answers_bytes;      /* its share of server->answers_bytes */
     int64_t answers_left;       /* bytes that were queued when relief.c last looked */
     int64_t answers_stalled_us; /* since when relief.c has seen no byte leave; 0: it has not looked yet */
+    /* These two leave out fetches, which have limits of their own. */
+    int64_t pending_bytes; /* of its requests that wait, and of answers that wait for earlier ones */
+    int64_t unread_bytes;  /* of answers in the stream; never too low */
+    bool had_long_turn;
     bool is_output_full;
     bool is_ending; /* the connection closes when the answers have left; no request starts any more */
     bool is_pumping;
@@ -126,5 +130,7 @@ void relief_on_waiting(struct connection *connection);
 NODISCARD bool relief_on_answer(struct connection *connection, int64_t bytes);
 /* Tells that all answers have left, or that the connection is gone. */
 void relief_on_drained(struct connection *connection);
+/* Adds to the connection's pending_bytes and unread_bytes. */
+void relief_add_pending(struct connection *connection, int64_t pending, int64_t unread);
 
 #endif

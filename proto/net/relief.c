@@ -159,7 +159,52 @@ bool relief_on_answer(struct connection *connection, int64_t bytes)
     return true;
 }
 
-void relief_on_drained(struct connection *connection) { set_answers(connection, 0); }
+void relief_on_drained(struct connection *connection)
+{
+    set_answers(connection, 0);
+    relief_add_pending(connection, 0, -connection->unread_bytes);
+}
+
+/* ---- pending memory ------------------------------------------------------------------------------------------------ */
+
+static int64_t all_pending_of(const struct connection *connection) { return connection->pending_bytes + connection->unread_bytes; }
+
+static struct connection *find_most_pending(struct server *server)
+{
+    struct connection *most = NULL;
+    LIST_FOR_EACH (&server->connections, node) {
+        struct connection *connection = CONTAINER_OF(node, struct connection, node);
+        relief_add_pending(connection, 0, min_i64(0, env_stream_queued(connection->stream) - connection->unread_bytes));
+        if (!most || all_pending_of(connection) > all_pending_of(most)) most = connection;
+    }
+    return most;
+}
+
+/* Does not wait to see who reads: in a second the loop can make a gigabyte of answers. */
+static void on_pending_relief(struct env_timer *timer, int64_t now_us)
+{
+    struct server *server = CONTAINER_OF(timer, struct server, pending_timer);
+    (void)now_us;
+    for (struct connection *most; (most = find_most_pending(server)) && server->pending_bytes > server->limits.pending_bytes_max;) {
+        if (all_pending_of(most) > server->pending_bytes / 8 * 7) return; /* one request has its own limits */
+        budget_reached(
+            env_budgets(server->env), BUDGET_PENDING_BYTES,
+            "requests that wait and unread responses take %lld of %lld bytes. The connection of %.200s at %s has %lld, and is closed",
+            (long long)server->pending_bytes, (long long)server->limits.pending_bytes_max, connection_principal(most),
+            connection_peer(most), (long long)all_pending_of(most));
+        connection_close(most);
+    }
+}
+
+void relief_add_pending(struct connection *connection, int64_t pending, int64_t unread)
+{
+    struct server *server = connection->server;
+    connection->pending_bytes += pending;
+    connection->unread_bytes += unread;
+    server->pending_bytes += pending + unread;
+    if (pending + unread > 0 && server->limits.pending_bytes_max > 0 && server->pending_bytes > server->limits.pending_bytes_max)
+        env_timer_set(server->env, &server->pending_timer, env_now_us(server->env));
+}
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
@@ -167,10 +212,12 @@ void relief_init(struct server *server)
 {
     env_timer_init(&server->request_relief.timer, on_request_relief);
     env_timer_init(&server->answer_relief.timer, on_answer_relief);
+    env_timer_init(&server->pending_timer, on_pending_relief);
 }
 
 void relief_deinit(struct server *server)
 {
     env_timer_clear(server->env, &server->request_relief.timer);
     env_timer_clear(server->env, &server->answer_relief.timer);
+    env_timer_clear(server->env, &server->pending_timer);
 }

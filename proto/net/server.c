@@ -7,6 +7,7 @@
 #include "common/mem.h"
 
 #define SWEEP_US_MAX 10000000 /* the longest time between two searches for idle and slow connections */
+#define SMALL_INPUT_BYTES 1024
 #define SWEEP_US_MIN 1000
 /* Strangers have a deadline, so nobody needs to be closed to free this memory. */
 #define STRANGERS_MEMORY_BYTES (4 << 20)
@@ -113,7 +114,10 @@ void server_make_ready(struct connection *connection)
 {
     struct server *server = connection->server;
     if (list_is_linked(&connection->ready_node)) return;
-    list_push_back(&server->ready, &connection->ready_node);
+    /* A small request that has only come at a bad moment does not wait for all the costly ones. */
+    bool is_first = server->long_turn_us == env_now_us(server->env) && !connection->had_long_turn && connection->held &&
+                    connection->held->size <= SMALL_INPUT_BYTES && assembler_is_idle(&connection->assembler);
+    (is_first ? list_push_front : list_push_back)(&server->ready, &connection->ready_node);
     env_timer_set(server->env, &server->ready_timer, env_now_us(server->env));
 }
 
@@ -125,7 +129,8 @@ static void on_ready(struct env_timer *timer, int64_t now_us)
     list_init(&now);
     while ((node = list_pop_front(&server->ready))) list_push_back(&now, node);
     server->turn_bytes = 0;
-    while (server->turn_bytes < TURN_ANSWER_BYTES && (node = list_pop_front(&now)))
+    server->long_turn_us = -1; /* or new connections could keep these waiting for ever */
+    while (server->turn_bytes < TURN_ANSWER_BYTES && server->long_turn_us != now_us && (node = list_pop_front(&now)))
         connection_continue(CONTAINER_OF(node, struct connection, ready_node));
     /* The rest comes first when the timer fires again. Before that, connections that have sent something meanwhile are served. */
     while ((node = list_last(&now))) {
@@ -198,7 +203,7 @@ void server_init(struct server *server, struct env *env, const struct server_lim
 {
     ASSERT(handler->on_request != NULL);
     ASSERT(limits->frame_bytes_max > 0);
-    *server = (struct server){.env = env, .limits = *limits, .handler = *handler};
+    *server = (struct server){.env = env, .limits = *limits, .handler = *handler, .long_turn_us = -1};
     memory_init(&server->memory, limits->memory_bytes_max);
     memory_init(&server->reserve, limits->frame_bytes_max);
     memory_init(&server->of_strangers, STRANGERS_MEMORY_BYTES);

@@ -183,6 +183,9 @@ def _encode_struct(of, version, flexible, value):
     return bytes(out)
 
 
+encode_entry = _encode_one
+
+
 def encode(message, version, value):
     return _encode_struct(message, version, version in message.flexible, value)
 

@@ -51,6 +51,7 @@ struct ask {
 
 struct run {
     struct group_config config;
+    struct pool pool;
     struct group_shard shard, successor;
     struct reader input;
     int64_t now_ms;
@@ -443,7 +444,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     map_put(&subscribed, SLICE_LITERAL("t"), &is_subscribed);
     (void)!subscription_mark(slice_make(data, size), &subscribed);
     map_deinit(&subscribed);
-    run = (struct run){.input = reader_make(slice_make(data, size))};
+    run = (struct run){.input = reader_make(slice_make(data, size)), .pool.size = 2u << 20};
     run.config = (struct group_config){
         .group_initial_rebalance_delay_ms = 100,
         .group_max_size = 4,
@@ -453,7 +454,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         .offsets_commit_timeout_ms = 5000,
         .offsets_retention_ms = 20000,
         .offsets_retention_check_interval_ms = 5000,
-        .bytes_max = 1u << 20,
+        .pool = &run.pool,
     };
     world_init(&run.config);
     world.settings[CONSUMER_SESSION_TIMEOUT_MS] = 8000;

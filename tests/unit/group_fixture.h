@@ -40,6 +40,7 @@ struct ask {
 
 struct fixture {
     struct group_config config;
+    struct pool pool;
     struct group_shard shard;
     struct group_actions actions;
     int64_t now_ms, wall_ms;
@@ -146,8 +147,9 @@ static inline void pass_ms(struct fixture *f, int64_t ms)
     tick(f);
 }
 
-static inline void fixture_config(struct group_config *config)
+static inline void fixture_config(struct group_config *config, struct pool *pool)
 {
+    *pool = (struct pool){.size = 1u << 30};
     *config = (struct group_config){
         .group_initial_rebalance_delay_ms = 3000,
         .group_max_size = INT32_MAX,
@@ -157,14 +159,14 @@ static inline void fixture_config(struct group_config *config)
         .offsets_commit_timeout_ms = 5000,
         .offsets_retention_ms = 7 * 86400000LL,
         .offsets_retention_check_interval_ms = 600000,
-        .bytes_max = 1u << 30,
+        .pool = pool,
     };
 }
 
 static inline void fixture_init_loading(struct fixture *f)
 {
     *f = (struct fixture){.now_ms = 1000, .wall_ms = 1700000000000, .is_auto = true};
-    fixture_config(&f->config);
+    fixture_config(&f->config, &f->pool);
     group_shard_init(&f->shard, &f->config, 7);
 }
 

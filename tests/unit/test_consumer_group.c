@@ -138,7 +138,7 @@ START_TEST(bad_requests_leave_nothing_behind)
     REFUSED(BEAT("a", 4), KAFKA_FENCED_MEMBER_EPOCH);
     REFUSED(BEAT("a", 1), KAFKA_FENCED_MEMBER_EPOCH);
     REFUSED(BEAT("a", 2, OWNS(0xf)), KAFKA_FENCED_MEMBER_EPOCH);
-    f.config.bytes_max = group_shard_bytes(&f.shard);
+    f.pool.size = 2 * f.pool.used;
     REFUSED(BEAT("c", 0), KAFKA_COORDINATOR_NOT_AVAILABLE);
     f.config.group_consumer_max_size = 2;
     REFUSED(BEAT("c", 0), KAFKA_GROUP_MAX_SIZE_REACHED);

@@ -282,7 +282,7 @@ START_TEST(sessions_remember_so_many_partitions_and_no_more)
     enum kafka_error error = KAFKA_NONE;
     struct fetch_session *kept = begin_new(false, 0), *none = NULL;
     ck_assert_uint_eq(cache.entry_count, 3);
-    cache.entry_count += FETCH_SESSION_ENTRIES_MAX - 5;
+    cache.entry_count += cache.entries_max - 5;
     none = begin_new(false, 0);
     ck_assert_int_eq(fetch_session_answer_id(none), 0);
     fetch_session_destroy(none);
@@ -292,7 +292,7 @@ START_TEST(sessions_remember_so_many_partitions_and_no_more)
     ck_assert_ptr_null(begin(next, &error));
     ck_assert_int_eq(error, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
     ck_assert_int_eq(ended, 1);
-    cache.entry_count -= FETCH_SESSION_ENTRIES_MAX - 5;
+    cache.entry_count -= cache.entries_max - 5;
     ck_assert_uint_eq(cache.entry_count, 0);
 }
 END_TEST

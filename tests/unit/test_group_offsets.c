@@ -738,7 +738,8 @@ END_TEST
 START_TEST(memory_has_a_limit_and_known_offsets_go_on)
 {
     commit(&f, (struct committer){.offset = 1});
-    f.config.bytes_max = group_shard_bytes(&f.shard);
+    struct pool_holding others = {0};
+    pool_set(&f.pool, &others, f.pool.size - f.pool.used);
     ck_assert_int_eq(commit_error(commit(&f, (struct committer){.offset = 2})), KAFKA_NONE);
     ck_assert_int_eq(commit_error(commit(&f, (struct committer){.offset = 2, .partition = 1})), KAFKA_INVALID_COMMIT_OFFSET_SIZE);
     ck_assert_int_eq(commit_error(commit(&f, (struct committer){.group = "new", .offset = 2})), KAFKA_COORDINATOR_NOT_AVAILABLE);

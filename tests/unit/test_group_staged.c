@@ -265,7 +265,7 @@ START_TEST(staged_offsets_count_against_the_memory_of_the_shard)
     int64_t id = 1;
     put(PLAIN, 0, 1);
     f.is_auto = true;
-    f.config.bytes_max = 10000;
+    f.pool.size = 20000;
     while (commit_error(offer(id, 0, 5)) == KAFKA_NONE) ck_assert_int_lt(++id, 200);
     ck_assert_int_eq(commit_error(offer(id, 0, 5)), KAFKA_COORDINATOR_NOT_AVAILABLE);
     mark(1, ABORT);

@@ -117,7 +117,7 @@ START_TEST(an_unknown_id_leaves_nothing_behind)
     for (int32_t timeout_ms = 0; timeout_ms <= 900001; timeout_ms += 900001)
         expect_answer(send_request((struct txn_request){.type = TXN_INIT, .producer = TXN_NO_PRODUCER, .timeout_ms = timeout_ms}),
                       KAFKA_INVALID_TRANSACTION_TIMEOUT);
-    ck_assert_uint_eq(t.shard.bytes + t.record_count, 0);
+    ck_assert_uint_eq(t.pool.used + t.record_count, 0);
     ck_assert_int_eq(t.deadline_ms, INT64_MAX);
 }
 END_TEST
@@ -277,7 +277,7 @@ START_TEST(without_producer_ids_a_new_id_waits)
     const struct txn_request *request = begin(TXN_INIT, TXN_NO_PRODUCER, V1);
     pass_time(TXN_WAIT_MS);
     expect_answer(request, KAFKA_COORDINATOR_NOT_AVAILABLE);
-    ck_assert_uint_eq(t.shard.bytes, 0);
+    ck_assert_uint_eq(t.pool.used, 0);
     t.has_ids = true;
     expect_producer(start(), FIRST_ID, 0);
 }
@@ -339,7 +339,7 @@ START_TEST(an_idle_id_expires)
     ck_assert_ptr_null(t.append);
     pass_time(HOUR_MS);
     expect_answer(ask(TXN_ADD, producer, V1), KAFKA_INVALID_PRODUCER_ID_MAPPING);
-    ck_assert(t.shard.bytes == 0 && !t.values[t.record_count - 1]);
+    ck_assert(t.pool.used == 0 && !t.values[t.record_count - 1]);
     for (int i = 0; i < 2; i++) expect_producer(must(TXN_INIT, producer, V1), FIRST_ID + 1, 0);
 }
 END_TEST
@@ -362,13 +362,14 @@ END_TEST
 START_TEST(a_full_shard_serves_the_ids_that_it_has)
 {
     struct txn_producer producer = open_txn(V1);
-    t.shard.config.bytes_max = t.shard.bytes - 1;
+    struct pool_holding others = {0};
+    pool_set(&t.pool, &others, t.pool.size);
     expect_answer(send_request((struct txn_request){
                       .type = TXN_INIT, .transactional_id = SLICE_LITERAL("new"), .producer = TXN_NO_PRODUCER, .timeout_ms = 1}),
                   KAFKA_COORDINATOR_NOT_AVAILABLE);
     send_for(TXN_ADD, producer, V1, "b", 0);
     settle();
-    t.shard.config.bytes_max = 1;
+    pool_set(&t.pool, &others, t.pool.size / 4 * 5);
     expect_answer(send_for(TXN_ADD, producer, V1, "c", 0), KAFKA_COORDINATOR_NOT_AVAILABLE);
     must(TXN_COMMIT, producer, V1);
     ck_assert_uint_eq(t.marked.partition_count, 2);

@@ -14,6 +14,7 @@
 
 static struct {
     struct txn_config config;
+    struct pool pool;
     struct txn_shard shard;
     struct clock_trust trust;
     int64_t now_ms, wall_ms, deadline_ms, next_id;
@@ -204,8 +205,9 @@ static struct txn_value stored(void)
 static void setup(void)
 {
     memset(&t, 0, sizeof t);
-    t.config = (struct txn_config){
-        .timeout_max_ms = 900000, .expiration_ms = EXPIRATION_MS, .expiration_interval_ms = 600000, .bytes_max = TXN_SHARD_BYTES_MAX};
+    t.config =
+        (struct txn_config){.timeout_max_ms = 900000, .expiration_ms = EXPIRATION_MS, .expiration_interval_ms = 600000, .pool = &t.pool};
+    t.pool.size = 64u << 20;
     t.wall_ms = INT64_C(0x1a000000000);
     t.next_id = FIRST_ID;
     t.is_sure = t.is_flexible = t.has_ids = true;

@@ -1,0 +1,46 @@
+#include "common/pool.h"
+
+#include "common/checked.h"
+#include "common/mem.h"
+
+struct pool_user {
+    uint64_t id;
+    size_t used, holding_count;
+};
+
+uint64_t pool_user_of(struct slice name) { return map_hash(0, name) | 1; }
+
+void pool_set(struct pool *pool, struct pool_holding *holding, size_t used)
+{
+    pool->used = pool->used + used - holding->used;
+    if (holding->user) holding->user->used = holding->user->used + used - holding->used;
+    holding->used = used;
+}
+
+void pool_assign(struct pool *pool, struct pool_holding *holding, uint64_t user)
+{
+    if (holding->user || user == POOL_NO_USER) return;
+    holding->user = map_get(&pool->users, MAP_KEY(&user));
+    if (!holding->user) {
+        holding->user = mem_alloc(sizeof *holding->user);
+        holding->user->id = user;
+        map_put(&pool->users, MAP_KEY(&holding->user->id), holding->user);
+    }
+    holding->user->used += holding->used;
+    holding->user->holding_count++;
+}
+
+void pool_release(struct pool *pool, struct pool_holding *holding)
+{
+    pool_set(pool, holding, 0);
+    if (holding->user && --holding->user->holding_count == 0) mem_free(map_remove(&pool->users, MAP_KEY(&holding->user->id)));
+    holding->user = NULL;
+    if (map_count(&pool->users) == 0) map_deinit(&pool->users);
+}
+
+size_t pool_percent_used(const struct pool *pool, const struct pool_holding *holding, uint64_t user)
+{
+    const struct pool_user *owner = holding && holding->user ? holding->user : map_get(&pool->users, MAP_KEY(&user));
+    size_t share = max_size(holding ? holding->used * 2 : 0, owner ? owner->used / 3 * 4 : 0);
+    return max_size(pool->used, share) * 100 / pool->size;
+}

@@ -1,0 +1,175 @@
+"""See costs.sh. The APIs are those that the node announces, so a new one is in the test by itself."""
+import re
+import resource
+import sys
+import threading
+import time
+
+from caller import Closed, logged_in
+from large_requests import NAME, PARTITIONS, Requests
+from rig import AUTHORIZER, Node, check, eventually, finish, jaas, read, same
+from wire_peer import APIS, error_codes, header
+
+MEMORY_MB = 512
+HELD_MS_MAX = 100
+ACLS = 200_000
+TRIES = 3  # a ping also waits while this process has no core
+IS_FULL = "--all" in sys.argv
+# A request is costliest just below a limit of its entries.
+COUNTS = (990, 9_900, 49_000, 99_000, 149_000) if IS_FULL else (9_900, 49_000)
+PING = header("Metadata", 1) + bytes(4)
+
+
+def succeed(caller, api, version, request):
+    def attempt():
+        attempt.last = caller.ask(api, version, request)
+        return not any(code for _, code in error_codes(attempt.last)) and attempt.last
+    answer = eventually(attempt)
+    assert answer, f"{api}: {str(attempt.last)[:1000]}"
+    return answer
+
+
+def add_acls(admin):
+    def allow(user, kind, name, operation):
+        return {"ResourceType": kind, "ResourceName": name, "Principal": user, "Host": "*", "Operation": operation, "PermissionType": 3}
+    everything = [allow("User:all", kind, "kafka-cluster" if kind == 4 else "*", 2) for kind in range(2, 8)]
+    succeed(admin, "CreateAcls", 1, {"Creations": everything})
+    for batch in range(20):
+        requests = Requests("CreateAcls", 1, {"Principal": f"User:u{batch}", "Operation": 4})
+        (path,) = requests.lists()
+        admin.exchange(requests.frame(path, requests.distinct(path[0], ACLS // 20, f"t{batch}-"))[4:])
+    assert admin.ask("CreateAcls", 1, {"Creations": [allow("User:u", 2, "t", 2)]})["Results"][0]["ErrorCode"], "more ACLs fit"
+
+
+def add_groups(admin, world):
+    for first in range(0, PARTITIONS, 200):
+        offsets = [{"PartitionIndex": p, "CommittedMetadata": "m" * (4096 if p < 2000 else 0)} for p in range(first, first + 200)]
+        succeed(admin, "OffsetCommit", 8, {"GroupId": NAME, "Topics": [{"Name": NAME, "Partitions": offsets}]})
+    joined = succeed(admin, "JoinGroup", 1, {"GroupId": "classic", "SessionTimeoutMs": 1_800_000, "RebalanceTimeoutMs": 60_000,
+                                             "ProtocolType": "other", "Protocols": [{"Name": "p", "Metadata": bytes(900_000)}]})
+    succeed(admin, "SyncGroup", 1, {"GroupId": "classic", "GenerationId": joined["GenerationId"], "MemberId": joined["MemberId"]})
+    for api, version in (("ConsumerGroupHeartbeat", 1), ("ShareGroupHeartbeat", 1), ("StreamsGroupHeartbeat", 0)):
+        requests = Requests(api, version, world)
+        succeed(admin, api, version, requests.struct(requests.message))
+
+
+def build_world(admin):
+    topic = {"Name": NAME, "NumPartitions": PARTITIONS, "ReplicationFactor": 1}
+    world = {"TopicId": succeed(admin, "CreateTopics", 7, {"Topics": [topic], "TimeoutMs": 60_000})["Topics"][0]["TopicId"]}
+    for kind, key in enumerate((NAME, NAME, "share:AAAAAAAAAAAAAAAAAAAAAA:0")):
+        succeed(admin, "FindCoordinator", 6, {"KeyType": kind, "CoordinatorKeys": [key]})
+    add_groups(admin, world)
+    granted = succeed(admin, "InitProducerId", 2, {"TransactionalId": NAME, "TransactionTimeoutMs": 900_000})
+    producer = {key: granted[key] for key in ("ProducerId", "ProducerEpoch")}
+    topics = [{"Name": NAME, "Partitions": list(range(PARTITIONS))}]
+    succeed(admin, "AddPartitionsToTxn", 4, {"Transactions": [{"TransactionalId": NAME, **producer, "Topics": topics}]})
+    add_acls(admin)
+    return {**world, **producer}
+
+
+class Bench:
+    def __init__(self):
+        users = jaas("Plain", username="admin", password="x", user_admin="x", user_all="x", user_nobody="x")
+        sessions = {f"group.{kind}.{bound}session.timeout.ms": 3_600_000
+                    for kind in ("consumer", "share", "streams") for bound in ("", "max.")}
+        self.node = Node("node", {"SASL": "SASL_PLAINTEXT", "CONTROLLER": "SASL_PLAINTEXT"}, {
+            **AUTHORIZER, **sessions, "super.users": "User:admin", "sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": users,
+            "sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN", "log.flush.policy": "os",
+            "delegation.token.secret.key": "x", "auto.create.topics.enable": "false", "audit.log.file": "audit.log",
+        }).start(KAFKA_HEAP_OPTS=f"-Xmx{MEMORY_MB}M")
+        self.pid = self.node.process.pid
+        resource.prlimit(self.pid, resource.RLIMIT_DATA, (4 * MEMORY_MB << 20,) * 2)  # for the sake of the machine
+        self.pinger = self.connect("admin")
+        self.world = build_world(self.connect("admin"))
+
+    def connect(self, user, listener="SASL"):
+        return logged_in(self.node.ports[listener], user, "x")
+
+    def cpu_ms(self):
+        return time.clock_gettime(~self.pid << 3 | 2) * 1000  # the clock of clock_getcpuclockid()
+
+    def take_peak_mb(self):
+        peak = int(re.search(r"VmHWM:\s*(\d+)", read(f"/proc/{self.pid}/status"))[1]) >> 10
+        with open(f"/proc/{self.pid}/clear_refs", "w", encoding="ascii") as file:
+            file.write("5")
+        return peak
+
+    def longest_ping_ms(self, caller, frame, count):
+        """In the node's CPU time, while it serves `count` copies of the request; and whether it has answered them."""
+        def exchange():
+            try:
+                caller.socket.sendall(frame * count)
+                for _ in range(count):
+                    caller.receive(int.from_bytes(caller.receive(4), "big"))
+            except ConnectionError:
+                outcomes.append(False)
+            else:
+                outcomes.append(True)
+        outcomes, longest = [], 0
+        sender = threading.Thread(target=exchange)
+        sender.start()
+        is_running = True
+        while is_running:
+            sender.join(0.002)
+            is_running = sender.is_alive()
+            before = self.cpu_ms()
+            self.pinger.exchange(PING)
+            longest = max(longest, self.cpu_ms() - before)
+        caller.socket.close()
+        assert outcomes, "no answer"
+        return longest, outcomes[0]
+
+    def measure(self, user, listener, frame, count):
+        for _ in range(TRIES):
+            held, is_answered = self.longest_ping_ms(self.connect(user, listener), frame, count)
+            if held <= HELD_MS_MAX:
+                break
+        return held, self.take_peak_mb(), is_answered
+
+
+def versions_to_try(api, first, last):
+    """The newest version of each shape of the lists."""
+    shapes = {str([[f.name for f in path] for path in Requests(api, v, {}).lists()]): v for v in range(first, last + 1)}
+    oldest = 1 if api == "JoinGroup" else first  # version 0 waits for as long as a session lasts
+    return sorted({*shapes.values(), *([oldest] if IS_FULL else [])})
+
+
+def try_api(bench, listener, api, versions):
+    results = []
+    for version in versions:
+        requests = Requests(api, version, bench.world)
+        cases = ((what, frame, 1) for what, frame in requests.cases(COUNTS))
+        for each in (cases, [("20 plain requests at once", requests.frame(), 20)] if api != "DeleteTopics" else []):
+            for what, frame, count in each:
+                for user in ("nobody", "all"):
+                    try:
+                        results.append((*bench.measure(user, listener, frame, count), f"version {version}, {what}, as {user}"))
+                    except (Closed, OSError, AssertionError) as error:
+                        check(f"the node serves on after {api} {version}, {what}, as {user}", False, repr(error))
+                        finish()
+    wrong = [f"{what}: held {held:.0f} ms, {peak} MB" for held, peak, _, what in results if held > HELD_MS_MAX or peak > MEMORY_MB]
+    check(f"{api} at {listener} stays within its budget", not wrong, "\n".join(wrong))
+    if not api.startswith("Sasl"):  # a login that fails ends its connection
+        same(f"{api} at {listener} is answered", [], [what for _, _, is_answered, what in results if not is_answered])
+    print(f"# {len(results)} requests; at most {max(r[0] for r in results):.0f} ms and {max(r[1] for r in results)} MB")
+
+
+def destructiveness(api):
+    """What reads comes first, and what removes comes last, so that the state stays large."""
+    return 0 if re.search("Describe|List|Fetch|Metadata", api) else 2 if re.search("Delete|EndTxn|Markers", api) else 1
+
+
+def main():
+    bench = Bench()
+    chosen = [word for word in sys.argv[4:] if not word.startswith("-")]
+    served = [(listener, APIS[each["ApiKey"]], each["MinVersion"], each["MaxVersion"])
+              for listener in (("SASL", "CONTROLLER") if IS_FULL else ("SASL",))
+              for each in bench.connect("admin", listener).ask("ApiVersions", 0, {})["ApiKeys"]]
+    for listener, api, first, last in sorted(served, key=lambda row: destructiveness(row[1])):
+        if api in chosen or not chosen:
+            try_api(bench, listener, api, versions_to_try(api, max(first, Requests(api, last, {}).message.versions.first), last))
+    check("the broker was never fenced", "is fenced" not in bench.node.log())
+    finish()
+
+
+main()
