@@ -8,6 +8,7 @@
 #include <time.h>
 
 #define LOOK_AT_FILES_US  1000000
+#define JAVA_KEY_BITS_MIN 1024
 #define SUITE_LIST_MAX    2048
 #define DEFAULT_SUITES_12 "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20"
 #define DEFAULT_SUITES_13 "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
@@ -67,6 +68,20 @@ static bool use_own_store(SSL_CTX *context, const struct tls_options *options, c
     return is_used || tls_refuse(reason, "OpenSSL refuses the keystore's certificate: %s", openssl_take_error());
 }
 
+/* Java does not look at the dates of a certificate that is in the truststore, and takes smaller RSA keys. */
+static int verify_as_java(int is_good, X509_STORE_CTX *chain)
+{
+    const struct openssl *ssl = openssl();
+    if (is_good) return 1;
+    int error = ssl->X509_STORE_CTX_get_error(chain);
+    if (error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID)
+        is_good = ssl->X509_STORE_CTX_get_error_depth(chain) >= ssl->X509_STORE_CTX_get_num_untrusted(chain);
+    if (error == X509_V_ERR_EE_KEY_TOO_SMALL || error == X509_V_ERR_CA_KEY_TOO_SMALL)
+        is_good = ssl->EVP_PKEY_get_bits(ssl->X509_get0_pubkey(ssl->X509_STORE_CTX_get_current_cert(chain))) >= JAVA_KEY_BITS_MIN;
+    if (is_good) ssl->X509_STORE_CTX_set_error(chain, X509_V_OK);
+    return is_good;
+}
+
 static bool use_trusted_store(SSL_CTX *context, const struct tls_options *options, const struct tls_store *trusted, char *reason)
 {
     const struct openssl *ssl = openssl();
@@ -86,7 +101,7 @@ static bool use_trusted_store(SSL_CTX *context, const struct tls_options *option
     /* As in Java, every certificate of a truststore is trusted, also one that is no root. */
     (void)ssl->X509_VERIFY_PARAM_set_flags(ssl->SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     bool is_required = options->client_auth == TLS_CLIENT_AUTH_REQUIRED;
-    ssl->SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), NULL);
+    ssl->SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), count ? verify_as_java : NULL);
     return true;
 }
 

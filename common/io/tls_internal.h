@@ -35,7 +35,11 @@
     F(TLS_method) F(X509_NAME_ENTRY_get_data) F(X509_NAME_ENTRY_get_object) F(X509_NAME_ENTRY_set) F(X509_NAME_cmp) \
     F(X509_NAME_entry_count) F(X509_NAME_get_entry) F(X509_STORE_add_cert) F(X509_VERIFY_PARAM_set_flags) F(X509_check_issued) \
     F(X509_check_private_key) F(X509_free) F(X509_get0_notAfter) F(X509_get_ext_d2i) F(X509_get_subject_name) \
-    F(X509_verify_cert_error_string) F(d2i_PKCS12) F(d2i_X509) F(i2d_ASN1_PRINTABLE) F(SSL_set_msg_callback) F(SSL_set_shutdown) F(X509_check_purpose)
+    F(X509_verify_cert_error_string) F(d2i_PKCS12) F(d2i_X509) F(i2d_ASN1_PRINTABLE) F(SSL_set_msg_callback) F(SSL_set_shutdown) F(X509_check_purpose) \
+    F(ASN1_OBJECT_free) F(EVP_PKEY_get_bits) F(OBJ_txt2obj) F(PKCS12_SAFEBAG_free) F(PKCS12_SAFEBAG_get0_attr) F(PKCS12_SAFEBAG_get0_attrs) \
+    F(PKCS12_SAFEBAG_get1_cert) F(PKCS12_unpack_authsafes) F(PKCS12_unpack_p7data) F(PKCS12_unpack_p7encdata) F(PKCS7_free) \
+    F(X509_STORE_CTX_get_current_cert) F(X509_STORE_CTX_get_error) F(X509_STORE_CTX_get_error_depth) F(X509_STORE_CTX_get_num_untrusted) \
+    F(X509_STORE_CTX_set_error) F(X509_get0_pubkey) F(X509at_get_attr_by_OBJ)
 /* clang-format on */
 struct openssl {
     OPENSSL_FUNCTIONS(LIBRARY_POINTER)

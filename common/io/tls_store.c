@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define JAVA_TRUSTED_OID "2.16.840.1.113894.746875.1.1" /* the attribute that `keytool -importcert` gives a certificate */
 #define STORE_BYTES_MAX (4 << 20) /* the certificates of all public authorities take 200 KB */
 
 LIBRARY_DEFINE(extern, openssl, struct openssl, "libssl.so.3", OPENSSL_FUNCTIONS)
@@ -88,6 +89,34 @@ static bool read_pem_text(struct store_reading *reading, struct slice text, bool
     return is_read;
 }
 
+static void take_trusted_bags(struct store_reading *reading, OPENSSL_STACK *bags)
+{
+    const struct openssl *ssl = reading->ssl;
+    ASN1_OBJECT *mark = ssl->OBJ_txt2obj(JAVA_TRUSTED_OID, 1);
+    for (PKCS12_SAFEBAG *bag; (bag = ssl->OPENSSL_sk_delete(bags, 0)); ssl->PKCS12_SAFEBAG_free(bag)) {
+        bool is_trusted = ssl->PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) ||
+                          ssl->X509at_get_attr_by_OBJ(ssl->PKCS12_SAFEBAG_get0_attrs(bag), mark, -1) >= 0;
+        X509 *one = is_trusted ? ssl->PKCS12_SAFEBAG_get1_cert(bag) : NULL;
+        if (one) (void)ssl->OPENSSL_sk_push(reading->store->certificates, one);
+    }
+    ssl->ASN1_OBJECT_free(mark);
+    ssl->OPENSSL_sk_free(bags);
+}
+
+/* What Java trusts in a keystore: the certificate of each key, and those that were imported as trusted. The issuers of a key's certificate
+ * are not trusted, or every other customer of those authorities would get in. */
+static void take_trusted_entries(struct store_reading *reading, PKCS12 *file)
+{
+    const struct openssl *ssl = reading->ssl;
+    OPENSSL_STACK *safes = (OPENSSL_STACK *)ssl->PKCS12_unpack_authsafes(file);
+    for (PKCS7 *safe; (safe = ssl->OPENSSL_sk_delete(safes, 0)); ssl->PKCS7_free(safe)) {
+        STACK_OF(PKCS12_SAFEBAG) *bags = ssl->PKCS12_unpack_p7data(safe);
+        if (!bags) bags = ssl->PKCS12_unpack_p7encdata(safe, reading->password ? reading->password : "", -1);
+        take_trusted_bags(reading, (OPENSSL_STACK *)bags);
+    }
+    ssl->OPENSSL_sk_free(safes);
+}
+
 static bool read_pkcs12(struct store_reading *reading, PKCS12 *file)
 {
     const struct openssl *ssl = reading->ssl;
@@ -98,7 +127,10 @@ static bool read_pkcs12(struct store_reading *reading, PKCS12 *file)
         return tls_refuse(reading->reason, "%s: ssl.%s.password %s", reading->where, reading->kind,
                           reading->password ? "does not open it" : "is not set");
     if (own) (void)ssl->OPENSSL_sk_push(store->certificates, own);
-    for (X509 *one; (one = ssl->OPENSSL_sk_delete((OPENSSL_STACK *)others, 0));) (void)ssl->OPENSSL_sk_push(store->certificates, one);
+    bool has_chains = store->key && !reading->wants_key;
+    if (has_chains) take_trusted_entries(reading, file);
+    for (X509 *one; (one = ssl->OPENSSL_sk_delete((OPENSSL_STACK *)others, 0));)
+        if (has_chains || !ssl->OPENSSL_sk_push(store->certificates, one)) ssl->X509_free(one);
     ssl->OPENSSL_sk_free((OPENSSL_STACK *)others);
     return store->key || !reading->wants_key || tls_refuse(reading->reason, "%s has no private key: is it the truststore?", reading->where);
 }

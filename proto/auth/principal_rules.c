@@ -1,5 +1,6 @@
 #include "proto/auth/principal_rules.h"
 
+#include "common/charset.h"
 #include "common/library.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -17,7 +18,7 @@
 #define PCRE2_FUNCTIONS(F) \
     F(pcre2_code_free_8) F(pcre2_compile_8) F(pcre2_get_error_message_8) F(pcre2_get_ovector_pointer_8) F(pcre2_match_8) \
     F(pcre2_match_context_create_8) F(pcre2_match_context_free_8) F(pcre2_match_data_create_8) F(pcre2_match_data_free_8) \
-    F(pcre2_pattern_info_8) F(pcre2_set_match_limit_8)
+    F(pcre2_pattern_info_8) F(pcre2_set_match_limit_8) F(pcre2_substitute_8) F(pcre2_substring_number_from_name_8)
 /* clang-format on */
 struct libpcre2 {
     PCRE2_FUNCTIONS(LIBRARY_POINTER)
@@ -110,11 +111,35 @@ void principal_rules_destroy(struct principal_rules *rules)
 
 static bool is_rule_digit(struct slice text, size_t at) { return at < text.n && text.p[at] >= '0' && text.p[at] <= '9'; }
 
+static void write_group(struct slice subject, const size_t *groups, size_t group, struct writer *out)
+{
+    if (groups[2 * group] < groups[2 * group + 1])
+        writer_bytes(out, slice_make(subject.p + groups[2 * group], groups[2 * group + 1] - groups[2 * group]));
+}
+
+/* Reads ${NAME} in the replacement, and leaves *at on its last character. Below 1: there is no such group. */
+static int take_named_group(const struct libpcre2 *lib, const struct principal_rule *rule, size_t *at)
+{
+    struct slice rest = slice_make(rule->replacement.p + *at, rule->replacement.n - *at), name;
+    char text[64];
+    if (!take_rule_word(&rest, "${") || !str_split(&rest, '}', &name)) return 0;
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_ARG(name));
+    int group = lib->pcre2_substring_number_from_name_8(rule->code, (const uint8_t *)text);
+    if (group > 0) *at += name.n + 2;
+    return group;
+}
+
 /* As in Java, $12 is group 1 and a 2 unless there are twelve groups. As in Kafka, a reference to no group stays as it is written. */
-static void write_replacement(const struct principal_rule *rule, struct slice subject, const size_t *groups, struct writer *out)
+static void write_replacement(const struct libpcre2 *lib, const struct principal_rule *rule, struct slice subject, const size_t *groups,
+                              struct writer *out)
 {
     struct slice text = rule->replacement;
     for (size_t i = 0; i < text.n && writer_size(out) <= PRINCIPAL_BYTES_MAX; i++) {
+        int named = take_named_group(lib, rule, &i);
+        if (named > 0) {
+            write_group(subject, groups, (size_t)named, out);
+            continue;
+        }
         if (text.p[i] != '$' || !is_rule_digit(text, i + 1) || (uint32_t)(text.p[i + 1] - '0') > rule->group_count) {
             writer_u8(out, text.p[i] == '\\' && i + 1 < text.n ? text.p[++i] : text.p[i]);
             continue;
@@ -122,9 +147,59 @@ static void write_replacement(const struct principal_rule *rule, struct slice su
         size_t group = (size_t)(text.p[++i] - '0');
         if (is_rule_digit(text, i + 1) && group * 10 + (size_t)(text.p[i + 1] - '0') <= rule->group_count)
             group = group * 10 + (size_t)(text.p[++i] - '0');
-        if (groups[2 * group] < groups[2 * group + 1])
-            writer_bytes(out, slice_make(subject.p + groups[2 * group], groups[2 * group + 1] - groups[2 * group]));
+        write_group(subject, groups, group, out);
     }
+}
+
+/* Kafka tests that the whole subject matches, but then calls replaceAll(), which may find other matches. False: it took too long. */
+static bool replace_all(const struct libpcre2 *lib, const struct principal_rule *rule, struct slice subject, pcre2_match_data *match,
+                        pcre2_match_context *limits, struct writer *out)
+{
+    const size_t *groups = lib->pcre2_get_ovector_pointer_8(match);
+    size_t copied = 0;
+    for (size_t from = 0; from <= subject.n;) {
+        int result = lib->pcre2_match_8(rule->code, subject.p, subject.n, from, 0, match, limits);
+        if (result == PCRE2_ERROR_NOMATCH) break;
+        if (result <= 0 || groups[0] < copied) return false;
+        writer_bytes(out, slice_make(subject.p + copied, groups[0] - copied));
+        write_replacement(lib, rule, subject, groups, out);
+        from = copied = groups[1];
+        if (groups[0] == groups[1]) from += from < subject.n ? charset_utf8_size(subject.p + from, subject.n - from) : 1;
+    }
+    writer_bytes(out, slice_make(subject.p + copied, subject.n - copied));
+    return true;
+}
+
+/* Java's toLowerCase() and toUpperCase(). PCRE2 maps single letters; the other rows are where Java does more. */
+static const struct case_step {
+    uint8_t letter_case;
+    const char *expression, *replacement;
+} CASE_STEPS[] = {
+    {'L', "\\x{130}", "i\\x{307}"},
+    {'L', "(?<=\\p{L&})\\x{3a3}(?!\\p{L&})", "\\x{3c2}"},
+    {'L', "\\x{3a3}", "\\x{3c3}"},
+    {'L', "\\p{Lu}+", "\\L$0"},
+    {'U', "\\x{df}", "SS"},
+    {'U', "\\x{131}", "I"},
+    {'U', "\\x{3c2}", "\\x{3a3}"},
+    {'U', "\\x{390}", "\\x{399}\\x{308}\\x{301}"},
+    {'U', "\\x{3b0}", "\\x{3a5}\\x{308}\\x{301}"},
+    {'U', "\\p{Ll}+", "\\U$0"},
+};
+
+static void change_case(const struct libpcre2 *lib, const struct case_step *step, struct writer *name)
+{
+    uint8_t changed[PRINCIPAL_BYTES_MAX + 1];
+    size_t size = sizeof changed, at = 0;
+    int error = 0;
+    pcre2_code *code = lib->pcre2_compile_8((const uint8_t *)step->expression, PCRE2_ZERO_TERMINATED, PCRE2_UTF, &error, &at, NULL);
+    int count = code ? lib->pcre2_substitute_8(code, writer_slice(name).p, writer_size(name), 0,
+                                               PCRE2_SUBSTITUTE_GLOBAL | PCRE2_SUBSTITUTE_EXTENDED, NULL, NULL,
+                                               (const uint8_t *)step->replacement, PCRE2_ZERO_TERMINATED, changed, &size)
+                     : -1;
+    lib->pcre2_code_free_8(code);
+    writer_deinit(name);
+    if (count >= 0) writer_bytes(name, slice_make(changed, size));
 }
 
 /* False: the rule does not match. If that cannot be decided, the name stays empty, so that no later rule gives one. */
@@ -134,11 +209,9 @@ static bool apply_principal_rule(const struct libpcre2 *lib, const struct princi
     pcre2_match_data *match = lib->pcre2_match_data_create_8(GROUPS_MAX, NULL);
     (void)lib->pcre2_set_match_limit_8(limits, MATCH_STEPS_MAX);
     int result = lib->pcre2_match_8(rule->code, subject.p, subject.n, 0, PCRE2_ANCHORED | PCRE2_ENDANCHORED, match, limits);
-    if (result > 0) write_replacement(rule, subject, lib->pcre2_get_ovector_pointer_8(match), out);
-    for (size_t i = 0; rule->letter_case && i < writer_size(out); i++) {
-        uint8_t *c = &out->buf->data[i], small = *c | 0x20;
-        if (small >= 'a' && small <= 'z') *c = rule->letter_case == 'L' ? small : small ^ 0x20;
-    }
+    if (result > 0 && !replace_all(lib, rule, subject, match, limits, out)) writer_deinit(out);
+    for (size_t i = 0; writer_size(out) > 0 && i < sizeof CASE_STEPS / sizeof *CASE_STEPS; i++)
+        if (CASE_STEPS[i].letter_case == rule->letter_case) change_case(lib, &CASE_STEPS[i], out);
     lib->pcre2_match_data_free_8(match);
     lib->pcre2_match_context_free_8(limits);
     return result != PCRE2_ERROR_NOMATCH;
