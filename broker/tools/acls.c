@@ -227,6 +227,28 @@ static bool remove_acls_of(struct tool *tool, struct acl resource)
 
 /* ---- the command ---- */
 
+/* Kafka's tool leaves some resources out, and scripts that were written for it must not grant or remove more here. */
+static bool choose_acl_resources(struct tool *tool, struct acls_options *options)
+{
+    const struct cli_command *command = &tool->command;
+    bool has_role = cli_count(command, "--producer --consumer") > 0, has_cluster = tool_has(tool, "--cluster");
+    for (size_t i = 0; i < command->word_count; i++)
+        if (!has_cluster || strcmp(command->words[i], ACL_CLUSTER_NAME) != 0)
+            return TOOL_MISUSED(tool, "'%s' belongs to no option: repeat the option for each value", command->words[i]);
+    if (tool_has(tool, "--idempotent") || (has_cluster && !has_role && options->pattern == ACL_LITERAL)) {
+        options->names[ACL_CLUSTER] = (struct cli_texts){arena_alloc(tool->arena, sizeof(char *)), 1};
+        options->names[ACL_CLUSTER].at[0] = ACL_CLUSTER_NAME;
+    } else if (has_cluster) {
+        cli_note(command, "--cluster is left out beside %s, as by Kafka's tool: give it a command of its own",
+                 has_role ? "--producer and --consumer" : "a pattern type other than literal");
+    }
+    if (!has_role) return true;
+    options->names[ACL_DELEGATION_TOKEN].count = options->names[ACL_USER].count = 0;
+    if (!tool_has(tool, "--consumer")) options->names[ACL_GROUP].count = 0;
+    if (!tool_has(tool, "--producer")) options->names[ACL_TRANSACTIONAL_ID].count = 0;
+    return true;
+}
+
 static bool check_acls_options(struct tool *tool, struct acls_options *options)
 {
     const char *pattern = tool_value(tool, "--resource-pattern-type");
@@ -239,9 +261,7 @@ static bool check_acls_options(struct tool *tool, struct acls_options *options)
         return TOOL_MISUSED(tool, "--add needs --allow-principal or --deny-principal");
     if (tool_has(tool, "--consumer") && cli_count(&tool->command, "--topic --group") < 2)
         return TOOL_MISUSED(tool, "--consumer needs --topic and --group");
-    if (cli_count(&tool->command, "--cluster --idempotent"))
-        options->names[ACL_CLUSTER] = (struct cli_texts){arena_alloc(tool->arena, sizeof(char *)), 1};
-    if (options->names[ACL_CLUSTER].count) options->names[ACL_CLUSTER].at[0] = ACL_CLUSTER_NAME;
+    if (!choose_acl_resources(tool, options)) return false;
     /* So that a wrong operation for the last resource does not leave the first one changed. */
     uint32_t operations = 0;
     for (enum acl_resource resource = ACL_TOPIC; resource < ACL_RESOURCE_END; resource++)
@@ -304,6 +324,7 @@ int command_acls(int argc, char **argv)
                                         .example = "--add --allow-principal User:alice --producer --topic orders\n"
                                                    "--add --allow-principal User:bob --consumer --topic orders --group billing\n--list",
                                         .dialect = CLI_KAFKA,
+                                        .takes_words = true,
                                         TOOL_OPTION_TABLE(options)};
     return tool_run(&tool, argc, argv, run_acls_tool);
 }
