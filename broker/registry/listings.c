@@ -106,6 +106,7 @@ static struct slice format_stored_schema(struct rest_call *call, const struct su
     struct slice format = slice_str(rest_parameter(call, "format")), error;
     bool is_resolved = slice_equal_str(format, "resolved");
     if (!is_resolved && !slice_equal_str(format, "serialized")) return slice_str(doc_text(version->body, "schema"));
+    if (is_resolved && !rest_demand_references(call, version)) return SLICE_LITERAL("");
     struct slice text =
         rest_schema_text(call, version->subject->name, version->body, false, is_resolved ? SCHEMA_RESOLVED : SCHEMA_SERIALIZED, &error);
     if (slice_is_null(text))

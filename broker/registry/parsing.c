@@ -11,6 +11,7 @@
 struct reference_walk {
     struct rest_call *call;
     bool is_new;
+    bool is_shown;    /* the answer will have the referenced schemas */
     struct map names; /* that have been met */
     struct schema_reference *found;
     size_t count;
@@ -51,12 +52,24 @@ static bool walk_references(struct reference_walk *walk, const char *subject, co
         else if (map_count(&walk->names) == SCHEMA_REFERENCES_MAX)
             walk->error =
                 arena_printf(&walk->call->arena, "It has more than %u references, with those of its references.", SCHEMA_REFERENCES_MAX);
+        else if (walk->is_shown && !rest_demand(walk->call, ACL_DESCRIBE, target->subject->name))
+            return false;
         if (!target || walk->error.p) return false;
         map_put(&walk->names, name, target);
         if (!walk_references(walk, target->subject->name, target->body)) return false;
         walk->found[walk->count++] = (struct schema_reference){name, slice_str(doc_text(target->body, "schema"))};
     }
     return true;
+}
+
+bool rest_demand_references(struct rest_call *call, const struct subject_version *version)
+{
+    struct reference_walk walk = {
+        .call = call, .is_shown = true, .found = arena_calloc(&call->arena, SCHEMA_REFERENCES_MAX, sizeof *walk.found)};
+    map_init(&walk.names, call->catalog->seed);
+    (void)walk_references(&walk, version->subject->name, version->body);
+    map_deinit(&walk.names);
+    return !rest_is_refused(call);
 }
 
 bool rest_pin_references(struct rest_call *call, json_t *body)

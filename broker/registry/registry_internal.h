@@ -29,6 +29,7 @@ struct rest_call {
     /* From the request. */
     const char *context; /* of a path that begins with /contexts/NAME; otherwise "" */
     const char *subject; /* with its context. Without a subject: the context alone. */
+    const char *alias_target; /* the last subject that an alias has led to. A refusal does not name it. */
     const char *guid;    /* NULL: none */
     int32_t version, id; /* version 0: none */
     json_t *body;        /* of POST and PUT */
@@ -89,6 +90,8 @@ struct slice rest_schema_text(struct rest_call *call, const char *subject, json_
                               struct slice *error);
 /* Replaces the version "latest" in the references of an offered body, and checks the right to see each. */
 bool rest_pin_references(struct rest_call *call, json_t *body);
+/* Demands Describe on all that the version refers to, also indirectly. */
+bool rest_demand_references(struct rest_call *call, const struct subject_version *version);
 /* Whether the stored schema is the one with this canonical text. Never refuses. */
 bool rest_has_text(struct rest_call *call, struct subject_version *version, const char *text, struct fingerprint print);
 /* Compares a body with versions, of which those count that the subject's level names. Returns the reasons against it as a kept array. */

@@ -144,6 +144,10 @@ bool rest_demand(struct rest_call *call, enum acl_operation operation, const cha
 {
     const struct access *access = call->request->access;
     struct slice topic = subject_topic(subject);
+    if (*subject_without_context(subject) && slice_equal_str(slice_str(call->alias_target), subject))
+        return access_allows(access, operation, ACL_TOPIC, topic) ||
+               rest_refuse(call, REGISTRY_DENIED, "%s is denied this: it needs %s on the topic of the subject behind the alias.",
+                           access->principal, acl_operation_name(operation));
     if (*subject_without_context(subject))
         return access_allows(access, operation, ACL_TOPIC, topic) ||
                rest_refuse(call, REGISTRY_DENIED, "%s is denied this on subject '%s': it needs %s on the topic %.*s.", access->principal,
@@ -271,7 +275,8 @@ const char *rest_resolve_subject(struct rest_call *call, const char *name)
     const char *subject = subject_qualify(name, call->context, &call->arena);
     const char *alias =
         *subject_without_context(subject) ? doc_text(catalog_setting(call->catalog, SETTING_CONFIG, subject), "alias") : NULL;
-    return alias ? subject_qualify(alias, subject, &call->arena) : subject;
+    if (alias) subject = call->alias_target = subject_qualify(alias, subject, &call->arena);
+    return subject;
 }
 
 static bool take_version_segment(struct rest_call *call, const char *text)

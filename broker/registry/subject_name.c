@@ -25,6 +25,7 @@ bool subject_is_valid(const char *subject)
 
 struct slice subject_topic(const char *subject)
 {
+    subject = subject_without_context(subject);
     const char *dash = strrchr(subject, '-');
     bool has_ending = dash && dash > subject && (strcmp(dash, "-key") == 0 || strcmp(dash, "-value") == 0);
     return has_ending ? slice_make(subject, (size_t)(dash - subject)) : slice_str(subject);

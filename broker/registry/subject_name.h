@@ -16,7 +16,7 @@ static inline const char *subject_without_context(const char *subject) { return 
 const char *subject_qualify(const char *name, const char *neighbour, struct arena *arena);
 /* Whether it may be stored: not too long, and without control characters and reserved words. */
 bool subject_is_valid(const char *subject);
-/* The topic whose ACLs hold for the subject: its name without "-key" or "-value" at the end. */
+/* The topic whose ACLs hold for the subject: its name without the context, and without "-key" or "-value" at the end. */
 struct slice subject_topic(const char *subject);
 
 #endif

@@ -99,6 +99,23 @@ static void serve_rest_visit(struct rest_visit *visit)
     }
 }
 
+static uint64_t sender_of(const struct rest_visit *visit)
+{
+    return map_hash(map_hash(0, slice_str(visit->principal)), slice_str(visit->peer));
+}
+
+/* After a costly request, the other requests of its sender go behind those of everybody else. */
+static void put_sender_last(struct rest *rest, uint64_t sender)
+{
+    struct list all, own;
+    list_init(&all);
+    list_init(&own);
+    move_visits(&rest->ready, &all);
+    for (struct list_node *node; (node = list_pop_front(&all));)
+        list_push_back(sender_of(visit_of(node)) == sender ? &own : &rest->ready, node);
+    move_visits(&own, &rest->ready);
+}
+
 /* A catalog that is being read again from the start is no base for a decision. */
 static void on_rest_turn(struct env_timer *timer, int64_t now_us)
 {
@@ -108,8 +125,10 @@ static void on_rest_turn(struct env_timer *timer, int64_t now_us)
     while (rest->topic.synced_us > 0) {
         struct list_node *node = rest->writing ? NULL : list_pop_front(&rest->changing);
         if (!node && !(node = list_pop_front(&rest->ready))) return;
+        uint64_t sender = sender_of(visit_of(node));
         serve_rest_visit(visit_of(node));
         if (env_clock_ns(rest->env) < end_ns) continue;
+        put_sender_last(rest, sender);
         env_timer_set(rest->env, timer, env_now_us(rest->env) + 1);
         return;
     }
