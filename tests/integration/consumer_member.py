@@ -4,7 +4,7 @@ import sys
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-from wire_peer import CLOSED, Peer, ask_any, until
+from wire_peer import Peer, ask_any, until
 
 PEERS = [Peer(address) for address in sys.argv[1].split(",")]
 
@@ -36,13 +36,13 @@ def leave():
 
 
 def describe_too_much():
-    """Asks 5,000 times in one request for a group with 32,000 bytes, of each kind. Prints how many connections were closed."""
+    """Asks 5,000 times in one request for a group with 32,000 bytes, of each kind. Prints how many requests were refused."""
     ask_any(PEERS, "ConsumerGroupHeartbeat", 1, {**request(0), "GroupId": "new", "SubscribedTopicNames": ["x" * 32000]})
     ask_any(PEERS, "JoinGroup", 3, {"GroupId": "old", "SessionTimeoutMs": 300000, "RebalanceTimeoutMs": 300000, "MemberId": "",
                                     "ProtocolType": "x" * 32000, "Protocols": [{"Name": "range", "Metadata": b""}]})
     until(lambda: ask_any(PEERS, "DescribeGroups", 5, {"Groups": ["old"]})["Groups"][0]["Members"])
     asked = [("ConsumerGroupDescribe", {"GroupIds": ["new"] * 5000}), ("DescribeGroups", {"Groups": ["old"] * 5000})]
-    print(sum(peer.ask(api, 0, groups) == CLOSED for peer in PEERS for api, groups in asked))
+    print(sum(peer.must(api, 0, groups)["Groups"][0]["ErrorCode"] == 42 for peer in PEERS for api, groups in asked))
 
 
 def refusal():

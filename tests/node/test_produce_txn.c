@@ -107,7 +107,7 @@ END_TEST
 START_TEST(markers_are_refused_while_too_many_bytes_wait_for_a_follower)
 {
     static char long_name[30000];
-    static struct write_txn_markers_request_topics topics[600];
+    static struct write_txn_markers_request_topics topics[200];
     struct write_txn_markers_request_markers marker = {.producer_id = 1, .topics = topics, .topics_count = COUNT_OF(topics)};
     struct fixture *f = fixture_create_nodes("", 3);
     fixture_create_topic_on(f, "t", (int32_t[]){0, 1}, 2);
@@ -116,9 +116,11 @@ START_TEST(markers_are_refused_while_too_many_bytes_wait_for_a_follower)
         .name = SLICE_LITERAL("t"), .partition_indexes = &(int32_t){0}, .partition_indexes_count = 1};
     for (size_t i = 1; i < COUNT_OF(topics); i++) topics[i].name = slice_make(long_name, sizeof long_name);
     sim_node_pause(f->nodes[1].host.node);
-    caller_send(&f->caller, API_WRITE_TXN_MARKERS, 1, &(struct write_txn_markers_request){.markers = &marker, .markers_count = 1});
-    CHECK(!caller_wait(&f->caller, 4 * SIM_SECOND));
-    fixture_connect(f);
+    for (int i = 0; i < 3; i++) {
+        caller_send(&f->caller, API_WRITE_TXN_MARKERS, 1, &(struct write_txn_markers_request){.markers = &marker, .markers_count = 1});
+        CHECK(!caller_wait(&f->caller, 4 * SIM_SECOND / 3));
+        fixture_connect(f);
+    }
     CHECK_EQ(abort_first_producer(f), KAFKA_NOT_ENOUGH_REPLICAS);
     sim_node_resume(f->nodes[1].host.node);
     sim_run_for(f->sim, SIM_SECOND);

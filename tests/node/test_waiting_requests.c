@@ -6,7 +6,7 @@
 
 /* ---- requests that wait for another broker ----------------------------------------------------------------------------- */
 
-#define PARTITIONS 70000 /* more than half of the memory for requests, as wire bytes */
+#define PARTITIONS 28000 /* more than half of the memory for requests, as wire bytes */
 
 /* Partition 0 and tens of thousands that are not there. */
 static void begin_deletion(struct caller *caller)
@@ -34,7 +34,7 @@ static void begin_listing(struct caller *caller)
 /* A deletion waits for a broker that stands still. Its frame would be most of the memory for requests. */
 START_TEST(a_request_that_waits_leaves_room_for_others)
 {
-    struct fixture *f = fixture_create_nodes("socket.request.max.bytes=1500000\nqueued.max.request.bytes=1500000\n", 2);
+    struct fixture *f = fixture_create_nodes("socket.request.max.bytes=600000\nqueued.max.request.bytes=600000\n", 2);
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
     const struct image_topic *topic = fixture_topic(f, 0, "events");
     int32_t leader = topic->partitions[0].leader;
@@ -69,11 +69,12 @@ START_TEST(a_million_partitions_are_too_much_at_once)
     struct list_offsets_request request = {.replica_id = -1, .topics = &topic, .topics_count = 1};
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
     for (int32_t i = 0; i < ARRAY_COUNT_MAX; i++) partitions[i].partition_index = i;
-    topic.partitions_count = TOPIC_PARTITIONS_MAX;
-    ck_assert_ptr_nonnull(fixture_ask(f, API_LIST_OFFSETS, 1, &request));
+    topic.partitions_count = PARTITIONS;
+    const struct list_offsets_response *answer = fixture_ask(f, API_LIST_OFFSETS, 1, &request);
+    ck_assert_int_eq(answer->topics->partitions_count, PARTITIONS);
     topic.partitions_count = ARRAY_COUNT_MAX;
-    ck_assert_ptr_null(fixture_ask(f, API_LIST_OFFSETS, 1, &request));
-    fixture_connect(f);
+    answer = fixture_ask(f, API_LIST_OFFSETS, 1, &request);
+    ck_assert_int_eq(answer->topics->partitions->error_code, KAFKA_INVALID_REQUEST);
     fixture_end(f);
 }
 END_TEST

@@ -26,8 +26,8 @@ enum mistake {
 struct mistake_counts {
     uint64_t made[MISTAKE_COUNT];
     uint64_t refusals, set_aside, unconfirmed_tails, operator_elections, replaced_disks;
-    uint64_t lost;    /* acknowledged records of which a fault took the last copy */
-    uint64_t saved;   /* those that are only in a directory that was set aside */
+    uint64_t lost;  /* acknowledged records of which a fault took the last copy */
+    uint64_t saved; /* those that are only in a directory that was set aside */
 };
 
 /* Flags for each record that a producer can make. */

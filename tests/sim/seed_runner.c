@@ -164,7 +164,7 @@ static bool check_activity(const struct runner *runner)
     if (!is_ok) printf("not ok - the clients got too little done in %" PRIu64 " of %" PRIu64 " seeds\n", runner->vacuous, count);
     for (size_t i = 0; i < runner->sums.count_count; i++) {
         const struct seed_count *sum = &runner->sums.counts[i];
-        ASSERT(sum->runs_min <= runner->simulator->runs);
+        ASSERT(sum->runs_min <= runner->simulator->runs || sum->is_rare);
         const uint64_t least = sum->per_seed_min ? sum->per_seed_min * count : 1;
         if (sum->runs_min == 0 || count < sum->runs_min || sum->value >= least) continue;
         printf("not ok - the seeds did too little: %" PRIu64 " %s, expected at least %" PRIu64 "\n", sum->value, sum->what, least);

@@ -17,6 +17,7 @@ struct seed_count {
     uint64_t value;
     uint64_t runs_min;     /* 0: the sum is only printed */
     uint64_t per_seed_min; /* the sum must also reach this average */
+    bool is_rare;          /* only long runs reach runs_min */
 };
 
 struct seed_result {

@@ -31,7 +31,7 @@ static void run_one(uint64_t seed, struct seed_result *result)
     seed_add_count(result, (struct seed_count){"deletions", run.undeletes.deletions, .runs_min = KINDS, .per_seed_min = 1});
     seed_add_count(result, (struct seed_count){"undeletes", run.undeletes.undeletes, .runs_min = KINDS, .per_seed_min = 1});
     seed_add_count(result, (struct seed_count){"drops for lack of space", run.undeletes.drops, .runs_min = 20});
-    seed_add_count(result, (struct seed_count){"undeletes refused after drops", run.undeletes.refusals, .runs_min = 200});
+    seed_add_count(result, (struct seed_count){"undeletes refused after drops", run.undeletes.refusals, .runs_min = 200, .is_rare = true});
     seed_add_count(result, (struct seed_count){"markers appended after an undelete", run.undeletes.markers, .runs_min = 20});
     seed_add_count(result, (struct seed_count){"offsets read", run.group_reads + run.txns.offsets_read, .runs_min = KINDS});
     seed_add_count(result, (struct seed_count){"reads from the store", run.tiers.reads, .runs_min = 20});
