@@ -32,6 +32,7 @@ void *arena_calloc(struct arena *arena, size_t count, size_t size);
 struct slice arena_copy(struct arena *arena, struct slice bytes);
 /* A formatted string in the arena (NUL-terminated; the NUL is not counted). */
 struct slice arena_printf(struct arena *arena, const char *format, ...) __attribute__((format(printf, 2, 3)));
+#define ARENA_TEXT(arena, ...) ((const char *)arena_printf((arena), __VA_ARGS__).p)
 /* The same for an explanation that a client gets. It may quote a long request, so it is cut at EXPLANATION_MAX. */
 struct slice arena_explain(struct arena *arena, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

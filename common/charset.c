@@ -139,3 +139,13 @@ const char *charset_name(enum charset charset)
     static const char *const names[] = {"UTF-8", "UTF-16", "UTF-32", "Windows-1252"};
     return names[charset];
 }
+
+void charset_make_printable(uint8_t *text, size_t size)
+{
+    for (size_t at = 0, n = 0; at < size; at += n) {
+        n = charset_utf8_size(text + at, size - at);
+        bool is_control = n ? charset_is_control(text + at, n) : text[at] < 0xa0;
+        n += n == 0;
+        if (is_control) memset(text + at, '?', n);
+    }
+}

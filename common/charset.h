@@ -17,6 +17,13 @@ size_t charset_put_utf8(uint8_t out[static 4], uint32_t code);
 /* The size of the UTF-8 character at `p`, where `left` bytes are left. 0 if there is no valid one; overlong forms and surrogates are not.
  */
 size_t charset_utf8_size(const uint8_t *p, size_t left);
+/* Whether a terminal acts on the UTF-8 character at `p`: C0, DEL or C1. */
+static inline bool charset_is_control(const uint8_t *p, size_t size)
+{
+    return *p < ' ' || *p == 0x7f || (size == 2 && *p == 0xc2 && p[1] < 0xa0);
+}
+/* Puts a '?' in place of each byte of such characters, and of stray bytes that are controls in Latin-1. */
+void charset_make_printable(uint8_t *text, size_t size);
 /* Puts a '?' in place of each byte that belongs to no character: for texts of clients that other clients are told. */
 void charset_mend_utf8(uint8_t *text, size_t size);
 /* Returns the text itself if it is UTF-8, otherwise a copy with U+FFFD for each byte that belongs to no character, as Java reads it. */

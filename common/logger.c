@@ -1,6 +1,7 @@
 #include "common/logger.h"
 
 #include "common/assert.h"
+#include "common/charset.h"
 #include "common/limits.h"
 
 #include <stdarg.h>
@@ -22,8 +23,6 @@ void log_line(const struct logger *logger, enum log_level level, const char *com
     int length = vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     ASSERT(length >= 0);
-    for (char *c = text; *c; c++) {
-        if ((unsigned char)*c < 0x20 || *c == 0x7f) *c = '?';
-    }
+    charset_make_printable((uint8_t *)text, strlen(text));
     logger->sink(logger->context, level, component, text);
 }

@@ -83,3 +83,16 @@ unsigned str_distance(struct slice a, struct slice b)
     }
     return row[b.n];
 }
+
+bool str_begins_with(struct slice text, const char *prefix)
+{
+    size_t n = strlen(prefix);
+    return text.p && text.n >= n && memcmp(text.p, prefix, n) == 0;
+}
+
+bool str_list_has(struct slice list, struct slice word)
+{
+    for (struct slice item; str_split(&list, ',', &item);)
+        if (slice_equal(str_trim(item), word)) return true;
+    return false;
+}

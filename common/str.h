@@ -10,6 +10,9 @@ bool str_parse_i64(struct slice text, int64_t *out);
 struct slice str_trim(struct slice text);
 /* Cuts the part before the first `separator` off *rest (all of it when there is none).  False when *rest is null: the end. */
 bool str_split(struct slice *rest, char separator, struct slice *part);
+bool str_begins_with(struct slice text, const char *prefix);
+/* Whether `word` is an item of the comma-separated list, which may be null. Blanks around items do not count. */
+bool str_list_has(struct slice list, struct slice word);
 /* "HOST:PORT", "[V6]:PORT" or ":PORT"; the host slice may be empty. */
 bool str_parse_host_port(struct slice text, struct slice *host, uint16_t *port);
 /* Damerau-Levenshtein without transposition, for "did you mean"; texts above 64 bytes count as far apart. */

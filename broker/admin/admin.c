@@ -282,7 +282,7 @@ static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connec
     http_connections_touch(&admin->connections, connection);
     if (*request) return site_continue(*request, body);
     bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
-    for (size_t i = 0; is_get && i < PAGE_COUNT; i++)
+    for (size_t i = 0; is_get && !site_is_closed(admin->site) && i < PAGE_COUNT; i++)
         if (strcmp(path, pages[i].path) == 0) return send_page(admin, connection, i);
     return site_begin(admin->site, connection, method, path, request);
 }
@@ -341,6 +341,7 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
     admin->site = site_create(&(struct site_options){.http = &admin->library,
                                                      .config = options->config,
                                                      .listeners = options->listeners,
+                                                     .audit = options->audit,
                                                      .broker_port = options->broker_port,
                                                      .describe = describe_for_site,
                                                      .user = admin});

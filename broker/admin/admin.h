@@ -17,6 +17,7 @@
 
 #include "broker/admin/question.h"
 #include "common/config/listeners.h"
+#include "controller/security/audit.h"
 
 #define ADMIN_LOOPS_MAX   (SHARDS_MAX + 1)
 #define ADMIN_PATIENCE_MS 3000 /* a healthy loop always answers sooner */
@@ -32,6 +33,7 @@ struct admin_loop {
 struct admin_options {
     const char *listener; /* HOST:PORT */
     const char *version;
+    struct audit_sink audit;
     const struct config *config;
     const struct listeners *listeners;
     uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */

@@ -11,6 +11,7 @@
 struct http_connection {
     struct list_node node; /* not linked: it is being closed */
     struct MHD_Connection *connection;
+    bool was_used;
     char address[INET6_ADDRSTRLEN];
 };
 
@@ -33,14 +34,16 @@ static void note_http_address(const struct http_connections *all, struct http_co
 /* `address` NULL: of any. A suspended connection waits for the node's answer, and stays. */
 static void close_idlest_beyond(struct http_connections *all, const char *address, size_t count_max)
 {
-    struct http_connection *idlest = NULL;
-    size_t count = 0;
+    struct http_connection *idlest = NULL, *unused = NULL;
+    size_t count = 0, unused_count = 0;
     LIST_FOR_EACH (&all->by_use, node) {
         struct http_connection *one = CONTAINER_OF(node, struct http_connection, node);
         if (address && strcmp(one->address, address) != 0) continue;
         count++;
+        if (!one->was_used && unused_count++ == 0) unused = one;
         if (!idlest && !all->library->connection_info(one->connection, MHD_CONNECTION_INFO_CONNECTION_SUSPENDED)->suspended) idlest = one;
     }
+    if (unused_count > count / 2) idlest = unused; /* a crowd that sends nothing does not push out the clients that work */
     if (count <= count_max || !idlest) return;
     struct logger logger = io_stderr_logger(LOG_WARN);
     const char *label = budget_label(BUDGET_HTTP_CONNECTIONS);
@@ -73,6 +76,13 @@ void http_connections_touch(struct http_connections *all, struct MHD_Connection 
 {
     struct http_connection *one = all->library->connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     if (!one || !list_is_linked(&one->node)) return;
+    one->was_used = true;
     list_remove(&one->node);
     list_push_back(&all->by_use, &one->node);
+}
+
+const char *http_connection_address(const struct http_library *library, struct MHD_Connection *connection)
+{
+    const struct http_connection *one = library->connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    return one ? one->address : "";
 }

@@ -23,5 +23,6 @@ static inline unsigned http_connections_hard_limit(const struct http_connections
 void http_connections_notify(void *all, struct MHD_Connection *connection, void **context, enum MHD_ConnectionNotificationCode code);
 /* A request, or a part of one, has come. */
 void http_connections_touch(struct http_connections *all, struct MHD_Connection *connection);
+const char *http_connection_address(const struct http_library *library, struct MHD_Connection *connection);
 
 #endif

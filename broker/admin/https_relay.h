@@ -4,9 +4,8 @@
 #define SKIFF_BROKER_ADMIN_HTTPS_RELAY_H
 
 #include "common/config/config.h"
+#include "common/config/review.h"
 #include "common/io/io.h"
-
-#define HTTPS_LISTENER_NAME "http" /* listener.name.http.ssl.keystore.location */
 
 struct https_relay;
 struct https_relay_options {

@@ -1,9 +1,11 @@
 #include "broker/admin/site.h"
 
+#include "broker/admin/http_connections.h"
 #include "broker/admin/http_guard.h"
 #include "broker/admin/question.h"
 #include "broker/admin/web_files.h"
 #include "broker/admin/workers.h"
+#include "common/config/review.h"
 #include "common/mem.h"
 #include "common/str.h"
 
@@ -44,6 +46,8 @@ struct site {
     struct site_options options;
     struct page_order order; /* what all orders have in common */
     char *names;
+    bool is_closed;
+    struct audit audit; /* libmicrohttpd's thread */
     struct workers workers;
     size_t visits; /* libmicrohttpd's thread */
     pthread_mutex_t mutex;
@@ -240,12 +244,16 @@ static enum MHD_Result send_web_file(const struct site *site, struct MHD_Connect
                      site->options.http->create_response(strlen(file->text), file->text, MHD_RESPMEM_PERSISTENT));
 }
 
+bool site_is_closed(const struct site *site) { return site->is_closed; }
+
 enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection, const char *method, const char *path, void **request)
 {
     struct slice name = SLICE_NULL;
     bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
     size_t route = find_site_route(is_get ? "GET" : method, path, &name);
     const struct web_file *file = web_file_find(path);
+    if (site->is_closed)
+        return site_refuse(site, connection, HTTP_FORBIDDEN, "this port demands a certificate, but has no TLS: set admin.http.tls=true");
     if (route == ROUTE_COUNT && !is_get) return site_refuse_method(site, connection, find_site_route("POST", path, &name) < ROUTE_COUNT);
     if (route == ROUTE_COUNT && !file)
         return site_refuse(site, connection, HTTP_NOT_FOUND,
@@ -257,6 +265,9 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
     if (site_routes[route].access > site->order.access)
         return site_refuse(site, connection, HTTP_FORBIDDEN, is_get ? SWITCH_ON("reading", "read") : SWITCH_ON("sending", "write"));
     if (site->visits == VISITS_MAX) return site_refuse(site, connection, HTTP_UNAVAILABLE, BUSY);
+    if (site_routes[route].access != PAGE_ACCESS_OFF)
+        audit_http_records(&site->audit, admin_now_ms() * 1000, http_connection_address(site->options.http, connection),
+                           is_get ? ACL_READ : ACL_WRITE, name);
     *request = create_visit(site, connection, route, name);
     return MHD_YES;
 }
@@ -330,6 +341,8 @@ struct site *site_create(const struct site_options *options)
 {
     struct site *site = mem_alloc(sizeof *site);
     site->options = *options;
+    site->is_closed = config_http_is_closed(options->config);
+    site->audit = (struct audit){.sink = options->audit, .node_id = config_node_id(options->config)};
     site->names = list_site_names(options);
     fill_common_order(&site->order, options);
     pthread_mutex_init(&site->mutex, NULL);

@@ -8,12 +8,14 @@
 #include "broker/admin/http_library.h"
 #include "broker/dashboard/page_order.h"
 #include "common/config/listeners.h"
+#include "controller/security/audit.h"
 
 struct site;
 struct site_options {
     const struct http_library *http;
     const struct config *config; /* this and the listeners are read only by site_create() */
     const struct listeners *listeners;
+    struct audit_sink audit;
     uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
     /* Fills in what the loops know now. Called on the thread of a visit, and may wait. */
     void (*describe)(void *user, struct page_order *order);
@@ -22,6 +24,8 @@ struct site_options {
 
 /* NULL: there are no descriptors left. */
 struct site *site_create(const struct site_options *options);
+/* Whether site_begin() refuses every request. */
+bool site_is_closed(const struct site *site);
 /* libmicrohttpd's callbacks: for the head of a request, for each later call with *request set, and for the end. */
 enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection, const char *method, const char *path, void **request);
 enum MHD_Result site_continue(void *request, struct slice upload);

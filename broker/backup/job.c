@@ -1,6 +1,7 @@
 #include "broker/backup/job.h"
 
 #include "common/assert.h"
+#include "common/charset.h"
 #include "common/mem.h"
 
 #include <stdarg.h>
@@ -50,7 +51,7 @@ char *job_keep(struct job *job, struct slice text)
 const char *job_printable(struct job *job, struct slice text)
 {
     uint8_t *copy = arena_alloc(job->client ? job_scratch(job) : &job->arena, text.n + 1);
-    for (size_t i = 0; i < text.n; i++) copy[i] = text.p[i] < ' ' || text.p[i] == 0x7f ? (uint8_t)'?' : text.p[i];
+    if (text.n) charset_make_printable(memcpy(copy, text.p, text.n), text.n);
     return (const char *)copy;
 }
 

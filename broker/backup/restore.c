@@ -1,6 +1,7 @@
 /* A restore, from a backup (archive.h) or an object store (bucket.h). It first checks that source and the cluster, and changes nothing
  * unless both are fit. Then each topic in turn is created and filled, its groups get their offsets, and the topic gets its own settings. */
 #include "broker/backup/backup_internal.h"
+#include "broker/client/terminal.h"
 #include "common/str.h"
 #include "proto/private_api.h"
 
@@ -43,13 +44,13 @@ static const Skiff__Backup *open_backup(struct job *job)
     char when[64] = "an unknown time";
     if (gmtime_r(&began, &parts)) (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S UTC", &parts);
     if (!job->store)
-        (void)printf("A backup of cluster %s, begun at %s by skiff %s.\n", backup->cluster_id, when, backup->made_by);
+        terminal_printf(stdout, "A backup of cluster %s, begun at %s by skiff %s.\n", backup->cluster_id, when, backup->made_by);
     else if (backup->began_ms > 0)
-        (void)printf("The store of cluster %s. Its newest segment of these topics is from %s.\n", backup->cluster_id, when);
+        terminal_printf(stdout, "The store of cluster %s. Its newest segment of these topics is from %s.\n", backup->cluster_id, when);
     else if (job->options->may_rebuild) /* only a manifest has the times */
-        (void)printf("The store of cluster %s.\n", backup->cluster_id);
+        terminal_printf(stdout, "The store of cluster %s.\n", backup->cluster_id);
     else
-        (void)printf("The store of cluster %s. It has no segment of these topics.\n", backup->cluster_id);
+        terminal_printf(stdout, "The store of cluster %s. It has no segment of these topics.\n", backup->cluster_id);
     (void)fflush(stdout);
     return backup;
 }
@@ -132,7 +133,7 @@ static void note_changed_settings(const Skiff__BackupTopic *saved, const struct 
         const Skiff__BackupSetting *setting = saved->settings[i];
         struct slice value = planned_setting(planned, setting->name);
         if (!slice_is_null(value) && !slice_equal_str(value, setting->value))
-            (void)fprintf(stderr, "note: %s: %s was %s and will be %.*s\n", saved->name, setting->name, setting->value, SLICE_ARG(value));
+            terminal_printf(stderr, "note: %s: %s was %s and will be %.*s\n", saved->name, setting->name, setting->value, SLICE_ARG(value));
     }
 }
 
@@ -177,7 +178,7 @@ static enum attempt step_try_tiering(struct job *job, void *context)
     int16_t error = answer->topics->error_code;
     topic->lacks_tiering = error == KAFKA_INVALID_CONFIG;
     if (topic->lacks_tiering)
-        (void)fprintf(
+        terminal_printf(
             stderr, "note: %s will not be tiered, must fit the brokers' disks, and loses its settings remote.* and local.retention.*: %s\n",
             topic->saved->name, job_printable(job, answer->topics->error_message));
     /* The trial with all settings explains other refusals. */
@@ -350,9 +351,9 @@ static bool end_restore(struct job *job, bool ok, const char *success)
         ok = job_fail(job, "the store has lost records of %d partitions, as noted above. All other records were taken",
                       job->incomplete_count);
     if (ok)
-        (void)printf("%s\n", success);
+        terminal_printf(stdout, "%s\n", success);
     else
-        (void)fprintf(stderr, "skiff restore: %s\n", job->reason);
+        terminal_printf(stderr, "skiff restore: %s\n", job->reason);
     store_reader_close(job->store);
     job_deinit(job);
     return ok;

@@ -9,6 +9,7 @@
  *
  * 4. The records below these ends. They are committed, so every later leader has the same ones, apart from compaction (save_records.c). */
 #include "broker/backup/backup_internal.h"
+#include "broker/client/terminal.h"
 #include "common/assert.h"
 #include "common/version.h"
 
@@ -127,9 +128,9 @@ bool backup_save(const struct backup_options *options)
     bool ok = make_backup(&job);
     if (ok) (void)fprintf(stderr, "note: " BACKUP_LACKS "\n");
     if (ok)
-        (void)printf("The backup in %s is complete.\n", options->directory);
+        terminal_printf(stdout, "The backup in %s is complete.\n", options->directory);
     else
-        (void)fprintf(stderr, "skiff backup: %s\n", job.reason);
+        terminal_printf(stderr, "skiff backup: %s\n", job.reason);
     job_deinit(&job);
     return ok;
 }

@@ -166,7 +166,7 @@ static bool open_aside_progress(struct job *job, struct aside_restore *r)
     char id[UUID_TEXT_SIZE], text[ASIDE_PROGRESS_SIZE + 1] = "";
     uuid_text(r->route.id, id);
     const char *path = (const char *)arena_printf(&job->arena, "%s/restored-to-%s", job->options->directory, id).p;
-    r->progress_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    r->progress_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
     if (r->progress_fd < 0) return job_fail(job, "cannot write %s: %s. Run this as the node's user", path, strerror(errno));
     if (flock(r->progress_fd, LOCK_EX | LOCK_NB) != 0) return job_fail(job, "another process restores these records: %s is locked", path);
     if (pread(r->progress_fd, text, ASIDE_PROGRESS_SIZE, 0) < 0) return job_fail(job, "cannot read %s: %s", path, strerror(errno));

@@ -3,6 +3,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/group_commands.h"
 #include "broker/client/client.h"
+#include "broker/client/terminal.h"
 #include "broker/command/json.h"
 #include "broker/command/progress.h"
 #include "broker/command/table.h"
@@ -29,7 +30,7 @@ int group_command_complain(const char *format, ...)
     (void)fflush(stdout);
     (void)fputs("skiff consumer-groups: ", stderr);
     va_start(arguments, format);
-    (void)vfprintf(stderr, format, arguments);
+    terminal_vprintf(stderr, format, arguments);
     va_end(arguments);
     (void)fputc('\n', stderr);
     return 1;
@@ -112,7 +113,7 @@ int group_command_list(struct client *client, const struct group_options *option
     for (size_t i = 0; i < count; i++) {
         if (!is_groups_among(listings[i].state, options->value[GROUP_OPTION_STATE])) continue;
         if (!is_groups_among(listings[i].type, options->value[GROUP_OPTION_TYPE])) continue;
-        if (is_bare) (void)printf("%.*s\n", SLICE_ARG(table_printable(arena, listings[i].group)));
+        if (is_bare) terminal_printf(stdout, "%.*s\n", SLICE_ARG(table_printable(arena, listings[i].group)));
         table_put(&table, listings[i].group);
         if (has_type) table_put(&table, capitalized(arena, listings[i].type));
         if (has_state) table_put(&table, listings[i].state);
@@ -146,10 +147,11 @@ static int delete_groups_as_kafka(struct client *client, const struct slice *gro
         status |= kafka_error_is_retriable(error);
     }
     if (refused.count)
-        (void)printf("\nError: Deletion of some consumer groups failed:\n%s", names_join(&refused, ""));
+        terminal_printf(stdout, "\nError: Deletion of some consumer groups failed:\n%s", names_join(&refused, ""));
     else
-        (void)printf("Deletion of requested consumer groups (%s) was successful.\n", names_join(&deleted, ", "));
-    if (refused.count && deleted.count) (void)printf("\nThese consumer groups were deleted successfully: %s\n", names_join(&deleted, ", "));
+        terminal_printf(stdout, "Deletion of requested consumer groups (%s) was successful.\n", names_join(&deleted, ", "));
+    if (refused.count && deleted.count)
+        terminal_printf(stdout, "\nThese consumer groups were deleted successfully: %s\n", names_join(&deleted, ", "));
     return status;
 }
 
@@ -177,7 +179,7 @@ int group_command_delete(struct client *client, const struct group_options *opti
         else if (options->style == GROUP_STYLE_JSON)
             put_group_result("group", groups[i], "deleted");
         else
-            (void)printf("Group '%.*s' is deleted.\n", SLICE_ARG(table_printable(client_arena(client), groups[i])));
+            terminal_printf(stdout, "Group '%.*s' is deleted.\n", SLICE_ARG(table_printable(client_arena(client), groups[i])));
     }
     return status;
 }
@@ -229,7 +231,8 @@ int group_command_delete_offsets(struct client *client, const struct group_optio
     status |= put_rows(&table, &rows);
     bool is_kafkas = options->style == GROUP_STYLE_KAFKA;
     if (is_kafkas && status) (void)printf("\nError: Encountered some partition-level error, see the follow-up details.\n");
-    if (is_kafkas && !status) (void)printf("Request succeeded for deleting offsets from group %.*s.\n", SLICE_ARG(options->groups[0]));
+    if (is_kafkas && !status)
+        terminal_printf(stdout, "Request succeeded for deleting offsets from group %.*s.\n", SLICE_ARG(options->groups[0]));
     group_table_print(&table, GROUP_TABLE_RESULTS, options->style);
     return is_kafkas ? 0 : status;
 }
@@ -246,7 +249,7 @@ static int validate_topic_pattern(const struct group_options *options)
     if (options->style == GROUP_STYLE_JSON)
         put_group_result("regex", slice_str(text), problem ? problem : "valid");
     else
-        (void)printf("The regular expression `%s` is %s%s.\n", text, problem ? "invalid: " : "valid", problem ? problem : "");
+        terminal_printf(stdout, "The regular expression `%s` is %s%s.\n", text, problem ? "invalid: " : "valid", problem ? problem : "");
     return problem && options->style != GROUP_STYLE_KAFKA;
 }
 

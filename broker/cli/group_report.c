@@ -1,5 +1,6 @@
 #include "broker/cli/group_report.h"
 
+#include "broker/client/terminal.h"
 #include "broker/command/table.h"
 
 #include <stdio.h>
@@ -159,18 +160,18 @@ static void print_reason(struct arena *arena, const struct describe_groups_respo
     struct tm parts;
     time_t seconds = (time_t)(reason->wall_ms / 1000);
     if (gmtime_r(&seconds, &parts)) (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%SZ", &parts);
-    (void)printf("  %s  generation %d: %.*s", when, reason->generation, SLICE_ARG(reason->cause));
-    if (reason->member.n) (void)printf(" (%.*s)", SLICE_ARG(table_printable(arena, reason->member)));
+    terminal_printf(stdout, "  %s  generation %d: %.*s", when, reason->generation, SLICE_ARG(reason->cause));
+    if (reason->member.n) terminal_printf(stdout, " (%.*s)", SLICE_ARG(table_printable(arena, reason->member)));
     if (reason->gap_ms >= 0) (void)printf(", not heard of for %lld ms", (long long)reason->gap_ms);
-    if (reason->told.n) (void)printf("; it said: %.*s", SLICE_ARG(table_printable(arena, reason->told)));
+    if (reason->told.n) terminal_printf(stdout, "; it said: %.*s", SLICE_ARG(table_printable(arena, reason->told)));
     (void)printf("\n");
 }
 
 static void print_reasons(const struct group_report *report)
 {
     const struct describe_groups_response_groups *group = report->group;
-    (void)printf("\nWhy the last rebalances happened, the newest first%s\n",
-                 group->rebalance_reasons_count ? ":" : ": the coordinator knows of none since it took office.");
+    terminal_printf(stdout, "\nWhy the last rebalances happened, the newest first%s\n",
+                    group->rebalance_reasons_count ? ":" : ": the coordinator knows of none since it took office.");
     for (int32_t i = 0; i < group->rebalance_reasons_count; i++) print_reason(report->arena, &group->rebalance_reasons[i]);
 }
 
@@ -179,17 +180,17 @@ static void remark(const struct describe_groups_response_groups *group)
 {
     (void)fflush(stdout);
     if (group->members_count == 0)
-        (void)fprintf(stderr, "Consumer group '%.*s' has no active members.\n", SLICE_ARG(group->group_id));
+        terminal_printf(stderr, "Consumer group '%.*s' has no active members.\n", SLICE_ARG(group->group_id));
     else if (!slice_equal_str(group->group_state, "Stable"))
-        (void)fprintf(stderr, "Consumer group '%.*s' is rebalancing.\n", SLICE_ARG(group->group_id));
+        terminal_printf(stderr, "Consumer group '%.*s' is rebalancing.\n", SLICE_ARG(group->group_id));
 }
 
 static void print_summary(const struct group_report *report)
 {
     const struct describe_groups_response_groups *group = report->group;
-    (void)printf("%.*s: %.*s, %zu members, protocol %.*s (%.*s), coordinator %d\n\n", SLICE_ARG(group->group_id),
-                 SLICE_ARG(group->group_state), report->member_count, SLICE_ARG(or_dash(group->protocol_data)),
-                 SLICE_ARG(or_dash(group->protocol_type)), report->coordinator->id);
+    terminal_printf(stdout, "%.*s: %.*s, %zu members, protocol %.*s (%.*s), coordinator %d\n\n", SLICE_ARG(group->group_id),
+                    SLICE_ARG(group->group_state), report->member_count, SLICE_ARG(or_dash(group->protocol_data)),
+                    SLICE_ARG(or_dash(group->protocol_type)), report->coordinator->id);
 }
 
 void group_report_print_offsets(const struct group_report *report, bool is_verbose)

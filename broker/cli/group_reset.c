@@ -1,6 +1,7 @@
 /* `skiff consumer-groups --reset-offsets`: makes a plan for each group and shows it. With --execute it also commits the plan. It does not
  * change a group that has members, or one for which a part of the plan cannot be found out. */
 #include "broker/cli/group_commands.h"
+#include "broker/client/terminal.h"
 #include "broker/command/progress.h"
 #include "broker/command/table.h"
 #include "broker/survey/group_questions.h"
@@ -12,6 +13,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #define FILE_BYTES_MAX (64 << 20)
 #define TEXT_ROOM      4096
@@ -253,8 +255,8 @@ static bool is_inactive(struct reset *reset)
     if (slice_equal_str(group->group_state, "Empty")) return true;
     reset->is_excused = reset->options->style == GROUP_STYLE_KAFKA;
     if (reset->is_excused)
-        (void)printf("\nError: Assignments can only be reset if the group '%.*s' is inactive, but the current state is %.*s.\n",
-                     SLICE_ARG(table_printable(reset->rows.arena, reset->group)), SLICE_ARG(group->group_state));
+        terminal_printf(stdout, "\nError: Assignments can only be reset if the group '%.*s' is inactive, but the current state is %.*s.\n",
+                        SLICE_ARG(table_printable(reset->rows.arena, reset->group)), SLICE_ARG(group->group_state));
     return !group_command_complain("group %.*s is %.*s (members: %d): its offsets can be reset only while it has none",
                                    SLICE_ARG(reset->group), SLICE_ARG(group->group_state), group->members_count);
 }
@@ -278,6 +280,13 @@ static bool commit_reset(struct reset *reset)
     return !group_command_complain_of(reset->client, reset->group, error);
 }
 
+/* A file must have the group's very name, to be read again. */
+static void print_exported_line(struct slice line, struct arena *arena)
+{
+    if (isatty(STDOUT_FILENO)) line = table_printable(arena, line);
+    (void)printf("%.*s\n", SLICE_ARG(line));
+}
+
 static void show(struct reset *reset, struct table *table)
 {
     struct arena *arena = client_arena(reset->client);
@@ -286,7 +295,7 @@ static void show(struct reset *reset, struct table *table)
         struct group_plan_line line = {.topic = row->topic, .partition = row->partition, .offset = row->target};
         if (reset->options->group_count != 1) line.group = reset->group;
         if (reset->options->has[GROUP_OPTION_EXPORT]) {
-            (void)printf("%.*s\n", SLICE_ARG(group_text_print_line(&line, arena)));
+            print_exported_line(group_text_print_line(&line, arena), arena);
             continue;
         }
         table_put(table, reset->group);

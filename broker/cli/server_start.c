@@ -137,7 +137,7 @@ static void write_pid_file(struct launch *launch)
 static int start_daemon(struct launch *launch)
 {
     launch->log_path = kafka_tree_join(&launch->tree, launch->tree.logs, "server.log");
-    int log = data_place_make_directory(launch->tree.logs) ? open(launch->log_path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644) : -1;
+    int log = data_place_make_directory(launch->tree.logs) ? open(launch->log_path, O_WRONLY | O_CREAT | O_CLOEXEC, 0640) : -1;
     if (log < 0)
         return cli_failed(launch->command, "cannot write %s: %s: name another directory in LOG_DIR", launch->log_path, strerror(errno));
     launch->log_start = lseek(log, 0, SEEK_END);

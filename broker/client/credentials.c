@@ -1,5 +1,6 @@
 #include "broker/client/credentials.h"
 
+#include "broker/client/secret_sources.h"
 #include "common/config/listener_settings.h"
 #include "common/config/listeners.h"
 #include "common/str.h"
@@ -8,8 +9,8 @@ static struct credentials current;
 static struct arena texts; /* lives as long as the process */
 
 struct client_settings {
-    const char *(*find)(void *user, const char *name);
-    void *user;
+    const char *(*find)(const void *user, const char *name);
+    const void *user;
 };
 
 static const char *find_client_setting(const void *user, enum config_key key)
@@ -17,6 +18,17 @@ static const char *find_client_setting(const void *user, enum config_key key)
     const struct client_settings *settings = user;
     const char *value = settings->find(settings->user, config_table[key].name);
     return value ? (const char *)arena_printf(&texts, "%.*s", SLICE_ARG(str_trim(slice_str(value)))).p : config_table[key].default_text;
+}
+
+static const char *read_client_jaas_file(enum sasl_mechanism mechanism, struct jaas_entry **entry)
+{
+    struct slice file;
+    const char *wrong = jaas_file_read(&texts, &file);
+    if (wrong) return wrong;
+    wrong = jaas_parse(file, &texts, entry);
+    if (!wrong) *entry = jaas_merge(*entry, "KafkaClient", sasl_login_module(mechanism), &texts);
+    if (!wrong) wrong = jaas_expand(*entry, java_options_of_process(), &texts);
+    return wrong ? ARENA_TEXT(&texts, "the JAAS file of KAFKA_OPTS: %s", wrong) : NULL;
 }
 
 static const char *take_client_login(const struct client_settings *settings)
@@ -28,12 +40,13 @@ static const char *take_client_login(const struct client_settings *settings)
     if (mechanism >= SASL_OAUTHBEARER) return "set sasl.mechanism to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512: this tool has no other";
     const char *wrong = text ? jaas_parse(slice_str(text), &texts, &entries) : NULL;
     if (wrong) return (const char *)arena_printf(&texts, "sasl.jaas.config: %s", wrong).p;
-    wrong = dialer_set_login(&dialer, mechanism, entries);
+    if (!text) wrong = read_client_jaas_file(mechanism, &entries);
+    if (!wrong) wrong = dialer_set_login(&dialer, mechanism, entries);
     current.login = dialer.login;
     return wrong;
 }
 
-const char *credentials_set(const char *(*find)(void *user, const char *name), void *user)
+const char *credentials_set(const char *(*find)(const void *user, const char *name), const void *user)
 {
     struct client_settings settings = {find, user};
     const char *name = find(user, "security.protocol");

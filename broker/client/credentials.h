@@ -13,7 +13,7 @@ struct credentials {
 };
 
 /* `find` returns the value of a setting, or NULL; values are copied. Returns NULL, or what is wrong, without quoting a secret. */
-const char *credentials_set(const char *(*find)(void *user, const char *name), void *user);
+const char *credentials_set(const char *(*find)(const void *user, const char *name), const void *user);
 /* NULL: the protocol is PLAINTEXT. */
 const struct credentials *credentials_get(void);
 

@@ -1,5 +1,6 @@
 #include "broker/command/bootstrap.h"
 
+#include "broker/client/credentials.h"
 #include "broker/client/local_brokers.h"
 #include "broker/command/progress.h"
 #include "common/checked.h"
@@ -89,7 +90,9 @@ static const char *brokers_behind_zookeeper(struct client *client, const char *c
         const char *named = brokers_named_at(client, host.n ? host : SLICE_LITERAL("localhost"), port);
         if (*named) return named;
         usual = append_address(client, usual, host, BROKER_PORT);
-        if (local_brokers_is_here(TEXT(client, "%.*s", SLICE_ARG(host)))) local = local_brokers_list(client_arena(client));
+        /* Any user of this machine can announce an address, and must not get the password. */
+        if (!credentials_get() && local_brokers_is_here(TEXT(client, "%.*s", SLICE_ARG(host))))
+            local = local_brokers_list(client_arena(client));
     }
     const char *guess = *local ? local : usual;
     return are_of_one_cluster(client, guess) ? guess : NULL;

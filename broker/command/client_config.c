@@ -1,6 +1,7 @@
 #include "broker/command/client_config.h"
 
 #include "broker/client/credentials.h"
+#include "broker/client/secret_sources.h"
 
 #include <stdlib.h>
 
@@ -9,7 +10,7 @@ struct client_file {
     struct arena *arena;
 };
 
-static const char *find_in_client_file(void *user, const char *name)
+static const char *find_in_client_file(const void *user, const char *name)
 {
     const struct client_file *file = user;
     return property_list_find(file->list, file->arena, name);
@@ -24,7 +25,14 @@ const char *client_config_path(const char *given)
 bool client_config_read(const struct cli_command *command, const char *path, struct arena *arena, struct property_list *list)
 {
     if (!text_file_read_properties(command, path, arena, list)) return false;
-    const char *wrong = credentials_set(find_in_client_file, &(struct client_file){list, arena});
+    struct providers providers = {&system_reader, find_in_client_file, .user = &(struct client_file){list, arena}};
+    for (size_t i = 0; i < list->count; i++) {
+        const char *unfilled = providers_fill(&providers, arena, &list->at[i].value);
+        if (!unfilled) continue;
+        cli_note(command, "%s:%d: %s; nothing was sent", path, list->at[i].line, unfilled);
+        return false;
+    }
+    const char *wrong = credentials_set(providers.find, providers.user);
     if (wrong) cli_note(command, "%s: %s; nothing was sent", path, wrong);
     return !wrong;
 }

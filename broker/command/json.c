@@ -13,8 +13,8 @@ static void print_json_string(FILE *out, struct slice text)
         size_t size = charset_utf8_size(text.p + at, text.n - at);
         if (size == 0)
             (void)fputs("\\ufffd", out);
-        else if (first < ' ')
-            (void)fprintf(out, "\\u%04x", first);
+        else if (charset_is_control(text.p + at, size))
+            (void)fprintf(out, "\\u%04x", text.p[at + size - 1]);
         else if (first == '"' || first == '\\')
             (void)fprintf(out, "\\%c", first);
         else

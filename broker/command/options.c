@@ -1,5 +1,6 @@
 #include "broker/command/options.h"
 
+#include "broker/client/terminal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/str.h"
@@ -30,7 +31,7 @@ int cli_misused(const struct cli_command *command, const char *format, ...)
     va_list arguments;
     va_start(arguments, format);
     begin_cli_message(command);
-    (void)vfprintf(stderr, format, arguments);
+    terminal_vprintf(stderr, format, arguments);
     (void)fputs("; see ", stderr);
     print_invocation(stderr, command);
     (void)fputs(" --help\n", stderr);
@@ -43,7 +44,7 @@ int cli_failed(const struct cli_command *command, const char *format, ...)
     va_list arguments;
     va_start(arguments, format);
     begin_cli_message(command);
-    (void)vfprintf(stderr, format, arguments);
+    terminal_vprintf(stderr, format, arguments);
     (void)fputc('\n', stderr);
     va_end(arguments);
     return CLI_FAILED;
@@ -54,7 +55,7 @@ void cli_note(const struct cli_command *command, const char *format, ...)
     va_list arguments;
     va_start(arguments, format);
     begin_cli_message(command);
-    (void)vfprintf(stderr, format, arguments);
+    terminal_vprintf(stderr, format, arguments);
     (void)fputc('\n', stderr);
     va_end(arguments);
 }

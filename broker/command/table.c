@@ -1,6 +1,7 @@
 #include "broker/command/table.h"
 
 #include "common/assert.h"
+#include "common/charset.h"
 
 #include <stdio.h>
 
@@ -16,7 +17,7 @@ void table_begin(struct table *table, struct arena *arena, const char *const *ti
 struct slice table_printable(struct arena *arena, struct slice text)
 {
     uint8_t *printable = arena_alloc(arena, text.n);
-    for (size_t i = 0; i < text.n; i++) printable[i] = text.p[i] < 0x20 || text.p[i] == 0x7f ? '?' : text.p[i];
+    if (text.n) charset_make_printable(memcpy(printable, text.p, text.n), text.n);
     return slice_make(printable, text.n);
 }
 

@@ -1,6 +1,7 @@
 #include "broker/console/console.h"
 
 #include "broker/client/credentials.h"
+#include "broker/client/secret_sources.h"
 #include "broker/console/java_settings.h"
 #include "common/checked.h"
 #include "common/prng.h"
@@ -57,7 +58,24 @@ static void act_on_option(struct console *console, const struct cli_option *opti
     if (setting) pairs_set(&console->settings, setting, value);
 }
 
-static const char *find_console_setting(void *settings, const char *name) { return pairs_get(settings, name, NULL); }
+static const char *find_console_setting(const void *settings, const char *name)
+{
+    for (const struct pair *pair = ((const struct pairs *)settings)->first; pair; pair = pair->next)
+        if (strcmp(pair->key, name) == 0) return pair->value;
+    return NULL;
+}
+
+static const char *fill_console_settings(struct console *console)
+{
+    struct providers providers = {&system_reader, find_console_setting, .user = &console->settings};
+    for (struct pair *pair = console->settings.first; pair; pair = pair->next) {
+        struct slice value = slice_str(pair->value);
+        const char *wrong = providers_fill(&providers, &console->arena, &value);
+        if (wrong) return ARENA_TEXT(&console->arena, "%s: %s", pair->key, wrong);
+        pair->value = (const char *)value.p;
+    }
+    return NULL;
+}
 
 static bool load_console_settings(struct console *console)
 {
@@ -68,7 +86,8 @@ static bool load_console_settings(struct console *console)
     console->bootstrap.has_read_config = true; /* it may be a pipe, which can be read only once */
     for (size_t i = 0; i < command->option_count; i++)
         if (command->values[i]) act_on_option(console, &command->options[i], command->values[i]);
-    const char *wrong = credentials_set(find_console_setting, &console->settings);
+    const char *wrong = fill_console_settings(console);
+    if (!wrong) wrong = credentials_set(find_console_setting, &console->settings);
     if (wrong) cli_note(command, "%s; nothing was sent", wrong);
     return !wrong;
 }

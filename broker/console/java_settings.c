@@ -34,6 +34,7 @@ static const struct unused_setting {
     {"allow.auto.create.topics", "a consumer waits for its topic, and creates none"},
     {"metadata.broker.list", NULL}, /* console_connect() has found the brokers */
     {"max.poll.records", NULL},
+    {"config.providers*", NULL}, /* console.c has filled in their values */
     {"zookeeper.*", "there is no ZooKeeper"},
     {"security.protocol", NULL}, /* apply_credentials() translates it, and with it ssl.* and sasl.* */
     {"ssl.*", "security.protocol is PLAINTEXT"},

@@ -63,7 +63,7 @@ bool pairs_load(struct pairs *pairs, const struct cli_command *command, const ch
         const char *text = texts.at[i];
         size_t size = strcspn(text, "=");
         if (size == 0 || !text[size]) {
-            (void)cli_misused(command, "'%s' is not KEY=VALUE", text);
+            (void)cli_misused(command, "'%.*s' is not KEY=VALUE", (int)strcspn(text, ": "), text);
             return false;
         }
         pairs_set(pairs, pair_text(pairs, slice_make(text, size)), text + size + 1);

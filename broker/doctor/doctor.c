@@ -1,5 +1,6 @@
 #include "broker/doctor/doctor.h"
 
+#include "broker/client/terminal.h"
 #include "broker/command/bootstrap.h"
 #include "broker/command/json.h"
 #include "broker/command/progress.h"
@@ -80,10 +81,10 @@ static void print_exam_json(struct exam *exam, bool is_short)
 static void print_exam_text(struct exam *exam, bool is_short)
 {
     for (const struct finding *finding = exam->first; finding && !is_short; finding = finding->next) {
-        (void)printf("%-9s%s\n", LEVELS[finding->level].name, finding->text);
-        if (finding->cure) (void)printf("%-9s%s\n", "  cure", finding->cure);
+        terminal_printf(stdout, "%-9s%s\n", LEVELS[finding->level].name, finding->text);
+        if (finding->cure) terminal_printf(stdout, "%-9s%s\n", "  cure", finding->cure);
     }
-    (void)printf("%s%s: %s\n", is_short ? "" : "\n", LEVELS[exam->level].verdict, summarize_exam(exam));
+    terminal_printf(stdout, is_short ? "%s: %s\n" : "\n%s: %s\n", LEVELS[exam->level].verdict, summarize_exam(exam));
 }
 
 static struct exam take_exam(const struct cli_command *command, struct bootstrap *bootstrap)

@@ -66,6 +66,7 @@ static void examine_members(struct exam *exam, const struct cluster_view *view)
                  EXAM_TEXT(exam, "node %d is the active controller", view->active_controller), NULL);
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *node = &view->nodes[i];
+        if (node->is_up && !node->is_broker) exam_controller(exam, node->id, node->host, (uint16_t)node->port);
         if (node->is_up || (!node->is_broker && !node->is_voter)) continue;
         exam_add(exam, FINDING_DEGRADED, "node-down", node->id, EXAM_TEXT(exam, "node %d is down", node->id),
                  "start it, or see its log; for one that is gone for good, see skiff node --help");

@@ -47,8 +47,10 @@ void exam_add(struct exam *exam, enum finding_level level, const char *check, in
 
 /* Checks the bootstrap addresses and the advertised ones, and calls exam_machine() for each broker that is where it says. */
 void exam_addresses(struct exam *exam, const char *bootstrap);
-/* Version, clock, open files and disks. */
+/* Version, clock, open files, disks, ports and settings. */
 void exam_machine(struct exam *exam, const struct client_node *node);
+/* The ports and settings of a node that is no broker. */
+void exam_controller(struct exam *exam, int32_t node, struct slice host, uint16_t port);
 /* Keeps a broker's report for exam_store(), which checks that all see one object store, and that it is this cluster's. */
 void exam_note_store(struct exam *exam, int32_t node, int32_t access);
 void exam_store(struct exam *exam);

@@ -2,11 +2,13 @@
 #include "broker/command/table.h"
 #include "broker/doctor/exam_internal.h"
 #include "broker/survey/cluster_view.h"
+#include "common/config/review.h"
 #include "proto/codec.h"
 #include "proto/private_api.h"
 
 #define API_VERSIONS_VERSION      3
 #define DESCRIBE_LOG_DIRS_VERSION 4
+#define CONTROLLER_TIMEOUT_MS     1000 /* a firewall often hides its port */
 #define SKEW_MS_MAX               2000
 #define FILES_SHARE_MAX           0.8
 #define FILES_LIMIT_MIN           4096
@@ -119,12 +121,40 @@ static void examine_records(struct exam *exam, int32_t id, const struct api_vers
                  "read its log lines with [tier], and check that remote.log.storage.url leads to the same place on all nodes");
 }
 
-void exam_machine(struct exam *exam, const struct client_node *node)
+/* `facts` may be NULL. */
+static void examine_config(struct exam *exam, int32_t node, const struct api_versions_response *facts)
+{
+    if (!facts || facts->skiff_findings_count == 0)
+        exam_add(exam, FINDING_OK, "not-checked", node,
+                 EXAM_TEXT(exam, "node %d does not tell this client about its ports: run skiff server --check-config there", node), NULL);
+    for (int32_t i = 0; facts && i < facts->skiff_findings_count; i++) {
+        const struct api_versions_response_skiff_findings *found = &facts->skiff_findings[i];
+        const char *advice = found->kind == CONFIG_PORT_AS_EXPECTED ? NULL : EXAM_TEXT(exam, "%.*s", SLICE_ARG(found->advice));
+        exam_add(exam, advice ? FINDING_WARNING : FINDING_OK, found->kind < CONFIG_IGNORED ? "port" : "ignored-setting", node,
+                 EXAM_TEXT(exam, "node %d, %.*s", node, SLICE_ARG(found->text)), advice);
+    }
+}
+
+static struct api_versions_request request_for_facts(void)
 {
     struct api_versions_request request;
     CODEC_INIT(api_versions_request, &request);
     request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
     request.client_software_version = SLICE_LITERAL(PRIVATE_DOCTOR_VERSION);
+    return request;
+}
+
+void exam_controller(struct exam *exam, int32_t node, struct slice host, uint16_t port)
+{
+    struct api_versions_request request = request_for_facts();
+    struct client *client = client_create_unconnected(CONTROLLER_TIMEOUT_MS);
+    examine_config(exam, node, host.n ? client_ask_address(client, host, port, API_API_VERSIONS, API_VERSIONS_VERSION, &request) : NULL);
+    client_destroy(client);
+}
+
+void exam_machine(struct exam *exam, const struct client_node *node)
+{
+    struct api_versions_request request = request_for_facts();
     int64_t asked_ms = env_wall_ms(client_env(exam->client));
     const struct api_versions_response *facts = client_ask(exam->client, node->id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
     if (!facts) {
@@ -141,5 +171,6 @@ void exam_machine(struct exam *exam, const struct client_node *node)
     if (facts->skiff_open_files > 0) examine_open_files(exam, node->id, facts->skiff_open_files, facts->skiff_open_files_max);
     examine_disks(exam, node->id, facts);
     examine_records(exam, node->id, facts);
+    examine_config(exam, node->id, facts);
     exam_note_store(exam, node->id, facts->skiff_store_access);
 }

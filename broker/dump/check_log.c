@@ -95,7 +95,7 @@ static int open_audited_lock(const struct audited_dir *dir, bool will_write)
     const char *path = audit_join(dir->arena, dir->path, ".lock");
     int fd = open(path, (will_write ? O_RDWR : O_RDONLY) | O_CLOEXEC | O_NONBLOCK);
     if (fd >= 0 || errno != ENOENT || !will_write || !dir->has_meta) return fd;
-    fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
     if (fd >= 0 && geteuid() == 0 && stat(dir->path, &status) == 0 && fchown(fd, status.st_uid, status.st_gid) != 0) (void)unlink(path);
     return fd;
 }

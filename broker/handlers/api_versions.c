@@ -2,6 +2,7 @@
 #include "broker/groups/hanging_watch.h"
 #include "broker/handlers/handler.h"
 #include "common/version.h"
+#include "controller/metadata/config_describe.h"
 #include "proto/private_api.h"
 
 #define SUPPORTED_WITH_LEVEL_0_FROM 4       /* older clients fail on features whose lowest level is 0 (KAFKA-17492) */
@@ -67,6 +68,8 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     response->skiff_open_files = descriptors->used;
     response->skiff_open_files_max = descriptors->max;
     response->skiff_clock_ms = env_wall_ms(env);
+    if (access_would_allow_cluster(&call->access, ACL_DESCRIBE_CONFIGS))
+        config_describe_findings(call->dispatch->config, call->dispatch->image, &call->arena, response);
 
     struct replica_activity activity = replica_manager_activity(call->dispatch->replicas);
     response->skiff_records_in = activity.records_in;

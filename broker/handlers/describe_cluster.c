@@ -1,12 +1,12 @@
 /* DescribeCluster and DescribeTopicPartitions, which admin clients use instead of Metadata. */
 #include "broker/handlers/topic_view.h"
+#include "common/checked.h"
 
 #include <stdlib.h>
 
 #define ENDPOINT_BROKERS     1
 #define ENDPOINT_CONTROLLERS 2
 #define OPERATIONS_UNKNOWN   INT32_MIN
-#define PARTITIONS_MAX       2000 /* Kafka's max.request.partition.size.limit */
 
 enum request_progress handle_describe_cluster(struct call *call, const void *message)
 {
@@ -141,7 +141,7 @@ enum request_progress handle_describe_topic_partitions(struct call *call, const 
     size_t count = 0;
     struct slice *names = sorted_names(call, request, &count);
     if (page.left < 1) page.left = 1;
-    if (page.left > PARTITIONS_MAX) page.left = PARTITIONS_MAX;
+    page.left = (int32_t)min_i64(page.left, config_number(call->dispatch->config, CONFIG_MAX_REQUEST_PARTITION_SIZE_LIMIT));
     page.response.topics = arena_calloc(&call->arena, count, sizeof *page.response.topics);
     for (size_t i = 0; i < count; i++) {
         int order = cursor ? slice_compare(names[i], cursor->topic_name) : 1;

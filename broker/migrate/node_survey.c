@@ -32,7 +32,7 @@ static void add_surveyed_dir(struct migration *migration, struct slice path, boo
 static int lock_surveyed_dir(struct migration *migration, struct migrated_dir *dir, const char *folder)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET}, found = lock;
-    int fd = open(folder_join(&migration->arena, folder, ".lock"), O_RDWR | O_CLOEXEC | (migration->is_dry || !dir ? 0 : O_CREAT), 0644);
+    int fd = open(folder_join(&migration->arena, folder, ".lock"), O_RDWR | O_CLOEXEC | (migration->is_dry || !dir ? 0 : O_CREAT), 0640);
     if (fd < 0) return errno == ENOENT ? 0 : errno;
     bool is_free = fcntl(fd, F_GETLK, &found) == 0 && found.l_type == F_UNLCK && flock(fd, LOCK_EX | LOCK_NB) == 0;
     if (is_free && dir && !migration->is_dry) {

@@ -7,6 +7,7 @@
 #include "broker/process/quorum_config.h"
 #include "broker/process/refuse.h"
 #include "broker/rest/rest.h"
+#include "common/config/review.h"
 #include "common/io/io.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -90,7 +91,18 @@ static bool check_registry(const struct config *config, const struct listeners *
                                                                  : refuse_start("%s", reason);
 }
 
-bool config_check(const struct config *config, const struct logger *logger)
+bool config_check_findings(const struct config *config, const char *metadata_dir, const struct logger *logger)
+{
+    for (const struct config_finding *each = config->findings; each; each = each->next) {
+        if (each->kind == CONFIG_LETS_STRANGERS_IN || (each->kind == CONFIG_IGNORED && !quorum_has_metadata(metadata_dir)))
+            return refuse_start("%s; %s", each->text, each->advice);
+        if (each->advice)
+            log_line(logger, each->kind == CONFIG_IGNORED ? LOG_ERROR : LOG_WARN, "config", "%s; %s", each->text, each->advice);
+    }
+    return true;
+}
+
+bool config_check(struct config *config, const struct logger *logger)
 {
     struct io *io = io_create(logger);
     struct listeners *listeners = mem_alloc(sizeof *listeners);
@@ -101,6 +113,11 @@ bool config_check(const struct config *config, const struct logger *logger)
                    check_registry(config, listeners, io_env(io)) && node_dirs_check(&dirs, io_env(io), config) &&
                    quorum_config_check(config, listeners, dirs.controller, logger) &&
                    legacy_cluster_check(&(struct legacy_start){io_env(io), NULL, config, &dirs, listeners});
+    if (is_good) {
+        config_review_ports(config, listeners);
+        config_review_settings(config, listeners);
+        is_good = config_check_findings(config, dirs.controller, logger);
+    }
     mem_free(listeners);
     io_destroy(io);
     return is_good;

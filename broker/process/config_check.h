@@ -7,6 +7,8 @@
 #include "common/logger.h"
 
 /* Takes a finished config. False: stderr says what is wrong. */
-NODISCARD bool config_check(const struct config *config, const struct logger *logger);
+NODISCARD bool config_check(struct config *config, const struct logger *logger);
+/* Logs config->findings. False: one of them stops this node, and stderr has it. */
+NODISCARD bool config_check_findings(const struct config *config, const char *metadata_dir, const struct logger *logger);
 
 #endif

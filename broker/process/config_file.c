@@ -1,5 +1,6 @@
 #include "broker/process/config_file.h"
 
+#include "broker/client/secret_sources.h"
 #include "broker/process/refuse.h"
 #include "common/charset.h"
 #include "common/config/properties.h"
@@ -178,7 +179,7 @@ static bool look_through(struct config *config, const char *path, struct slice t
     return !reading.is_refused && is_understood(&reading);
 }
 
-static bool read_config_file(struct config *config, const char *path, bool is_strict)
+bool config_file_load(struct config *config, const char *path, bool is_strict)
 {
     struct writer bytes, text;
     writer_init(&bytes, 4096);
@@ -191,8 +192,9 @@ static bool read_config_file(struct config *config, const char *path, bool is_st
     return is_good;
 }
 
-bool config_file_read(struct config *config, const char *path) { return read_config_file(config, path, false); }
-bool config_file_read_strictly(struct config *config, const char *path) { return read_config_file(config, path, true); }
+bool config_file_fill(struct config *config) { return config_fill(config, &system_reader) == ERR_OK || refuse_start("%s", config->error); }
+
+bool config_file_read(struct config *config, const char *path) { return config_file_load(config, path, false) && config_file_fill(config); }
 
 bool config_file_peek(struct config *config, const char *path)
 {
@@ -264,7 +266,7 @@ static bool override(struct config *config, const char *assignment)
     name = str_trim(name);
     const struct setting *setting = setting_find(config_table, CONFIG_COUNT, name);
     if (!setting)
-        return !is_slip(name) || refuse_start("--override %s: there is no such setting; did you mean %s?", assignment,
+        return !is_slip(name) || refuse_start("--override %.*s: there is no such setting; did you mean %s?", SLICE_ARG(name),
                                               setting_nearest(config_table, CONFIG_COUNT, name)->name);
     enum config_key key = (enum config_key)(setting - config_table);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)

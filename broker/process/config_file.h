@@ -7,8 +7,9 @@
 
 /* False: `path` cannot be used, and stderr says why. */
 NODISCARD bool config_file_read(struct config *config, const char *path);
-/* Also refuses a name that is probably misspelt, of which a start only warns. */
-NODISCARD bool config_file_read_strictly(struct config *config, const char *path);
+/* The same in two steps, with room for overrides between them. `is_strict` also refuses a name that is probably misspelt. */
+NODISCARD bool config_file_load(struct config *config, const char *path, bool is_strict);
+NODISCARD bool config_file_fill(struct config *config);
 /* For a file that may be anything: says nothing of what is wrong with it. */
 NODISCARD bool config_file_peek(struct config *config, const char *path);
 /* "key=value". It also replaces what the file says of the same thing under another name: log.dir replaces the file's log.dirs. */

@@ -53,7 +53,7 @@ bool data_place_make_directory(char *path)
 {
     for (char *slash = path; (slash = strchr(slash + 1, '/'));) {
         *slash = '\0';
-        bool failed = mkdir(path, 0755) != 0 && errno != EEXIST;
+        bool failed = mkdir(path, 0750) != 0 && errno != EEXIST;
         *slash = '/';
         if (failed) return false;
     }

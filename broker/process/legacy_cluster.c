@@ -32,7 +32,7 @@ static void write_version_mark(const struct node_dirs *dirs)
 {
     char path[PATH_BYTES_MAX + sizeof VERSION_MARK];
     (void)snprintf(path, sizeof path, "%s/" VERSION_MARK, dirs->controller);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
     if (fd >= 0) (void)close(fd);
 }
 

@@ -40,6 +40,7 @@
 #include "common/checked.h"
 #include "common/config/config.h"
 #include "common/config/listeners.h"
+#include "common/config/review.h"
 #include "common/io/io.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -421,6 +422,7 @@ static int open_admin(struct process *process)
     struct admin_options options = {
         .listener = listener,
         .version = SKIFF_VERSION,
+        .audit = process->audit,
         .config = &process->config,
         .listeners = &process->listeners,
         .node_id = config_node_id(&process->config),
@@ -579,6 +581,7 @@ static int run_process(struct process *process)
      * quorum need not wait for the logs of the broker. */
     if ((process->is_broker && listen_for_clients(process)) || open_registry(process) || open_admin(process) ||
         !node_dirs_prepare(&process->dirs, io_env(process->controller_io), &process->config) ||
+        !config_check_findings(&process->config, process->dirs.controller, &process->logger) ||
         !quorum_config_check(&process->config, &process->listeners, process->dirs.controller, &process->logger) ||
         start_controller(process))
         return 1;
@@ -636,6 +639,8 @@ static int start_process(struct process *process)
 {
     process->service = service_manager_create();
     if (resolve_listeners(process) || !audit_file_open(&process->config, &process->logger, &process->audit)) return 1;
+    config_review_ports(&process->config, &process->listeners);
+    config_review_settings(&process->config, &process->listeners);
     secrets_keep_out_of_dumps(&process->config, &process->listeners);
     open_status(process);
     memory_limit_apply(&process->config, &process->logger);
@@ -650,6 +655,8 @@ static int only_check_config(struct process *process)
     release_lines(process, LOG_WARN);
     (void)printf("%s is good: node %d, %s, data in %.*s\n", process->options.file, config_node_id(&process->config),
                  config_text(&process->config, CONFIG_PROCESS_ROLES), SLICE_ARG(config_log_dirs(&process->config)));
+    for (const struct config_finding *each = process->config.findings; each; each = each->next)
+        if (each->kind < CONFIG_IGNORED) (void)printf("  %s\n", each->text);
     return 0;
 }
 

@@ -31,9 +31,10 @@ static const char help[] = "usage: skiff server [--config FILE] [--override NAME
                            "`skiff internal config-table` lists all settings with their defaults; docs/SETTINGS.md has the same table.\n"
                            "SIGTERM, SIGINT and SIGHUP end the node in order, a second one at once.\n";
 
+/* What follows a "=" may be a password. */
 static enum server_order refuse_option(const char *what, const char *argument)
 {
-    (void)fprintf(stderr, "skiff server: %s%s; skiff server --help lists the options\n", what, argument);
+    (void)fprintf(stderr, "skiff server: %s%.*s; skiff server --help lists the options\n", what, (int)strcspn(argument, "="), argument);
     return SERVER_WRONG;
 }
 
@@ -133,10 +134,10 @@ enum server_order server_options_read(struct config *config, struct server_optio
     const char *file = options->file;
     if (order == SERVER_DONE || order == SERVER_WRONG) return order;
     if (options->exits_with_parent) parent_watch_start(); /* early: a parent that has ended before cannot be noticed */
-    if (file && !(options->is_check ? config_file_read_strictly(config, file) : config_file_read(config, file))) return SERVER_WRONG;
+    if (file && !config_file_load(config, file, options->is_check)) return SERVER_WRONG;
     for (int i = 1; i <= overrides; i++)
         if (!config_file_override(config, argv[i])) return SERVER_WRONG;
-    if (!file && !choose_defaults(config, options)) return SERVER_WRONG;
+    if (!config_file_fill(config) || (!file && !choose_defaults(config, options))) return SERVER_WRONG;
     if (!config_file_check_dirs(config)) return SERVER_WRONG;
     if (config_finish(config)) {
         (void)fprintf(stderr, "skiff: %s\n", config->error);

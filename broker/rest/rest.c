@@ -18,9 +18,8 @@ static bool read_rest_listener(const struct config *config, const struct listene
                                struct listener_config *listener, char reason[static CONFIG_LINE_MAX])
 {
     struct slice text = config->values[CONFIG_SCHEMA_REGISTRY_LISTENER].text, host;
-    const char *protocol = config_text(config, CONFIG_SCHEMA_REGISTRY_SECURITY_PROTOCOL), *wrong = NULL;
-    *listener = (struct listener_config){.name = REST_LISTENER_NAME,
-                                         .protocol = protocol ? protocol_find(slice_str(protocol)) : listeners->of_brokers.protocol};
+    const char *wrong = NULL;
+    *listener = (struct listener_config){.name = REST_LISTENER_NAME, .protocol = config_registry_protocol(config, listeners)};
     if (!str_parse_host_port(text, &host, &listener->port) || host.n > HOST_MAX || memchr(text.p, '/', text.n))
         wrong = "give HOST:PORT without a scheme, e.g. :8081, or nothing for no registry";
     else if (listener->protocol == PROTOCOL_COUNT)
@@ -178,6 +177,9 @@ static enum err open_rest_listener(struct rest *rest, char reason[static CONFIG_
         !(rest->security = create_rest_security(rest->env, security, &rest->listener, reason)))
         return ERR_INVALID;
     rest->authorizer = node_security_authorizer(rest->security);
+    struct slice anonymous = SLICE_LITERAL("User:ANONYMOUS");
+    if (config_registry_is_open_by_accident(options->config, options->listeners) && map_get(&rest->authorizer->super_users, anonymous))
+        map_remove(&rest->authorizer->super_users, anonymous);
     rest->gate = node_security_gate(rest->security, REST_LISTENER_NAME);
     rest->topic.dialer = node_security_to_brokers(rest->security);
     return rest_http_open(rest, reason);

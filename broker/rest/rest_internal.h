@@ -13,13 +13,13 @@
 #include "broker/registry/registry.h"
 #include "broker/rest/rest.h"
 #include "broker/rest/schemas_topic.h"
+#include "common/config/review.h"
 #include "controller/metadata/delta.h"
 #include "controller/security/node_security.h"
 #include "proto/net/gate.h"
 
 #include <pthread.h>
 
-#define REST_LISTENER_NAME "registry" /* listener.name.registry.ssl.keystore.location */
 #define KNOWN_PASSWORDS    1024
 
 /* Belongs to the loop while its connection is suspended, otherwise to libmicrohttpd's thread. */

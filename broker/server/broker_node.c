@@ -4,6 +4,7 @@
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "common/str.h"
+#include "controller/metadata/config_describe.h"
 #include "controller/metadata/cordon.h"
 
 #include <stdio.h>
@@ -107,15 +108,11 @@ static size_t count_own_partitions(const struct broker_node *node, int32_t id)
 /* The controllers must all count with the same minimum, so the cluster stores it when it is founded. */
 static void check_min_insync(struct broker_node *node)
 {
-    const struct config_value *own = &node->options.config->values[CONFIG_MIN_INSYNC_REPLICAS];
-    const char *stored = image_configs_get(image_broker_configs(broker_node_image(node), NO_BROKER), "min.insync.replicas");
-    int64_t number = 0;
-    if (!own->is_set || !stored || !str_parse_i64(str_trim(slice_str(stored)), &number) || number == own->number) return;
-    log_line(
-        broker_logger_of(node), LOG_WARN, "config",
-        "min.insync.replicas=%lld in this node's settings has no effect: the cluster has stored %lld. To change that, run `skiff configs "
-        "--bootstrap-server HOST:PORT --alter --entity-type brokers --entity-default --add-config min.insync.replicas=%lld`",
-        (long long)own->number, (long long)number, (long long)own->number);
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct config_finding found = config_review_min_insync(node->options.config, broker_node_image(node), &arena);
+    if (found.text) log_line(broker_logger_of(node), LOG_WARN, "config", "%s. To change that, %s", found.text, found.advice);
+    arena_deinit(&arena);
 }
 
 void broker_node_on_active(struct broker_node *node, int64_t now_us)

@@ -1,5 +1,6 @@
 #include "broker/tools/config_quotas.h"
 
+#include "broker/client/terminal.h"
 #include "common/checked.h"
 #include "proto/codec.h"
 
@@ -60,7 +61,7 @@ static void print_quota_entry(struct arena *arena, const struct describe_client_
     for (int32_t i = 0; i < entry->values_count; i++)
         NAMES_ADD(&values, "%.*s=%s", SLICE_ARG(entry->values[i].key), java_double_text(arena, entry->values[i].value));
     names_sort(&values);
-    (void)printf("Quota configs for %s are %s\n", names_join(&holders, ", "), names_join(&values, ", "));
+    terminal_printf(stdout, "Quota configs for %s are %s\n", names_join(&holders, ", "), names_join(&values, ", "));
 }
 
 static void put_quota_entry(struct tool *tool, const struct describe_client_quotas_response_entries *entry)

@@ -1,5 +1,6 @@
 /* `skiff configs`: Kafka's kafka-configs. An entity is what has settings: a topic, a broker, a user. The name "" stands for the default
  * of its type. */
+#include "broker/client/terminal.h"
 #include "broker/command/table.h"
 #include "broker/survey/group_questions.h"
 #include "broker/tools/config_quotas.h"
@@ -163,12 +164,12 @@ static struct slice value_or_null(struct slice value) { return slice_is_null(val
 
 static void print_config_line(const struct describe_configs_response_configs *config)
 {
-    (void)printf("  %.*s=%.*s sensitive=%s synonyms={", SLICE_ARG(config->name), SLICE_ARG(value_or_null(config->value)),
-                 config->is_sensitive ? "true" : "false");
+    terminal_printf(stdout, "  %.*s=%.*s sensitive=%s synonyms={", SLICE_ARG(config->name), SLICE_ARG(value_or_null(config->value)),
+                    config->is_sensitive ? "true" : "false");
     for (int32_t i = 0; i < config->synonyms_count; i++) {
         const struct describe_configs_response_synonyms *synonym = &config->synonyms[i];
-        (void)printf("%s%s:%.*s=%.*s", i ? ", " : "", config_origin_name(synonym->source), SLICE_ARG(synonym->name),
-                     SLICE_ARG(value_or_null(synonym->value)));
+        terminal_printf(stdout, "%s%s:%.*s=%.*s", i ? ", " : "", config_origin_name(synonym->source), SLICE_ARG(synonym->name),
+                        SLICE_ARG(value_or_null(synonym->value)));
     }
     (void)printf("}\n");
 }
@@ -184,9 +185,9 @@ static bool describe_entity(struct tool *tool, const struct entity_type *type, c
         json_begin_object(&tool->json, "configs");
     } else if (*name) {
         struct slice printable = table_printable(tool->arena, slice_str(name));
-        (void)printf("%s configs for %.*s %.*s are:\n", wants_all ? "All" : "Dynamic", SINGULAR(type), SLICE_ARG(printable));
+        terminal_printf(stdout, "%s configs for %.*s %.*s are:\n", wants_all ? "All" : "Dynamic", SINGULAR(type), SLICE_ARG(printable));
     } else {
-        (void)printf("Default configs for %s in the cluster are:\n", type->name);
+        terminal_printf(stdout, "Default configs for %s in the cluster are:\n", type->name);
     }
     for (int32_t i = 0; i < all->configs_count; i++) {
         const struct describe_configs_response_configs *config = &all->configs[i];

@@ -214,7 +214,7 @@ static int upgrade_features(const struct cli_command *command, const struct feat
     }
     bool has_work = request.feature_updates_count > 0;
     if (has_work && !send_feature_update(survey, &request, too_old))
-        return cli_failed(command, "%s%s%.*s", client_reason(client), too_old.n ? "\nUpgrade these nodes first: " : "", SLICE_ARG(too_old));
+        return cli_failed(command, too_old.n ? "%s\nUpgrade these nodes first: %.*s" : "%s%.*s", client_reason(client), SLICE_ARG(too_old));
     if (has_work && !is_dry_run) await_new_levels(survey);
     if (is_json) {
         print_features_json(survey, has_work && !is_dry_run);

@@ -125,7 +125,8 @@ static bool verify_move_plan(struct reassign_run *run)
         verify_planned_partition(run, &run->plan.at[i], run->current.at[i].replicas, of_dirs);
         is_moving |= of_dirs == PLAN_MOVING;
     }
-    tool_print(run->tool, "%s\n", names_join(&dir_lines, "\n"));
+    for (size_t i = 0; i < dir_lines.count; i++) tool_print(run->tool, "%s\n", dir_lines.at[i]);
+    if (dir_lines.count == 0) tool_print(run->tool, "\n");
     return is_moving || reassign_clear_throttle(run);
 }
 

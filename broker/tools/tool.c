@@ -1,5 +1,6 @@
 #include "broker/tools/tool.h"
 
+#include "broker/client/terminal.h"
 #include "broker/command/progress.h"
 #include "proto/api.h"
 #include "proto/codec.h"
@@ -18,7 +19,7 @@ void tool_print(const struct tool *tool, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    if (!tool->is_json) (void)vprintf(format, arguments);
+    if (!tool->is_json) terminal_vprintf(stdout, format, arguments);
     va_end(arguments);
 }
 
@@ -53,7 +54,7 @@ void tool_report_failure(const struct tool *tool, const char *format, ...)
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     if (tool->error_prefix && !tool->is_json)
-        (void)printf("%s%s\n", tool->error_prefix, text);
+        terminal_printf(stdout, "%s%s\n", tool->error_prefix, text);
     else
         cli_note(&tool->command, "%s", text);
 }

@@ -1,5 +1,6 @@
 #include "broker/tools/topic_describe.h"
 
+#include "broker/client/terminal.h"
 #include "broker/tools/config_edit.h"
 #include "broker/tools/topic_lookup.h"
 #include "common/str.h"
@@ -69,14 +70,14 @@ static void print_partition_line(const struct topic_description *of, const struc
     struct arena *arena = of->tool->arena;
     const struct list_partition_reassignments_response_partitions *move =
         topic_lookup_move(of->moves, of->topic->name, partition->partition_index);
-    (void)printf("\tTopic: %.*s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s", SLICE_ARG(of->topic->name), partition->partition_index,
-                 partition->leader_id < 0 ? "none" : TEXT_OF(arena, "%d", partition->leader_id),
-                 ids_text(arena, IDS_OF(partition->replica_nodes)), ids_text(arena, IDS_OF(partition->isr_nodes)));
+    terminal_printf(stdout, "\tTopic: %.*s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s", SLICE_ARG(of->topic->name),
+                    partition->partition_index, partition->leader_id < 0 ? "none" : TEXT_OF(arena, "%d", partition->leader_id),
+                    ids_text(arena, IDS_OF(partition->replica_nodes)), ids_text(arena, IDS_OF(partition->isr_nodes)));
     if (move)
-        (void)printf("\tAdding Replicas: %s\tRemoving Replicas: %s", ids_text(arena, IDS_OF(move->adding_replicas)),
-                     ids_text(arena, IDS_OF(move->removing_replicas)));
-    (void)printf("\tElr: %s\tLastKnownElr: %s\n", ids_text(arena, IDS_OF(partition->eligible_leader_replicas)),
-                 ids_text(arena, IDS_OF(partition->last_known_elr)));
+        terminal_printf(stdout, "\tAdding Replicas: %s\tRemoving Replicas: %s", ids_text(arena, IDS_OF(move->adding_replicas)),
+                        ids_text(arena, IDS_OF(move->removing_replicas)));
+    terminal_printf(stdout, "\tElr: %s\tLastKnownElr: %s\n", ids_text(arena, IDS_OF(partition->eligible_leader_replicas)),
+                    ids_text(arena, IDS_OF(partition->last_known_elr)));
 }
 
 static void print_topic_lines(const struct topic_description *of, const char *id, int32_t factor)
@@ -85,8 +86,8 @@ static void print_topic_lines(const struct topic_description *of, const char *id
     for (size_t i = 0; i < of->overrides.keys.count; i++)
         NAMES_ADD(&configs, "%s=%s", of->overrides.keys.at[i], of->overrides.values.at[i]);
     if (cli_count(&of->tool->command, PARTITION_FILTERS) == 0)
-        (void)printf("Topic: %.*s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n", SLICE_ARG(of->topic->name), id,
-                     of->topic->partitions_count, factor, names_join(&configs, ","));
+        terminal_printf(stdout, "Topic: %.*s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n",
+                        SLICE_ARG(of->topic->name), id, of->topic->partitions_count, factor, names_join(&configs, ","));
     for (int32_t p = 0; p < of->partition_count; p++) print_partition_line(of, &of->partitions[p]);
 }
 

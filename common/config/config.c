@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #define CONFIG_ARENA_MAX (4u << 20) /* far above any real file; config_load checks the size */
+#define SETTING_NAME_MAX 128
 #define CONFIG_FILE_MAX  (1u << 20)
 
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -30,6 +31,7 @@ static const struct {
 } families[] = {
     {"zookeeper.", NULL}, /* finish_zookeeper() has one line for all of them */
     {"listener.name.", "single listeners have only settings of TLS and SASL"},
+    {PROVIDERS_SETTING ".", NULL},
     {"remote.log.", "tiered storage is built in, and has no such setting"},
     {"confluent.", "a vendor's extension"},
     {"group.share.", NULL},
@@ -105,19 +107,13 @@ void config_init(struct config *config, void (*on_warning)(void *user, const cha
 
 void config_deinit(struct config *config) { arena_deinit(&config->arena); }
 
-static bool has_prefix(struct slice text, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    return text.p && text.n >= n && memcmp(text.p, prefix, n) == 0;
-}
-
 /* Returns whether the setting belongs to such a family. Warns if its absence changes what the node promises. */
 static bool note_family(struct config *config, const char *where, struct slice key)
 {
     for (size_t i = 0; i < sizeof families / sizeof *families; i++) {
-        if (!has_prefix(key, families[i].prefix)) continue;
+        if (!str_begins_with(key, families[i].prefix)) continue;
         if (families[i].explanation) warn_config(config, "%s: %.*s has no effect: %s", where, SLICE_ARG(key), families[i].explanation);
-        config->has_zookeeper |= has_prefix(key, "zookeeper.");
+        config->has_zookeeper |= str_begins_with(key, "zookeeper.");
         return true;
     }
     return false;
@@ -162,27 +158,73 @@ static struct config_value *place_of_setting(struct config *config, const struct
     return &(*place)->value;
 }
 
-static enum err set_config(struct config *config, const char *where, struct slice key, struct slice text)
+static const struct config_line *keep_config_line(struct config *config, const char *where, struct slice key, struct slice text)
+{
+    struct config_line *line = arena_alloc(&config->arena, sizeof *line);
+    *line = (struct config_line){config->other_lines, ARENA_TEXT(&config->arena, "%s", where), (const char *)keep_config(config, key).p,
+                                 (const char *)keep_config(config, text).p};
+    return line;
+}
+
+/* `written` is the value as it stands in the file, and `text` the same with its placeholders filled in. */
+static enum err parse_config(struct config *config, const char *where, struct slice key, struct slice written, struct slice text)
 {
     const struct setting *setting = find_any_setting(key);
     char reason[SETTING_REASON_MAX];
-    if (!setting) {
-        note_unknown(config, where, key);
-        return ERR_OK;
-    }
     int64_t number = 0;
+    bool is_provided = !slice_equal(written, text);
     if (!setting_parse(setting, text, &number, reason)) {
         const char *slip = config_slip(text);
+        if (is_provided)
+            return fail_config(config, "%s: %.*s=%.*s: the provided value is not allowed (%s %s)", where, SLICE_ARG(key),
+                               SLICE_ARG(written), setting_type_name(setting->type), setting->range);
         return fail_config(config, "%s: %.*s=%.*s: it %s%s%s", where, SLICE_ARG(key), SLICE_ARG(text), reason, slip ? "; " : "",
                            slip ? slip : "");
     }
-    struct config_value *value = place_of_setting(config, setting, key);
-    if (value->is_set && strcmp(where, "--override") != 0)
-        warn_config(config, "%s: %.*s is set more than once; the last one counts", where, SLICE_ARG(key));
-    *value = (struct config_value){
-        .text = keep_config(config, setting_canonical(setting, text, &config->arena)), .number = number, .is_set = true};
-    if (setting->use != SETTING_USED) (void)note_family(config, where, slice_str(setting->name));
+    *place_of_setting(config, setting, key) =
+        (struct config_value){.text = keep_config(config, setting_canonical(setting, text, &config->arena)),
+                              .number = number,
+                              .is_set = true,
+                              .is_provided = is_provided};
     return ERR_OK;
+}
+
+/* If its "=" is missing, a secret is a part of the key. Returns the setting's name before it, or null. */
+static struct slice secret_name_before(struct slice key)
+{
+    for (size_t n = 1; n < key.n && n < SETTING_NAME_MAX; n++) {
+        const struct setting *setting = key.p[n] != '.' ? find_any_setting(slice_make(key.p, n)) : NULL;
+        if (setting && setting->type == SETTING_PASSWORD) return slice_make(key.p, n);
+    }
+    return SLICE_NULL;
+}
+
+static enum err set_config(struct config *config, const char *where, struct slice key, struct slice text)
+{
+    const struct setting *setting = find_any_setting(key);
+    if (!setting) {
+        if (str_begins_with(key, PROVIDERS_SETTING ".") || str_begins_with(key, "listener.name."))
+            config->other_lines = keep_config_line(config, where, key, text);
+        struct slice secret = secret_name_before(key);
+        if (secret.n > 0)
+            warn_config(config, "%s: \"=\" must follow %.*s; the line is ignored", where, SLICE_ARG(secret));
+        else
+            note_unknown(config, where, key);
+        return ERR_OK;
+    }
+    struct config_value *value = place_of_setting(config, setting, key);
+    if ((value->is_set || value->unfilled) && strcmp(where, "--override") != 0)
+        warn_config(config, "%s: %.*s is set more than once; the last one counts", where, SLICE_ARG(key));
+    if (setting->use != SETTING_USED) (void)note_family(config, where, slice_str(setting->name));
+    if (!providers_may_apply(text)) return parse_config(config, where, key, text, text);
+    value->unfilled = keep_config_line(config, where, key, text);
+    return ERR_OK;
+}
+
+/* As opposed to a line of a JAAS entry or a key, or a password on a line of its own. */
+static bool looks_like_setting(struct property property)
+{
+    return memchr(property.key.p, '.', property.key.n) && property.value.n > 0 && !memchr(property.key.p, '"', property.key.n);
 }
 
 enum err config_load(struct config *config, const char *file, struct slice text)
@@ -200,7 +242,7 @@ enum err config_load(struct config *config, const char *file, struct slice text)
         (void)snprintf(where, sizeof where, "%s:%d", file, property.line);
         const struct setting *setting = find_any_setting(property.key);
         /* Such a line may be a part of a key or a password, and must not reach the log. */
-        if (secret && !setting && !memchr(property.key.p, '.', property.key.n)) {
+        if (secret && !setting && !looks_like_setting(property)) {
             warn_config(config, "%s: this line is no setting; if it belongs to %s, end the line before it with a backslash", where, secret);
             continue;
         }
@@ -214,8 +256,44 @@ enum err config_load(struct config *config, const char *file, struct slice text)
 enum err config_override(struct config *config, const char *assignment)
 {
     struct slice rest = slice_str(assignment), key;
-    if (!str_split(&rest, '=', &key) || slice_is_null(rest)) return fail_config(config, "--override %s: give it as key=value", assignment);
+    if (!str_split(&rest, '=', &key) || slice_is_null(rest) || memchr(key.p, ':', key.n))
+        return fail_config(config, "--override %.*s: give it as key=value", (int)strcspn(assignment, ": \t"), assignment);
     return set_config(config, "--override", str_trim(key), str_trim(rest));
+}
+
+/* ---- providers ---- */
+
+static const char *find_provider_setting(const void *user, const char *name)
+{
+    const struct config *config = user;
+    for (const struct config_line *line = config->other_lines; line; line = line->next)
+        if (strcmp(line->name, name) == 0) return line->value;
+    return strcmp(name, PROVIDERS_SETTING) == 0 ? config_text(config, CONFIG_CONFIG_PROVIDERS) : NULL;
+}
+
+struct providers config_providers(const struct config *config)
+{
+    return (struct providers){.reader = config->reader, .find = find_provider_setting, .user = config};
+}
+
+static enum err fill_config_line(struct config *config, const struct config_line *line)
+{
+    if (!line) return ERR_OK;
+    struct providers providers = config_providers(config);
+    struct slice text = slice_str(line->value);
+    const char *wrong = providers_fill(&providers, &config->arena, &text);
+    if (wrong) return fail_config(config, "%s: %s: %s", line->where, line->name, wrong);
+    return parse_config(config, line->where, slice_str(line->name), slice_str(line->value), str_trim(text));
+}
+
+enum err config_fill(struct config *config, const struct provider_reader *reader)
+{
+    enum err err = ERR_OK;
+    config->reader = reader;
+    for (size_t i = 0; !err && i < CONFIG_COUNT; i++) err = fill_config_line(config, config->values[i].unfilled);
+    for (const struct listener_setting *each = config->listener_settings; !err && each; each = each->next)
+        err = fill_config_line(config, each->value.unfilled);
+    return err;
 }
 
 /* ---- what contradicts itself, and old names ------------------------------------------------------------------------ */
@@ -294,14 +372,6 @@ static void finish_zookeeper(struct config *config)
     }
 }
 
-/* Not an error: released versions took the settings of Kafka's plugins, and ignored them. */
-static void warn_of_missing_store(struct config *config)
-{
-    if (config_number(config, CONFIG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE) && config->values[CONFIG_REMOTE_LOG_STORAGE_URL].text.n == 0 &&
-        config_has_role(config, "broker"))
-        warn_config(config, "remote.log.storage.system.enable=true has no effect without remote.log.storage.url: see docs/TIERED.md");
-}
-
 /* Names all settings without effect in one line: pasted files have many of them, and they do no harm. */
 static void name_those_without_effect(struct config *config)
 {
@@ -329,18 +399,10 @@ enum err config_finish(struct config *config)
     if (err) return err;
     finish_old_listeners(config);
     finish_zookeeper(config);
-    warn_of_missing_store(config);
     if (!is_known_authorizer(config_text(config, CONFIG_AUTHORIZER_CLASS_NAME)))
         return fail_config(config,
                            "authorizer.class.name=%s: Java classes cannot be loaded. For Kafka's own ACLs write " STANDARD_AUTHORIZER,
                            config_text(config, CONFIG_AUTHORIZER_CLASS_NAME));
-    static const enum config_key policies[] = {CONFIG_CREATE_TOPIC_POLICY_CLASS_NAME, CONFIG_ALTER_CONFIG_POLICY_CLASS_NAME};
-    for (size_t i = 0; i < sizeof policies / sizeof *policies; i++)
-        if (config->values[policies[i]].text.n > 0)
-            return fail_config(config,
-                               "%s=%s: Java classes cannot be loaded, so nothing would enforce this policy. Remove the setting, and "
-                               "limit by ACLs who may create and change topics",
-                               config_table[policies[i]].name, config_text(config, policies[i]));
     if (config->values[CONFIG_DRAINED_BROKERS].text.n > 0)
         return fail_config(config, "drained.brokers belongs to the whole cluster, not to one node: remove it, and run skiff node drain");
     if (config->values[CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER].number >= 0)
@@ -411,8 +473,5 @@ struct slice config_log_dirs(const struct config *config)
 
 bool config_has_role(const struct config *config, const char *role)
 {
-    struct slice rest = config->values[CONFIG_PROCESS_ROLES].text, word;
-    while (str_split(&rest, ',', &word))
-        if (slice_equal_str(str_trim(word), role)) return true;
-    return false;
+    return str_list_has(config->values[CONFIG_PROCESS_ROLES].text, slice_str(role));
 }

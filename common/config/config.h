@@ -1,12 +1,14 @@
 /* A node's settings: server.properties with Kafka's names, types and defaults (config.def), checked when they are read.
  *
- * Order: config_init(), config_load() of a file, config_override() for each --override, config_finish(). A wrong value ends the start with
- * one line that says where it stands and what is allowed. The code that starts the node owns the struct; afterwards it is read-only. */
+ * Order: config_init(), config_load() of a file, config_override() for each --override, config_fill(), config_finish(). A wrong value ends
+ * the start with one line that says where it stands and what is allowed. The code that starts the node owns the struct; afterwards it is
+ * read-only. */
 #ifndef SKIFF_COMMON_CONFIG_CONFIG_H
 #define SKIFF_COMMON_CONFIG_CONFIG_H
 
 #include "common/arena.h"
 #include "common/budget.h"
+#include "common/config/providers.h"
 #include "common/config/setting.h"
 #include "common/err.h"
 
@@ -25,11 +27,21 @@ struct config_value {
     struct slice text; /* NUL-terminated; null: not set and no default */
     int64_t number;    /* of numbers and booleans */
     bool is_set;       /* by the file or an override */
+    bool is_provided;  /* by a config provider, so it may be secret */
+    const struct config_line *unfilled; /* a value with placeholders, until config_fill() */
+};
+struct config_line {
+    const struct config_line *next;
+    const char *where, *name, *value;
 };
 struct config {
     struct config_value values[CONFIG_COUNT];
     struct listener_setting *listener_settings; /* listener_settings.h */
     struct slice jaas_file;                     /* the text of Java's JAAS file, if KAFKA_OPTS names one */
+    struct slice java_options;                  /* KAFKA_OPTS */
+    const struct config_line *other_lines;      /* below config.providers and listener.name, and not in the table; the last one first */
+    const struct provider_reader *reader;       /* NULL until config_fill() */
+    const struct config_finding *findings;      /* review.h */
     struct arena arena;
     /* Gets one line for each thing that a person should know: unknown names, names without effect, old names. */
     void (*on_warning)(void *user, const char *line);
@@ -47,6 +59,9 @@ void config_deinit(struct config *config);
 NODISCARD enum err config_load(struct config *config, const char *file, struct slice text);
 /* Takes one "key=value". An error calls it an override. */
 NODISCARD enum err config_override(struct config *config, const char *assignment);
+/* Fills in the placeholders of config.providers, and checks these values. */
+NODISCARD enum err config_fill(struct config *config, const struct provider_reader *reader);
+struct providers config_providers(const struct config *config);
 /* Turns old names into new ones, and refuses settings that contradict each other. */
 NODISCARD enum err config_finish(struct config *config);
 /* Makes relative paths begin at `directory`, so that they can be used from anywhere. */

@@ -3,10 +3,6 @@
 #include "common/charset.h"
 #include "common/str.h"
 
-#include <stdio.h>
-
-#define QUOTED_MAX 24 /* characters of the file that a note quotes */
-
 void properties_begin(struct properties *properties, struct slice text)
 {
     static const char bom[3] = "\xef\xbb\xbf";
@@ -84,16 +80,6 @@ static bool parse_hex4(struct slice text, unsigned *code)
     return true;
 }
 
-/* Notes a backslash that is probably a part of a Windows path: C:\users\kafka. */
-static void note_backslash(const struct properties *properties, int line, struct slice rest, const char *what)
-{
-    char text[160];
-    size_t n = 0;
-    while (n < rest.n && n < QUOTED_MAX && rest.p[n] > ' ' && rest.p[n] < 0x7f) n++;
-    (void)snprintf(text, sizeof text, "%.*s: %s; write \\\\ for a backslash", (int)n, (const char *)rest.p, what);
-    note_property(properties, line, text);
-}
-
 static bool is_letter_or_digit(uint8_t c) { return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z'); }
 
 /* Reads "\uXXXX", or two of them for a character above U+FFFF. Returns how many bytes of the text that takes, or 0 if there is none. */
@@ -110,7 +96,8 @@ static size_t parse_unicode(struct slice text, uint32_t *code)
     return 12;
 }
 
-/* Resolves backslashes. One before a character that needs none is left out, as in Java. */
+/* Resolves backslashes. One before a character that needs none is left out, as in Java. Notes quote nothing, since the value may be a
+ * password. */
 static struct slice unescape(const struct properties *properties, int line, struct arena *arena, struct slice text)
 {
     uint8_t *out = arena_alloc(arena, text.n + 4);
@@ -125,11 +112,13 @@ static struct slice unescape(const struct properties *properties, int line, stru
             n += charset_put_utf8(out + n, code);
             i += taken - 1;
         } else if (rest.p[1] == 'u') {
-            note_backslash(properties, line, rest, "four hexadecimal digits must follow \\u, so it is taken as it stands");
+            note_property(properties, line,
+                          "four hexadecimal digits must follow \\u, so it is taken as it stands; write \\\\ for a backslash");
             out[n++] = '\\';
         } else {
             uint8_t c = text.p[++i], meant = c == 't' ? '\t' : c == 'n' ? '\n' : c == 'r' ? '\r' : c == 'f' ? '\f' : c;
-            if (meant == c && is_letter_or_digit(c)) note_backslash(properties, line, rest, "the backslash is left out");
+            if (meant == c && is_letter_or_digit(c))
+                note_property(properties, line, "the backslash is left out; write \\\\ for a backslash");
             out[n++] = meant;
         }
     }

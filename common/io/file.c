@@ -15,8 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define FILE_MODE       0644
-#define DIRECTORY_MODE  0755
+#define FILE_MODE       0640
+#define DIRECTORY_MODE  0750
 #define SLICES_PER_CALL 64
 #define RESERVED_SHARE  8
 /* 5 s in all: less than log.flush.stall.ms. */

@@ -189,7 +189,7 @@ static bool make_parents(int root, const char *key)
     char path[STORE_KEY_MAX];
     for (const char *slash = strchr(key, '/'); slash; slash = strchr(slash + 1, '/')) {
         (void)snprintf(path, sizeof path, "%.*s", (int)(slash - key), key);
-        if (mkdirat(root, path, 0777) != 0 && errno != EEXIST) return false;
+        if (mkdirat(root, path, 0770) != 0 && errno != EEXIST) return false;
     }
     return true;
 }
@@ -232,7 +232,7 @@ static enum err publish_draft(const struct visit *visit, const char *draft)
 /* On a file system without locks, two writers can both pass the check. Nobody waits for the lock, since its holder may be stopped. */
 static enum err publish_draft_on_condition(const struct visit *visit, const char *draft)
 {
-    int lock = openat(visit->root, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+    int lock = openat(visit->root, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0660);
     bool is_contended = lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
     enum err err = is_contended ? store_fail_condition(visit->task) : check_put_condition(visit);
     if (!err) err = publish_draft(visit, draft);
@@ -247,7 +247,7 @@ static enum err put_file(const struct visit *visit)
     uint64_t token = 0;
     if (getrandom(&token, sizeof token, 0) < 0) return fail_with_errno(visit, "name");
     (void)snprintf(name, sizeof name, DRAFT_PREFIX "%016" PRIx64, token);
-    int draft = openat(visit->root, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int draft = openat(visit->root, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0660);
     if (draft < 0) return fail_with_errno(visit, "create");
     sweep_old_drafts(visit, draft);
     enum err err = fill_draft(visit, draft);

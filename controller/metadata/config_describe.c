@@ -6,6 +6,7 @@
 #include "common/config/group_config.h"
 #include "common/config/listener_settings.h"
 #include "common/limits.h"
+#include "common/str.h"
 #include "controller/metadata/config_control.h"
 #include "controller/metadata/topic_control.h"
 
@@ -22,6 +23,9 @@ static void chain_add(struct chain *chain, const char *name, struct slice value,
     ASSERT(chain->count < SYNONYMS_MAX);
     chain->items[chain->count++] = (struct describe_configs_response_synonyms){.name = slice_str(name), .value = value, .source = source};
 }
+
+/* What a config provider has returned is a null value, whatever the setting's type. */
+static struct slice unless_provided(const struct config_value *value, struct slice text) { return value->is_provided ? SLICE_NULL : text; }
 
 /* Adds a stored value if it is allowed. Others are ignored: older releases accepted some that are refused today. */
 static void chain_add_stored(struct chain *chain, const struct asked_node *node, const struct setting *setting, const char *text,
@@ -61,7 +65,7 @@ static void broker_chain(struct chain *chain, const struct asked_node *node, con
     int32_t id = node->id;
     chain_add_stored(chain, node, setting, image_configs_get(image_broker_configs(node->image, id), setting->name), CONFIG_SOURCE_BROKER);
     chain_add_stored(chain, node, setting, common, CONFIG_SOURCE_BROKER_DEFAULT);
-    if (value->is_set) chain_add(chain, setting->name, value->text, CONFIG_SOURCE_STATIC);
+    if (value->is_set) chain_add(chain, setting->name, unless_provided(value, value->text), CONFIG_SOURCE_STATIC);
     bool is_told_when_set = dynamic_config_is_hidden(setting);
     if (setting->default_text && !is_told_when_set)
         chain_add(chain, setting->name, slice_str(setting->default_text), CONFIG_SOURCE_DEFAULT);
@@ -99,7 +103,8 @@ static void describe_one_config(const struct asked_node *node, const struct desc
                                 const struct setting *setting, const struct chain *chain, bool is_read_only,
                                 struct describe_configs_response_results *out)
 {
-    bool is_secret = setting->type == SETTING_PASSWORD;
+    bool is_provided = chain->count && chain->items[0].source == CONFIG_SOURCE_STATIC && slice_is_null(chain->items[0].value);
+    bool is_secret = setting->type == SETTING_PASSWORD || is_provided;
     struct describe_configs_response_configs *config = &out->configs[out->configs_count++];
     *config =
         (struct describe_configs_response_configs){.name = slice_str(setting->name),
@@ -159,7 +164,8 @@ static void describe_listener_setting(const struct asked_node *node, const struc
     chain_add_stored(&chain, node, &setting, image_configs_get(image_broker_configs(node->image, node->id), setting.name),
                      CONFIG_SOURCE_BROKER);
     for (const struct listener_setting *each = node->file->listener_settings; each; each = each->next)
-        if (slice_equal(each->name, name)) chain_add(&chain, setting.name, each->value.text, CONFIG_SOURCE_STATIC);
+        if (slice_equal(each->name, name))
+            chain_add(&chain, setting.name, unless_provided(&each->value, each->value.text), CONFIG_SOURCE_STATIC);
     if (is_config_wanted(resource, &setting))
         describe_one_config(node, request, &setting, &chain, !is_setting_of_tls_store(parts.key), out);
 }
@@ -334,4 +340,36 @@ void config_list_resources(const struct image *image, int16_t version, const str
         list_config_resource(response, wanted & CONFIG_RESOURCE_GROUP, slice_str(entry->name));
     MAP_FOR_EACH (subscriptions, struct image_named_configs, entry)
         list_config_resource(response, wanted & CONFIG_RESOURCE_CLIENT_METRICS, slice_str(entry->name));
+}
+
+/* ---- findings ---- */
+
+struct config_finding config_review_min_insync(const struct config *file, const struct image *image, struct arena *arena)
+{
+    const struct config_value *own = &file->values[CONFIG_MIN_INSYNC_REPLICAS];
+    const char *stored = image_configs_get(image_broker_configs(image, NO_BROKER), "min.insync.replicas");
+    int64_t number = 0;
+    if (!own->is_set || !stored || !str_parse_i64(str_trim(slice_str(stored)), &number) || number == own->number)
+        return (struct config_finding){0};
+    return (struct config_finding){file->findings, CONFIG_IGNORED,
+                                   ARENA_TEXT(arena,
+                                              "min.insync.replicas=%lld in this node's settings has no effect: the cluster has stored %lld",
+                                              (long long)own->number, (long long)number),
+                                   ARENA_TEXT(arena,
+                                              "run `skiff configs --bootstrap-server HOST:PORT --alter --entity-type brokers "
+                                              "--entity-default --add-config min.insync.replicas=%lld`",
+                                              (long long)own->number)};
+}
+
+void config_describe_findings(const struct config *file, const struct image *image, struct arena *arena,
+                              struct api_versions_response *response)
+{
+    struct config_finding overruled = config_review_min_insync(file, image, arena);
+    const struct config_finding *first = overruled.text ? &overruled : file->findings;
+    size_t count = 0;
+    for (const struct config_finding *each = first; each; each = each->next) count++;
+    response->skiff_findings = arena_calloc(arena, count, sizeof *response->skiff_findings);
+    for (const struct config_finding *each = first; each; each = each->next)
+        response->skiff_findings[response->skiff_findings_count++] = (struct api_versions_response_skiff_findings){
+            .kind = (int8_t)each->kind, .text = slice_str(each->text), .advice = slice_str(each->advice ? each->advice : "")};
 }

@@ -193,8 +193,8 @@ static enum kafka_error move_token_expiry(struct control *control, const Skiff__
     return KAFKA_NONE;
 }
 
-void token_renew(struct control *control, int64_t wall_ms, const struct renew_delegation_token_request *request,
-                 struct renew_delegation_token_response *response)
+const char *token_renew(struct control *control, int64_t wall_ms, const struct renew_delegation_token_request *request,
+                        struct renew_delegation_token_response *response)
 {
     const Skiff__TokenRecord *token = NULL;
     enum kafka_error error = find_own_token(control, request->hmac, &token);
@@ -202,10 +202,11 @@ void token_renew(struct control *control, int64_t wall_ms, const struct renew_de
     if (!error) error = move_token_expiry(control, token, wall_ms, &expiry_ms);
     *response = (struct renew_delegation_token_response){.error_code = (int16_t)error, .expiry_timestamp_ms = error ? -1 : expiry_ms};
     records_cut(control->records);
+    return error ? NULL : token->id;
 }
 
-void token_expire(struct control *control, int64_t wall_ms, const struct expire_delegation_token_request *request,
-                  struct expire_delegation_token_response *response)
+const char *token_expire(struct control *control, int64_t wall_ms, const struct expire_delegation_token_request *request,
+                         struct expire_delegation_token_response *response)
 {
     const Skiff__TokenRecord *token = NULL;
     enum kafka_error error = find_own_token(control, request->hmac, &token);
@@ -219,6 +220,7 @@ void token_expire(struct control *control, int64_t wall_ms, const struct expire_
         error = move_token_expiry(control, token, wall_ms, &expiry_ms);
     *response = (struct expire_delegation_token_response){.error_code = (int16_t)error, .expiry_timestamp_ms = error ? -1 : expiry_ms};
     records_cut(control->records);
+    return error ? NULL : token->id;
 }
 
 /* ---- DescribeDelegationToken ---- */

@@ -10,10 +10,11 @@
 
 void token_create(struct control *control, int64_t wall_ms, const struct create_delegation_token_request *request,
                   struct create_delegation_token_response *response);
-void token_renew(struct control *control, int64_t wall_ms, const struct renew_delegation_token_request *request,
-                 struct renew_delegation_token_response *response);
-void token_expire(struct control *control, int64_t wall_ms, const struct expire_delegation_token_request *request,
-                  struct expire_delegation_token_response *response);
+/* These two return the token's id, or NULL if they refuse. */
+const char *token_renew(struct control *control, int64_t wall_ms, const struct renew_delegation_token_request *request,
+                        struct renew_delegation_token_response *response);
+const char *token_expire(struct control *control, int64_t wall_ms, const struct expire_delegation_token_request *request,
+                         struct expire_delegation_token_response *response);
 /* Uses only the image, the file of the settings, the arena and the access of `control`. The response points into the image. */
 void token_describe(const struct control *control, const struct describe_delegation_token_request *request,
                     struct describe_delegation_token_response *response);

@@ -1,6 +1,12 @@
 #include "controller/node/change_text.h"
 
+#include "common/checked.h"
 #include "common/config/config.h"
+#include "common/config/listener_settings.h"
+#include "common/map.h"
+#include "common/mem.h"
+#include "common/str.h"
+#include "common/writer.h"
 #include "controller/metadata/acl_control.h"
 #include "controller/metadata/config_control.h"
 
@@ -9,58 +15,110 @@
 
 #define SHOWN_MAX        5   /* things that are named */
 #define TEXT_MAX         700 /* of a log line */
-#define VALUE_SHOWN      60
+#define ITEM_SHOWN       300
+#define PART_BYTES       32768
 #define OPERATION_SET    0
 #define OPERATION_DELETE 1
 #define OPERATION_APPEND 2
 
 struct change_list {
-    char text[TEXT_MAX];
-    size_t size;
-    uint32_t count, shown;
+    struct writer items; /* with NULs between them */
+    uint32_t count;
+    const uint8_t *last_resource; /* a long name is not repeated for each of its settings */
 };
+
+static void add_words_of(struct change_list *list, const char *format, va_list arguments) PRINTF_LIKE(2, 0);
+static void add_words_of(struct change_list *list, const char *format, va_list arguments)
+{
+    char small[TEXT_MAX];
+    va_list again;
+    va_copy(again, arguments);
+    size_t size = (size_t)vsnprintf(small, sizeof small, format, arguments);
+    char *large = size < sizeof small ? NULL : mem_alloc(size + 1);
+    if (large) (void)vsnprintf(large, size + 1, format, again);
+    va_end(again);
+    writer_bytes(&list->items, slice_make(large ? large : small, size));
+    mem_free(large);
+}
+
+/* Adds to the last item. */
+static void add_words(struct change_list *list, const char *format, ...) PRINTF_LIKE(2, 3);
+static void add_words(struct change_list *list, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    add_words_of(list, format, arguments);
+    va_end(arguments);
+}
 
 static void add_item(struct change_list *list, const char *format, ...) PRINTF_LIKE(2, 3);
 static void add_item(struct change_list *list, const char *format, ...)
 {
-    char item[TEXT_MAX];
     va_list arguments;
+    if (list->count++ > 0) writer_u8(&list->items, 0);
     va_start(arguments, format);
-    int written = vsnprintf(item, sizeof item, format, arguments);
+    add_words_of(list, format, arguments);
     va_end(arguments);
-    size_t size = (size_t)written;
-    list->count++;
-    /* When one has been left out, all others are, too: the line names the first ones. */
-    if (list->shown + 1 < list->count || list->shown == SHOWN_MAX || list->size + size + 3 > sizeof list->text) return;
-    list->size += (size_t)snprintf(list->text + list->size, sizeof list->text - list->size, "%s%s", list->shown ? ", " : "", item);
-    list->shown++;
 }
 
-static struct slice finish_list(struct arena *arena, const struct change_list *list, const char *verb, const char *one, const char *many)
+static struct slice summarize_items(struct arena *arena, const char *head, struct slice items, uint32_t count)
 {
-    if (list->count == 0) return SLICE_NULL;
-    const char *noun = list->count == 1 ? one : many;
-    if (list->shown == 0) return arena_printf(arena, "%s %u %s", verb, list->count, noun);
-    if (list->shown == list->count) return arena_printf(arena, "%s %u %s: %s", verb, list->count, noun, list->text);
-    return arena_printf(arena, "%s %u %s: %s and %u more", verb, list->count, noun, list->text, list->count - list->shown);
+    struct slice text = slice_str(head), item;
+    uint32_t shown = 0;
+    for (; shown < SHOWN_MAX && text.n + ITEM_SHOWN < TEXT_MAX && str_split(&items, 0, &item); shown++)
+        text = arena_printf(arena, "%s%s %.*s%s", (const char *)text.p, shown ? "," : ":", (int)min_size(item.n, ITEM_SHOWN),
+                            (const char *)item.p, item.n > ITEM_SHOWN ? "..." : "");
+    return shown == count ? text : arena_printf(arena, "%s and %u more", (const char *)text.p, count - shown);
+}
+
+static struct change_part *take_change_part(struct arena *arena, const char *head, struct slice *items)
+{
+    struct change_part *part = arena_alloc(arena, sizeof *part);
+    struct writer line = {0};
+    writer_bytes(&line, slice_str(head));
+    for (struct slice item, gap = SLICE_LITERAL(": "); writer_size(&line) < PART_BYTES && str_split(items, 0, &item);
+         gap = SLICE_LITERAL(", ")) {
+        writer_bytes(&line, gap);
+        writer_bytes(&line, item);
+    }
+    part->text = arena_copy(arena, writer_slice(&line));
+    writer_deinit(&line);
+    return part;
+}
+
+static struct change_text finish_list(struct arena *arena, struct change_list *list, const char *verb, const char *one, const char *many)
+{
+    if (list->count == 0) return (struct change_text){0};
+    const char *head = ARENA_TEXT(arena, "%s %u %s", verb, list->count, list->count == 1 ? one : many);
+    struct slice items = writer_slice(&list->items);
+    struct change_text change = {.summary = summarize_items(arena, head, items, list->count)};
+    for (struct change_part **end = &change.parts; items.n > 0; end = &(*end)->next)
+        *end = take_change_part(arena, change.parts ? ARENA_TEXT(arena, "%s, continued", head) : head, &items);
+    writer_deinit(&list->items);
+    return change;
 }
 
 /* ---- topics ---------------------------------------------------------------------------------------------------------- */
 
-struct slice change_created_topics(struct arena *arena, const struct create_topics_response *response)
+struct change_text change_created_topics(struct arena *arena, const struct create_topics_request *request,
+                                         const struct create_topics_response *response)
 {
     struct change_list list = {0};
-    for (int32_t i = 0; i < response->topics_count; i++) {
+    for (int32_t i = 0, next = 0; i < response->topics_count; i++) {
         const struct create_topics_response_topics *topic = &response->topics[i];
         if (topic->error_code == 0 && topic->topic_config_error_code) /* the client may not know its counts */
             add_item(&list, "%.*s", SLICE_ARG(topic->name));
         else if (topic->error_code == 0)
             add_item(&list, "%.*s (partitions %d, replicas %d)", SLICE_ARG(topic->name), topic->num_partitions, topic->replication_factor);
+        while (next < request->topics_count && !slice_equal(request->topics[next].name, topic->name)) next++;
+        for (int32_t c = 0; topic->error_code == 0 && next < request->topics_count && c < request->topics[next].configs_count; c++)
+            add_words(&list, " %.*s=%.*s", SLICE_ARG(request->topics[next].configs[c].name),
+                      SLICE_ARG(request->topics[next].configs[c].value));
     }
     return finish_list(arena, &list, "created", "topic", "topics");
 }
 
-struct slice change_deleted_topics(struct arena *arena, const struct delete_topics_response *response)
+struct change_text change_deleted_topics(struct arena *arena, const struct delete_topics_response *response)
 {
     struct change_list list = {0};
     for (int32_t i = 0; i < response->responses_count; i++)
@@ -68,8 +126,8 @@ struct slice change_deleted_topics(struct arena *arena, const struct delete_topi
     return finish_list(arena, &list, "deleted", "topic", "topics");
 }
 
-struct slice change_partitions(struct arena *arena, const struct create_partitions_request *request,
-                               const struct create_partitions_response *response)
+struct change_text change_partitions(struct arena *arena, const struct create_partitions_request *request,
+                                     const struct create_partitions_response *response)
 {
     struct change_list list = {0};
     for (int32_t i = 0; i < response->results_count && i < request->topics_count; i++)
@@ -84,7 +142,9 @@ struct slice change_partitions(struct arena *arena, const struct create_partitio
 static bool may_show(int8_t resource_type, struct slice name)
 {
     if (resource_type != CONFIG_RESOURCE_BROKER) return true;
-    const struct setting *setting = setting_find(config_table, CONFIG_COUNT, name);
+    struct listener_key parts;
+    const struct setting *setting =
+        listener_key_parse(name, &parts) ? &config_table[parts.key] : setting_find(config_table, CONFIG_COUNT, name);
     return setting && setting->type != SETTING_PASSWORD;
 }
 
@@ -100,19 +160,20 @@ static void add_setting(struct change_list *list, int8_t type, struct slice reso
 {
     static const struct slice HIDDEN = {(const uint8_t *)"(hidden)", 8};
     const char *whose = resource_words(type, resource);
+    bool is_repeated = resource.n > ITEM_SHOWN && resource.p == list->last_resource;
+    list->last_resource = resource.p;
+    if (is_repeated) resource = SLICE_LITERAL("(the same)");
     if (operation == OPERATION_DELETE) {
         add_item(list, "%s%.*s: %.*s removed", whose, SLICE_ARG(resource), SLICE_ARG(name));
         return;
     }
     const char *sign = operation == OPERATION_SET ? "=" : operation == OPERATION_APPEND ? "+=" : "-=";
     if (!may_show(type, name)) value = HIDDEN;
-    bool is_cut = value.n > VALUE_SHOWN;
-    if (is_cut) value.n = VALUE_SHOWN;
-    add_item(list, "%s%.*s: %.*s%s%.*s%s", whose, SLICE_ARG(resource), SLICE_ARG(name), sign, SLICE_ARG(value), is_cut ? "..." : "");
+    add_item(list, "%s%.*s: %.*s%s%.*s", whose, SLICE_ARG(resource), SLICE_ARG(name), sign, SLICE_ARG(value));
 }
 
-struct slice change_settings(struct arena *arena, const struct incremental_alter_configs_request *request,
-                             const struct incremental_alter_configs_response *response)
+struct change_text change_settings(struct arena *arena, const struct incremental_alter_configs_request *request,
+                                   const struct incremental_alter_configs_response *response)
 {
     struct change_list list = {0};
     for (int32_t r = 0; r < request->resources_count && r < response->responses_count; r++) {
@@ -124,8 +185,8 @@ struct slice change_settings(struct arena *arena, const struct incremental_alter
     return finish_list(arena, &list, "changed", "setting", "settings");
 }
 
-struct slice change_all_settings(struct arena *arena, const struct alter_configs_request *request,
-                                 const struct alter_configs_response *response)
+struct change_text change_all_settings(struct arena *arena, const struct alter_configs_request *request,
+                                       const struct alter_configs_response *response)
 {
     struct change_list list = {0};
     for (int32_t r = 0; r < request->resources_count && r < response->responses_count; r++) {
@@ -143,34 +204,60 @@ struct slice change_all_settings(struct arena *arena, const struct alter_configs
 
 /* ---- the rest -------------------------------------------------------------------------------------------------------- */
 
-struct slice change_replicas(struct arena *arena, const struct alter_partition_reassignments_request *request)
+struct change_text change_replicas(struct arena *arena, const struct alter_partition_reassignments_request *request,
+                                   const struct alter_partition_reassignments_response *response)
 {
     struct change_list list = {0};
-    for (int32_t t = 0; t < request->topics_count; t++)
-        for (int32_t p = 0; p < request->topics[t].partitions_count; p++)
-            add_item(&list, "%.*s-%d", SLICE_ARG(request->topics[t].name), request->topics[t].partitions[p].partition_index);
+    for (int32_t t = 0; t < response->responses_count; t++)
+        for (int32_t p = 0; p < response->responses[t].partitions_count; p++) {
+            const struct alter_partition_reassignments_request_partitions *asked = &request->topics[t].partitions[p];
+            if (response->responses[t].partitions[p].error_code) continue;
+            add_item(&list, "%.*s-%d %s", SLICE_ARG(request->topics[t].name), asked->partition_index,
+                     asked->replicas_count > 0 ? "on" : "cancelled");
+            for (int32_t r = 0; r < asked->replicas_count; r++) add_words(&list, " %d", asked->replicas[r]);
+        }
     return finish_list(arena, &list, "asked for other replicas of", "partition", "partitions");
 }
 
-struct slice change_quotas(struct arena *arena, const struct alter_client_quotas_request *request)
+struct change_text change_leaders(struct arena *arena, const struct elect_leaders_request *request,
+                                  const struct elect_leaders_response *response)
 {
     struct change_list list = {0};
-    for (int32_t e = 0; e < request->entries_count; e++) {
-        const struct alter_client_quotas_request_entries *entry = &request->entries[e];
-        struct slice type = entry->entity_count ? entry->entity[0].entity_type : SLICE_NULL;
-        struct slice name = entry->entity_count ? entry->entity[0].entity_name : SLICE_NULL;
-        for (int32_t o = 0; o < entry->ops_count; o++) {
-            const struct alter_client_quotas_request_ops *op = &entry->ops[o];
-            if (op->remove)
-                add_item(&list, "%.*s %.*s: %.*s removed", SLICE_ARG(type), SLICE_ARG(name), SLICE_ARG(op->key));
-            else
-                add_item(&list, "%.*s %.*s: %.*s=%g", SLICE_ARG(type), SLICE_ARG(name), SLICE_ARG(op->key), op->value);
-        }
+    for (int32_t t = 0; t < response->replica_election_results_count; t++) {
+        const struct elect_leaders_response_replica_election_results *topic = &response->replica_election_results[t];
+        for (int32_t p = 0; p < topic->partition_result_count; p++)
+            if (!topic->partition_result[p].error_code)
+                add_item(&list, "%.*s-%d", SLICE_ARG(topic->topic), topic->partition_result[p].partition_id);
     }
+    return finish_list(arena, &list,
+                       request->election_type ? "asked for an unclean election of leaders in" : "asked for an election of leaders in",
+                       "partition", "partitions");
+}
+
+static void add_quota(struct change_list *list, const struct alter_client_quotas_request_entries *entry,
+                      const struct alter_client_quotas_request_ops *op)
+{
+    for (int32_t i = 0; i < entry->entity_count; i++) {
+        struct slice name = slice_is_null(entry->entity[i].entity_name) ? SLICE_LITERAL("(default)") : entry->entity[i].entity_name;
+        (i ? add_words : add_item)(list, "%s%.*s %.*s", i ? " " : "", SLICE_ARG(entry->entity[i].entity_type), SLICE_ARG(name));
+    }
+    if (op->remove)
+        add_words(list, ": %.*s removed", SLICE_ARG(op->key));
+    else
+        add_words(list, ": %.*s=%.15g", SLICE_ARG(op->key), op->value);
+}
+
+struct change_text change_quotas(struct arena *arena, const struct alter_client_quotas_request *request,
+                                 const struct alter_client_quotas_response *response)
+{
+    struct change_list list = {0};
+    for (int32_t e = 0; e < response->entries_count; e++)
+        for (int32_t o = 0; !response->entries[e].error_code && o < request->entries[e].ops_count; o++)
+            add_quota(&list, &request->entries[e], &request->entries[e].ops[o]);
     return finish_list(arena, &list, "changed", "quota", "quotas");
 }
 
-struct slice change_features(struct arena *arena, const struct update_features_request *request)
+struct change_text change_features(struct arena *arena, const struct update_features_request *request)
 {
     struct change_list list = {0};
     for (int32_t i = 0; i < request->feature_updates_count; i++)
@@ -187,28 +274,41 @@ static void add_acl_item(struct change_list *list, struct acl acl)
              acl.pattern == ACL_PREFIXED ? "prefix " : "", SLICE_ARG(acl.name));
 }
 
-struct slice change_created_acls(struct arena *arena, const struct create_acls_request *request,
-                                 const struct create_acls_response *response)
+struct change_text change_created_acls(struct arena *arena, const struct create_acls_request *request,
+                                       const struct create_acls_response *response)
 {
-    struct change_list list = {.size = 0};
+    struct change_list list = {0};
     for (int32_t i = 0; i < response->results_count; i++)
         if (!response->results[i].error_code) add_acl_item(&list, acl_of_creation(&request->creations[i]));
     return finish_list(arena, &list, "created", "ACL", "ACLs");
 }
 
-struct slice change_deleted_acls(struct arena *arena, const struct delete_acls_response *response)
+struct change_text change_deleted_acls(struct arena *arena, const struct delete_acls_response *response)
 {
-    struct change_list list = {.size = 0};
+    struct change_list list = {0};
     for (int32_t i = 0; i < response->filter_results_count; i++)
         for (int32_t k = 0; k < response->filter_results[i].matching_acls_count; k++)
             add_acl_item(&list, acl_of_deletion(&response->filter_results[i].matching_acls[k]));
     return finish_list(arena, &list, "deleted", "ACL", "ACLs");
 }
 
-struct slice change_users(struct arena *arena, const struct alter_user_scram_credentials_response *response)
+static void add_credential(struct change_list *list, const struct map *changed, struct slice user, int8_t mechanism, const char *what)
 {
-    struct change_list list = {.size = 0};
+    if (map_get(changed, user)) add_item(list, "%.*s (SCRAM-SHA-%d %s)", SLICE_ARG(user), mechanism == 1 ? 256 : 512, what);
+}
+
+struct change_text change_users(struct arena *arena, const struct alter_user_scram_credentials_request *request,
+                                const struct alter_user_scram_credentials_response *response)
+{
+    struct change_list list = {0};
+    struct map changed = {0};
     for (int32_t i = 0; i < response->results_count; i++)
-        if (!response->results[i].error_code) add_item(&list, "%.*s", SLICE_ARG(response->results[i].user));
+        if (!response->results[i].error_code && !map_get(&changed, response->results[i].user))
+            map_put(&changed, response->results[i].user, &list);
+    for (int32_t i = 0; i < request->deletions_count; i++)
+        add_credential(&list, &changed, request->deletions[i].name, request->deletions[i].mechanism, "removed");
+    for (int32_t i = 0; i < request->upsertions_count; i++)
+        add_credential(&list, &changed, request->upsertions[i].name, request->upsertions[i].mechanism, "set");
+    map_deinit(&changed);
     return finish_list(arena, &list, "changed the SCRAM credentials of", "user", "users");
 }

@@ -89,7 +89,7 @@ void deletions_decide_action(struct operation *operation)
     struct control control = operation_control(operation);
     struct delete_topics_response response;
     codec_set_defaults(KMSG_DELETE_TOPICS_RESPONSE, &response);
-    operation->change = undelete_answer(&control, forward_request(operation), &response);
+    operation->change.summary = undelete_answer(&control, forward_request(operation), &response);
     forward_answer(operation, &response);
 }
 

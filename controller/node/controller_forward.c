@@ -103,7 +103,7 @@ static void decide_create_topics(struct operation *operation)
     control.mutation = &mutation;
     topic_create(&control, forward_request(operation), &response);
     response.throttle_time_ms = throttle_ms(&mutation);
-    operation->change = change_created_topics(&operation->arena, &response);
+    operation->change = change_created_topics(&operation->arena, forward_request(operation), &response);
     forward_answer(operation, &response);
 }
 
@@ -300,7 +300,7 @@ static void decide_reassign(struct operation *operation)
     struct alter_partition_reassignments_response response;
     codec_set_defaults(KMSG_ALTER_PARTITION_REASSIGNMENTS_RESPONSE, &response);
     reassign_partitions(&control, forward_request(operation), &response);
-    operation->change = change_replicas(&operation->arena, forward_request(operation));
+    operation->change = change_replicas(&operation->arena, forward_request(operation), &response);
     forward_answer(operation, &response);
 }
 
@@ -320,7 +320,7 @@ static void decide_elect(struct operation *operation)
     codec_set_defaults(KMSG_ELECT_LEADERS_RESPONSE, &response);
     elect_leaders(&control, forward_request(operation), &response);
     if (((const struct forwarded *)operation->message)->request->api_version == 0) response.error_code = 0; /* it has none */
-    operation->change = SLICE_LITERAL("asked for an election of leaders");
+    operation->change = change_leaders(&operation->arena, forward_request(operation), &response);
     forward_answer(operation, &response);
 }
 
@@ -333,7 +333,7 @@ static void decide_unregister(struct operation *operation)
     struct unregister_broker_response response;
     codec_set_defaults(KMSG_UNREGISTER_BROKER_RESPONSE, &response);
     cluster_unregister_broker(&control, request->broker_id, &response);
-    operation->change = arena_printf(&operation->arena, "removed broker %d from the cluster", request->broker_id);
+    operation->change.summary = arena_printf(&operation->arena, "removed broker %d from the cluster", request->broker_id);
     forward_answer(operation, &response);
 }
 
@@ -357,7 +357,7 @@ static void decide_alter_quotas(struct operation *operation)
     struct alter_client_quotas_response response;
     codec_set_defaults(KMSG_ALTER_CLIENT_QUOTAS_RESPONSE, &response);
     quota_alter(&control, forward_request(operation), &response);
-    operation->change = change_quotas(&operation->arena, forward_request(operation));
+    operation->change = change_quotas(&operation->arena, forward_request(operation), &response);
     forward_answer(operation, &response);
 }
 
@@ -381,9 +381,12 @@ static void tell_change(struct operation *operation, int64_t now_us)
 {
     (void)now_us;
     const struct forwarded *forwarded = operation->message;
-    if (operation->change.n == 0) return;
-    news_on_change(operation->controller, forwarded->request, operation->change);
-    if (operation->access) audit_change(&operation->controller->authorizer->audit, operation->access, operation->change);
+    const struct change_text *change = &operation->change;
+    const struct change_part whole = {.text = change->summary};
+    if (change->summary.n == 0) return;
+    news_on_change(operation->controller, forwarded->request, change->summary);
+    for (const struct change_part *part = change->parts ? change->parts : &whole; part && operation->access; part = part->next)
+        audit_change(&operation->controller->authorizer->audit, operation->access, part->text);
 }
 
 void forward_finish(struct operation *operation, const void *response)

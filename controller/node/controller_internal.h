@@ -25,6 +25,7 @@
 #include "controller/metadata/quota.h"
 #include "controller/metadata/reach.h"
 #include "controller/metadata/told_replicas.h"
+#include "controller/node/change_text.h"
 #include "controller/node/controller_locks.h"
 #include "controller/node/controller_node.h"
 #include "gen/controller_rpc.pb-c.h"
@@ -61,7 +62,7 @@ struct operation {
     enum operation_state state;
     struct request *request; /* NULL: the controller's own */
     struct access *access;   /* of the client that has asked; NULL: a node has */
-    struct slice change;     /* what a client's request changes, in words (change_text.h); in the arena */
+    struct change_text change; /* what a client's request changes, in words (change_text.h); in the arena */
     void *message;           /* the decoded request; in the arena */
     struct arena arena;
     struct records records;

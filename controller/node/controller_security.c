@@ -40,7 +40,7 @@ void security_decide_users(struct operation *operation)
     struct control control = operation_control(operation);
     struct alter_user_scram_credentials_response response;
     scram_alter(&control, forward_request(operation), &response);
-    operation->change = change_users(&operation->arena, &response);
+    operation->change = change_users(&operation->arena, forward_request(operation), &response);
     forward_answer(operation, &response);
 }
 
@@ -50,8 +50,8 @@ void security_decide_create_token(struct operation *operation)
     struct create_delegation_token_response response;
     token_create(&control, env_wall_ms(operation->controller->env), forward_request(operation), &response);
     if (!response.error_code)
-        operation->change = arena_printf(&operation->arena, "created delegation token %.*s for User:%.*s", SLICE_ARG(response.token_id),
-                                         SLICE_ARG(response.principal_name));
+        operation->change.summary = arena_printf(&operation->arena, "created delegation token %.*s for User:%.*s",
+                                                 SLICE_ARG(response.token_id), SLICE_ARG(response.principal_name));
     if (forward_version(operation) < TOKEN_REQUESTER_FROM)
         response.token_requester_principal_type = response.token_requester_principal_name = SLICE_LITERAL("");
     forward_answer(operation, &response);
@@ -61,8 +61,10 @@ void security_decide_renew_token(struct operation *operation)
 {
     struct control control = operation_control(operation);
     struct renew_delegation_token_response response;
-    token_renew(&control, env_wall_ms(operation->controller->env), forward_request(operation), &response);
-    operation->change = SLICE_LITERAL("renewed a delegation token");
+    const char *id = token_renew(&control, env_wall_ms(operation->controller->env), forward_request(operation), &response);
+    if (id)
+        operation->change.summary =
+            arena_printf(&operation->arena, "renewed delegation token %s until %lld", id, (long long)response.expiry_timestamp_ms);
     forward_answer(operation, &response);
 }
 
@@ -70,7 +72,9 @@ void security_decide_expire_token(struct operation *operation)
 {
     struct control control = operation_control(operation);
     struct expire_delegation_token_response response;
-    token_expire(&control, env_wall_ms(operation->controller->env), forward_request(operation), &response);
-    operation->change = SLICE_LITERAL("set the end of a delegation token");
+    const char *id = token_expire(&control, env_wall_ms(operation->controller->env), forward_request(operation), &response);
+    if (id)
+        operation->change.summary =
+            arena_printf(&operation->arena, "set the end of delegation token %s to %lld", id, (long long)response.expiry_timestamp_ms);
     forward_answer(operation, &response);
 }

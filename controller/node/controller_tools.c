@@ -182,6 +182,9 @@ static void serve_api_versions(struct tool_call *call, const void *message)
     bool is_known = call->request->connection && connection_proof(call->request->connection) != PROOF_PENDING;
     if (is_known && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME))
         response.skiff_version = slice_str(SKIFF_VERSION);
+    if (response.skiff_version.p && slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION) &&
+        call->node->config.settings.file && access_would_allow_cluster(&call->access, ACL_DESCRIBE_CONFIGS))
+        config_describe_findings(call->node->config.settings.file, &call->node->image, &call->arena, &response);
     answer_tool(call, &response);
 }
 

@@ -174,7 +174,7 @@ void voters_on_timer(struct env_timer *timer, int64_t now_us)
         return;
     }
     const char *verb = request->api_key == API_ADD_RAFT_VOTER ? "added" : request->api_key == API_REMOVE_RAFT_VOTER ? "removed" : "moved";
-    if (request->has_begun) operation->change = arena_printf(&operation->arena, "%s voter %d", verb, request->voter.id);
+    if (request->has_begun) operation->change.summary = arena_printf(&operation->arena, "%s voter %d", verb, request->voter.id);
     node->voter_request = NULL;
     answer_voter_request(request, refusal);
 }

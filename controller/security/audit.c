@@ -10,27 +10,36 @@
 
 #define DECISIONS_PER_S 100.0 /* one request can cause thousands, which would push the other lines out of the file */
 
-static void put_audit_text(struct writer *line, const char *name, struct slice text)
+static bool is_plain_in_json(uint8_t c) { return c >= ' ' && c < 0x7f && c != '"' && c != '\\'; }
+
+static void put_whole_audit_text(struct writer *line, const char *name, struct slice text)
 {
+    static const char digits[] = "0123456789abcdef";
     char piece[32];
-    text.n = min_size(text.n, EXPLANATION_MAX);
     writer_bytes(line, slice_make(piece, (size_t)snprintf(piece, sizeof piece, ",\"%s\":\"", name)));
     for (size_t i = 0, size = 0; i < text.n; i += max_size(size, 1)) {
-        uint8_t c = text.p[i];
-        size = charset_utf8_size(text.p + i, text.n - i);
-        if (c == '"' || c == '\\') writer_u8(line, '\\');
-        if (size > 0 && c >= ' ' && c != 0x7f)
-            writer_bytes(line, slice_make(text.p + i, size));
+        const uint8_t *p = text.p + i;
+        for (size = 0; i + size < text.n && is_plain_in_json(p[size]);) size++;
+        if (size == 0) size = charset_utf8_size(p, text.n - i);
+        if (*p == '"' || *p == '\\') writer_u8(line, '\\');
+        if (size == 0)
+            writer_bytes(line, SLICE_LITERAL("\\ufffd"));
+        else if (charset_is_control(p, size))
+            writer_bytes(line, slice_make((char[]){'\\', 'u', '0', '0', digits[p[size - 1] >> 4], digits[p[size - 1] & 15]}, 6));
         else
-            writer_bytes(line, slice_make(piece, (size_t)snprintf(piece, sizeof piece, "\\u%04x", c < 0x80 ? c : 0xfffdu)));
+            writer_bytes(line, slice_make(p, size));
     }
     writer_u8(line, '"');
 }
 
-/* False: no line is written. `limit` may be NULL. */
-static bool begin_audit_line(struct audit *audit, struct writer *line, const char *event, struct token_bucket *limit)
+static void put_audit_text(struct writer *line, const char *name, struct slice text)
 {
-    int64_t now_us = env_now_us(audit->env);
+    put_whole_audit_text(line, name, slice_make(text.p, min_size(text.n, EXPLANATION_MAX)));
+}
+
+/* False: no line is written. `limit` may be NULL. */
+static bool begin_audit_line(struct audit *audit, struct writer *line, const char *event, struct token_bucket *limit, int64_t now_us)
+{
     bool is_allowed = limit != &audit->refusals;
     char head[128];
     if (!audit->sink.write) return false;
@@ -74,7 +83,7 @@ void audit_decision(struct audit *audit, const struct access *access, const stru
 {
     struct writer line;
     if ((is_allowed && !is_administrative(question->operation)) ||
-        !begin_audit_line(audit, &line, "authorization", is_allowed ? &audit->permissions : &audit->refusals))
+        !begin_audit_line(audit, &line, "authorization", is_allowed ? &audit->permissions : &audit->refusals, env_now_us(audit->env)))
         return;
     put_audit_client(&line, access);
     put_audit_text(&line, "operation", slice_str(acl_operation_name(question->operation)));
@@ -86,19 +95,29 @@ void audit_decision(struct audit *audit, const struct access *access, const stru
 void audit_change(struct audit *audit, const struct access *access, struct slice change)
 {
     struct writer line;
-    if (!begin_audit_line(audit, &line, "change", NULL)) return;
+    if (!begin_audit_line(audit, &line, "change", NULL, 0)) return;
     put_audit_client(&line, access);
-    put_audit_text(&line, "change", change);
+    put_whole_audit_text(&line, "change", change);
     end_audit_line(audit, &line);
 }
 
 void audit_stranger(struct audit *audit, const char *address, const char *listener, struct slice user, const char *reason)
 {
     struct writer line;
-    if (!begin_audit_line(audit, &line, "authentication", &audit->refusals)) return;
+    if (!begin_audit_line(audit, &line, "authentication", &audit->refusals, env_now_us(audit->env))) return;
     put_audit_text(&line, "user", user);
     put_audit_text(&line, "address", slice_str(address));
     put_audit_text(&line, "listener", slice_str(listener));
     put_audit_text(&line, "reason", slice_str(reason));
+    end_audit_line(audit, &line);
+}
+
+void audit_http_records(struct audit *audit, int64_t now_us, const char *address, enum acl_operation operation, struct slice topic)
+{
+    struct writer line;
+    if (!begin_audit_line(audit, &line, "http", &audit->permissions, now_us)) return;
+    put_audit_text(&line, "address", slice_str(address));
+    put_audit_text(&line, "operation", slice_str(acl_operation_name(operation)));
+    put_audit_text(&line, "resource", topic);
     end_audit_line(audit, &line);
 }

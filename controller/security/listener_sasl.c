@@ -20,10 +20,10 @@ static bool find_listener_jaas(struct node_security *security, const char *liste
     const char *module = sasl_login_module(mechanism);
     struct jaas_entry *entries = NULL;
     const char *wrong = jaas_parse(setting.n ? setting : security->config->jaas_file, &security->arena, &entries);
-    if (wrong) return security_refuse(security, listener, "%s: %s", setting.n ? "sasl.jaas.config" : "the JAAS file of KAFKA_OPTS", wrong);
-    *entry = jaas_find(entries, setting.n ? "" : (const char *)arena_printf(&security->arena, "%s.KafkaServer", listener).p, module);
-    if (!*entry) *entry = jaas_find(entries, "KafkaServer", module);
-    return true;
+    const char *section = setting.n ? "" : ARENA_TEXT(&security->arena, "%s.KafkaServer", listener);
+    *entry = entries = jaas_merge(entries, jaas_has_section(entries, section) ? section : "KafkaServer", module, &security->arena);
+    if (!wrong && setting.n == 0) wrong = jaas_expand(entries, security->config->java_options, &security->arena);
+    return !wrong || security_refuse(security, listener, "%s: %s", setting.n ? "sasl.jaas.config" : "the JAAS file of KAFKA_OPTS", wrong);
 }
 
 bool listener_sasl_set_login(struct node_security *security, const char *listener, enum config_key key, struct dialer *dialer)

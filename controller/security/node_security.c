@@ -1,6 +1,7 @@
 #include "common/config/listener_settings.h"
 #include "common/mem.h"
 #include "common/metrics.h"
+#include "common/str.h"
 #include "controller/metadata/scram_control.h"
 #include "controller/security/security_internal.h"
 #include "proto/net/connection.h"
@@ -46,7 +47,21 @@ struct setting_places {
     struct arena *arena;                /* for their texts */
     const struct image_configs *stored; /* may be NULL */
     const struct config *file;
+    const char **unfilled; /* gets the reason why a placeholder cannot be filled in */
 };
+
+/* Only passwords, since errors quote other values to the client who has set them. */
+static const char *fill_dynamic_setting(const struct setting_places *places, enum config_key key, struct slice value)
+{
+    struct providers providers = config_providers(places->file);
+    providers.needs_allowlist = true;
+    if (providers.reader && config_table[key].type == SETTING_PASSWORD && providers_may_apply(value)) {
+        const char *wrong = providers_fill(&providers, places->arena, &value);
+        if (wrong) *places->unfilled = wrong;
+        value = str_trim(value);
+    }
+    return ARENA_TEXT(places->arena, "%.*s", SLICE_ARG(value));
+}
 
 static bool names_listener_setting(struct slice name, const char *listener, enum config_key key)
 {
@@ -61,11 +76,12 @@ static const char *find_listener_setting(const void *user, enum config_key key)
     for (size_t i = 0; i < places->change_count; i++) {
         struct slice value = places->changes[i].value;
         if (!names_listener_setting(places->changes[i].name, places->listener, key)) continue;
-        if (!slice_is_null(value)) return (const char *)arena_printf(places->arena, "%.*s", SLICE_ARG(value)).p;
+        if (!slice_is_null(value)) return fill_dynamic_setting(places, key, value);
         counts_stored = false;
     }
     for (uint32_t i = 0; counts_stored && i < places->stored->count; i++)
-        if (names_listener_setting(slice_str(places->stored->items[i].name), places->listener, key)) return places->stored->items[i].value;
+        if (names_listener_setting(slice_str(places->stored->items[i].name), places->listener, key))
+            return fill_dynamic_setting(places, key, slice_str(places->stored->items[i].value));
     return (const char *)config_of_listener(places->file, places->listener, NULL, key)->text.p;
 }
 
@@ -116,13 +132,27 @@ static const struct image_configs *own_stored_settings(const struct node_securit
     return image_broker_configs(security->image, config_node_id(security->config));
 }
 
+static bool update_tls_use(struct node_security *security, const struct tls_use *use, struct setting_places places, bool is_trial,
+                           char why[static TLS_REASON_MAX])
+{
+    struct arena arena;
+    const char *unfilled = NULL;
+    arena_init(&arena, SIZE_MAX);
+    places.arena = &arena;
+    places.file = security->config;
+    places.unfilled = &unfilled;
+    struct tls_options options = options_of_use(use, places);
+    if (unfilled) (void)snprintf(why, TLS_REASON_MAX, "%s", unfilled);
+    bool is_good = !unfilled && env_tls_update(security->env, use->tls, &options, is_trial, why) == ERR_OK;
+    arena_deinit(&arena);
+    return is_good;
+}
+
 void node_security_on_configs(struct node_security *security)
 {
     char why[TLS_REASON_MAX];
     for (const struct tls_use *use = security->uses; use < security->uses + security->use_count; use++) {
-        struct tls_options options =
-            options_of_use(use, (struct setting_places){.stored = own_stored_settings(security), .file = security->config});
-        if (env_tls_update(security->env, use->tls, &options, false, why))
+        if (!update_tls_use(security, use, (struct setting_places){.stored = own_stored_settings(security)}, false, why))
             log_line(env_logger(security->env), LOG_ERROR, "tls",
                      "%s keeps its keys and certificates, though their settings have changed: %s", use->label, why);
     }
@@ -141,17 +171,13 @@ bool node_security_check_stores(void *user, bool replaces, const struct dynamic_
 {
     struct node_security *security = user;
     char why[TLS_REASON_MAX];
-    struct arena arena;
+    struct setting_places places = {.changes = changes, .change_count = count, .stored = replaces ? NULL : own_stored_settings(security)};
     bool is_good = true;
-    arena_init(&arena, SIZE_MAX);
     for (const struct tls_use *use = security->uses; is_good && use < security->uses + security->use_count; use++) {
         if (!replaces && !changes_listener(changes, count, use->listener)) continue;
-        struct tls_options options = options_of_use(
-            use, (struct setting_places){NULL, changes, count, &arena, replaces ? NULL : own_stored_settings(security), security->config});
-        is_good = env_tls_update(security->env, use->tls, &options, true, why) == ERR_OK;
+        is_good = update_tls_use(security, use, places, true, why);
         if (!is_good) (void)snprintf(reason, CONFIG_LINE_MAX, "%s: %s.", use->label, why);
     }
-    arena_deinit(&arena);
     return is_good;
 }
 
@@ -261,9 +287,6 @@ static bool open_node_security(struct node_security *security, const struct list
     for (const struct listener_config *each = listeners->items; each < listeners->items + listeners->count; each++) {
         if (each->is_controller != security->is_of_controller) continue;
         if (each->protocol != PROTOCOL_PLAINTEXT && !open_guarded_listener(security, each)) return false;
-        if (each->is_controller && each->protocol == PROTOCOL_PLAINTEXT && listeners->of_brokers.protocol != PROTOCOL_PLAINTEXT)
-            log_line(env_logger(security->env), LOG_WARN, "config",
-                     "listener %s has neither TLS nor SASL: whoever reaches its port can change the cluster and its users", each->name);
     }
     return check_own_broker_gets_in(security) && open_dialers(security, listeners);
 }

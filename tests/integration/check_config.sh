@@ -24,7 +24,7 @@ matches "a plug-in's setting is a warning" 'WARN.*our.plugin.colour.*status 0$' 
 
 refused "a wrong value" 'next.properties:[0-9]+: num.partitions=many' num.partitions=many
 refused "a misspelt name" 'did you mean log.retention.hours' log.retention.huors=1
-refused "a policy that nothing would enforce" 'create.topic.policy.class.name=a.B: Java' create.topic.policy.class.name=a.B
+refused "a policy that nothing would enforce" 'create.topic.policy.class.name=a.B: Java' create.topic.policy.class.name=a.B "log.dirs=$work/cluster/new"
 refused "a wrong listener" 'listeners: PLAINTEXT:9092' listeners=PLAINTEXT:9092
 refused "an address of another machine" 'no address 192.0.2.1' admin.http.listener=192.0.2.1:9644
 refused "HTTP without a port" 'admin.http.listener=localhost: give HOST:PORT' admin.http.listener=localhost

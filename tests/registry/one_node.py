@@ -69,8 +69,8 @@ def limits():
     answers = [visitor.register("middling", record("Middling", letter * 110_000)) for letter in "abcd"]
     same("the registry stops growing at schema.registry.max.bytes", [{"id": 4}, {"id": 5}, {"id": 6}, error_of(42205)], answers)
     crowd = [socket.create_connection(("127.0.0.1", node.registry_port)) for _ in range(30)]
-    crowd[-1].settimeout(60)
-    check("one address gets only half of the connections, and those that it has go on", crowd[-1].recv(1) == b"" and visitor.get("/") == {})
+    crowd[0].settimeout(60)
+    check("one address gets only half of the connections, and those that it has go on", crowd[0].recv(1) == b"" and visitor.get("/") == {})
     for each in crowd:
         each.close()
     check("others get in when they are closed", eventually(lambda: Visitor(node).get("/") == {}))

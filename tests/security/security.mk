@@ -1,5 +1,5 @@
 # TLS, SASL and ACLs with real processes.
-SECURITY_TESTS := $(addprefix tests/security/,tls.sh sasl.sh acls.sh rights.sh transition.sh)
+SECURITY_TESTS := $(addprefix tests/security/,tls.sh sasl.sh acls.sh rights.sh passwords.sh ports.sh transition.sh)
 CHECK_RUN_ASAN += $(filter-out %/transition.sh,$(SECURITY_TESTS))
 CHECK_RUN += tests/security/transition.sh tests/security/pools.sh
 CHECK_RUN += 'tests/security/costs.sh Metadata OffsetFetch InitProducerId ShareFetch RenewDelegationToken DeleteTopics'

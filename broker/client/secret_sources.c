@@ -1,0 +1,50 @@
+/* See secret_sources.h. */
+#include "broker/client/secret_sources.h"
+
+#include "common/charset.h"
+#include "common/str.h"
+#include "proto/auth/jaas.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static const char *read_variable(const char *name) { return getenv(name); }
+
+static const char *resolve_links(const char *path, struct arena *arena) { return realpath(path, arena_alloc(arena, PATH_MAX)); }
+
+static const char *read_secret_file(const char *path, struct arena *arena, struct slice *text)
+{
+    struct writer bytes = {0}, utf8 = {0};
+    FILE *file = fopen(path, "re");
+    if (!file) return strerror(errno);
+    for (char part[4096]; writer_size(&bytes) <= PROVIDER_FILE_BYTES_MAX && !feof(file) && !ferror(file);)
+        writer_bytes(&bytes, slice_make(part, fread(part, 1, sizeof part, file)));
+    const char *wrong = ferror(file)                                    ? strerror(errno)
+                        : writer_size(&bytes) > PROVIDER_FILE_BYTES_MAX ? "the file is larger than 1 MiB"
+                                                                        : NULL;
+    (void)fclose(file);
+    (void)charset_decode(writer_slice(&bytes), &utf8);
+    if (!wrong) *text = arena_printf(arena, "%.*s", SLICE_ARG(writer_slice(&utf8)));
+    if (!wrong && text->n != writer_size(&utf8)) wrong = "the file has zero bytes, so it is no text";
+    writer_deinit(&utf8);
+    writer_deinit(&bytes);
+    return wrong;
+}
+
+const struct provider_reader system_reader = {read_variable, resolve_links, read_secret_file};
+
+struct slice java_options_of_process(void) { return slice_str(getenv("KAFKA_OPTS")); }
+
+const char *jaas_file_read(struct arena *arena, struct slice *text)
+{
+    struct slice name = java_property(java_options_of_process(), SLICE_LITERAL("java.security.auth.login.config"));
+    *text = SLICE_NULL;
+    if (slice_is_null(name)) return NULL;
+    const char *path = ARENA_TEXT(arena, "%.*s", SLICE_ARG(name));
+    path += *path == '='; /* Java's way to say "only this file" */
+    if (str_begins_with(slice_str(path), "file:/")) path += strlen("file:");
+    const char *wrong = read_secret_file(path, arena, text);
+    return wrong ? ARENA_TEXT(arena, "the JAAS file of KAFKA_OPTS, %s, is ignored: %s", path, wrong) : NULL;
+}

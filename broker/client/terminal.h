@@ -1,0 +1,14 @@
+/* printf() for text that a person reads. Control characters of the format stay. Those of the arguments become '?', since names and
+ * messages come from the cluster's clients. Any thread. */
+#ifndef SKIFF_BROKER_CLIENT_TERMINAL_H
+#define SKIFF_BROKER_CLIENT_TERMINAL_H
+
+#include "common/attr.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+void terminal_vprintf(FILE *out, const char *format, va_list arguments) PRINTF_LIKE(2, 0);
+void terminal_printf(FILE *out, const char *format, ...) PRINTF_LIKE(2, 3);
+
+#endif
