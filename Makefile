@@ -199,7 +199,7 @@ COLD_FLAGS := $(if $(filter release,$(MODE)),-Os,$(if $(filter asan tsan,$(MODE)
 HOT := common proto records raft log
 BY_CALLS := $(if $(filter asan,$(MODE)$(CC_IS_CLANG)),--param=asan-instrumentation-with-call-threshold=0)
 # These are on no such path either, but tests run them too long to leave them unoptimized.
-SMALL := $(if $(filter release,$(MODE)),cnode schemas settings console)
+SMALL := $(if $(filter release,$(MODE)),cnode schemas settings console client auth control)
 FLAGS_OF = $(if $(filter $1,$(COLD) $(SMALL)),$(COLD_FLAGS)) $(if $(filter $1,$(HOT)),,$(BY_CALLS)) $(if $(filter $1,$(IMPURE)),-D_GNU_SOURCE)
 PURE := $(filter-out $(IMPURE),$(LAYERS))
 

@@ -38,9 +38,9 @@ void pool_release(struct pool *pool, struct pool_holding *holding)
     if (map_count(&pool->users) == 0) map_deinit(&pool->users);
 }
 
-size_t pool_percent_used(const struct pool *pool, const struct pool_holding *holding, uint64_t user)
+size_t pool_percent_used(const struct pool *pool, const struct pool_holding *holding, uint64_t user, size_t more)
 {
     const struct pool_user *owner = holding && holding->user ? holding->user : map_get(&pool->users, MAP_KEY(&user));
-    size_t share = max_size(holding ? holding->used * 2 : 0, owner ? owner->used / 3 * 4 : 0);
-    return max_size(pool->used, share) * 100 / pool->size;
+    size_t share = max_size(((holding ? holding->used : 0) + more) * 2, ((owner ? owner->used : 0) + more) / 3 * 4);
+    return max_size(pool->used + more, share) * 100 / pool->size;
 }

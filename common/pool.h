@@ -23,8 +23,8 @@ void pool_set(struct pool *pool, struct pool_holding *holding, size_t used);
 /* Does nothing if the holding has a user. */
 void pool_assign(struct pool *pool, struct pool_holding *holding, uint64_t user);
 void pool_release(struct pool *pool, struct pool_holding *holding);
-/* How much is used, in percent, of the tightest of three limits: the pool, three quarters of it for a user, half of it for a holding.
- * `holding` may be NULL. `user` counts if the holding has none. */
-size_t pool_percent_used(const struct pool *pool, const struct pool_holding *holding, uint64_t user);
+/* How much would be used with `more` bytes, in percent, of the tightest of three limits: the pool, three quarters of it for a user, half of
+ * it for a holding. `holding` may be NULL. `user` counts if the holding has none. */
+size_t pool_percent_used(const struct pool *pool, const struct pool_holding *holding, uint64_t user, size_t more);
 
 #endif

@@ -46,8 +46,10 @@ static enum kafka_error check_offset_partition(const struct group_shard *shard, 
 {
     size_t length_max = (size_t)max_i32(shard->config->offset_metadata_max_bytes, 0);
     if (utf16_length(in->committed_metadata) > length_max) return KAFKA_OFFSET_METADATA_TOO_LARGE;
-    if (shard_is_full(shard) && !group_offsets_has(topic, in->partition_index)) return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
-    return KAFKA_NONE;
+    if (!shard_is_full(shard)) return KAFKA_NONE;
+    struct committed_offset known;
+    if (!group_offsets_find(topic, in->partition_index, &known)) return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+    return in->committed_metadata.n > known.metadata.n && shard_is_exhausted(shard) ? KAFKA_INVALID_COMMIT_OFFSET_SIZE : KAFKA_NONE;
 }
 
 static void add_commit(const struct group_shard *shard, struct group_batch *batch, const struct group_request *request,

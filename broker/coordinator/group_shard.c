@@ -55,14 +55,26 @@ void request_fail(struct group_shard *shard, struct group_request *request, enum
     request_complete(shard, request);
 }
 
+/* Other requests add at most one batch of the log, but these two may add megabytes. */
+static size_t opaque_bytes_of(const struct group_request *request)
+{
+    size_t bytes = 0;
+    for (int32_t i = 0; request->type == GROUP_JOIN && i < request->in.join->protocols_count; i++)
+        bytes += request->in.join->protocols[i].name.n + request->in.join->protocols[i].metadata.n;
+    for (int32_t i = 0; request->type == GROUP_SYNC && i < request->in.sync->assignments_count; i++)
+        bytes += request->in.sync->assignments[i].assignment.n;
+    return bytes;
+}
+
 /* For the group and the user of the request that is being served. */
 static bool is_pool_used_up(const struct group_shard *shard, size_t percent)
 {
     const struct pool *pool = shard->config->pool;
-    if (pool->used < pool->size / 2) return false;
     const struct group_request *request = shard->request;
+    size_t more = request ? opaque_bytes_of(request) : 0;
+    if (pool->used + more < pool->size / 2) return false;
     const struct group *group = request ? map_get(&shard->groups, request->group_id) : NULL;
-    if (pool_percent_used(pool, group ? &group->accounted : NULL, request ? request->user : POOL_NO_USER) < percent) return false;
+    if (pool_percent_used(pool, group ? &group->accounted : NULL, request ? request->user : POOL_NO_USER, more) < percent) return false;
     shard->actions->lacks_memory = true;
     return true;
 }

@@ -257,7 +257,7 @@ static enum kafka_error look_up_txn_partitions(const struct image *image, struct
 
 static void warn_if_txn_pool_full(struct txn_coordinator *c, const struct txn_request *request)
 {
-    if (pool_percent_used(&c->pool, NULL, request->user) < 99) return; /* a new id counts before it is judged */
+    if (pool_percent_used(&c->pool, NULL, request->user, 0) < 99) return; /* a new id counts before it is judged */
     budget_reached(env_budgets(c->shell.env), BUDGET_TRANSACTION_BYTES,
                    "transactional ids take %zu of %zu bytes, of which one user may have three quarters. The user of %.*s gets no new ones: "
                    "let producers keep their ids, or "

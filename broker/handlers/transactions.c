@@ -192,13 +192,6 @@ static bool prepare_added_item(struct txn_fan *fan, size_t item, size_t *room)
     return true;
 }
 
-static enum request_progress refuse_huge_addition(struct call *call)
-{
-    call_close(call, "AddPartitionsToTxn names more than %d transactions or %d partitions: add fewer at a time", TXN_REQUESTS_MAX,
-               TOPIC_PARTITIONS_MAX);
-    return REQUEST_DONE;
-}
-
 /* If the client may not write to one of the topics, none is added. */
 static enum request_progress deny_added_topics(struct call *call, const struct add_partitions_to_txn_request *request)
 {
@@ -230,10 +223,10 @@ enum request_progress handle_add_partitions_to_txn(struct call *call, const void
         if (!access_allows(&call->access, ACL_WRITE, ACL_TOPIC, request->v3_and_below_topics[t].name))
             return deny_added_topics(call, request);
     if (is_of_broker) call_is_of_broker(call);
-    if (count > TXN_REQUESTS_MAX) return refuse_huge_addition(call);
+    if (count > TXN_REQUESTS_MAX) return call_refuse_entries(call, TXN_REQUESTS_MAX);
     struct txn_fan *fan = txn_fan_create(call, count, answer_add_partitions);
     fan->message = message;
     for (size_t i = 0; i < count; i++)
-        if (!prepare_added_item(fan, i, &room)) return refuse_huge_addition(call);
+        if (!prepare_added_item(fan, i, &room)) return call_refuse_entries(call, TOPIC_PARTITIONS_MAX);
     return txn_fan_send(fan);
 }

@@ -193,7 +193,7 @@ static enum kafka_error check_state_request(const struct state_table *table, con
     if (op == STATE_DELETE) return KAFKA_NONE;
     if (op != STATE_READ && !share_progress_is_sound(&request->progress)) return KAFKA_INVALID_REQUEST;
     if (op == STATE_INITIALIZE && !state)
-        return !table->pool || pool_percent_used(table->pool, NULL, pool_user_of(request->key.group)) < 100
+        return !table->pool || pool_percent_used(table->pool, NULL, pool_user_of(request->key.group), 0) < 100
                    ? KAFKA_NONE
                    : KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (!state) return KAFKA_INVALID_REQUEST;

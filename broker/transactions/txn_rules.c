@@ -115,7 +115,7 @@ static enum txn_verdict begin_producer_epoch(const struct txn_shard *shard, cons
 static enum txn_verdict judge_txn_init(const struct txn_shard *shard, struct txn_request *request, struct txn_value *value)
 {
     bool is_newcomer = request->producer.id < 0;
-    if (value->state == TXN_DEAD && pool_percent_used(shard->config.pool, NULL, request->user) >= 100)
+    if (value->state == TXN_DEAD && pool_percent_used(shard->config.pool, NULL, request->user, 0) >= 100)
         return answer_txn(request, KAFKA_COORDINATOR_NOT_AVAILABLE);
     if (value->state != TXN_DEAD && !is_newcomer && !is_same_producer(value->producer, request->producer))
         return answer_txn(request, is_one_epoch_behind(value, request) ? KAFKA_NONE : KAFKA_PRODUCER_FENCED);
@@ -156,7 +156,7 @@ static enum txn_verdict judge_txn_add(const struct txn_shard *shard, struct txn_
 {
     enum kafka_error error = check_txn_producer(value, request->producer);
     if (error || txn_covers(value, request)) return answer_txn(request, error);
-    if (pool_percent_used(shard->config.pool, &request->entry->memory, POOL_NO_USER) >= 125)
+    if (pool_percent_used(shard->config.pool, &request->entry->memory, POOL_NO_USER, 0) >= 125)
         return answer_txn(request, KAFKA_COORDINATOR_NOT_AVAILABLE);
     join_txn_partitions(value, request, arena);
     if (txn_partitions_bytes(value) > TXN_PARTITIONS_BYTES_MAX) return answer_txn(request, KAFKA_INVALID_REQUEST);

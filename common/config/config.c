@@ -12,7 +12,6 @@
 #include <stdio.h>
 
 #define CONFIG_ARENA_MAX (4u << 20) /* far above any real file; config_load checks the size */
-#define SETTING_NAME_MAX 128
 #define CONFIG_FILE_MAX  (1u << 20)
 
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -158,12 +157,12 @@ static struct config_value *place_of_setting(struct config *config, const struct
     return &(*place)->value;
 }
 
-static const struct config_line *keep_config_line(struct config *config, const char *where, struct slice key, struct slice text)
+static void keep_config_line(struct config *config, const struct config_line **list, const char *where, struct slice key, struct slice text)
 {
     struct config_line *line = arena_alloc(&config->arena, sizeof *line);
-    *line = (struct config_line){config->other_lines, ARENA_TEXT(&config->arena, "%s", where), (const char *)keep_config(config, key).p,
+    *line = (struct config_line){*list, ARENA_TEXT(&config->arena, "%s", where), (const char *)keep_config(config, key).p,
                                  (const char *)keep_config(config, text).p};
-    return line;
+    *list = line;
 }
 
 /* `written` is the value as it stands in the file, and `text` the same with its placeholders filled in. */
@@ -189,14 +188,20 @@ static enum err parse_config(struct config *config, const char *where, struct sl
     return ERR_OK;
 }
 
-/* If its "=" is missing, a secret is a part of the key. Returns the setting's name before it, or null. */
-static struct slice secret_name_before(struct slice key)
+/* A secret becomes a part of a key if its "=" is missing, and of another value if a backslash joins two lines. Returns the size of the text
+ * up to the end of the secret's name and `sign`, or 0. */
+static size_t size_before_secret(struct slice text, const char *sign)
 {
-    for (size_t n = 1; n < key.n && n < SETTING_NAME_MAX; n++) {
-        const struct setting *setting = key.p[n] != '.' ? find_any_setting(slice_make(key.p, n)) : NULL;
-        if (setting && setting->type == SETTING_PASSWORD) return slice_make(key.p, n);
-    }
-    return SLICE_NULL;
+    static const char *const endings[] = {".password",          ".passphrase",   ".jaas.config",      ".secret.key",
+                                          ".secret.access.key", ".keystore.key", ".scram.credentials"};
+    for (size_t at = 0; at < text.n; at++)
+        for (size_t i = 0; text.p[at] == '.' && i < sizeof endings / sizeof *endings; i++) {
+            size_t end = at + strlen(endings[i]);
+            if (end < text.n && str_begins_with(slice_make(text.p + at, text.n - at), endings[i]) &&
+                str_begins_with(str_trim(slice_make(text.p + end, text.n - end)), sign))
+                return end;
+        }
+    return 0;
 }
 
 static enum err set_config(struct config *config, const char *where, struct slice key, struct slice text)
@@ -204,20 +209,25 @@ static enum err set_config(struct config *config, const char *where, struct slic
     const struct setting *setting = find_any_setting(key);
     if (!setting) {
         if (str_begins_with(key, PROVIDERS_SETTING ".") || str_begins_with(key, "listener.name."))
-            config->other_lines = keep_config_line(config, where, key, text);
-        struct slice secret = secret_name_before(key);
+            keep_config_line(config, &config->other_lines, where, key, text);
+        struct slice secret = slice_make(key.p, size_before_secret(key, ""));
         if (secret.n > 0)
             warn_config(config, "%s: \"=\" must follow %.*s; the line is ignored", where, SLICE_ARG(secret));
         else
             note_unknown(config, where, key);
         return ERR_OK;
     }
+    size_t joined = setting->type == SETTING_PASSWORD ? 0 : size_before_secret(text, "=");
+    if (joined)
+        return fail_config(config, "%s: %.*s=%.*s=... swallows the next line: take away the backslash at the end of the line", where,
+                           SLICE_ARG(key), (int)joined, (const char *)text.p);
     struct config_value *value = place_of_setting(config, setting, key);
-    if ((value->is_set || value->unfilled) && strcmp(where, "--override") != 0)
+    if ((value->is_set || value->is_unfilled) && strcmp(where, "--override") != 0)
         warn_config(config, "%s: %.*s is set more than once; the last one counts", where, SLICE_ARG(key));
     if (setting->use != SETTING_USED) (void)note_family(config, where, slice_str(setting->name));
     if (!providers_may_apply(text)) return parse_config(config, where, key, text, text);
-    value->unfilled = keep_config_line(config, where, key, text);
+    value->is_unfilled = true;
+    keep_config_line(config, &config->unfilled_lines, where, key, text);
     return ERR_OK;
 }
 
@@ -256,8 +266,9 @@ enum err config_load(struct config *config, const char *file, struct slice text)
 enum err config_override(struct config *config, const char *assignment)
 {
     struct slice rest = slice_str(assignment), key;
+    size_t shown = size_before_secret(rest, "");
     if (!str_split(&rest, '=', &key) || slice_is_null(rest) || memchr(key.p, ':', key.n))
-        return fail_config(config, "--override %.*s: give it as key=value", (int)strcspn(assignment, ": \t"), assignment);
+        return fail_config(config, "--override %.*s: give it as key=value", (int)(shown ? shown : strcspn(assignment, ": \t")), assignment);
     return set_config(config, "--override", str_trim(key), str_trim(rest));
 }
 
@@ -278,21 +289,20 @@ struct providers config_providers(const struct config *config)
 
 static enum err fill_config_line(struct config *config, const struct config_line *line)
 {
-    if (!line) return ERR_OK;
+    struct slice key = slice_str(line->name);
+    if (!place_of_setting(config, find_any_setting(key), key)->is_unfilled) return ERR_OK; /* a later line has replaced it */
     struct providers providers = config_providers(config);
     struct slice text = slice_str(line->value);
     const char *wrong = providers_fill(&providers, &config->arena, &text);
     if (wrong) return fail_config(config, "%s: %s: %s", line->where, line->name, wrong);
-    return parse_config(config, line->where, slice_str(line->name), slice_str(line->value), str_trim(text));
+    return parse_config(config, line->where, key, slice_str(line->value), str_trim(text));
 }
 
 enum err config_fill(struct config *config, const struct provider_reader *reader)
 {
     enum err err = ERR_OK;
     config->reader = reader;
-    for (size_t i = 0; !err && i < CONFIG_COUNT; i++) err = fill_config_line(config, config->values[i].unfilled);
-    for (const struct listener_setting *each = config->listener_settings; !err && each; each = each->next)
-        err = fill_config_line(config, each->value.unfilled);
+    for (const struct config_line *line = config->unfilled_lines; !err && line; line = line->next) err = fill_config_line(config, line);
     return err;
 }
 

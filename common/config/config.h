@@ -28,7 +28,7 @@ struct config_value {
     int64_t number;    /* of numbers and booleans */
     bool is_set;       /* by the file or an override */
     bool is_provided;  /* by a config provider, so it may be secret */
-    const struct config_line *unfilled; /* a value with placeholders, until config_fill() */
+    bool is_unfilled;  /* its value is among the unfilled_lines, until config_fill() */
 };
 struct config_line {
     const struct config_line *next;
@@ -40,6 +40,7 @@ struct config {
     struct slice jaas_file;                     /* the text of Java's JAAS file, if KAFKA_OPTS names one */
     struct slice java_options;                  /* KAFKA_OPTS */
     const struct config_line *other_lines;      /* below config.providers and listener.name, and not in the table; the last one first */
+    const struct config_line *unfilled_lines;   /* with placeholders; the last one first */
     const struct provider_reader *reader;       /* NULL until config_fill() */
     const struct config_finding *findings;      /* review.h */
     struct arena arena;

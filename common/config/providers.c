@@ -25,7 +25,7 @@ struct provider_call {
 
 static bool find_placeholder(struct slice text, struct placeholder *out)
 {
-    for (size_t at = 0; at + 1 < text.n; at++) {
+    for (size_t at = 0; text.p && at + 1 < text.n; at++) {
         if (text.p[at] != '$' || text.p[at + 1] != '{') continue;
         const uint8_t *end = memchr(text.p + at, '}', text.n - at);
         if (!end) return false;
@@ -149,11 +149,23 @@ static const char *call_provider(struct provider_call *call)
 {
     struct slice names = provider_names(call->providers), name = call->placeholder.provider;
     call->value = call->placeholder.whole;
-    /* Without providers a password may have this form by chance, but hardly with one of the usual names. */
-    if (names.n == 0 && !str_list_has(SLICE_LITERAL("file,dir,directory,env"), name)) return NULL;
+    /* Without providers a password may have this form by chance, but hardly with a path, a usual name, or a name that has a class. */
+    if (names.n == 0 && !str_begins_with(call->placeholder.path, "/") && provider_setting(call, "class").n == 0 &&
+        !str_list_has(SLICE_LITERAL("file,dir,directory,env"), name))
+        return NULL;
     if (!str_list_has(names, name)) return PROVIDERS_SETTING " does not name this provider";
     const struct provider_class *class = find_provider_class(call);
     return class ? class->provide(call) : explain_provider_class(call);
+}
+
+/* Leaves out a last part that may be meant as a default, as in a shell, and so may be a password. */
+static const char *explain_placeholder(const struct placeholder *placeholder, const char *wrong, struct arena *arena)
+{
+    struct slice key = placeholder->key, path = placeholder->path;
+    if (memchr(key.p, ':', key.n) || str_begins_with(key, "-") || (path.n > 0 && !memchr(path.p, '/', path.n)))
+        return ARENA_TEXT(arena, "%.*s...} cannot be filled in: %s", (int)(key.p - placeholder->whole.p),
+                          (const char *)placeholder->whole.p, wrong);
+    return ARENA_TEXT(arena, "%.*s cannot be filled in: %s", SLICE_ARG(placeholder->whole), wrong);
 }
 
 const char *providers_fill(const struct providers *providers, struct arena *arena, struct slice *value)
@@ -171,7 +183,7 @@ const char *providers_fill(const struct providers *providers, struct arena *aren
         writer_bytes(&filled, call.value);
         if (count == PLACEHOLDERS_MAX || writer_size(&filled) > PROVIDER_FILE_BYTES_MAX)
             wrong = "a value has at most 1000 placeholders and 1 MiB";
-        if (wrong) wrong = ARENA_TEXT(arena, "%.*s cannot be filled in: %s", SLICE_ARG(whole), wrong);
+        if (wrong) wrong = explain_placeholder(&call.placeholder, wrong, arena);
         arena_deinit(&scratch);
         rest = slice_make(whole.p + whole.n, rest.n - before.n - whole.n);
     }

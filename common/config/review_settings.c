@@ -41,10 +41,18 @@ void config_add_finding(struct config *config, enum config_finding_kind kind, co
     config->findings = finding;
 }
 
+/* In any letter case. Items may have a colon and more behind the name. */
+static bool lists_name(struct slice list, struct slice name)
+{
+    for (struct slice item, each; str_split(&list, ',', &item);)
+        if (str_split(&item, ':', &each) && listener_names_equal(str_trim(each), name)) return true;
+    return false;
+}
+
 static bool is_harmless(const struct unobeyed_setting *rule, struct slice values)
 {
     for (struct slice value; values.n > 0 && str_split(&values, ',', &value);)
-        if (!str_list_has(slice_str(config_table[rule->key].default_text), value) && !str_list_has(slice_str(rule->harmless), value))
+        if (!lists_name(slice_str(config_table[rule->key].default_text), value) && !lists_name(slice_str(rule->harmless), value))
             return false;
     return true;
 }
@@ -60,14 +68,6 @@ static void review_value(struct config *config, enum config_key key, struct slic
 }
 
 /* ---- settings of one listener ---- */
-
-/* Items may have a colon and more behind the name. */
-static bool lists_name(struct slice list, struct slice name)
-{
-    for (struct slice item, each; str_split(&list, ',', &item);)
-        if (str_split(&item, ':', &each) && listener_names_equal(str_trim(each), name)) return true;
-    return false;
-}
 
 /* Nodes often share one config, so the listeners of others count. A protocol's name does not count for a broker: most maps list all four,
  * and people mistake it for the listener's name. */
@@ -128,7 +128,7 @@ static void review_other_line(struct config *config, const struct config_line *l
 {
     if (!str_begins_with(slice_str(line->name), "listener.name.")) return;
     const char *tail = strstr(line->name, ".max.connection");
-    if (tail)
+    if (tail && strcmp(line->value, "2147483647") != 0)
         config_add_finding(config, CONFIG_IGNORED, ARENA_TEXT(&config->arena, "%s: a listener has no limits of its own", line->name),
                            ARENA_TEXT(&config->arena, "set %s for the node, which spares a listener that only brokers use", tail + 1));
     tail = strstr(line->name, ".ssl.client.auth");

@@ -14,8 +14,13 @@ struct acl_holders {
 };
 /* Those of them that name one principal. */
 struct acl_holder {
-    struct list entries;
+    struct list entries, of_any_host;
+    struct map *by_address; /* struct acl_host; NULL: there is none */
     char principal[];
+};
+struct acl_host {
+    struct list entries;
+    char address[IP_TEXT_MAX];
 };
 /* Principals whose hashes collide share one, which is harmless. */
 struct acl_grants {
@@ -157,6 +162,32 @@ static void remove_grant(struct acl_set *set, struct acl_entry *entry)
     if (list_is_empty(&grants->entries)) mem_free(map_remove(&set->grants, MAP_KEY(&key)));
 }
 
+static void add_by_host(const struct acl_set *set, struct acl_holder *holder, struct acl_entry *entry)
+{
+    if (slice_equal_str(entry->acl.host, ACL_WILDCARD)) list_push_back(&holder->of_any_host, &entry->of_host);
+    if (!*entry->address) return;
+    if (!holder->by_address) map_init(holder->by_address = mem_alloc(sizeof *holder->by_address), set->entries.seed);
+    struct acl_host *host = map_get(holder->by_address, slice_str(entry->address));
+    if (!host) {
+        host = mem_alloc(sizeof *host);
+        list_init(&host->entries);
+        map_put(holder->by_address, slice_str(memcpy(host->address, entry->address, sizeof host->address)), host);
+    }
+    list_push_back(&host->entries, &entry->of_host);
+}
+
+static void remove_by_host(struct acl_holder *holder, struct acl_entry *entry)
+{
+    if (list_is_linked(&entry->of_host)) list_remove(&entry->of_host);
+    const struct acl_host *host = *entry->address ? map_get(holder->by_address, slice_str(entry->address)) : NULL;
+    if (!host || !list_is_empty(&host->entries)) return;
+    mem_free(map_remove(holder->by_address, slice_str(entry->address)));
+    if (map_count(holder->by_address) > 0) return;
+    map_deinit(holder->by_address);
+    mem_free(holder->by_address);
+    holder->by_address = NULL;
+}
+
 void acl_set_add(struct acl_set *set, const struct acl *acl)
 {
     ASSERT(acl_check(acl) == NULL);
@@ -174,10 +205,12 @@ void acl_set_add(struct acl_set *set, const struct acl *acl)
     if (!holder) {
         holder = mem_alloc(sizeof *holder + acl->principal.n);
         list_init(&holder->entries);
+        list_init(&holder->of_any_host);
         map_put(&holders->by_principal, slice_make(memcpy(holder->principal, entry->acl.principal.p, acl->principal.n), acl->principal.n),
                 holder);
     }
     list_push_back(&holder->entries, &entry->of_principal);
+    add_by_host(set, holder, entry);
     if (acl->permission == ACL_ALLOW) add_grant(set, entry);
     map_put(&set->entries, acl_key(entry), entry);
     set->bytes += entry->key_size;
@@ -193,6 +226,7 @@ static void remove_acl_entry(struct acl_set *set, struct acl_entry *entry)
     struct acl_holder *holder = map_get(&holders->by_principal, acl->principal);
     ASSERT(holder != NULL);
     list_remove(&entry->of_principal);
+    remove_by_host(holder, entry);
     if (acl->permission == ACL_ALLOW) remove_grant(set, entry);
     if (list_is_empty(&holder->entries)) mem_free(map_remove(&holders->by_principal, acl->principal));
     if (map_count(&holders->by_principal) == 0) {
@@ -291,6 +325,14 @@ static bool is_for_address(const struct acl_entry *entry, const char *address)
     return slice_equal_str(entry->acl.host, ACL_WILDCARD) || (*entry->address && strcmp(entry->address, address) == 0);
 }
 
+static void add_host_rights(const struct list *entries, struct acl_rights *rights)
+{
+    LIST_FOR_EACH (entries, node) {
+        const struct acl *acl = &CONTAINER_OF(node, struct acl_entry, of_host)->acl;
+        *(acl->permission == ACL_DENY ? &rights->denied : &rights->granted) |= operations_of_acl(acl);
+    }
+}
+
 static void add_pattern_rights(const struct map *patterns, struct slice name, const struct acl_question *question,
                                struct acl_rights *rights)
 {
@@ -300,11 +342,9 @@ static void add_pattern_rights(const struct map *patterns, struct slice name, co
     for (size_t i = 0; holders && i < sizeof principals / sizeof *principals; i++) {
         const struct acl_holder *holder = map_get(&holders->by_principal, slice_str(principals[i]));
         if (!holder) continue;
-        LIST_FOR_EACH (&holder->entries, node) {
-            const struct acl_entry *entry = CONTAINER_OF(node, struct acl_entry, of_principal);
-            if (is_for_address(entry, question->address))
-                *(entry->acl.permission == ACL_DENY ? &rights->denied : &rights->granted) |= operations_of_acl(&entry->acl);
-        }
+        const struct acl_host *host = holder->by_address ? map_get(holder->by_address, slice_str(question->address)) : NULL;
+        add_host_rights(&holder->of_any_host, rights);
+        if (host) add_host_rights(&host->entries, rights);
     }
 }
 

@@ -45,7 +45,7 @@ bool acl_matches_filter(const struct acl *acl, const struct acl *filter);
 
 struct acl_entry {
     struct acl acl; /* its texts are NUL-terminated, and lie in `key` */
-    struct list_node of_principal, in_grants;
+    struct list_node of_principal, of_host, in_grants;
     char address[IP_TEXT_MAX]; /* the host in the form that connections have; "": it is no address */
     size_t key_size;
     uint8_t key[];

@@ -35,10 +35,7 @@ void image_init(struct image *image, uint64_t seed)
 
 static void configs_deinit(struct image_configs *configs)
 {
-    for (uint32_t i = 0; i < configs->count; i++) {
-        mem_free(configs->items[i].name);
-        mem_free(configs->items[i].value);
-    }
+    for (uint32_t i = 0; i < configs->count; i++) mem_free(configs->items[i].name);
     mem_free(configs->items);
 }
 
@@ -330,9 +327,15 @@ static struct image_config *configs_find(struct image_configs *configs, const ch
 static void configs_remove(struct image_configs *configs, struct image_config *item)
 {
     mem_free(item->name);
-    mem_free(item->value);
     /* The order is part of the state: snapshots write it. */
     memmove(item, item + 1, (size_t)(configs->items + --configs->count - item) * sizeof *item);
+}
+
+static struct image_config make_image_config(const char *name, const char *value)
+{
+    size_t name_size = strlen(name) + 1, value_size = strlen(value) + 1;
+    char *both = mem_alloc(name_size + value_size);
+    return (struct image_config){memcpy(both, name, name_size), memcpy(both + name_size, value, value_size)};
 }
 
 bool image_configs_set(struct image_configs *configs, const char *name, const char *value)
@@ -344,15 +347,16 @@ bool image_configs_set(struct image_configs *configs, const char *name, const ch
     }
     if (item) {
         if (strcmp(item->value, value) == 0) return false;
-        mem_free(item->value);
-        item->value = mem_strdup(value);
+        struct image_config changed = make_image_config(name, value);
+        mem_free(item->name);
+        *item = changed;
         return true;
     }
     if (configs->count == configs->capacity) {
-        configs->capacity = configs->capacity ? configs->capacity * 2 : 2;
+        configs->capacity += configs->capacity / 4 + 2;
         configs->items = mem_realloc(configs->items, configs->capacity, sizeof *configs->items);
     }
-    configs->items[configs->count++] = (struct image_config){mem_strdup(name), mem_strdup(value)};
+    configs->items[configs->count++] = make_image_config(name, value);
     return true;
 }
 

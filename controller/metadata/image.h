@@ -107,7 +107,7 @@ struct image_store_owner {
 
 /* Settings of one resource that differ from the defaults, in order of their first setting. */
 struct image_config {
-    char *name, *value;
+    char *name, *value; /* in one allocation */
 };
 struct image_configs {
     struct image_config *items;

@@ -130,9 +130,11 @@ struct change_text change_partitions(struct arena *arena, const struct create_pa
                                      const struct create_partitions_response *response)
 {
     struct change_list list = {0};
-    for (int32_t i = 0; i < response->results_count && i < request->topics_count; i++)
-        if (response->results[i].error_code == 0)
-            add_item(&list, "%.*s to %d", SLICE_ARG(response->results[i].name), request->topics[i].count);
+    for (int32_t i = 0, asked = 0; i < response->results_count && asked < request->topics_count; asked++) {
+        const struct create_partitions_request_topics *topic = &request->topics[asked];
+        if (!slice_equal(topic->name, response->results[i].name)) continue; /* a repeat, which has no result */
+        if (response->results[i++].error_code == 0) add_item(&list, "%.*s to %d", SLICE_ARG(topic->name), topic->count);
+    }
     return finish_list(arena, &list, "raised the number of partitions of", "topic", "topics");
 }
 

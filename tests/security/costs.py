@@ -34,6 +34,8 @@ def add_acls(admin):
         return {"ResourceType": kind, "ResourceName": name, "Principal": user, "Host": "*", "Operation": operation, "PermissionType": 3}
     everything = [allow("User:all", kind, "kafka-cluster" if kind == 4 else "*", 2) for kind in range(2, 8)]
     succeed(admin, "CreateAcls", 1, {"Creations": everything})
+    hosts = [{**allow("User:*", 2, "*", 3), "Host": f"127.1.{n >> 8}.{n & 255}"} for n in range(2000)]
+    succeed(admin, "CreateAcls", 1, {"Creations": hosts})
     for batch in range(20):
         requests = Requests("CreateAcls", 1, {"Principal": f"User:u{batch}", "Operation": 4})
         (path,) = requests.lists()

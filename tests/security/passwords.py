@@ -96,6 +96,8 @@ def mistakes():
     says("a backslash does not show a password", "backslash", {"ssl.key.password": r"a\xhidden"}, status=0)
     says("nor a missing equals sign", "must follow ssl.key.password", {"ssl.key.password-hidden": ""}, status=0)
     says("nor a password on the next line", "no setting", {"ssl.key.password": "\nhidden.word"}, status=0)
+    says("nor a backslash on the line before it", "swallows", {"num.io.threads": "8 \\", "ssl.key.password": "hidden"})
+    says("nor a default in a placeholder", "cannot be filled", {"ssl.key.password": "${env:APP_NONE:-hidden}"})
     for words in (("--override", "ssl.key.pasword=hidden"), ("--override", "ssl.key.password:hidden"), ("ssl.key.password=hidden",)):
         says(f"nor {' '.join(words)}", "ssl.key.pas", {}, *words)
 
@@ -110,7 +112,10 @@ def audit():
     skiff("topics", "--create", "--topic", "short", "--config", "retention.ms=1")
     skiff("configs", "--alter", "--user", "u", "--client", "c", "--add-config", "producer_byte_rate=12345678")
     skiff("configs", "--alter", "--user", "u", "--add-config", "SCRAM-SHA-512=[password=hidden]")
-    for words in ("replicas 1) retention.ms=1", "client-id c user u: producer_byte_rate=12345678", "u (SCRAM-SHA-512 set)", "=node.p12"):
+    counts = [{"Name": name, "Count": count, "Assignments": None} for name, count in (("t", 11), ("t", 12), ("short", 9))]
+    admin.ask("CreatePartitions", 1, {"Topics": counts, "TimeoutMs": 60_000})
+    for words in ("short to 9", "replicas 1) retention.ms=1", "client-id c user u: producer_byte_rate=12345678",
+                  "u (SCRAM-SHA-512 set)", "=node.p12"):
         check(f"and {words}", eventually(lambda w=words: w in changes()), changes()[-500:])
 
 

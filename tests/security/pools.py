@@ -16,6 +16,7 @@ from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, rese
 from wire_peer import SCHEMA, error_codes, header
 
 COORDINATOR_NOT_AVAILABLE, INVALID_REQUEST, POLICY_VIOLATION, SHARE_SESSION_LIMIT_REACHED = 15, 42, 44, 133
+INVALID_COMMIT_OFFSET_SIZE = 28
 PARTITIONS = 600
 HTTP_PORT = reserve_port()
 
@@ -106,9 +107,16 @@ def groups():
     def join(caller, group, member):
         return error(caller, "ConsumerGroupHeartbeat", 1, GroupId=group, MemberId=f"m{member}", RackId="r" * 32_000,
                      RebalanceTimeoutMs=60_000, TopicPartitions=[], SubscribedTopicNames=[])
+
+    def commit(group, size):
+        offsets = [{"Name": "t", "Partitions": [{"PartitionIndex": p, "CommittedMetadata": "m" * size} for p in range(50)]}]
+        return error(greedy, "OffsetCommit", 8, GroupId=f"greedy-offsets{group}", Topics=offsets)
+    assert not any(commit(group, 0) for group in range(40))
     same("a group stops growing", COORDINATOR_NOT_AVAILABLE, first_error(lambda n: join(greedy, "greedy-large", n)))
     same("its user may have another group", 0, join(greedy, "greedy-small", 0))
     same("but not any number of them", COORDINATOR_NOT_AVAILABLE, first_error(lambda n: join(greedy, f"greedy{n}", 0)))
+    same("its offsets move, but their metadata stops growing", [INVALID_COMMIT_OFFSET_SIZE, 0],
+         [first_error(lambda n: commit(n, 4000)), commit(39, 0)])
     same("another user joins and commits", [0, 0],
          [join(modest, "modest", 0), error(modest, "OffsetCommit", 8, GroupId="modest2", Topics=[{"Name": "t", "Partitions": [{}]}])])
     is_reported("group_bytes")
