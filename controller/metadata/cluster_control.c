@@ -1,6 +1,7 @@
 #include "controller/metadata/cluster_control.h"
 
 #include "common/assert.h"
+#include "common/config/listeners.h"
 #include "common/mutant.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/move_control.h"
@@ -87,6 +88,65 @@ static bool was_removed(const struct image *image, const Skiff__RegisterBrokerRe
     return text && uuid_parse(slice_str(text), &directory) && directory_of(request, directory);
 }
 
+static bool advertises(const struct image_broker *broker, const char *host, uint32_t port)
+{
+    for (uint32_t i = 0; broker && i < broker->listener_count; i++)
+        if (broker->listeners[i].port == port && listener_names_equal(slice_str(broker->listeners[i].host), slice_str(host))) return true;
+    return false;
+}
+
+static bool is_loopback_name(const char *host)
+{
+    return strcmp(host, "localhost") == 0 || strcmp(host, "::1") == 0 || strncmp(host, "127.", 4) == 0;
+}
+
+/* Brokers that differ in some listener may share another one in two cases: it is for tools on each of their hosts, or they have shared it
+ * before, so that no upgrade fails half-way. */
+static const Skiff__Listener *find_taken_address(const struct image_broker *other, const struct image_broker *before,
+                                                 const Skiff__RegisterBrokerRequest *request)
+{
+    bool has_own = false, has_own_host = false;
+    for (size_t i = 0; i < request->n_listeners; i++) {
+        if (advertises(other, request->listeners[i]->host, request->listeners[i]->port)) continue;
+        has_own = true;
+        has_own_host |= !is_loopback_name(request->listeners[i]->host);
+    }
+    for (size_t i = 0; i < request->n_listeners; i++) {
+        const Skiff__Listener *each = request->listeners[i];
+        bool may_share = (has_own_host && is_loopback_name(each->host)) || (has_own && advertises(before, each->host, each->port));
+        if (advertises(other, each->host, each->port) && !may_share) return each;
+    }
+    return NULL;
+}
+
+/* The broker asks again for a while after this error, so it may take over from one that has just died. */
+static struct refusal check_addresses(struct control *control, const struct image_broker *before,
+                                      const Skiff__RegisterBrokerRequest *request)
+{
+    const struct image_broker *other = NULL;
+    for (uint32_t at = 0; (other = image_next_broker(control->image, &at));) {
+        const Skiff__Listener *taken = other->fenced || other == before ? NULL : find_taken_address(other, before, request);
+        if (taken)
+            return REFUSE(control, DUPLICATE_BROKER_REGISTRATION,
+                          "Broker %d is running and advertises %s:%u already: give broker %d its own advertised.listeners.", other->id,
+                          taken->host, taken->port, request->broker_id);
+    }
+    return NOT_REFUSED;
+}
+
+/* Two brokers that register at the same moment are both fenced, and pass check_addresses(). */
+static bool has_running_twin(const struct image *image, const struct image_broker *broker)
+{
+    const struct image_broker *other = NULL;
+    for (uint32_t at = 0; (other = image_next_broker(image, &at));) {
+        uint32_t shared = 0;
+        while (shared < broker->listener_count && advertises(other, broker->listeners[shared].host, broker->listeners[shared].port))
+            shared++;
+        if (!other->fenced && other != broker && shared == broker->listener_count) return true;
+    }
+    return false;
+}
+
 static struct refusal check_registration(struct control *control, const Skiff__RegisterBrokerRequest *request,
                                          enum previous_session previous)
 {
@@ -109,6 +169,7 @@ static struct refusal check_registration(struct control *control, const Skiff__R
         return REFUSE(control, DUPLICATE_BROKER_REGISTRATION, "Another broker is registered with id %d and may be running, at %s:%u.",
                       request->broker_id, before->listeners[0].host, before->listeners[0].port);
     struct refusal refusal = feature_check_broker(control, request->features, request->n_features);
+    if (!is_refused(refusal)) refusal = check_addresses(control, before, request);
     return is_refused(refusal) ? refusal : replica_claims_check(control, before, request);
 }
 
@@ -192,7 +253,7 @@ enum heartbeat_wish cluster_heartbeat_wish(const struct image *image, const Skif
     }
     if (request->want_fence) return broker->fenced ? HEARTBEAT_NOTHING : HEARTBEAT_FENCE;
     bool has_own_registration = request->applied_index >= broker->registered_index;
-    return broker->fenced && has_own_registration ? HEARTBEAT_UNFENCE : HEARTBEAT_NOTHING;
+    return broker->fenced && has_own_registration && !has_running_twin(image, broker) ? HEARTBEAT_UNFENCE : HEARTBEAT_NOTHING;
 }
 
 void cluster_fence_broker(struct control *control, int32_t broker_id)
@@ -233,7 +294,9 @@ static void explain_unchanged_broker(const struct control *control, const struct
 {
     const char *why = NULL;
     if (request->want_shutdown && !broker->fenced) why = "may not end yet: another broker has not applied the moves of its leaderships";
-    if (!request->want_shutdown && broker->fenced)
+    if (!request->want_shutdown && broker->fenced && has_running_twin(control->image, broker))
+        why = "stays fenced: a running broker has the same advertised.listeners";
+    else if (!request->want_shutdown && broker->fenced)
         why = request->applied_index < broker->registered_index ? "stays fenced: it has not applied the metadata up to its own registration"
                                                                 : "stays fenced: it reports that it is still starting";
     if (why) refusal_log_write(&control->refusals, REFUSAL_FENCING, "broker %d (epoch %lld) %s", broker->id, (long long)broker->epoch, why);
