@@ -1,4 +1,5 @@
 #include "common/uuid.h"
+#include "common/map.h"
 
 static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
@@ -45,4 +46,12 @@ bool uuid_parse(struct slice text, struct uuid *out)
         }
     }
     return (bits & ((1u << have) - 1)) == 0;
+}
+
+struct uuid uuid_of_name(struct slice name)
+{
+    struct uuid id = UUID_ZERO;
+    if (name.n == 0 || (uuid_parse(name, &id) && !uuid_is_zero(id))) return id;
+    for (uint64_t seed = 0; !uuid_from_random(map_hash(seed, name), map_hash(seed + 1, name), &id);) seed += 2;
+    return id;
 }

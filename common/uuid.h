@@ -18,5 +18,7 @@ static inline bool uuid_is_zero(struct uuid a) { return uuid_equal(a, UUID_ZERO)
 bool uuid_from_random(uint64_t high, uint64_t low, struct uuid *out);
 void uuid_text(struct uuid uuid, char text[static UUID_TEXT_SIZE]);
 bool uuid_parse(struct slice text, struct uuid *out);
+/* Kafka takes any text as a cluster's id, and Raft needs a uuid: the text's own, or a hash of it. Zero for an empty text. */
+struct uuid uuid_of_name(struct slice name);
 
 #endif

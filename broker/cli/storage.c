@@ -21,7 +21,7 @@ struct storage_run {
     const struct cli_command *command;
     const char *file, *given_id;
     struct cli_texts users; /* --add-scram */
-    char cluster_id[UUID_TEXT_SIZE];
+    char cluster_id[sizeof((struct log_dir_meta *)NULL)->cluster_id];
     struct env *env;
     struct config *config;
 };
@@ -59,7 +59,9 @@ static int describe_storage(const struct storage_run *run, const char *path)
 static int check_storage_id(const struct storage_run *run, const char *path)
 {
     struct log_dir_meta meta;
-    if (!node_dirs_read_meta(run->env, path, &meta) || !*meta.cluster_id || strcmp(meta.cluster_id, run->cluster_id) == 0) return CLI_OK;
+    if (!node_dirs_read_meta(run->env, path, &meta) || !*meta.cluster_id || strcmp(meta.cluster_id, run->cluster_id) == 0 ||
+        strcmp(meta.cluster_id, run->given_id) == 0)
+        return CLI_OK;
     return cli_failed(run->command, "%s has the data of cluster %s, not of %s: give that id or leave the id out, or choose other log.dirs",
                       path, meta.cluster_id, run->cluster_id);
 }
@@ -87,12 +89,25 @@ static int format_storage(const struct storage_run *run, const char *path)
     return CLI_OK;
 }
 
+/* Text that meta.properties cannot hold as it is becomes a hash, which is the same on all nodes. */
+static bool take_storage_name(struct storage_run *run)
+{
+    struct slice name = str_trim(slice_str(run->given_id));
+    bool is_plain = name.n < sizeof run->cluster_id;
+    for (size_t i = 0; i < name.n; i++) is_plain &= name.p[i] >= ' ' && name.p[i] < 0x7f && name.p[i] != '\\';
+    if (is_plain) return snprintf(run->cluster_id, sizeof run->cluster_id, "%.*s", SLICE_ARG(name)) > 0;
+    uuid_text(uuid_of_name(name), run->cluster_id);
+    cli_note(run->command, "clients see the cluster id %s: an id stays as it is with up to 63 characters of ASCII and no backslash",
+             run->cluster_id);
+    return true;
+}
+
 /* 22 digits of base64 are 132 bits, and an id has 128. Ids in many tutorials have some of the last four set, which a node cannot store. */
 static bool take_storage_id(struct storage_run *run)
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     const size_t size = UUID_TEXT_SIZE - 1;
-    if (strlen(run->given_id) != size || strspn(run->given_id, digits) != size) return false;
+    if (strlen(run->given_id) != size || strspn(run->given_id, digits) != size) return take_storage_name(run);
     memcpy(run->cluster_id, run->given_id, UUID_TEXT_SIZE);
     run->cluster_id[size - 1] = digits[strcspn(digits, &run->given_id[size - 1]) & 0x30];
     if (strcmp(run->cluster_id, run->given_id) != 0)
@@ -165,8 +180,7 @@ static int run_storage_verb(struct storage_run *run, const char *verb)
     if (cli_has(run->command, "--standalone")) warn_unless_standalone(run);
     if (run->users.count && store_first_users(run)) return CLI_FAILED;
     if (!run->given_id) return puts("Formatting: not needed, ok.") < 0 ? CLI_FAILED : CLI_OK;
-    if (!take_storage_id(run))
-        return cli_failed(run->command, "the cluster id '%s' is not 22 letters, digits, - and _: random-uuid prints one", run->given_id);
+    if (!take_storage_id(run)) return cli_failed(run->command, "the cluster id is empty: random-uuid prints one");
     return visit_storage(run, check_storage_id) ? CLI_FAILED : visit_storage(run, format_storage);
 }
 

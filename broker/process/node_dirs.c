@@ -53,17 +53,14 @@ bool node_dirs_read_meta(struct env *env, const char *path, struct log_dir_meta 
 static bool take_given_id(struct node_dirs *dirs, struct env *env, const char *path)
 {
     struct log_dir_meta meta;
-    struct uuid id;
     size_t partitions = 0;
     if (!node_dirs_read_meta(env, path, &meta) || !meta.cluster_id[0] || meta.broker_epoch >= 0 || meta.has_inventory) return true;
     if (env_list(env, path, count_partition, &partitions) != ERR_OK) return true; /* opening it later will say what is wrong */
     if (partitions > 0)
         return refuse_start("%s has %zu partitions of an Apache Kafka broker: take them over with `skiff adopt`, or choose other log.dirs",
                             path, partitions);
-    if (!uuid_parse(slice_str(meta.cluster_id), &id))
-        return refuse_start("%s/%s: cluster.id=%s is not of the form that `kafka-storage.sh random-uuid` prints: format the directory "
-                            "with such an id, or empty it",
-                            path, CHECKPOINT_META, meta.cluster_id);
+    struct uuid id = uuid_of_name(slice_str(meta.cluster_id));
+    memcpy(dirs->given_cluster_name, meta.cluster_id, sizeof dirs->given_cluster_name);
     if (uuid_is_zero(dirs->given_cluster_id)) dirs->given_cluster_id = id;
     if (uuid_equal(dirs->given_cluster_id, id)) return true;
     return refuse_start("%s is formatted for cluster %s, another of the log.dirs for another one: format all with one id", path,

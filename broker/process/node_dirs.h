@@ -16,6 +16,7 @@ struct node_dirs {
     char controller[PATH_BYTES_MAX]; /* the directory of the metadata log; locked */
     /* The id that `kafka-storage.sh format` wrote into directories that no node has used since: founds the cluster with it. Zero: none. */
     struct uuid given_cluster_id;
+    char given_cluster_name[64];
     /* The directory.id in the meta.properties beside `controller`, by which `kafka-metadata-quorum add-controller` names this node. Zero:
      * the broker has yet to write that file. */
     struct uuid formatted_id;

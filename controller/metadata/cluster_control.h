@@ -58,6 +58,7 @@ struct cluster_defaults {
     int32_t min_insync_replicas; /* min.insync.replicas */
     bool is_flushing;            /* log.flush.policy */
     bool is_unclean_allowed;     /* unclean.leader.election.enable */
+    const char *cluster_name;    /* the id as it was given when the node was formatted; may be NULL */
 };
 void cluster_bootstrap(struct control *control, const char *cluster_id, const struct cluster_defaults *defaults);
 

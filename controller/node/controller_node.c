@@ -121,7 +121,8 @@ static void decide_bootstrap(struct operation *operation)
     char text[UUID_TEXT_SIZE];
     uuid_text(node->cluster_id, text);
     control.controllers = voters_lowest_level(node);
-    cluster_bootstrap(&control, text, &node->config.defaults);
+    const char *name = node->config.defaults.cluster_name;
+    cluster_bootstrap(&control, name && uuid_equal(uuid_of_name(slice_str(name)), node->cluster_id) ? name : text, &node->config.defaults);
 }
 
 static const struct operation_kind BOOTSTRAP = {"bootstrap", operation_lock_all_brokers, decide_bootstrap, NULL, false};
