@@ -1,7 +1,7 @@
 /* `skiff backup` and `skiff restore`: the command lines (docs/BACKUP.md). */
 #include "broker/backup/backup.h"
 #include "broker/cli/cli.h"
-#include "broker/command/client_config.h"
+#include "broker/command/bootstrap.h"
 #include "broker/command/options.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -87,7 +87,7 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
                                   .option_count = is_restore ? sizeof options / sizeof *options : SHARED_OPTIONS};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
-    if (!client_config_use(&command, client_config)) return CLI_FAILED;
+    if (!bootstrap_resolve(&command, client_config, &line->options.bootstrap)) return CLI_FAILED;
     status = take_backup_place(&command, &line->options, is_restore);
     if (status == CLI_OK) status = complete_backup_options(&command, line);
     if (status != CLI_OK) return status;
@@ -97,7 +97,7 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
 
 static int run_backup_command(bool is_restore, int argc, char **argv)
 {
-    struct backup_line line = {.options.bootstrap = CLI_DEFAULT_BOOTSTRAP, .timeout_s = DEFAULT_TIMEOUT_S};
+    struct backup_line line = {.timeout_s = DEFAULT_TIMEOUT_S};
     line.topics.at = mem_calloc((size_t)argc, sizeof *line.topics.at);
     line.configs.at = mem_calloc((size_t)argc, sizeof *line.configs.at);
     line.settings = mem_calloc((size_t)argc, sizeof *line.settings);

@@ -262,6 +262,7 @@ static int run_groups(struct group_options *options)
         [GROUP_OPTION_DELETE] = group_command_delete,
         [GROUP_OPTION_DELETE_OFFSETS] = group_command_delete_offsets,
     };
+    if (cli_has(&options->command, "--timeout")) options->bootstrap.start_wait_ms = options->bootstrap.timeout_ms;
     struct client *client = bootstrap_connect(&options->command, &options->bootstrap);
     if (!client) return CLI_FAILED;
     int status = actions[options->action](client, options);

@@ -2,7 +2,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/node_job.h"
 #include "broker/cli/node_list.h"
-#include "broker/command/client_config.h"
+#include "broker/command/bootstrap.h"
 
 static const char USAGE[] = "usage: skiff node list             the nodes, their states, versions and loads\n"
                             "       skiff node drain ID         move all replicas off a broker, and give it no new ones\n"
@@ -46,7 +46,7 @@ static int run_node_verb(const struct cli_command *command, struct node_job *job
 
 int command_node(int argc, char **argv)
 {
-    struct node_job job = {.bootstrap = CLI_DEFAULT_BOOTSTRAP, .successor = NO_BROKER};
+    struct node_job job = {.successor = NO_BROKER};
     const char *client_config = NULL;
     const struct cli_option options[] = {
         CLI_OPTION_BOOTSTRAP(&job.bootstrap),
@@ -64,7 +64,7 @@ int command_node(int argc, char **argv)
                                   .option_count = sizeof options / sizeof *options};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
-    if (!client_config_use(&command, client_config)) return CLI_FAILED;
+    if (!bootstrap_resolve(&command, client_config, &job.bootstrap)) return CLI_FAILED;
     const char *verb = command.word_count ? command.words[0] : "";
     for (size_t i = 0; i < sizeof VERBS / sizeof *VERBS; i++) {
         job.action = VERBS[i].action;

@@ -1,7 +1,7 @@
 /* `skiff quorum`: shows the voters, adds and removes them, with Kafka's own requests (docs/QUORUM.md). */
 #include "broker/cli/cli.h"
 #include "broker/client/client.h"
-#include "broker/command/client_config.h"
+#include "broker/command/bootstrap.h"
 #include "broker/command/json.h"
 #include "broker/command/options.h"
 #include "broker/command/table.h"
@@ -200,7 +200,7 @@ static bool set_vote(struct quorum *quorum, int32_t id, bool is_wanted)
 
 int command_quorum(int argc, char **argv)
 {
-    const char *bootstrap = CLI_DEFAULT_BOOTSTRAP, *reason = NULL;
+    const char *bootstrap = NULL, *reason = NULL;
     bool is_json = false;
     const char *client_config = NULL;
     const struct cli_option options[] = {CLI_OPTION_BOOTSTRAP(&bootstrap), CLI_OPTION_CLIENT_CONFIG(&client_config),
@@ -213,7 +213,7 @@ int command_quorum(int argc, char **argv)
     int32_t ids[CLI_WORDS_MAX] = {0};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
-    if (!client_config_use(&command, client_config)) return CLI_FAILED;
+    if (!bootstrap_resolve(&command, client_config, &bootstrap)) return CLI_FAILED;
     const char *verb = command.word_count > 0 ? command.words[0] : "";
     bool is_add = strcmp(verb, "add") == 0;
     if (command.word_count > 1 ? !is_add && strcmp(verb, "remove") != 0 : strcmp(verb, "status") != 0)

@@ -1,7 +1,7 @@
 /* `skiff set-aside`: the command line (docs/DAMAGE.md). */
 #include "broker/backup/set_aside.h"
 #include "broker/cli/cli.h"
-#include "broker/command/client_config.h"
+#include "broker/command/bootstrap.h"
 #include "broker/command/options.h"
 #include "common/mem.h"
 
@@ -24,7 +24,7 @@ static int print_set_aside(const struct cli_command *command, const char *direct
 
 int command_set_aside(int argc, char **argv)
 {
-    struct backup_options options = {.bootstrap = CLI_DEFAULT_BOOTSTRAP};
+    struct backup_options options = {0};
     const char *client_config = NULL, *topic = NULL;
     int64_t timeout_s = 60;
     const struct cli_option known[] = {
@@ -44,7 +44,7 @@ int command_set_aside(int argc, char **argv)
     if (command.word_count != 2 || !(prints || cli_has(&command, "restore")))
         return cli_misused(&command, "give print or restore, and one directory");
     if (prints) return print_set_aside(&command, command.words[1]);
-    if (!client_config_use(&command, client_config)) return CLI_FAILED;
+    if (!bootstrap_resolve(&command, client_config, &options.bootstrap)) return CLI_FAILED;
     options.directory = command.words[1];
     options.timeout_ms = timeout_s * 1000;
     options.topics = &topic;

@@ -2,7 +2,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/topic_deleted.h"
 #include "broker/client/client.h"
-#include "broker/command/client_config.h"
+#include "broker/command/bootstrap.h"
 #include "broker/command/options.h"
 #include "controller/metadata/config_control.h"
 #include "proto/api.h"
@@ -181,7 +181,7 @@ static int read_wanted_topic(struct wanted_topic *topic, const struct cli_comman
 
 int command_topic(int argc, char **argv)
 {
-    const char *bootstrap = CLI_DEFAULT_BOOTSTRAP, *reason = NULL;
+    const char *bootstrap = NULL, *reason = NULL;
     struct wanted_topic topic = {.partitions = BROKER_DEFAULT, .replication_factor = BROKER_DEFAULT};
     const char *client_config = NULL;
     const struct cli_option options[] = {
@@ -200,7 +200,7 @@ int command_topic(int argc, char **argv)
                                   .option_count = sizeof options / sizeof *options};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
-    if (!client_config_use(&command, client_config)) return CLI_FAILED;
+    if (!bootstrap_resolve(&command, client_config, &bootstrap)) return CLI_FAILED;
     if (cli_count(&command, TOPIC_DELETED_VERBS) > 0) return topic_deleted_run(&command, bootstrap);
     status = read_wanted_topic(&topic, &command);
     if (status != CLI_OK) return status;

@@ -4,11 +4,13 @@
 #include "broker/client/local_brokers.h"
 #include "broker/command/progress.h"
 #include "common/checked.h"
+#include "common/mem.h"
 #include "common/str.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
 
 #define TIMEOUT_MS               30000
+#define START_WAIT_MS            60000 /* as long as Kafka's tools wait */
 #define FIRST_ROUND_MS           2000 /* for each address, so that a silent host does not hide those behind it */
 #define BROKER_PORT              9092
 #define ZOOKEEPER_PORT           2181
@@ -41,16 +43,22 @@ static const char *normalize_addresses(const struct cli_command *command, struct
     return list;
 }
 
+static bool read_client_timeout(const struct cli_command *command, const struct bootstrap *bootstrap, struct arena *arena, const char *key,
+                                int64_t *ms)
+{
+    const char *text = property_list_find(&bootstrap->config, arena, key);
+    if (!text || *ms || (str_parse_i64(slice_str(text + (*text == '+')), ms) && *ms >= 0 && *ms <= INT32_MAX)) return true;
+    cli_note(command, "%s: a timeout is 1 to %d milliseconds, not '%s'", bootstrap->config_path, INT32_MAX, text);
+    return false;
+}
+
 static bool read_client_config(const struct cli_command *command, struct bootstrap *bootstrap, struct arena *arena)
 {
-    if (!client_config_read(command, bootstrap->config_path, arena, &bootstrap->config)) return false;
-    const char *timeout = property_list_find(&bootstrap->config, arena, "default.api.timeout.ms");
-    if (!timeout) timeout = property_list_find(&bootstrap->config, arena, "request.timeout.ms");
-    if (!timeout || bootstrap->timeout_ms) return true;
-    if (str_parse_i64(slice_str(timeout), &bootstrap->timeout_ms) && bootstrap->timeout_ms > 0 && bootstrap->timeout_ms <= INT32_MAX)
-        return true;
-    cli_note(command, "%s: a timeout is 1 to %d milliseconds, not '%s'", bootstrap->config_path, INT32_MAX, timeout);
-    return false;
+    if (bootstrap->has_read_config || !(bootstrap->config_path = client_config_path(bootstrap->config_path))) return true;
+    return client_config_read(command, bootstrap->config_path, arena, &bootstrap->config) &&
+           read_client_timeout(command, bootstrap, arena, "default.api.timeout.ms", &bootstrap->start_wait_ms) &&
+           read_client_timeout(command, bootstrap, arena, "default.api.timeout.ms", &bootstrap->timeout_ms) &&
+           read_client_timeout(command, bootstrap, arena, "request.timeout.ms", &bootstrap->timeout_ms);
 }
 
 /* ---- --zookeeper ---- */
@@ -113,7 +121,7 @@ static const char *translate_zookeeper(const struct cli_command *command, struct
 
 /* ---- connecting ---- */
 
-static const char *choose_addresses(const struct cli_command *command, const struct bootstrap *bootstrap, struct client *client)
+static const char *choose_addresses(const struct cli_command *command, struct bootstrap *bootstrap, struct client *client)
 {
     const char *given = bootstrap->controllers ? bootstrap->controllers : bootstrap->servers;
     if (!given) given = bootstrap->broker_list;
@@ -121,7 +129,12 @@ static const char *choose_addresses(const struct cli_command *command, const str
     if (bootstrap->zookeeper && !given) return translate_zookeeper(command, client, bootstrap->zookeeper);
     if (bootstrap->zookeeper) cli_note(command, "--zookeeper is outdated, there is no ZooKeeper: leave it out");
     if (!given) given = property_list_find(&bootstrap->config, client_arena(client), "bootstrap.servers");
-    return normalize_addresses(command, client, given ? given : CLI_DEFAULT_BOOTSTRAP);
+    if (!given) given = property_list_find(&bootstrap->config, client_arena(client), "metadata.broker.list");
+    if (given) return normalize_addresses(command, client, given);
+    bootstrap->start_wait_ms = BOOTSTRAP_NO_WAIT; /* no script for Kafka leaves the address out */
+    if (!property_list_find(&bootstrap->config, client_arena(client), "bootstrap.controllers")) return CLI_DEFAULT_BOOTSTRAP;
+    cli_note(command, "%s names only controllers: add bootstrap.servers, or give the address as an option", bootstrap->config_path);
+    return NULL;
 }
 
 static bool reach_cluster(const struct bootstrap *bootstrap, struct client *client)
@@ -160,19 +173,60 @@ static void explain_unreached(const struct cli_command *command, const struct bo
         cli_note(command, "no broker at %s%s; no Skiff node listens on this host: `skiff server` starts one", bootstrap->addresses, why);
 }
 
+/* In a compose file even the broker's name does not resolve before it has started. */
+static bool may_be_starting(const struct client *client)
+{
+    enum err err = client_failure(client);
+    return err == ERR_REFUSED || err == ERR_UNRESOLVED || err == ERR_UNREACHABLE_HOST;
+}
+
+/* Init containers rely on this. A person has been told already what is wrong. */
+static bool await_cluster(const struct bootstrap *bootstrap, struct client *client)
+{
+    int64_t wait_ms = bootstrap->start_wait_ms ? bootstrap->start_wait_ms : START_WAIT_MS, began_us = client_now_us(client);
+    struct progress *progress = progress_begin("waiting up to %lld s for %s to start", (long long)wait_ms / 1000, bootstrap->addresses);
+    bool is_reached = false;
+    while (!is_reached && may_be_starting(client)) {
+        client_set_timeout(client, wait_ms);
+        if (!client_may_try_again(client, began_us)) break;
+        client_set_timeout(client, FIRST_ROUND_MS);
+        is_reached = reach_cluster(bootstrap, client);
+    }
+    progress_end(progress);
+    return is_reached;
+}
+
 static bool connect_bootstrap_client(const struct cli_command *command, struct bootstrap *bootstrap, struct client *client)
 {
-    if (!bootstrap->has_read_config) bootstrap->config_path = client_config_path(bootstrap->config_path);
-    if (!bootstrap->has_read_config && bootstrap->config_path && !read_client_config(command, bootstrap, client_arena(client)))
-        return false;
+    if (!read_client_config(command, bootstrap, client_arena(client))) return false;
     if (!bootstrap->timeout_ms) bootstrap->timeout_ms = TIMEOUT_MS;
     bootstrap->addresses = choose_addresses(command, bootstrap, client);
     if (!bootstrap->addresses) return false;
     struct progress *progress = progress_begin("waiting for %s", bootstrap->addresses);
     bool is_reached = reach_cluster(bootstrap, client);
     progress_end(progress);
-    if (!is_reached) explain_unreached(command, bootstrap, client);
+    if (is_reached) return true;
+    explain_unreached(command, bootstrap, client);
+    if (bootstrap->start_wait_ms == BOOTSTRAP_NO_WAIT || !may_be_starting(client)) return false;
+    is_reached = await_cluster(bootstrap, client);
+    if (is_reached)
+        cli_note(command, "%s answers now", bootstrap->addresses);
+    else if (!may_be_starting(client))
+        explain_unreached(command, bootstrap, client);
     return is_reached;
+}
+
+bool bootstrap_resolve(const struct cli_command *command, const char *config_path, const char **servers)
+{
+    static char *kept;
+    struct bootstrap bootstrap = {.servers = *servers, .config_path = config_path};
+    struct client *client = client_create_unconnected(FIRST_ROUND_MS);
+    const char *addresses =
+        read_client_config(command, &bootstrap, client_arena(client)) ? choose_addresses(command, &bootstrap, client) : NULL;
+    mem_free(kept);
+    *servers = kept = addresses ? mem_strdup(addresses) : NULL;
+    client_destroy(client);
+    return kept != NULL;
 }
 
 struct client *bootstrap_connect(const struct cli_command *command, struct bootstrap *bootstrap)

@@ -5,10 +5,13 @@
 #include "broker/client/client.h"
 #include "broker/command/client_config.h"
 
+#define BOOTSTRAP_NO_WAIT (-1)
+
 /* Zero at the start. */
 struct bootstrap {
     const char *servers, *broker_list, *zookeeper, *controllers, *config_path; /* from the options */
     int64_t timeout_ms;                                                        /* 0: from the file, or 30 s */
+    int64_t start_wait_ms;                                                     /* while nothing listens. 0: from the file, or 60 s */
     bool has_read_config;                                                      /* the caller has done that itself */
     /* Set by bootstrap_connect(); they live as long as the client. */
     const char *addresses;       /* "HOST:PORT,...", of which one has answered */
@@ -30,7 +33,10 @@ struct bootstrap {
 /* clang-format on */
 
 /* Returns a client that knows at least one node, or NULL after it has printed why; the exit status is then CLI_FAILED. Where nothing
- * listens it fails at once, and names the brokers of this host. An outdated option costs one line on stderr. */
+ * listens it says so at once, names the brokers of this host, and waits. An outdated option costs one line on stderr. */
 struct client *bootstrap_connect(const struct cli_command *command, struct bootstrap *bootstrap);
+/* For a command that makes its own clients. Sets the credentials, and turns *servers from the option's value, or NULL, into the addresses
+ * that bootstrap_connect() would use. They are valid until the next call. False: it has printed why. */
+NODISCARD bool bootstrap_resolve(const struct cli_command *command, const char *config_path, const char **servers);
 
 #endif

@@ -63,11 +63,7 @@ static int64_t days_of(int64_t year, int64_t month)
 /* Days of the years before this one, counted from the year 0 of the Gregorian calendar. */
 static int64_t days_before(int64_t year) { return year == 0 ? 0 : year * 365 + (year - 1) / 4 - (year - 1) / 100 + (year - 1) / 400 + 1; }
 
-static bool is_moment(const struct moment *m)
-{
-    return m->month >= 1 && m->month <= 12 && m->day >= 1 && m->day <= days_of(m->year, m->month) && m->hour < 24 && m->minute < 60 &&
-           m->second < 60;
-}
+static bool is_moment(const struct moment *m) { return m->month >= 1 && m->day >= 1 && m->day <= days_of(m->year, m->month); }
 
 static int64_t moment_ms(const struct moment *m)
 {
@@ -76,27 +72,36 @@ static int64_t moment_ms(const struct moment *m)
     return days * DAY_MS + m->hour * HOUR_MS + m->minute * MINUTE_MS + m->second * SECOND_MS + m->ms;
 }
 
-static bool take_moment(struct slice *rest, struct moment *m)
+/* As in Java's SimpleDateFormat, a field may have blanks before it and any number of digits. So ".5" is five milliseconds. */
+static bool take_field(struct slice *rest, int64_t most, int64_t *number)
 {
-    return take_digits(rest, 4, 4, &m->year) && take_char(rest, '-') && take_digits(rest, 1, 2, &m->month) && take_char(rest, '-') &&
-           take_digits(rest, 1, 2, &m->day) && take_char(rest, 'T') && take_digits(rest, 1, 2, &m->hour) && take_char(rest, ':') &&
-           take_digits(rest, 1, 2, &m->minute) && take_char(rest, ':') && take_digits(rest, 1, 2, &m->second) &&
-           (!take_char(rest, '.') || take_digits(rest, 3, 3, &m->ms));
+    *rest = str_trim(*rest);
+    return take_digits(rest, 1, DIGITS_MAX, number) && *number <= most;
 }
 
-/* *zone_ms: how far the clocks of the zone are ahead of UTC. */
+static bool take_moment(struct slice *rest, struct moment *m)
+{
+    return take_field(rest, 9999, &m->year) && take_char(rest, '-') && take_field(rest, 12, &m->month) && take_char(rest, '-') &&
+           take_field(rest, 31, &m->day) && take_char(rest, 'T') && take_field(rest, 23, &m->hour) && take_char(rest, ':') &&
+           take_field(rest, 59, &m->minute) && take_char(rest, ':') && take_field(rest, 59, &m->second) &&
+           (!take_char(rest, '.') || take_field(rest, 999, &m->ms));
+}
+
+/* *zone_ms: how far the clocks of the zone are ahead of UTC. Java ignores what follows, such as "[Europe/Paris]". */
 static bool take_zone(struct slice *rest, int64_t *zone_ms)
 {
     int64_t hours = 0, minutes = 0;
     bool is_west = false;
     *zone_ms = 0;
+    *rest = str_trim(*rest);
     if (rest->n == 0 || take_char(rest, 'Z')) return true;
     is_west = take_char(rest, '-');
     if ((!is_west && !take_char(rest, '+')) || rest->n < 2) return false;
     struct slice digits = slice_make(rest->p, 2);
     if (!take_digits(&digits, 2, 2, &hours)) return false;
     *rest = slice_make(rest->p + 2, rest->n - 2);
-    bool has_minutes = take_char(rest, ':') || rest->n > 0;
+    (void)take_char(rest, ':');
+    bool has_minutes = count_digits(*rest) > 0;
     if ((has_minutes && !take_digits(rest, 2, 2, &minutes)) || hours > 23 || minutes > 59) return false;
     *zone_ms = (hours * HOUR_MS + minutes * MINUTE_MS) * (is_west ? -1 : 1);
     return true;
@@ -107,7 +112,7 @@ bool group_text_parse_time(struct slice text, int64_t *ms)
     struct slice rest = text;
     struct moment moment = {0};
     int64_t zone_ms = 0;
-    if (!take_moment(&rest, &moment) || !is_moment(&moment) || !take_zone(&rest, &zone_ms) || rest.n > 0) return false;
+    if (!take_moment(&rest, &moment) || !is_moment(&moment) || !take_zone(&rest, &zone_ms)) return false;
     *ms = moment_ms(&moment) - zone_ms;
     return true;
 }

@@ -232,9 +232,8 @@ static bool choose_acl_resources(struct tool *tool, struct acls_options *options
 {
     const struct cli_command *command = &tool->command;
     bool has_role = cli_count(command, "--producer --consumer") > 0, has_cluster = tool_has(tool, "--cluster");
-    for (size_t i = 0; i < command->word_count; i++)
-        if (!has_cluster || strcmp(command->words[i], ACL_CLUSTER_NAME) != 0)
-            return TOOL_MISUSED(tool, "'%s' belongs to no option: repeat the option for each value", command->words[i]);
+    if (command->word_count > has_cluster) /* scripts write --cluster NAME, though the name means nothing */
+        return TOOL_MISUSED(tool, "'%s' belongs to no option: repeat the option for each value", command->words[has_cluster]);
     if (tool_has(tool, "--idempotent") || (has_cluster && !has_role && options->pattern == ACL_LITERAL)) {
         options->names[ACL_CLUSTER] = (struct cli_texts){arena_alloc(tool->arena, sizeof(char *)), 1};
         options->names[ACL_CLUSTER].at[0] = ACL_CLUSTER_NAME;

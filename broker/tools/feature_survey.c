@@ -226,6 +226,7 @@ static int upgrade_features(const struct cli_command *command, const struct feat
         if (is_to_raise(row))
             (void)printf("%.*s %s raised from %d to %d.\n", SLICE_ARG(row->name), is_dry_run ? "can be" : "is", row->level, row->newest);
     }
+    if (has_work) cli_note(command, "there is no way back: releases that lack these levels can then no longer run this cluster");
     return CLI_OK;
 }
 

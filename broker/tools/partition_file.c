@@ -1,6 +1,7 @@
 #include "broker/tools/partition_file.h"
 
 #include "common/jansson_library.h"
+#include "common/str.h"
 
 #include <stdlib.h>
 
@@ -110,8 +111,11 @@ bool partition_file_read(struct tool *tool, const char *path, enum partition_fil
     struct slice text;
     if (!text_file_read(&tool->command, path, tool->arena, &text)) return false;
     if (!jansson()) return TOOL_FAIL(tool, "JSON cannot be read: " JANSSON_MISSING);
-    json_t *root = jansson()->json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &reading.error);
+    json_t *root = jansson()->json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES | JSON_DISABLE_EOF_CHECK, &reading.error);
     if (!root) return TOOL_FAIL(tool, "%s:%d:%d: this is not JSON: %s", path, reading.error.line, reading.error.column, reading.error.text);
+    size_t end = (size_t)reading.error.position;
+    if (str_trim(slice_make(text.p + end, text.n - end)).n > 0) /* people paste a plan together with the tool's next line */
+        cli_note(&tool->command, "%s: the text behind the first JSON object is ignored", path);
     bool is_read = read_entry_list(tool, path, &reading, root, entries);
     jansson()->json_delete(root);
     return is_read;

@@ -5,6 +5,7 @@
 #include "broker/tools/topic_lookup.h"
 #include "common/charset.h"
 #include "common/checked.h"
+#include "common/str.h"
 #include "proto/codec.h"
 
 #define CREATE_TOPICS_VERSION     7
@@ -145,6 +146,7 @@ static bool delete_chosen_topic(struct tool *tool, struct slice name)
     const struct delete_topics_response *answer = tool_change(tool, API_DELETE_TOPICS, DELETE_TOPICS_VERSION, &request);
     if (!answer || !tool_check_single(tool, answer->responses_count)) return false;
     if (!tool_check(tool, answer->responses->error_code, answer->responses->error_message)) return false;
+    if (!tool->command.kafka_name) tool_print(tool, "Deleted topic %.*s.\n", SLICE_ARG(name));
     tool_put_result(tool, "topic", TEXT_OF_SLICE(tool->arena, name), "deleted");
     return true;
 }
@@ -161,6 +163,22 @@ static void list_chosen_topic(struct tool *tool, const struct metadata_response_
 
 /* ---- the command ---- */
 
+/* Kafka takes every name as a pattern, so that orders.eu also means orders-eu. Under `skiff`, text that can be a name is one, also if that
+ * topic is gone: the second run of a deletion must not take the neighbour. Other text is a pattern, which changes no internal topic. */
+static void spare_unnamed_topics(struct tool *tool, const char *pattern, const struct metadata_response *metadata, bool *matches)
+{
+    bool is_change = cli_count(&tool->command, "--delete --alter") > 0, are_names = !pattern[strspn(pattern, NAME_CHARACTERS ", ")];
+    bool has_exact = false;
+    for (int32_t t = 0; t < metadata->topics_count; t++) has_exact |= slice_equal_str(metadata->topics[t].name, pattern);
+    for (int32_t t = 0; (is_change || has_exact) && t < metadata->topics_count; t++) {
+        struct slice name = metadata->topics[t].name;
+        if (!matches[t] || str_list_has(slice_str(pattern), name)) continue;
+        matches[t] = !are_names && !metadata->topics[t].is_internal && !slice_equal_str(name, "_schemas");
+        if (!are_names && !matches[t])
+            cli_note(&tool->command, "the internal topic %.*s stays as it is, unless it is named", SLICE_ARG(name));
+    }
+}
+
 /* Leaves in `metadata` only the topics that the options choose. */
 static bool keep_chosen_topics(struct tool *tool, const char *pattern, struct metadata_response *metadata)
 {
@@ -172,6 +190,7 @@ static bool keep_chosen_topics(struct tool *tool, const char *pattern, struct me
     if (id_text && pattern)
         tool_print(tool, "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID\n");
     if (!topic_lookup_match(tool, metadata, pattern, &matches)) return false;
+    if (pattern && !tool->command.kafka_name) spare_unnamed_topics(tool, pattern, metadata, matches);
     for (int32_t t = 0; t < metadata->topics_count; t++) {
         if (metadata->topics[t].is_internal && tool_has(tool, "--exclude-internal")) continue;
         if (uuid_is_zero(id) ? matches[t] : uuid_equal(id, metadata->topics[t].topic_id)) metadata->topics[kept++] = metadata->topics[t];
