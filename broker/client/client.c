@@ -10,6 +10,7 @@
 #include "proto/codec.h"
 #include "proto/errors.h"
 #include "proto/net/channel.h"
+#include "proto/private_api.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@
 #define ARENA_BYTES_MAX          (1ull << 30)
 #define REASON_BYTES             1024
 #define DESCRIBE_CLUSTER_VERSION 1
+#define API_VERSIONS_VERSION     3
 #define METADATA_VERSION         9
 
 struct client {
@@ -155,6 +157,15 @@ void *client_ask_address(struct client *client, struct slice host, uint16_t port
     void *response = ask(client, &node, api_key, version, request);
     if (node.channel) channel_close(node.channel);
     return response;
+}
+
+const struct api_versions_response *client_ask_facts(struct client *client, struct slice host, uint16_t port)
+{
+    struct api_versions_request request;
+    CODEC_INIT(api_versions_request, &request);
+    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
+    request.client_software_version = SLICE_LITERAL(PRIVATE_DOCTOR_VERSION);
+    return client_ask_address(client, host, port, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
 }
 
 static void on_pause(struct env_timer *timer, int64_t now_us)

@@ -48,6 +48,8 @@ size_t client_seed_index(const struct client *client);
 void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request);
 /* The same for any address, on a connection of its own. */
 void *client_ask_address(struct client *client, struct slice host, uint16_t port, int16_t api_key, int16_t version, const void *request);
+/* What a node tells about its version, disks and settings. Most of it needs Describe on the cluster. */
+const struct api_versions_response *client_ask_facts(struct client *client, struct slice host, uint16_t port);
 /* Sets client_reason(). */
 void client_complain(struct client *client, const char *format, ...) PRINTF_LIKE(2, 3);
 int64_t client_now_us(struct client *client);

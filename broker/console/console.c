@@ -129,6 +129,8 @@ bool console_connect(struct console *console)
     }
     if (!bootstrap->servers && !bootstrap->broker_list && !bootstrap->zookeeper)
         bootstrap->servers = pairs_get(settings, "bootstrap.servers", pairs_get(settings, "metadata.broker.list", NULL));
+    int64_t wait_ms = pairs_number(settings, "max.block.ms", pairs_number(settings, "default.api.timeout.ms", 0));
+    if (wait_ms > 0) bootstrap->start_wait_ms = min_i64(wait_ms, INT32_MAX);
     struct client *client = bootstrap_connect(console->command, bootstrap);
     if (!client) return false;
     bootstrap->addresses = CONSOLE_TEXT(console, "%s", bootstrap->addresses);

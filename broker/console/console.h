@@ -37,6 +37,7 @@ struct console {
     struct pairs settings; /* under the names of the Java client */
     struct rdkafka rd;
     void *owner; /* the sender or receiver, for librdkafka's callbacks */
+    const char *trusted; /* the truststore as PEM without line ends, or NULL */
     int handle_count;
     int64_t quiet_until_us;
     bool is_broken; /* a client has had a fatal error */

@@ -1,26 +1,39 @@
 #include "broker/console/java_settings.h"
 
 #include "broker/client/credentials.h"
+#include "broker/console/java_login.h"
 #include "broker/dump/value_type.h"
 #include "common/checked.h"
-#include "common/io/io.h"
 #include "common/str.h"
 
 #include <fnmatch.h>
+#include <stdlib.h>
 
-/* Java allows numbers outside of librdkafka's range, such as Long.MAX_VALUE for "for ever". They become the nearest one inside. */
-static const struct numeric_setting {
+#define NO_NUMBER   "no number"
+#define RANGE_WORDS "allowed range "
+
+static const struct renamed_setting {
     const char *java, *name;
-    int64_t min, max, unit;
-} NUMERIC_SETTINGS[] = {
-    {"batch.size", "batch.size", 1, INT32_MAX, 1},
-    {"buffer.memory", "queue.buffering.max.kbytes", 1, INT32_MAX, 1024},
-    {"fetch.max.wait.ms", "fetch.wait.max.ms", 0, 300000, 1},
-    {"max.block.ms", "topic.metadata.propagation.max.ms", 0, 3600000, 1},
-    {"max.request.size", "message.max.bytes", 1000, 1000000000, 1},
-    {"metadata.max.age.ms", "topic.metadata.refresh.interval.ms", 1, 3600000, 1},
-    {"receive.buffer.bytes", "socket.receive.buffer.bytes", 0, 100000000, 1},
-    {"send.buffer.bytes", "socket.send.buffer.bytes", 0, 100000000, 1},
+    int64_t unit;
+} RENAMED_SETTINGS[] = {
+    {"buffer.memory", "queue.buffering.max.kbytes", 1024},
+    {"fetch.max.wait.ms", "fetch.wait.max.ms", 1},
+    {"max.block.ms", "topic.metadata.propagation.max.ms", 1},
+    {"max.request.size", "message.max.bytes", 1},
+    {"metadata.max.age.ms", "topic.metadata.refresh.interval.ms", 1},
+    {"receive.buffer.bytes", "socket.receive.buffer.bytes", 1},
+    {"send.buffer.bytes", "socket.send.buffer.bytes", 1},
+};
+
+/* librdkafka demands that the first is not below the second. Java's client does not. */
+static const struct ordered_settings {
+    const char *greater, *less;
+    int64_t gap;
+} ORDERED_SETTINGS[] = {
+    {"max.poll.interval.ms", "session.timeout.ms", 0},
+    {"fetch.max.bytes", "message.max.bytes", 0},
+    {"reconnect.backoff.max.ms", "reconnect.backoff.ms", 0},
+    {"message.timeout.ms", "queue.buffering.max.ms", 1000},
 };
 
 static const struct unused_setting {
@@ -36,7 +49,7 @@ static const struct unused_setting {
     {"max.poll.records", NULL},
     {"config.providers*", NULL}, /* console.c has filled in their values */
     {"zookeeper.*", "there is no ZooKeeper"},
-    {"security.protocol", NULL}, /* apply_credentials() translates it, and with it ssl.* and sasl.* */
+    {"security.protocol", NULL}, /* java_login.c translates it, and with it ssl.* and sasl.* */
     {"ssl.*", "security.protocol is PLAINTEXT"},
     {"sasl.*", "security.protocol is PLAINTEXT"},
     {"*.class*", "Java classes cannot be loaded"},
@@ -65,17 +78,54 @@ static struct pair translate_setting(struct console *console, struct pair pair)
     if (strcmp(pair.key, "partition.assignment.strategy") == 0) pair.value = translate_assignors(console, pair.value);
     if (strcmp(pair.key, "auto.offset.reset") == 0 && strcmp(pair.value, "none") == 0) pair.value = "error";
     if (strcmp(pair.key, CONSOLE_TEXT(console, "compression.%s.level", codec)) == 0) pair.key = "compression.level";
-    for (size_t i = 0; i < sizeof NUMERIC_SETTINGS / sizeof *NUMERIC_SETTINGS; i++) {
-        const struct numeric_setting *setting = &NUMERIC_SETTINGS[i];
-        if (strcmp(pair.key, setting->java) != 0) continue;
-        pair.key = setting->name;
-        if (!str_parse_i64(slice_str(pair.value), &number))
-            pair.value = NULL;
-        else if (number >= -1)
-            pair.value = CONSOLE_TEXT(console, "%lld", (long long)min_i64(max_i64(number / setting->unit, setting->min), setting->max));
-        break;
+    if (strcmp(pair.key, "auto.offset.reset") == 0 && str_begins_with(slice_str(pair.value), RESET_BY_DURATION)) pair.value = "earliest";
+    const char *ending = strrchr(pair.key, '.');
+    if (!ending || !str_list_has(SLICE_LITERAL(".ms,.bytes,.size,.memory,.connection"), slice_str(ending))) return pair;
+    bool is_number = str_parse_i64(slice_str(pair.value + (*pair.value == '+')), &number);
+    for (size_t i = 0; i < sizeof RENAMED_SETTINGS / sizeof *RENAMED_SETTINGS; i++) {
+        if (strcmp(pair.key, RENAMED_SETTINGS[i].java) != 0) continue;
+        pair.key = RENAMED_SETTINGS[i].name;
+        if (number > 0) number /= RENAMED_SETTINGS[i].unit;
     }
+    if (is_number) /* librdkafka would cut it to 32 bits, and read 010 as 8 */
+        pair.value = CONSOLE_TEXT(console, "%lld", (long long)max_i64(INT32_MIN, min_i64(number, INT32_MAX)));
+    else if (pair.value[strspn(pair.value, "0123456789.")])
+        pair.value = NO_NUMBER; /* it would read 10s as 10 */
     return pair;
+}
+
+/* Java allows numbers outside of librdkafka's range, such as Long.MAX_VALUE for "for ever". They become the nearest one inside. Only its
+ * error tells the range, which differs between versions. */
+static rd_kafka_conf_res_t set_within_range(struct console *console, rd_kafka_conf_t *conf, struct pair pair,
+                                            char why[static CONSOLE_ERROR_MAX])
+{
+    rd_kafka_conf_res_t result = console->rd.conf_set(conf, pair.key, pair.value, why, CONSOLE_ERROR_MAX);
+    char *range = result == RD_KAFKA_CONF_INVALID ? strstr(why, RANGE_WORDS) : NULL;
+    int64_t number = 0;
+    if (!range || !str_parse_i64(slice_str(pair.value), &number) || strstr(pair.key, "acks")) return result;
+    if (number < -1 && strcmp(pair.key, "compression.level") != 0) return result;
+    int64_t least = strtoll(range + strlen(RANGE_WORDS), &range, 10), most = strtoll(range + strspn(range, "."), NULL, 10);
+    return console->rd.conf_set(conf, pair.key, CONSOLE_TEXT(console, "%lld", (long long)(number < least ? least : most)), why,
+                                CONSOLE_ERROR_MAX);
+}
+
+static int64_t number_in_effect(const struct console *console, const rd_kafka_conf_t *conf, const char *name)
+{
+    char text[32] = "";
+    (void)console->rd.conf_get(conf, name, text, &(size_t){sizeof text});
+    return *text ? strtoll(text, NULL, 10) : -1;
+}
+
+static void order_settings(struct console *console, rd_kafka_conf_t *conf)
+{
+    char why[CONSOLE_ERROR_MAX];
+    for (size_t i = 0; i < sizeof ORDERED_SETTINGS / sizeof *ORDERED_SETTINGS; i++) {
+        const struct ordered_settings *pair = &ORDERED_SETTINGS[i];
+        int64_t greater = number_in_effect(console, conf, pair->greater), less = number_in_effect(console, conf, pair->less);
+        bool is_endless = pair->gap > 0 && greater == 0;
+        if (greater >= 0 && greater <= less && !is_endless)
+            (void)console->rd.conf_set(conf, pair->greater, CONSOLE_TEXT(console, "%lld", (long long)(less + pair->gap)), why, sizeof why);
+    }
 }
 
 static void note_unused_setting(const struct console *console, const char *key, const char *why)
@@ -85,7 +135,7 @@ static void note_unused_setting(const struct console *console, const char *key, 
 
 static bool apply_java_setting(struct console *console, rd_kafka_conf_t *conf, const struct pair *given)
 {
-    char why[CONSOLE_ERROR_MAX] = "it takes a whole number";
+    char why[CONSOLE_ERROR_MAX] = "";
     for (size_t i = 0; i < sizeof UNUSED_SETTINGS / sizeof *UNUSED_SETTINGS; i++) {
         if (fnmatch(UNUSED_SETTINGS[i].pattern, given->key, 0) != 0) continue;
         bool is_credential = credentials_get() && (fnmatch("ssl.*", given->key, 0) == 0 || fnmatch("sasl.*", given->key, 0) == 0);
@@ -93,39 +143,18 @@ static bool apply_java_setting(struct console *console, rd_kafka_conf_t *conf, c
         return true;
     }
     struct pair pair = translate_setting(console, *given);
-    rd_kafka_conf_res_t result = pair.value ? console->rd.conf_set(conf, pair.key, pair.value, why, sizeof why) : RD_KAFKA_CONF_INVALID;
+    rd_kafka_conf_res_t result = set_within_range(console, conf, pair, why);
+    if (strcmp(pair.value, NO_NUMBER) == 0) (void)snprintf(why, sizeof why, "it takes a whole number");
     if (result == RD_KAFKA_CONF_UNKNOWN) note_unused_setting(console, given->key, "librdkafka, this tool's client, has none of that name");
     if (result == RD_KAFKA_CONF_INVALID)
         cli_note(console->command, "%s=%s cannot be used: %.*s", given->key, given->value, SLICE_ARG(str_trim(slice_str(why))));
     return result != RD_KAFKA_CONF_INVALID;
 }
 
-/* Goes around apply_java_setting(), which would quote a value in its complaint. */
-static bool apply_credentials(struct console *console, rd_kafka_conf_t *conf, const struct credentials *credentials)
-{
-    char why[TLS_REASON_MAX] = "";
-    struct tls_pem pem = {0};
-    const struct sasl_login *login = &credentials->login;
-    if (login->is_token) (void)snprintf(why, sizeof why, "librdkafka, this tool's client, cannot log in with a delegation token");
-    bool is_good = !login->is_token && (!credentials->has_tls || io_tls_export(&credentials->tls, &pem, why));
-    const char *settings[][2] = {{"security.protocol", credentials->protocol},
-                                 {"ssl.key.pem", pem.key},
-                                 {"ssl.certificate.pem", pem.chain},
-                                 {"ssl.ca.pem", pem.trusted},
-                                 {"ssl.endpoint.identification.algorithm", credentials->tls.checks_host ? "https" : "none"},
-                                 {"sasl.mechanism", login->user ? sasl_mechanism_name(login->mechanism) : NULL},
-                                 {"sasl.username", login->user},
-                                 {"sasl.password", login->password}};
-    for (size_t i = 0; is_good && i < sizeof settings / sizeof *settings; i++)
-        is_good = !settings[i][1] || console->rd.conf_set(conf, settings[i][0], settings[i][1], why, sizeof why) == RD_KAFKA_CONF_OK;
-    tls_pem_deinit(&pem);
-    if (!is_good) cli_note(console->command, "%s", why);
-    return is_good;
-}
-
 bool java_settings_apply(struct console *console, rd_kafka_conf_t *conf)
 {
     for (const struct pair *pair = console->settings.first; pair; pair = pair->next)
         if (!apply_java_setting(console, conf, pair)) return false;
-    return !credentials_get() || apply_credentials(console, conf, credentials_get());
+    order_settings(console, conf);
+    return !credentials_get() || java_login_apply(console, conf, credentials_get());
 }

@@ -7,4 +7,6 @@
 /* Returns false, and prints why, for a value that cannot be honoured. A setting without effect costs a line on stderr, once. */
 NODISCARD bool java_settings_apply(struct console *console, rd_kafka_conf_t *conf);
 
+#define RESET_BY_DURATION "by_duration:" /* a value of auto.offset.reset that librdkafka lacks; receiver.c obeys it */
+
 #endif

@@ -5,8 +5,6 @@
 
 #include <strings.h>
 
-#define PAIRS_MAX 1000
-
 static struct pair **find_pair_link(struct pairs *pairs, const char *key)
 {
     struct pair **link = &pairs->first;
@@ -54,10 +52,6 @@ bool pairs_load(struct pairs *pairs, const struct cli_command *command, const ch
 {
     struct property_list file = {0};
     if (path && !text_file_read_properties(command, path, pairs->arena, &file)) return false;
-    if (path && file.count > PAIRS_MAX) {
-        cli_note(command, "%s has %zu settings, and %d are the most: is it the right file?", path, file.count, PAIRS_MAX);
-        return false;
-    }
     for (size_t i = 0; i < file.count; i++) pairs_set(pairs, pair_text(pairs, file.at[i].key), pair_text(pairs, file.at[i].value));
     for (size_t i = 0; i < texts.count; i++) {
         const char *text = texts.at[i];

@@ -1,13 +1,18 @@
 #include "broker/console/receiver.h"
 
 #include "broker/command/progress.h"
+#include "broker/console/java_settings.h"
+#include "common/checked.h"
+#include "common/config/setting.h"
 #include "common/str.h"
 #include "common/writer.h"
 
 #include <signal.h>
+#include <time.h>
 #include <unistd.h>
 
 #define LOOK_TIMEOUT_MS    2000
+#define SEEK_TIMEOUT_MS    30000
 #define RESOLVE_TIMEOUT_MS 500
 #define LOOK_PERIOD_US     5000000
 #define WAITING_PERIOD_US  300000 /* between looks while there is nothing to read */
@@ -118,6 +123,20 @@ static void resolve_first_offsets(struct receiver *receiver, rd_kafka_topic_part
         if (list->elems[i].err || list->elems[i].offset < 0) list->elems[i].offset = offset;
 }
 
+/* Moves the partitions without an offset to their first record since from_ms. */
+static void seek_by_duration(struct receiver *receiver, rd_kafka_topic_partition_list_t *list)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    rd_kafka_topic_partition_list_t *times = rd->topic_partition_list_new(list->cnt);
+    for (int i = 0; i < list->cnt; i++)
+        rd->topic_partition_list_add(times, list->elems[i].topic, list->elems[i].partition)->offset = receiver->from_ms;
+    bool is_answered = list->cnt > 0 && !rd->offsets_for_times(receiver->scout, times, SEEK_TIMEOUT_MS);
+    for (int i = 0; i < list->cnt; i++)
+        if (list->elems[i].offset < 0)
+            list->elems[i].offset = is_answered && !times->elems[i].err ? times->elems[i].offset : RD_KAFKA_OFFSET_BEGINNING;
+    rd->topic_partition_list_destroy(times);
+}
+
 /* All records of a partition that has appeared since the start are new, so it is read from its beginning. */
 static bool follow_topic(struct receiver *receiver, const rd_kafka_metadata_topic_t *told)
 {
@@ -129,7 +148,10 @@ static bool follow_topic(struct receiver *receiver, const rd_kafka_metadata_topi
     for (; topic->partition_count < told->partition_cnt; topic->partition_count++)
         if (is_read_by_scout(receiver, topic->partition_count))
             rd->topic_partition_list_add(added, told->topic, topic->partition_count)->offset = offset;
-    if (receiver->topic) resolve_first_offsets(receiver, added, offset);
+    if (receiver->from_ms && receiver->partition == RECEIVER_ALL_PARTITIONS)
+        seek_by_duration(receiver, added);
+    else if (receiver->topic)
+        resolve_first_offsets(receiver, added, offset);
     bool is_started = true;
     for (int i = 0; i < added->cnt; i++)
         is_started &= rd->consume_start_queue(topic->handle, added->elems[i].partition, added->elems[i].offset, receiver->queue) == 0;
@@ -164,6 +186,8 @@ static void on_member_rebalance(rd_kafka_t *member, rd_kafka_resp_err_t event, r
     if (is_assigned && receiver->joining_since_us) receiver->joining_us += console_now_us() - receiver->joining_since_us;
     receiver->joining_since_us = is_assigned ? 0 : console_now_us();
     receiver->has_joined = true;
+    if (is_assigned && receiver->group && receiver->from_ms && !rd->committed(member, partitions, SEEK_TIMEOUT_MS))
+        seek_by_duration(receiver, partitions);
     if (!slice_equal_str(slice_str(rd->rebalance_protocol(member)), "COOPERATIVE")) {
         (void)rd->assign(member, is_assigned && receiver->group ? partitions : NULL);
         return;
@@ -203,10 +227,22 @@ static void subscribe_member(struct receiver *receiver)
 
 /* ---- receiving ---- */
 
+static bool read_reset_duration(struct receiver *receiver)
+{
+    const char *reset = pairs_get(&receiver->console->settings, "auto.offset.reset", "");
+    const struct setting setting = {.type = SETTING_STRING, .range = SETTING_OFFSET_RESET};
+    char why[SETTING_REASON_MAX];
+    if (!str_begins_with(slice_str(reset), RESET_BY_DURATION)) return true;
+    if (!setting_parse(&setting, slice_str(reset), &(int64_t){0}, why))
+        return !cli_failed(receiver->console->command, "auto.offset.reset=%s: it %s", reset, why);
+    receiver->from_ms = max_i64(1, (int64_t)time(NULL) * 1000 - setting_duration_ms(strchr(reset, ':')));
+    return true;
+}
+
 bool receiver_open(struct receiver *receiver)
 {
     struct console *console = receiver->console;
-    if (receiver->pattern && !compile_topic_pattern(receiver)) return false;
+    if (!read_reset_duration(receiver) || (receiver->pattern && !compile_topic_pattern(receiver))) return false;
     console->owner = receiver;
     pairs_default(&console->settings, "isolation.level", "read_uncommitted");
     /* Partitions start one by one, and the later ones wait behind the fetch for the first, which may be empty. */

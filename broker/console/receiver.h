@@ -29,6 +29,7 @@ struct receiver {
     struct received_topic *topics;
     bool has_looked, is_subscribed, has_joined;
     int64_t opened_us, look_at_us, serve_at_us;
+    int64_t from_ms;                      /* of auto.offset.reset=by_duration; otherwise 0 */
     int64_t joining_since_us, joining_us; /* the time in rebalances */
 };
 

@@ -26,7 +26,10 @@ static const struct send_failure {
     {RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, false,
      "raise max.request.size (--command-property) and the topic's max.message.bytes; for small records, lower batch.size (--batch-size)"},
     {RD_KAFKA_RESP_ERR_INVALID_RECORD, false, "a compacted topic needs keys, and timestamps must be near the broker's clock"},
-    {RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS, false, "start the missing brokers, or lower the topic's min.insync.replicas"},
+    {RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS, false,
+     "too few replicas can store it; skiff doctor says if brokers are down or disks are full"},
+    {RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED, false, "this user needs Write on the topic: skiff acls --add --producer"},
+    {RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED, false, "this user needs Write on the topic: skiff acls --add --producer"},
     {RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, true, "create it with skiff topics --create"},
     {RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC, true, "create it with skiff topics --create"},
     {RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION, true, "a name has only a-z, A-Z, 0-9, '.', '_' and '-', and internal topics take no records"},
@@ -35,13 +38,36 @@ static const struct send_failure {
     {RD_KAFKA_RESP_ERR__PURGE_INFLIGHT, true, "the command ended before the broker answered, so it may be written"},
 };
 
+/* The protocol has no error for a full disk. NULL: no broker reports one. */
+static const char *explain_full_disk(struct console *console)
+{
+    struct client *client = client_create_unconnected(LIMIT_WAIT_MS);
+    const char *text = NULL;
+    size_t count = 0;
+    const struct client_node *nodes =
+        client_connect(client, console->bootstrap.addresses, CLIENT_BROKERS) ? client_nodes(client, &count) : NULL;
+    for (size_t i = 0; !text && i < count; i++) {
+        const struct api_versions_response *facts = client_ask_facts(client, slice_str(nodes[i].host), nodes[i].port);
+        if (facts && facts->skiff_full_log_dirs_count > 0)
+            text = CONSOLE_TEXT(console, "the disk of node %d is full; skiff doctor says how to make room", nodes[i].id);
+    }
+    client_destroy(client);
+    return text;
+}
+
 static void tell_send_failure(struct sender *sender, int64_t number, rd_kafka_resp_err_t err)
 {
+    if (err == RD_KAFKA_RESP_ERR__FATAL)
+        err = sender->console->rd.fatal_error(sender->handle, (char[CONSOLE_ERROR_MAX]){0}, CONSOLE_ERROR_MAX);
     struct send_failure failure = {.cure = "skiff doctor looks for the cause"};
     for (size_t i = 0; i < sizeof SEND_FAILURES / sizeof *SEND_FAILURES; i++)
         if (SEND_FAILURES[i].err == err) failure = SEND_FAILURES[i];
     sender->is_hopeless |= failure.is_hopeless;
     if (++sender->failed > FAILURES_TOLD_MAX) return;
+    const char *full = err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS || err == RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR
+                           ? explain_full_disk(sender->console)
+                           : NULL;
+    if (full) failure.cure = full;
     cli_note(sender->console->command, "%s %lld for topic %s has failed (%s): %s", sender->unit, (long long)number, sender->topic,
              sender->console->rd.err2str(err), failure.cure);
 }

@@ -201,6 +201,22 @@ static bool check_offset_reset(struct slice text, char reason[static SETTING_REA
     return is_valid;
 }
 
+int64_t setting_duration_ms(const char *text)
+{
+    static const char units[] = "DHMSdhms";
+    static const double unit_ms[] = {86400000, 3600000, 60000, 1000};
+    double total = 0, number = 0, fraction = 0;
+    for (; *text; text++) {
+        const char *unit = strchr(units, *text);
+        if (*text == '.' || *text == ',') fraction = 1;
+        if (*text >= '0' && *text <= '9') number = fraction > 0 ? number + (fraction /= 10) * (*text - '0') : 10 * number + (*text - '0');
+        if (!unit) continue;
+        total += number * unit_ms[(unit - units) % 4];
+        number = 0;
+    }
+    return total < 1e18 ? (int64_t)(total + 0.5) : INT64_MAX;
+}
+
 static bool check_client_match(struct slice list, char reason[static SETTING_REASON_MAX])
 {
     static const char properties[] =

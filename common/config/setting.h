@@ -71,5 +71,7 @@ const struct setting *setting_nearest(const struct setting *table, size_t count,
 const struct setting *setting_find(const struct setting *table, size_t count, struct slice name);
 /* "INT", "BOOLEAN", ... */
 const char *setting_type_name(enum setting_type type);
+/* The duration behind the colon of a valid SETTING_OFFSET_RESET. */
+int64_t setting_duration_ms(const char *text);
 
 #endif

@@ -38,6 +38,7 @@ CHECK_NEEDS += $(INTEGRATION_NEEDS)
 INTEGRATION_ASAN := tests/integration/sanitized_nodes.sh tests/integration/shards.sh
 CHECK_RUN += $(filter-out $(INTEGRATION_ASAN),$(INTEGRATION))
 CHECK_RUN_ASAN += $(INTEGRATION_ASAN)
+COMPAT_RUN += 'tests/integration/tool_inputs.sh --kafka'
 
 check-integration: all $(INTEGRATION_NEEDS) ## run the tests with real processes
 	tests/run.py $(INTEGRATION)

@@ -1,0 +1,147 @@
+"""See tool_inputs.sh."""
+import os
+import socket
+import ssl
+import subprocess
+
+import wire_cases
+from caller import Caller
+from rig import TOOL, Node, certificate, check, eventually, finish, matches, openssl, properties, read, same, tool, write
+
+KAFKA_TOOL = os.environ.get("KAFKA_TOOL")
+CLUSTER_ID = "/wjUIsVZREu3GAjEZQ+I6Q=="
+INT_MAX, LONG_MAX = 2**31 - 1, 2**63 - 1
+
+certificate("ca", "/CN=ca")
+openssl(*"req -x509 -newkey ed25519 -nodes -subj /CN=middle -keyout middle.key -out middle.crt -CA ca.crt -CAkey ca.key".split())
+for holder in ("node", "ann"):
+    write(holder + ".pem", read(certificate(holder, "/CN=" + holder, "middle")) + read("middle.crt"))
+node = Node("node", {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL"},
+            {"ssl.keystore.location": "node.pem", "ssl.truststore.location": "ca.crt", "ssl.client.auth": "required"})
+
+
+def launch(name, *words, listener="PLAINTEXT"):
+    program = [KAFKA_TOOL, "kafka-" + name] if KAFKA_TOOL else [TOOL, name]
+    return subprocess.Popen([*program, "--bootstrap-server", node.address(listener), *map(str, words)], text=True,
+                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+
+def run(name, *words, text="", listener="PLAINTEXT"):
+    """Its output, and after a failure also its complaints."""
+    process = launch(name, *words, listener=listener)
+    out, errors = process.communicate(text, timeout=120)
+    return out + (errors if process.returncode else "")
+
+
+def late_broker():
+    tool("storage", "format", "-c", node.config(), "-t", CLUSTER_ID)
+    early = launch("topics", "--create", "--topic", "t")
+    if not KAFKA_TOOL:
+        early.stderr.readline()
+    node.start()
+    matches("a tool waits for a broker that starts later", "Created topic t", early.communicate(timeout=120)[0])
+    same("any text is a cluster id", CLUSTER_ID, Caller(node.ports["PLAINTEXT"]).ask("Metadata", 12, {"Topics": []})["ClusterId"])
+
+
+def round_trip(name, settings, listener="PLAINTEXT"):
+    topic = "".join(filter(str.isalpha, name))
+    words = ("--topic", topic, "--command-config", properties("client.properties", settings))
+    run("topics", "--create", *words, listener=listener)
+    sent = run("console-producer", *words, text="x\n", listener=listener)
+    got = run("console-consumer", *words, "--from-beginning", "--max-messages", 1, "--timeout-ms", 30_000, listener=listener)
+    same(f"one file serves all tools: {name}", "x\n", sent.strip(">") + got)
+
+
+def files():
+    round_trip("large numbers", {
+        "max.poll.interval.ms": INT_MAX, "fetch.max.bytes": INT_MAX, "max.partition.fetch.bytes": INT_MAX, "max.request.size": INT_MAX,
+        "request.timeout.ms": 3_600_000, "connections.max.idle.ms": LONG_MAX, "auto.commit.interval.ms": INT_MAX, "linger.ms": "+09",
+        "compression.type": "zstd", "compression.zstd.level": 19, "reconnect.backoff.max.ms": LONG_MAX})
+    round_trip("small numbers", {
+        "max.poll.interval.ms": 30_000, "fetch.max.bytes": 1000, "fetch.min.bytes": 0, "retry.backoff.ms": 0, "connections.max.idle.ms": -1,
+        "socket.connection.setup.timeout.ms": 900, "reconnect.backoff.ms": 100, "reconnect.backoff.max.ms": 10})
+    for trusted in ("ca", "middle", "node"):
+        round_trip(f"an intermediate authority, and trust in {trusted}", {
+            "security.protocol": "SSL", "ssl.keystore.type": "PEM", "ssl.keystore.location": "ann.pem", "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": trusted + ".crt"}, "SSL")
+
+
+def times_and_plans():
+    Caller(node.ports["PLAINTEXT"]).ask("Produce", 9, wire_cases.produce(None, 9, wire_cases.batch(timestamp=1000), "t"))
+    run("console-producer", "--topic", "t", text="new\n")
+    for group in ((), ("--group", "g")):
+        same(f"auto.offset.reset=by_duration skips older records {' '.join(group)}", "new\n",
+             run("console-consumer", "--topic", "t", "--max-messages", 1, "--timeout-ms", 30_000, *group,
+                 "--command-property", "auto.offset.reset=by_duration:PT1H"))
+    matches("a time may be spelled as Java prints it", r"t +0 +0",
+            run("consumer-groups", *"--reset-offsets --group g --topic t --dry-run --to-datetime 1970-1-1T1:0:0.0+01:00[CET]".split()))
+    plan = write("plan.json", '{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1]}]}\n\nSave this to use as the ...\n')
+    matches("a plan may have the tool's next line", "Success", run("reassign-partitions", "--execute", "--reassignment-json-file", plan))
+
+
+def deletions():
+    for topic in ("orders.eu", "orders-eu"):
+        run("topics", "--create", "--topic", topic)
+    same("a name deletes one topic, and says so", "Deleted topic orders.eu.\n", run("topics", "--delete", "--topic", "orders.eu"))
+    matches("a second time it deletes nothing", "does not exist", run("topics", "--delete", "--topic", "orders.eu"))
+    matches("a pattern deletes what it matches", "Deleted topic orders-eu", run("topics", "--delete", "--topic", ".*"))
+    same("but no internal topic", "__consumer_offsets\n", run("topics", "--list"))
+
+
+def one_cluster():
+    config = properties("far.properties", {"bootstrap.servers": "PLAINTEXT://" + node.address("PLAINTEXT")})
+    for words in ("topic apply far", "backup saved", "topics --delete --topic far", "topic deleted", "restore saved", "node list",
+                  "quorum status", "health"):
+        status, text = tool(*words.split(), "--command-config", config)
+        check(f"{words} finds the cluster of --command-config", status == 0, text)
+    matches("and they have changed that one", "far", run("topics", "--list"))
+
+
+def wrong_certificates():
+    """The first connection is not librdkafka's, so the node advertises a server of the test."""
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(60)
+        node.stop()
+        node.settings["advertised.listeners"] = f"PLAINTEXT://{node.address('PLAINTEXT')},SSL://127.0.0.1:{server.getsockname()[1]}"
+        node.start()
+        certificate("other-ca", "/CN=ca")
+        stranger = write("stranger.pem", read(certificate("stranger", "/CN=node", "other-ca")) + read("other-ca.crt") + read("node.crt"))
+        for trusted, shown, is_taken in (("node", "ann.pem", False), ("ca", stranger, False), ("middle", "ann.pem", True)):
+            settings = {"security.protocol": "SSL", "ssl.keystore.location": "ann.pem", "ssl.truststore.location": trusted + ".crt",
+                        "reconnect.backoff.ms": 600_000}
+            consumer = launch("console-consumer", "--topic", "t", "--command-config", properties("c.properties", settings), listener="SSL")
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(shown)
+            try:
+                has_spoken = bool(context.wrap_socket(server.accept()[0], server_side=True).recv(1))
+            except (ssl.SSLError, ConnectionError):
+                has_spoken = False
+            consumer.kill()
+            consumer.communicate()
+            same(f"a consumer that trusts {trusted} {'takes' if is_taken else 'refuses'} {os.path.basename(shown)}", is_taken, has_spoken)
+
+
+def copied_config():
+    copy = Node("copy", {"PLAINTEXT": "PLAINTEXT"}, {}, node_id=2)
+    copy.settings.update({"process.roles": "broker", "listeners": "PLAINTEXT://" + copy.address("PLAINTEXT"),
+                          "advertised.listeners": "PLAINTEXT://" + node.address("PLAINTEXT"),
+                          "controller.quorum.voters": node.settings["controller.quorum.voters"]})
+    tool("storage", "format", "-c", copy.config(), "-t", CLUSTER_ID)
+    copy.launch()
+    eventually(lambda: "its own advertised.listeners" in copy.log() or "Kafka Server started" in copy.log())
+    matches("a broker with the address of another is refused", "Broker 1 is running and advertises", copy.log())
+    copy.stop()
+    del copy.settings["advertised.listeners"]
+    copy.start().stop()
+
+
+late_broker()
+files()
+times_and_plans()
+if not KAFKA_TOOL:
+    deletions()
+    one_cluster()
+    copied_config()
+    wrong_certificates()
+node.stop()
+finish()
