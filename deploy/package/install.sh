@@ -68,7 +68,7 @@ if [[ $program == --remove || (-z $DESTDIR && ! -e $SYSCONFDIR/init.d/kafka && -
   put_unless_changed 755 deploy/sysv/kafka "$SYSCONFDIR/init.d/kafka"
   put_unless_changed 644 deploy/systemd/kafka.service "$PREFIX/lib/systemd/system/kafka.service"
 fi
-for page in LICENSE docs/*.md; do put 644 "$page" "$PREFIX/share/doc/skiff/${page##*/}"; done
+for page in LICENSE README.md docs/*.md deploy/monitoring/{alerts.yml,*.json}; do put 644 "$page" "$PREFIX/share/doc/skiff/${page##*/}"; done
 
 config=$SYSCONFDIR/skiff/server.properties
 if [[ $program == --remove ]]; then
