@@ -162,7 +162,7 @@ static void print_reason(struct arena *arena, const struct describe_groups_respo
     if (gmtime_r(&seconds, &parts)) (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%SZ", &parts);
     terminal_printf(stdout, "  %s  generation %d: %.*s", when, reason->generation, SLICE_ARG(reason->cause));
     if (reason->member.n) terminal_printf(stdout, " (%.*s)", SLICE_ARG(table_printable(arena, reason->member)));
-    if (reason->gap_ms >= 0) (void)printf(", not heard of for %lld ms", (long long)reason->gap_ms);
+    if (reason->gap_ms > 0) (void)printf(", not heard of for %lld ms", (long long)reason->gap_ms);
     if (reason->told.n) terminal_printf(stdout, "; it said: %.*s", SLICE_ARG(table_printable(arena, reason->told)));
     (void)printf("\n");
 }

@@ -244,6 +244,7 @@ static enum round_end advance_job(struct run *run)
     const struct node_job *job = run->job;
     const struct view_node *node = view_node(&run->view, job->id);
     struct node_work work = {0};
+    if (run->view.is_denied) return end_round(run, ROUND_FAILED, VIEW_DENIED_TEXT);
     if (run->view.active_controller == VIEW_UNKNOWN) return end_round(run, ROUND_HINDERED, "no active controller answers");
     if (job->action == NODE_REFILL) work = node_refill_work(&run->view, job->id);
     if (job->action == NODE_DRAIN || job->action == NODE_REMOVE) {
@@ -316,6 +317,7 @@ int node_job_run(const struct cli_command *command, const struct node_job *job)
         if (end == ROUND_WORKING) unhindered_us = now_us;
         if (end == ROUND_FAILED || now_us - unhindered_us >= PATIENCE_US) break;
         if (is_late) {
+            run.is_ordered |= job->action == NODE_REFILL && run.is_checked; /* the node copies without an order */
             (void)end_round(&run, ROUND_FAILED, "not done after %lld s (--timeout)", (long long)job->timeout_s);
             break;
         }

@@ -2,6 +2,7 @@
 
 #include "broker/command/json.h"
 #include "broker/command/table.h"
+#include "broker/survey/diagnosis.h"
 #include "broker/survey/node_json.h"
 
 static const char *listed_roles(const struct view_node *node)
@@ -35,7 +36,11 @@ void node_list_print(const struct cluster_view *view)
     table_print(&table);
     (void)printf("\nPartitions: %zu, under-replicated: %lld, offline: %lld.\n", view->partition_count, (long long)view->under_replicated,
                  (long long)view->offline);
-    if (view->active_controller == VIEW_UNKNOWN)
+    for (size_t i = 0; i < view->node_count; i++)
+        if (view_node_is_full(&view->nodes[i])) (void)printf("A disk of node %d is full, and takes no records.\n", view->nodes[i].id);
+    if (view->is_denied)
+        (void)printf("Controllers and disks are not checked: " VIEW_DENIED_TEXT ".\n");
+    else if (view->active_controller == VIEW_UNKNOWN)
         (void)printf("No active controller answers: this is what broker %d knew last, and the voters are not known.\n", view->source);
 }
 
@@ -45,6 +50,7 @@ void node_list_print_json(const struct cluster_view *view)
     json_begin_object(&json, NULL);
     json_put_text(&json, "cluster_id", view->cluster_id);
     json_put_known(&json, "active_controller", view->active_controller);
+    if (view->is_denied) json_put_text(&json, "not_checked", SLICE_LITERAL(VIEW_DENIED_TEXT));
     json_put_number(&json, "under_replicated_partitions", view->under_replicated);
     json_put_number(&json, "offline_partitions", view->offline);
     json_begin_array(&json, "nodes");

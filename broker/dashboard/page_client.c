@@ -53,10 +53,16 @@ bool page_connect(struct page_job *job, int64_t timeout_ms)
     bool has_credentials = !*file || client_config_use(&(struct cli_command){.name = "server"}, file);
     job->client = client_create_unconnected(PAGE_QUESTION_MS);
     job->arena = client_arena(job->client);
+    job->lacks_login = !has_credentials;
     if (!has_credentials) return page_fail(job, HTTP_UNAVAILABLE, "admin.http.command.config cannot be used: the node's log says why");
     if (!*job->order.outlook.brokers) return page_fail(job, HTTP_UNAVAILABLE, "this node knows of no broker that serves");
-    if (!bootstrap_page_client(job) || !keep_answering_brokers(job))
-        return page_fail(job, HTTP_UNAVAILABLE, "no broker answers (%s)", client_reason(job->client));
+    bool is_reached = bootstrap_page_client(job) && keep_answering_brokers(job);
+    enum err err = client_failure(job->client);
+    job->lacks_login = !is_reached && (err == ERR_TLS || err == ERR_LOGIN || (err == ERR_RESET && !*job->order.not_ready));
+    if (job->lacks_login)
+        return page_fail(job, HTTP_UNAVAILABLE, "the brokers do not let the dashboard in (%s)",
+                         *file ? client_reason(job->client) : "admin.http.command.config is not set");
+    if (!is_reached) return page_fail(job, HTTP_UNAVAILABLE, "no broker answers (%s)", client_reason(job->client));
     client_set_timeout(job->client, timeout_ms);
     return true;
 }

@@ -2,9 +2,6 @@
 #include "broker/dashboard/page_internal.h"
 #include "broker/survey/node_json.h"
 #include "proto/api.h"
-#include "proto/private_api.h"
-
-#define API_VERSIONS_VERSION 3
 
 /* Counters since the broker's start, with the clock to divide their differences by. */
 static void put_page_traffic(struct json *json, const struct api_versions_response *vitals)
@@ -45,22 +42,17 @@ static void survey_for_page(struct page_job *job, struct cluster_view *view, str
     if (job->order.outlook.controller >= 0) {
         *laggards = page_find_laggards(job, PAGE_LAG_MAX);
         view_load_quorum(view);
+        if (view->is_denied) view->active_controller = job->order.outlook.controller;
     }
     view_load_versions(view);
 }
 
 /* Returns an answer for each node of the view; all zero if the node gives none. */
-static const struct api_versions_response *ask_page_vitals(struct page_job *job, struct cluster_view *view)
+static const struct api_versions_response *list_page_vitals(struct page_job *job, struct cluster_view *view)
 {
     struct api_versions_response *vitals = arena_calloc(job->arena, view->node_count, sizeof *vitals);
-    struct api_versions_request request = {.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME),
-                                           .client_software_version = SLICE_LITERAL(PRIVATE_DOCTOR_VERSION)};
-    for (size_t i = 0; i < view->node_count; i++) {
-        const struct api_versions_response *answer =
-            client_ask(job->client, view->nodes[i].id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
-        if (answer) vitals[i] = *answer;
-        if (vitals[i].skiff_version.n) view->nodes[i].version = vitals[i].skiff_version;
-    }
+    for (size_t i = 0; i < view->node_count; i++)
+        if (view->nodes[i].facts) vitals[i] = *view->nodes[i].facts;
     return vitals;
 }
 
@@ -70,7 +62,7 @@ void page_cluster(struct page_job *job)
     struct cluster_view view = {0};
     struct page_laggards laggards = {0};
     survey_for_page(job, &view, &laggards);
-    const struct api_versions_response *vitals = ask_page_vitals(job, &view);
+    const struct api_versions_response *vitals = list_page_vitals(job, &view);
     json_begin_object(json, NULL);
     json_put_text(json, "cluster_id", view.cluster_id);
     json_put_number(json, "node", job->order.node_id);

@@ -1,5 +1,6 @@
 /* GET /groups and /groups/NAME. The lag in seconds is the age of the oldest record that a group has not committed. */
 #include "broker/dashboard/page_internal.h"
+#include "broker/survey/diagnosis.h"
 #include "common/checked.h"
 
 #define LAGGARDS_MS       300                /* the overview is asked for often */
@@ -14,15 +15,17 @@ struct page_group {
     const struct group_listing *listing;
     const struct describe_groups_response_groups *described; /* NULL: not known */
     struct group_rows rows;
+    size_t uncommitted;  /* assigned partitions without an offset */
     int64_t lag, lag_ms; /* the sum and the greatest of the rows; ROW_UNKNOWN */
 };
 
 /* ---- measuring ----------------------------------------------------------------------------------------------------- */
 
-/* Records that retention has deleted cannot be read any more, so they do not count. */
+/* Records that retention has deleted cannot be read any more, so they do not count. A member that has committed nothing may hang in its
+ * first record, so all records count. */
 static int64_t unread_records(const struct group_row *row)
 {
-    if (row->committed == ROW_UNKNOWN || row->end == ROW_UNKNOWN) return ROW_UNKNOWN;
+    if ((row->committed == ROW_UNKNOWN && !row->owner) || row->end == ROW_UNKNOWN) return ROW_UNKNOWN;
     return max_i64(0, row->end - max_i64(row->committed, row->start));
 }
 
@@ -50,7 +53,8 @@ static int64_t measure_group_lag(struct page_job *job, struct page_group *group)
     page_measure_logs(job, &group->rows);
     for (size_t i = 0; i < group->rows.count; i++) {
         const struct group_row *row = &group->rows.at[i];
-        if (row->committed == ROW_UNKNOWN || row->leader == LEADER_ABSENT) continue;
+        if (row->leader == LEADER_ABSENT) continue;
+        group->uncommitted += row->committed == ROW_UNKNOWN;
         if (row->end == ROW_UNKNOWN) return ROW_UNKNOWN;
         lag = saturating_add_i64(max_i64(lag, 0), unread_records(row));
     }
@@ -96,12 +100,20 @@ struct page_laggards page_find_laggards(struct page_job *job, int64_t lag_max)
     int64_t until_ms = page_now_ms(job) + LAGGARDS_MS;
     for (size_t i = 0; i < count && page_now_ms(job) <= until_ms; i++) {
         struct arena_mark mark = arena_mark(job->arena);
-        int64_t lag = measure_group_lag(job, &(struct page_group){.listing = &listings[i], .rows = {.arena = job->arena}});
-        arena_rewind(job->arena, mark);
+        struct page_group group = {.listing = &listings[i], .rows = {.arena = job->arena}};
+        struct group_description described;
+        if (!group_describe(job->client, listings[i].group, &described)) group.described = described.group;
+        int64_t lag = measure_group_lag(job, &group);
+        const char *text = group.described && !laggards.rebalancing ? diagnose_rebalances(job->client, group.described) : NULL;
+        if (text)
+            laggards.rebalancing = ARENA_TEXT(job->arena, "Group %.*s %s.", SLICE_ARG(listings[i].group), text);
+        else
+            arena_rewind(job->arena, mark);
         laggards.count += lag > lag_max;
         if (lag <= laggards.worst_lag) continue;
         laggards.worst = listings[i].group;
         laggards.worst_lag = lag;
+        laggards.worst_uncommitted = group.uncommitted;
     }
     return laggards;
 }
@@ -120,6 +132,7 @@ static void put_group_summary(struct json *json, const struct page_group *group)
     json_put_text(json, "state", group->listing->state);
     json_put_known(json, "member_count", group->described ? group->described->members_count : ROW_UNKNOWN);
     put_page_lag(json, group->lag, group->lag_ms);
+    if (group->uncommitted) json_put_number(json, "uncommitted_partitions", (int64_t)group->uncommitted);
     json_begin_array(json, "topics");
     for (size_t i = 0; i < group->rows.count; i = group_rows_topic_end(&group->rows, i)) json_put_text(json, NULL, group->rows.at[i].topic);
     json_end(json);

@@ -25,6 +25,7 @@ struct page_job {
     struct client *client; /* after page_connect() */
     struct arena *arena;   /* the client's */
     bool lacks_brokers;    /* some count as alive, but do not answer */
+    bool lacks_login;
 };
 
 #define ROUTE(method, path, access, function, parameters) void function(struct page_job *job);
@@ -66,6 +67,8 @@ struct page_laggards {
     int64_t count;
     struct slice worst;
     int64_t worst_lag;
+    size_t worst_uncommitted; /* partitions */
+    const char *rebalancing;  /* a sentence about one such group, or NULL */
 };
 /* The groups that are more than `lag_max` records behind, as far as a short look finds them. */
 struct page_laggards page_find_laggards(struct page_job *job, int64_t lag_max);

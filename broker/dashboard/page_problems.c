@@ -1,8 +1,10 @@
 /* What is wrong now, and what to do. A problem has the name and the threshold of its alert in deploy/monitoring/alerts.yml, which is also
  * its heading in docs/RUNBOOK.md. They come in the runbook's order: the first one is the one to begin with. */
 #include "broker/dashboard/page_internal.h"
+#include "broker/survey/diagnosis.h"
 #include "common/checked.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 
 #define FILLING_BELOW_PERCENT 20
@@ -10,7 +12,6 @@
 #define FILES_USED_PERCENT    80
 #define STORE_FAILING_S       900
 #define NAME_BYTES_MAX        200
-#define VOTERS_WANTED         3
 
 struct problem_kind {
     const char *alert, *severity, *advice;
@@ -64,6 +65,11 @@ static const struct problem_kind STORE_FAILING = {
 static const struct problem_kind GROUP_LAG = {
     "SkiffGroupLag", "warning",
     "Start its consumers, or add some, up to one for each partition. Retention may delete records before the group has read them."};
+static const struct problem_kind REBALANCING = {"SkiffGroupLag", "warning", "It reads little meanwhile: " REBALANCES_ADVICE "."};
+static const struct problem_kind NOT_CHECKED = {"NotChecked", "warning",
+                                                "Give the dashboard a login with Describe on the cluster, in `admin.http.command.config`."};
+static const struct problem_kind UNFINISHED_UPGRADE = {
+    "SkiffMixedVersions", "warning", "Run `skiff features upgrade` when you no longer need the way back to the old version."};
 static const struct problem_kind FEW_VOTERS = {"SkiffFewVoters", "warning", "Give another controller a vote with `skiff quorum add`."};
 static const struct problem_kind MIXED_VERSIONS = {"SkiffMixedVersions", "warning", "Finish the upgrade, one node at a time."};
 
@@ -89,7 +95,7 @@ static void put_problem(struct json *json, const struct problem_kind *kind, cons
 static bool is_broker_lost(const struct cluster_view *view, int32_t id)
 {
     const struct view_node *node = view_node(view, id);
-    return !node || (view->active_controller < 0 && !node->log_dirs);
+    return !node || (view->active_controller < 0 && !node->has_answered);
 }
 
 static bool lacks_live_leader(const struct cluster_view *view, const struct view_partition *partition)
@@ -110,13 +116,14 @@ static bool lacks_some_replica(const struct cluster_view *view, const struct vie
     return !lacks_live_leader(view, partition) && view_is_under_replicated(partition);
 }
 
-static void put_partition_problem(struct json *json, const struct cluster_view *view, const struct problem_kind *kind,
-                                  bool (*is_hit)(const struct cluster_view *, const struct view_partition *), const char *what)
+static void put_partitions_of_cause(struct json *json, const struct cluster_view *view, const struct problem_kind *kind,
+                                    enum partition_cause cause, bool (*is_hit)(const struct cluster_view *, const struct view_partition *),
+                                    const char *what)
 {
     const struct view_partition *example = NULL;
     size_t count = 0;
     for (size_t i = 0; i < view->partition_count; i++) {
-        if (!is_hit(view, &view->partitions[i])) continue;
+        if (!is_hit(view, &view->partitions[i]) || diagnose_partition(view, &view->partitions[i]) != cause) continue;
         if (!example || example->is_internal) example = &view->partitions[i];
         count++;
     }
@@ -125,6 +132,18 @@ static void put_partition_problem(struct json *json, const struct cluster_view *
         put_problem(json, kind, "Partition %.*s-%d has %s.", SLICE_ARG(example->topic), example->index, what);
     else
         put_problem(json, kind, "%zu partitions, such as %.*s-%d, have %s.", count, SLICE_ARG(example->topic), example->index, what);
+}
+
+/* A full disk is a problem of its own, which says all. */
+static void put_partition_problem(struct json *json, const struct cluster_view *view, const struct problem_kind *kind,
+                                  bool (*is_hit)(const struct cluster_view *, const struct view_partition *), const char *what)
+{
+    for (enum partition_cause cause = 0; cause < CAUSE_COUNT; cause++) {
+        char advice[512];
+        (void)snprintf(advice, sizeof advice, "%c%s.", toupper(*partition_cause_advice(cause)), partition_cause_advice(cause) + 1);
+        struct problem_kind of_cause = {kind->alert, kind->severity, cause == CAUSE_BROKER_DOWN ? kind->advice : advice};
+        if (cause != CAUSE_DISK_FULL) put_partitions_of_cause(json, view, &of_cause, cause, is_hit, what);
+    }
 }
 
 /* ---- nodes --------------------------------------------------------------------------------------------------------- */
@@ -144,7 +163,7 @@ static void put_shortages(struct json *json, const struct view_node *node, const
     if (!node->log_dirs) return;
     for (int32_t i = 0; i < node->log_dirs->results_count; i++) {
         const struct describe_log_dirs_response_results *dir = &node->log_dirs->results[i];
-        if (dir->error_code || dir->total_bytes < 100) continue;
+        if (dir->error_code || dir->total_bytes < 100 || view_node_is_full(node)) continue;
         long long seconds = i < vitals->skiff_log_dirs_full_in_count ? vitals->skiff_log_dirs_full_in[i] : -1;
         if (seconds >= 0)
             put_problem(json, &DISK_FULL_SOON, "%.*s on node %d will be full in about %lld min.", SLICE_ARG(dir->log_dir), node->id,
@@ -173,7 +192,7 @@ static void put_absence(struct json *json, const struct view_node *node)
 {
     if (node->is_broker && !node->is_up)
         put_problem(json, &FENCED, "Node %d is down or cut off, and serves no clients.", node->id);
-    else if (node->is_broker && !node->log_dirs)
+    else if (node->is_broker && !node->has_answered)
         put_problem(json, &NODE_DOWN, "Node %d does not answer at %.*s:%d.", node->id, SLICE_ARG(node->host), node->port);
     else if (node->is_voter && !node->is_voting)
         put_problem(json, &NODE_DOWN, "Node %d has a vote, but takes no part in the quorum.", node->id);
@@ -182,17 +201,19 @@ static void put_absence(struct json *json, const struct view_node *node)
 static void put_membership_problems(struct json *json, const struct cluster_view *view)
 {
     struct slice version = SLICE_NULL, other = SLICE_NULL;
-    size_t voters = 0, members = 0;
+    struct quorum_size size;
+    int level = 0, supported = 0;
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *node = &view->nodes[i];
-        voters += node->is_voter;
-        members += node->is_voter || node->is_broker;
         if (!version.n) version = node->version;
         if (node->version.n && !slice_equal(node->version, version)) other = node->version;
     }
-    if (voters > 0 && voters < VOTERS_WANTED && members >= VOTERS_WANTED)
-        put_problem(json, &FEW_VOTERS, "Only %zu of %zu nodes can vote: the quorum stops if one voter fails.", voters, members);
+    if (diagnose_few_voters(view, &size))
+        put_problem(json, &FEW_VOTERS, "Only %zu of %zu nodes can vote: the quorum stops if one voter fails.", size.voters, size.nodes);
     if (other.n) put_problem(json, &MIXED_VERSIONS, "Some nodes run %.*s, others %.*s.", SLICE_ARG(version), SLICE_ARG(other));
+    else if (diagnose_unfinished_upgrade(view, &level, &supported))
+        put_problem(json, &UNFINISHED_UPGRADE, "The upgrade is not finished: skiff.version is %d, and the nodes support %d.", level,
+                    supported);
 }
 
 /* ---- all of them --------------------------------------------------------------------------------------------------- */
@@ -207,18 +228,22 @@ void page_put_problems(struct page_job *job, const struct cluster_view *view, co
         put_problem(json, &NO_CONTROLLER,
                     "Node %d reaches no active controller. Without one no failed leader is replaced, and groups stop.%s", order->node_id,
                     order->outlook.silent_controllers);
-    if (view->node_count == 0) put_problem(json, &NO_BROKER_ANSWERS, "The cluster cannot be shown, because %s.", job->error);
+    if (view->node_count == 0)
+        put_problem(json, job->lacks_login ? &NOT_CHECKED : &NO_BROKER_ANSWERS, "The cluster cannot be shown, because %s.", job->error);
+    if (view->is_denied) put_problem(json, &NOT_CHECKED, "Voters and disks are not checked: " VIEW_DENIED_TEXT ".");
+    for (size_t i = 0; i < view->node_count; i++) put_disk_failures(json, &view->nodes[i], &vitals[i]);
     put_partition_problem(json, view, &OFFLINE, lacks_live_leader, "no leader, and can be neither read nor written");
     put_partition_problem(json, view, &UNDER_MIN_ISR, lacks_min_isr, "too few replicas in sync for acks=all");
-    for (size_t i = 0; i < view->node_count; i++) put_disk_failures(json, &view->nodes[i], &vitals[i]);
     if (*order->not_ready && order->port) put_problem(json, &FENCED, "Node %d is not ready: %s.", order->node_id, order->not_ready);
     for (size_t i = 0; i < view->node_count; i++) put_absence(json, &view->nodes[i]);
     put_partition_problem(json, view, &UNDER_REPLICATED, lacks_some_replica, "a replica that is not in sync");
     for (size_t i = 0; i < view->node_count; i++) put_shortages(json, &view->nodes[i], &vitals[i]);
     struct slice worst = slice_make(laggards->worst.p, min_size(laggards->worst.n, NAME_BYTES_MAX));
     if (laggards->count > 0)
-        put_problem(json, &GROUP_LAG, "Group %.*s is %lld records behind%s.", SLICE_ARG(worst), (long long)laggards->worst_lag,
+        put_problem(json, &GROUP_LAG, "Group %.*s is %lld records behind%s%s.", SLICE_ARG(worst), (long long)laggards->worst_lag,
+                    laggards->worst_uncommitted ? ", counting all of the partitions in which it has committed nothing" : "",
                     laggards->count > 1 ? ", and it is not the only one" : "");
+    if (laggards->rebalancing) put_problem(json, &REBALANCING, "%s", laggards->rebalancing);
     put_membership_problems(json, view);
     json_end(json);
 }

@@ -78,13 +78,23 @@ static void print_exam_json(struct exam *exam, bool is_short)
     json_end(&json);
 }
 
+static bool is_first_of_its_check(const struct exam *exam, const struct finding *finding)
+{
+    for (const struct finding *each = exam->first; each && each != finding; each = each->next)
+        if (each->level == finding->level && strcmp(each->check, finding->check) == 0) return false;
+    return true;
+}
+
 static void print_exam_text(struct exam *exam, bool is_short)
 {
     for (const struct finding *finding = exam->first; finding && !is_short; finding = finding->next) {
         terminal_printf(stdout, "%-9s%s\n", LEVELS[finding->level].name, finding->text);
         if (finding->cure) terminal_printf(stdout, "%-9s%s\n", "  cure", finding->cure);
     }
-    terminal_printf(stdout, is_short ? "%s: %s\n" : "\n%s: %s\n", LEVELS[exam->level].verdict, summarize_exam(exam));
+    terminal_printf(stdout, is_short ? "%s: %s" : "\n%s: %s", LEVELS[exam->level].verdict, summarize_exam(exam));
+    for (const struct finding *finding = exam->first; finding && is_short && exam->level == FINDING_WARNING; finding = finding->next)
+        if (finding->level == FINDING_WARNING && is_first_of_its_check(exam, finding)) terminal_printf(stdout, "; %s", finding->text);
+    (void)putchar('\n');
 }
 
 static struct exam take_exam(const struct cli_command *command, struct bootstrap *bootstrap)
@@ -106,7 +116,7 @@ static struct exam take_exam(const struct cli_command *command, struct bootstrap
 
 static int run_examination(struct cli_command command, int argc, char **argv, bool is_short)
 {
-    struct bootstrap bootstrap = {.timeout_ms = TIMEOUT_MS};
+    struct bootstrap bootstrap = {.timeout_ms = TIMEOUT_MS, .start_wait_ms = BOOTSTRAP_NO_WAIT};
     bool is_json = false;
     int status = CLI_OK;
     const struct cli_option options[] = {

@@ -49,12 +49,12 @@ void exam_add(struct exam *exam, enum finding_level level, const char *check, in
 void exam_addresses(struct exam *exam, const char *bootstrap);
 /* Version, clock, open files, disks, ports and settings. */
 void exam_machine(struct exam *exam, const struct client_node *node);
-/* The ports and settings of a node that is no broker. */
-void exam_controller(struct exam *exam, int32_t node, struct slice host, uint16_t port);
+/* Only the last two. `facts` may be NULL. */
+void exam_config(struct exam *exam, int32_t node, const struct api_versions_response *facts);
 /* Keeps a broker's report for exam_store(), which checks that all see one object store, and that it is this cluster's. */
 void exam_note_store(struct exam *exam, int32_t node, int32_t access);
 void exam_store(struct exam *exam);
-/* Nodes that are down, the controller, and the partitions. */
+/* Nodes that are down, the quorum, the partitions and the groups. */
 void exam_cluster(struct exam *exam);
 
 #endif

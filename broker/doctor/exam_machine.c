@@ -4,11 +4,9 @@
 #include "broker/survey/cluster_view.h"
 #include "common/config/review.h"
 #include "proto/codec.h"
-#include "proto/private_api.h"
+#include "proto/errors.h"
 
-#define API_VERSIONS_VERSION      3
 #define DESCRIBE_LOG_DIRS_VERSION 4
-#define CONTROLLER_TIMEOUT_MS     1000 /* a firewall often hides its port */
 #define SKEW_MS_MAX               2000
 #define FILES_SHARE_MAX           0.8
 #define FILES_LIMIT_MIN           4096
@@ -68,8 +66,8 @@ static void examine_log_dir(struct exam *exam, int32_t node, const struct descri
         exam_add(exam, FINDING_DEGRADED, "disk-failed", node, EXAM_TEXT(exam, "node %d cannot use %.*s", node, SLICE_ARG(dir->log_dir)),
                  "its log has the error: mend or replace the disk, and restart the node");
     else if (is_full)
-        exam_add(exam, FINDING_ERROR, "disk-full", node, EXAM_TEXT(exam, "%s, and takes no records there (log.dir.reserved.bytes)", text),
-                 MAKE_ROOM);
+        exam_add(exam, FINDING_ERROR, "disk-full", node,
+                 EXAM_TEXT(exam, "%s, and takes no records there (log.dir.reserved.bytes): the disk is full", text), MAKE_ROOM);
     else if (full_in_seconds >= 0)
         exam_add(exam, FINDING_WARNING, "disk-filling", node,
                  EXAM_TEXT(exam, "%s, which will be full in about %lld min", text, (long long)(full_in_seconds + 59) / 60), MAKE_ROOM);
@@ -85,11 +83,9 @@ static void add_silent_node(struct exam *exam, int32_t node)
              "see its log, or allow more time with --timeout-ms");
 }
 
-static void examine_disks(struct exam *exam, int32_t node, const struct api_versions_response *facts)
+static void examine_disks(struct exam *exam, int32_t node, const struct api_versions_response *facts,
+                          const struct describe_log_dirs_response *answer)
 {
-    struct describe_log_dirs_request request = {0};
-    const struct describe_log_dirs_response *answer =
-        client_ask(exam->client, node, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &request);
     if (!answer) add_silent_node(exam, node);
     for (int32_t dir = 0; answer && dir < answer->results_count; dir++) {
         bool is_full = false;
@@ -101,6 +97,15 @@ static void examine_disks(struct exam *exam, int32_t node, const struct api_vers
 
 static void examine_records(struct exam *exam, int32_t id, const struct api_versions_response *facts)
 {
+    if (facts->skiff_damaged_replicas > 0)
+        exam_add(exam, FINDING_DEGRADED, "damaged", id,
+                 EXAM_TEXT(exam, "node %d has damaged records (%d replicas)", id, facts->skiff_damaged_replicas),
+                 "its log names them. They are repaired from another replica, if one runs: see SkiffReplicaDamaged in the runbook");
+    if (facts->skiff_stuck_transactions > 0)
+        exam_add(exam, FINDING_WARNING, "hanging-transactions", id,
+                 EXAM_TEXT(exam, "node %d has transactions that do not end (%d), at which read_committed consumers stop", id,
+                           facts->skiff_stuck_transactions),
+                 "its log names the partitions: see skiff transactions find-hanging");
     if (facts->skiff_set_aside_logs > 0)
         exam_add(exam, FINDING_WARNING, "set-aside", id,
                  EXAM_TEXT(exam, "node %d has set aside records that may have been acknowledged, and that their partition lacks (%d logs)",
@@ -121,8 +126,7 @@ static void examine_records(struct exam *exam, int32_t id, const struct api_vers
                  "read its log lines with [tier], and check that remote.log.storage.url leads to the same place on all nodes");
 }
 
-/* `facts` may be NULL. */
-static void examine_config(struct exam *exam, int32_t node, const struct api_versions_response *facts)
+void exam_config(struct exam *exam, int32_t node, const struct api_versions_response *facts)
 {
     if (!facts || facts->skiff_findings_count == 0)
         exam_add(exam, FINDING_OK, "not-checked", node,
@@ -135,42 +139,26 @@ static void examine_config(struct exam *exam, int32_t node, const struct api_ver
     }
 }
 
-static struct api_versions_request request_for_facts(void)
-{
-    struct api_versions_request request;
-    CODEC_INIT(api_versions_request, &request);
-    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
-    request.client_software_version = SLICE_LITERAL(PRIVATE_DOCTOR_VERSION);
-    return request;
-}
-
-void exam_controller(struct exam *exam, int32_t node, struct slice host, uint16_t port)
-{
-    struct api_versions_request request = request_for_facts();
-    struct client *client = client_create_unconnected(CONTROLLER_TIMEOUT_MS);
-    examine_config(exam, node, host.n ? client_ask_address(client, host, port, API_API_VERSIONS, API_VERSIONS_VERSION, &request) : NULL);
-    client_destroy(client);
-}
-
 void exam_machine(struct exam *exam, const struct client_node *node)
 {
-    struct api_versions_request request = request_for_facts();
     int64_t asked_ms = env_wall_ms(client_env(exam->client));
-    const struct api_versions_response *facts = client_ask(exam->client, node->id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
+    const struct api_versions_response *facts = client_ask_facts(exam->client, slice_str(node->host), node->port);
     if (!facts) {
         add_silent_node(exam, node->id);
         return;
     }
     examine_version(exam, node->id, view_version_of(facts));
-    if (facts->skiff_clock_ms > 0)
-        examine_clock(exam, node->id, facts->skiff_clock_ms, asked_ms);
-    else
+    if (facts->skiff_clock_ms > 0) examine_clock(exam, node->id, facts->skiff_clock_ms, asked_ms);
+    const struct describe_log_dirs_response *dirs =
+        client_ask(exam->client, node->id, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &(struct describe_log_dirs_request){0});
+    if (dirs && dirs->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED) return; /* exam_cluster() says so, once */
+    if (facts->skiff_clock_ms <= 0)
         exam_add(exam, FINDING_WARNING, "not-checked", node->id,
                  EXAM_TEXT(exam, "node %d does not tell its clock and its open files", node->id),
                  "upgrade it, or look at `date` and /proc/PID/limits on its host");
     if (facts->skiff_open_files > 0) examine_open_files(exam, node->id, facts->skiff_open_files, facts->skiff_open_files_max);
-    examine_disks(exam, node->id, facts);
+    examine_disks(exam, node->id, facts, dirs);
     examine_records(exam, node->id, facts);
-    examine_config(exam, node->id, facts);
+    exam_config(exam, node->id, facts);
     exam_note_store(exam, node->id, facts->skiff_store_access);
 }

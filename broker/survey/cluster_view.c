@@ -7,11 +7,10 @@
 #include "controller/metadata/move_plan.h"
 #include "proto/api.h"
 #include "proto/codec.h"
-#include "proto/private_api.h"
+#include "proto/errors.h"
 
 #include <stdlib.h>
 
-#define API_VERSIONS_VERSION       3
 #define DESCRIBE_CLUSTER_VERSION   2
 #define DESCRIBE_CONFIGS_VERSION   4
 #define DESCRIBE_LOG_DIRS_VERSION  5
@@ -91,6 +90,9 @@ static void add_view_voters(struct cluster_view *view, const struct describe_quo
         node->is_voting = node->id == log->leader_id || (is_heard && !has_newer_disk(log, voter));
         if (!node->is_broker) node->is_up = node->is_voting;
     }
+    for (int32_t i = 0; i < log->observers_count; i++)
+        view->idle_controllers +=
+            !view_node(view, log->observers[i].replica_id) && log->observers[i].last_fetch_timestamp > latest_ms - VOTER_SILENCE_MS;
 }
 
 void view_load_quorum(struct cluster_view *view)
@@ -101,6 +103,7 @@ void view_load_quorum(struct cluster_view *view)
     struct describe_quorum_request request = {.topics = &topic, .topics_count = 1};
     const struct describe_quorum_response *response =
         client_ask(view->client, view->source, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &request);
+    view->is_denied |= response && response->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     if (!response || response->error_code || response->topics_count != 1 || response->topics[0].partitions_count != 1) return;
     const struct describe_quorum_response_partitions *log = &response->topics[0].partitions[0];
     if (log->error_code) return;
@@ -231,6 +234,8 @@ static void load_view_sizes(struct cluster_view *view, struct view_node *node)
     struct describe_log_dirs_request request = {.topics_count = -1};
     const struct describe_log_dirs_response *response =
         client_ask(view->client, node->id, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &request);
+    node->has_answered = response != NULL;
+    view->is_denied |= response && response->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     if (!response || response->error_code) return;
     node->log_dirs = response;
     node->bytes = 0;
@@ -307,24 +312,24 @@ struct slice view_version_of(const struct api_versions_response *response)
     return SLICE_NULL;
 }
 
-static struct slice ask_node_version(struct client *client, const struct view_node *node)
+/* The client may know a better address for a broker than the advertised one. */
+static const struct api_versions_response *ask_node_facts(struct client *client, const struct view_node *node)
 {
-    struct api_versions_request request;
-    CODEC_INIT(api_versions_request, &request);
-    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
-    request.client_software_version = SLICE_LITERAL("1");
-    const struct api_versions_response *response =
-        client_ask_address(client, node->host, (uint16_t)node->port, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
-    return response ? view_version_of(response) : SLICE_NULL;
+    size_t count = 0;
+    const struct client_node *known = client_nodes(client, &count);
+    for (size_t i = 0; i < count; i++)
+        if (known[i].id == node->id) return client_ask_facts(client, slice_str(known[i].host), known[i].port);
+    return client_ask_facts(client, node->host, (uint16_t)node->port);
 }
 
 void view_load_versions(struct cluster_view *view)
 {
     for (size_t i = 0; i < view->node_count; i++) {
         struct view_node *node = &view->nodes[i];
-        bool was_silent = node->is_broker && node->bytes == VIEW_UNKNOWN;
+        bool was_silent = node->is_broker && !node->has_answered;
         if (!node->is_up || was_silent || slice_is_null(node->host)) continue;
-        node->version = ask_node_version(view->client, node);
+        node->facts = ask_node_facts(view->client, node);
+        if (node->facts) node->version = view_version_of(node->facts);
         struct slice roles = node->is_voter ? SLICE_NULL : ask_broker_setting(view, node->id, "process.roles"), role;
         while (str_split(&roles, ',', &role)) node->is_controller |= slice_equal_str(str_trim(role), "controller");
     }

@@ -8,6 +8,7 @@
 #include "gen/kmsg.h"
 
 #define VIEW_UNKNOWN (-1)
+#define VIEW_DENIED_TEXT "this user may not Describe the cluster"
 /* The only release that does not tell its version. */
 #define VIEW_FIRST_RELEASE "0.1.0"
 
@@ -26,6 +27,8 @@ struct view_node {
     int64_t replicas, leaders;
     int64_t bytes, free_bytes;                         /* VIEW_UNKNOWN: it has not answered */
     const struct describe_log_dirs_response *log_dirs; /* its answer, or NULL */
+    bool has_answered;                                 /* also if only with a refusal */
+    const struct api_versions_response *facts;         /* NULL before view_load_versions(), and without an answer */
 };
 
 struct view_partition {
@@ -40,11 +43,13 @@ struct view_partition {
 struct cluster_view {
     struct client *client;
     int32_t source; /* the broker that has described the cluster */
+    bool is_denied; /* the user may not describe the cluster, so quorum, disks and sizes are not known */
     struct slice cluster_id;
     struct slice drain_orders; /* drained.brokers */
     int32_t active_controller; /* VIEW_UNKNOWN: the quorum has not answered, so the voters are not known either */
     struct view_node *nodes;   /* in the order of their ids */
     size_t node_count, node_capacity;
+    size_t idle_controllers;           /* nodes that follow the quorum, and are neither voters nor brokers */
     struct view_partition *partitions; /* in the order of topic and index */
     size_t partition_count;
     int64_t under_replicated, offline; /* partitions; replicas that a reassignment is adding do not count as missing */
@@ -55,7 +60,7 @@ NODISCARD bool view_load(struct cluster_view *view, struct client *client);
 /* The two halves of view_load(). Without an active controller the second one waits for the client's timeout. */
 NODISCARD bool view_load_without_quorum(struct cluster_view *view, struct client *client);
 void view_load_quorum(struct cluster_view *view);
-/* Asks each running node for its version and its roles. */
+/* Asks each running node for its version, its roles and its facts. */
 void view_load_versions(struct cluster_view *view);
 struct api_versions_response;
 /* Null if the node is not Skiff's. */

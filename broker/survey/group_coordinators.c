@@ -29,21 +29,22 @@ static bool is_passing(int16_t error)
     return error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS || error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_NOT_COORDINATOR;
 }
 
-static bool find_coordinator(struct client *client, struct slice group, int try_number, int32_t *coordinator)
+static int16_t find_coordinator(struct client *client, struct slice group, int try_number, int32_t *coordinator)
 {
     size_t count = 0;
     const struct client_node *nodes = client_nodes(client, &count);
     struct find_coordinator_request request;
     codec_set_defaults(KMSG_FIND_COORDINATOR_REQUEST, &request);
     request.key = group;
-    if (count == 0) return false;
+    if (count == 0) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     const struct find_coordinator_response *response =
         client_ask(client, nodes[(size_t)try_number % count].id, API_FIND_COORDINATOR, FIND_VERSION, &request);
+    if (response && response->error_code == KAFKA_GROUP_AUTHORIZATION_FAILED) return response->error_code;
     if (response && response->error_code)
         client_complain(client, "nobody coordinates the group: %s", kafka_error_message(response->error_code));
-    if (!response || response->error_code) return false;
+    if (!response || response->error_code) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     *coordinator = response->node_id;
-    return true;
+    return KAFKA_NONE;
 }
 
 static int16_t ask_coordinator(struct client *client, struct slice group, const struct group_question *question, int32_t *coordinator)
@@ -51,7 +52,7 @@ static int16_t ask_coordinator(struct client *client, struct slice group, const 
     int64_t began_us = client_now_us(client);
     int16_t error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     for (int i = 0; is_passing(error) && (i == 0 || client_may_try_again(client, began_us)); i++) {
-        if (!find_coordinator(client, group, i, coordinator)) continue;
+        if ((error = find_coordinator(client, group, i, coordinator))) continue;
         const void *response = client_ask(client, *coordinator, question->api_key, question->version, question->request);
         error = KAFKA_COORDINATOR_NOT_AVAILABLE;
         if (response) error = question->take(question->context, response);

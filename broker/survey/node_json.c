@@ -1,10 +1,11 @@
 #include "broker/survey/node_json.h"
+#include "broker/survey/diagnosis.h"
 
 const char *view_node_state(const struct view_node *node)
 {
     if (!node->is_broker && !node->is_voter) return "unregistered";
     if (!node->is_up) return "down";
-    if (node->is_broker && node->bytes == VIEW_UNKNOWN) return "unreachable";
+    if (node->is_broker && node->bytes == VIEW_UNKNOWN && !node->has_answered) return "unreachable";
     if (node->is_drained) return node->replicas ? "draining" : "drained";
     return node->is_cordoned ? "cordoned" : "up";
 }
@@ -25,4 +26,5 @@ void view_put_node(struct json *json, const struct view_node *node)
     json_put_number(json, "replicas", node->replicas);
     json_put_number(json, "leaders", node->leaders);
     json_put_known(json, "bytes", node->bytes);
+    if (view_node_is_full(node)) json_put_flag(json, "disk_full", true);
 }

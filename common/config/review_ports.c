@@ -69,6 +69,13 @@ static void add_port(struct config *config, const char *port, const char *rights
                        ARENA_TEXT(&config->arena, "%s: without a login, %s", port, rights ? rights : "nothing is allowed"), advice);
 }
 
+static bool is_transition_in_vain(const struct config *config, const struct listeners *listeners)
+{
+    for (size_t i = 0; i < listeners->count; i++)
+        if (listeners->items[i].protocol != PROTOCOL_PLAINTEXT) return false;
+    return !listener_has(config, "", CONFIG_SSL_TRANSITION, "off") || !listener_has(config, "", CONFIG_SASL_TRANSITION, "off");
+}
+
 static void review_listener_port(struct config *config, const struct listeners *listeners, const struct listener_config *listener)
 {
     const char *port = ARENA_TEXT(&config->arena, "listener %s (%s) on %s:%u", listener->name, protocol_name(listener->protocol),
@@ -83,7 +90,11 @@ static void review_listener_port(struct config *config, const struct listeners *
                                                                       : "read, write and delete all records, and change the cluster");
     bool is_weaker =
         listener->is_controller && listener->protocol == PROTOCOL_PLAINTEXT && listeners->of_brokers.protocol != PROTOCOL_PLAINTEXT;
-    add_port(config, port, rights, is_weaker || (rights != ONLY_BY_ACLS && has_logins(config, listeners)) ? SECURE_IT : NULL);
+    if (is_transition_in_vain(config, listeners))
+        add_port(config, port, rights,
+                 "ssl.transition and sasl.transition have no effect: change the protocols in listener.security.protocol.map");
+    else
+        add_port(config, port, rights, is_weaker || (rights != ONLY_BY_ACLS && has_logins(config, listeners)) ? SECURE_IT : NULL);
 }
 
 static void review_registry_port(struct config *config, const struct listeners *listeners)

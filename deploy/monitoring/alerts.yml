@@ -11,6 +11,21 @@ groups:
           summary: "{{ $labels.job }} has no active controller: no failed leader is replaced."
           runbook: docs/RUNBOOK.md#skiffnoactivecontroller
 
+      - alert: SkiffDiskFailed
+        expr: skiff_offline_log_dirs > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} has failed."
+          runbook: docs/RUNBOOK.md#skiffdiskfailed
+
+      - alert: SkiffDiskFull
+        expr: skiff_full_log_dirs > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} is full and takes no records."
+          runbook: docs/RUNBOOK.md#skiffdiskfull
+
       - alert: SkiffPartitionsOffline
         expr: max by (job) (skiff_offline_partitions) > 0
         for: 1m
@@ -33,21 +48,6 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has elected a replica that was not in sync. Acknowledged records may be lost."
           runbook: docs/RUNBOOK.md#skiffuncleanelection
-
-      - alert: SkiffDiskFailed
-        expr: skiff_offline_log_dirs > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "A log directory of {{ $labels.instance }} has failed."
-          runbook: docs/RUNBOOK.md#skiffdiskfailed
-
-      - alert: SkiffDiskFull
-        expr: skiff_full_log_dirs > 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "A log directory of {{ $labels.instance }} is full and takes no records."
-          runbook: docs/RUNBOOK.md#skiffdiskfull
 
       - alert: SkiffReplicaDamaged
         expr: skiff_damaged_replicas > 0

@@ -93,7 +93,13 @@ static void let_through(struct passage *passage)
     ASSERT(connection->charged == 0);
     connection->memory = &connection->server->memory;
     bool lacks_tls = passage->gate->tls && !env_stream_is_encrypted(connection->stream);
-    passage->gate->lenient_count += lacks_tls || (passage->gate->sasl && !passage->has_logged_in);
+    if (lacks_tls || (passage->gate->sasl && !passage->has_logged_in)) {
+        struct env *env = passage_env(passage);
+        passage->gate->lenient_count++;
+        if (log_limit_admits(env_logger(env), &passage->gate->lenient_lines, env_now_us(env), "clients without TLS or SASL", "connection"))
+            log_line(env_logger(env), LOG_INFO, "connection", "a client at %s is let in without %s, during the transition",
+                     connection_peer(connection), lacks_tls ? "TLS" : "SASL");
+    }
     passage->gate->accepted_count += passage->proof != PROOF_NONE;
 }
 

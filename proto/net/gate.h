@@ -21,6 +21,7 @@ struct gate {
     void (*on_refused)(struct gate *gate, const struct connection *connection, struct slice user, const char *reason);
     uint64_t accepted_count, refused_count;
     uint64_t lenient_count; /* connections that got in without TLS or SASL, because that is optional */
+    struct log_limit lenient_lines;
 };
 
 #endif

@@ -9,11 +9,11 @@ const TONES = { up: 'good', down: 'critical', unreachable: 'critical' };
 function problemNotice({ severity, text, advice, alert }) {
   const [what, ...details] = text.split('\n');
   return notice(
-    severity,
-    el('p', el('strong', what)),
-    details.map((line) => el('p.soft', line)),
-    el('p', advice.split('`').map((part, i) => (i % 2 ? el('code', part) : part))),
-    el('p.soft', el('small', badge(severity, severity), ` · the steps are in docs/RUNBOOK.md: ${alert}`)),
+      severity,
+      el('p', el('strong', what)),
+      details.map((line) => el('p.soft', line)),
+      el('p', advice.split('`').map((part, i) => (i % 2 ? el('code', part) : part))),
+      el('p.soft', el('small', badge(severity, severity), alert === 'NotChecked' ? '' : ` · the steps are in docs/RUNBOOK.md: ${alert}`)),
   );
 }
 
