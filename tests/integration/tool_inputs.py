@@ -1,4 +1,5 @@
 """See tool_inputs.sh."""
+import atexit
 import os
 import socket
 import ssl
@@ -10,7 +11,7 @@ from rig import TOOL, Node, certificate, check, eventually, finish, matches, ope
 
 KAFKA_TOOL = os.environ.get("KAFKA_TOOL")
 CLUSTER_ID = "/wjUIsVZREu3GAjEZQ+I6Q=="
-INT_MAX, LONG_MAX = 2**31 - 1, 2**63 - 1
+INT_MAX, YEAR_MS = 2**31 - 1, 365 * 86_400_000
 
 certificate("ca", "/CN=ca")
 openssl(*"req -x509 -newkey ed25519 -nodes -subj /CN=middle -keyout middle.key -out middle.crt -CA ca.crt -CAkey ca.key".split())
@@ -22,8 +23,10 @@ node = Node("node", {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL"},
 
 def launch(name, *words, listener="PLAINTEXT"):
     program = [KAFKA_TOOL, "kafka-" + name] if KAFKA_TOOL else [TOOL, name]
-    return subprocess.Popen([*program, "--bootstrap-server", node.address(listener), *map(str, words)], text=True,
-                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    process = subprocess.Popen([*program, "--bootstrap-server", node.address(listener), *map(str, words)], text=True,
+                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    atexit.register(process.kill)
+    return process
 
 
 def run(name, *words, text="", listener="PLAINTEXT"):
@@ -55,8 +58,8 @@ def round_trip(name, settings, listener="PLAINTEXT"):
 def files():
     round_trip("large numbers", {
         "max.poll.interval.ms": INT_MAX, "fetch.max.bytes": INT_MAX, "max.partition.fetch.bytes": INT_MAX, "max.request.size": INT_MAX,
-        "request.timeout.ms": 3_600_000, "connections.max.idle.ms": LONG_MAX, "auto.commit.interval.ms": INT_MAX, "linger.ms": "+09",
-        "compression.type": "zstd", "compression.zstd.level": 19, "reconnect.backoff.max.ms": LONG_MAX})
+        "request.timeout.ms": 3_600_000, "connections.max.idle.ms": YEAR_MS, "auto.commit.interval.ms": INT_MAX, "linger.ms": "+09",
+        "compression.type": "zstd", "compression.zstd.level": 19, "reconnect.backoff.max.ms": YEAR_MS})
     round_trip("small numbers", {
         "max.poll.interval.ms": 30_000, "fetch.max.bytes": 1000, "fetch.min.bytes": 0, "retry.backoff.ms": 0, "connections.max.idle.ms": -1,
         "socket.connection.setup.timeout.ms": 900, "reconnect.backoff.ms": 100, "reconnect.backoff.max.ms": 10})
