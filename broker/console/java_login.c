@@ -27,6 +27,7 @@ static bool is_in_truststore(const struct console *console, struct slice der)
 
 /* librdkafka trusts only roots, and Java every certificate of the truststore. OpenSSL calls this on the connection's thread, for each fault
  * and then for each certificate, the broker's own (depth 0) last. */
+/* NOLINTNEXTLINE(readability-function-size): the parameters are librdkafka's */
 static int judge_certificate(rd_kafka_t *handle, const char *broker, int32_t id, int *error, int depth, const char *der, size_t size,
                              char *why, size_t why_size, void *console)
 {

@@ -38,16 +38,18 @@ static const struct send_failure {
     {RD_KAFKA_RESP_ERR__PURGE_INFLIGHT, true, "the command ended before the broker answered, so it may be written"},
 };
 
-/* The protocol has no error for a full disk. NULL: no broker reports one. */
-static const char *explain_full_disk(struct console *console)
+/* The protocol has no error for a full disk. NULL: no broker tells this user about its disks. */
+static const char *explain_lacking_replicas(struct console *console)
 {
     struct client *client = client_create_unconnected(LIMIT_WAIT_MS);
     const char *text = NULL;
     size_t count = 0;
     const struct client_node *nodes =
         client_connect(client, console->bootstrap.addresses, CLIENT_BROKERS) ? client_nodes(client, &count) : NULL;
-    for (size_t i = 0; !text && i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         const struct api_versions_response *facts = client_ask_facts(client, slice_str(nodes[i].host), nodes[i].port);
+        if (facts && facts->skiff_clock_ms > 0 && !text)
+            text = "start the missing brokers, or ask skiff doctor why replicas are not in sync";
         if (facts && facts->skiff_full_log_dirs_count > 0)
             text = CONSOLE_TEXT(console, "the disk of node %d is full; skiff doctor says how to make room", nodes[i].id);
     }
@@ -64,10 +66,8 @@ static void tell_send_failure(struct sender *sender, int64_t number, rd_kafka_re
         if (SEND_FAILURES[i].err == err) failure = SEND_FAILURES[i];
     sender->is_hopeless |= failure.is_hopeless;
     if (++sender->failed > FAILURES_TOLD_MAX) return;
-    const char *full = err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS || err == RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR
-                           ? explain_full_disk(sender->console)
-                           : NULL;
-    if (full) failure.cure = full;
+    const char *cause = err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS ? explain_lacking_replicas(sender->console) : NULL;
+    if (cause) failure.cure = cause;
     cli_note(sender->console->command, "%s %lld for topic %s has failed (%s): %s", sender->unit, (long long)number, sender->topic,
              sender->console->rd.err2str(err), failure.cure);
 }

@@ -46,9 +46,9 @@ const char *partition_cause_advice(enum partition_cause cause)
         [CAUSE_DISK_FAILED] = "their brokers run, but a disk has failed: repair or replace it",
         [CAUSE_DISK_FULL] = "their brokers run, but a disk is full: make room",
         [CAUSE_NOT_CHECKED] = "their brokers run, and the disks are not checked: ask again as a user with Describe on the cluster",
-        [CAUSE_RECORDS_LOST] = "their brokers run, but none is known to have all records: a disk was lost, emptied or damaged. The active "
-                               "controller's log says which. "
-                               "Bring that disk back, or give up the lost records with `skiff leader-election --election-type unclean`",
+        [CAUSE_RECORDS_LOST] = ("their brokers run, but none is known to have all records: a disk was lost, emptied or damaged. The active "
+                                "controller's log says which. "
+                                "Bring that disk back, or give up the lost records with `skiff leader-election --election-type unclean`"),
         [CAUSE_REPLICA_BEHIND] = "their brokers run: let the replicas catch up. If they do not, read the logs of those brokers"};
     return advice[cause];
 }

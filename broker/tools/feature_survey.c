@@ -220,13 +220,13 @@ static int upgrade_features(const struct cli_command *command, const struct feat
         print_features_json(survey, has_work && !is_dry_run);
         return CLI_OK;
     }
+    if (has_work) cli_note(command, "there is no way back: releases that lack these levels can then no longer run this cluster");
     if (!has_work) (void)printf("Nothing to raise: each feature that is on has the newest level that a running node supports.\n");
     for (size_t i = 0; i < survey->row_count; i++) {
         const struct feature_row *row = &survey->rows[i];
         if (is_to_raise(row))
             (void)printf("%.*s %s raised from %d to %d.\n", SLICE_ARG(row->name), is_dry_run ? "can be" : "is", row->level, row->newest);
     }
-    if (has_work) cli_note(command, "there is no way back: releases that lack these levels can then no longer run this cluster");
     return CLI_OK;
 }
 

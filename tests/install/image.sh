@@ -57,7 +57,7 @@ start "with TLS=1 it starts with a TLS listener" KAFKA_LISTENERS=SSL://localhost
 check "which serves" "$root/build/release/skiff" topics --list --bootstrap-server localhost:9095 --command-config "$work/tls.properties"
 stop_node
 refused "the id of another cluster" 'has the data of cluster' CLUSTER_ID=4L6g3nShT-eMCtK--X86sw
-refused "an id that is none" 'is not 22 letters' CLUSTER_ID=mine
+refused "any other text as its id" 'not of mine' CLUSTER_ID=mine
 refused "a wrong value" 'num.partitions=many' KAFKA_NUM_PARTITIONS=many
 
 fresh_container

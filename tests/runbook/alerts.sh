@@ -67,6 +67,29 @@ page_skiffnoactivecontroller() {
   step 3
 }
 
+page_skiffdiskfailed() {
+  create_topic spread --partitions 8
+  fault 1 "fdatasync 5 /second/"
+  given produce spread 1000 -X sticky.partitioning.linger.ms=0
+  fires "$HTTP"
+  step 1 "second is offline"
+  fault 1 ""
+  step 2
+}
+
+page_skiffdiskfull() {
+  create_topic bulky segment.bytes=1048576 --partitions 1
+  given produce_megabytes bulky 80
+  leave_free 1 5
+  fires "$HTTP"
+  step 1 'topic="bulky"'
+  BYTES=2000000 step 2
+  step 3
+  after_page
+  relieve_volume 1
+}
+
+create_topic_here() { export TOPIC=$1 && given admin topics --create --topic "$1" --replica-assignment "$NODE"; } # NAME
 page_skiffpartitionsoffline() {
   lose_the_complete_replica offline
   fires "without a leader: 1\."
@@ -105,29 +128,6 @@ page_skiffuncleanelection() {
   given rm -r "$TEST_VOLUMES/$ahead"/*/unclean-0.*-stray
 }
 
-page_skiffdiskfailed() {
-  create_topic spread --partitions 8
-  fault 1 "fdatasync 5 /second/"
-  given produce spread 1000 -X sticky.partitioning.linger.ms=0
-  fires "$HTTP"
-  step 1 "second is offline"
-  fault 1 ""
-  step 2
-}
-
-page_skiffdiskfull() {
-  create_topic bulky segment.bytes=1048576 --partitions 1
-  given produce_megabytes bulky 80
-  leave_free 1 5
-  fires "$HTTP"
-  step 1 'topic="bulky"'
-  BYTES=2000000 step 2
-  step 3
-  after_page
-  relieve_volume 1
-}
-
-create_topic_here() { export TOPIC=$1 && given admin topics --create --topic "$1" --replica-assignment "$NODE"; } # NAME
 page_skiffreplicadamaged() {
   create_topic_here rotten
   for i in 1 2; do given produce rotten 1; done
