@@ -28,9 +28,10 @@ struct subject_version {
     json_t *body;    /* tidy (shapes.h) */
     char *key;       /* of its record. Compaction compares bytes, so a later record repeats this spelling. */
     char guid[GUID_TEXT_MAX];
-    /* A cache for lookups: the schema as this release writes it. Another registry may have stored another text for the same schema. */
-    bool knows_canonical;
-    struct fingerprint canonical;
+    int64_t stored_ms; /* the time of its record */
+    /* A cache for lookups: of the schema's SCHEMA_IDENTITY. */
+    bool knows_identity;
+    struct fingerprint identity;
     size_t bytes, link_count;
     struct version_link links[];
 };

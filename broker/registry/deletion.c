@@ -23,7 +23,7 @@ void rest_remove_version(struct rest_call *call, const struct subject_version *v
         call->answer->has_more = true;
 }
 
-/* A subject that is used again later begins with the defaults. */
+/* With the permanent delete of the last version. After a soft delete they still guard the subject. */
 static void remove_subject_settings(struct rest_call *call)
 {
     change_put_setting(&call->change, SETTING_MODE, call->subject, NULL);
@@ -56,9 +56,9 @@ void serve_version_deletion(struct rest_call *call)
     if (!version || !check_version_deletion(call, version, is_permanent)) return;
     if (is_permanent) {
         rest_remove_version(call, version);
+        if (version->subject->count == 1) remove_subject_settings(call);
     } else {
         change_put_version(&call->change, call->subject, version->number, version->id, version->body, true);
-        if (count_live_versions(version->subject) == 1) remove_subject_settings(call);
     }
     rest_answer(call, doc_integer(version->number));
 }
@@ -91,9 +91,7 @@ void serve_subject_deletion(struct rest_call *call)
         doc_append(numbers, doc_integer(subject->versions[i]->number));
         if (is_permanent) rest_remove_version(call, subject->versions[i]);
     }
-    if (!is_permanent) {
-        change_delete_subject(&call->change, subject);
-        remove_subject_settings(call);
-    }
+    if (!is_permanent) change_delete_subject(&call->change, subject);
+    if (is_permanent && !call->answer->has_more) remove_subject_settings(call);
     rest_answer(call, numbers);
 }

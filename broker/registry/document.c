@@ -3,8 +3,10 @@
 #include "common/assert.h"
 #include "common/charset.h"
 #include "common/mem.h"
+#include "common/str.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 /* An upper bound: every value but the first follows a comma or a bracket. */
 static size_t count_json_values(struct slice text)
@@ -30,6 +32,17 @@ json_t *doc_parse_object(struct slice text)
     if (json_is_object(value)) return value;
     doc_unref(value);
     return NULL;
+}
+
+struct slice doc_explain_refusal(struct slice text, struct arena *arena)
+{
+    json_error_t error;
+    if (text.n == 0) return SLICE_LITERAL("is empty");
+    if (count_json_values(text) > DOC_VALUES_MAX) return arena_printf(arena, "has more than %d values", DOC_VALUES_MAX);
+    json_t *value = jansson()->json_loadb((const char *)text.p, text.n, JSON_DECODE_ANY, &error);
+    if (!value) return arena_printf(arena, "is not JSON at line %d, column %d: %s", error.line, error.column, error.text);
+    doc_unref(value);
+    return SLICE_LITERAL("is not an object");
 }
 
 /* json_decref() would link the library. True, false and null have the greatest count, and are never freed. */
@@ -67,6 +80,26 @@ bool doc_number(const json_t *object, const char *name, int32_t *number)
     if (!json_is_integer(value) || wide < INT32_MIN || wide > INT32_MAX) return false;
     *number = (int32_t)wide;
     return true;
+}
+
+bool doc_loose_number(const json_t *object, const char *name, int32_t *number)
+{
+    const json_t *value = doc_get(object, name);
+    int64_t quoted = 0;
+    if (json_is_string(value) ? !str_parse_i64(str_trim(slice_str(doc_text(object, name))), &quoted) : !json_is_number(value)) return false;
+    double real = json_is_string(value) ? (double)quoted : jansson()->json_number_value(value);
+    if (real < INT32_MIN || real > INT32_MAX || real < (int32_t)real || real > (int32_t)real) return false;
+    *number = (int32_t)real;
+    return true;
+}
+
+json_t *doc_loose_flag(const json_t *object, const char *name)
+{
+    json_t *value = doc_get(object, name);
+    const char *text = doc_text(object, name);
+    if (!text) return json_is_boolean(value) ? value : NULL;
+    if (strcasecmp(text, "true") == 0) return doc_flag(true);
+    return strcasecmp(text, "false") == 0 ? doc_flag(false) : NULL;
 }
 
 static int compare_json_names(const void *a, const void *b) { return strcmp(*(const char *const *)a, *(const char *const *)b); }

@@ -11,6 +11,8 @@
 
 /* NULL: the text is no JSON object, or has too many values. */
 json_t *doc_parse_object(struct slice text);
+/* Why doc_parse_object() has returned NULL, as the end of a sentence about the text. */
+struct slice doc_explain_refusal(struct slice text, struct arena *arena);
 /* Drops a reference; NULL is a no-op. */
 void doc_unref(json_t *value);
 /* Without blanks, and members in the order in which they were put. */
@@ -22,6 +24,10 @@ json_t *doc_get(const json_t *object, const char *name);
 const char *doc_text(const json_t *object, const char *name);
 /* False: there is no such number, and *number is unchanged. */
 bool doc_number(const json_t *object, const char *name, int32_t *number);
+/* The same for what people write: also "7" and 7.0. */
+bool doc_loose_number(const json_t *object, const char *name, int32_t *number);
+/* True or false, also if it is in quotes. NULL: neither. */
+json_t *doc_loose_flag(const json_t *object, const char *name);
 /* Of an object, or the strings of an array: sorted, each once. *count gets their number. */
 const char **doc_sorted_names(json_t *container, struct arena *arena, size_t *count);
 static inline size_t doc_size(const json_t *array) { return jansson()->json_array_size(array); }

@@ -1,5 +1,6 @@
 /* Requests that only read. See registry_internal.h. */
 #include "broker/registry/registry_internal.h"
+#include "common/str.h"
 #include "common/version.h"
 
 #include <stdlib.h>
@@ -37,23 +38,11 @@ void serve_schema_types(struct rest_call *call)
     rest_answer(call, types);
 }
 
-/* ":.staging:" is shown as ".staging", the default context as ".". */
-static json_t *describe_context(struct slice context)
+void serve_deployment(struct rest_call *call)
 {
-    return doc_string(context.n ? slice_make(context.p + 1, context.n - 2) : SLICE_LITERAL("."));
-}
-
-void serve_contexts(struct rest_call *call)
-{
-    json_t *listed = rest_keep(call, doc_array());
-    size_t count = 0;
-    MAP_FOR_EACH (&call->catalog->contexts, struct subject_context, context)
-        if (context->is_listed) doc_append(listed, describe_context(slice_str(context->name)));
-    const char **names = doc_sorted_names(listed, &call->arena, &count);
-    if (!rest_begin_list(call)) return;
-    for (size_t i = 0; i < count; i++)
-        if (rest_wants_item(call)) rest_add_item(call, doc_string(slice_str(names[i])));
-    rest_end_list(call);
+    json_t *answer = doc_object();
+    doc_put(answer, "attributes", doc_array());
+    rest_answer(call, answer);
 }
 
 /* ---- one version ---- */
@@ -93,46 +82,81 @@ json_t *rest_describe(const struct rest_call *call, const char *subject, int32_t
     return object;
 }
 
+static void put_state_members(const struct rest_call *call, json_t *object, const struct subject_version *version)
+{
+    if (!call->request->takes_new_members) return;
+    doc_put(object, "ts", doc_integer(version->stored_ms));
+    doc_put(object, "deleted", doc_flag(version->is_deleted));
+}
+
 static json_t *describe_stored_version(const struct rest_call *call, const struct subject_version *version)
 {
     json_t *object = rest_describe(call, version->subject->name, version->number, version->id, version->body, version->guid);
-    if (call->request->takes_new_members) doc_put(object, "deleted", doc_flag(version->is_deleted));
+    put_state_members(call, object, version);
     return object;
 }
 
+static bool may_have_extensions(const json_t *body)
+{
+    const char *text = doc_text(body, "schema");
+    return slice_equal_str(slice_str(doc_text(body, "schemaType")), schema_type_name(SCHEMA_PROTOBUF)) &&
+           (strstr(text, "extend ") || strstr(text, "extensions ") || strchr(text, '('));
+}
+
 /* The schema in the format that the request names. A format that does not apply to its type changes nothing. */
-static struct slice format_stored_schema(struct rest_call *call, const struct subject_version *version)
+static struct slice format_stored_schema(struct rest_call *call, const char *subject, json_t *body)
 {
     struct slice format = slice_str(rest_parameter(call, "format")), error;
     bool is_resolved = slice_equal_str(format, "resolved");
-    if (!is_resolved && !slice_equal_str(format, "serialized")) return slice_str(doc_text(version->body, "schema"));
-    if (is_resolved && !rest_demand_references(call, version)) return SLICE_LITERAL("");
-    struct slice text =
-        rest_schema_text(call, version->subject->name, version->body, false, is_resolved ? SCHEMA_RESOLVED : SCHEMA_SERIALIZED, &error);
-    if (slice_is_null(text))
-        (void)rest_refuse(call, REGISTRY_INVALID_SCHEMA, "Schema %d cannot be formatted: %.*s", version->id, SLICE_ARG(error));
-    return text.n > 0 ? text : slice_str(doc_text(version->body, "schema")); /* a .proto file may have nothing but comments */
+    if (slice_equal_str(format, "ignore_extensions") && may_have_extensions(body))
+        (void)rest_refuse(call, REGISTRY_NOT_PERMITTED, "This registry cannot take extensions out of a schema: leave the format out.");
+    if (!is_resolved && !slice_equal_str(format, "serialized")) return slice_str(doc_text(body, "schema"));
+    if (is_resolved && !rest_demand_references(call, subject, body)) return SLICE_LITERAL("");
+    struct slice text = rest_schema_text(call, subject, body, false, is_resolved ? SCHEMA_RESOLVED : SCHEMA_SERIALIZED, &error);
+    if (slice_is_null(text)) (void)rest_refuse(call, REGISTRY_INVALID_SCHEMA, "The schema cannot be formatted: %.*s", SLICE_ARG(error));
+    return text.n > 0 ? text : slice_str(doc_text(body, "schema")); /* a .proto file may have nothing but comments */
 }
 
-static void answer_formatted(struct rest_call *call, json_t *object, const struct subject_version *version)
+static json_t *qualify_references(struct rest_call *call, const char *subject, const json_t *references)
 {
-    if (rest_parameter(call, "format")) doc_put(object, "schema", doc_string(format_stored_schema(call, version)));
+    json_t *qualified = doc_array();
+    for (size_t i = 0; i < doc_size(references); i++) {
+        json_t *reference = doc_copy(doc_at(references, i));
+        const char *target = doc_text(reference, "subject");
+        if (target) doc_put_text(reference, "subject", subject_qualify(target, subject, &call->arena));
+        doc_append(qualified, reference);
+    }
+    return qualified;
+}
+
+void rest_answer_formatted(struct rest_call *call, json_t *object, const char *subject, json_t *body)
+{
+    if (rest_parameter(call, "format")) doc_put(object, "schema", doc_string(format_stored_schema(call, subject, body)));
+    if (slice_equal_str(slice_str(rest_parameter(call, "referenceFormat")), "qualified") && doc_get(body, "references"))
+        doc_put(object, "references", qualify_references(call, subject, doc_get(body, "references")));
     rest_answer(call, object);
 }
 
 static void answer_bare_schema(struct rest_call *call, const struct subject_version *version)
 {
-    struct slice text = version ? format_stored_schema(call, version) : SLICE_NULL;
+    struct slice text = version ? format_stored_schema(call, version->subject->name, version->body) : SLICE_NULL;
     if (!rest_is_refused(call)) writer_bytes(&call->answer->body, text);
 }
 
 void rest_answer_version(struct rest_call *call, const struct subject_version *version)
 {
-    if (version) answer_formatted(call, describe_stored_version(call, version), version);
+    if (version) rest_answer_formatted(call, describe_stored_version(call, version), version->subject->name, version->body);
 }
 
-void serve_version(struct rest_call *call) { rest_answer_version(call, rest_find_version(call, rest_flag(call, "deleted"))); }
-void serve_text_of_version(struct rest_call *call) { answer_bare_schema(call, rest_find_version(call, rest_flag(call, "deleted"))); }
+static const struct subject_version *find_version_to_show(struct rest_call *call)
+{
+    bool with_deleted = rest_flag(call, "deleted");
+    (void)rest_move_to_other_context(call, with_deleted);
+    return rest_find_version(call, with_deleted);
+}
+
+void serve_version(struct rest_call *call) { rest_answer_version(call, find_version_to_show(call)); }
+void serve_text_of_version(struct rest_call *call) { answer_bare_schema(call, find_version_to_show(call)); }
 
 /* The n-th parameter `key` goes with the n-th `value`. */
 static bool has_asked_properties(const struct rest_call *call, const struct subject_version *version)
@@ -181,7 +205,8 @@ void serve_referrers(struct rest_call *call)
     int32_t *ids = arena_calloc(&call->arena, count_version_links(link), sizeof *ids);
     size_t count = 0;
     for (; link; link = version_link_next(link))
-        if (!link->version->is_deleted && rest_may_see(call, link->version->subject)) ids[count++] = link->version->id;
+        if ((!link->version->is_deleted || rest_flag(call, "deleted")) && rest_may_see(call, link->version->subject))
+            ids[count++] = link->version->id;
     qsort(ids, count, sizeof *ids, compare_schema_ids);
     for (size_t i = 0; i < count; i++)
         if ((i == 0 || ids[i] != ids[i - 1]) && rest_wants_item(call)) rest_add_item(call, doc_integer(ids[i]));
@@ -199,9 +224,12 @@ void serve_version_list(struct rest_call *call)
 {
     const struct subject *subject = rest_find_subject(call, is_listed_by_deletion(call, true));
     if (!subject || !rest_begin_list(call)) return;
-    for (size_t i = 0; i < subject->count; i++)
-        if (is_listed_by_deletion(call, subject->versions[i]->is_deleted) && rest_wants_item(call))
-            rest_add_item(call, doc_integer(subject->versions[i]->number));
+    bool negates = rest_flag(call, "deletedAsNegative");
+    for (size_t i = 0; i < subject->count; i++) {
+        const struct subject_version *version = subject->versions[i];
+        if ((negates || is_listed_by_deletion(call, version->is_deleted)) && rest_wants_item(call))
+            rest_add_item(call, doc_integer(negates && version->is_deleted ? -version->number : version->number));
+    }
     rest_end_list(call);
 }
 
@@ -210,20 +238,46 @@ static int compare_subject_names(const void *a, const void *b)
     return strcmp((*(const struct subject *const *)a)->name, (*(const struct subject *const *)b)->name);
 }
 
-/* Those that the parameter subjectPrefix chooses and the caller may see, by name. The list ends with NULL. */
-static const struct subject **list_chosen_subjects(struct rest_call *call, const char *default_prefix)
+static const char *read_subject_prefix(struct rest_call *call, const char *otherwise)
+{
+    const char *prefix = rest_parameter(call, "subjectPrefix");
+    if (!prefix) prefix = call->names_context ? "" : otherwise;
+    return str_begins_with(slice_str(prefix), ALL_CONTEXTS) ? prefix : subject_qualify(prefix, call->context, &call->arena);
+}
+
+static bool has_subject_prefix(const char *name, const char *prefix)
+{
+    if (str_begins_with(slice_str(prefix), ALL_CONTEXTS))
+        return str_begins_with(slice_str(subject_without_context(name)), prefix + strlen(ALL_CONTEXTS));
+    return slice_equal(subject_context(name), subject_context(prefix)) && str_begins_with(slice_str(name), prefix);
+}
+
+/* A kept object: for each subject its aliases that have the prefix and that the caller may see, sorted. */
+static json_t *find_chosen_aliases(struct rest_call *call, const char *prefix)
+{
+    json_t *chosen = rest_keep(call, doc_array()), *by_subject = rest_keep(call, doc_object());
+    size_t count = 0;
+    MAP_FOR_EACH (&call->catalog->settings[SETTING_CONFIG], struct subject_setting, config)
+        if (doc_text(config->value, "alias") && has_subject_prefix(config->name, prefix) && rest_may_see_name(call, config->name))
+            doc_append(chosen, doc_string(slice_str(config->name)));
+    const char **names = doc_sorted_names(chosen, &call->arena, &count);
+    for (size_t i = 0; i < count; i++) {
+        const json_t *config = catalog_setting(call->catalog, SETTING_CONFIG, names[i]);
+        const char *subject = subject_qualify(doc_text(config, "alias"), names[i], &call->arena);
+        if (!doc_get(by_subject, subject)) doc_put(by_subject, subject, doc_array());
+        doc_append(doc_get(by_subject, subject), doc_string(slice_str(names[i])));
+    }
+    return by_subject;
+}
+
+/* Those with the prefix or among `aliases` that the caller may see, by name. The list ends with NULL. */
+static const struct subject **list_chosen_subjects(struct rest_call *call, const char *prefix, const json_t *aliases)
 {
     const struct subject **subjects = arena_calloc(&call->arena, map_count(&call->catalog->subjects) + 1, sizeof(struct subject *));
-    const char *prefix = rest_parameter(call, "subjectPrefix");
     size_t count = 0;
-    if (!prefix) prefix = *call->context ? "" : default_prefix;
-    bool is_everywhere = strncmp(prefix, ALL_CONTEXTS, strlen(ALL_CONTEXTS)) == 0;
-    prefix = is_everywhere ? prefix + strlen(ALL_CONTEXTS) : subject_qualify(prefix, call->context, &call->arena);
-    MAP_FOR_EACH (&call->catalog->subjects, struct subject, subject) {
-        const char *name = is_everywhere ? subject_without_context(subject->name) : subject->name;
-        bool is_in_context = is_everywhere || slice_equal(subject_context(name), subject_context(prefix));
-        if (is_in_context && strncmp(name, prefix, strlen(prefix)) == 0 && rest_may_see(call, subject)) subjects[count++] = subject;
-    }
+    MAP_FOR_EACH (&call->catalog->subjects, struct subject, subject)
+        if ((has_subject_prefix(subject->name, prefix) || doc_get(aliases, subject->name)) && rest_may_see(call, subject))
+            subjects[count++] = subject;
     qsort(subjects, count, sizeof(struct subject *), compare_subject_names);
     return subjects;
 }
@@ -231,7 +285,7 @@ static const struct subject **list_chosen_subjects(struct rest_call *call, const
 void serve_subject_list(struct rest_call *call)
 {
     if (!rest_begin_list(call)) return;
-    for (const struct subject **at = list_chosen_subjects(call, ALL_CONTEXTS); *at; at++)
+    for (const struct subject **at = list_chosen_subjects(call, read_subject_prefix(call, ALL_CONTEXTS), NULL); *at; at++)
         if (is_listed_by_deletion(call, !subject_find_version(*at, VERSION_LATEST)) && rest_wants_item(call))
             rest_add_item(call, doc_string(slice_str((*at)->name)));
     rest_end_list(call);
@@ -240,15 +294,20 @@ void serve_subject_list(struct rest_call *call)
 void serve_schema_list(struct rest_call *call)
 {
     bool with_deleted = rest_flag(call, "deleted"), is_latest_only = rest_flag(call, "latestOnly");
+    const char *prefix = read_subject_prefix(call, ""), *rule_type = rest_parameter(call, "ruleType");
+    const json_t *aliases = rest_flag(call, "aliases") ? find_chosen_aliases(call, prefix) : NULL;
     if (!rest_begin_list(call)) return;
-    for (const struct subject **at = list_chosen_subjects(call, ""); *at; at++) {
+    for (const struct subject **at = list_chosen_subjects(call, prefix, aliases); *at; at++) {
         const struct subject *subject = *at;
         const struct subject_version *latest =
             with_deleted ? subject->versions[subject->count - 1] : subject_find_version(subject, VERSION_LATEST);
         for (size_t i = 0; i < subject->count; i++) {
             const struct subject_version *version = subject->versions[i];
-            if ((is_latest_only ? version == latest : with_deleted || !version->is_deleted) && rest_wants_item(call))
-                rest_add_item(call, describe_stored_version(call, version));
+            if (rule_type && *rule_type && !has_rule_of_type(doc_get(version->body, "ruleSet"), rule_type)) continue;
+            if (!(is_latest_only ? version == latest : with_deleted || !version->is_deleted) || !rest_wants_item(call)) continue;
+            json_t *item = describe_stored_version(call, version);
+            doc_put(item, "aliases", json_incref(doc_get(aliases, subject->name)));
+            rest_add_item(call, item);
         }
     }
     rest_end_list(call);
@@ -296,18 +355,40 @@ static const struct version_link *find_asked_schema(struct rest_call *call)
     return NULL;
 }
 
+static int rank_use_of_id(const struct subject_version *version, const char *name)
+{
+    return 2 * (strcmp(subject_without_context(version->subject->name), name) == 0) + !version->is_deleted;
+}
+
+/* Of the visible versions with an id: one of the subject that the request names, then one that is not deleted. */
+static const struct subject_version *choose_use_of_id(struct rest_call *call, const struct version_link *link)
+{
+    const char *given = rest_parameter(call, "subject"), *name = subject_without_context(rest_resolve_subject(call, given ? given : ""));
+    const struct subject_version *best = link->version;
+    for (; link; link = version_link_next(link))
+        if (rank_use_of_id(link->version, name) > rank_use_of_id(best, name) && rest_may_see(call, link->version->subject))
+            best = link->version;
+    return best;
+}
+
 void serve_schema_of_id(struct rest_call *call)
 {
     const struct version_link *link = find_asked_schema(call);
     if (!link) return;
     json_t *object = doc_object();
-    const struct subject_context *context = catalog_context(call->catalog, link->version->subject->name);
-    put_body_members(call, object, link->version->body, link->version->guid);
+    const struct subject_version *version = choose_use_of_id(call, link);
+    const struct subject_context *context = catalog_context(call->catalog, version->subject->name);
+    if (call->request->takes_new_members && rest_parameter(call, "subject")) {
+        doc_put_text(object, "subject", version->subject->name);
+        doc_put(object, "version", doc_integer(version->number));
+    }
+    put_body_members(call, object, version->body, version->guid);
+    put_state_members(call, object, version);
     if (rest_flag(call, "fetchMaxId"))
         doc_put(object, "maxId", doc_integer(context->highest_id));
     else
         call->answer->is_lasting = true;
-    answer_formatted(call, object, link->version);
+    rest_answer_formatted(call, object, version->subject->name, version->body);
 }
 
 void serve_text_of_id(struct rest_call *call)
@@ -368,7 +449,7 @@ void serve_ids_of_guid(struct rest_call *call)
         doc_put(seen, name, doc_flag(true));
         if (!rest_wants_item(call)) continue;
         json_t *item = doc_object();
-        doc_put(item, "context", describe_context(context));
+        doc_put(item, "context", rest_describe_context(context));
         doc_put(item, "id", doc_integer((*use)->id));
         rest_add_item(call, item);
     }

@@ -4,7 +4,10 @@
  * a subject gets a new version. */
 #include "broker/registry/registry_internal.h"
 
-#define CONFLICTS_MAX 20
+#include <stdlib.h>
+#include <strings.h>
+
+#define SHOWN_SCHEMA_MAX 2000 /* bytes of the old schema among the conflicts */
 
 /* ---- references ---- */
 
@@ -62,12 +65,12 @@ static bool walk_references(struct reference_walk *walk, const char *subject, co
     return true;
 }
 
-bool rest_demand_references(struct rest_call *call, const struct subject_version *version)
+bool rest_demand_references(struct rest_call *call, const char *subject, const json_t *body)
 {
     struct reference_walk walk = {
         .call = call, .is_shown = true, .found = arena_calloc(&call->arena, SCHEMA_REFERENCES_MAX, sizeof *walk.found)};
     map_init(&walk.names, call->catalog->seed);
-    (void)walk_references(&walk, version->subject->name, version->body);
+    (void)walk_references(&walk, subject, body);
     map_deinit(&walk.names);
     return !rest_is_refused(call);
 }
@@ -84,16 +87,55 @@ bool rest_pin_references(struct rest_call *call, json_t *body)
     return true;
 }
 
+static int compare_reference_texts(const json_t *a, const json_t *b, const char *member)
+{
+    const char *first = doc_text(a, member), *second = doc_text(b, member);
+    return strcmp(first ? first : "", second ? second : "");
+}
+
+static int compare_references(const void *a, const void *b)
+{
+    const json_t *first = *(const json_t *const *)a, *second = *(const json_t *const *)b;
+    int32_t numbers[2] = {0, 0};
+    (void)doc_number(first, "version", &numbers[0]);
+    (void)doc_number(second, "version", &numbers[1]);
+    int order = compare_reference_texts(first, second, "subject");
+    if (order == 0) order = (numbers[0] > numbers[1]) - (numbers[0] < numbers[1]);
+    return order ? order : compare_reference_texts(first, second, "name");
+}
+
+json_t *rest_sort_references(struct rest_call *call, const json_t *references)
+{
+    size_t count = doc_size(references);
+    if (count == 0) return NULL;
+    struct arena_mark mark = arena_mark(&call->arena);
+    json_t **all = arena_calloc(&call->arena, count, sizeof(json_t *)), *sorted = doc_array();
+    for (size_t i = 0; i < count; i++) all[i] = doc_at(references, i);
+    qsort(all, count, sizeof(json_t *), compare_references);
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 || !doc_equal(all[i - 1], all[i])) doc_append(sorted, json_incref(all[i]));
+    arena_rewind(&call->arena, mark);
+    return sorted;
+}
+
 /* ---- texts ---- */
 
-/* NULL: see *error. */
-static struct schema *parse_schema_body(struct rest_call *call, const char *subject, const json_t *body, bool is_new, struct slice *error)
+/* `source` says only how to parse. NULL: see *error. */
+static struct schema *parse_body_as(struct rest_call *call, const char *subject, const json_t *body, struct schema_source source,
+                                    struct slice *error)
 {
-    struct reference_walk walk = {.call = call, .is_new = is_new};
-    struct schema_source source = {.text = slice_str(doc_text(body, "schema")), .is_new = is_new, .seed = call->catalog->seed};
+    struct reference_walk walk = {.call = call, .is_new = source.is_new};
+    source.text = slice_str(doc_text(body, "schema"));
+    source.seed = call->catalog->seed;
     if (!schema_type_parse(slice_str(doc_text(body, "schemaType")), &source.type)) {
         *error = SLICE_LITERAL("Its type is not AVRO, JSON or PROTOBUF.");
         return NULL;
+    }
+    const json_t *config = source.is_new ? rest_config_in_force(call) : NULL;
+    source.needs_imports = json_is_true(doc_get(config, "validateFields"));
+    if (json_is_false(doc_get(config, "validateNewSchemas"))) {
+        walk.is_new = false;
+        source.is_new = source.type != SCHEMA_AVRO; /* no client could load what fails the checks of the other types */
     }
     if (doc_get(body, "references")) walk.found = arena_calloc(&call->arena, SCHEMA_REFERENCES_MAX, sizeof *walk.found);
     map_init(&walk.names, call->catalog->seed);
@@ -103,6 +145,22 @@ static struct schema *parse_schema_body(struct rest_call *call, const char *subj
     source.references = walk.found;
     source.reference_count = walk.count;
     return is_complete ? schema_parse(&source, &call->arena, error) : NULL;
+}
+
+static struct schema *parse_schema_body(struct rest_call *call, const char *subject, const json_t *body, bool is_new, struct slice *error)
+{
+    return parse_body_as(call, subject, body, (struct schema_source){.is_new = is_new}, error);
+}
+
+bool rest_edit_tags(struct rest_call *call, json_t *body, struct schema_tag_edits edits)
+{
+    struct slice error;
+    struct schema *schema = parse_body_as(call, call->subject, body, (struct schema_source){.tag_edits = edits}, &error);
+    struct slice text = schema ? schema_text(schema, SCHEMA_CANONICAL, &call->arena, &error) : SLICE_NULL;
+    schema_destroy(schema);
+    if (!text.p) return rest_refuse(call, REGISTRY_INVALID_SCHEMA, "Invalid schema: %.*s", SLICE_ARG(error));
+    doc_put(body, "schema", doc_string(text));
+    return true;
 }
 
 struct slice rest_schema_text(struct rest_call *call, const char *subject, json_t *body, bool is_new, enum schema_form form,
@@ -115,18 +173,17 @@ struct slice rest_schema_text(struct rest_call *call, const char *subject, json_
     return text;
 }
 
-bool rest_has_text(struct rest_call *call, struct subject_version *version, const char *text, struct fingerprint print)
+bool rest_identify(struct rest_call *call, const char *subject, const json_t *body, struct fingerprint *identity)
 {
-    const char *stored = doc_text(version->body, "schema");
-    if (strcmp(stored, text) == 0) return true;
-    if (!version->knows_canonical) {
-        struct arena_mark mark = arena_mark(&call->arena);
-        struct slice error, canonical = rest_schema_text(call, version->subject->name, version->body, false, SCHEMA_CANONICAL, &error);
-        version->canonical = catalog_fingerprint(call->catalog, canonical.p ? canonical : slice_str(stored));
-        version->knows_canonical = canonical.p != NULL; /* a missing reference may still come */
-        arena_rewind(&call->arena, mark);
-    }
-    return memcmp(&version->canonical, &print, sizeof print) == 0;
+    struct arena_mark mark = arena_mark(&call->arena);
+    struct slice error;
+    struct schema *schema = parse_schema_body(call, subject, body, false, &error);
+    struct slice text = schema ? schema_text(schema, SCHEMA_IDENTITY, &call->arena, &error) : SLICE_NULL;
+    if (schema && !text.p) text = schema_text(schema, SCHEMA_CANONICAL, &call->arena, &error); /* too deep with its references */
+    *identity = catalog_fingerprint(call->catalog, text.p ? text : slice_str(doc_text(body, "schema")));
+    schema_destroy(schema);
+    arena_rewind(&call->arena, mark);
+    return text.p != NULL;
 }
 
 /* ---- compatibility ---- */
@@ -135,7 +192,7 @@ struct comparison {
     struct rest_call *call;
     const json_t *body;
     struct schema *schema;
-    bool is_backward, is_forward;
+    bool is_backward, is_forward, is_lenient;
     json_t *conflicts;
 };
 
@@ -148,7 +205,8 @@ static bool check_one_direction(struct comparison *comparison, const struct sche
 {
     struct schema_findings findings = {0};
     const struct schema *reader = is_new_reading ? comparison->schema : old, *writer = is_new_reading ? old : comparison->schema;
-    if (schema_can_read(reader, writer, is_new_reading, &comparison->call->arena, &findings)) return true;
+    struct schema_question question = {is_new_reading, comparison->is_lenient};
+    if (schema_can_read(reader, writer, question, &comparison->call->arena, &findings)) return true;
     for (size_t i = 0; i < findings.count; i++) add_conflict(comparison, findings.messages[i]);
     return false;
 }
@@ -181,31 +239,41 @@ static bool is_in_same_group(const char *group, const json_t *body, const json_t
                                doc_get(doc_get(doc_get(other, "metadata"), "properties"), group));
 }
 
+static void name_conflicting_version(const struct comparison *comparison, const struct subject_version *version, const char *level)
+{
+    struct arena *arena = &comparison->call->arena;
+    const char *text = doc_text(version->body, "schema"), *end = strlen(text) > SHOWN_SCHEMA_MAX ? "..." : "";
+    doc_append(comparison->conflicts, doc_string(arena_printf(arena, "{oldSchemaVersion: %d}", version->number)));
+    doc_append(comparison->conflicts, doc_string(arena_printf(arena, "{oldSchema: '%.*s%s'}", SHOWN_SCHEMA_MAX, text, end)));
+    doc_append(comparison->conflicts, doc_string(arena_printf(arena, "{compatibility: '%s'}", level)));
+}
+
 json_t *rest_find_conflicts(struct rest_call *call, json_t *body, struct subject_version *const *versions, size_t count)
 {
     const json_t *config = rest_config_in_force(call);
-    const char *level = doc_text(config, "compatibilityLevel");
+    const char *level = doc_text(config, "compatibilityLevel"), *policy = doc_text(config, "compatibilityPolicy");
     struct slice error;
     struct comparison comparison = {call,
                                     body,
                                     NULL,
                                     strstr(level, "BACKWARD") || strstr(level, "FULL"),
                                     strstr(level, "FORWARD") || strstr(level, "FULL"),
+                                    policy && strcasecmp(policy, "LENIENT") == 0,
                                     rest_keep(call, doc_array())};
-    if (count == 0 || strcmp(level, "NONE") == 0) return comparison.conflicts;
+    while (count > 0 && versions[count - 1]->is_deleted) count--;
+    bool checks_fields = json_is_true(doc_get(config, "validateFields")), compares = count > 0 && strcmp(level, "NONE") != 0;
+    if (!checks_fields && !compares) return comparison.conflicts;
     if (!(comparison.schema = parse_schema_body(call, call->subject, body, false, &error))) {
         (void)rest_refuse(call, REGISTRY_INVALID_SCHEMA, "Invalid schema: %.*s", SLICE_ARG(error));
         return NULL;
     }
-    for (size_t i = count, compared = 0; i-- > 0;) {
+    if (checks_fields) rest_check_reserved(call, comparison.schema, body, count ? versions[count - 1]->body : NULL, comparison.conflicts);
+    for (size_t i = count, compared = 0; compares && i-- > 0;) {
         if (versions[i]->is_deleted || !is_in_same_group(doc_text(config, "compatibilityGroup"), body, versions[i]->body)) continue;
         if (compared++ > 0 && !rest_has_time(call)) break;
         struct arena_mark mark = arena_mark(&call->arena);
         bool is_good = check_against_version(&comparison, versions[i]);
-        if (!is_good) {
-            doc_append(comparison.conflicts, doc_string(arena_printf(&call->arena, "{oldSchemaVersion: %d}", versions[i]->number)));
-            doc_append(comparison.conflicts, doc_string(arena_printf(&call->arena, "{compatibility: '%s'}", level)));
-        }
+        if (!is_good) name_conflicting_version(&comparison, versions[i], level);
         arena_rewind(&call->arena, mark);
         if (!is_good || !strstr(level, "TRANSITIVE")) break;
     }

@@ -14,6 +14,7 @@ struct stored_record {
     struct slice key_text;
     json_t *key, *value; /* value NULL: a tombstone */
     const char *subject; /* "": the key has none */
+    int64_t wall_ms;
 };
 
 static void raise_highest_id(struct catalog *catalog, const char *subject, int32_t id)
@@ -45,6 +46,7 @@ static bool apply_schema_record(struct catalog *catalog, const struct stored_rec
         struct subject_version *version = subject_find_version(catalog_subject(catalog, record->subject), number);
         ASSERT(version != NULL);
         version->is_deleted = json_is_true(doc_get(record->value, "deleted"));
+        version->stored_ms = record->wall_ms;
     }
     doc_unref(body);
     return is_readable;
@@ -122,7 +124,7 @@ static bool apply_by_key_type(struct catalog *catalog, const struct stored_recor
 
 static void apply_stored_record(struct catalog *catalog, const struct record *raw)
 {
-    struct stored_record record = {raw->key, doc_parse_object(raw->key), doc_parse_object(raw->value), NULL};
+    struct stored_record record = {raw->key, doc_parse_object(raw->key), doc_parse_object(raw->value), NULL, raw->timestamp};
     const char *subject = doc_text(record.key, "subject");
     record.subject = subject ? subject : "";
     if ((!record.value && !slice_is_null(raw->value)) || !apply_by_key_type(catalog, &record)) catalog->skipped_count++;
@@ -211,22 +213,23 @@ static void add_version_record(struct catalog_change *change, const char *subjec
     add_change_record(change, key, 1, stored ? stored->key : NULL, value);
 }
 
-static void list_context_once(struct catalog_change *change, const char *subject)
+void change_list_context(struct catalog_change *change, const char *subject, bool is_listed)
 {
     const struct subject_context *context = catalog_context(change->catalog, subject);
     struct slice name = subject_context(subject);
-    if (context && context->is_listed) return;
+    if ((context && context->is_listed) == is_listed) return;
     json_t *key = begin_record_key("CONTEXT", ""), *value = doc_object();
     doc_put_text(value, "tenant", TENANT);
     doc_put(value, "context", doc_string(slice_make(name.p + 1, name.n - 2)));
     doc_put_all(key, value);
-    add_change_record(change, key, 0, NULL, value);
+    add_change_record(change, key, 0, NULL, is_listed ? json_incref(value) : NULL);
+    doc_unref(value);
 }
 
 void change_put_version(struct catalog_change *change, const char *subject, int32_t number, int32_t id, json_t *body, bool is_deleted)
 {
     json_t *value = begin_record_value(subject);
-    list_context_once(change, subject);
+    change_list_context(change, subject, true);
     doc_put(value, "version", doc_integer(number));
     doc_put(value, "id", doc_integer(id));
     doc_put_all(value, body);

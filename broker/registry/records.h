@@ -37,6 +37,8 @@ void change_remove_version(struct catalog_change *change, const struct subject_v
 /* To be called once for the context of versions that are removed. */
 void change_keep_highest_id(struct catalog_change *change, const char *subject);
 void change_delete_subject(struct catalog_change *change, const struct subject *subject);
+/* Adds the context of `subject` to the list of contexts, or takes it out. */
+void change_list_context(struct catalog_change *change, const char *subject, bool is_listed);
 /* `value` NULL removes the setting, if there is one. */
 void change_put_setting(struct catalog_change *change, enum setting_kind kind, const char *name, json_t *value);
 

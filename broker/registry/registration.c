@@ -1,5 +1,6 @@
 /* Requests that offer a schema: to register it, to look it up, or to ask whether it could be registered. See registry_internal.h. */
 #include "broker/registry/registry_internal.h"
+#include "common/str.h"
 
 #define VERSION_PROPERTY "confluent:version" /* in the metadata of a schema that was registered for a certain version */
 
@@ -9,7 +10,9 @@ struct offer {
     json_t *config;          /* in force */
     struct subject *subject; /* NULL: it has no version yet */
     int32_t id, version;     /* that the client asks for. None: -1 and 0. */
-    bool is_import;
+    bool is_import, normalizes;
+    bool knows_identity; /* most lookups find the very text, and need none */
+    struct fingerprint identity;
 };
 
 /* ---- the request ---- */
@@ -23,9 +26,9 @@ static json_t *latest_body(const struct offer *offer)
 static bool read_offered_numbers(struct rest_call *call, struct offer *offer)
 {
     offer->id = -1;
-    if (doc_get(call->body, "id") && !doc_number(call->body, "id", &offer->id))
+    if (doc_get(call->body, "id") && !doc_loose_number(call->body, "id", &offer->id))
         return rest_refuse(call, REGISTRY_UNPROCESSABLE, "The id must be a number up to 2147483647.");
-    if ((doc_get(call->body, "version") && !doc_number(call->body, "version", &offer->version)) || offer->version < VERSION_LATEST)
+    if ((doc_get(call->body, "version") && !doc_loose_number(call->body, "version", &offer->version)) || offer->version < VERSION_LATEST)
         return rest_refuse(call, REGISTRY_INVALID_VERSION, "The version must be a number from 1 to 2147483647.");
     return true;
 }
@@ -40,10 +43,11 @@ static bool read_offer(struct rest_call *call, struct offer *offer)
                             .is_import = strcmp(rest_mode_in_force(call), "IMPORT") == 0};
     if (misfit)
         return rest_refuse(call, REGISTRY_INVALID_SCHEMA, "Invalid schema: '%s' is missing or has a wrong value.%s", misfit,
-                           strcmp(misfit, "schemaType") == 0 ? " The types are AVRO, JSON and PROTOBUF."
-                           : strcmp(misfit, "schema") == 0   ? " It must be a string, with its quotes escaped."
-                                                             : "");
+                           shape_advice(misfit));
     if (!read_offered_numbers(call, offer) || !rest_pin_references(call, offer->given)) return false;
+    offer->normalizes = !offer->is_import && (rest_flag(call, "normalize") || json_is_true(doc_get(offer->config, "normalize")));
+    if (offer->normalizes && !call->request->may_have_old_nodes) /* they find references only in the client's order */
+        doc_put(offer->given, "references", rest_sort_references(call, doc_get(offer->given, "references")));
     if (doc_get(offer->given, "schema")) return true;
     if (!latest_body(offer) || (!doc_get(offer->given, "metadata") && !doc_get(offer->given, "ruleSet")))
         return rest_refuse(call, REGISTRY_INVALID_SCHEMA, "Invalid schema: it is empty.");
@@ -57,9 +61,8 @@ static bool read_offer(struct rest_call *call, struct offer *offer)
 /* Returns null, or why the schema is invalid. */
 static struct slice canonicalize_offer(struct rest_call *call, struct offer *offer, bool is_new)
 {
-    bool normalizes = !offer->is_import && (rest_flag(call, "normalize") || json_is_true(doc_get(offer->config, "normalize")));
-    struct slice error,
-        text = rest_schema_text(call, call->subject, offer->given, is_new, normalizes ? SCHEMA_NORMALIZED : SCHEMA_CANONICAL, &error);
+    struct slice error, text = rest_schema_text(call, call->subject, offer->given, is_new,
+                                                offer->normalizes ? SCHEMA_NORMALIZED : SCHEMA_CANONICAL, &error);
     if (slice_is_null(text)) return error;
     offer->body = rest_keep(call, doc_copy(offer->given));
     doc_put(offer->body, "schema", doc_string(text));
@@ -113,22 +116,51 @@ static json_t *complete_offered_body(struct rest_call *call, const struct offer 
 
 /* ---- looking up ---- */
 
-static bool has_same_metadata(struct rest_call *call, json_t *offered, json_t *stored)
+static bool is_same_without_version(struct rest_call *call, json_t *numbered, const json_t *other)
 {
-    if (doc_equal(offered, stored)) return true;
-    if (version_property(offered) || !version_property(stored)) return false;
-    return doc_equal(jansson()->json_object_size(offered) > 0 ? offered : NULL, with_version_property(call, stored, NULL));
+    return doc_equal(jansson()->json_object_size(other) > 0 ? other : NULL, with_version_property(call, numbered, NULL));
 }
 
-/* A client that leaves the references out finds a version that has some: serializers cannot know them. */
-static bool is_offered_version(struct rest_call *call, const json_t *body, struct fingerprint print, struct subject_version *version)
+/* One side may lack the version's number. */
+static bool has_same_metadata(struct rest_call *call, json_t *offered, const struct subject_version *version)
 {
-    const json_t *references = doc_get(body, "references");
+    json_t *stored = doc_get(version->body, "metadata");
+    int64_t number = 0;
+    if (doc_equal(offered, stored)) return true;
+    if (version_property(stored)) return !version_property(offered) && is_same_without_version(call, stored, offered);
+    return version_property(offered) && str_parse_i64(slice_str(version_property(offered)), &number) && number == version->number &&
+           is_same_without_version(call, offered, stored);
+}
+
+/* A client that leaves the references out finds a version that has some: a generated class has their types written out. */
+static bool has_same_references(struct rest_call *call, const struct offer *offer, const struct subject_version *version)
+{
+    const json_t *offered = doc_get(offer->body, "references"), *stored = doc_get(version->body, "references");
+    if (!offered || doc_equal(offered, stored)) return true;
+    if (!offer->normalizes || doc_size(offered) > doc_size(stored)) return false;
+    json_t *first = rest_sort_references(call, offered), *second = rest_sort_references(call, stored);
+    bool is_same = doc_equal(first, second);
+    doc_unref(first);
+    doc_unref(second);
+    return is_same;
+}
+
+static bool has_same_schema(struct rest_call *call, struct offer *offer, struct subject_version *version)
+{
+    if (doc_equal(doc_get(offer->body, "schema"), doc_get(version->body, "schema"))) return true;
+    if (!offer->knows_identity) (void)rest_identify(call, call->subject, offer->body, &offer->identity);
+    offer->knows_identity = true;
+    if (!version->knows_identity) /* a missing reference may still come */
+        version->knows_identity = rest_identify(call, version->subject->name, version->body, &version->identity);
+    return memcmp(&version->identity, &offer->identity, sizeof offer->identity) == 0;
+}
+
+/* `body` is the offer's, maybe with inherited metadata and rules. */
+static bool is_offered_version(struct rest_call *call, struct offer *offer, const json_t *body, struct subject_version *version)
+{
     return doc_equal(doc_get(body, "schemaType"), doc_get(version->body, "schemaType")) &&
-           doc_equal(doc_get(body, "ruleSet"), doc_get(version->body, "ruleSet")) &&
-           (!references || doc_equal(references, doc_get(version->body, "references"))) &&
-           rest_has_text(call, version, doc_text(body, "schema"), print) &&
-           has_same_metadata(call, doc_get(body, "metadata"), doc_get(version->body, "metadata"));
+           doc_equal(doc_get(body, "ruleSet"), doc_get(version->body, "ruleSet")) && has_same_references(call, offer, version) &&
+           has_same_schema(call, offer, version) && has_same_metadata(call, doc_get(body, "metadata"), version);
 }
 
 static bool is_wanted_version(const struct offer *offer, const struct subject_version *version, bool with_deleted)
@@ -139,7 +171,7 @@ static bool is_wanted_version(const struct offer *offer, const struct subject_ve
 }
 
 /* NULL: there is none, or the call is refused. */
-static const struct subject_version *find_offered_version(struct rest_call *call, const struct offer *offer, const json_t *body,
+static const struct subject_version *find_offered_version(struct rest_call *call, struct offer *offer, const json_t *body,
                                                           bool with_deleted)
 {
     const struct subject_version *found = NULL;
@@ -147,20 +179,19 @@ static const struct subject_version *find_offered_version(struct rest_call *call
         if (is_wanted_version(offer, link->version, with_deleted) && (!found || link->version->number > found->number))
             found = link->version;
     if (found || !offer->subject) return found;
-    struct fingerprint print = catalog_fingerprint(call->catalog, slice_str(doc_text(body, "schema")));
     for (size_t i = offer->subject->count, parsed = 0; i-- > 0;) {
         struct subject_version *version = offer->subject->versions[i];
         if (!is_wanted_version(offer, version, with_deleted)) continue;
-        if (!version->knows_canonical && parsed++ > 0 && !rest_has_time(call)) return NULL;
-        if (is_offered_version(call, body, print, version)) return version;
+        if (!version->knows_identity && parsed++ > 0 && !rest_has_time(call)) return NULL;
+        if (is_offered_version(call, offer, body, version)) return version;
     }
     return NULL;
 }
 
-static const struct subject_version *look_offer_up(struct rest_call *call, const struct offer *offer, bool as_given, bool with_deleted)
+static const struct subject_version *look_offer_up(struct rest_call *call, struct offer *offer, bool as_given, bool with_deleted)
 {
     const struct subject_version *version = as_given ? find_offered_version(call, offer, offer->body, with_deleted) : NULL;
-    if (version || offer->is_import) return version;
+    if (version || offer->is_import || (as_given && offer->version == VERSION_LATEST)) return version;
     const json_t *complete = complete_offered_body(call, offer, 0);
     return as_given && doc_equal(complete, offer->body) ? NULL : find_offered_version(call, offer, complete, with_deleted);
 }
@@ -168,12 +199,12 @@ static const struct subject_version *look_offer_up(struct rest_call *call, const
 void serve_lookup(struct rest_call *call)
 {
     struct offer offer;
-    bool with_deleted = rest_flag(call, "deleted");
+    bool with_deleted = rest_flag(call, "deleted"), is_elsewhere = rest_move_to_other_context(call, with_deleted);
     if (!rest_find_subject(call, with_deleted) || !read_offer(call, &offer) || !take_offered_schema(call, &offer, false)) return;
     offer.id = -1;
     offer.version = 0;
     const struct subject_version *version = look_offer_up(call, &offer, true, with_deleted);
-    call->answer->is_lasting = true;
+    call->answer->is_lasting = !is_elsewhere;
     if (version)
         rest_answer_version(call, version);
     else
@@ -185,14 +216,13 @@ void serve_lookup(struct rest_call *call)
 static void answer_registration(struct rest_call *call, const struct offer *offer, int32_t number, int32_t id, json_t *body)
 {
     char guid[GUID_TEXT_MAX];
-    json_t *answer = NULL;
     if (call->request->takes_new_members || doc_get(body, "metadata") || doc_get(body, "ruleSet") || offer->version == VERSION_LATEST) {
         shape_guid(body, guid);
-        answer = rest_describe(call, NULL, number, id, body, guid);
-    } else {
-        answer = doc_object();
-        doc_put(answer, "id", doc_integer(id));
+        rest_answer_formatted(call, rest_describe(call, NULL, number, id, body, guid), call->subject, body);
+        return;
     }
+    json_t *answer = doc_object();
+    doc_put(answer, "id", doc_integer(id));
     rest_answer(call, answer);
 }
 
@@ -227,11 +257,12 @@ static int32_t choose_version_number(struct rest_call *call, const struct offer 
 }
 
 /* An id may be stored with the text of another registry, which later records must repeat: so *body becomes the stored one. -1: refused. */
-static int32_t check_imported_id(struct rest_call *call, int32_t id, json_t **body)
+static int32_t check_imported_id(struct rest_call *call, struct offer *offer, json_t **body)
 {
+    int32_t id = offer->id;
     const struct version_link *owner = catalog_with_id(call->catalog, call->subject, id);
     if (!owner) return id;
-    if (!is_offered_version(call, *body, catalog_fingerprint(call->catalog, slice_str(doc_text(*body, "schema"))), owner->version)) {
+    if (!is_offered_version(call, offer, *body, owner->version)) {
         (void)rest_refuse(call, REGISTRY_NOT_PERMITTED, "The id %d belongs to another schema, which cannot be overwritten.", id);
         return -1;
     }
@@ -239,9 +270,9 @@ static int32_t check_imported_id(struct rest_call *call, int32_t id, json_t **bo
     return id;
 }
 
-static int32_t choose_schema_id(struct rest_call *call, const struct offer *offer, json_t **body)
+static int32_t choose_schema_id(struct rest_call *call, struct offer *offer, json_t **body)
 {
-    if (offer->is_import) return check_imported_id(call, offer->id, body);
+    if (offer->is_import) return check_imported_id(call, offer, body);
     const struct version_link *same = catalog_with_body(call->catalog, call->subject, *body);
     const struct subject_context *context = catalog_context(call->catalog, call->subject);
     if (same && doc_equal(same->version->body, *body)) return same->version->id;
@@ -253,9 +284,11 @@ static int32_t choose_schema_id(struct rest_call *call, const struct offer *offe
 static bool check_offer_compatible(struct rest_call *call, const struct offer *offer, json_t *body)
 {
     struct writer details = {0};
-    if (offer->is_import || !offer->subject) return true;
-    const json_t *conflicts = rest_find_conflicts(call, body, offer->subject->versions, offer->subject->count);
+    const struct subject *subject = offer->subject;
+    if (offer->is_import) return true;
+    const json_t *conflicts = rest_find_conflicts(call, body, subject ? subject->versions : NULL, subject ? subject->count : 0);
     if (doc_size(conflicts) == 0) return conflicts != NULL;
+    if (rest_flag(call, "force")) return rest_demand(call, ACL_ALTER_CONFIGS, call->subject); /* it is like the level NONE */
     for (size_t i = 0; i < doc_size(conflicts); i++) {
         if (i > 0) writer_bytes(&details, SLICE_LITERAL(", "));
         writer_bytes(&details, slice_str(jansson()->json_string_value(doc_at(conflicts, i))));
@@ -282,19 +315,30 @@ static bool has_metadata_settings(const json_t *config)
            doc_get(config, "overrideRuleSet");
 }
 
+/* The tags must hold from now on, so an earlier version that has them does not count. */
+static bool tag_offered_schema(struct rest_call *call, struct offer *offer)
+{
+    struct schema_tag_edits edits;
+    if (!rest_read_tag_edits(call, &edits)) return false;
+    if (edits.count > 0 && offer->version == 0) offer->version = VERSION_LATEST;
+    return edits.count == 0 || rest_edit_tags(call, offer->given, edits);
+}
+
 /* A schema that the subject has is found in any mode, and even if today's checks would refuse it: producers register at every start. */
 void serve_registration(struct rest_call *call)
 {
     struct offer offer;
-    if (!read_offer(call, &offer) || !take_offered_schema(call, &offer, false)) return;
-    const struct subject_version *known = look_offer_up(call, &offer, offer.is_import || !has_metadata_settings(offer.config), false);
+    if (!read_offer(call, &offer) || !tag_offered_schema(call, &offer) || !take_offered_schema(call, &offer, false)) return;
+    bool claims_number = offer.version > 0 && offer.id < 0 && !offer.is_import; /* of several such writers only one may succeed */
+    const struct subject_version *known =
+        claims_number ? NULL : look_offer_up(call, &offer, offer.is_import || !has_metadata_settings(offer.config), false);
     if (known) {
         call->answer->is_lasting = true;
         answer_registration(call, &offer, known->number, known->id, known->body);
         return;
     }
-    if (rest_is_refused(call) || !check_registration_mode(call, &offer) || (!offer.is_import && !take_offered_schema(call, &offer, true)))
-        return;
+    if (rest_is_refused(call) || !check_registration_mode(call, &offer)) return;
+    if (!offer.is_import && !(take_offered_schema(call, &offer, true) && rest_check_rules(call, doc_get(offer.body, "ruleSet")))) return;
     int32_t number = choose_version_number(call, &offer);
     if (number == 0) return;
     json_t *body = offer.is_import ? offer.body : complete_offered_body(call, &offer, number);
@@ -317,7 +361,7 @@ static json_t *find_asked_conflicts(struct rest_call *call, struct offer *offer)
     struct slice error = canonicalize_offer(call, offer, true);
     if (!slice_is_null(error)) {
         json_t *conflicts = rest_keep(call, doc_array());
-        doc_append(conflicts, doc_string(error));
+        doc_append(conflicts, doc_string(arena_printf(&call->arena, "Invalid schema: %.*s", SLICE_ARG(error))));
         return rest_flag(call, "verbose") || rest_refuse(call, REGISTRY_INVALID_SCHEMA, "Invalid schema: %.*s", SLICE_ARG(error))
                    ? conflicts
                    : NULL;

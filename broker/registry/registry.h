@@ -9,6 +9,7 @@
 
 #define REGISTRY_MEDIA_TYPE       "application/vnd.schemaregistry.v1+json"
 #define REGISTRY_ANSWER_BYTES_MAX (32u << 20)
+#define REGISTRY_NO_CONTENT       204 /* the only status without a body */
 
 /* Confluent's numbers. The first three digits are the status of HTTP. */
 enum registry_error {
@@ -39,6 +40,8 @@ enum registry_error {
     REGISTRY_IS_REFERENCED = 42206,
     REGISTRY_INVALID_SUBJECT = 42208,
     REGISTRY_SCHEMA_TOO_LARGE = 42209,
+    REGISTRY_INVALID_RULES = 42210,
+    REGISTRY_CONTEXT_NOT_EMPTY = 42211,
     REGISTRY_STORE_FAILED = 50001,
     REGISTRY_TIMED_OUT = 50002,
     REGISTRY_BUSY = 503,
@@ -50,6 +53,7 @@ struct registry_request {
     const char *content_type; /* NULL: none */
     struct slice body;
     bool takes_new_members;      /* the client ignores members that it does not know: it has sent Confluent-Accept-Unknown-Properties */
+    bool may_have_old_nodes;     /* skiff.version is below 8 */
     const struct access *access; /* NULL: it may do everything */
     const char *cluster_id;
     size_t catalog_bytes_max;

@@ -5,6 +5,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <strings.h>
 
 #define SEGMENTS_MAX      8
 #define MESSAGE_BYTES_MAX 8192
@@ -157,10 +158,12 @@ bool rest_demand(struct rest_call *call, enum acl_operation operation, const cha
                        operation == ACL_DESCRIBE ? "some topic" : "the cluster");
 }
 
-bool rest_may_see(const struct rest_call *call, const struct subject *subject)
+bool rest_may_see_name(const struct rest_call *call, const char *subject)
 {
-    return access_would_allow(call->request->access, ACL_DESCRIBE, ACL_TOPIC, subject_topic(subject->name));
+    return access_would_allow(call->request->access, ACL_DESCRIBE, ACL_TOPIC, subject_topic(subject));
 }
+
+bool rest_may_see(const struct rest_call *call, const struct subject *subject) { return rest_may_see_name(call, subject->name); }
 
 /* ---- the target ---- */
 
@@ -216,8 +219,23 @@ const char *rest_parameter(const struct rest_call *call, const char *name)
 
 bool rest_flag(const struct rest_call *call, const char *name)
 {
-    struct slice value = slice_str(rest_parameter(call, name));
-    return slice_equal_str(value, "true") || slice_equal_str(value, "True") || slice_equal_str(value, "TRUE");
+    const char *value = rest_parameter(call, name);
+    return value && strcasecmp(value, "true") == 0;
+}
+
+/* Confluent's registry acts on these, so an answer that ignores them would be wrong. */
+static bool check_parameters_are_served(struct rest_call *call)
+{
+    static const char *const LACKING[][2] = {{"findTags", "search for tags"},
+                                             {"resourceType", "associations"},
+                                             {"associationType", "associations"},
+                                             {"lifecycle", "associations"}};
+    for (size_t i = 0; i < sizeof LACKING / sizeof *LACKING; i++)
+        if (slice_str(rest_parameter(call, LACKING[i][0])).n > 0)
+            return rest_refuse(call, REGISTRY_NOT_PERMITTED, "This registry has no %s: leave %s out.", LACKING[i][1], LACKING[i][0]);
+    const char *format = rest_parameter(call, "format");
+    return !format || strcasecmp(format, "logical") != 0 ||
+           rest_refuse(call, REGISTRY_NOT_PERMITTED, "This registry has no format=logical: use Avro, JSON Schema or Protobuf.");
 }
 
 struct rest_path {
@@ -229,7 +247,13 @@ static bool refuse_route(struct rest_call *call)
 {
     return rest_refuse(call, REGISTRY_NO_ROUTE,
                        "There is no such path. The schema registry has /subjects, /schemas, /compatibility, /config, "
-                       "/mode and /contexts.");
+                       "/mode and /contexts, but no associations, exporters or keys.");
+}
+
+static const char *read_context_segment(struct rest_call *call, const char *text)
+{
+    const char *name = text + strspn(text, ":.");
+    return subject_qualify((const char *)arena_printf(&call->arena, ":.%.*s:", (int)strcspn(name, ":"), name).p, "", &call->arena);
 }
 
 static bool read_path(struct rest_call *call, struct slice text, struct rest_path *path)
@@ -240,8 +264,8 @@ static bool read_path(struct rest_call *call, struct slice text, struct rest_pat
         if (!(path->segments[path->count++] = decode_target_part(segment, false, &call->arena))) return refuse_target(call);
     }
     if (path->count < 3 || strcmp(path->segments[0], "contexts") != 0) return true;
-    const char *name = path->segments[1] + strspn(path->segments[1], ":.");
-    call->context = subject_qualify((const char *)arena_printf(&call->arena, ":.%.*s:", (int)strcspn(name, ":"), name).p, "", &call->arena);
+    call->context = read_context_segment(call, path->segments[1]);
+    call->names_context = true;
     path->count -= 2;
     memmove(path->segments, path->segments + 2, path->count * sizeof *path->segments);
     return true;
@@ -293,9 +317,11 @@ static bool take_path_segment(struct rest_call *call, struct slice placeholder, 
     int64_t id = 0;
     if (slice_equal_str(placeholder, "VERSION")) return take_version_segment(call, text);
     if (slice_equal_str(placeholder, "GUID")) call->guid = text;
+    if (slice_equal_str(placeholder, "CONTEXT")) call->subject = read_context_segment(call, text);
     if (slice_equal_str(placeholder, "SCOPE")) call->subject = subject_qualify(text, call->context, &call->arena);
     if (slice_equal_str(placeholder, "SUBJECT")) {
         call->subject = rest_resolve_subject(call, text);
+        call->names_context |= subject_context(text).n > 0;
         if (!*subject_without_context(call->subject))
             return rest_refuse(call, REGISTRY_INVALID_SUBJECT, "'%s' is a context: name a subject behind it.", text);
         if (subject_context(call->subject).n > SUBJECT_BYTES_MAX) /* each reference of the request would get a copy */
@@ -335,11 +361,14 @@ static bool read_rest_body(struct rest_call *call, const struct rest_route *rout
     if (route->method[0] != 'P' || route->serve == serve_root) return true;
     if (request->content_type && !is_media_type_of_json(request->content_type))
         return rest_refuse(call, REGISTRY_WRONG_MEDIA_TYPE, "Send the header Content-Type: " REGISTRY_MEDIA_TYPE ", or application/json.");
-    call->body = rest_keep(call, doc_parse_object(request->body));
+    struct writer text = {0};
+    if (request->body.n > 0) (void)charset_decode(request->body, &text);
+    call->body = rest_keep(call, doc_parse_object(writer_slice(&text)));
+    struct slice cause = call->body ? SLICE_NULL : doc_explain_refusal(writer_slice(&text), &call->arena);
+    writer_deinit(&text);
     return call->body ||
            rest_refuse(call, request->body.n > 0 ? REGISTRY_BAD_REQUEST : REGISTRY_UNPROCESSABLE,
-                       "The body must be a JSON object of at most %d values. A schema is a string in it: {\"schema\": \"...\"}.",
-                       DOC_VALUES_MAX);
+                       "The body %.*s. Send a JSON object. A schema is a string in it: {\"schema\": \"...\"}.", SLICE_ARG(cause));
 }
 
 /* ---- a request ---- */
@@ -350,7 +379,7 @@ static void route_rest_call(struct rest_call *call)
     struct rest_path path = {0};
     if (!str_split(&query, '?', &path_text) || !read_path(call, path_text, &path) || !read_query(call, query)) return;
     const struct rest_route *route = find_rest_route(call, &path);
-    if (!route || !take_path_segments(call, &path, route->path)) return;
+    if (!route || !take_path_segments(call, &path, route->path) || !check_parameters_are_served(call)) return;
     if ((route->right == ACL_NONE || rest_demand(call, route->right, call->subject)) && read_rest_body(call, route)) route->serve(call);
 }
 
@@ -370,7 +399,7 @@ void registry_serve(struct catalog *catalog, const struct registry_request *requ
     } else {
         answer->batch = batch;
     }
-    ASSERT(writer_size(&answer->body) > 0 && !(answer->is_lasting && answer->batch));
+    ASSERT((writer_size(&answer->body) == 0) == (answer->status == REGISTRY_NO_CONTENT) && !(answer->is_lasting && answer->batch));
     doc_unref(call.kept);
     arena_deinit(&call.arena);
 }

@@ -1,6 +1,8 @@
 /* Configs and modes. Each belongs to a scope: a subject, a context, or the context that stands for all. See registry_internal.h. */
 #include "broker/registry/registry_internal.h"
 
+#include <strings.h>
+
 #define DEFAULT_LEVEL "BACKWARD"
 #define DEFAULT_MODE  "READWRITE"
 #define OVERRIDE_MODE "READONLY_OVERRIDE" /* of a context: it also holds for subjects with a mode of their own */
@@ -63,16 +65,36 @@ void serve_config(struct rest_call *call)
     if (config) rest_answer(call, json_incref(config));
 }
 
-static bool check_new_config(struct rest_call *call, const char *misfit)
+/* Looks only at the request: what another registry has stored does not stand in the way of a change. */
+static bool check_config_is_served(struct rest_call *call)
+{
+    const char *policy = doc_text(call->body, "compatibilityPolicy");
+    bool is_lenient = policy && strcasecmp(policy, "LENIENT") == 0;
+    if (policy && *policy && !is_lenient && strcasecmp(policy, "STRICT") != 0)
+        return rest_refuse(call, REGISTRY_INVALID_LEVEL, "The compatibilityPolicy must be STRICT or LENIENT.");
+    if (doc_loose_flag(call->body, "validateRules") == doc_flag(true))
+        return rest_refuse(call, REGISTRY_NOT_PERMITTED, "This registry does not evaluate rules: leave validateRules out.");
+    if (slice_str(doc_text(call->body, "aliasForDeks")).n > 0)
+        return rest_refuse(call, REGISTRY_NOT_PERMITTED, "This registry keeps no keys for encrypted fields: leave aliasForDeks out.");
+    bool is_new = is_lenient || doc_loose_flag(call->body, "validateFields") == doc_flag(true) ||
+                  doc_loose_flag(call->body, "validateNewSchemas") == doc_flag(false);
+    return !is_new || !call->request->may_have_old_nodes ||
+           rest_refuse(call, REGISTRY_NOT_PERMITTED,
+                       "compatibilityPolicy, validateFields and validateNewSchemas need skiff.version 8: upgrade all nodes, then run "
+                       "`skiff features upgrade`.");
+}
+
+static bool check_new_config(struct rest_call *call, const json_t *config, const char *misfit)
 {
     if (misfit && strcmp(misfit, "compatibilityLevel") == 0)
         return rest_refuse(call, REGISTRY_INVALID_LEVEL,
                            "The compatibility must be NONE, BACKWARD, FORWARD, FULL, or one of the last three with _TRANSITIVE.");
-    if (misfit) return rest_refuse(call, REGISTRY_UNPROCESSABLE, "In the config, '%s' is missing or has a wrong value.", misfit);
-    if (json_is_true(doc_get(call->body, "validateFields")) || json_is_true(doc_get(call->body, "validateRules")))
-        return rest_refuse(call, REGISTRY_NOT_PERMITTED,
-                           "This registry does not check reserved fields or rules: leave validateFields and validateRules out.");
-    return check_scope_name(call) && rest_check_writable(call) && rest_has_room(call);
+    if (misfit)
+        return rest_refuse(call, REGISTRY_UNPROCESSABLE, "In the config, '%s' is missing or has a wrong value.%s", misfit,
+                           shape_advice(misfit));
+    if (doc_get(call->body, "defaultRuleSet") && !rest_check_rules(call, doc_get(config, "defaultRuleSet"))) return false;
+    if (doc_get(call->body, "overrideRuleSet") && !rest_check_rules(call, doc_get(config, "overrideRuleSet"))) return false;
+    return check_config_is_served(call) && check_scope_name(call) && rest_check_writable(call) && rest_has_room(call);
 }
 
 /* The level is called "compatibility" in this request and its answer, and "compatibilityLevel" everywhere else. */
@@ -84,7 +106,7 @@ void serve_config_change(struct rest_call *call)
     json_t *updated =
         rest_keep(call, shape_update(&CONFIG_SHAPE, catalog_setting(call->catalog, SETTING_CONFIG, call->subject), call->body));
     json_t *config = rest_keep(call, shape_tidy(&CONFIG_SHAPE, updated, &misfit));
-    if (!check_new_config(call, misfit)) return;
+    if (!check_new_config(call, config, misfit)) return;
     change_put_setting(&call->change, SETTING_CONFIG, call->subject, config);
     json_t *answer = doc_copy(config);
     doc_put(answer, "compatibility", json_incref(doc_get(config, "compatibilityLevel")));
@@ -127,9 +149,14 @@ static json_t *describe_mode(const char *mode)
     return object;
 }
 
+static bool has_own_mode(const struct rest_call *call)
+{
+    return catalog_setting(call->catalog, SETTING_MODE, call->subject) || is_top_scope(call->subject);
+}
+
 static bool check_own_mode(struct rest_call *call, enum registry_error otherwise)
 {
-    return catalog_setting(call->catalog, SETTING_MODE, call->subject) || is_top_scope(call->subject) ||
+    return has_own_mode(call) ||
            rest_refuse(call, otherwise, "Subject '%s' has no mode of its own: defaultToGlobal=true shows the one that holds.",
                        call->subject);
 }
@@ -162,21 +189,46 @@ void serve_mode_change(struct rest_call *call)
     const char *misfit = NULL;
     json_t *value = rest_keep(call, shape_tidy(&MODE_SHAPE, call->body, &misfit));
     const char *mode = doc_text(value, "mode");
+    /* Java's client clears a mode in this way. A misspelled member must not. */
+    if (jansson()->json_object_size(call->body) == 0 || (!doc_get(call->body, "mode") && jansson()->json_object_get(call->body, "mode"))) {
+        change_put_setting(&call->change, SETTING_MODE, call->subject, NULL);
+        rest_answer(call, doc_object());
+        return;
+    }
     if (misfit || !mode) {
-        (void)rest_refuse(call, REGISTRY_INVALID_MODE, "The mode must be READWRITE, READONLY, " OVERRIDE_MODE " or IMPORT.");
+        (void)rest_refuse(call, REGISTRY_INVALID_MODE,
+                          "The mode must be READWRITE, READONLY, " OVERRIDE_MODE
+                          " or IMPORT. This registry does not FORWARD to another one.");
         return;
     }
     bool is_import = strcmp(mode, "IMPORT") == 0;
     if (!check_scope_name(call) || (is_import && !rest_demand(call, ACL_ALTER_CONFIGS, ""))) return;
-    if (!is_top_scope(call->subject) && !catalog_setting(call->catalog, SETTING_MODE, call->subject) && !rest_has_room(call)) return;
+    if (!has_own_mode(call) && !rest_has_room(call)) return;
     if (is_import && strcmp(rest_mode_in_force(call), mode) != 0 && !rest_flag(call, "force") && !clear_scope_for_import(call)) return;
     if (!call->answer->has_more) change_put_setting(&call->change, SETTING_MODE, call->subject, value);
     rest_answer(call, json_incref(value));
 }
 
+/* The refusal names no subject: the caller may not be allowed to see it. */
+static bool remove_modes_within(struct rest_call *call)
+{
+    const struct access *access = call->request->access;
+    MAP_FOR_EACH (&call->catalog->settings[SETTING_MODE], struct subject_setting, setting) {
+        if (strcmp(setting->name, call->subject) == 0 || !is_subject_in_scope(setting->name, call->subject)) continue;
+        if (!access_allows(access, ACL_ALTER_CONFIGS, ACL_TOPIC, subject_topic(setting->name)))
+            return rest_refuse(call, REGISTRY_DENIED, "%s is denied this: it needs AlterConfigs on the topic of each subject with a mode.",
+                               access->principal);
+        if (record_batch_builder_size(&call->change.builder) < CHANGE_BYTES_MAX)
+            change_put_setting(&call->change, SETTING_MODE, setting->name, NULL);
+        else
+            call->answer->has_more = true;
+    }
+    return true;
+}
+
 void serve_mode_removal(struct rest_call *call)
 {
-    if (!check_own_mode(call, REGISTRY_NO_SUBJECT)) return;
-    change_put_setting(&call->change, SETTING_MODE, call->subject, NULL);
-    rest_answer(call, describe_mode(rest_mode_in_force(call)));
+    if (!(rest_flag(call, "recursive") ? remove_modes_within(call) : check_own_mode(call, REGISTRY_NO_SUBJECT))) return;
+    if (!call->answer->has_more) change_put_setting(&call->change, SETTING_MODE, call->subject, NULL);
+    rest_answer(call, describe_mode(has_own_mode(call) ? rest_mode_in_force(call) : NULL));
 }

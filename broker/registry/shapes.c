@@ -76,8 +76,10 @@ static const struct member CONFIG_MEMBERS[] = {
     {"alias", .kind = MEMBER_TEXT},
     {"normalize", .kind = MEMBER_FLAG},
     {"validateFields", .kind = MEMBER_FLAG},
+    {"validateNewSchemas", .kind = MEMBER_FLAG},
     {"validateRules", .kind = MEMBER_FLAG},
     {"compatibilityLevel", "NONE BACKWARD BACKWARD_TRANSITIVE FORWARD FORWARD_TRANSITIVE FULL FULL_TRANSITIVE", .kind = MEMBER_WORD},
+    {"compatibilityPolicy", .kind = MEMBER_TEXT}, /* an unknown one must not make a stored config unreadable */
     {"compatibilityGroup", .kind = MEMBER_TEXT},
     {"defaultMetadata", .shape = &METADATA_SHAPE, .kind = MEMBER_OBJECT},
     {"overrideMetadata", .shape = &METADATA_SHAPE, .kind = MEMBER_OBJECT},
@@ -117,6 +119,14 @@ static json_t *tidy_set(json_t *value, struct arena *arena)
     return set;
 }
 
+/* Not a real number: its digits are lost. */
+static json_t *tidy_map_text(json_t *value, struct arena *arena)
+{
+    if (json_is_integer(value)) return doc_string(arena_printf(arena, "%lld", jansson()->json_integer_value(value)));
+    if (json_is_boolean(value)) return doc_string(slice_str(json_is_true(value) ? "true" : "false"));
+    return json_is_string(value) ? json_incref(value) : NULL;
+}
+
 static json_t *tidy_map(json_t *value, bool has_sets, struct arena *arena)
 {
     size_t count = 0;
@@ -125,7 +135,7 @@ static json_t *tidy_map(json_t *value, bool has_sets, struct arena *arena)
     json_t *map = doc_object();
     for (size_t i = 0; i < count; i++) {
         json_t *item = doc_get(value, names[i]);
-        item = has_sets ? tidy_set(item, arena) : json_is_string(item) ? json_incref(item) : NULL;
+        item = has_sets ? tidy_set(item, arena) : tidy_map_text(item, arena);
         if (!item) {
             doc_unref(map);
             return NULL;
@@ -150,9 +160,9 @@ static json_t *tidy_member(const struct member *member, json_t *object, struct a
     switch (member->kind) {
     case MEMBER_TEXT: return json_is_string(value) ? json_incref(value) : NULL;
     case MEMBER_WORD: return tidy_word(member->words, doc_text(object, member->name));
-    case MEMBER_NUMBER: return doc_number(object, member->name, &number) ? doc_integer(number) : NULL;
+    case MEMBER_NUMBER: return doc_loose_number(object, member->name, &number) ? doc_integer(number) : NULL;
     case MEMBER_FLAG:
-    case MEMBER_MARK: return json_is_boolean(value) ? value : NULL;
+    case MEMBER_MARK: return doc_loose_flag(object, member->name);
     case MEMBER_SET: return tidy_set(value, arena);
     case MEMBER_TEXT_MAP:
     case MEMBER_SET_MAP: return tidy_map(value, member->kind == MEMBER_SET_MAP, arena);
@@ -167,7 +177,7 @@ static bool is_member_empty(const struct member *member, const json_t *value)
 {
     if (json_is_string(value)) return !member->is_needed && !*jansson()->json_string_value(value);
     if (json_is_object(value)) return member->kind != MEMBER_OBJECT && jansson()->json_object_size(value) == 0;
-    return json_is_array(value) ? doc_size(value) == 0 : member->kind == MEMBER_MARK && json_is_false(value);
+    return json_is_array(value) && doc_size(value) == 0;
 }
 
 json_t *shape_tidy(const struct shape *shape, json_t *object, const char **misfit)
@@ -184,10 +194,26 @@ json_t *shape_tidy(const struct shape *shape, json_t *object, const char **misfi
         }
         json_t *made = tidy_member(member, object, &arena, misfit);
         if (!made) *misfit = member->name;
+        if (member->kind == MEMBER_MARK && json_is_false(made)) continue;
         doc_put(tidy, member->name, made ? made : json_incref(value));
     }
     arena_deinit(&arena);
     return tidy;
+}
+
+const char *shape_advice(const char *misfit)
+{
+    static const char *const ADVICE[][2] = {
+        {"schemaType", " The types are AVRO, JSON and PROTOBUF."},
+        {"schema", " It must be a string, with its quotes escaped."},
+        {"version", " That of a reference is a whole number; -1 means the latest."},
+        {"properties,params", " It must be an object whose values are strings."},
+        {"references,sensitive,migrationRules,domainRules,encodingRules", " It must be an array."},
+        {"normalize,validateFields,validateNewSchemas,validateRules,disabled", " It must be true or false."},
+    };
+    for (size_t i = 0; i < sizeof ADVICE / sizeof *ADVICE; i++)
+        if (str_list_has(slice_str(ADVICE[i][0]), slice_str(misfit))) return ADVICE[i][1];
+    return "";
 }
 
 /* ---- merging ---- */

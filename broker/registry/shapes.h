@@ -18,6 +18,8 @@ extern const struct shape BODY_SHAPE, CONFIG_SHAPE, MODE_SHAPE, METADATA_SHAPE, 
 /* Returns a tidy copy of an object. A member that does not fit the table is copied as it is, and *misfit gets its name: a client's request
  * is refused then, but a newer registry may have stored it. */
 json_t *shape_tidy(const struct shape *shape, json_t *object, const char **misfit);
+/* A sentence that says what the member must be, with a blank in front; or "". */
+const char *shape_advice(const char *misfit);
 /* Tidy objects, each of which may be NULL. What `over` says wins; maps and sets are joined, and rules by their names. */
 json_t *shape_merge(const struct shape *shape, json_t *under, json_t *over);
 /* `object`, which may be NULL, with the changes of a request: null removes a member. The result is not tidy yet. */

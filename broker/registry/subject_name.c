@@ -20,7 +20,7 @@ bool subject_is_valid(const char *subject)
         if ((uint8_t)*at < ' ' || *at == 0x7f) return false;
     if (*name && slice_equal_str(subject_context(subject), GLOBAL_CONTEXT)) return false;
     if (strncmp(name, ":.", 2) == 0 || strncmp(subject, ":.:", 3) == 0 || strncmp(name, ALL_CONTEXTS, 3) == 0) return false;
-    return strlen(subject) <= SUBJECT_BYTES_MAX && strcmp(name, "*") != 0 && strcmp(name, "__GLOBAL") != 0 && strcmp(name, "__EMPTY") != 0;
+    return strlen(subject) <= SUBJECT_BYTES_MAX && strcmp(name, "__GLOBAL") != 0 && strcmp(name, "__EMPTY") != 0;
 }
 
 struct slice subject_topic(const char *subject)

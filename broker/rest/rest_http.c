@@ -111,7 +111,7 @@ static enum MHD_Result send_visit_answer(struct rest_visit *visit)
 {
     const struct http_library *http = &visit->rest->http;
     struct buf *body = visit->answer.body.buf;
-    struct MHD_Response *response = http->create_response(body->size, body->data, MHD_RESPMEM_PERSISTENT);
+    struct MHD_Response *response = http->create_response(body ? body->size : 0, body ? body->data : NULL, MHD_RESPMEM_PERSISTENT);
     if (!response) return MHD_NO;
     visit->rest->answer_counts[visit->answer.status / 100]++;
     (void)http->add_header(response, "Content-Type", choose_media_type(visit));

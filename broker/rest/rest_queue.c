@@ -5,6 +5,7 @@
  * from the catalog that has it. */
 #include "broker/rest/rest_internal.h"
 #include "common/checked.h"
+#include "controller/metadata/feature_control.h"
 
 #include <stdio.h>
 
@@ -72,6 +73,7 @@ static void decide_visit(struct rest_visit *visit)
                                        .content_type = visit->content_type,
                                        .body = writer_slice(&visit->body),
                                        .takes_new_members = visit->takes_new_members,
+                                       .may_have_old_nodes = image_feature_level(&rest->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION,
                                        .access = &access,
                                        .cluster_id = rest->image.cluster_id,
                                        .catalog_bytes_max = (size_t)config_number(rest->options.config, CONFIG_SCHEMA_REGISTRY_MAX_BYTES),

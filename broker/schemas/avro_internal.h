@@ -50,6 +50,7 @@ struct avro_type {
 struct avro_schema {
     struct avro_type *root;
     struct items referenced; /* the root of each reference, by name */
+    struct items own_records; /* that no reference defines */
 };
 
 static inline bool avro_is_named(const struct avro_type *type) { return type->kind >= AVRO_RECORD; }
@@ -57,5 +58,7 @@ static inline bool avro_is_named(const struct avro_type *type) { return type->ki
 void *avro_parse(struct work *work, const struct schema_source *source);
 struct slice avro_print(struct work *work, const void *schema, enum schema_form form);
 void avro_compare(struct work *work, const void *reader, const void *writer, struct sides sides);
+struct items avro_fields(struct work *work, const void *schema);
+void avro_tag(struct work *work, void *schema, const struct schema_tag_edit *edit);
 
 #endif

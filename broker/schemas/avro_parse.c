@@ -20,6 +20,7 @@ struct avro_parser {
     struct map *named;
     struct avro_type *primitives[AVRO_STRING + 1];
     struct items links, unions, records, redefined; /* for the second pass */
+    struct items own_records;
 };
 
 /* A stored schema may have any letters of Unicode. */
@@ -184,6 +185,7 @@ static void avro_read_named(struct avro_parser *p, const struct tree *json, stru
         items_add(work, &p->redefined, type);
     } else {
         map_put(p->named, type->name, type);
+        if (type->kind == AVRO_RECORD && !work->reference.p) items_add(work, &p->own_records, type);
     }
 }
 
@@ -398,5 +400,13 @@ void *avro_parse(struct work *work, const struct schema_source *source)
     work->reference = SLICE_NULL;
     schema->referenced = items_by_name(work, schema->referenced);
     schema->root = avro_read_text(&p, source->text);
+    schema->own_records = p.own_records;
     return schema;
+}
+
+struct items avro_fields(struct work *work, const void *schema)
+{
+    (void)work;
+    const struct avro_type *root = ((const struct avro_schema *)schema)->root;
+    return root->kind == AVRO_RECORD ? root->members : (struct items){0};
 }

@@ -1,10 +1,11 @@
 /* From Avro's types back to JSON. A named type is written out where it is met first, unless a reference defines it.
- * The normalized form also sorts aliases, properties and the members of values, and writes the defaults of real numbers as such. */
+ * The identity also sorts aliases, properties and the members of values. The normalized form does that, drops empty docs, and writes
+ * the defaults of real numbers as such. */
 #include "broker/schemas/avro_internal.h"
 
 struct avro_printer {
     struct work *work;
-    bool normalize;
+    bool normalize, sort;
     struct map *written;
     struct items referenced;
 };
@@ -37,7 +38,7 @@ static struct tree *avro_names(struct work *work, struct items names, struct sli
 
 static void avro_put_aliases(const struct avro_printer *p, struct tree *object, struct items aliases, struct slice space)
 {
-    if (aliases.count) avro_put(p, object, "aliases", avro_names(p->work, p->normalize ? items_by_name(p->work, aliases) : aliases, space));
+    if (aliases.count) avro_put(p, object, "aliases", avro_names(p->work, p->sort ? items_by_name(p->work, aliases) : aliases, space));
 }
 
 static bool avro_is_decimal(struct work *work, const struct avro_type *type, struct items properties, int64_t *scale)
@@ -85,7 +86,7 @@ static size_t avro_leading_properties(struct work *work, const struct avro_type 
 static void avro_put_properties(const struct avro_printer *p, struct tree *object, struct items properties, const struct avro_type *type)
 {
     static const char *const leading[] = {"logicalType", "precision", "scale", NULL};
-    if (!p->normalize) {
+    if (!p->sort) {
         ITEMS_FOR_EACH (p->work, properties, struct tree, property) items_add(p->work, &object->items, property);
         return;
     }
@@ -123,7 +124,8 @@ static struct tree *avro_field_tree(const struct avro_printer *p, const struct a
     avro_put(p, object, "type", avro_type_tree(p, field->type, space));
     avro_put_string(p, object, "doc", field->doc);
     if (field->initial)
-        avro_put(p, object, "default", p->normalize ? avro_normal_value(p->work, field->initial, field->type) : field->initial);
+        avro_put(p, object, "default",
+                 p->sort ? avro_normal_value(p->work, field->initial, p->normalize ? field->type : NULL) : field->initial);
     avro_put_string(p, object, "order", slice_str(field->order));
     avro_put_aliases(p, object, field->aliases, SLICE_NULL);
     avro_put_properties(p, object, field->properties, NULL);
@@ -174,6 +176,7 @@ struct slice avro_print(struct work *work, const void *schema, enum schema_form 
 {
     const struct avro_schema *avro = schema;
     struct avro_printer p = {.work = work, .normalize = form == SCHEMA_NORMALIZED, .written = work_map(work)};
-    if (form != SCHEMA_RESOLVED) p.referenced = avro->referenced;
+    p.sort = p.normalize || form == SCHEMA_IDENTITY;
+    if (form != SCHEMA_RESOLVED && form != SCHEMA_IDENTITY) p.referenced = avro->referenced;
     return tree_print(work, avro_type_tree(&p, avro->root, SLICE_NULL));
 }

@@ -165,7 +165,7 @@ static bool js_reads_unlisted(struct js_comparison *c, const struct js_node *rea
     bool is_item = reader->kind == JS_ARRAY;
     if (js_is_open(reader)) return true;
     const struct js_node *other = js_schema_of_unlisted(c->work, reader, at->name);
-    if (other ? js_reads(c, other, written, at) : written->kind == JS_NOTHING) return true;
+    if (other ? js_reads(c, other, written, at) : written->kind == JS_NOTHING || (c->sides.is_lenient && !is_item)) return true;
     static const char *const types[2][2] = {
         {"PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL"},
         {"ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL", "ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL"}};
@@ -179,7 +179,7 @@ static bool js_reads_listed(struct js_comparison *c, const struct js_node *read,
 {
     bool is_item = writer->kind == JS_ARRAY;
     if (js_is_open(writer)) {
-        if (read->kind == JS_ANYTHING) return true;
+        if (read->kind == JS_ANYTHING || (c->sides.is_lenient && !is_item && (!is_required || read->has_default))) return true;
         const char *type = is_item             ? "ITEM_ADDED_TO_OPEN_CONTENT_MODEL"
                            : !is_required      ? "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"
                            : read->has_default ? "REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL"
@@ -212,10 +212,10 @@ static bool js_refuse_further(struct js_comparison *c, const char *label, bool t
 static bool js_reads_further(struct js_comparison *c, const struct js_node *reader, const struct js_node *writer,
                              const struct place *parent)
 {
-    bool is_array = reader->kind == JS_ARRAY, ok = true;
+    bool is_array = reader->kind == JS_ARRAY, may_narrow = c->sides.is_lenient && !is_array, ok = true;
     const struct place *at = AT(parent, is_array ? "additionalItems" : "additionalProperties");
     if (!writer->is_closed && (reader->is_closed || (reader->additional && !writer->additional))) {
-        ok = js_refuse_further(c, is_array ? "ADDITIONAL_ITEMS" : "ADDITIONAL_PROPERTIES", reader->is_closed, at);
+        ok = may_narrow || js_refuse_further(c, is_array ? "ADDITIONAL_ITEMS" : "ADDITIONAL_PROPERTIES", reader->is_closed, at);
     } else if (reader->additional && writer->additional) {
         ok = js_reads(c, reader->additional, writer->additional, at);
     }
@@ -223,6 +223,7 @@ static bool js_reads_further(struct js_comparison *c, const struct js_node *read
     if (!reading || (writing && (writing->kind == JS_NOTHING || reading->kind == JS_ANYTHING))) return ok;
     at = AT(parent, is_array ? "unevaluatedItems" : "unevaluatedProperties");
     if (writing && writing->kind != JS_ANYTHING && reading->kind != JS_NOTHING) return js_reads(c, reading, writing, at) && ok;
+    if (may_narrow) return ok;
     return js_refuse_further(c, is_array ? "UNEVALUATED_ITEMS" : "UNEVALUATED_PROPERTIES", reading->kind == JS_NOTHING, at);
 }
 

@@ -72,5 +72,6 @@ struct slice js_resolve_url(struct work *work, struct slice base, struct slice u
 void *json_schema_parse(struct work *work, const struct schema_source *source);
 struct slice json_schema_print(struct work *work, const void *schema, enum schema_form form);
 void json_schema_compare(struct work *work, const void *reader, const void *writer, struct sides sides);
+struct items json_schema_fields(struct work *work, const void *schema);
 
 #endif

@@ -355,3 +355,9 @@ struct slice json_schema_print(struct work *work, const void *schema, enum schem
     const struct js_node *root = schema;
     return tree_print(work, form == SCHEMA_NORMALIZED ? tree_sorted(work, root->json) : root->json);
 }
+
+struct items json_schema_fields(struct work *work, const void *schema)
+{
+    const struct tree *properties = tree_get(work, ((const struct js_node *)schema)->json, "properties");
+    return tree_is(properties, TREE_OBJECT) ? properties->items : (struct items){0};
+}

@@ -82,6 +82,7 @@ struct pb_node {
     struct items fields;               /* a message's, with those of its oneofs, by number */
     struct items messages, oneofs;     /* by name */
     bool is_missing;                   /* an import that is neither a reference nor built in */
+    bool is_hidden;                    /* a file that the schema would have to import */
     bool is_built_in;                  /* a file of which only the names are known */
 };
 
@@ -130,5 +131,7 @@ struct items pb_built_in_files(struct work *work);
 void *protobuf_parse(struct work *work, const struct schema_source *source);
 struct slice protobuf_print(struct work *work, const void *schema, enum schema_form form);
 void protobuf_compare(struct work *work, const void *reader, const void *writer, struct sides sides);
+struct items protobuf_fields(struct work *work, const void *schema);
+void protobuf_tag(struct work *work, void *schema, const struct schema_tag_edit *edit);
 
 #endif

@@ -117,6 +117,8 @@ static void pb_resolve_type(struct pb_linker *l, const struct pb_node *node, str
         work_fail(l->work, "The type %.*s, which %.*s uses, is not defined in the schema or in its references", BRIEF(type->name),
                   BRIEF(node->name));
     }
+    if (type->target && type->target->file->is_hidden && node->file == l->checked)
+        work_fail(l->work, "The type %.*s is defined in a reference that the schema does not import: add the import", BRIEF(type->name));
 }
 
 static void pb_resolve(struct pb_linker *l, struct pb_node *node, struct slice scope)
@@ -161,6 +163,26 @@ static void pb_mark_missing_imports(struct work *work, const struct pb_node *fil
     }
 }
 
+static void pb_note_imports(struct work *work, const struct pb_node *file, bool public_only, struct map *paths)
+{
+    struct items imports = pb_children(work, file, PB_IMPORT);
+    ITEMS_FOR_EACH (work, imports, struct pb_node, import) {
+        if ((!public_only || import->import == PB_PUBLIC_IMPORT) && !map_get(paths, import->name)) map_put(paths, import->name, import);
+    }
+}
+
+/* Backwards, because each reference stands behind those that it imports. The schema itself is the first file. */
+static void pb_hide_unimported(const struct pb_linker *l, const struct schema_source *source)
+{
+    struct map *paths = work_map(l->work);
+    pb_note_imports(l->work, l->files.at[0], false, paths);
+    for (size_t i = source->reference_count; i > 0 && !l->work->failed; i--) {
+        struct pb_node *file = l->files.at[i];
+        file->is_hidden = !map_get(paths, source->references[i - 1].name);
+        if (!file->is_hidden) pb_note_imports(l->work, file, true, paths);
+    }
+}
+
 void *protobuf_parse(struct work *work, const struct schema_source *source)
 {
     struct pb_linker l = {.work = work, .types = work_map(work), .extensions = work_map(work), .candidate = {.work = work}};
@@ -175,6 +197,7 @@ void *protobuf_parse(struct work *work, const struct schema_source *source)
     }
     work->reference = SLICE_NULL;
     pb_mark_missing_imports(work, file, source);
+    if (source->needs_imports) pb_hide_unimported(&l, source);
     ITEMS_FOR_EACH (work, l.files, struct pb_node, each) pb_resolve(&l, each, each->name);
     return file;
 }
@@ -184,4 +207,15 @@ struct slice protobuf_print(struct work *work, const void *schema, enum schema_f
     if (form != SCHEMA_SERIALIZED) return pb_print_file(work, schema, form == SCHEMA_NORMALIZED);
     struct slice descriptor = pb_encode_file(work, schema);
     return work->failed ? SLICE_NULL : base64_encode(&work->arena, BASE64_PADDED, descriptor);
+}
+
+struct items protobuf_fields(struct work *work, const void *schema)
+{
+    struct items messages = pb_children(work, schema, PB_MESSAGE), fields = {0};
+    ITEMS_FOR_EACH (work, messages, const struct pb_node, message) {
+        ITEMS_FOR_EACH (work, message->children, struct pb_node, child) {
+            if (child->kind == PB_FIELD) items_add(work, &fields, child);
+        }
+    }
+    return fields;
 }

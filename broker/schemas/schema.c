@@ -6,10 +6,12 @@
 #include "broker/schemas/protobuf_internal.h"
 #include "common/mem.h"
 
+#define BYTE_ORDER_MARK "\xef\xbb\xbf" /* scripts copy it from a file into the request */
+
 static const struct schema_format schema_formats[] = {
-    [SCHEMA_AVRO] = {"AVRO", avro_parse, avro_print, avro_compare},
-    [SCHEMA_JSON] = {"JSON", json_schema_parse, json_schema_print, json_schema_compare},
-    [SCHEMA_PROTOBUF] = {"PROTOBUF", protobuf_parse, protobuf_print, protobuf_compare},
+    [SCHEMA_AVRO] = {"AVRO", avro_parse, avro_print, avro_compare, avro_fields, avro_tag},
+    [SCHEMA_JSON] = {"JSON", json_schema_parse, json_schema_print, json_schema_compare, json_schema_fields, NULL},
+    [SCHEMA_PROTOBUF] = {"PROTOBUF", protobuf_parse, protobuf_print, protobuf_compare, protobuf_fields, protobuf_tag},
 };
 
 struct schema {
@@ -50,6 +52,7 @@ static struct slice schema_message(struct arena *arena, struct slice text)
 static struct slice schema_own_text(struct work *work, struct slice text)
 {
     if (!text_is_utf8(text)) work_fail(work, "The schema is not valid UTF-8");
+    if (name_starts_with(text, BYTE_ORDER_MARK)) text = slice_make(text.p + strlen(BYTE_ORDER_MARK), text.n - strlen(BYTE_ORDER_MARK));
     return work_copy(work, text);
 }
 
@@ -70,7 +73,12 @@ static void schema_read(struct work *work, struct schema_source source, struct s
     }
     source.references = references;
     source.text = schema_own_text(work, source.text);
-    if (!work->failed) schema->parsed = schema_formats[source.type].parse(work, &source);
+    const struct schema_format *format = &schema_formats[source.type];
+    if (source.tag_edits.count > 0 && !format->tag)
+        work_fail(work, "This registry does not edit the tags of a JSON Schema: write \"confluent:tags\" into the schema");
+    void *parsed = work->failed ? NULL : format->parse(work, &source);
+    for (size_t i = 0; format->tag && i < source.tag_edits.count && !work->failed; i++) format->tag(work, parsed, &source.tag_edits.at[i]);
+    schema->parsed = parsed;
 }
 
 struct schema *schema_parse(const struct schema_source *source, struct arena *arena, struct slice *error)
@@ -114,12 +122,22 @@ struct slice schema_text(const struct schema *schema, enum schema_form form, str
     return copy;
 }
 
-bool schema_can_read(const struct schema *reader, const struct schema *writer, bool reader_is_new, struct arena *arena,
+/* The parse has paid for each field, so this meets no bound. */
+void schema_visit_fields(const struct schema *schema, void (*visit)(void *user, struct slice name), void *user)
+{
+    struct work work;
+    work_init(&work, schema->seed);
+    struct items fields = schema_formats[schema->type].fields(&work, schema->parsed);
+    ITEMS_FOR_EACH (&work, fields, const struct slice, name) visit(user, *name);
+    work_deinit(&work);
+}
+
+bool schema_can_read(const struct schema *reader, const struct schema *writer, struct schema_question question, struct arena *arena,
                      struct schema_findings *findings)
 {
     struct work work;
     work_init(&work, reader->seed);
-    struct sides sides = {reader_is_new ? "new" : "old", reader_is_new ? "old" : "new"};
+    struct sides sides = {question.reader_is_new ? "new" : "old", question.reader_is_new ? "old" : "new", question.is_lenient};
     if (reader->type == writer->type) {
         schema_formats[reader->type].compare(&work, reader->parsed, writer->parsed, sides);
     } else {

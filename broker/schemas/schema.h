@@ -27,6 +27,18 @@ struct schema_reference {
     struct slice text;
 };
 
+/* Adds tags to a record or a field of an Avro or Protobuf schema, or removes them. Its texts are UTF-8. */
+struct schema_tag_edit {
+    struct slice path; /* "Order", "Order.price" */
+    bool is_field, is_removal;
+    const struct slice *tags;
+    size_t tag_count;
+};
+struct schema_tag_edits {
+    const struct schema_tag_edit *at;
+    size_t count;
+};
+
 struct schema_source {
     enum schema_type type;
     struct slice text; /* Protobuf: a .proto file, or a FileDescriptorProto in base64 */
@@ -36,6 +48,8 @@ struct schema_source {
     /* True for a schema that a client wants to register. False for one that is stored already: an older registry may have let it in with a
      * wrong default or an odd namespace, and it must stay readable. */
     bool is_new;
+    bool needs_imports; /* a new .proto file may use only those references that it imports */
+    struct schema_tag_edits tag_edits;
     uint64_t seed; /* for hash maps; no result depends on it */
 };
 
@@ -46,14 +60,18 @@ struct schema *schema_parse(const struct schema_source *source, struct arena *ar
 void schema_destroy(struct schema *schema);
 
 enum schema_form {
-    SCHEMA_CANONICAL,  /* what the registry stores, compares and returns */
+    SCHEMA_CANONICAL,  /* what the registry stores and returns */
     SCHEMA_NORMALIZED, /* the same under normalize=true */
     SCHEMA_RESOLVED,   /* format=resolved. Avro: with the referenced types written out. Others: canonical. */
     SCHEMA_SERIALIZED, /* format=serialized. Protobuf: a FileDescriptorProto in base64. Others: canonical. */
+    SCHEMA_IDENTITY,   /* equal for schemas that a lookup takes as the same. Avro: resolved, with all sets sorted. Others: canonical. */
 };
 
 /* The text, in `arena`. Null, with *error set, if it is too large for the arena or for the bounds. */
 struct slice schema_text(const struct schema *schema, enum schema_form form, struct arena *arena, struct slice *error);
+
+/* Visits the names of the outermost fields: of an Avro record, of a JSON object, or of the messages at the top of a .proto file. */
+void schema_visit_fields(const struct schema *schema, void (*visit)(void *user, struct slice name), void *user);
 
 /* Why a reader cannot read a writer's records. Each message has the form that Confluent's clients show:
  * {errorType:'...', description:'...'}. */
@@ -62,9 +80,14 @@ struct schema_findings {
     size_t count;
 };
 
+struct schema_question {
+    bool reader_is_new; /* messages call the two schemas "new" and "old" */
+    bool is_lenient;    /* JSON Schema: optional properties may come and go, whether an object is open or closed */
+};
+
 /* True if `reader` reads all that `writer` writes. Otherwise `findings` has at least one message, in `arena`; a comparison that runs out of
- * steps says so and counts as false. The messages call the two "new" and "old": `reader_is_new` says which is which. */
-NODISCARD bool schema_can_read(const struct schema *reader, const struct schema *writer, bool reader_is_new, struct arena *arena,
-                               struct schema_findings *findings);
+ * steps says so and counts as false. */
+NODISCARD bool schema_can_read(const struct schema *reader, const struct schema *writer, struct schema_question question,
+                               struct arena *arena, struct schema_findings *findings);
 
 #endif

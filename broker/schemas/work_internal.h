@@ -112,9 +112,10 @@ struct place {
 /* Notes why the reader cannot read the writer. `type` is Confluent's name for the reason. */
 void work_report(struct work *work, const char *type, const struct place *place, const char *format, ...) PRINTF_LIKE(4, 5);
 
-/* What messages call the two sides: "new" or "old". */
+/* What messages call the two sides: "new" or "old". And how strictly they are compared. */
 struct sides {
     const char *reader, *writer;
+    bool is_lenient;
 };
 
 /* After a failure of the work, what these return has no meaning. */
@@ -123,6 +124,8 @@ struct schema_format {
     void *(*parse)(struct work *work, const struct schema_source *source);
     struct slice (*print)(struct work *work, const void *schema, enum schema_form form);
     void (*compare)(struct work *work, const void *reader, const void *writer, struct sides sides);
+    struct items (*fields)(struct work *work, const void *schema);                    /* each begins with its name */
+    void (*tag)(struct work *work, void *schema, const struct schema_tag_edit *edit); /* NULL: tags cannot be edited */
 };
 const struct schema_format *schema_format(enum schema_type type);
 

@@ -2,7 +2,7 @@
  *
  * A question is a line of words: TYPE, then one schema to print or two to compare (reader, writer). A schema is "TEXT,NAME,TEXT,...": its
  * own text, then its references. The answer is "refused WHY", "texts CANONICAL NORMALIZED RESOLVED SERIALIZED", "reads" or "fails WHY".
- * Everything but the first word is in base64. */
+ * Everything but the first word is in base64. LENIENT in the environment chooses that policy. */
 #include "broker/schemas/schema.h"
 #include "common/assert.h"
 #include "common/base64.h"
@@ -52,7 +52,9 @@ static void answer(struct arena *arena, struct slice line)
         say(arena, "texts", texts, SCHEMA_SERIALIZED + 1);
     } else {
         struct schema_findings findings;
-        bool reads = schema_can_read(schemas[0], schemas[1], true, arena, &findings);
+        bool reads =
+            schema_can_read(schemas[0], schemas[1],
+                            (struct schema_question){.reader_is_new = true, .is_lenient = getenv("LENIENT") != NULL}, arena, &findings);
         say(arena, reads ? "reads" : "fails", findings.messages, findings.count);
     }
     schema_destroy(schemas[0]);

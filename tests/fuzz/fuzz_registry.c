@@ -32,7 +32,7 @@ static void serve_fuzzed_request(struct catalog *catalog, const struct registry_
     struct registry_answer answer;
     uint64_t skipped_before = catalog->skipped_count;
     registry_serve(catalog, request, &answer);
-    if (answer.status != 200) {
+    if (answer.status != 200 && answer.status != REGISTRY_NO_CONTENT) {
         json_t *error = doc_parse_object(writer_slice(&answer.body));
         ASSERT(answer.status >= 400 && answer.status < 500 && doc_text(error, "message") && !answer.batch);
         doc_unref(error);

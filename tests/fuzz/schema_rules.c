@@ -33,7 +33,7 @@ static void check_stored_form(const struct schema *schema, struct schema_source 
 static void check_verdict(const struct schema *reader, const struct schema *writer, struct arena *arena)
 {
     struct schema_findings findings;
-    bool reads = schema_can_read(reader, writer, true, arena, &findings);
+    bool reads = schema_can_read(reader, writer, (struct schema_question){.reader_is_new = true}, arena, &findings);
     ASSERT(reads == (findings.count == 0) && findings.count <= SCHEMA_MESSAGES_MAX);
     for (size_t i = 0; i < findings.count; i++) check_message(findings.messages[i]);
     ASSERT(reads || reader != writer || name_starts_with(findings.messages[0], "{errorType:'NOT_COMPARED'") ||
@@ -53,7 +53,7 @@ static void check_running_out(const struct schema_source *source, uint64_t dice)
         work_init(&work, 0);
         work.steps = WORK_STEPS_MAX - dice % (1 + (call ? whole.steps / 2 : whole.steps));
         if (call == 0) (void)format->parse(&work, source);
-        if (call == 1) format->compare(&work, schema, schema, (struct sides){"new", "old"});
+        if (call == 1) format->compare(&work, schema, schema, (struct sides){"new", "old", dice % 2});
         if (call > 1) (void)format->print(&work, schema, call == 2 ? SCHEMA_CANONICAL : call == 3 ? SCHEMA_NORMALIZED : SCHEMA_SERIALIZED);
         work_deinit(&work);
     }
@@ -69,11 +69,11 @@ void schema_rules_check(enum schema_type type, struct slice input)
     struct schema_reference reference = {SLICE_LITERAL("ref"), rest};
     struct schema *schemas[2] = {NULL, NULL};
     for (size_t i = 0; i < 2 && texts[i].p; i++) {
-        struct schema_source source = {type, texts[i], &reference, rest.p != NULL, .is_new = i == 0};
+        struct schema_source source = {type, texts[i], &reference, rest.p != NULL, .is_new = i == 0, .needs_imports = input.n % 2};
         schemas[i] = parsed_or_explained(source, &arena, &error);
         if (text_is_utf8(input)) check_running_out(&source, map_hash(i, input));
         if (!schemas[i]) continue;
-        for (int form = 0; form <= SCHEMA_SERIALIZED; form++) check_stored_form(schemas[i], source, (enum schema_form)form, &arena);
+        for (int form = 0; form <= SCHEMA_IDENTITY; form++) check_stored_form(schemas[i], source, (enum schema_form)form, &arena);
         check_verdict(schemas[i], schemas[i], &arena);
     }
     if (schemas[0] && schemas[1]) check_verdict(schemas[0], schemas[1], &arena);

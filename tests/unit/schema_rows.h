@@ -68,7 +68,7 @@ static inline void expect_verdict(enum schema_type type, const char *reader_row,
 {
     struct schema *reader = row_schema(type, reader_row), *writer = row_schema(type, writer_row);
     struct schema_findings findings = {0};
-    bool reads = schema_can_read(reader, writer, true, &row_arena, &findings), found = false;
+    bool reads = schema_can_read(reader, writer, (struct schema_question){.reader_is_new = true}, &row_arena, &findings), found = false;
     for (size_t i = 0; words && i < findings.count; i++) found |= strstr((const char *)findings.messages[i].p, words) != NULL;
     ck_assert_msg(words ? !reads && found : reads, "%.300s from %.300s: %.*s", reader_row, writer_row, SLICE_ARG(findings.messages[0]));
     schema_destroy(reader);

@@ -28,6 +28,7 @@ static struct stored {
 } * stored;
 static size_t stored_count;
 static bool is_lasting, has_more;
+static const char *whole_answer;
 
 static const char *expand(const char *text)
 {
@@ -99,17 +100,18 @@ static void compact_and_restart(void)
 }
 
 /* "METHOD TARGET". Returns the answer, or only the number of an error. */
-static const char *ask(const char *line, const char *body)
+static const char *ask_bytes(const char *line, struct slice body)
 {
     struct registry_answer answer;
     request.method = (const char *)arena_printf(&arena, "%.*s", (int)strcspn(line, " "), line).p;
     request.target = line + strlen(request.method) + 1;
-    request.body = slice_str(body ? expand(body) : "");
+    request.body = body;
     registry_serve(&catalog, &request, &answer);
     const char *text = (const char *)arena_printf(&arena, "%.*s", SLICE_ARG(writer_slice(&answer.body))).p;
     is_lasting = answer.is_lasting;
     has_more = answer.has_more;
-    if (answer.status != 200) {
+    whole_answer = text;
+    if (answer.status >= 400) {
         text += strlen("{\"error_code\":");
         text = (const char *)arena_printf(&arena, "%.*s", (int)strcspn(text, ","), text).p;
         ck_assert(!answer.batch && strncmp(text, (const char *)arena_printf(&arena, "%u", answer.status).p, 3) == 0);
@@ -121,8 +123,11 @@ static const char *ask(const char *line, const char *body)
     registry_answer_deinit(&answer);
     return text;
 }
+static const char *ask(const char *line, const char *body) { return ask_bytes(line, slice_str(body ? expand(body) : "")); }
 #define SAYS(line, body, answer) ck_assert_str_eq(ask(line, body), expand(answer))
 #define SHOWS(line, body, part)  ck_assert_msg(strstr(ask(line, body), expand(part)), "%s", ask(line, body))
+#define REFUSES(line, body, code, words)                                                                                                   \
+    ck_assert_msg(strcmp(ask(line, body), code) == 0 && strstr(whole_answer, words), "%s", whole_answer)
 
 static const char *stored_from_end(size_t back)
 {
@@ -197,7 +202,7 @@ START_TEST(mistakes_have_the_numbers_that_clients_know)
         {"PUT /config", "{'compatibility':'SIDEWAYS'}", "42203"},
         {"PUT /mode", "{'mode':'WRITEONLY'}", "42204"},
         {"POST /subjects/b/versions", "{'schema':'`int`','id':9}", "42205"},
-        {"PUT /config", "{'validateFields':true}", "42205"},
+        {"PUT /config", "{'validateRules':true}", "42205"},
         {"POST /subjects/a%0Ab/versions", PLAIN, "42208"},
         {"POST /subjects/:.dev:/versions", PLAIN, "42208"},
         {"POST /subjects/a/versions", "[", "400"},
@@ -288,7 +293,6 @@ START_TEST(a_soft_delete_keeps_the_id)
     SHOWS("POST /subjects/a?deleted=true", WITH_OPTION, "'version':2");
     SAYS("DELETE /subjects/a", NULL, "[1]");
     SAYS("DELETE /subjects/a", NULL, "40404");
-    SAYS("GET /config/a", NULL, "40408");
     SAYS("GET /subjects", NULL, "[]");
     SAYS("GET /subjects?deleted=true", NULL, "['a']");
     SAYS("GET /schemas/ids/1", NULL, PLAIN);
@@ -419,7 +423,8 @@ START_TEST(records_have_the_form_that_other_registries_read)
     SAYS("PUT /mode/a", "{'mode':'READWRITE'}", "{'mode':'READWRITE'}");
     ck_assert_str_eq(stored_from_end(0), expand("{'keytype':'MODE','subject':'a','magic':0} {'subject':'a','mode':'READWRITE'}"));
     SAYS("DELETE /subjects/a", NULL, "[1]");
-    ck_assert_str_eq(stored_from_end(1), expand("{'keytype':'DELETE_SUBJECT','subject':'a','magic':0} {'subject':'a','version':1}"));
+    ck_assert_str_eq(stored_from_end(0), expand("{'keytype':'DELETE_SUBJECT','subject':'a','magic':0} {'subject':'a','version':1}"));
+    SAYS("DELETE /subjects/a?permanent=true", NULL, "[1]");
     ck_assert_str_eq(stored_from_end(0), expand("{'keytype':'MODE','subject':'a','magic':0} "));
 }
 END_TEST
@@ -551,6 +556,266 @@ START_TEST(a_subject_has_the_rights_of_its_topic)
 }
 END_TEST
 
+#define INLINE_BASKET(fields) SCHEMA("{`type`:`record`,`name`:`Basket`,`fields`:[{`name`:`order`,`type`:" RECORD(fields) "}]}")
+
+START_TEST(a_lookup_compares_parsed_schemas)
+{
+    SAYS("POST /subjects/order/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/basket/versions", BASKET(1), "{'id':2}");
+    SHOWS("POST /subjects/basket", INLINE_BASKET(ID_FIELD), "'version':1,'id':2");
+    SAYS("POST /subjects/basket/versions", INLINE_BASKET(ID_FIELD), "{'id':2}");
+    SAYS("POST /subjects/basket", INLINE_BASKET(NOTE_FIELD), "40403");
+    SAYS("POST /subjects/basket", INLINE_BASKET("{`name`:`id`,`type`:`int`,`doc`:``}"), "40403");
+    SAYS("POST /subjects/order/versions", WITH_OPTION, "{'id':3}");
+    SAYS("POST /subjects/basket/versions", BASKET(2), "{'id':4}");
+    SAYS("POST /subjects/basket/versions", INLINE_BASKET(ID_FIELD), "{'id':2}");
+    SAYS("POST /subjects/basket/versions", INLINE_BASKET(ID_FIELD "," OPTIONAL_NOTE), "{'id':4}");
+    SAYS("POST /subjects/a/versions", SCHEMA(RECORD("{`name`:`n`,`type`:`int`,`aliases`:[`x`,`y`],`p`:{`a`:1,`b`:2},`q`:[1,2]}")),
+         "{'id':5}");
+    SAYS("POST /subjects/a/versions", SCHEMA(RECORD("{`name`:`n`,`type`:`int`,`aliases`:[`y`,`x`],`q`:[1,2],`p`:{`b`:2,`a`:1}}")),
+         "{'id':5}");
+    SAYS("POST /subjects/a", SCHEMA(RECORD("{`name`:`n`,`type`:`int`,`aliases`:[`x`,`y`],`p`:{`a`:1,`b`:2},`q`:[2,1]}")), "40403");
+}
+END_TEST
+
+START_TEST(equal_versions_that_are_stored_keep_their_ids)
+{
+    store_foreign("{'keytype':'SCHEMA','subject':'a','version':1}", "{'id':1,'schema':'{`type`:`int`,`a`:1,`b`:2}'}");
+    store_foreign("{'keytype':'SCHEMA','subject':'a','version':2}", "{'id':2,'schema':'{`type`:`int`,`b`:2,`a`:1}'}");
+    SAYS("POST /subjects/a/versions", SCHEMA("{`type`:`int`,`a`:1,`b`:2}"), "{'id':1}");
+    SAYS("POST /subjects/a/versions", SCHEMA("{`type`:`int`,`b`:2,`a`:1}"), "{'id':2}");
+}
+END_TEST
+
+#define REFERENCE(name)          "{'name':'" #name "','subject':'" #name "','version':1}"
+#define REFERRING(first, second) "{'schema':'`int`','references':[" REFERENCE(first) "," REFERENCE(second) "]}"
+
+START_TEST(normalized_references_have_no_order)
+{
+    SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/b/versions", PLAIN, "{'id':1}");
+    request.may_have_old_nodes = _i;
+    SAYS("POST /subjects/c/versions?normalize=true", REFERRING(b, a), "{'id':2}");
+    SAYS("GET /schemas/ids/2", NULL, _i ? REFERRING(b, a) : REFERRING(a, b));
+    request.may_have_old_nodes = false;
+    SAYS("POST /subjects/c/versions?normalize=true", REFERRING(a, b), "{'id':2}");
+    SAYS("POST /subjects/c/versions?normalize=true", REFERRING(b, a), "{'id':2}");
+}
+END_TEST
+
+START_TEST(a_version_number_is_looked_up_or_claimed)
+{
+    SAYS("POST /subjects/a/versions", SCHEMA("`int`"), "{'id':1}");
+    SHOWS("POST /subjects/a", "{'schema':'`int`','metadata':{'properties':{'confluent:version':'1'}}}", "'id':1");
+    SAYS("POST /subjects/a", "{'schema':'`int`','metadata':{'properties':{'confluent:version':'2'}}}", "40403");
+    REFUSES("POST /subjects/a/versions", "{'schema':'`int`','version':1}", "42201", "is 2, not 1");
+}
+END_TEST
+
+START_TEST(config_and_mode_stay_until_the_permanent_delete)
+{
+    SAYS("POST /subjects/a/versions", WITH_NOTE, "{'id':1}");
+    SHOWS("PUT /config/a", "{'compatibility':'FULL'}", "FULL");
+    SHOWS("PUT /mode/a", "{'mode':'READWRITE'}", "READWRITE");
+    SAYS(_i ? "DELETE /subjects/a" : "DELETE /subjects/a/versions/1", NULL, _i ? "[1]" : "1");
+    SHOWS("GET /mode/a", NULL, "READWRITE");
+    SAYS("POST /subjects/a/versions", WITH_NOTE, "{'id':1}");
+    SAYS("POST /subjects/a/versions", PLAIN, "409");
+    SAYS("DELETE /subjects/a", NULL, "[2]");
+    SAYS(_i ? "DELETE /subjects/a?permanent=true" : "DELETE /subjects/a/versions/2?permanent=true", NULL, _i ? "[2]" : "2");
+    SAYS("GET /config/a", NULL, "40408");
+    SAYS("GET /mode/a", NULL, "40409");
+}
+END_TEST
+
+START_TEST(bodies_are_read_as_people_save_them)
+{
+    const char *latin = expand("{\r\n'schema':'{`type`:`int`,`unit`:`\xb5`}'\r\n}\r\n");
+    struct writer wide = {0};
+    SAYS("POST /subjects/a/versions", "\xef\xbb\xbf" SCHEMA("{`type`:`int`,`unit`:`\xc2\xb5`}"), "{'id':1}");
+    ck_assert_str_eq(ask_bytes("POST /subjects/a/versions", slice_str(latin)), expand("{'id':1}"));
+    writer_bytes(&wide, SLICE_LITERAL("\xff\xfe"));
+    for (const char *at = latin; *at; at++) writer_bytes(&wide, slice_make((char[]){*at, 0}, 2));
+    ck_assert_str_eq(ask_bytes("POST /subjects/a/versions", writer_slice(&wide)), expand("{'id':1}"));
+    writer_deinit(&wide);
+    SAYS("POST /subjects/order/versions", SCHEMA("\\ufeff" RECORD(ID_FIELD) "\\r\\n"), "{'id':2}");
+    SAYS("POST /subjects/basket/versions", BASKET('1'), "{'id':3}");
+    SAYS("POST /subjects/basket/versions", BASKET(1.0), "{'id':3}");
+    REFUSES("POST /subjects/basket/versions", BASKET(1.5), "42201", "whole number");
+    SAYS("PUT /config", "{'normalize':'True'}", "{'normalize':true}");
+    REFUSES("PUT /config", "{'normalize':'yes'}", "422", "true or false");
+    SHOWS("PUT /mode/b", "{'mode':'IMPORT'}", "IMPORT");
+    SAYS("POST /subjects/b/versions", "{'schema':'`int`','id':'70','version':'7','metadata':{'properties':{'major':2}}}",
+         "{'version':7,'id':70,'schema':'`int`','metadata':{'properties':{'major':'2'}}}");
+    REFUSES("POST /subjects/a/versions", "{\n'schema':'`int`',\n}", "400", "line 3, column 1");
+    REFUSES("POST /subjects/a/versions", "'int'", "400", "not an object");
+    REFUSES("POST /subjects/a/versions", "\xef\xbb\xbf", "400", "empty");
+}
+END_TEST
+
+#define JSON(text)               "{'schemaType':'JSON','schema':'" text "'}"
+#define PROTO(text, more)        "{'schemaType':'PROTOBUF','schema':'syntax=`proto3`;" text "'" more "}"
+#define RESERVING(fields, names) "{'schema':'" RECORD(fields) "','metadata':{'properties':{'confluent:reserved':'" names "'}}}"
+
+START_TEST(each_member_of_a_config_has_its_effect)
+{
+    static const char *const CONFIGS[] = {"{'validateNewSchemas':false}", "{'compatibilityPolicy':'LENIENT'}", "{'validateFields':true}"};
+    const char *odd = SCHEMA(RECORD("{`name`:`n`,`type`:`int`,`default`:null}")), *wider = JSON("{`properties`:{`n`:{`type`:`string`}}}");
+    SAYS("POST /subjects/odd/versions", odd, "42201");
+    SAYS("POST /subjects/json/versions", JSON("{`type`:`object`}"), "{'id':1}");
+    SAYS("POST /subjects/json/versions", wider, "409");
+    for (size_t i = 0; i < COUNT_OF(CONFIGS); i++) {
+        request.may_have_old_nodes = true;
+        REFUSES("PUT /config", CONFIGS[i], "42205", "skiff.version 8");
+        request.may_have_old_nodes = false;
+        SHOWS("PUT /config", CONFIGS[i], "{");
+    }
+    SAYS("POST /subjects/odd/versions", odd, "{'id':2}");
+    SAYS("POST /subjects/json/versions", wider, "{'id':3}");
+    SAYS("POST /subjects/json/versions", JSON("{`properties`:{`n`:{`type`:`number`}}}"), "409");
+    REFUSES("POST /subjects/json/versions", JSON("{`properties`:{`$$n`:{}}}"), "409", "$$n");
+    REFUSES("POST /subjects/a/versions", RESERVING(ID_FIELD, "note, id"), "409", "'id' is in the new schema");
+    SHOWS("POST /subjects/a/versions", RESERVING(ID_FIELD, "note"), "'id':4");
+    REFUSES("POST /subjects/a/versions", WITH_OPTION, "409", "'note' is in the new schema");
+    REFUSES("POST /subjects/a/versions", RESERVING(ID_FIELD, "other"), "409", "must stay");
+    SAYS("POST /subjects/p/versions", PROTO("message P {}", ""), "{'id':5}");
+    REFUSES("POST /subjects/q/versions", PROTO("message Q { P p = 1; }", ",'references':[" REFERENCE(p) "]"), "42201", "add the import");
+    SAYS("POST /subjects/q/versions", PROTO("import public `p`;", ",'references':[" REFERENCE(p) "]"), "{'id':6}");
+    SAYS("POST /subjects/r/versions", PROTO("import `q`; message R { P p = 1; }", ",'references':[" REFERENCE(q) "]"), "{'id':7}");
+}
+END_TEST
+
+START_TEST(each_parameter_has_its_effect)
+{
+    SAYS("POST /subjects/:.dev:order/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/:.dev:basket/versions", BASKET(1), "{'id':2}");
+    SAYS("GET /contexts?contextPrefix=.d", NULL, "['.dev']");
+    SHOWS("GET /subjects/basket/versions/1?referenceFormat=qualified", NULL, "'subject':':.dev:order'");
+    SHOWS("POST /subjects/basket", BASKET(1), "'id':2");
+    ck_assert(!is_lasting);
+    SAYS("GET /subjects/:.:basket/versions/1", NULL, "40401");
+    SAYS("GET /contexts/:.:/subjects", NULL, "[]");
+    request.takes_new_members = true;
+    SHOWS("POST /subjects/:.dev:basket/versions?format=resolved", BASKET(1), ID_FIELD);
+    SHOWS("POST /subjects/:.dev:basket/versions?force=true", "{'schema':'`int`','ruleSet':{'domainRules':[{'name':'r','type':'CEL'}]}}",
+          "'id':3");
+    SHOWS("GET /schemas?subjectPrefix=:*:&ruleType=CEL", NULL, "[{'subject':':.dev:basket','version':2");
+    SAYS("DELETE /subjects/:.dev:basket/versions/1", NULL, "1");
+    SHOWS("GET /schemas/ids/2?subject=basket", NULL, "{'subject':':.dev:basket','version':1,");
+    SHOWS("GET /schemas/ids/2?subject=basket", NULL, "'ts':1,'deleted':true");
+    SAYS("GET /subjects/:.dev:basket/versions?deletedAsNegative=true", NULL, "[-1,2]");
+    SAYS("GET /subjects/:.dev:order/versions/1/referencedby?deleted=true", NULL, "[2]");
+    SHOWS("PUT /config/short", "{'alias':':.dev:order'}", "alias");
+    SHOWS("GET /schemas?subjectPrefix=sh&aliases=true", NULL, "'aliases':['short']");
+}
+END_TEST
+
+START_TEST(a_deleted_context_keeps_its_highest_id)
+{
+    SAYS("POST /subjects/:.dev:a/versions", PLAIN, "{'id':1}");
+    SAYS("DELETE /subjects/:.dev:a", NULL, "[1]");
+    SAYS("DELETE /contexts/.dev", NULL, "42211");
+    SAYS("DELETE /subjects/:.dev:a?permanent=true", NULL, "[1]");
+    SAYS("DELETE /contexts/.dev", NULL, "");
+    SAYS("DELETE /contexts/:.:", NULL, "42205");
+    SAYS("GET /contexts", NULL, "['.']");
+    SAYS("POST /subjects/:.dev:a/versions", WITH_NOTE, "{'id':2}");
+}
+END_TEST
+
+START_TEST(modes_are_cleared_in_bounded_batches)
+{
+    for (int i = 0; i < 300; i++)
+        store_foreign((const char *)arena_printf(&arena, "{'keytype':'MODE','subject':':.dev:%01000d'}", i).p, "{'mode':'READONLY'}");
+    SHOWS("PUT /mode/a", "{'mode':'READONLY'}", "READONLY");
+    SAYS("DELETE /mode/:.dev:?recursive=true", NULL, "{}");
+    ck_assert(has_more);
+    SAYS("DELETE /mode/:.dev:?recursive=true", NULL, "{}");
+    ck_assert(!has_more && map_count(&catalog.settings[SETTING_MODE]) == 1);
+    SAYS("PUT /mode/a", "{'Mode':'READONLY'}", "42204");
+    SAYS("PUT /mode/a", "{}", "{}");
+    SAYS("GET /mode/a", NULL, "40409");
+}
+END_TEST
+
+#define TAGS(type, path, tags) "[{'schemaEntity':{'entityPath':'" path "','entityType':'sr_" type "'},'tags':[" tags "]}]"
+
+START_TEST(tags_are_written_into_the_schema)
+{
+    const char *tagged = "{'schema':'" RECORD(ID_FIELD) "','schemaTagsToAdd':" TAGS("field", "Order.id", "'PII','A','PII'") "}";
+    SHOWS("POST /subjects/a/versions", tagged, "`type`:`int`,`confluent:tags`:[`PII`,`A`]}");
+    SHOWS("POST /subjects/a/versions", tagged, "'version':1");
+    SHOWS("POST /subjects/a/versions/1/tags",
+          "{'tagsToAdd':" TAGS("record", "Order", "'B'") ",'tagsToRemove':" TAGS("field", "Order.id", "'A','PII'") "}",
+          ID_FIELD "],`confluent:tags`:[`B`]}");
+    REFUSES("POST /subjects/a/versions/1/tags", "{'tagsToAdd':" TAGS("field", "Order.ssn", "'A'") "}", "42201", "Order.ssn");
+    REFUSES("POST /subjects/a/versions/1/tags", "{'tagsToAdd':['A']}", "42201", "schemaEntity");
+    SAYS("POST /subjects/p/versions",
+         PROTO("message M { oneof o { int32 n = 1 [(confluent.field_meta).tags = `A`, (confluent.field_meta).doc = `d`]; } }", ""),
+         "{'id':3}");
+    SHOWS("POST /subjects/p/versions/1/tags", "{'tagsToAdd':" TAGS("field", "M.o.n", "'B'") "}",
+          "doc: `d`,\\n      tags: [\\n        `A`,\\n        `B`\\n      ]");
+    SHOWS("POST /subjects/p/versions/1/tags", "{'tagsToRemove':" TAGS("field", "M.n", "'A'") "}", "doc: `d`\\n    }]");
+    SHOWS("POST /subjects/p/versions/1/tags", "{'tagsToAdd':" TAGS("record", "M", "'B'") "}", "option (confluent.message_meta) = {");
+    REFUSES("POST /subjects/p/versions/1/tags", "{'tagsToAdd':" TAGS("field", ".", "'A'") "}", "42201", "no field");
+}
+END_TEST
+
+START_TEST(what_would_have_no_effect_is_refused)
+{
+    SAYS("POST /subjects/p/versions", PROTO("option (a) = 1;", ""), "{'id':1}");
+    REFUSES("GET /schemas/ids/1?format=ignore_extensions", NULL, "42205", "extensions");
+    REFUSES("GET /schemas/ids/1?findTags=PII", NULL, "42205", "findTags");
+    REFUSES("GET /subjects/p/versions/1?format=logical", NULL, "42205", "logical");
+    REFUSES("GET /schemas?lifecycle=STRONG", NULL, "42205", "associations");
+    REFUSES("PUT /config", "{'compatibilityPolicy':'LOGICAL'}", "42203", "STRICT or LENIENT");
+    REFUSES("PUT /config", "{'aliasForDeks':'a'}", "42205", "aliasForDeks");
+    REFUSES("PUT /config", "{'defaultRuleSet':{'migrationRules':[{'name':'r','type':'CEL'}]}}", "42210", "UPGRADE");
+    REFUSES("POST /subjects/p/versions", "{'ruleSet':{'domainRules':[{'name':'r','type':'A'},{'name':'r','type':'B'}]}}", "42210",
+            "Two rules");
+    REFUSES("POST /subjects/a/versions", "{'schema':'`int`','propagateSchemaTags':true}", "42205", "propagateSchemaTags");
+    REFUSES("POST /subjects/a/versions", "{'schemaType':'JSON','schema':'{}','schemaTagsToAdd':" TAGS("record", "object", "'A'") "}",
+            "42201", "confluent:tags");
+    ck_assert_uint_eq(stored_count, 1);
+}
+END_TEST
+
+START_TEST(no_option_passes_by_the_rights)
+{
+    struct acl_set acls;
+    struct access ann = {.principal = "User:ann", .address = "127.0.0.1", .has_authorizer = true, .acls = &acls};
+    acl_set_init(&acls, 0);
+    SAYS("POST /subjects/order/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/:.dev:secret/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/mine-key/versions", PLAIN, "{'id':1}");
+    SAYS("POST /subjects/mine-value/versions", BASKET(1), "{'id':2}");
+    SHOWS("PUT /config/mine", "{'alias':'order'}", "alias");
+    SHOWS("PUT /config/hidden", "{'alias':'mine-key'}", "alias");
+    SHOWS("PUT /mode/order", "{'mode':'READONLY'}", "READONLY");
+    request.access = &ann;
+    request.takes_new_members = true;
+    allow(&acls, ACL_READ, ACL_TOPIC, "mine");
+    SHOWS("GET /schemas?aliases=true", NULL, "mine-key");
+    ck_assert(!strstr(whole_answer, "hidden") && !strstr(whole_answer, expand("{'subject':'order'")));
+    SHOWS("GET /schemas/ids/1?subject=order", NULL, "{'subject':'mine-key'");
+    SAYS("GET /subjects/secret/versions/1", NULL, "40301");
+    SAYS("POST /subjects/mine-key/versions/1/tags", "{}", "40301");
+    allow(&acls, ACL_WRITE, ACL_TOPIC, "mine");
+    SAYS("POST /subjects/*/versions", PLAIN, "40301");
+    SAYS("POST /subjects/mine-value/versions?format=resolved", INLINE_BASKET(ID_FIELD), "40301");
+    REFUSES("POST /subjects/mine-key/versions?force=true", WITH_NOTE, "40301", "AlterConfigs");
+    allow(&acls, ACL_ALL, ACL_TOPIC, "mine");
+    SHOWS("POST /subjects/mine-key/versions?force=true", WITH_NOTE, "'id':3");
+    SAYS("DELETE /contexts/.dev", NULL, "40301");
+    SAYS("PUT /mode", "{}", "40301");
+    allow(&acls, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    REFUSES("DELETE /mode?recursive=true", NULL, "40301", "each subject");
+    allow(&acls, ACL_ALTER_CONFIGS, ACL_TOPIC, "order");
+    SAYS("DELETE /mode?recursive=true", NULL, "{'mode':'READWRITE'}");
+    acl_set_deinit(&acls);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -572,6 +837,19 @@ int main(void)
         TEST(a_long_context_is_refused_before_each_reference_gets_a_copy),
         TEST(a_lookup_does_not_copy_its_metadata_for_each_version),
         TEST(a_subject_has_the_rights_of_its_topic),
+        TEST(a_lookup_compares_parsed_schemas),
+        TEST(equal_versions_that_are_stored_keep_their_ids),
+        TEST_LOOP(normalized_references_have_no_order, 0, 2),
+        TEST(a_version_number_is_looked_up_or_claimed),
+        TEST_LOOP(config_and_mode_stay_until_the_permanent_delete, 0, 2),
+        TEST(bodies_are_read_as_people_save_them),
+        TEST(each_member_of_a_config_has_its_effect),
+        TEST(each_parameter_has_its_effect),
+        TEST(a_deleted_context_keeps_its_highest_id),
+        TEST(modes_are_cleared_in_bounded_batches),
+        TEST(tags_are_written_into_the_schema),
+        TEST(what_would_have_no_effect_is_refused),
+        TEST(no_option_passes_by_the_rights),
     };
     return check_main("registry", tests, COUNT_OF(tests), set_up, tear_down);
 }

@@ -150,7 +150,7 @@ START_TEST(schemas_of_two_types_do_not_read_each_other)
 {
     struct schema *json = row_schema(SCHEMA_JSON, STRING), *avro = row_schema(SCHEMA_AVRO, STRING);
     struct schema_findings findings;
-    ck_assert(!schema_can_read(json, avro, false, &row_arena, &findings) && findings.count == 1);
+    ck_assert(!schema_can_read(json, avro, (struct schema_question){.reader_is_new = false}, &row_arena, &findings) && findings.count == 1);
     ck_assert(strstr((const char *)findings.messages[0].p, "the old schema is of the type JSON, the new schema of the type AVRO"));
     schema_destroy(json);
     schema_destroy(avro);

@@ -1,3 +1,4 @@
+import io.confluent.kafka.schemaregistry.CompatibilityPolicy;
 import io.confluent.kafka.schemaregistry.ParsedSchema;
 import io.confluent.kafka.schemaregistry.avro.AvroSchema;
 import io.confluent.kafka.schemaregistry.client.rest.entities.SchemaReference;
@@ -28,7 +29,8 @@ public class RegistryAnswers extends Answers {
 
   @Override
   List<String> findings(String type, Source reader, Source writer) {
-    return load(type, reader).isBackwardCompatible(load(type, writer));
+      CompatibilityPolicy policy = System.getenv("LENIENT") != null ? CompatibilityPolicy.LENIENT : CompatibilityPolicy.STRICT;
+      return load(type, reader).isBackwardCompatible(policy, load(type, writer));
   }
 
   public static void main(String[] arguments) {

@@ -26,6 +26,7 @@ if [[ -n ${SCHEMA_REGISTRY:-} ]]; then
   javac -nowarn -proc:none -d "$build/classes" -cp "$build/libs/*" -sourcepath "$sources" "$here"/*.java || exit 1
   registry=("${answers[@]}" RegistryAnswers)
   for type in AVRO PROTOBUF JSON; do "$here/beside.py" "$type" $((pairs / 2)) "$ours" "${registry[@]}" || status=1; done
+  LENIENT=1 "$here/beside.py" JSON $((pairs / 2)) "$ours" "${registry[@]}" || status=1
 else
   echo "ok - schemas beside Confluent's registry # SKIP SCHEMA_REGISTRY names no checkout"
 fi
