@@ -3,9 +3,10 @@ import json
 import os
 import re
 import socket
+import subprocess
 import threading
 
-from rig import Node, check, eventually, finish, matches, same, tool
+from rig import TOOL, Node, check, eventually, finish, matches, same, tool
 from visitor import MEDIA_TYPE, RegistryNode, Visitor, error_of, record
 
 node = RegistryNode("node", {"PLAINTEXT": "PLAINTEXT"}, {"schema.registry.max.connections": 40, "schema.registry.max.bytes": 1200000,
@@ -29,6 +30,26 @@ def settings():
                                  ("HTTPS without a key", {"schema.registry.security.protocol": "SSL"}, r"listener registry: .*ssl\.keystore")):
         status, text = tool("server", "--check-config", node.config(**changes))
         matches(f"--check-config refuses {name}", f"^1 .*{words}", f"{status} {text}")
+
+
+def topic_of_another_name():
+    """Runs the commands of the manual."""
+    def key(version):
+        return json.dumps({"keytype": "SCHEMA", "subject": "moved", "version": version, "magic": 1})
+
+    def value(number):
+        return json.dumps({"id": number, "schema": record("Moved", f"a\t{number}")})
+    moving = RegistryNode("moving", {"PLAINTEXT": "PLAINTEXT"}, {}).start()
+    bootstrap = ("--bootstrap-server", moving.address("PLAINTEXT"))
+    tool("console-producer", *bootstrap, "--topic", "old-schemas", "--reader-property", "parse.key=true", "--reader-property", "null.marker=NULL",
+         text=f"{key(1)}\t{value(7)}\n{key(2)}\t{value(8)}\n{key(1)}\tNULL\n")
+    with open(os.path.join(os.path.dirname(__file__), "../../docs/REGISTRY.md"), encoding="utf-8") as manual:
+        commands = re.search("```sh\n(skiff topics.*?)```", manual.read(), re.S).group(1)
+    for old, new in (("skiff ", f"'{TOOL}' "), ("localhost:9092", bootstrap[1]), ("factor 3", "factor 1"), ("--timeout-ms 10000", "--max-messages 3")):
+        commands = commands.replace(old, new)
+    subprocess.run(["sh", "-c", commands], capture_output=True, timeout=120, check=True)
+    same("a copy of another topic has its ids and its deletes", [{"subject": "moved", "version": 2, **json.loads(value(8))}], Visitor(moving).get("/schemas?deleted=true"))
+    moving.stop()
 
 
 def foreign_topic():
@@ -55,6 +76,9 @@ def http():
     same("the answer has the registry's media type", MEDIA_TYPE, visitor.response.getheader("Content-Type"))
     first = visitor.connection.sock
     check("a connection serves several requests, also after an error", visitor.get("/nothing") == error_of(404) and visitor.get("/") == {} and visitor.connection.sock is first)
+    visitor.connection.request("DELETE", "/contexts/.none")
+    empty = visitor.connection.getresponse()
+    same("also after an answer without a body", [204, b"", {}, first], [empty.status, empty.read(), visitor.get("/"), visitor.connection.sock])
     plain = Visitor(node, {"Accept": "application/json", "Host": "balancer.example"})
     same("or plain JSON, under any name of the node", [{"mode": "READWRITE"}, "application/json"], [plain.get("/mode"), plain.response.getheader("Content-Type")])
     same("another web site cannot use a browser", error_of(403), Visitor(node, {"Origin": "https://other.example"}).register("a", '"int"'))
@@ -101,6 +125,7 @@ def stop_under_load():
 
 
 settings()
+topic_of_another_name()
 node.start()
 visitor = Visitor(node)
 foreign_topic()

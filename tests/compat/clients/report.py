@@ -28,6 +28,7 @@ Clients, tools and the test-suites of other projects, all unmodified, on Skiff a
 
 Each ran the same program against three nodes of Skiff and three of Kafka. What a case does, and how each ended, is at the end of this page.
 The clients `registry-*` use the [schema registry](REGISTRY.md), which Apache Kafka does not have.
+`registry-java` is built from the checkout of Confluent's registry in `SCHEMA_REGISTRY`.
 `apicurio-kafkasql` needs its archive in `APICURIO_KAFKASQL`; the one that ran here was compiled from the release's tag.
 `make compat-all` renews the page; `tests/compat/clients/matrix.sh --only CLIENT` and then `tests/compat/clients/report.py` renew one client.
 """
