@@ -31,13 +31,13 @@ struct rest_call {
     struct arena arena;
     json_t *kept; /* values that live as long as the call */
     /* From the request. */
-    const char *context; /* of a path that begins with /contexts/NAME; otherwise "" */
-    bool names_context;  /* the path has one, if only the default one */
-    const char *subject; /* with its context. Without a subject: the context alone. */
+    const char *context;      /* of a path that begins with /contexts/NAME; otherwise "" */
+    bool names_context;       /* the path has one, if only the default one */
+    const char *subject;      /* with its context. Without a subject: the context alone. */
     const char *alias_target; /* the last subject that an alias has led to. A refusal does not name it. */
-    const char *guid;    /* NULL: none */
-    int32_t version, id; /* version 0: none */
-    json_t *body;        /* of POST and PUT */
+    const char *guid;         /* NULL: none */
+    int32_t version, id;      /* version 0: none */
+    json_t *body;             /* of POST and PUT */
     struct rest_parameter {
         const char *name, *value;
     } parameters[REST_PARAMETERS_MAX];

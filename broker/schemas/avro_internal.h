@@ -49,7 +49,7 @@ struct avro_type {
 
 struct avro_schema {
     struct avro_type *root;
-    struct items referenced; /* the root of each reference, by name */
+    struct items referenced;  /* the root of each reference, by name */
     struct items own_records; /* that no reference defines */
 };
 

@@ -29,8 +29,8 @@ public class RegistryAnswers extends Answers {
 
   @Override
   List<String> findings(String type, Source reader, Source writer) {
-      CompatibilityPolicy policy = System.getenv("LENIENT") != null ? CompatibilityPolicy.LENIENT : CompatibilityPolicy.STRICT;
-      return load(type, reader).isBackwardCompatible(policy, load(type, writer));
+    CompatibilityPolicy policy = System.getenv("LENIENT") != null ? CompatibilityPolicy.LENIENT : CompatibilityPolicy.STRICT;
+    return load(type, reader).isBackwardCompatible(policy, load(type, writer));
   }
 
   public static void main(String[] arguments) {
