@@ -50,7 +50,8 @@ WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstric
 ifneq ($(CC_IS_CLANG),1)
 WARN += -Wlogical-op -Wduplicated-cond -Wduplicated-branches -Wcast-align=strict -Wjump-misses-init -Warith-conversion \
         -Wtrampolines -Wstack-usage=16384 -Wimplicit-fallthrough=5
-INIT_ZERO := -ftrivial-auto-var-init=zero
+# gcc 11 has neither this flag nor level 3 of _FORTIFY_SOURCE.
+INIT_ZERO := $(shell $(CC) -ftrivial-auto-var-init=zero -E - </dev/null >/dev/null 2>&1 && echo -ftrivial-auto-var-init=zero)
 endif
 ifeq ($(WERROR),1)
 WARN += -Werror
@@ -61,13 +62,15 @@ BASE   := -std=c17 $(DEBUG_INFO) -fno-omit-frame-pointer -fno-common -fno-strict
 CPU    := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null)))
 HARDEN_x86_64  := -fcf-protection=full
 HARDEN_aarch64 := -mbranch-protection=standard
-HARDEN := -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(CPU)) -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 $(INIT_ZERO)
+HARDEN := -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(CPU)) $(INIT_ZERO) \
+          -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=$(if $(CC_IS_CLANG)$(INIT_ZERO),3,2)
 LDHARD := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 SAN_asan := -fsanitize=address,undefined -fno-sanitize-recover=all
 SAN_tsan := -fsanitize=thread
 SAN_fuzz := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 ifeq ($(MODE),release)
-CFLAGS_MODE := -O2 $(HARDEN) -fPIE -ffunction-sections -fdata-sections
+# Unwind tables are a tenth of the program. So they go with the debug information, which packages leave out; frame pointers stay.
+CFLAGS_MODE := -O2 $(HARDEN) -fPIE -ffunction-sections -fdata-sections -fno-asynchronous-unwind-tables -fno-unwind-tables
 LDFLAGS_MODE := $(LDHARD) -Wl,--gc-sections
 else ifeq ($(MODE),debug)
 CFLAGS_MODE := -O0 -DSKIFF_VERIFY=1

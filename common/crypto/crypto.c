@@ -32,7 +32,7 @@
 struct libcrypto {
     CRYPTO_FUNCTIONS(LIBRARY_POINTER)
 };
-LIBRARY_DEFINE(static, load_libcrypto, struct libcrypto, "libcrypto.so.3", CRYPTO_FUNCTIONS)
+LIBRARY_DEFINE(static, load_libcrypto, struct libcrypto, "libcrypto.so." OPENSSL_MSTR(OPENSSL_SHLIB_VERSION), CRYPTO_FUNCTIONS)
 
 /* By default OpenSSL frees its state at exit, when the threads of an object store may still be using it. */
 bool crypto_load(void)

@@ -13,7 +13,7 @@
 #define JAVA_TRUSTED_OID "2.16.840.1.113894.746875.1.1" /* the attribute that `keytool -importcert` gives a certificate */
 #define STORE_BYTES_MAX (4 << 20) /* the certificates of all public authorities take 200 KB */
 
-LIBRARY_DEFINE(extern, openssl, struct openssl, "libssl.so.3", OPENSSL_FUNCTIONS)
+LIBRARY_DEFINE(extern, openssl, struct openssl, "libssl.so." OPENSSL_MSTR(OPENSSL_SHLIB_VERSION), OPENSSL_FUNCTIONS)
 
 const char *openssl_take_error(void)
 {

@@ -1,0 +1,1 @@
+DEPLOY_RUN += tests/install/gcc_11.sh
