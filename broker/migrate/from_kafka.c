@@ -15,11 +15,16 @@
 
 #define MIN_ISR "min.insync.replicas"
 
+/* Kafka 4.4 has three levels of metadata.version above Skiff's. 31 brings dead-letter topics, which go by share.version here; 32 ACLs for
+ * subnets, which are refused; 33 a record that unregisters a controller, and registrations of controllers are not adopted. */
+#define METADATA_VERSION_WITH_SUBNETS 32
+#define METADATA_VERSION_ADOPTED_MAX  33
+
 struct adoption {
     struct kraft_state kafka;
     struct records records;
     struct findings *findings;
-    bool has_min_isr;
+    bool has_min_isr, has_subnets;
 };
 
 static char *adopted_text(struct adoption *adoption, struct slice text)
@@ -40,6 +45,24 @@ static bool is_one_of(struct slice name, const char *list)
 
 /* ---- the cluster ---- */
 
+static void adopt_feature(struct adoption *adoption, const struct feature_level_record *record)
+{
+    const struct feature *feature = feature_find(record->name);
+    int level = record->feature_level, level_max = feature ? (int)feature->level_max : 0;
+    if (slice_equal_str(record->name, FEATURE_METADATA) && level > level_max && level <= METADATA_VERSION_ADOPTED_MAX) {
+        findings_remark(adoption->findings, FEATURE_METADATA " %d (Kafka 4.4) becomes %d (4.3), which holds all that is adopted", level,
+                        level_max);
+        level = level_max;
+    }
+    if (feature && level > 0 && level <= level_max)
+        records_add_feature(&adoption->records, feature->name, (uint32_t)level);
+    else
+        findings_refuse(adoption->findings,
+                        "this version of Skiff does not have the feature %.*s at level %d: it adopts Kafka 3.9 to 4.4. Take a newer Skiff, "
+                        "lower the level with kafka-features.sh, or use MirrorMaker 2",
+                        SLICE_ARG(record->name), level);
+}
+
 static void adopt_features(struct adoption *adoption)
 {
     const struct feature_level_record *version = map_get(&adoption->kafka.features, SLICE_LITERAL(FEATURE_METADATA));
@@ -50,14 +73,8 @@ static void adopt_features(struct adoption *adoption)
                         FEATURE_METADATA " is %d, below 3.7-IV2: run Kafka 3.9 or newer, and `kafka-features.sh upgrade --metadata 3.9`",
                         version->feature_level);
     records_add_feature(&adoption->records, FEATURE_SKIFF, SKIFF_LEVEL_MAX);
-    MAP_FOR_EACH (&adoption->kafka.features, const struct feature_level_record, record) {
-        const struct feature *feature = feature_find(record->name);
-        if (feature && record->feature_level > 0 && (uint32_t)record->feature_level <= feature->level_max)
-            records_add_feature(&adoption->records, feature->name, (uint32_t)record->feature_level);
-        else
-            findings_refuse(adoption->findings, "this version of Skiff does not have the feature %.*s at level %d", SLICE_ARG(record->name),
-                            record->feature_level);
-    }
+    MAP_FOR_EACH (&adoption->kafka.features, const struct feature_level_record, record) adopt_feature(adoption, record);
+    adoption->has_subnets = version && version->feature_level >= METADATA_VERSION_WITH_SUBNETS;
 }
 
 static void adopt_listeners(struct adoption *adoption, const struct register_broker_record *broker, Skiff__RegisterBrokerRecord *body)
@@ -261,6 +278,9 @@ static void adopt_acl(struct adoption *adoption, const struct access_control_ent
                       .principal = slice_str(adopted_text(adoption, record->principal)),
                       .host = slice_str(adopted_text(adoption, record->host))};
     const char *wrong = acl_check(&acl);
+    if (!wrong && adoption->has_subnets && memchr(acl.host.p, '/', acl.host.n))
+        wrong = ARENA_TEXT(&adoption->kafka.arena, "its host %.*s is a subnet, and Skiff matches only single addresses and *",
+                           SLICE_ARG(acl.host));
     if (wrong)
         findings_refuse(adoption->findings, "the ACL of %.*s for %.*s must be removed first: %s", SLICE_ARG(acl.principal),
                         SLICE_ARG(acl.name), wrong);

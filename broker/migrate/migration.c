@@ -228,6 +228,7 @@ static int migrate_node(struct migration *migration, const struct cli_command *c
         survey_check_broker(migration);
         direction->check(migration);
     }
+    if (is_open && direction->is_from_kafka && !migration->is_resumed) start_check_config(migration);
     bool is_refused = migration->findings.refusals.count > 0;
     if (!is_refused && !migration->is_dry && !saved) return end_migration(migration, command, hand_over_dirs(migration));
     findings_print(&migration->findings);
@@ -266,6 +267,7 @@ int migration_run(const struct direction *direction, int argc, char **argv)
     migration->direction = direction;
     migration->env = io_env(io);
     migration->is_dry = is_dry;
+    migration->config_path = file;
     arena_init(&migration->arena, SIZE_MAX);
     findings_init(&migration->findings);
     config_init(&migration->config, show_migration_config_line, &command);

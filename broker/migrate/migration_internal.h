@@ -36,6 +36,7 @@ struct migration {
     struct findings findings;
     bool is_dry;
     bool is_resumed; /* an earlier run has passed the checks, and has got beyond step 1 */
+    const char *config_path;
     struct config config;
     struct listeners listeners;
     struct node_dirs node_dirs;
@@ -83,6 +84,10 @@ struct surveyed_log {
 };
 /* Visits each folder of a partition. What `visit` takes from migration->arena is given back after it. An error is a refusal, too. */
 enum err survey_each_log(struct migration *migration, enum err (*visit)(struct migration *migration, const struct surveyed_log *log));
+
+/* ---- start_check.c ---- */
+
+void start_check_config(struct migration *migration);
 
 /* ---- kafka_logs.c ---- */
 

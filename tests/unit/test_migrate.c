@@ -199,6 +199,14 @@ START_TEST(a_quota_is_removed_with_its_parts_in_any_order)
 }
 END_TEST
 
+START_TEST(the_levels_of_kafka_4_4_become_that_of_4_3)
+{
+    ADD(FEATURE_LEVEL, feature_level, S(FEATURE_METADATA), (int16_t)_i);
+    ck_assert(adopt_written());
+    ck_assert_uint_eq(image_feature_level(&image, FEATURE_METADATA), 30);
+}
+END_TEST
+
 /* ---- refusals ---- */
 
 static const char *add_what_is_refused(int which)
@@ -207,7 +215,7 @@ static const char *add_what_is_refused(int which)
     change.adding_replicas = IDS(2), change.adding_replicas_count = 1;
     switch (which) {
     case 0: return ADD(FEATURE_LEVEL, feature_level, S(FEATURE_METADATA), 16), "below 3.7-IV2";
-    case 1: return ADD(FEATURE_LEVEL, feature_level, S(FEATURE_METADATA), 99), "metadata.version at level 99";
+    case 1: return ADD(FEATURE_LEVEL, feature_level, S(FEATURE_METADATA), 34), "metadata.version at level 34";
     case 2: return ADD(FEATURE_LEVEL, feature_level, S("future.version"), 1), "future.version at level 1";
     case 3:
         return ADD(CONFIG, config, CONFIG_RESOURCE_TOPIC, S("t"), S("remote.storage.enable"), S("true")),
@@ -219,6 +227,10 @@ static const char *add_what_is_refused(int which)
     case 8: return kraft_snapshot_add(&written, KMSG_PARTITION_CHANGE_RECORD, 2, &change), "t-0 is being reassigned";
     case 9: return add_broker(3, 0), "broker 3 has not registered its log directories";
     case 10: return ADD(REMOVE_TOPIC, remove_topic, {{99}}), "RemoveTopicRecord that does not fit";
+    case 11:
+        ADD(FEATURE_LEVEL, feature_level, S(FEATURE_METADATA), 32);
+        ADD(ACCESS_CONTROL_ENTRY, access_control_entry, {{1}}, 2, S("t"), 3, S("User:a"), S("10.0.0.0/8"), ACL_READ, ACL_DENY);
+        return "10.0.0.0/8 is a subnet";
     default: return ADD(TOPIC, topic, slice_make("a\0b", 3), {{8}}), "has a zero byte";
     }
 }
@@ -384,7 +396,8 @@ int main(void)
         TEST(a_topic_that_is_made_again_has_no_old_settings),
         TEST_LOOP(a_stored_min_isr_wins_over_the_file, 0, 2),
         TEST(a_quota_is_removed_with_its_parts_in_any_order),
-        TEST_LOOP(what_is_not_understood_is_refused, 0, 12),
+        TEST_LOOP(what_is_not_understood_is_refused, 0, 13),
+        TEST_LOOP(the_levels_of_kafka_4_4_become_that_of_4_3, 31, 34),
         TEST(a_snapshot_that_is_cut_anywhere_is_refused),
         TEST(changed_bytes_give_a_refusal_or_a_sound_image),
         TEST(a_hole_between_snapshot_and_segment_is_refused),
