@@ -1,15 +1,18 @@
 /* File calls that are answered at once. */
 #include "common/io/io_internal.h"
+#include "common/io/page_cache_internal.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -19,6 +22,7 @@
 #define DIRECTORY_MODE  0750
 #define SLICES_PER_CALL 64
 #define RESERVED_SHARE  8
+#define SECTOR_MAX      ((size_t)64 << 10)
 /* 5 s in all: less than log.flush.stall.ms. */
 #define DESCRIPTOR_PAUSE_NS   10000000
 #define DESCRIPTOR_PAUSES_MAX 500
@@ -88,6 +92,15 @@ enum err io_file_open(struct env *env, const char *path, unsigned flags, struct 
     return ERR_OK;
 }
 
+/* A disk whose sectors are larger than ENV_BLOCK answers direct reads and writes with EINVAL. This leaves O_DSYNC as it is. */
+static void end_direct_io(int fd) { (void)fcntl(fd, F_SETFL, 0); }
+
+static bool is_on_file_system(int fd, uint32_t magic)
+{
+    struct statfs status;
+    return fstatfs(fd, &status) == 0 && (uint32_t)status.f_type == magic;
+}
+
 void io_file_close(struct env_file *handle)
 {
     struct io_file *file = CONTAINER_OF(handle, struct io_file, file);
@@ -116,10 +129,11 @@ enum err io_file_changed_ms(struct env_file *file, int64_t *changed_ms)
 /* Writes at least something; *written says how much. */
 static enum err write_some(int fd, const struct iovec *parts, int count, int64_t position, size_t *written)
 {
-    ssize_t result = 0;
-    do {
-        result = pwritev(fd, parts, count, position);
-    } while (result < 0 && errno == EINTR);
+    ssize_t result = TEMP_FAILURE_RETRY(pwritev(fd, parts, count, position));
+    if (result < 0 && errno == EINVAL) {
+        end_direct_io(fd);
+        result = TEMP_FAILURE_RETRY(pwritev(fd, parts, count, position));
+    }
     if (result < 0) return io_err(errno);
     *written = (size_t)result;
     /* A write of 0 bytes without an error means that the device is full. */
@@ -158,6 +172,8 @@ enum err io_file_truncate(struct env *env, struct env_file *file, int64_t size)
 enum err io_file_allocate(struct env *env, struct env_file *file, int64_t position, int64_t size)
 {
     (void)env;
+    /* Btrfs does not compress what is written into reserved space. So a file that grows gets none, unlike one that is reserved whole. */
+    if (position > 0 && is_on_file_system(io_fd(file), BTRFS_SUPER_MAGIC)) return ERR_OK;
     if (TEMP_FAILURE_RETRY(fallocate(io_fd(file), FALLOC_FL_KEEP_SIZE, position, size)) == 0) return ERR_OK;
     return errno == EOPNOTSUPP || errno == ENOSYS ? ERR_OK : io_err(errno);
 }
@@ -172,6 +188,7 @@ static enum err end_or_cold(int fd, int64_t position)
     return position < status.st_size ? ERR_AGAIN : ERR_OK;
 }
 
+/* ERR_INVALID: the file system refuses the flags. */
 static enum err read_file_all(int fd, void *into, size_t size, int64_t position, int flags, size_t *got)
 {
     *got = 0;
@@ -182,23 +199,36 @@ static enum err read_file_all(int fd, void *into, size_t size, int64_t position,
         if (result > 0)
             *got += (size_t)result;
         else if (flags != 0 && (errno == EOPNOTSUPP || errno == ENOSYS))
-            flags = 0; /* tmpfs and others cannot tell what is in memory. ERR_AGAIN would then come for ever, so wait */
+            return ERR_INVALID;
         else if (errno != EINTR)
             return io_err(errno);
     }
     return ERR_OK;
 }
 
-enum err io_file_pread_now(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got)
+enum err io_file_pread_now(struct env *env, struct env_file *handle, void *into, size_t size, int64_t position, size_t *got)
 {
-    (void)env;
-    return read_file_all(io_fd(file), into, size, position, RWF_NOWAIT, got);
+    struct io_file *file = CONTAINER_OF(handle, struct io_file, file);
+    if (file->cache_probe == CACHE_PROBE_NOWAIT) {
+        enum err err = read_file_all(file->fd, into, size, position, RWF_NOWAIT, got);
+        if (err != ERR_INVALID) return err;
+        file->cache_probe = is_on_file_system(file->fd, TMPFS_MAGIC) ? CACHE_PROBE_NONE : CACHE_PROBE_MINCORE;
+    }
+    *got = 0;
+    if (file->cache_probe == CACHE_PROBE_MINCORE && page_cache_lacks(io_of(env), file->fd, position, size)) return ERR_AGAIN;
+    return read_file_all(file->fd, into, size, position, 0, got);
 }
 
-enum err io_file_pread_wait(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got)
+enum err io_file_pread_wait(struct env *env, struct env_file *handle, void *into, size_t size, int64_t position, size_t *got)
 {
-    (void)env;
-    return read_file_all(io_fd(file), into, size, position, 0, got);
+    struct io_file *file = CONTAINER_OF(handle, struct io_file, file);
+    enum err err = read_file_all(file->fd, into, size, position, 0, got);
+    if (err == ERR_INVALID && *got % ENV_BLOCK == 0) {
+        end_direct_io(file->fd);
+        err = read_file_all(file->fd, into, size, position, 0, got);
+    }
+    if (env && !err && file->cache_probe == CACHE_PROBE_MINCORE) page_cache_expect(io_of(env), file->fd, position, *got);
+    return err;
 }
 
 /* ---- names --------------------------------------------------------------------------------------------------------- */
@@ -331,19 +361,30 @@ enum err io_file_drop_cache(struct env *env, struct env_file *file, int64_t posi
     return err;
 }
 
+/* ERR_INVALID: the disk has larger sectors. */
+static enum err compare_with_sectors(int direct, struct slice bytes, int64_t position, size_t sector)
+{
+    size_t before = (size_t)position % sector, size = (before + bytes.n + sector - 1) / sector * sector;
+    struct buf *buf = buf_create(size + sector);
+    uint8_t *first = buf->data + (0 - (uintptr_t)buf->data) % sector;
+    ssize_t got = TEMP_FAILURE_RETRY(pread(direct, first, size, position - (int64_t)before));
+    enum err err = got < 0 ? io_err(errno) : ERR_OK;
+    if (!err && (got < (ssize_t)(before + bytes.n) || memcmp(first + before, bytes.p, bytes.n) != 0)) err = ERR_CORRUPT;
+    buf_unref(buf);
+    return err;
+}
+
 bool io_medium_has(int fd, struct slice bytes, int64_t position)
 {
     char path[32];
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     int direct = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
     if (direct < 0) return false;
-    size_t before = (size_t)position % ENV_BLOCK, size = (before + bytes.n + ENV_BLOCK - 1) / ENV_BLOCK * ENV_BLOCK;
-    struct buf *buf = buf_create(size + ENV_BLOCK);
-    ssize_t got = TEMP_FAILURE_RETRY(pread(direct, env_first_block(buf), size, position - (int64_t)before));
-    bool has = got >= (ssize_t)(before + bytes.n) && memcmp(env_first_block(buf) + before, bytes.p, bytes.n) == 0;
-    buf_unref(buf);
+    enum err err = ERR_INVALID;
+    for (size_t sector = ENV_BLOCK; err == ERR_INVALID && sector <= SECTOR_MAX; sector *= 2)
+        err = compare_with_sectors(direct, bytes, position, sector);
     close(direct);
-    return has;
+    return err == ERR_OK;
 }
 
 /* All descriptors may be in use for a moment. An error here would take a healthy log directory offline, so this waits until one is free. */

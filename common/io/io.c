@@ -20,6 +20,7 @@
 #define COMMIT_THREADS    4
 #define HANDSHAKE_THREADS 2
 #define CHORE_THREADS     4
+#define RESOLVE_THREADS   4 /* a name whose look-up hangs must not hold up the others */
 #define READ_THREADS      2
 #define WORK_THREADS      4 /* compressed batches that are opened at the same time: gzip gives 400 MB/s on one thread */
 
@@ -304,7 +305,7 @@ struct io *io_create(const struct logger *logger)
     lane_init(&io->read_lane, io, "read", READ_THREADS);
     lane_init(&io->work_lane, io, "work", WORK_THREADS);
     lane_init(&io->chore_lane, io, "chore", CHORE_THREADS);
-    lane_init(&io->resolve_lane, io, "resolve", 1);
+    lane_init(&io->resolve_lane, io, "resolve", RESOLVE_THREADS);
     lane_init(&io->handshake_lane, io, "handshake", HANDSHAKE_THREADS);
     lane_init(&io->download_lane, io, "download", 2);
     io->spare_fd = -1;

@@ -64,6 +64,7 @@ struct io {
 
     struct list streams, listeners, unsent;
     struct list dead; /* streams to free when the turn is over */
+    _Atomic uint64_t cache_hidden_until_ns; /* page_cache.c; any thread */
     int spare_fd;     /* when descriptors run out this one is closed, so that one more connection can be accepted and closed */
     struct list locks, stores;
     uint64_t random[32];
@@ -87,9 +88,12 @@ const struct env_ops *io_ops(void);
 
 /* ---- file.c, later.c, parallel.c ----------------------------------------------------------------------------------- */
 
+/* How a read finds out that it would wait for the disk. */
+enum cache_probe { CACHE_PROBE_NOWAIT, CACHE_PROBE_MINCORE, CACHE_PROBE_NONE };
 struct io_file {
     struct env_file file;
     int fd;
+    _Atomic enum cache_probe cache_probe;
 };
 static inline int io_fd(struct env_file *file) { return CONTAINER_OF(file, struct io_file, file)->fd; }
 

@@ -23,7 +23,7 @@ static void read_into_cache(struct read_job *read)
 {
     uint8_t *scratch = mem_alloc(min_size(read->size, CACHING_PIECE_BYTES) + 1);
     for (size_t got = 1; !read->err && got > 0 && read->got < read->size; read->got += got)
-        read->err = io_file_pread_wait(NULL, read->file, scratch, min_size(read->size - read->got, CACHING_PIECE_BYTES),
+        read->err = io_file_pread_wait(&read->io->env, read->file, scratch, min_size(read->size - read->got, CACHING_PIECE_BYTES),
                                        read->position + (int64_t)read->got, &got);
     mem_free(scratch);
 }
@@ -34,7 +34,7 @@ static void run_read(struct lane_job *job)
     if (!read->into)
         read_into_cache(read);
     else
-        read->err = io_file_pread_wait(NULL, read->file, read->into, read->size, read->position, &read->got);
+        read->err = io_file_pread_wait(&read->io->env, read->file, read->into, read->size, read->position, &read->got);
 }
 
 static void finish_read(struct lane_job *job, bool tells)

@@ -698,8 +698,7 @@ START_TEST(file_drop_cache_lets_the_medium_speak)
     struct statfs status;
     ck_assert_int_eq(statfs("/var/tmp", &status), 0);
     bool is_known = status.f_type == EXT4_SUPER_MAGIC || status.f_type == XFS_SUPER_MAGIC;
-    bool has_nowait = preadv2(-1, NULL, 0, 0, RWF_NOWAIT) < 0 && errno == EBADF; /* qemu-user has no preadv2() */
-    if (is_known && access("/var/tmp", W_OK) == 0) check_drop_cache("/var/tmp", has_nowait);
+    if (is_known && access("/var/tmp", W_OK) == 0) check_drop_cache("/var/tmp", true);
     if (access("/dev/shm", W_OK) == 0) check_drop_cache("/dev/shm", false);
 }
 END_TEST

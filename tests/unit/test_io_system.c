@@ -3,9 +3,12 @@
 #include "tests/unit/suite.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statfs.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
@@ -18,6 +21,9 @@ static struct {
     int64_t slept_s;         /* of the machine: CLOCK_MONOTONIC does not count it */
     int interruptions;       /* the next calls end with EINTR */
     bool ends_early;         /* preadv2(RWF_NOWAIT) says 0 for a page that is not in memory, as Linux 5.9 and 5.10 do */
+    bool refuses_nowait;     /* as overlayfs does */
+    bool hides_cache;        /* mincore() finds nothing, as on ZFS */
+    bool has_large_sectors;  /* direct reads and writes get EINVAL */
     unsigned flushes_wanted; /* fdatasync() waits until so many are under way; 0: it does not */
     unsigned flushes, flushes_most;
     pthread_mutex_t mutex;
@@ -34,6 +40,10 @@ int __wrap_fallocate(int fd, int mode, off_t position, off_t size);
 int __wrap_ftruncate(int fd, off_t size);
 ssize_t __wrap_preadv2(int fd, const struct iovec *parts, int count, off_t position, int flags);
 int __wrap_fdatasync(int fd);
+ssize_t __real_pwritev(int fd, const struct iovec *parts, int count, off_t position);
+ssize_t __wrap_pwritev(int fd, const struct iovec *parts, int count, off_t position);
+int __real_mincore(void *start, size_t size, unsigned char *states);
+int __wrap_mincore(void *start, size_t size, unsigned char *states);
 
 static bool is_interrupted(void)
 {
@@ -57,8 +67,26 @@ int __wrap_fallocate(int fd, int mode, off_t position, off_t size)
 
 int __wrap_ftruncate(int fd, off_t size) { return is_interrupted() ? -1 : __real_ftruncate(fd, size); }
 
+int __wrap_mincore(void *start, size_t size, unsigned char *states)
+{
+    int result = __real_mincore(start, size, states);
+    if (kernel.hides_cache) states[0] = 0;
+    return result;
+}
+
+static bool is_below_sector(int fd) { return kernel.has_large_sectors && (fcntl(fd, F_GETFL) & O_DIRECT); }
+
+ssize_t __wrap_pwritev(int fd, const struct iovec *parts, int count, off_t position)
+{
+    if (is_below_sector(fd)) return errno = EINVAL, -1;
+    if (kernel.has_large_sectors) ck_assert(fcntl(fd, F_GETFL) & O_DSYNC);
+    return __real_pwritev(fd, parts, count, position);
+}
+
 ssize_t __wrap_preadv2(int fd, const struct iovec *parts, int count, off_t position, int flags)
 {
+    if (is_below_sector(fd)) return errno = EINVAL, -1;
+    if (kernel.refuses_nowait && (flags & RWF_NOWAIT)) return errno = EOPNOTSUPP, -1;
     return kernel.ends_early && (flags & RWF_NOWAIT) ? 0 : __real_preadv2(fd, parts, count, position, flags);
 }
 
@@ -129,6 +157,51 @@ START_TEST(file_calls_go_on_after_a_signal)
     kernel.interruptions = 3;
     ck_assert_int_eq(env_commit_wait(world.env, &world.file, 1, NULL, 0), ERR_OK);
     ck_assert_int_eq(kernel.interruptions, 0);
+    world_deinit(&world);
+}
+END_TEST
+
+START_TEST(file_cold_bytes_are_found_without_nowait_and_reads_come_to_an_end)
+{
+    struct world world;
+    struct statfs status;
+    char text[16];
+    size_t got = 0;
+    world_init(&world);
+    ck_assert_int_eq(statfs(world.path, &status), 0);
+    enum err when_cold = status.f_type == TMPFS_MAGIC ? ERR_OK : ERR_AGAIN;
+    kernel.refuses_nowait = true;
+    for (int is_hidden = 0; is_hidden < 2; is_hidden++) {
+        kernel.hides_cache = true;
+        ck_assert_int_eq(env_pread_now(world.env, world.file, text, sizeof text, 3, &got), when_cold);
+        ck_assert_int_eq(env_pread_now(world.env, world.file, text, sizeof text, 10, &got), ERR_OK);
+        kernel.hides_cache = is_hidden;
+        ck_assert_int_eq(env_pread_wait(world.env, world.file, text, sizeof text, 3, &got), ERR_OK);
+        ck_assert_int_eq(env_pread_now(world.env, world.file, text, sizeof text, 3, &got), ERR_OK);
+        ck_assert_uint_eq(got, 7);
+    }
+    kernel.refuses_nowait = kernel.hides_cache = false;
+    world_deinit(&world);
+}
+END_TEST
+
+START_TEST(file_blocks_are_written_and_read_on_larger_sectors)
+{
+    struct world world;
+    struct env_file *written = NULL, *read = NULL;
+    struct buf *buf = buf_create(3 * ENV_BLOCK);
+    struct slice block = slice_make(memset(env_first_block(buf), 'x', ENV_BLOCK), ENV_BLOCK);
+    world_init(&world);
+    kernel.has_large_sectors = true;
+    ck_assert_int_eq(env_open(world.env, world.path, ENV_OPEN_WRITE | ENV_OPEN_DIRECT, &written), ERR_OK);
+    ck_assert_int_eq(env_open(world.env, world.path, ENV_OPEN_READ | ENV_OPEN_DIRECT, &read), ERR_OK);
+    ck_assert_int_eq(env_pwritev(world.env, written, &block, 1, ENV_BLOCK), ERR_OK);
+    ck_assert_int_eq(env_pread_wait(world.env, read, env_first_block(buf) + ENV_BLOCK, ENV_BLOCK, ENV_BLOCK, &buf->size), ERR_OK);
+    ck_assert(slice_equal(block, slice_make(block.p + ENV_BLOCK, buf->size)));
+    kernel.has_large_sectors = false;
+    env_file_unref(written);
+    env_file_unref(read);
+    buf_unref(buf);
     world_deinit(&world);
 }
 END_TEST
@@ -234,6 +307,8 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(file_calls_go_on_after_a_signal),
+        TEST(file_cold_bytes_are_found_without_nowait_and_reads_come_to_an_end),
+        TEST(file_blocks_are_written_and_read_on_larger_sectors),
         TEST(file_a_read_of_nothing_before_the_end_is_told_as_not_in_memory),
         TEST(lane_flushes_of_one_round_run_at_the_same_time),
         TEST(timer_that_became_due_while_the_machine_slept_fires_soon_after),

@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# A node on file systems that differ from ext4. They are mounted in a namespace of the script's own.
+if [[ ${1:-} != inside ]]; then
+  reason=$(unshare --mount true 2>&1) || { echo "1..0 # SKIP file_systems: needs root: $reason"; exit 0; }
+  exec unshare --mount "$0" inside
+fi
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+command -v kcat >/dev/null || skip_all "kcat is not installed"
+disk=$work/disk
+segment=$disk/data/numbers-0/00000000000000000000.log
+below=$work/below
+mkdir "$disk" "$below"
+seq -f '%01000g' 30000 >"$work/records"
+
+mount_overlay() {
+  truncate -s 2G "$work/ext4" && mkfs.ext4 -q "$work/ext4" && mount -o loop "$work/ext4" "$below" && mkdir "$below"/{lower,upper,spare} &&
+    mount -t overlay -o "lowerdir=$below/lower,upperdir=$below/upper,workdir=$below/spare" overlay "$disk"
+}
+mount_btrfs() { truncate -s 2G "$work/btrfs" && mkfs.btrfs -q "$work/btrfs" && mount -o loop,compress=zstd "$work/btrfs" "$disk"; }
+mount_large_sectors() {
+  local device
+  truncate -s 2G "$work/xfs" && device=$(losetup --find --show --sector-size 16384 "$work/xfs") || return
+  mkfs.xfs -q -b size=16384 -s size=16384 "$device" && mount "$device" "$disk"
+  losetup --detach "$device" # takes effect with the unmount
+  mountpoint -q "$disk"
+}
+
+start_node() { cluster restart 0 && await 30 "$probe" ready 1 "$bootstrap"; }
+has_records() { kcat -b "$bootstrap" -C -t numbers -e -q | cmp - "$work/records"; }
+# The first thread is the loop. This counts what it has had read from the disk.
+loop_read_bytes() { awk '$1 == "read_bytes:" { print $2 }' "/proc/$(node_pid 0)/task/$(node_pid 0)/io"; }
+
+# Without read-ahead, which counts for the thread that sets it off although that does not wait.
+check_cold_reads() {
+  local before bytes device ahead
+  device=$(findmnt -no SOURCE "$below") && ahead=$(blockdev --getra "$device") && blockdev --setra 0 "$device"
+  cluster kill 0 && start_node && has_records && dd if="$segment" iflag=nocache count=0 status=none
+  same "overlayfs: the segment leaves the memory" 0 "$(fincore -rnbo RES "$segment")"
+  before=$(loop_read_bytes)
+  check "overlayfs: and is read from the disk" has_records
+  bytes=$(($(loop_read_bytes) - before))
+  blockdev --setra "$ahead" "$device"
+  check "overlayfs: the loop has waited for $bytes of its 30 million bytes" test "$bytes" -lt 1000000
+}
+
+check_compression() {
+  sync -f "$disk"
+  local used
+  used=$(df --output=used -m "$disk" | tail -n 1)
+  # Without the segment: the journal and the reserves are not compressed.
+  cluster kill 0 && rm "$segment" && sync -f "$disk"
+  used=$((used - $(df --output=used -m "$disk" | tail -n 1)))
+  check "Btrfs: 30 MB of records take $used MiB" test "$used" -ge 1 -a "$used" -le 10
+}
+
+check_no_errors() { check "sectors of 16 KiB: no error of the disk" lacks '(WARN|ERROR) .(log|replica).' node_log 0; }
+
+run_on() { # NAME MOUNT CHECK
+  reason=$("$2" 2>&1) || { skip "$1" "it cannot be mounted here: ${reason%%$'\n'*}"; return; }
+  cluster configure --nodes 1 --port 0 --set log.scrub.interval.ms=100 >/dev/null
+  sed -i "s|^log.dirs=.*|log.dirs=$disk/data|" "$work/cluster/0/server.properties"
+  bootstrap=$(cluster bootstrap)
+  check "$1: a node starts" start_node &&
+    check "$1: takes small batches, which go through the journal" kcat -b "$bootstrap" -P -t numbers -X batch.num.messages=50 \
+      -X max.in.flight=1 -l "$work/records" &&
+    cluster kill 0 && check "$1: starts after a crash" start_node && check "$1: with all records" has_records && "$3"
+  cluster clean
+  umount "$disk"
+}
+
+run_on overlayfs mount_overlay check_cold_reads
+! mountpoint -q "$below" || umount "$below"
+run_on Btrfs mount_btrfs check_compression
+run_on "sectors of 16 KiB" mount_large_sectors check_no_errors
