@@ -167,7 +167,7 @@ static void set_aws_options(CURL *curl, struct aws_exchange *exchange)
     const char *trusted = aws_variable("AWS_CA_BUNDLE");
     SET_OPTION(curl, CURLOPT_URL, exchange->url);
     SET_OPTION(curl, CURLOPT_NOSIGNAL, 1L);
-    SET_OPTION(curl, CURLOPT_USERAGENT, "skiff");
+    SET_OPTION(curl, CURLOPT_USERAGENT, CURL_USER_AGENT);
     SET_OPTION(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1); /* all that S3 speaks, and the cheapest for large bodies */
     SET_OPTION(curl, CURLOPT_BUFFERSIZE, BUFFER_BYTES);
     SET_OPTION(curl, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);

@@ -1,11 +1,14 @@
-/* env_download(), with libcurl, in a lane of its own. Redirects are not followed: only the URL of the config is ever asked. */
+/* env_download(), with libcurl, in a lane of its own. */
 #include "common/io/curl_library.h"
 #include "common/io/tls_internal.h"
 #include "common/writer.h"
 
 #include <strings.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #define DOWNLOAD_TIMEOUT_MS 10000L
+#define REDIRECTS_MAX       5L
 #define HTTP_OK             200
 
 struct download_job {
@@ -41,7 +44,7 @@ static size_t note_download_header(char *line, size_t size, size_t count, void *
 {
     struct download_job *job = user;
     size_t line_size = size * count;
-    if (is_download_header(line, line_size, "HTTP/")) job->has_framing = false; /* a proxy's answer may have come before */
+    if (is_download_header(line, line_size, "HTTP/")) job->has_framing = false; /* a proxy's answer or a redirect may have come before */
     if (is_download_header(line, line_size, "Content-Length:") || is_download_header(line, line_size, "Transfer-Encoding:"))
         job->has_framing = true;
     return line_size;
@@ -66,10 +69,33 @@ static int is_download_unwanted(void *user, curl_off_t total, curl_off_t got, cu
     return is_stopping;
 }
 
-static void transfer_download(const struct libcurl *lib, CURL *curl, struct download_job *job, char *trusted)
+/* libcurl before 7.77 takes certificates only from a file. *fd is that file then, and must stay open for the transfer. */
+static bool set_download_trust(const struct libcurl *lib, CURL *curl, char *trusted, int *fd)
+{
+    struct curl_blob blob = {.data = trusted, .len = strlen(trusted), .flags = CURL_BLOB_COPY};
+    char path[32];
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_CAPATH, NULL);
+#if CURL_AT_LEAST_VERSION(7, 77, 0)
+    if ((lib->curl_easy_setopt)(curl, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK) return true;
+#endif
+    *fd = memfd_create("truststore", MFD_CLOEXEC);
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", *fd);
+    return *fd >= 0 && write(*fd, blob.data, blob.len) == (ssize_t)blob.len &&
+           (lib->curl_easy_setopt)(curl, CURLOPT_CAINFO, path) == CURLE_OK;
+}
+
+/* Never to a file, and never out of the TLS that the config asks for. */
+static void allow_redirects(const struct libcurl *lib, CURL *curl, const char *url)
+{
+    long protocols = CURLPROTO_HTTPS | (strncmp(url, "http:", strlen("http:")) == 0 ? CURLPROTO_HTTP : 0);
+    if ((lib->curl_easy_setopt)(curl, CURLOPT_REDIR_PROTOCOLS, protocols) != CURLE_OK) return;
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_FOLLOWLOCATION, 1L);
+}
+
+static void transfer_download(const struct libcurl *lib, CURL *curl, struct download_job *job)
 {
     char error[CURL_ERROR_SIZE] = "";
-    struct curl_blob blob = {.data = trusted, .len = trusted ? strlen(trusted) : 0, .flags = CURL_BLOB_COPY};
     long status = 0;
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_URL, job->url);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_NOSIGNAL, 1L);
@@ -82,13 +108,15 @@ static void transfer_download(const struct libcurl *lib, CURL *curl, struct down
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_XFERINFOFUNCTION, is_download_unwanted);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_XFERINFODATA, &job->io->download_lane);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_NOPROGRESS, 0L);
-    if (trusted) (void)(lib->curl_easy_setopt)(curl, CURLOPT_CAINFO_BLOB, &blob);
-    if (trusted) (void)(lib->curl_easy_setopt)(curl, CURLOPT_CAPATH, NULL);
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_USERAGENT, CURL_USER_AGENT);
+    allow_redirects(lib, curl, job->url);
     CURLcode result = lib->curl_easy_perform(curl);
     (void)(lib->curl_easy_getinfo)(curl, CURLINFO_RESPONSE_CODE, &status);
     if (has_ended_with_connection(job, result)) result = CURLE_OK;
     job->is_whole = result == CURLE_OK && (status == HTTP_OK || status == 0); /* a file has no status */
     if (result == CURLE_OK && !job->is_whole) (void)tls_refuse(job->reason, "the server answers with status %ld", status);
+    if (result == CURLE_UNSUPPORTED_PROTOCOL && status > HTTP_OK)
+        (void)tls_refuse(job->reason, "the server redirects (%ld) to a URL without https, which is not followed", status);
     if (result != CURLE_OK && !*job->reason) (void)tls_refuse(job->reason, "%s", error);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_ERRORBUFFER, NULL);
 }
@@ -103,7 +131,12 @@ static void run_download(struct lane_job *base)
         (void)tls_refuse(job->reason, CURL_MISSING);
         return;
     }
-    if (io_tls_export(&job->trust, &pem, job->reason)) transfer_download(lib, curl, job, pem.trusted);
+    int trust_fd = -1;
+    bool is_ready = io_tls_export(&job->trust, &pem, job->reason);
+    if (is_ready && pem.trusted && !set_download_trust(lib, curl, pem.trusted, &trust_fd))
+        is_ready = tls_refuse(job->reason, "libcurl does not take the truststore: install libcurl 7.77 or newer");
+    if (is_ready) transfer_download(lib, curl, job);
+    if (trust_fd >= 0) (void)close(trust_fd);
     tls_pem_deinit(&pem);
     lib->curl_easy_cleanup(curl);
 }

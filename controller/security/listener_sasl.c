@@ -8,6 +8,7 @@
 
 #define KAFKA_JWT_HANDLER   "OAuthBearerValidatorCallbackHandler"
 #define KAFKA_JWT_VALIDATOR "org.apache.kafka.common.security.oauthbearer."
+#define WITHOUT_AUD         ". If they have no aud, also set sasl.oauthbearer.audience.claim.name, for example to client_id"
 #define STRANGER_FRAME_MIN  1024
 
 /* ---- JAAS ---- */
@@ -80,8 +81,8 @@ static bool check_bearer_settings(struct guarded_listener *listener)
     struct node_security *security = listener->security;
     for (size_t i = 0; i < sizeof needed / sizeof *needed; i++)
         if (bearer_setting(listener, needed[i])->text.n == 0)
-            return security_refuse(security, listener->name, "OAUTHBEARER needs %s: tokens are never taken unchecked",
-                                   config_table[needed[i]].name);
+            return security_refuse(security, listener->name, "OAUTHBEARER needs %s: tokens are never taken unchecked%s",
+                                   config_table[needed[i]].name, needed[i] == CONFIG_SASL_OAUTHBEARER_EXPECTED_AUDIENCE ? WITHOUT_AUD : "");
     const char *url = (const char *)bearer_setting(listener, CONFIG_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL)->text.p;
     if (!has_text_prefix(url, "https://") && !has_text_prefix(url, "http://") && !has_text_prefix(url, "file:/"))
         return security_refuse(security, listener->name, "sasl.oauthbearer.jwks.endpoint.url must begin with https://, http:// or file:/");
@@ -100,6 +101,7 @@ static bool open_bearer(struct guarded_listener *listener, const struct jaas_ent
     listener->sasl.jwt =
         (struct jwt_rules){.issuer = (const char *)bearer_setting(listener, CONFIG_SASL_OAUTHBEARER_EXPECTED_ISSUER)->text.p,
                            .audiences = (const char *)bearer_setting(listener, CONFIG_SASL_OAUTHBEARER_EXPECTED_AUDIENCE)->text.p,
+                           .audience_claim = (const char *)bearer_setting(listener, CONFIG_SASL_OAUTHBEARER_AUDIENCE_CLAIM_NAME)->text.p,
                            .subject_claim = (const char *)bearer_setting(listener, CONFIG_SASL_OAUTHBEARER_SUB_CLAIM_NAME)->text.p,
                            .clock_skew_s = bearer_setting(listener, CONFIG_SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS)->number};
     listener->issuer = (struct issuer_keys){

@@ -36,7 +36,8 @@ static const struct jwt_algorithm {
 
 static json_t *parse_json_object(struct slice text)
 {
-    json_t *value = text.n ? jansson()->json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, NULL) : NULL;
+    size_t flags = JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL; /* a claim may be an integer of more than 63 bits */
+    json_t *value = text.n ? jansson()->json_loadb((const char *)text.p, text.n, flags, NULL) : NULL;
     if (!value || json_is_object(value)) return value;
     jansson()->json_delete(value);
     return NULL;
@@ -140,13 +141,15 @@ static bool has_expected_audience(const char *expected, const json_t *audience)
 static struct jwt_verdict check_jwt_claims(const struct jwt_rules *rules, const json_t *claims, int64_t wall_ms, struct arena *arena)
 {
     const struct jansson *json = jansson();
-    const json_t *begin = json->json_object_get(claims, "nbf");
+    const json_t *begin = json->json_object_get(claims, "nbf"), *audience = json->json_object_get(claims, rules->audience_claim);
     double now = (double)wall_ms / 1000, skew = (double)rules->clock_skew_s;
     double expiry = json->json_number_value(json->json_object_get(claims, "exp"));
     const char *subject = json_text_member(claims, rules->subject_claim), *wrong = NULL;
     if (strcmp(json_text_member(claims, "iss"), rules->issuer) != 0 && !MUTANT("jwt_takes_any_issuer"))
         wrong = "the token's issuer is not sasl.oauthbearer.expected.issuer";
-    else if (!has_expected_audience(rules->audiences, json->json_object_get(claims, "aud")))
+    else if (!audience)
+        wrong = "the token has no audience: name the claim that stands for it in sasl.oauthbearer.audience.claim.name";
+    else if (!has_expected_audience(rules->audiences, audience))
         wrong = "the token's audience is not in sasl.oauthbearer.expected.audience";
     else if (expiry <= 0 || expiry + skew <= now)
         wrong = "the token has expired, or has no expiry";

@@ -11,7 +11,7 @@ void jwt_keys_destroy(struct jwt_keys *keys);
 
 struct jwt_rules {
     struct jwt_keys *keys;
-    const char *issuer, *audiences /* separated by commas */, *subject_claim;
+    const char *issuer, *audiences /* separated by commas */, *audience_claim, *subject_claim;
     int64_t clock_skew_s;
 };
 struct jwt_verdict {

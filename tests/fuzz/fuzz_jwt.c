@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct slice token = slice_make(data, size), keys;
     const char *wrong = NULL;
     if (!str_split(&token, '\n', &keys) || token.n < 8) return 0;
-    struct jwt_rules rules = {jwt_keys_create(keys, &wrong), "https://issuer.example", "kafka", "sub", 0};
+    struct jwt_rules rules = {jwt_keys_create(keys, &wrong), "https://issuer.example", "kafka", "aud", "sub", 0};
     ASSERT(rules.keys || wrong);
     if (!rules.keys) return 0;
     struct arena arena;
