@@ -18,6 +18,9 @@ struct store_options {
     const char *url;                          /* s3://BUCKET/PREFIX, or file:///DIRECTORY */
     const char *endpoint, *region;            /* of S3 */
     const char *access_key_id, *secret_key;   /* without them: the places where Amazon's tools look */
+    const char *addressing_style;             /* auto, path or virtual */
+    const char *encryption, *kms_key_id;      /* of all uploads */
+    const char *storage_class; /* of uploads from files. The others are small and soon replaced, which costs extra in colder classes */
     uint32_t awaited_max, background_max;     /* calls of each kind that run at a time; further ones wait their turn */
 };
 

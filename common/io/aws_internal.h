@@ -10,9 +10,9 @@
 
 #include <time.h>
 
-#define AWS_ARENA_BYTES ((size_t)16 << 20)
+#define AWS_ARENA_BYTES ((size_t)32 << 20)
 #define AWS_TEXT_MAX    ((size_t)32 << 10) /* a token, or another value from a file, a variable or a server */
-#define AWS_HEADERS_MAX 9
+#define AWS_HEADERS_MAX 12
 
 /* ---- aws_text.c ---------------------------------------------------------------------------------------------------- */
 
@@ -36,18 +36,19 @@ const char *aws_variable(const char *name);
 /* Returns null, with errno, if it cannot be read or has more than `bytes_max` bytes. The text has a NUL behind it. */
 struct slice aws_read_file(struct arena *arena, const char *path, size_t bytes_max);
 
-/* The profile of AWS_PROFILE in the shared credentials file and the config file. */
+/* A profile in the shared credentials file and the config file. */
 struct aws_profile {
     const char *name;
-    bool is_named;                    /* by AWS_PROFILE */
+    bool is_named;                    /* so it must exist */
     struct slice credentials, config; /* its sections; null: the file has none */
 };
-struct aws_profile aws_profile_read(struct arena *arena);
+/* With `name` NULL, that of AWS_PROFILE or the default one. */
+struct aws_profile aws_profile_read(struct arena *arena, const char *name);
 const char *aws_profile_value(struct arena *arena, const struct aws_profile *profile, const char *name);
 
 /* Of http(s)://HOST[:PORT][/PATH], the host with its port. Null if the URL has another form. */
 struct slice aws_url_host(const char *url);
-const char *aws_domain(const char *region);
+const char *aws_sts_url(struct arena *arena, const char *region);
 
 /* Where a store's objects are. A request goes to `origin` + `bucket_path` + "/" + `prefix` + key. */
 struct s3_place {
@@ -124,6 +125,12 @@ NODISCARD enum err aws_keyring_get(struct aws_keyring *keyring, struct arena *ar
                                    char reason[static STORE_REASON_MAX]);
 /* The store has refused the credentials: their source may have newer ones. */
 void aws_keyring_doubt(struct aws_keyring *keyring);
+
+/* ---- aws_signature.c ----------------------------------------------------------------------------------------------- */
+
+/* Adds the last headers. The URL has a path, and its query is encoded and sorted by name. Needs crypto_load(). */
+void aws_sign(struct aws_exchange *exchange, struct arena *arena, const struct aws_credentials *credentials, const char *region,
+              const char *service);
 
 /* ---- s3_request.c -------------------------------------------------------------------------------------------------- */
 

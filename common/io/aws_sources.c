@@ -1,5 +1,6 @@
 /* The places where Amazon's tools find credentials. Each returns ERR_NOT_FOUND if it is not set up, and then the next one is asked. One
  * that is set up and fails ends the search: the node shall not act as somebody else. */
+#include "common/crypto/crypto.h"
 #include "common/io/aws_internal.h"
 #include "common/jansson_library.h"
 #include "common/str.h"
@@ -10,6 +11,7 @@
 
 #define CONTAINER_HOST   "169.254.170.2"
 #define METADATA_SERVICE "http://169.254.169.254"
+#define CHAINED_PROFILES_MAX 4
 
 bool aws_are_usable(const struct aws_credentials *credentials)
 {
@@ -17,11 +19,13 @@ bool aws_are_usable(const struct aws_credentials *credentials)
            aws_is_header_value(credentials->secret) && (!credentials->token || aws_is_header_value(credentials->token));
 }
 
-/* 2026-01-31T12:00:00Z. Returns 0 for another text. */
+/* 2026-01-31T12:00:00Z, also with a fraction or an offset such as +02:00. Returns 0 for another text. */
 static int64_t parse_expiry_s(const char *text)
 {
-    struct tm parts = {0};
-    return text && strptime(text, "%Y-%m-%dT%H:%M:%S", &parts) ? timegm(&parts) : 0;
+    struct tm parts = {0}, zone = {0};
+    const char *rest = text ? strptime(text, "%Y-%m-%dT%H:%M:%S", &parts) : NULL;
+    if (!rest) return 0;
+    return timegm(&parts) - (strptime(rest + strspn(rest, ".0123456789"), "%z", &zone) ? zone.tm_gmtoff : 0);
 }
 
 static enum err read_token_file(struct aws_search *search, const char *path, const char **token)
@@ -75,7 +79,7 @@ static enum err fetch_json_credentials(struct aws_search *search, struct aws_exc
     return ERR_OK;
 }
 
-/* ---- the environment, profiles and web identities ------------------------------------------------------------------ */
+/* ---- the environment and web identities ---------------------------------------------------------------------------- */
 
 static enum err search_environment(struct aws_search *search)
 {
@@ -85,24 +89,29 @@ static enum err search_environment(struct aws_search *search)
     return search->found.key_id || search->found.secret ? ERR_OK : ERR_NOT_FOUND;
 }
 
-static enum err assume_web_role(struct aws_search *search, const char *role, const char *token_path, const char *session_name)
+static const char *form_field(struct arena *arena, const char *name, const char *value)
+{
+    return value ? AWS_FORMAT(arena, "&%s=%s", name, aws_encode(arena, value)) : "";
+}
+
+/* `caller` has either keys, which sign the request, or only the token of a web identity. */
+static enum err assume_role(struct aws_search *search, struct aws_credentials caller, const char *role, const char *session_name,
+                            const char *more_fields)
 {
     struct arena *arena = search->arena;
-    const char *token = "", *answer = "";
-    if (!role) return store_fail(search->reason, ERR_LOGIN, "there is a token file, but no role (AWS_ROLE_ARN, or role_arn in a profile)");
-    enum err err = read_token_file(search, token_path, &token);
-    if (err) return err;
-    struct aws_exchange exchange = {.method = "POST", .url = aws_variable("AWS_ENDPOINT_URL_STS")};
-    if (!exchange.url) exchange.url = aws_variable("AWS_ENDPOINT_URL");
-    if (!exchange.url) exchange.url = AWS_FORMAT(arena, "https://sts.%s.%s/", search->region, aws_domain(search->region));
-    exchange.form =
-        AWS_FORMAT(arena, "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=%s&RoleSessionName=%s&WebIdentityToken=%s",
-                   aws_encode(arena, role), aws_encode(arena, session_name ? session_name : "skiff"), aws_encode(arena, token));
-    err = ask_for_credentials(search, &exchange, &answer);
+    const char *answer = "";
+    struct aws_exchange exchange = {.method = "POST", .url = aws_sts_url(arena, search->region)};
+    exchange.form = AWS_FORMAT(arena, "Action=AssumeRole%s&Version=2011-06-15%s%s%s", caller.key_id ? "" : "WithWebIdentity",
+                               form_field(arena, "RoleArn", role),
+                               form_field(arena, "RoleSessionName", session_name ? session_name : "skiff"), more_fields);
+    if (!crypto_load()) return store_fail(search->reason, ERR_LOGIN, CRYPTO_MISSING);
+    if (caller.key_id && aws_url_host(exchange.url).p) aws_sign(&exchange, arena, &caller, search->region, "sts");
+    enum err err = ask_for_credentials(search, &exchange, &answer);
     struct slice document = slice_str(answer);
     if (err && exchange.status >= 300)
-        return store_fail(search->reason, ERR_LOGIN, "STS answers %ld %s. Check that the role %s trusts this token", exchange.status,
-                          aws_error_words(arena, document, NULL, token), role);
+        return store_fail(search->reason, ERR_LOGIN, "STS answers %ld %s. Check that the role %s trusts %s", exchange.status,
+                          aws_error_words(arena, document, caller.secret, caller.token), role,
+                          caller.key_id ? "the source's credentials" : "this token");
     search->found = (struct aws_credentials){.key_id = aws_xml_text(arena, document, "AccessKeyId"),
                                              .secret = aws_xml_text(arena, document, "SecretAccessKey"),
                                              .token = aws_xml_text(arena, document, "SessionToken"),
@@ -110,25 +119,12 @@ static enum err assume_web_role(struct aws_search *search, const char *role, con
     return err;
 }
 
-static enum err search_profile(struct aws_search *search)
+static enum err assume_web_role(struct aws_search *search, const char *role, const char *token_path, const char *session_name)
 {
-    struct arena *arena = search->arena;
-    struct aws_profile profile = aws_profile_read(arena);
-    if (profile.is_named && !profile.credentials.p && !profile.config.p)
-        return store_fail(search->reason, ERR_LOGIN, "AWS_PROFILE is '%s', which no file that this user can read has", profile.name);
-    const char *role = aws_profile_value(arena, &profile, "role_arn");
-    const char *token_path = aws_profile_value(arena, &profile, "web_identity_token_file");
-    if (token_path) return assume_web_role(search, role, token_path, aws_profile_value(arena, &profile, "role_session_name"));
-    search->found = (struct aws_credentials){.key_id = aws_profile_value(arena, &profile, "aws_access_key_id"),
-                                             .secret = aws_profile_value(arena, &profile, "aws_secret_access_key"),
-                                             .token = aws_profile_value(arena, &profile, "aws_session_token")};
-    if (!role && (search->found.key_id || search->found.secret)) return ERR_OK;
-    static const char *const UNSUPPORTED[] = {"role_arn", "credential_process", "sso_session", "sso_start_url"};
-    for (size_t i = 0; i < sizeof UNSUPPORTED / sizeof *UNSUPPORTED; i++)
-        if (aws_profile_value(arena, &profile, UNSUPPORTED[i]))
-            return store_fail(search->reason, ERR_LOGIN, "the profile '%s' has %s, which Skiff cannot use. Give it keys or a web identity",
-                              profile.name, UNSUPPORTED[i]);
-    return ERR_NOT_FOUND;
+    struct aws_credentials caller = {0};
+    if (!role) return store_fail(search->reason, ERR_LOGIN, "there is a token file, but no role (AWS_ROLE_ARN, or role_arn in a profile)");
+    enum err err = read_token_file(search, token_path, &caller.token);
+    return err ? err : assume_role(search, caller, role, session_name, form_field(search->arena, "WebIdentityToken", caller.token));
 }
 
 static enum err search_web_identity(struct aws_search *search)
@@ -196,14 +192,78 @@ static enum err search_machine(struct aws_search *search)
     return fetch_json_credentials(search, &exchange);
 }
 
+/* ---- profiles ------------------------------------------------------------------------------------------------------ */
+
+static enum err take_profile_keys(struct aws_search *search, const struct aws_profile *profile)
+{
+    static const char *const UNSUPPORTED[] = {"credential_process", "sso_session", "sso_start_url"};
+    struct arena *arena = search->arena;
+    search->found = (struct aws_credentials){.key_id = aws_profile_value(arena, profile, "aws_access_key_id"),
+                                             .secret = aws_profile_value(arena, profile, "aws_secret_access_key"),
+                                             .token = aws_profile_value(arena, profile, "aws_session_token")};
+    if (search->found.key_id || search->found.secret) return ERR_OK;
+    for (size_t i = 0; i < sizeof UNSUPPORTED / sizeof *UNSUPPORTED; i++)
+        if (aws_profile_value(arena, profile, UNSUPPORTED[i]))
+            return store_fail(search->reason, ERR_LOGIN, "the profile '%s' has %s, which Skiff cannot use. Give it keys or a role",
+                              profile->name, UNSUPPORTED[i]);
+    return ERR_NOT_FOUND;
+}
+
+static enum err search_credential_source(struct aws_search *search, const char *name)
+{
+    if (strcasecmp(name, "EcsContainer") == 0) return search_container(search);
+    if (strcasecmp(name, "Ec2InstanceMetadata") == 0) return search_machine(search);
+    return store_fail(search->reason, ERR_LOGIN,
+                      "credential_source is '%.40s': give EcsContainer or Ec2InstanceMetadata, or use source_profile", name);
+}
+
+/* `depth` profiles have led here by their source_profile. The keys of such a source count before its role, so a profile may name itself. */
+static enum err take_profile_role(struct aws_search *search, const char *name, int depth) // NOLINT(misc-no-recursion)
+{
+    struct arena *arena = search->arena;
+    struct aws_profile profile = aws_profile_read(arena, name);
+    if (profile.is_named && !profile.credentials.p && !profile.config.p)
+        return store_fail(search->reason, ERR_LOGIN, "%s is '%s', which no file that this user can read has",
+                          name ? "source_profile" : "AWS_PROFILE", profile.name);
+    const char *role = aws_profile_value(arena, &profile, "role_arn"), *session = aws_profile_value(arena, &profile, "role_session_name");
+    const char *token_path = aws_profile_value(arena, &profile, "web_identity_token_file");
+    const char *parent = aws_profile_value(arena, &profile, "source_profile"),
+               *source = aws_profile_value(arena, &profile, "credential_source");
+    if (token_path) return assume_web_role(search, role, token_path, session);
+    enum err err = depth > 0 ? take_profile_keys(search, &profile) : ERR_NOT_FOUND;
+    if (!role || err != ERR_NOT_FOUND) return err;
+    if (!parent == !source || aws_profile_value(arena, &profile, "mfa_serial"))
+        return store_fail(search->reason, ERR_LOGIN,
+                          "the profile '%s' has role_arn, so give it either source_profile or credential_source, and no mfa_serial",
+                          profile.name);
+    if (parent && depth + 1 == CHAINED_PROFILES_MAX)
+        return store_fail(search->reason, ERR_LOGIN, "source_profile leads in a circle, or through more than %d profiles",
+                          CHAINED_PROFILES_MAX);
+    err = parent ? take_profile_role(search, parent, depth + 1) : search_credential_source(search, source);
+    if (err == ERR_NOT_FOUND || (!err && !aws_are_usable(&search->found)))
+        return store_fail(search->reason, ERR_LOGIN, "'%s', the source of the profile '%s', has no credentials", parent ? parent : source,
+                          profile.name);
+    const char *more = AWS_FORMAT(arena, "%s%s", form_field(arena, "ExternalId", aws_profile_value(arena, &profile, "external_id")),
+                                  form_field(arena, "DurationSeconds", aws_profile_value(arena, &profile, "duration_seconds")));
+    return err ? err : assume_role(search, search->found, role, session, more);
+}
+
+static enum err search_profile_role(struct aws_search *search) { return take_profile_role(search, NULL, 0); }
+
+static enum err search_profile_keys(struct aws_search *search)
+{
+    struct aws_profile profile = aws_profile_read(search->arena, NULL);
+    return take_profile_keys(search, &profile);
+}
+
 /* ---- the search ---------------------------------------------------------------------------------------------------- */
 
 static const struct {
     const char *name;
     enum err (*search)(struct aws_search *search);
 } SOURCES[] = {
-    {"the environment", search_environment},        {"the AWS profile", search_profile},        {"the web identity", search_web_identity},
-    {"the container's endpoint", search_container}, {"the machine's metadata", search_machine},
+    {"the environment", search_environment},  {"the AWS profile's role", search_profile_role}, {"the web identity", search_web_identity},
+    {"the AWS profile", search_profile_keys}, {"the container's endpoint", search_container},  {"the machine's metadata", search_machine},
 };
 
 static enum err search_source(struct aws_search *search, int source)

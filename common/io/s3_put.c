@@ -25,6 +25,39 @@ struct s3_upload {
     char etag[STORE_VERSION_MAX];
 };
 
+/* ---- encryption and storage class ---- */
+
+static const char *keep_upload_option(struct s3_store *store, const char *text)
+{
+    return text && *text ? AWS_FORMAT(&store->arena, "%s", text) : NULL;
+}
+
+enum err take_upload_options(struct s3_store *store, const struct store_options *options, char reason[static STORE_REASON_MAX])
+{
+    const char *key = store->kms_key_id = keep_upload_option(store, options->kms_key_id);
+    const char *name = store->storage_class = keep_upload_option(store, options->storage_class);
+    store->encryption = keep_upload_option(store, options->encryption);
+    if (key && !store->encryption) store->encryption = "aws:kms";
+    if (key && strcmp(store->encryption, "AES256") == 0)
+        return store_fail(reason, ERR_INVALID, "AES256 takes no KMS key: set remote.log.storage.s3.encryption=aws:kms, or remove the key");
+    if (key && !aws_has_only(slice_str(key), "-_.:/"))
+        return store_fail(reason, ERR_INVALID,
+                          "remote.log.storage.s3.kms.key.id: give the key's id, alias or ARN, without quotes or blanks");
+    if (name && !aws_has_only(slice_str(name), "-_."))
+        return store_fail(reason, ERR_INVALID, "remote.log.storage.s3.storage.class: give a name such as STANDARD_IA, without quotes");
+    if (name && (strcasecmp(name, "GLACIER") == 0 || strcasecmp(name, "DEEP_ARCHIVE") == 0))
+        return store_fail(reason, ERR_INVALID, "remote.log.storage.s3.storage.class: objects in %s cannot be read at once; take GLACIER_IR",
+                          name);
+    return ERR_OK;
+}
+
+static void add_upload_options(struct aws_exchange *exchange, const struct s3_store *store)
+{
+    if (store->encryption) aws_add_header(exchange, "x-amz-server-side-encryption", store->encryption);
+    if (store->kms_key_id) aws_add_header(exchange, "x-amz-server-side-encryption-aws-kms-key-id", store->kms_key_id);
+    if (store->storage_class && exchange->task->call.body.file) aws_add_header(exchange, "x-amz-storage-class", store->storage_class);
+}
+
 /* ---- checksums ---- */
 
 struct body_reading {
@@ -78,6 +111,7 @@ static enum err exchange_put(struct s3_upload *upload, struct s3_request *reques
     bool uses_md5 = upload->store->ignores_crc, is_conditional = call->condition != STORE_ALWAYS;
     exchange->method = "PUT";
     aws_add_header(exchange, "content-type", "application/octet-stream");
+    add_upload_options(exchange, upload->store);
     if (call->condition == STORE_IF_ABSENT) aws_add_header(exchange, "if-none-match", "*");
     if (call->condition == STORE_IF_UNCHANGED) aws_add_header(exchange, "if-match", call->version);
     if (!uses_md5) aws_add_header(exchange, "x-amz-checksum-crc32c", crc);

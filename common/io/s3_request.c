@@ -1,72 +1,30 @@
-/* A request to S3: its signature (Signature Version 4), and what to tell an operator if it is refused.
- *
- * libcurl can sign, too, but that of Debian 12 does not bring a query into the canonical form. */
+/* A request to S3, and what to tell an operator if it is refused. */
 #include "common/crypto/crypto.h"
 #include "common/io/aws_internal.h"
+#include "common/str.h"
 
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 
-#define SIGNING_ALGORITHM "AWS4-HMAC-SHA256"
-#define SKEW_MAX_S        900 /* S3's */
+#define SKEW_MAX_S 900 /* S3's */
 
-/* ---- the signature ------------------------------------------------------------------------------------------------- */
+#define USE_VIRTUAL_HOST "Set remote.log.storage.s3.addressing.style=virtual (for a restore: addressing_style in the AWS profile). "
+#define CHECK_ACCOUNT    "The account or the bucket is disabled: ask the store's provider. "
+#define CHECK_KMS_KEY    "Check remote.log.storage.s3.kms.key.id, and that the credentials may use that key. "
 
-static const char *digest_in_hex(struct arena *arena, struct digest digest)
-{
-    char *text = arena_alloc(arena, 2 * digest.size + 1);
-    for (size_t i = 0; i < digest.size; i++) (void)snprintf(text + 2 * i, sizeof "00", "%02x", digest.bytes[i]);
-    return text;
-}
-
-static const char *sha256_in_hex(struct arena *arena, const char *text)
-{
-    return digest_in_hex(arena, crypto_hash(DIGEST_SHA256, slice_str(text)));
-}
-
-static int compare_header_names(const void *a, const void *b)
-{
-    return strcmp(((const struct aws_header *)a)->name, ((const struct aws_header *)b)->name);
-}
-
-/* The first part of `scope` and each further one sign the key for the next. The last key signs the text. */
-static const char *sign_in_scope(struct arena *arena, const char *secret, const char *scope, const char *text)
-{
-    struct digest key = crypto_hmac(DIGEST_SHA256, arena_printf(arena, "AWS4%s", secret), slice_make(scope, strcspn(scope, "/")));
-    for (const char *slash = strchr(scope, '/'); slash; slash = strchr(slash + 1, '/'))
-        key = crypto_hmac(DIGEST_SHA256, digest_slice(&key), slice_make(slash + 1, strcspn(slash + 1, "/")));
-    return digest_in_hex(arena, crypto_hmac(DIGEST_SHA256, digest_slice(&key), slice_str(text)));
-}
-
-/* A PUT's body is not hashed, which would cost more than all the rest. Its checksum is in a header, and so is signed. */
-static void sign_s3_request(struct s3_request *request, const char *path, const struct aws_credentials *credentials)
-{
-    struct aws_exchange *exchange = &request->exchange;
-    struct arena *arena = &request->arena;
-    const char *payload = strcmp(exchange->method, "PUT") == 0 ? "UNSIGNED-PAYLOAD" : sha256_in_hex(arena, ""), *names = "", *lines = "";
-    char stamp[32];
-    struct tm parts;
-    time_t now_s = time(NULL);
-    (void)strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", gmtime_r(&now_s, &parts));
-    aws_add_header(exchange, "host", request->place->host);
-    aws_add_header(exchange, "x-amz-content-sha256", payload);
-    aws_add_header(exchange, "x-amz-date", AWS_FORMAT(arena, "%s", stamp));
-    if (credentials->token) aws_add_header(exchange, "x-amz-security-token", credentials->token);
-    qsort(exchange->headers, exchange->header_count, sizeof *exchange->headers, compare_header_names);
-    for (size_t i = 0; i < exchange->header_count; i++) {
-        names = AWS_FORMAT(arena, "%s%s%s", names, i ? ";" : "", exchange->headers[i].name);
-        lines = AWS_FORMAT(arena, "%s%s:%s\n", lines, exchange->headers[i].name, exchange->headers[i].value);
-    }
-    const char *canonical = AWS_FORMAT(arena, "%s\n%s\n%s\n%s\n%s\n%s", exchange->method, path, request->query, lines, names, payload);
-    const char *scope = AWS_FORMAT(arena, "%.8s/%s/s3/aws4_request", stamp, request->place->region);
-    const char *text = AWS_FORMAT(arena, SIGNING_ALGORITHM "\n%s\n%s\n%s", stamp, scope, sha256_in_hex(arena, canonical));
-    aws_add_header(exchange, "authorization",
-                   AWS_FORMAT(arena, SIGNING_ALGORITHM " Credential=%s/%s, SignedHeaders=%s, Signature=%s", credentials->key_id, scope,
-                              names, sign_in_scope(arena, credentials->secret, scope, text)));
-}
-
-/* ---- refusals ------------------------------------------------------------------------------------------------------ */
+static const struct {
+    const char *code_prefix, *advice;
+} S3_ADVICE[] = {
+    {"NoSuchBucket", "Create the bucket, or correct the store's URL. "},
+    {"SecondLevelDomainForbidden", USE_VIRTUAL_HOST},
+    {"PathStyleDomainForbidden", USE_VIRTUAL_HOST},
+    {"VirtualHostDomainRequired", USE_VIRTUAL_HOST},
+    {"InvalidObjectState", "The object is archived: restore it, and remove the bucket's rule that archives. "},
+    {"AllAccessDisabled", CHECK_ACCOUNT},
+    {"AccountProblem", CHECK_ACCOUNT},
+    {"InvalidStorageClass", "Set remote.log.storage.s3.storage.class to a class that this store has. "},
+    {"KMS.", CHECK_KMS_KEY},
+    {"kms:", CHECK_KMS_KEY},
+};
 
 static bool is_about_credentials(const char *code)
 {
@@ -87,7 +45,8 @@ static enum err err_of_s3_status(long status)
 /* Empty if there is nothing to do but to try again. */
 static const char *advise_on_refusal(struct s3_request *request, const char *from)
 {
-    static const char *const RIGHTS[] = {[STORE_PUT] = "s3:PutObject",
+    static const char *const RIGHTS[] = {[STORE_PUT] =
+                                             "s3:PutObject, or the bucket's policy wants another remote.log.storage.s3.encryption",
                                          [STORE_GET] = "s3:GetObject and s3:ListBucket",
                                          [STORE_DELETE] = "s3:DeleteObject",
                                          [STORE_LIST] = "s3:ListBucket"};
@@ -96,8 +55,9 @@ static const char *advise_on_refusal(struct s3_request *request, const char *fro
     const char *region =
         *exchange->bucket_region ? exchange->bucket_region : aws_xml_text(arena, writer_slice(&exchange->answer), "Region");
     int64_t ahead_s = exchange->date_s < 0 ? 0 : time(NULL) - exchange->date_s;
+    for (size_t i = 0; i < sizeof S3_ADVICE / sizeof *S3_ADVICE; i++)
+        if (str_begins_with(slice_str(request->code), S3_ADVICE[i].code_prefix)) return S3_ADVICE[i].advice;
     if (exchange->status >= 500) return "";
-    if (strcmp(request->code, "NoSuchBucket") == 0) return "Create the bucket, or correct the store's URL. ";
     if (*region && strcmp(region, request->place->region) != 0)
         return AWS_FORMAT(arena, "Set the region to %.32s, not %s (remote.log.storage.s3.region or AWS_REGION). ", region,
                           request->place->region);
@@ -134,7 +94,7 @@ enum err s3_send(struct s3_request *request)
     const char *path = place->bucket_path;
     if (request->key || !*path) path = AWS_FORMAT(&request->arena, "%s/%s", path, request->key ? request->key : "");
     exchange->url = AWS_FORMAT(&request->arena, "%s%s%s%s", place->origin, path, *request->query ? "?" : "", request->query);
-    sign_s3_request(request, path, &credentials);
+    aws_sign(exchange, &request->arena, &credentials, place->region, "s3");
     err = aws_perform(exchange, &request->arena, request->session);
     return err || aws_is_success(exchange) ? err : fail_s3_request(request, &credentials);
 }

@@ -6,8 +6,9 @@
 
 struct s3_store {
     struct store_backend backend;
-    struct arena arena; /* of `place` */
+    struct arena arena; /* of the texts */
     struct s3_place place;
+    const char *encryption, *kms_key_id, *storage_class; /* or NULL */
     struct aws_keyring *keyring;
     _Atomic bool ignores_crc;      /* it has confirmed an object without its checksum */
     _Atomic bool lacks_conditions; /* it has refused a conditional PUT that it should have taken */
@@ -22,6 +23,7 @@ enum err fail_odd_answer(const struct s3_request *request, const char *what);
 
 /* ---- s3_put.c ---- */
 
+NODISCARD enum err take_upload_options(struct s3_store *store, const struct store_options *options, char reason[static STORE_REASON_MAX]);
 NODISCARD enum err put_s3_object(struct s3_store *store, struct store_task *task, void **session);
 
 #endif

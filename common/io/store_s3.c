@@ -224,7 +224,7 @@ struct store_backend *store_s3_create(const struct store_options *options, char 
     struct s3_store *store = mem_alloc(sizeof *store);
     store->backend = (struct store_backend){.run = run_in_s3, .end_session = aws_end_session, .destroy = destroy_s3_store};
     arena_init(&store->arena, AWS_ARENA_BYTES);
-    if (s3_place_find(&store->arena, options, &store->place, reason) != ERR_OK) {
+    if (s3_place_find(&store->arena, options, &store->place, reason) != ERR_OK || take_upload_options(store, options, reason) != ERR_OK) {
         destroy_s3_store(&store->backend);
         return NULL;
     }

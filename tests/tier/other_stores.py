@@ -5,6 +5,7 @@ conda-forge has both: seaweedfs and minio-server. Everything runs in a network n
 ports, and both would call home.
 """
 
+import base64
 import contextlib
 import os
 import re
@@ -75,10 +76,14 @@ def start_server(kit, program, arguments, **variables):
     kit.callback(server.kill)
 
 
-def has_made_bucket(kit, port):
+def ask_server(kit, port, path, *options):
     signed = ["--aws-sigv4", "aws:amz:us-east-1:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-u", f"{KEY_ID}:{SECRET}"]
-    command = [shutil.which("curl"), "-sf", "-m", "10", *signed, "-X", "PUT", f"http://127.0.0.1:{port}/skiff"]
-    return subprocess.run(command, check=False, stdout=subprocess.DEVNULL, env=kit.environment()).returncode == 0
+    command = [shutil.which("curl"), "-sf", "-m", "10", *signed, *options, f"http://127.0.0.1:{port}/{path}"]
+    return subprocess.run(command, check=False, stdout=subprocess.PIPE, text=True, env=kit.environment())
+
+
+def has_made_bucket(kit, port):
+    return ask_server(kit, port, "skiff", "-X", "PUT").returncode == 0
 
 
 def check_damaged_uploads(kit, relay):
@@ -122,11 +127,46 @@ def test_seaweedfs(kit):
     check_store(kit, port, ("an_object_is_stored_replaced_and_deleted", "keys_are_listed_in_byte_order"))
 
 
-def test_minio(kit):
+def start_minio(kit, **variables):
     port = free_port()
     login = {"MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_UPDATE": "off", "MINIO_BROWSER": "off"}
-    start_server(kit, "minio", ["server", "--address", f"127.0.0.1:{port}", f"{kit.folder}/data"], **login)
-    check_store(kit, port)
+    start_server(kit, "minio", ["server", "--address", f"127.0.0.1:{port}", f"{kit.folder}/data"], **login, **variables)
+    return port
+
+
+def test_minio(kit):
+    check_store(kit, start_minio(kit))
+
+
+def start_minio_with_kms(kit):
+    """libcurl takes every name below localhost for the loopback address."""
+    port = start_minio(kit, MINIO_DOMAIN="s3.localhost", MINIO_KMS_SECRET_KEY="logs:" + base64.b64encode(os.urandom(32)).decode())
+    wait_until(lambda: has_made_bucket(kit, port), 120)
+    return port
+
+
+def test_minio_with_a_role_a_virtual_host_and_encryption(kit):
+    port, body = start_minio_with_kms(kit), kit.write("body", "records")
+    kit.write(".aws/credentials", f"[keys]\naws_access_key_id={KEY_ID}\naws_secret_access_key={SECRET}\n")
+    kit.write(".aws/config", "[default]\nrole_arn=arn:aws:iam::1:role/skiff\nsource_profile=keys\ns3=\n  addressing_style=virtual\n")
+    endpoint = {"AWS_ENDPOINT_URL": f"http://s3.localhost:{port}"}
+    kit.store("s3://skiff", **endpoint).expect("place", "OK http://skiff.s3.localhost")
+    for option, header in (
+        ("encryption=AES256", "encryption: aes256"),
+        ("kms=logs", "kms-key-id: arn:aws:kms:logs"),
+        ("class=REDUCED_REDUNDANCY", "storage-class: reduced_redundancy"),
+    ):
+        store = kit.store("s3://skiff", option, **endpoint)
+        store.expect(f"upload k {body}")
+        assert header in ask_server(kit, port, "skiff/k", "--head").stdout.lower()
+        store.expect("get k", "OK records$")
+        store.expect("replace k other")
+        store.expect("list", "OK k$")
+        store.expect("delete k")
+    kit.store("s3://skiff", "class=COLD", **endpoint).expect(f"upload k {body}", "IO Set remote.log.storage.s3.storage.class")
+    kit.store("s3://skiff", "kms=lost", **endpoint).expect("put k x", r"\w+ Check remote.log.storage.s3.kms.key.id")
+    kit.write(".aws/credentials", f"[keys]\naws_access_key_id={KEY_ID}\naws_secret_access_key=wrong\n")
+    kit.store("s3://skiff", **endpoint).expect("list", "LOGIN .*STS answers 403")
 
 
 def enter_namespace():

@@ -1,13 +1,14 @@
 /* Makes calls to a real store, one for each line of its input, and prints a line for each: the error's name, and the result or the reason.
  *
- *   store-call URL [endpoint=URL] [region=NAME] [key=ID] [secret=SECRET] [threads=N]
+ *   store-call URL [endpoint=URL] [region=NAME] [key=ID] [secret=SECRET] [threads=N] [style=NAME] [encryption=NAME] [kms=ID]
+ *              [class=NAME]
  *
  *   put KEY TEXT     get KEY [POSITION SIZE]     delete KEY     list PREFIX [AFTER]     (`more` ends a list that goes on)
  *   create KEY TEXT     replace KEY TEXT     a put if there is no such object, or if it is as the last get has found it
  *   upload KEY FILE [CRC]    download KEY SIZE PIECE-SIZE       the CRC in place of the bytes
  *   &put ...         begins any call in the background queue, and does not wait for it
  *   cancel           all of those
- *   place            where the objects of S3 are; asks nobody */
+ *   place            where the objects of S3 are, and STS; asks nobody */
 #include "common/checked.h"
 #include "common/io/aws_internal.h"
 #include "common/str.h"
@@ -139,7 +140,7 @@ static void print_place(const struct store_options *options)
     arena_init(&arena, AWS_ARENA_BYTES);
     enum err err = s3_place_find(&arena, options, &place, reason);
     ASSERT(!err);
-    printf("OK %s%s/%s %s\n", place.origin, place.bucket_path, place.prefix, place.region);
+    printf("OK %s%s/%s %s %s\n", place.origin, place.bucket_path, place.prefix, place.region, aws_sts_url(&arena, place.region));
     arena_deinit(&arena);
 }
 
@@ -176,6 +177,10 @@ int main(int count, char **arguments)
                                             .region = find_argument(arguments, "region="),
                                             .access_key_id = find_argument(arguments, "key="),
                                             .secret_key = find_argument(arguments, "secret="),
+                                            .addressing_style = find_argument(arguments, "style="),
+                                            .encryption = find_argument(arguments, "encryption="),
+                                            .kms_key_id = find_argument(arguments, "kms="),
+                                            .storage_class = find_argument(arguments, "class="),
                                             .awaited_max = 1,
                                             .background_max = threads ? (uint32_t)number_in(threads) : 2};
     (void)setvbuf(stdout, NULL, _IOLBF, 0);

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Where the S3 store finds credentials, and how it keeps them fresh. Servers on loopback stand in for STS, the container and the machine."""
 import json
+import re
 import sys
 import threading
 import time
@@ -19,6 +20,7 @@ class Issuer:
     def __init__(self, kit, life_s=3600):
         self.kit, self.s3, self.life_s = kit, kit.s3(), life_s
         self.issued, self.asked, self.is_down, self.token = [], 0, False, "web+secret+/="
+        self.zone, self.zone_s, self.assumed = "Z", 0, []
         self.gate = threading.Event()
         self.gate.set()
         self.endpoint = kit.scripted(self.answer)
@@ -34,7 +36,7 @@ class Issuer:
         self.issued.append(way)
         key_id, token = f"TEMPORARY{len(self.issued)}", f"session+secret+{len(self.issued)}" + "x" * 2000
         self.s3.keys[key_id] = (SECRET, token)
-        expiry = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + self.life_s))
+        expiry = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(time.time() + self.life_s + self.zone_s)) + self.zone
         fields = {"AccessKeyId": key_id, "SecretAccessKey": SECRET, "SessionToken" if way == "web" else "Token": token, "Expiration": expiry}
         return response(200, "".join(f"<{name}>{text}</{name}>" for name, text in fields.items()) if way == "web" else json.dumps(fields))
 
@@ -45,6 +47,11 @@ class Issuer:
         if self.is_down:
             return response(500)
         if form.get("Action") == "AssumeRoleWithWebIdentity" and form["RoleArn"] == ROLE and form["WebIdentityToken"] == self.token:
+            return self.issue("web")
+        signer = re.search(r"Credential=(\w+)/\d+/us-east-1/sts/", request.headers.get("Authorization", ""))
+        if form.get("Action") == "AssumeRole" and form["RoleArn"] == ROLE and signer:
+            assert request.headers["x-amz-security-token"] == self.s3.keys[signer[1]][1]
+            self.assumed.append((signer[1], form["RoleSessionName"], form.get("ExternalId"), form.get("DurationSeconds")))
             return self.issue("web")
         if request.path == "/container" and request.headers["Authorization"] == self.token:
             return self.issue("container")
@@ -66,11 +73,36 @@ def test_the_sources_are_asked_in_their_order(kit):
         store.expect("get k")
     issuer.s3.fail(mode="error", status=403, code="AccessDenied")
     kit.write(".aws/credentials", "[default]\n" + KEYS)
-    issuer.store(**variables).expect("list", "DENIED The credentials from the AWS profile need")
+    issuer.store(**issuer.container).expect("list", "DENIED The credentials from the AWS profile need")
+    issuer.store(**variables).expect("list", "DENIED The credentials from the web identity need")
+    kit.write(".aws/config", f"[default]\nrole_arn = {ROLE}\nsource_profile = default\n")
+    issuer.store(**variables).expect("list", "DENIED The credentials from the AWS profile's role need")
     variables |= {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}
     issuer.store(**variables).expect("list", "DENIED The credentials from the environment need")
     issuer.store(f"key={KEY_ID}", f"secret={SECRET}", **variables).expect("list", "DENIED The credentials from the settings need")
-    assert issuer.issued == ["machine", "container", "web"]
+    assert issuer.issued == ["machine", "container", "web", "web", "web"]
+
+
+def test_a_role_is_assumed_with_the_credentials_of_its_source(kit):
+    issuer = Issuer(kit)
+    profiles = {"first": ("source_profile = keys\nexternal_id = a&b\nduration_seconds = 900\nrole_session_name = mine", "OK"),
+                "second": ("source_profile = first", "OK"), "machine": ("credential_source = Ec2InstanceMetadata", "OK"),
+                "container": ("credential_source = EcsContainer", "LOGIN .*'EcsContainer', the source .* has no credentials"),
+                "circle": ("source_profile = circle", "LOGIN .*in a circle"), "lost": ("source_profile = x", "LOGIN .*source_profile is 'x'"),
+                "odd": ("credential_source = x", "LOGIN .*give EcsContainer"), "mfa": ("source_profile = keys\nmfa_serial = 1", "LOGIN .*mfa")}
+    kit.write(".aws/credentials", f"[keys]\n{KEYS}[other]\nrole_arn = other\nsource_profile = keys\n")
+    kit.write(".aws/config", "".join(f"[profile {name}]\nrole_arn = {ROLE}\n{lines}\n" for name, (lines, _) in profiles.items()))
+    for name, (_, expected) in profiles.items():
+        issuer.store(AWS_PROFILE=name, **issuer.machine).expect("list", expected)
+    issuer.store(AWS_PROFILE="other").expect("list", "LOGIN .*STS answers 403 .*the role other trusts the source")
+    assert issuer.assumed == [(KEY_ID, "mine", "a&b", "900")] * 2 + [(f"TEMPORARY{n}", "skiff", None, None) for n in (2, 4)], issuer.assumed
+
+
+def test_an_expiry_counts_with_its_zone(kit):
+    issuer = Issuer(kit, life_s=2)
+    issuer.zone, issuer.zone_s = ".123+05:30", 19800
+    store = issuer.store(**issuer.container)
+    wait_until(lambda: store.expect("list") and len(issuer.issued) > 1)
 
 
 def test_profiles_are_read_as_people_write_them(kit):

@@ -200,7 +200,7 @@ def test_a_refusal_says_what_to_do(kit):
     store.expect("get k", "DENIED .*need s3:GetObject and s3:ListBucket")
     archive = kit.s3()
     archive.fail(mode="error", status=403, code="InvalidObjectState")
-    kit.store_at(archive.endpoint).expect("get k", r"DENIED \S+ answers 403 InvalidObjectState")
+    kit.store_at(archive.endpoint).expect("get k", r"DENIED The object is archived.* answers 403 InvalidObjectState")
     s3.clock_ahead_s = 3650
     store.expect("list", r"DENIED Set this machine's clock, which is 36\d\d s behind")
     with socket.socket() as closed:
@@ -300,12 +300,58 @@ def test_the_address_follows_from_options_variables_and_profile(kit):
     expect_place(r"OK https://\[::1\]:4/", "s3://logs", "endpoint=https://[::1]:4", **endpoints)
 
 
+def test_the_bucket_stands_in_the_host_or_in_the_path(kit):
+    named, numeric = "endpoint=http://localhost:1", "endpoint=http://127.0.0.1:1"
+    kit.store("s3://logs/a", named, "style=virtual").expect("place", "OK http://logs.localhost:1/a/ ")
+    kit.store("s3://logs", "style=path").expect("place", "OK https://s3.us-east-1.amazonaws.com/logs/ ")
+    kit.store("s3://logs", numeric, "style=virtual").expect("place", "UNOPENED .*an endpoint with a name")
+    kit.write(".aws/config", "[default]\nother =\n  addressing_style = path\ns3 =\n  addressing_style = virtual\nregion = r\n")
+    kit.store("s3://logs", named, "style=auto").expect("place", "OK http://logs.localhost:1/ r ")
+    kit.store("s3://logs", named, "style=path").expect("place", "OK http://localhost:1/logs/ ")
+    kit.store("s3://logs", numeric).expect("place", "OK http://127.0.0.1:1/logs/ ")
+
+
+def test_fips_and_dual_stack_choose_amazons_endpoints(kit):
+    kit.write(".aws/config", "[default]\nuse_fips_endpoint = true\n")
+    for region, fips, dual, s3, sts in (("us-east-2", "", "", "s3-fips", "sts-fips.us-east-2.amazonaws.com"),
+                                        ("us-east-2", "false", "TRUE", "s3.dualstack", "sts.us-east-2.api.aws"),
+                                        ("us-gov-west-1", "true", "", "s3-fips", "sts.us-gov-west-1.amazonaws.com"),
+                                        ("us-gov-west-1", "true", "true", "s3-fips.dualstack", "sts-fips.us-gov-west-1.api.aws"),
+                                        ("cn-north-1", "false", "true", "s3.dualstack", "sts.cn-north-1.api.amazonwebservices.com.cn")):
+        store = kit.store("s3://logs", AWS_REGION=region, AWS_USE_FIPS_ENDPOINT=fips, AWS_USE_DUALSTACK_ENDPOINT=dual)
+        store.expect("place", f"OK https://logs.{s3}.{region}.amazonaws.* https://{sts}/$")
+
+
+def test_uploads_ask_for_encryption_and_segments_for_their_class(kit):
+    names, seen = ("server-side-encryption", "server-side-encryption-aws-kms-key-id", "storage-class"), []
+
+    def answer(request):
+        seen.append([request.headers["x-amz-" + name] for name in names])
+        return response(200, "", 'ETag: "e"', f"x-amz-checksum-crc32c: {request.headers['x-amz-checksum-crc32c']}")
+
+    store = kit.store_at(kit.scripted(answer), "kms=alias/logs", "class=STANDARD_IA")
+    for call in (f"upload k {kit.write('body', 'x')}", "create k x", "get k"):
+        store.expect(call)
+    assert seen == [["aws:kms", "alias/logs", "STANDARD_IA"], ["aws:kms", "alias/logs", None], [None] * 3], seen
+
+
+def test_the_advice_fits_the_refusal(kit):
+    s3 = kit.s3()
+    store = kit.store_at(s3.endpoint)
+    for code, advice in (("SecondLevelDomainForbidden", "addressing.style=virtual"), ("InvalidObjectState", "is archived"),
+                         ("AllAccessDisabled", "is disabled"), ("KMS.DisabledException", "kms.key.id"), ("Unheard", "403 Unheard")):
+        s3.fail(mode="error", status=403, code=code, count=1)
+        assert "need s3:" not in store.expect("get k", f"DENIED .*{advice}")
+
+
 def test_wrong_options_are_refused_at_once(kit):
     for expected, *arguments in (("URL of a store", "/data"), ("three slashes", "file://data"), ("three slashes", "file:///"),
                                  ("the bucket has", "s3://"), ("the bucket has", f"s3://a:{SECRET}@logs"), ("prefix", "s3://logs/a//b"),
                                  ("prefix", "s3://logs/../b"), ("prefix", "s3://logs/a b"), ("no region", "s3://logs", "region=a/b"),
                                  ("endpoint", "s3://logs", "endpoint=localhost:1"), ("endpoint", "s3://logs", "endpoint=http://localhost:1/logs"),
                                  ("endpoint", "s3://logs", "endpoint=http://a:secret+@localhost:1"), ("both", "s3://logs", "key=a"),
+                                 ("no KMS key", "s3://logs", "encryption=AES256", "kms=k"), ("quotes", "s3://logs", 'kms="k"'),
+                                 ("GLACIER_IR", "s3://logs", "class=DEEP_ARCHIVE"), ("a name such as", "s3://logs", "class=a b"),
                                  ("one line", "s3://logs", "key=a\nb", "secret=c")):
         kit.store(*arguments).expect("place", f"UNOPENED .*{expected}")
 

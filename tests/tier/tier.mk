@@ -16,7 +16,7 @@ DEPLOY_RUN += tests/tier/stores_long.py tests/tier/other_stores.py
 .PHONY: check-stores
 
 TIER_TESTS := tests/tier/life.sh tests/tier/outages.sh tests/tier/owner.sh
-CHECK_RUN += tests/tier/life.sh tests/tier/outages.sh
+CHECK_RUN += tests/tier/life.sh tests/tier/outages.sh tests/tier/s3_settings.sh
 DEPLOY_RUN += tests/tier/owner.sh
 DEPLOY_RUN_RELEASED += tests/tier/released_store.sh
 check-tiered: all $(B)/admin $(B)/probe ## tiered topics on real nodes, also while the store fails
