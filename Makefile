@@ -52,6 +52,8 @@ WARN += -Wlogical-op -Wduplicated-cond -Wduplicated-branches -Wcast-align=strict
         -Wtrampolines -Wstack-usage=16384 -Wimplicit-fallthrough=5
 # gcc 11 has neither this flag nor level 3 of _FORTIFY_SOURCE.
 INIT_ZERO := $(shell $(CC) -ftrivial-auto-var-init=zero -E - </dev/null >/dev/null 2>&1 && echo -ftrivial-auto-var-init=zero)
+# It also takes the size of an array parameter for that of the next one, and warns.
+WARN += $(if $(INIT_ZERO),,-Wno-stringop-overflow)
 endif
 ifeq ($(WERROR),1)
 WARN += -Werror

@@ -11,6 +11,7 @@
 #include "common/io/io_internal.h"
 #include "common/library.h"
 
+#define OPENSSL_API_COMPAT 30000 /* OpenSSL 4 deprecates SSL_set1_host() */
 #include <openssl/err.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
