@@ -6,7 +6,7 @@ if [[ ${1:-} != inside ]]; then
 fi
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-command -v kcat >/dev/null || skip_all "kcat is not installed"
+for needed in kcat fincore; do command -v "$needed" >/dev/null || skip_all "$needed is not installed"; done
 disk=$work/disk
 segment=$disk/data/numbers-0/00000000000000000000.log
 below=$work/below

@@ -6,7 +6,9 @@ export AWS_EC2_METADATA_DISABLED=true
 
 refused() { # REGEX SETTING...
   { cat "$work/cluster/0/server.properties" && printf 'remote.log.storage.s3.%s\n' "${@:2}"; } >"$work/changed"
-  matches "${*:2}" "$1.*status 1$" "$(timeout 20 "$skiff" server --config "$work/changed" 2>&1; echo "status $?")"
+  for option in --config --check-config; do
+    matches "$option: ${*:2}" "$1.*status 1$" "$(timeout 20 "$skiff" server "$option" "$work/changed" 2>&1; echo "status $?")"
+  done
 }
 
 must "a node is configured" cluster configure --nodes 1 --port 0 --set remote.log.storage.system.enable=true \
