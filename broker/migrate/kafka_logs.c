@@ -2,6 +2,7 @@
 #include "broker/dump/coordinator_record.h"
 #include "broker/log/epoch_cache.h"
 #include "broker/log/log_clean.h"
+#include "broker/log/removal.h"
 #include "broker/migrate/migration_internal.h"
 #include "common/checked.h"
 #include "common/str.h"
@@ -145,15 +146,26 @@ static int64_t offset_in_file_name(const char *name)
     return str_parse_i64(slice_make(name, strcspn(name, ".")), &offset) ? offset : 0;
 }
 
-static enum err write_gap_segment(struct env *env, const char *folder, const char *name, int64_t last_offset)
+/* file_replace_wait() refuses the name of a segment. The folder is flushed with all others, before the old metadata goes. */
+static enum err replace_empty_segment(struct migration *migration, const char *folder, const char *name, struct slice bytes)
 {
+    const char *draft = "gap-segment";
+    enum err err = file_replace_wait(migration->env, folder, draft, bytes);
+    if (err) return err;
+    return removal_rename(removal_without_loss(migration->env), folder_join(&migration->arena, folder, draft),
+                          folder_join(&migration->arena, folder, name));
+}
+
+static enum err write_gap_segment(struct migration *migration, const char *folder, const char *name, int64_t last_offset)
+{
+    struct env *env = migration->env;
     struct epoch_cache epochs;
     struct buf *text = NULL, *gap = record_batch_make_gap(1);
     epoch_cache_init(&epochs);
     bool has_epochs =
         !file_read_wait(env, folder, LEADER_EPOCH_FILE, SMALL_FILE_BYTES_MAX, &text) && epoch_cache_parse(&epochs, buf_slice(text));
     record_batch_stamp(gap->data, last_offset, has_epochs ? max_i32(epoch_cache_at(&epochs, last_offset), 0) : 0);
-    enum err err = file_replace_wait(env, folder, name, buf_slice(gap));
+    enum err err = replace_empty_segment(migration, folder, name, buf_slice(gap));
     epoch_cache_deinit(&epochs);
     buf_unref(text);
     buf_unref(gap);
@@ -171,7 +183,7 @@ static enum err fill_empty_segments(struct migration *migration, const struct su
         uint8_t head[RECORD_BATCH_HEADER];
         size_t size = 0;
         if (!name_ends_with(name, ".log")) continue;
-        if (empty) err = write_gap_segment(migration->env, log->path, empty, offset_in_file_name(name) - 1);
+        if (empty) err = write_gap_segment(migration, log->path, empty, offset_in_file_name(name) - 1);
         if (!err) err = read_first_bytes(migration->env, folder_join(&migration->arena, log->path, name), head, &size);
         empty = size == 0 ? name : NULL;
     }

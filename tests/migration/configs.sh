@@ -22,7 +22,8 @@ bootstrap=$(cluster bootstrap)
 sed -i -e "s|^\(advertised.\)\?listeners=.*|&,OUTER://127.0.0.1:$(free_port)|" -e "s|^listener.security.protocol.map=.*|$(outer_is SSL)|" \
   "$(config_of 0)"
 must "it starts" start_as "$ours" 1
-must "gets a topic" tool topics --create --topic orders
+must "gets a topic" tool topics --create --topic orders --config cleanup.policy=compact
+must "a record" kcat -b "$bootstrap" -P -t orders -K : <<<key:value
 must "and another keystore" tool configs --alter --broker 0 --add-config "listener.name.outer.ssl.keystore.location=$work/stored"
 must "it stops" stop_nodes 0
 must "and becomes Kafka's" "$ours" export-kafka --config "$(config_of 0)"
@@ -47,5 +48,7 @@ echo 'KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule requ
 matches "the JAAS file counts, and a mechanism that goes is named" "Note:.*no SASL mechanism GSSAPI.*stands in the way.*status 0" \
   "$(KAFKA_OPTS=-Djava.security.auth.login.config=$work/jaas adopt_with --dry-run "$sasl" sasl.enabled.mechanisms=PLAIN,GSSAPI)"
 matches "the real run refuses, too" "JKS.*nothing was changed.status 1$" "$(adopt_with '' "ssl.keystore.location=$work/node.jks")"
+must "a segment is left empty, as by Kafka's compaction" truncate -s 0 "$work"/cluster/0/data/orders-0/0000000000000000000{0,1}.log
 matches "a good config is adopted" "are now Skiff's.*status 0$" "$(adopt_with '')"
 check "and Skiff starts with it" start_as "$ours" 1
+check "an empty first segment keeps the log's start" await 30 shows '^orders:0:0$' tool get-offsets --topic orders --time earliest
