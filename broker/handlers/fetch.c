@@ -5,8 +5,8 @@
  * Records are not copied. The answer consists of encoded fields and, between them, the ranges of files or buffers that the replica manager
  * chose.
  *
- * Requests before version 13 name topics instead of their ids, and have no sessions. So they name every partition each time, and this file
- * answers for the unknown topics.
+ * Requests before version 13 name topics instead of their ids, and this file answers for the unknown topics. Their sessions hold ids, too.
+ * When a topic of such a session is deleted, the client is told that the session is gone, and names its topics again.
  *
  * A session holds only topics that its client may read, so its later fetches need no check. It belongs to one principal under one set of
  * ACLs, and a fetch with a topic that is refused gets none. */
@@ -92,15 +92,25 @@ static void on_fetch_records(void *context, struct slice token, const struct env
     *count = result->piece_count;
 }
 
-/* Results mostly come in the order of the request, so the search goes on where the last one ended. */
+/* Null if the topic is deleted, and only the session has it. Results mostly come in the order of the request, so the search goes on where
+ * the last one ended. */
 static struct slice topic_name(struct fetch_call *f, struct uuid id)
 {
+    const struct image_topic *topic = image_topic_by_id(call_image(f->call), id);
+    if (topic) return slice_make(topic->name, topic->name_size);
     for (size_t tries = 0; tries < f->name_count; tries++) {
         const struct named_topic *named = &f->names[f->name_at];
         if (uuid_equal(named->id, id)) return named->name;
         f->name_at = (f->name_at + 1) % f->name_count;
     }
-    return SLICE_LITERAL("");
+    return SLICE_NULL;
+}
+
+static bool can_name_results(struct fetch_call *f)
+{
+    for (size_t i = 0; f->call->api_version < TOPIC_IDS_FROM && i < f->fetch.result_count; i++)
+        if (slice_is_null(topic_name(f, f->fetch.results[i].topic_id))) return false;
+    return true;
 }
 
 /* Makes one entry of the answer from the results of one topic that follow each other. */
@@ -179,7 +189,8 @@ static void on_fetched(struct replica_fetch *fetch, int64_t now_us)
     (void)now_us;
     end_wait(f);
     call_resume(f->call);
-    if (!fetch->error) {
+    if (!can_name_results(f)) response = (struct fetch_response){.error_code = KAFKA_FETCH_SESSION_ID_NOT_FOUND};
+    if (!response.error_code) {
         response.throttle_time_ms = charge(f);
         group_results(f, &response);
         add_fetch_endpoints(f, &response);
@@ -279,18 +290,20 @@ static void take_fetch_positions(struct fetch_call *f, const struct fetch_reques
     }
 }
 
-/* Takes the partitions that the client gives up in its session. Requests with names have no sessions. */
+/* Takes the partitions that the client gives up in its session. */
 static void take_forgotten(struct fetch_call *f, const struct fetch_request *request)
 {
     size_t count = 0;
-    if (f->call->api_version < TOPIC_IDS_FROM) return;
     for (int32_t t = 0; t < request->forgotten_topics_data_count; t++) count += (size_t)request->forgotten_topics_data[t].partitions_count;
     struct fetch_target *targets = arena_calloc(&f->call->arena, count, sizeof *targets);
     f->fetch.forgotten = targets;
     for (int32_t t = 0; t < request->forgotten_topics_data_count; t++) {
         const struct fetch_request_forgotten_topics_data *topic = &request->forgotten_topics_data[t];
+        const struct image_topic *named =
+            f->call->api_version < TOPIC_IDS_FROM ? image_topic_by_name(call_image(f->call), topic->topic) : NULL;
+        struct uuid id = named ? named->id : topic->topic_id;
         for (int32_t i = 0; i < topic->partitions_count; i++)
-            targets[f->fetch.forgotten_count++] = (struct fetch_target){.topic_id = topic->topic_id, .partition = topic->partitions[i]};
+            targets[f->fetch.forgotten_count++] = (struct fetch_target){.topic_id = id, .partition = topic->partitions[i]};
     }
 }
 
@@ -331,7 +344,7 @@ enum request_progress handle_fetch(struct call *call, const void *message)
                                       .may_read_followers = replica_id < 0 && call->api_version >= RACK_FROM,
                                       .rack = arena_copy(&call->arena, request->rack_id),
                                       .refuses_zstd = call->api_version < ZSTD_FROM,
-                                      .has_sessions = call->api_version >= TOPIC_IDS_FROM,
+                                      .has_sessions = true,
                                       .session_owner = replica_id < 0 ? fetch_session_owner(&call->access) : 0,
                                       .session_id = request->session_id,
                                       .session_epoch = request->session_epoch,

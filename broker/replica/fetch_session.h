@@ -91,7 +91,7 @@ void fetch_session_cache_deinit(struct fetch_session_cache *cache);
 
 struct fetch_session_request {
     int32_t session_id, session_epoch;
-    bool has_sessions; /* false: this version of the request has no sessions here, because it names topics instead of their ids */
+    bool has_sessions; /* false: the request finds no session, and begins none */
     bool is_follower;
     bool is_partial; /* other caches have parts of the session, so it stays even without partitions */
     uint64_t owner;  /* a session is found only by the number with which it was made */
