@@ -114,6 +114,8 @@ enum kafka_error shell_check_all(const struct coordinator_shell *shell);
 /* Begins an append, whose keys and values have about `bytes`. office_add_record() must follow at least once, and copies. An append is never
  * split: it is committed as a whole or not at all. Those of one loop turn share record batches, which are written with acks=all. */
 void office_append(struct office *office, uint64_t token, size_t bytes);
+/* The same, but it may use the reserve of a full disk. The caller must bound the number of these. */
+void office_append_urgent(struct office *office, uint64_t token, size_t bytes);
 void office_add_record(struct office *office, struct slice key, struct slice value);
 /* Begins an append that is a part of a producer's transaction. */
 struct office_txn {

@@ -152,16 +152,26 @@ static void store_add_token(struct shell_store *store, uint64_t token)
     store->tokens[store->count++] = token;
 }
 
-void office_append(struct office *office, uint64_t token, size_t bytes)
+static void append_plain(struct office *office, uint64_t token, size_t bytes, bool may_use_reserve)
 {
     struct shell_store *store = store_of(list_last(&office->unsent));
-    if (!store || store->kind != STORE_PLAIN || store->bytes + bytes > STORE_BYTES_MAX) {
+    if (!store || store->kind != STORE_PLAIN || store->produce.may_use_reserve != may_use_reserve ||
+        store->bytes + bytes > STORE_BYTES_MAX) {
         struct record_batch_spec spec;
         record_batch_spec_init(&spec);
         store = store_create(office);
+        store->produce.may_use_reserve = may_use_reserve;
         record_batch_builder_init(&store->builder, &spec);
     }
     store_add_token(store, token);
+}
+
+void office_append(struct office *office, uint64_t token, size_t bytes) { append_plain(office, token, bytes, false); }
+
+/* While there is space, it shares its record batch with ordinary appends. */
+void office_append_urgent(struct office *office, uint64_t token, size_t bytes)
+{
+    append_plain(office, token, bytes, replica_manager_lacks_space(office->shell->replicas, office->topic_id, office->partition));
 }
 
 void office_append_in_txn(struct office *office, uint64_t token, const struct office_txn *txn)

@@ -26,7 +26,7 @@ static void store_txn_append(struct office *office, const struct txn_append *app
 {
     size_t bytes = 0;
     for (size_t i = 0; i < append->count; i++) bytes += append->key->size + (append->values[i] ? append->values[i]->size : 0);
-    office_append(office, append->token, bytes);
+    (append->is_ending ? office_append_urgent : office_append)(office, append->token, bytes);
     for (size_t i = 0; i < append->count; i++)
         office_add_record(office, buf_slice(append->key), append->values[i] ? buf_slice(append->values[i]) : SLICE_NULL);
 }

@@ -178,6 +178,7 @@ struct replica_produce {
     bool is_restore; /* see struct record_batch_rules */
     struct plog_condition condition;
     bool has_transactional_id;
+    bool may_use_reserve;       /* of a full log directory */
     bool is_from_coordinator;   /* the batches may be markers, and their sequence numbers (always 0) are not checked */
     int8_t transaction_version; /* of transactional batches and markers */
     int64_t timeout_ms;
@@ -229,7 +230,7 @@ struct replica_fetch {
     struct slice rack;       /* of the consumer; must live as long as the request; "": unknown */
     bool is_in_memory;       /* the connection cannot send file ranges (TLS) */
     bool refuses_zstd;       /* Fetch before version 10: the answer ends before the first batch with zstd */
-    bool has_sessions;       /* the request has topic ids (Fetch 13 and later). Others get no session. */
+    bool has_sessions;       /* false: the request finds no session, and begins none */
     int32_t session_id, session_epoch;
     uint64_t session_owner;       /* a session is found only by the number with which it was made */
     int32_t new_session_id;       /* that a new session must have; 0: any */
@@ -405,6 +406,8 @@ struct replica_info {
 };
 /* Returns false if the partition has no replica on this broker. */
 bool replica_manager_info(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, struct replica_info *info);
+/* Whether the replica is here, and refuses records for lack of space. */
+bool replica_manager_lacks_space(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
 size_t replica_manager_count(const struct replica_manager *manager);
 /* For metrics and checkers: every partition of the node, in the order in which it came here. */
 void replica_manager_each(const struct replica_manager *manager,

@@ -20,6 +20,12 @@ bool replica_lacks_space(const struct replica *replica)
     return log_dir_is_full(replica->dir) || (has_low_priority(replica) && log_dir_is_scarce(replica->dir));
 }
 
+bool replica_manager_lacks_space(const struct replica_manager *m, struct uuid topic_id, int32_t partition)
+{
+    const struct replica *replica = replica_find(m, topic_id, partition);
+    return replica && replica_lacks_space(replica);
+}
+
 void replica_on_space_change(const struct replica *replica)
 {
     replica_fetcher_on_space(replica);

@@ -265,8 +265,8 @@ static enum kafka_error check_place(const struct replica *replica, struct produc
     if (error != KAFKA_NONE && error != KAFKA_NOT_ENOUGH_REPLICAS) return error;
     /* Another leader may have appended a marker since the guard was taken. */
     if (part->guard.is_taken && part->guard.leader_epoch != replica->partition.leader_epoch) return KAFKA_NOT_LEADER_OR_FOLLOWER;
-    /* A marker may use the reserved space, because consumers and the cleaner wait for it. */
-    if (replica_lacks_space(replica) && !part->is_marker) {
+    /* The end of a transaction may use the reserved space, because consumers and the cleaner wait for it. */
+    if (replica_lacks_space(replica) && !part->is_marker && !part->request->may_use_reserve) {
         explain_produce(part, log_dir_produce_refusal(replica->dir));
         return KAFKA_NOT_ENOUGH_REPLICAS;
     }
@@ -416,7 +416,8 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
     part->log_start_offset = replica_first_offset(replica);
     part->waiter.required_offset = batch->base_offset + part->last_offset_delta + 1;
     part->waiter.is_local = part->request->acks == 1;
-    if (part->request->acks == 0 || (part->waiter.is_local && part->waiter.required_offset <= replica->partition.allowed_end)) {
+    if (part->request->acks == 0 ||
+        (part->waiter.is_local && part->waiter.required_offset <= partition_local_ack_end(&replica->partition))) {
         settle_produce(part);
         return;
     }

@@ -73,6 +73,12 @@ int64_t partition_held_end(const struct partition *p)
     return p->settings->counts_unflushed ? p->allowed_end : p->durable_end;
 }
 
+int64_t partition_local_ack_end(const struct partition *p)
+{
+    bool commits_alone = isr_count(p->isr) == 1 && isr_effective_minimum(p->min_insync, p->replica_count) == 1;
+    return commits_alone ? partition_held_end(p) : p->allowed_end;
+}
+
 int64_t partition_low_watermark(const struct partition *p, int64_t own_start)
 {
     ASSERT(own_start <= p->log_start);
@@ -401,7 +407,7 @@ static void move_allowed_end(struct partition *p, struct partition_actions *acti
 {
     bool is_met = p->flush_messages == 0 || p->log_end - p->durable_end < p->flush_messages || MUTANT("flush_messages_is_ignored");
     p->allowed_end = is_met ? p->log_end : max_i64(min_i64(p->allowed_end, p->log_end), p->durable_end);
-    purgatory_complete(&p->flushes, p->allowed_end, &actions->completed);
+    purgatory_complete(&p->flushes, partition_local_ack_end(p), &actions->completed);
 }
 
 static void on_assigned(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
@@ -544,7 +550,7 @@ static void on_waiting(struct partition *p, const struct partition_event *event,
     ASSERT(waiter->leader_epoch == p->leader_epoch);
     ASSERT(waiter->required_offset <= p->log_end);
     purgatory_add(waiter->is_local ? &p->flushes : &p->produce, waiter);
-    purgatory_complete(&p->flushes, p->allowed_end, &actions->completed);
+    purgatory_complete(&p->flushes, partition_local_ack_end(p), &actions->completed);
     purgatory_complete(&p->produce, p->high_watermark, &actions->completed);
     fail_waiters_below_minimum(p, actions);
 }

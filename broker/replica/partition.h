@@ -114,7 +114,7 @@ struct partition {
     int64_t epoch_start; /* leader: log_end when this leader epoch began */
 
     struct purgatory produce; /* leader: produce requests that wait for the high watermark */
-    struct purgatory flushes; /* leader: those with acks=1 that wait for allowed_end */
+    struct purgatory flushes; /* leader: those with acks=1 that wait for partition_local_ack_end() */
 };
 
 enum partition_event_type {
@@ -235,6 +235,8 @@ int64_t partition_cut_offset(const struct partition *p, int64_t leader_epoch_end
 bool partition_needs_flush(const struct partition *p);
 /* One past the last offset that this node holds. */
 int64_t partition_held_end(const struct partition *p);
+/* Records below it are acknowledged with acks=1. A leader that commits alone answers when they can be read, as Kafka does. */
+int64_t partition_local_ack_end(const struct partition *p);
 isr_set partition_maximal_isr(const struct partition *p);
 /* Leader: the least log start of all replicas that are eligible or electable; this node's is `own_start`. Records below it are deleted
  * on all of them. */

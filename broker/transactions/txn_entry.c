@@ -128,6 +128,12 @@ static bool draft_txn_value(struct txn_shard *shard, struct txn_draft *draft, st
     return true;
 }
 
+static bool is_txn_ending(const struct txn_draft *draft)
+{
+    const struct txn_value *now = &draft->entry->value;
+    return draft->count == 1 && (txn_is_prepared(now->state) || (now->state == TXN_ONGOING && txn_is_prepared(draft->values[0].state)));
+}
+
 static void append_txn_draft(struct txn_shard *shard, const struct txn_draft *draft)
 {
     struct txn_append *append = mem_alloc(sizeof *append);
@@ -135,7 +141,8 @@ static void append_txn_draft(struct txn_shard *shard, const struct txn_draft *dr
                                   .entry = draft->entry,
                                   .key = txn_record_key(draft->entry->id),
                                   .count = draft->count,
-                                  .cause = draft->cause};
+                                  .cause = draft->cause,
+                                  .is_ending = is_txn_ending(draft)};
     for (size_t i = 0; i < draft->count; i++) append->values[i] = txn_record_value(&draft->values[i], shard->event->is_flexible);
     draft->entry->append = append;
     map_put(&shard->appends, MAP_KEY(&append->token), append);

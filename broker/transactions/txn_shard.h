@@ -58,6 +58,7 @@ struct txn_append {
     struct buf *key, *values[2]; /* NULL: a tombstone */
     size_t count;
     enum txn_cause cause; /* if the last record prepares an end */
+    bool is_ending;       /* it only prepares or completes the end of a transaction: at most two are committed for each */
 };
 
 struct txn_entry {

@@ -386,6 +386,25 @@ START_TEST(librdkafka_sees_a_dead_broker_for_as_long_as_on_kafka)
 }
 END_TEST
 
+/* By its timeout, or by its producer. */
+START_TEST(a_transaction_ends_on_a_full_disk_and_no_other_begins)
+{
+    start_cluster(1, 1);
+    ck_assert_int_eq(produce(12, 0), KAFKA_NONE);
+    sim_disk_set_capacity(f->nodes[0].host.node, sim_disk_used(f->nodes[0].host.node) * 21 / 20);
+    expect_state_after(2, "Ongoing");
+    ck_assert_int_eq(produce(12, 1), KAFKA_NOT_ENOUGH_REPLICAS);
+    if (_i == 0) {
+        expect_state_after(601, "CompleteAbort");
+    } else {
+        commit(5);
+        expect_state_after(1, "CompleteCommit");
+        ck_assert_int_eq(add_partitions(3, 1)->partition_error_code, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    }
+    ck_assert(!is_open());
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -399,6 +418,7 @@ int main(void)
         TEST_LOOP(t_atom_a_marker_waits_for_its_partition_and_survives_its_coordinator, 0, 2),
         TEST(a_stuck_marker_does_not_occupy_the_connections_between_brokers),
         TEST(a_deleted_topic_needs_no_marker),
+        TEST_LOOP(a_transaction_ends_on_a_full_disk_and_no_other_begins, 0, 2),
         TEST(a_topic_that_was_created_again_gets_the_marker),
         TEST(t_late_a_late_marker_does_not_end_the_next_transaction),
         TEST(a_batch_is_refused_while_its_coordinator_is_silent),
