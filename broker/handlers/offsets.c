@@ -5,6 +5,7 @@
  * name until the group forgets them or a new topic has the name. */
 #include "broker/handlers/group_call.h"
 
+#include "broker/handlers/shards.h"
 #include "common/assert.h"
 #include "common/map.h"
 
@@ -210,7 +211,7 @@ static enum kafka_error *resolve_offsets_topics(struct call *call, struct offset
     return errors;
 }
 
-static enum request_progress send_offset_fetch(struct call *call, const struct offset_fetch_request *request)
+static enum request_progress send_offset_fetch(struct call *call, const struct offset_fetch_request *request, enum kafka_error error)
 {
     bool is_single = call->api_version < GROUPS_FROM;
     if (!is_single && request->groups_count > GROUPS_PER_REQUEST_MAX) return call_refuse_entries(call, GROUPS_PER_REQUEST_MAX);
@@ -226,6 +227,7 @@ static enum request_progress send_offset_fetch(struct call *call, const struct o
     for (size_t i = 0; i < count; i++) {
         bool wants_all = context->groups[i].topics_count < 0;
         enum kafka_error *refusal = &context->refusals[i].of_group;
+        *refusal = error;
         if (wants_all && map_get(&told, context->groups[i].group_id)) *refusal = KAFKA_INVALID_REQUEST;
         if (!call_may(call, context->groups[i].group_id)) *refusal = KAFKA_GROUP_AUTHORIZATION_FAILED;
         if (*refusal) continue;
@@ -248,15 +250,24 @@ static bool is_coordinated_elsewhere(const struct call *call, const void *messag
     return coordinator_of_group(call, group_id) != call->dispatch->node_id;
 }
 
-static void send_held_offset_fetch(struct call *call, const void *message) { (void)send_offset_fetch(call, message); }
+/* A request that came before the offsets topic may have waited at the wrong shard. The client's next one goes to the right one. */
+static void send_held_offset_fetch(struct call *call, const void *message)
+{
+    bool is_misrouted = call->dispatch->shard_count > 1 && !is_coordinated_elsewhere(call, message) &&
+                        shard_route(call, message) != shard_set_of_home(call->dispatch);
+    (void)send_offset_fetch(call, message, is_misrouted ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_NONE);
+}
 
 /* Another broker may name this one as the coordinator before the same metadata has arrived here. After NOT_COORDINATOR a librdkafka
- * consumer that has used assign() never asks again, so the request waits a moment. */
+ * consumer that has used assign() never asks again, so the request waits a moment. It waits longer for the offsets topic itself, because
+ * a broker that has just started may be far behind. */
 enum request_progress handle_offset_fetch(struct call *call, const void *message)
 {
-    static const struct leader_question question = {.answer = send_held_offset_fetch, .birth_us = METADATA_LAG_US};
-    if (!is_coordinated_elsewhere(call, message)) return send_offset_fetch(call, message);
-    return leader_hold_ask_early(&call->dispatch->hold, call, &question, is_coordinated_elsewhere, message);
+    static const struct leader_question of_leader = {.answer = send_held_offset_fetch, .birth_us = METADATA_LAG_US};
+    static const struct leader_question of_topic = {.answer = send_held_offset_fetch, .birth_us = LEADER_BIRTH_US};
+    if (!is_coordinated_elsewhere(call, message)) return send_offset_fetch(call, message, KAFKA_NONE);
+    bool has_topic = image_topic_by_name(call_image(call), SLICE_LITERAL(OFFSETS_TOPIC)) != NULL;
+    return leader_hold_ask_early(&call->dispatch->hold, call, has_topic ? &of_leader : &of_topic, is_coordinated_elsewhere, message);
 }
 
 /* ---- OffsetDelete -------------------------------------------------------------------------------------------------- */

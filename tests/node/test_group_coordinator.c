@@ -799,7 +799,7 @@ START_TEST(an_offset_fetch_that_overtakes_the_metadata_waits_for_it)
     ck_assert_int_eq(error, KAFKA_NOT_COORDINATOR);
     caller_connect(&early, &f->client, &f->nodes[0].host, BROKER_PORT);
     caller_send(&early, API_OFFSET_FETCH, 7, &fetch);
-    ck_assert(!caller_wait(&early, 10 * SIM_MS));
+    ck_assert(!caller_wait(&early, SIM_SECOND));
     (void)find(f, 0);
     error = ((const struct offset_fetch_response *)caller_answer(&early))->error_code;
     /* The request waits in the shard of its connection, which need not be the one that gets the group. */
