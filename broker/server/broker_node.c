@@ -6,8 +6,11 @@
 #include "common/str.h"
 #include "controller/metadata/config_describe.h"
 #include "controller/metadata/cordon.h"
+#include "gen/metadata.pb-c.h"
 
 #include <stdio.h>
+
+#define SCRAM_USERS_LOGGED_MAX 20
 
 static struct broker_shard *first_shard(const struct broker_node *node) { return node->shards[0]; }
 static const struct logger *broker_logger_of(const struct broker_node *node) { return env_logger(first_shard(node)->env); }
@@ -115,16 +118,30 @@ static void check_min_insync(struct broker_node *node)
     arena_deinit(&arena);
 }
 
+/* Test fixtures wait for Kafka's line about the user that they have given to `kafka-storage format`. */
+static void log_scram_users(const struct broker_node *node)
+{
+    for (int i = 0; i < 2; i++) {
+        const struct map *users = &broker_node_image(node)->scram_users[i];
+        if (map_count(users) > SCRAM_USERS_LOGGED_MAX) continue;
+        MAP_FOR_EACH (users, Skiff__ScramRecord, user)
+            log_line(broker_logger_of(node), LOG_INFO, "server",
+                     "Replayed UserScramCredentialRecord creating new entry for %s with mechanism SCRAM_SHA_%d.", user->name, 256 << i);
+    }
+}
+
 void broker_node_on_active(struct broker_node *node, int64_t now_us)
 {
     int32_t id = config_node_id(node->options.config);
     check_min_insync(node);
+    log_scram_users(node);
     open_listeners(node);
-    /* Scripts that drive Kafka wait for these words. */
+    /* Scripts that drive Kafka wait for these words. Both spellings of "started" share a line, because some count the lines. */
     log_line(broker_logger_of(node), LOG_INFO, "server", "[BrokerLifecycleManager id=%d] Transitioning from RECOVERY to RUNNING", id);
     log_line(broker_logger_of(node), LOG_INFO, "server",
-             "[KafkaServer id=%d] started: Kafka Server started after %lld ms, %zu partitions here", id,
-             (long long)(now_us - node->started_us) / 1000, count_own_partitions(node, id));
+             "[KafkaServer id=%d] started: Kafka Server started after %lld ms, %zu partitions here. "
+             "[KafkaRaftServer nodeId=%d] Kafka Server started",
+             id, (long long)(now_us - node->started_us) / 1000, count_own_partitions(node, id), id);
     if (node->options.on_active) node->options.on_active(node->options.user, now_us);
 }
 
