@@ -2,6 +2,7 @@
 
 #include "common/config/topic_config.h"
 #include "common/limits.h"
+#include "controller/metadata/dynamic_rules.h"
 
 #include <stdio.h>
 
@@ -52,9 +53,15 @@ static void report_broker(const struct image *image, int32_t id, const struct lo
         (void)snprintf(whose, sizeof whose, "broker %d", id);
         (void)snprintf(entity, sizeof entity, "--entity-type brokers --entity-name %d", id);
     }
-    for (uint32_t i = 0; i < configs->count; i++)
-        (void)report_item(logger, setting_find(config_table, CONFIG_COUNT, slice_str(configs->items[i].name)), configs->items[i].value,
-                          whose, entity);
+    for (uint32_t i = 0; i < configs->count; i++) {
+        const char *name = configs->items[i].name;
+        (void)report_item(logger, setting_find(config_table, CONFIG_COUNT, slice_str(name)), configs->items[i].value, whose, entity);
+        if (dynamic_config_is_unknown(name))
+            log_line(logger, LOG_WARN, "config",
+                     "%s is stored for %s and has no effect: Skiff has no such setting. To remove it: kafka-configs --alter %s "
+                     "--delete-config %s",
+                     name, whose, entity, name);
+    }
 }
 
 /* Returns false if there was nothing to report. */

@@ -1,10 +1,13 @@
 #include "broker/settings/topic_settings.h"
 
 #include "broker/settings/dynamic_config.h"
+#include "common/checked.h"
 #include "common/config/topic_config.h"
 #include "common/str.h"
 
 #include <stdlib.h>
+
+#define SEGMENT_BYTES_LEAST 78 /* the marker that ends a transaction must fit */
 
 const struct topic_settings topic_settings_default = {
     .log =
@@ -133,6 +136,8 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
     };
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         *numbers[i].value = number_of(topic_text_of(image, broker_id, topic, numbers[i].key, numbers[i].broker_key), *numbers[i].value);
+    int64_t internal_bytes = topic_own_number(topic, TOPIC_CONFIG_INTERNAL_SEGMENT_BYTES);
+    if (internal_bytes > 0) out->log.segment_bytes = max_i64(internal_bytes, SEGMENT_BYTES_LEAST);
     if (out->set_delete_delay_ms >= 0) out->log.delete_delay_ms = out->set_delete_delay_ms;
     /* A single broker cannot have its own value: the controllers, which elect leaders, must see the same one. */
     out->min_insync = number_of(image_topic_config(image, topic, "min.insync.replicas", "min.insync.replicas"), out->min_insync);

@@ -28,6 +28,8 @@
 #define CONFIGURED_NAME_MAX   1000
 #define GROUP_VALUE_MAX       100
 
+#define BROKER_CONFIGS_MANY 200
+
 _Static_assert((int)GROUP_CONFIG_COUNT <= (int)TOPIC_CONFIG_COUNT, "config_edit.own holds the values of a group, too");
 
 /* One resource of a request, with the values that it would have. */
@@ -215,6 +217,10 @@ static struct refusal check_topic_value(struct control *control, struct slice na
         if (is_refused(refusal)) return refusal;
     }
     if (setting == &topic_config_table[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE] && topic_flag_is_on(value)) return check_tiering(control);
+    if (setting == &topic_config_table[TOPIC_CONFIG_INTERNAL_SEGMENT_BYTES]) {
+        struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_SAFE_DELETION, "Topics with internal.segment.bytes");
+        if (is_refused(refusal)) return refusal;
+    }
     if (topic_config_is_of_delays(setting)) {
         struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_QUEUES, "Topics with delayed records");
         if (is_refused(refusal)) return refusal;
@@ -256,6 +262,19 @@ static bool adds_unchecked_cordon(const struct config_edit *edit, const struct s
     return !slice_equal(value, now) && (slice_equal_str(value, "*") || !slice_is_null(cordon_find_unknown(value, now)));
 }
 
+/* As in Kafka, a broker takes any name. Every node keeps these in memory, so there are limits. */
+static struct refusal check_unknown_of_broker(const struct config_edit *edit, struct slice name)
+{
+    struct control *control = edit->control;
+    if (name.n == 0 || name.n > CONFIGURED_NAME_MAX)
+        return REFUSE(control, INVALID_CONFIG, "The name of a setting has 1 to %d bytes, not %zu.", CONFIGURED_NAME_MAX, name.n);
+    if (edit->now->count >= BROKER_CONFIGS_MANY && !image_configs_get(edit->now, config_text_of(control, name)))
+        return REFUSE(control, POLICY_VIOLATION,
+                      "Skiff has no setting %.*s, and %u settings are stored here. From %d on it takes no unknown ones: delete some.",
+                      SLICE_ARG(name), edit->now->count, BROKER_CONFIGS_MANY);
+    return NOT_REFUSED;
+}
+
 /* The broker that forwards the request has checked broker configs with its own table. That of an older version allows more. */
 static struct refusal check_named(const struct config_edit *edit, struct slice name, struct slice value)
 {
@@ -270,7 +289,7 @@ static struct refusal check_named(const struct config_edit *edit, struct slice n
     struct listener_key of_listener;
     if (listener_key_parse(name, &of_listener))
         return feature_check_level(edit->control, SKIFF_LEVEL_SECURITY, "Settings of single listeners");
-    if (!setting) return NOT_REFUSED;
+    if (!setting) return check_unknown_of_broker(edit, name);
     if (setting == &config_table[CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER]) {
         struct refusal refusal = feature_check_level(edit->control, SKIFF_LEVEL_SAFE_DELETION, "Takeovers of the object store");
         if (is_refused(refusal)) return refusal;

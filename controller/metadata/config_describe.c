@@ -180,6 +180,20 @@ static void describe_listener_settings(const struct asked_node *node, const stru
         if (!image_configs_get(stored, (const char *)each->name.p)) describe_listener_setting(node, request, resource, each->name, out);
 }
 
+/* Their values may be secrets, so they are hidden, as in Kafka. Leaves out the names that `overriding` has, which may be NULL. */
+static void describe_unknown_settings(const struct image_configs *stored, const struct image_configs *overriding, int8_t source,
+                                      const struct describe_configs_request_resources *resource,
+                                      struct describe_configs_response_results *out)
+{
+    for (uint32_t i = 0; i < stored->count; i++) {
+        const char *name = stored->items[i].name;
+        if (!dynamic_config_is_unknown(name) || (overriding && image_configs_get(overriding, name))) continue;
+        if (!is_config_wanted(resource, &(struct setting){.name = name})) continue;
+        out->configs[out->configs_count++] = (struct describe_configs_response_configs){
+            .name = slice_str(name), .read_only = true, .config_source = source, .is_sensitive = true};
+    }
+}
+
 static void describe_broker(const struct asked_node *node, const struct describe_configs_request *request,
                             const struct describe_configs_request_resources *resource, struct describe_configs_response_results *out)
 {
@@ -189,7 +203,9 @@ static void describe_broker(const struct asked_node *node, const struct describe
         out->error_code = KAFKA_INVALID_REQUEST;
         return;
     }
-    out->configs = arena_calloc(node->arena, CONFIG_COUNT + count_listener_settings(node), sizeof *out->configs);
+    const struct image_configs *of_all = image_broker_configs(node->image, NO_BROKER);
+    const struct image_configs *own = is_default ? NULL : image_broker_configs(node->image, node->id);
+    out->configs = arena_calloc(node->arena, CONFIG_COUNT + count_listener_settings(node) + of_all->count, sizeof *out->configs);
     for (size_t i = 0; i < CONFIG_COUNT; i++) {
         struct chain chain = {.count = 0};
         if (!is_config_wanted(resource, &config_table[i])) continue;
@@ -201,7 +217,10 @@ static void describe_broker(const struct asked_node *node, const struct describe
         if (chain.count == 0 && (is_default || dynamic_config_is_hidden(&config_table[i]))) continue;
         describe_one_config(node, request, &config_table[i], &chain, dynamic_config_mode(&config_table[i]) == DYNAMIC_CONFIG_NEVER, out);
     }
-    if (!is_default) describe_listener_settings(node, request, resource, out);
+    describe_unknown_settings(of_all, own, CONFIG_SOURCE_BROKER_DEFAULT, resource, out);
+    if (is_default) return;
+    describe_unknown_settings(own, NULL, CONFIG_SOURCE_BROKER, resource, out);
+    describe_listener_settings(node, request, resource, out);
 }
 
 /* There is only one logger, and its level cannot be changed. */

@@ -9,6 +9,7 @@
 #include "common/str.h"
 #include "controller/metadata/config_control.h"
 #include "controller/metadata/cordon.h"
+#include "controller/metadata/notes.h"
 
 #include <stdio.h>
 
@@ -73,6 +74,13 @@ enum dynamic_config_mode dynamic_config_mode(const struct setting *setting)
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (keys[i] == key) return DYNAMIC_CONFIG_BROKER;
     return is_default_of_topics(setting) ? DYNAMIC_CONFIG_BROKER : DYNAMIC_CONFIG_NEVER;
+}
+
+bool dynamic_config_is_unknown(const char *name)
+{
+    struct listener_key of_listener;
+    return !setting_find(config_table, CONFIG_COUNT, slice_str(name)) && !listener_key_parse(slice_str(name), &of_listener) &&
+           !note_is_name(name);
 }
 
 bool dynamic_config_is_hidden(const struct setting *setting)
@@ -201,7 +209,7 @@ static struct slice check_broker_setting(const struct asked_node *node, struct s
     }
     if (setting && is_setting_of_tls_store((enum config_key)(setting - config_table)))
         return arena_printf(node->arena, "Name the listener: listener.name.LISTENER.%s.", setting->name);
-    if (!setting) return arena_printf(node->arena, "Brokers have no setting %.*s.", SLICE_ARG(quotable(name)));
+    if (!setting) return SLICE_NULL; /* Kafka takes any name, for its plugins */
     enum dynamic_config_mode mode = dynamic_config_mode(setting);
     if (mode == DYNAMIC_CONFIG_NEVER)
         return arena_printf(node->arena,

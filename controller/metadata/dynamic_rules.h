@@ -18,6 +18,8 @@ enum dynamic_config_mode {
 };
 /* `setting` is an entry of config_table. */
 enum dynamic_config_mode dynamic_config_mode(const struct setting *setting);
+/* Whether a name that is stored for brokers means nothing to Skiff. */
+bool dynamic_config_is_unknown(const char *name);
 /* True for internal settings and throttles: they are described only while somebody has set them. Kafka's tools take a throttle that is
  * described for one in force. */
 bool dynamic_config_is_hidden(const struct setting *setting);

@@ -119,6 +119,7 @@ MAY_DIFFER = [
     ("(all )?brokers?", POOLS, "Kafka limits how far a pool grows at once; there are none here"),
     ("(all )?brokers?", r"log\.local\.retention\.ms=.*", "without effect"),
     # ---- Skiff takes less ----
+    ("(new )?topic", r"internal\.segment\.bytes=-\d", "no batch would fit"),
     (".*", OLD, "gone from Kafka, which takes anything there"),
     ("file", r"((leader|follower)\.replication\.throttled\.rate|replica\.alter\.log\.dirs\.io\..*)=.*", "Kafka ignores them in a file"),
     ("file", r"(super\.users|allow\.everyone\.if\.no\.acl\.found|sasl\.oauthbearer\.header\.urlencode)=.*", "Kafka's authorizer and clients read them, not the broker"),
