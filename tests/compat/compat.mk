@@ -6,3 +6,5 @@ check-streams: all ## run the tests of Kafka Streams and its tool with group.pro
 	tests/run.py -t 7200 tests/compat/streams_tests.sh
 COMPAT_RUN += tests/compat/streams_tests.sh
 .PHONY: check-streams
+CHECK_RUN += tests/compat/expectations.sh
+COMPAT_RUN += 'tests/compat/expectations.sh kafka'
