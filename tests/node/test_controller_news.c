@@ -141,12 +141,12 @@ START_TEST(values_that_may_be_secret_are_not_told)
     struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1};
     struct incremental_alter_configs_response_responses done = {0};
     struct incremental_alter_configs_response response = {.responses = &done, .responses_count = 1};
-    struct slice text = change_settings(&arena, &request, &response);
+    struct slice text = change_settings(&arena, &request, &response).summary;
     ck_assert_msg(slice_equal_str(text, "changed 3 settings: all brokers: ssl.key.password=(hidden), all brokers: "
                                         "no.such.setting=(hidden), all brokers: log.retention.ms=5000"),
                   "%.*s", SLICE_ARG(text));
     done.error_code = KAFKA_INVALID_CONFIG;
-    ck_assert(slice_is_null(change_settings(&arena, &request, &response)));
+    ck_assert(slice_is_null(change_settings(&arena, &request, &response).summary));
     arena_deinit(&arena);
 }
 END_TEST
@@ -158,11 +158,11 @@ START_TEST(a_thousand_topics_make_one_line)
     static struct delete_topics_response_responses topics[1000];
     struct delete_topics_response response = {.responses = topics, .responses_count = 1000};
     for (int i = 0; i < 1000; i++) topics[i].name = SLICE_LITERAL("t");
-    ck_assert(slice_equal_str(change_deleted_topics(&arena, &response), "deleted 1000 topics: t, t, t, t, t and 995 more"));
+    ck_assert(slice_equal_str(change_deleted_topics(&arena, &response).summary, "deleted 1000 topics: t, t, t, t, t and 995 more"));
     static uint8_t name[249];
     memset(name, 'x', sizeof name);
     for (int i = 0; i < 1000; i++) topics[i].name = slice_make(name, sizeof name);
-    ck_assert_uint_lt(change_deleted_topics(&arena, &response).n, 700);
+    ck_assert_uint_lt(change_deleted_topics(&arena, &response).summary.n, 700);
     arena_deinit(&arena);
 }
 END_TEST
