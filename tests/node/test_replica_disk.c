@@ -276,7 +276,7 @@ START_TEST(records_are_not_deleted_before_they_are_durable)
     world_create_topic(&w, "t", 1, 1, 1);
     struct replica *replica = (struct replica *)(uintptr_t)replica_find(w.manager, world_topic_id(&w, "t"), 0);
     sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + SIM_SECOND);
-    world_produce(&w, &p, "t", 0, 1, 3);
+    world_produce(&w, &p, "t", 0, 0, 3);
     ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     replica->partition.high_watermark = 3;
     ck_assert_int_eq(replica_manager_advance_start(w.manager, replica->target.topic_id, 0, 3), KAFKA_NOT_LEADER_OR_FOLLOWER);

@@ -13,7 +13,22 @@ static int32_t begin_as_leader(struct world *w, uint64_t seed, int32_t min_isr)
     return world_led_here(w, "t");
 }
 
-START_TEST(q_ack_all_waits_for_the_own_flush_and_acks_1_does_not)
+START_TEST(acks_1_waits_for_no_flush_while_a_follower_is_in_sync)
+{
+    struct world w;
+    struct producing one;
+    world_begin(&w, 1, 2);
+    world_create_topic(&w, "t", 4, 2, 1);
+    int32_t partition = world_led_here(&w, "t");
+    sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + SIM_SECOND / 2);
+    world_produce(&w, &one, "t", partition, 1, 3);
+    ck_assert_int_eq(world_produced(&w, &one), KAFKA_NONE);
+    ck_assert_int_eq(world_info(&w, "t", partition).durable_end, 0);
+    world_end(&w);
+}
+END_TEST
+
+START_TEST(q_ack_a_lone_leader_appends_at_once_and_answers_after_its_flush)
 {
     struct world w;
     world_begin(&w, 1, 1);
@@ -22,12 +37,13 @@ START_TEST(q_ack_all_waits_for_the_own_flush_and_acks_1_does_not)
     struct producing one, all;
     world_produce(&w, &one, "t", 0, 1, 3);
     world_produce(&w, &all, "t", 0, -1, 2);
-    ck_assert_int_eq(world_produced(&w, &one), KAFKA_NONE);
-    ck_assert_int_eq(one.part.base_offset, 0);
     sim_run_for(w.sim, SIM_SECOND / 4);
-    ck_assert(!all.is_done);
+    ck_assert(!one.is_done && !all.is_done);
     ck_assert_int_eq(world_info(&w, "t", 0).high_watermark, 0);
     ck_assert_int_eq(world_info(&w, "t", 0).log_end, 5);
+    ck_assert_int_eq(world_produced(&w, &one), KAFKA_NONE);
+    ck_assert_int_eq(one.part.base_offset, 0);
+    ck_assert_int_ge(world_info(&w, "t", 0).high_watermark, 3);
     ck_assert_int_eq(world_produced(&w, &all), KAFKA_NONE);
     ck_assert_int_eq(all.part.base_offset, 3);
     ck_assert_int_eq(world_info(&w, "t", 0).high_watermark, 5);
@@ -896,7 +912,8 @@ END_TEST
 int main(void)
 {
     const struct test tests[] = {
-        TEST(q_ack_all_waits_for_the_own_flush_and_acks_1_does_not),
+        TEST(acks_1_waits_for_no_flush_while_a_follower_is_in_sync),
+        TEST(q_ack_a_lone_leader_appends_at_once_and_answers_after_its_flush),
         TEST(with_policy_os_the_page_cache_is_enough),
         TEST(batches_of_a_turn_share_one_commit_round),
         TEST(bad_requests_get_kafkas_errors_and_leave_no_trace),

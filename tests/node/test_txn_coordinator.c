@@ -395,7 +395,8 @@ START_TEST(a_transaction_ends_on_a_full_disk_and_no_other_begins)
     expect_state_after(2, "Ongoing");
     ck_assert_int_eq(produce(12, 1), KAFKA_NOT_ENOUGH_REPLICAS);
     if (_i == 0) {
-        expect_state_after(601, "CompleteAbort");
+        expect_state_after(590, "Ongoing");
+        expect_state_after(10, "CompleteAbort");
     } else {
         commit(5);
         expect_state_after(1, "CompleteCommit");
