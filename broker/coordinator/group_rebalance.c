@@ -4,6 +4,8 @@
 #include "common/assert.h"
 #include "common/checked.h"
 
+#define SYNC_FALLBACK_MS 3000
+
 /* ---- the second half: sync ---- */
 
 static void clear_pending_syncs(struct group_shard *shard, struct group *group)
@@ -150,7 +152,9 @@ static void announce_generation(struct group_shard *shard, struct group *group)
         member->is_pending_sync = true;
         group->pending_sync_count++;
     }
-    timer_set(shard, &group->sync_timer, group_rebalance_timeout_ms(group));
+    /* With a timeout of 0 no SyncGroup could come in time. */
+    int32_t timeout_ms = group_rebalance_timeout_ms(group);
+    timer_set(shard, &group->sync_timer, timeout_ms > 0 ? timeout_ms : SYNC_FALLBACK_MS);
 }
 
 void rebalance_complete(struct group_shard *shard, struct group *group)

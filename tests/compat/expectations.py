@@ -102,6 +102,15 @@ def offset_fetches_wait_for_their_topic(peer):
         same("an OffsetFetch that is ahead of the metadata is not sent away", set(), errors([a.result() for a in asked]) - {LOADING})
 
 
+def members_without_a_rebalance_timeout_can_sync(peer):
+    """KafkaJS's tests join like this. On Kafka it is a race."""
+    peer.insist("OffsetFetch", 7, {"GroupId": "hasty", "Topics": None})
+    joined = peer.must("JoinGroup", 3, w.join(group="hasty")(peer, 3) | {"RebalanceTimeoutMs": 0})
+    peer.must("Fetch", 4, w.fetch(peer, 4, "acks", offset=50, wait_ms=20))
+    member = {"GroupId": "hasty", "GenerationId": joined["GenerationId"], "MemberId": joined["MemberId"]}
+    same("a member with a rebalance timeout of 0 has time for SyncGroup", set(), errors(peer.must("SyncGroup", 2, member)))
+
+
 def share_groups_take_no_commits(peer):
     peer.insist("FindCoordinator", 3, {"Key": "any", "KeyType": 0})
     for group in (peer.sharer()["GroupId"], peer.idle_share_group()):
@@ -135,6 +144,7 @@ def check_node(shards):
     if not IS_KAFKA:
         unknown_settings_are_reported_and_limited(peer, node)
         offset_fetches_wait_for_their_topic(peer)
+        members_without_a_rebalance_timeout_can_sync(peer)
     share_groups_take_no_commits(peer)
     fixtures_find_their_lines(peer, node)
     node.abandon()
