@@ -58,6 +58,10 @@ compat: ## long: Kafka's own tools and tests, the same requests to both, migrati
 compat-clients: ## long: all clients on Skiff, three on Kafka too (CLIENTS=NAME,...: these on both)
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 7200 --scripts-per-core 2 $(CLIENTS_RUN)
+SUITES ?= franz-go sarama kafka-go aiokafka kafka-python kafkajs
+compat-suites: ## long: the own test-suites of six clients (SUITES='NAME ...': only these)
+	@$(call PREPARE,long)
+	@tests/run.py --name $@ -t 3600 --scripts-per-core 1 $(foreach suite,$(SUITES),'tests/compat/suites/run.sh $(suite)')
 compat-all:
 	@MAKE='$(MAKE_COMMAND)' CLIENTS='$(ALL_CLIENTS)' tests/nightly.sh compat compat-clients
 
