@@ -7,6 +7,7 @@
 #include "broker/process/quorum_config.h"
 #include "broker/process/refuse.h"
 #include "broker/rest/rest.h"
+#include "broker/server/broker_options.h"
 #include "common/config/review.h"
 #include "common/io/io.h"
 #include "common/mem.h"
@@ -91,6 +92,18 @@ static bool check_registry(const struct config *config, const struct listeners *
                                                                  : refuse_start("%s", reason);
 }
 
+static bool check_store_options(const struct config *config, const struct listeners *listeners, struct env *env)
+{
+    char reason[STORE_REASON_MAX];
+    if (!config_has_role(config, "broker")) return true;
+    struct store_options options = broker_replica_options(config, listeners, 0).tier.store;
+    if (!options.url) return true;
+    struct store *store = store_open(env, &options, reason);
+    if (!store) return refuse_start("the object store of remote.log.storage.url cannot be used: %s", reason);
+    store_close(store);
+    return true;
+}
+
 bool config_check_findings(const struct config *config, const char *metadata_dir, const struct logger *logger)
 {
     for (const struct config_finding *each = config->findings; each; each = each->next) {
@@ -110,8 +123,8 @@ bool config_check(struct config *config, const struct logger *logger)
     bool is_good = check_all_listeners(config, listeners) && check_http_listener(config, listeners) &&
                    check_connection_limits(config, io_env(io)) && check_security_of_half(config, listeners, io_env(io), "broker") &&
                    check_security_of_half(config, listeners, io_env(io), "controller") && check_https(config, io_env(io)) &&
-                   check_registry(config, listeners, io_env(io)) && node_dirs_check(&dirs, io_env(io), config) &&
-                   quorum_config_check(config, listeners, dirs.controller, logger) &&
+                   check_registry(config, listeners, io_env(io)) && check_store_options(config, listeners, io_env(io)) &&
+                   node_dirs_check(&dirs, io_env(io), config) && quorum_config_check(config, listeners, dirs.controller, logger) &&
                    legacy_cluster_check(&(struct legacy_start){io_env(io), NULL, config, &dirs, listeners});
     if (is_good) {
         config_review_ports(config, listeners);
