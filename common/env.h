@@ -252,6 +252,7 @@ const char *env_stream_subject(const struct env_stream *stream);
 struct env_download {
     const char *url;
     struct tls_options trust; /* only its truststore counts; without one, the system's certificates do */
+    const char *form, *header; /* both NULL, or the body and one header line of a POST, which follows no redirect */
     size_t bytes_max;
     /* `body` lives during the call. Null: `reason` says what went wrong. */
     void (*done)(struct env_download *download, struct slice body, const char *reason, int64_t now_us);

@@ -92,6 +92,7 @@ static enum err exchange(struct client *client, struct client_node *node, struct
     struct dialer *dialer = &client->dialer;
     *dialer->failure = '\0';
     if (credentials && !dialer->login.user) dialer->login = credentials->login;
+    if (credentials && !credentials_renew()) dialer->login.password = credentials->login.password;
     if (credentials && credentials->has_tls && !dialer->tls &&
         env_tls_create(dialer->env, &credentials->tls, &dialer->tls, dialer->failure)) {
         buf_unref(body);

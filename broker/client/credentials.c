@@ -1,11 +1,16 @@
 #include "broker/client/credentials.h"
 
+#include "broker/client/bearer_token.h"
 #include "broker/client/secret_sources.h"
 #include "common/config/listener_settings.h"
 #include "common/config/listeners.h"
 #include "common/str.h"
 
+#include <time.h>
+
 static struct credentials current;
+static struct bearer_source token_source;
+static int64_t token_renewal_s;
 static struct arena texts; /* lives as long as the process */
 
 struct client_settings {
@@ -31,16 +36,56 @@ static const char *read_client_jaas_file(enum sasl_mechanism mechanism, struct j
     return wrong ? ARENA_TEXT(&texts, "the JAAS file of KAFKA_OPTS: %s", wrong) : NULL;
 }
 
+const char *credentials_renew(void)
+{
+    struct bearer_token token;
+    int64_t now_s = time(NULL);
+    if (current.login.mechanism != SASL_OAUTHBEARER || now_s < token_renewal_s) return NULL;
+    const char *wrong = bearer_token_fetch(&token_source, &texts, &token);
+    if (wrong) return wrong;
+    current.login.password = token.text;
+    current.token_expiry_s = now_s + token.lifetime_s;
+    token_renewal_s = now_s + token.lifetime_s / 2;
+    return NULL;
+}
+
+static const char *find_issuer_setting(const void *entry, enum config_key key) { return jaas_option(entry, config_table[key].name); }
+
+/* Before Kafka 4.1 these were options of the JAAS entry. */
+static const char *setting_or_option(const struct client_settings *settings, enum config_key key, const struct jaas_entry *entry,
+                                     const char *option)
+{
+    const char *value = find_client_setting(settings, key);
+    return value ? value : jaas_option(entry, option);
+}
+
+static const char *take_bearer_login(const struct client_settings *settings, const struct jaas_entry *entry)
+{
+    token_source = (struct bearer_source){
+        .url = find_client_setting(settings, CONFIG_SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL),
+        .client_id = setting_or_option(settings, CONFIG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_ID, entry, "clientId"),
+        .client_secret = setting_or_option(settings, CONFIG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_SECRET, entry, "clientSecret"),
+        .scope = setting_or_option(settings, CONFIG_SASL_OAUTHBEARER_SCOPE, entry, "scope"),
+        .encodes_header = strcasecmp(find_client_setting(settings, CONFIG_SASL_OAUTHBEARER_HEADER_URLENCODE), "true") == 0};
+    tls_options_fill(&token_source.trust, find_issuer_setting, entry);
+    current.login =
+        (struct sasl_login){.mechanism = SASL_OAUTHBEARER, .user = token_source.client_id ? token_source.client_id : "the token's subject"};
+    token_renewal_s = 0;
+    return credentials_renew();
+}
+
 static const char *take_client_login(const struct client_settings *settings)
 {
     const char *name = settings->find(settings->user, "sasl.mechanism"), *text = find_client_setting(settings, CONFIG_SASL_JAAS_CONFIG);
     enum sasl_mechanism mechanism = name ? sasl_mechanism_find(str_trim(slice_str(name))) : SASL_MECHANISM_COUNT;
     struct jaas_entry *entries = NULL;
     struct dialer dialer = {0};
-    if (mechanism >= SASL_OAUTHBEARER) return "set sasl.mechanism to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512: this tool has no other";
+    if (mechanism == SASL_MECHANISM_COUNT)
+        return "set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER: this tool has no other";
     const char *wrong = text ? jaas_parse(slice_str(text), &texts, &entries) : NULL;
     if (wrong) return (const char *)arena_printf(&texts, "sasl.jaas.config: %s", wrong).p;
     if (!text) wrong = read_client_jaas_file(mechanism, &entries);
+    if (!wrong && mechanism == SASL_OAUTHBEARER) return take_bearer_login(settings, entries);
     if (!wrong) wrong = dialer_set_login(&dialer, mechanism, entries);
     current.login = dialer.login;
     return wrong;

@@ -10,10 +10,13 @@ struct credentials {
     bool has_tls;
     struct tls_options tls;
     struct sasl_login login; /* user NULL: no SASL */
+    int64_t token_expiry_s;  /* of OAUTHBEARER, by the wall clock */
 };
 
 /* `find` returns the value of a setting, or NULL; values are copied. Returns NULL, or what is wrong, without quoting a secret. */
 const char *credentials_set(const char *(*find)(const void *user, const char *name), const void *user);
+/* Gets a new token for OAUTHBEARER when half of its lifetime is over. Returns NULL, or why the old one stays. */
+const char *credentials_renew(void);
 /* NULL: the protocol is PLAINTEXT. */
 const struct credentials *credentials_get(void);
 

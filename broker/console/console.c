@@ -2,6 +2,7 @@
 
 #include "broker/client/credentials.h"
 #include "broker/client/secret_sources.h"
+#include "broker/console/java_login.h"
 #include "broker/console/java_settings.h"
 #include "common/checked.h"
 #include "common/prng.h"
@@ -191,7 +192,10 @@ rd_kafka_t *console_open(struct console *console, rd_kafka_type_t type, rd_kafka
     rd->conf_set_stats_cb(conf, on_console_statistics);
     rd_kafka_t *handle = java_settings_apply(console, conf) ? rd->new (type, conf, why, sizeof why) : NULL;
     console->handle_count++;
-    if (handle) return handle;
+    if (handle) {
+        java_login_give_token(handle, NULL, console);
+        return handle;
+    }
     if (*why) cli_note(console->command, "the client does not start with these settings: %s", why);
     rd->conf_destroy(conf);
     return NULL;

@@ -54,6 +54,19 @@ static void trust_as_java(struct console *console, rd_kafka_conf_t *conf, const 
         if (*pem != '\n') *end++ = *pem;
 }
 
+void java_login_give_token(rd_kafka_t *handle, const char *config, void *user)
+{
+    const struct console *console = user;
+    const struct credentials *credentials = credentials_get();
+    char why[CONSOLE_ERROR_MAX];
+    (void)config;
+    if (!credentials || credentials->login.mechanism != SASL_OAUTHBEARER) return;
+    const char *wrong = credentials_renew();
+    if (wrong || console->rd.oauthbearer_set_token(handle, credentials->login.password, credentials->token_expiry_s * 1000,
+                                                   credentials->login.user, NULL, 0, why, sizeof why))
+        (void)console->rd.oauthbearer_set_token_failure(handle, wrong ? wrong : why);
+}
+
 bool java_login_apply(struct console *console, rd_kafka_conf_t *conf, const struct credentials *credentials)
 {
     char why[TLS_REASON_MAX] = "";
@@ -62,6 +75,7 @@ bool java_login_apply(struct console *console, rd_kafka_conf_t *conf, const stru
     if (login->is_token) (void)snprintf(why, sizeof why, "librdkafka, this tool's client, cannot log in with a delegation token");
     bool is_good = !login->is_token && (!credentials->has_tls || io_tls_export(&credentials->tls, &pem, why));
     const char *chain_file = pem.chain ? put_chain_into_file(console, pem.chain) : NULL;
+    if (login->mechanism == SASL_OAUTHBEARER) console->rd.conf_set_oauthbearer_token_refresh_cb(conf, java_login_give_token);
     if (pem.trusted) trust_as_java(console, conf, pem.trusted);
     const char *settings[][2] = {{"security.protocol", credentials->protocol},
                                  {"ssl.key.pem", pem.key},

@@ -7,5 +7,7 @@
 
 /* Returns false after it has printed why, without a secret. */
 NODISCARD bool java_login_apply(struct console *console, rd_kafka_conf_t *conf, const struct credentials *credentials);
+/* librdkafka's callback for OAUTHBEARER; `user` is the console. A new client needs one call, since it connects before it is polled. */
+void java_login_give_token(rd_kafka_t *handle, const char *config, void *user);
 
 #endif

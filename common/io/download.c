@@ -15,7 +15,7 @@ struct download_job {
     struct lane_job job;
     struct io *io;
     struct env_download *download; /* only for the loop's thread */
-    char *url;
+    char *url, *form, *header;
     struct tls_options trust;
     size_t bytes_max;
     struct writer body;
@@ -109,7 +109,13 @@ static void transfer_download(const struct libcurl *lib, CURL *curl, struct down
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_XFERINFODATA, &job->io->download_lane);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_NOPROGRESS, 0L);
     (void)(lib->curl_easy_setopt)(curl, CURLOPT_USERAGENT, CURL_USER_AGENT);
-    allow_redirects(lib, curl, job->url);
+    struct curl_slist headers = {.data = job->header};
+    if (job->form) {
+        (void)(lib->curl_easy_setopt)(curl, CURLOPT_POSTFIELDS, job->form);
+        (void)(lib->curl_easy_setopt)(curl, CURLOPT_HTTPHEADER, &headers);
+    } else {
+        allow_redirects(lib, curl, job->url);
+    }
     CURLcode result = lib->curl_easy_perform(curl);
     (void)(lib->curl_easy_getinfo)(curl, CURLINFO_RESPONSE_CODE, &status);
     if (has_ended_with_connection(job, result)) result = CURLE_OK;
@@ -148,6 +154,8 @@ static void finish_download(struct lane_job *base, bool tells)
     writer_deinit(&job->body);
     tls_options_deinit(&job->trust);
     mem_free(job->url);
+    mem_free(job->form);
+    mem_free(job->header);
     mem_free(job);
 }
 
@@ -158,6 +166,8 @@ void io_download(struct env *env, struct env_download *download)
                                  .io = io_of(env),
                                  .download = download,
                                  .url = mem_strdup(download->url),
+                                 .form = download->form ? mem_strdup(download->form) : NULL,
+                                 .header = download->form ? mem_strdup(download->header) : NULL,
                                  .bytes_max = download->bytes_max};
     tls_options_copy(&job->trust, &download->trust);
     writer_init(&job->body, 4096);

@@ -69,7 +69,7 @@ enum sasl_verdict sasl_server_step(struct sasl_server *server, struct slice mess
 
 struct sasl_login {
     enum sasl_mechanism mechanism;
-    const char *user, *password;
+    const char *user, *password; /* with OAUTHBEARER, a name for messages and the token */
     bool is_token;
     /* Salting the password takes milliseconds, so the last result is kept. */
     struct digest salted_for, salted_password;

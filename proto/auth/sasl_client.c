@@ -17,10 +17,10 @@ static const char *escape_sasl_name(const char *name, struct arena *arena)
 struct slice sasl_client_init(struct sasl_client *client, struct sasl_login *login, const uint8_t random[static SCRAM_RANDOM_BYTES])
 {
     struct arena *arena = &client->arena;
-    ASSERT(login->mechanism < SASL_OAUTHBEARER);
     *client = (struct sasl_client){.login = login};
     arena_init(arena, SIZE_MAX);
     if (login->mechanism == SASL_PLAIN) return arena_printf(arena, "%c%s%c%s", 0, login->user, 0, login->password);
+    if (login->mechanism == SASL_OAUTHBEARER) return arena_printf(arena, "n,,\1auth=Bearer %s\1\1", login->password);
     client->nonce = base64_encode(arena, BASE64_URL, slice_make(random, SCRAM_RANDOM_BYTES));
     client->conversation =
         arena_printf(arena, "n=%s,r=%s%s", escape_sasl_name(login->user, arena), client->nonce.p, login->is_token ? ",tokenauth=true" : "");
@@ -62,6 +62,10 @@ static enum sasl_verdict prove_scram_password(struct sasl_client *client, struct
 enum sasl_verdict sasl_client_step(struct sasl_client *client, struct slice challenge, struct slice *reply)
 {
     if (client->login->mechanism == SASL_PLAIN) return SASL_ACCEPTED;
+    if (client->login->mechanism == SASL_OAUTHBEARER) { /* a challenge is a refusal, and the server says why after this reply */
+        *reply = SLICE_LITERAL("\1");
+        return challenge.n == 0 ? SASL_ACCEPTED : SASL_GOES_ON;
+    }
     if (client->server_signature.size == 0) return prove_scram_password(client, challenge, reply);
     struct slice signature = base64_decode(&client->arena, BASE64_PADDED, scram_take_attribute(&challenge, 'v'));
     return secret_equal(signature, digest_slice(&client->server_signature)) ? SASL_ACCEPTED : SASL_REFUSED;

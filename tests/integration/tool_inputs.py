@@ -1,13 +1,19 @@
 """See tool_inputs.sh."""
 import atexit
+import base64
+import http.server
+import json
 import os
 import socket
 import ssl
 import subprocess
+import threading
+import urllib.parse
 
 import wire_cases
 from caller import Caller
-from rig import TOOL, Node, certificate, check, eventually, finish, matches, openssl, properties, read, same, tool, write
+from issuer import SigningKey, bearer_settings, key_set
+from rig import TOOL, Node, certificate, check, eventually, finish, jaas, matches, openssl, properties, read, same, tool, write
 
 KAFKA_TOOL = os.environ.get("KAFKA_TOOL")
 CLUSTER_ID = "/wjUIsVZREu3GAjEZQ+I6Q=="
@@ -17,8 +23,10 @@ certificate("ca", "/CN=ca")
 openssl(*"req -x509 -newkey ed25519 -nodes -subj /CN=middle -keyout middle.key -out middle.crt -CA ca.crt -CAkey ca.key".split())
 for holder in ("node", "ann"):
     write(holder + ".pem", read(certificate(holder, "/CN=" + holder, "middle")) + read("middle.crt"))
-node = Node("node", {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL"},
-            {"ssl.keystore.location": "node.pem", "ssl.truststore.location": "ca.crt", "ssl.client.auth": "required"})
+key = SigningKey("issuer", "ES256")
+node = Node("node", {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL", "OAUTH": "SASL_PLAINTEXT"},
+            {"ssl.keystore.location": "node.pem", "ssl.truststore.location": "ca.crt", "ssl.client.auth": "required",
+             "sasl.enabled.mechanisms": "OAUTHBEARER", **bearer_settings("file://" + write("keys.json", key_set(key)))})
 
 
 def launch(name, *words, listener="PLAINTEXT"):
@@ -67,6 +75,31 @@ def files():
         round_trip(f"an intermediate authority, and trust in {trusted}", {
             "security.protocol": "SSL", "ssl.keystore.type": "PEM", "ssl.keystore.location": "ann.pem", "ssl.truststore.type": "PEM",
             "ssl.truststore.location": trusted + ".crt"}, "SSL")
+
+
+class TokenEndpoint(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        form = urllib.parse.parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
+        is_known = self.headers["Authorization"] == "Basic " + base64.b64encode(b"app:a secret").decode()
+        self.send_response_only(200 if is_known and form["grant_type"] == ["client_credentials"] and form["scope"] == ["a b"] else 401)
+        self.end_headers()
+        self.wfile.write(json.dumps({"access_token": key.token(), "expires_in": 3600}).encode())
+
+
+def tokens():
+    def settings(url, secret="a secret"):
+        os.environ["JAVA_TOOL_OPTIONS"] = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + url
+        return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": url,
+                "sasl.login.callback.handler.class": "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
+                "sasl.jaas.config": jaas("OAuthBearer", clientId="app", clientSecret=secret, scope="a b")}
+    server = http.server.HTTPServer(("127.0.0.1", 0), TokenEndpoint)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    endpoint = f"http://127.0.0.1:{server.server_port}/token"
+    round_trip("a token from an issuer", settings(endpoint), "OAUTH")
+    for name, words, source in (("a wrong secret", "401", (endpoint, "wrong")),
+                                ("a file with a wrong token", "invalid_token", ("file://" + write("token", key.token(aud="other")),))):
+        config = properties("client.properties", settings(*source))
+        matches(f"{name} is reported", words, run("topics", "--list", "--command-config", config, listener="OAUTH"))
 
 
 def times_and_plans():
@@ -140,6 +173,7 @@ def copied_config():
 
 late_broker()
 files()
+tokens()
 times_and_plans()
 if not KAFKA_TOOL:
     deletions()
