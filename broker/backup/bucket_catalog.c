@@ -59,10 +59,12 @@ static bool choose_bucket_cluster(struct bucket_survey *survey)
 {
     struct job *job = survey->job;
     const char *url = job->options->store_url, *wanted = job->options->cluster_id;
-    if (wanted && !note_bucket_cluster(survey, slice_str(wanted))) return false;
+    if (wanted && !note_bucket_cluster(survey, slice_str(tier_cluster_folder(wanted).name))) return false;
     if (survey->cluster_count == 1) return true;
     if (!store_each_folder(job->store, "", note_bucket_cluster, survey)) return false;
-    if (survey->cluster_count == 0) return job_fail(job, "%s has no tiered topics: name the remote.log.storage.url of the cluster", url);
+    if (survey->cluster_count == 0)
+        return job_fail(
+            job, "%s has no tiered topics: name the remote.log.storage.url of the cluster, and its --cluster-id if that has a slash", url);
     if (wanted) return job_fail(job, "%s has no topics of cluster %s, only of %s", url, wanted, survey->backup->cluster_id);
     return survey->cluster_count == 1 || job_fail(job, "%s has the topics of %zu clusters: choose with --cluster-id among %s", url,
                                                   survey->cluster_count, survey->backup->cluster_id);

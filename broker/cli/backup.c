@@ -40,7 +40,7 @@ static int take_backup_place(const struct cli_command *command, struct backup_op
     if (options->directory && (id || options->may_rebuild || options->s3_endpoint || options->s3_region))
         return cli_misused(command, "--cluster-id, --from-segments, --s3-endpoint and --s3-region are for an object store: "
                                     "s3://BUCKET/PREFIX or file:///DIR");
-    if (id && (!*id || strchr(id, '/'))) return cli_misused(command, "'%.100s' is no cluster id", id);
+    if (id && !*id) return cli_misused(command, "'%.100s' is no cluster id", id);
     return CLI_OK;
 }
 

@@ -110,8 +110,10 @@ static bool parse_property(struct log_dir_meta *meta, struct slice key, struct s
     if (slice_equal_str(key, "version")) return slice_equal_str(value, "1");
     if (slice_equal_str(key, "cluster.id")) {
         if (value.n >= sizeof meta->cluster_id) return false;
-        memcpy(meta->cluster_id, value.p, value.n);
-        meta->cluster_id[value.n] = 0;
+        size_t size = 0;
+        for (size_t i = 0; i < value.n; i++)
+            if (value.p[i] != '\\') meta->cluster_id[size++] = (char)value.p[i]; /* Java writes one before = and : */
+        meta->cluster_id[size] = 0;
     } else if (slice_equal_str(key, "node.id")) {
         *has_node_id = true;
         return str_parse_i64(value, &number) && checked_narrow_i32(number, &meta->node_id);

@@ -81,8 +81,7 @@ static enum err plant_adopted_quorum(struct migration *migration)
     struct raft_planting planting = {.self = {migration->raft.node_id, migration->dirs[0].meta.directory_id},
                                      .state = pb_slice(handovers->newest->state)};
     /* Kafka allows any text, and clients go on seeing that. */
-    if (!uuid_parse(name, &planting.cluster_id))
-        for (uint64_t seed = 0; !uuid_from_random(map_hash(seed, name), map_hash(seed + 1, name), &planting.cluster_id);) seed += 2;
+    planting.cluster_id = uuid_of_name(name);
     for (size_t i = 0; i < handovers->count; i++) {
         const Skiff__Handover *each = handovers->each[i];
         planting.voters.voters[planting.voters.count++] = (struct raft_member){each->self->node_id, handover_id(each->directory_id)};

@@ -27,7 +27,7 @@ static inline void catalog_sign_key(const char *cluster_id, struct uuid topic_id
 
 static inline void catalog_offsets_key(const char *cluster_id, int32_t partition, char key[static STORE_KEY_MAX])
 {
-    (void)snprintf(key, STORE_KEY_MAX, "%.*s/offsets/%d", CATALOG_CLUSTER_ID_MAX, cluster_id, partition);
+    (void)snprintf(key, STORE_KEY_MAX, "%s/offsets/%d", tier_cluster_folder(cluster_id).name, partition);
 }
 
 #endif

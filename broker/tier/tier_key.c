@@ -18,21 +18,33 @@ static void append_to_key(char key[static STORE_KEY_MAX], const char *text)
     memcpy(key + used, text, size);
 }
 
+struct tier_folder tier_cluster_folder(const char *cluster_id)
+{
+    static const char characters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./";
+    struct tier_folder folder;
+    (void)snprintf(folder.name, sizeof folder.name, "%.*s", (int)sizeof folder.name - 1, cluster_id);
+    bool is_key = !folder.name[strspn(folder.name, characters)];
+    for (struct slice rest = slice_str(folder.name), part; str_split(&rest, '/', &part);)
+        is_key &= part.n > 0 && !slice_equal_str(part, ".") && !slice_equal_str(part, "..");
+    if (!is_key && *cluster_id) uuid_text(uuid_of_name(slice_str(cluster_id)), folder.name);
+    return folder;
+}
+
 void tier_owner_key(const char *cluster_id, char key[static STORE_KEY_MAX])
 {
-    (void)snprintf(key, STORE_KEY_MAX, "%.40s/owner", cluster_id);
+    (void)snprintf(key, STORE_KEY_MAX, "%s/owner", tier_cluster_folder(cluster_id).name);
 }
 
 void tier_topics_prefix(const char *cluster_id, char key[static STORE_KEY_MAX])
 {
-    (void)snprintf(key, STORE_KEY_MAX, "%.40s/topics/", cluster_id);
+    (void)snprintf(key, STORE_KEY_MAX, "%s/topics/", tier_cluster_folder(cluster_id).name);
 }
 
 void tier_topic_prefix(const char *cluster_id, struct uuid topic_id, char key[static STORE_KEY_MAX])
 {
     char id[UUID_TEXT_SIZE];
     uuid_text(topic_id, id);
-    (void)snprintf(key, STORE_KEY_MAX, "%.40s/topics/%s/", cluster_id, id);
+    (void)snprintf(key, STORE_KEY_MAX, "%s/topics/%s/", tier_cluster_folder(cluster_id).name, id);
 }
 
 void tier_partition_prefix(struct tier_place place, char key[static STORE_KEY_MAX])

@@ -28,6 +28,12 @@ struct tier_place {
     int32_t partition;
 };
 
+struct tier_folder {
+    char name[41];
+};
+/* The first 40 characters of the cluster's id, or a hash of it if no key can begin with them. */
+struct tier_folder tier_cluster_folder(const char *cluster_id);
+
 /* CLUSTER/owner. Unlike the others, this object is replaced. */
 void tier_owner_key(const char *cluster_id, char key[static STORE_KEY_MAX]);
 /* CLUSTER/topics/ */
