@@ -5,26 +5,36 @@
 #include "common/charset.h"
 #include "common/mem.h"
 
-#include <stdlib.h>
-
 #pragma GCC diagnostic ignored "-Wformat-nonliteral" /* the copy of a format has the same conversions */
+
+static char *format_on_heap(const char *format, va_list arguments, size_t *size)
+{
+    va_list copy;
+    va_copy(copy, arguments);
+    int length = vsnprintf(NULL, 0, format, copy);
+    va_end(copy);
+    ASSERT(length >= 0);
+    *size = (size_t)length;
+    char *text = mem_alloc(*size + 1);
+    va_copy(copy, arguments);
+    (void)vsnprintf(text, *size + 1, format, copy);
+    va_end(copy);
+    return text;
+}
 
 /* Formats twice, once with blanks for the format's own control characters. What is still a control there is an argument's. */
 void terminal_vprintf(FILE *out, const char *format, va_list arguments)
 {
-    char *blank_format = mem_strdup(format), *text = NULL, *blank = NULL;
-    va_list again;
+    char *blank_format = mem_strdup(format);
     for (char *at = blank_format; (at = strpbrk(at, "\n\t"));) *at = ' ';
-    va_copy(again, arguments);
-    int size = vasprintf(&text, format, arguments), blank_size = vasprintf(&blank, blank_format, again);
-    va_end(again);
-    ASSERT(size >= 0 && size == blank_size);
-    charset_make_printable((uint8_t *)blank, (size_t)size);
-    for (int i = 0; i < size; i++)
+    size_t size = 0;
+    char *text = format_on_heap(format, arguments, &size), *blank = format_on_heap(blank_format, arguments, &size);
+    charset_make_printable((uint8_t *)blank, size);
+    for (size_t i = 0; i < size; i++)
         if (blank[i] == '?') text[i] = '?';
-    (void)fwrite(text, 1, (size_t)size, out);
-    free(blank);
-    free(text);
+    (void)fwrite(text, 1, size, out);
+    mem_free(blank);
+    mem_free(text);
     mem_free(blank_format);
 }
 

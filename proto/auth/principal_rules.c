@@ -111,7 +111,7 @@ void principal_rules_destroy(struct principal_rules *rules)
 
 static bool is_rule_digit(struct slice text, size_t at) { return at < text.n && text.p[at] >= '0' && text.p[at] <= '9'; }
 
-static void write_group(struct slice subject, const size_t *groups, size_t group, struct writer *out)
+static void write_captured(struct slice subject, const size_t *groups, size_t group, struct writer *out)
 {
     if (groups[2 * group] < groups[2 * group + 1])
         writer_bytes(out, slice_make(subject.p + groups[2 * group], groups[2 * group + 1] - groups[2 * group]));
@@ -137,7 +137,7 @@ static void write_replacement(const struct libpcre2 *lib, const struct principal
     for (size_t i = 0; i < text.n && writer_size(out) <= PRINCIPAL_BYTES_MAX; i++) {
         int named = take_named_group(lib, rule, &i);
         if (named > 0) {
-            write_group(subject, groups, (size_t)named, out);
+            write_captured(subject, groups, (size_t)named, out);
             continue;
         }
         if (text.p[i] != '$' || !is_rule_digit(text, i + 1) || (uint32_t)(text.p[i + 1] - '0') > rule->group_count) {
@@ -147,7 +147,7 @@ static void write_replacement(const struct libpcre2 *lib, const struct principal
         size_t group = (size_t)(text.p[++i] - '0');
         if (is_rule_digit(text, i + 1) && group * 10 + (size_t)(text.p[i + 1] - '0') <= rule->group_count)
             group = group * 10 + (size_t)(text.p[++i] - '0');
-        write_group(subject, groups, group, out);
+        write_captured(subject, groups, group, out);
     }
 }
 
@@ -170,7 +170,7 @@ static bool replace_all(const struct libpcre2 *lib, const struct principal_rule 
     return true;
 }
 
-/* Java's toLowerCase() and toUpperCase(). PCRE2 maps single letters; the other rows are where Java does more. */
+/* Java's toLowerCase() and toUpperCase(). PCRE2 maps single letters; the other rows are where it differs from Java. */
 static const struct case_step {
     uint8_t letter_case;
     const char *expression, *replacement;
@@ -184,6 +184,8 @@ static const struct case_step {
     {'U', "\\x{3c2}", "\\x{3a3}"},
     {'U', "\\x{390}", "\\x{399}\\x{308}\\x{301}"},
     {'U', "\\x{3b0}", "\\x{3a5}\\x{308}\\x{301}"},
+    {'U', "\\x{3b9}", "\\x{399}"},
+    {'U', "[\\x{b5}\\x{3bc}]", "\\x{39c}"},
     {'U', "\\p{Ll}+", "\\U$0"},
 };
 

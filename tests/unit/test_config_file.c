@@ -80,7 +80,7 @@ static const struct {
     {BYTES("node.id=7\nbroker.rack=a\\\nnum.partitions=3"), "anum.partitions=3",
      ":2: broker.rack swallows num.partitions from the next line"},
     {BYTES("broker.rack=a\\ \nnode.id=7"), "a", ":1: a blank follows the backslash"},
-    {BYTES("broker.rack=\\users\nnode.id=7"), "\\users", ":1: \\users: four hexadecimal digits"},
+    {BYTES("broker.rack=\\users\nnode.id=7"), "\\users", ":1: four hexadecimal digits"},
 };
 
 START_TEST(a_file_means_the_same_however_it_was_saved)
@@ -159,7 +159,7 @@ START_TEST(a_slip_in_an_override_is_refused)
     ck_assert(config_file_override(&f->config, "some.vendor.setting=1"));
     ck_assert(!config_file_override(&f->config, "prot=9093"));
     read_complaint(f);
-    ck_assert_str_eq(f->complaint, "skiff: --override prot=9093: there is no such setting; did you mean port?\n");
+    ck_assert_str_eq(f->complaint, "skiff: --override prot: there is no such setting; did you mean port?\n");
     end(f);
 }
 END_TEST

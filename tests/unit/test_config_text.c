@@ -99,11 +99,11 @@ static const struct {
     {"a=1\\\\ \nb=3", "a=1\\;b=3;", ""},
     /* No letter is lost without a word. */
     {"\na=C:\\users\\kafka", "a=C:\\userskafka;",
-     "2: \\users\\kafka: four hexadecimal digits must follow \\u, so it is taken as it stands; write \\\\ for a backslash\n"
-     "2: \\kafka: the backslash is left out; write \\\\ for a backslash\n"},
+     "2: four hexadecimal digits must follow \\u, so it is taken as it stands; write \\\\ for a backslash\n"
+     "2: the backslash is left out; write \\\\ for a backslash\n"},
     {"a=C\\:\\\\users\\=\\ \\#\\!", "a=C:\\users= #!;", ""},
     {"a=\\u00fc\\ud83d\\ude00\\ud83d", "a=\xc3\xbc\xf0\x9f\x98\x80\xef\xbf\xbd;", ""},
-    {"a=1\\u", "a=1\\u;", "1: \\u: four hexadecimal digits must follow \\u, so it is taken as it stands; write \\\\ for a backslash\n"},
+    {"a=1\\u", "a=1\\u;", "1: four hexadecimal digits must follow \\u, so it is taken as it stands; write \\\\ for a backslash\n"},
     {"a=x\\", "a=x;", ""},
 };
 
