@@ -271,6 +271,7 @@ static void on_files_timer(struct env_timer *timer, int64_t now_us)
 void tls_options_copy(struct tls_options *to, const struct tls_options *from)
 {
     *to = *from;
+    to->advertised_host = NULL;
     to->name = mem_strdup(from->name ? from->name : "");
     for (size_t i = 0; i < TLS_TEXT_COUNT; i++) to->texts[i] = from->texts[i] ? mem_strdup(from->texts[i]) : NULL;
 }
@@ -288,6 +289,16 @@ static bool tls_texts_equal(const struct tls_options *a, const struct tls_option
     return true;
 }
 
+static void check_advertised_host(const struct env_tls *tls, const char *host)
+{
+    const struct openssl *ssl = openssl();
+    X509 *own = ssl->SSL_CTX_get0_certificate(tls->context);
+    if (!own || !host || !*host || ssl->X509_check_host(own, host, 0, 0, NULL) == 1 || ssl->X509_check_ip_asc(own, host, 0) == 1) return;
+    log_line(tls->io->env.logger, LOG_WARN, "tls",
+             "%s advertises %s, which its certificate does not name: clients that check the host refuse it. Add it as a subjectAltName",
+             tls->options.name, host);
+}
+
 static enum err io_tls_create(struct env *env, const struct tls_options *options, struct env_tls **out, char *reason)
 {
     uint64_t stamp = stamp_tls_files(options);
@@ -303,6 +314,7 @@ static enum err io_tls_create(struct env *env, const struct tls_options *options
     env_timer_init(&tls->look_timer, on_files_timer);
     env_timer_set(env, &tls->look_timer, env->now_us + LOOK_AT_FILES_US);
     tell_certificate(tls, "");
+    check_advertised_host(tls, options->advertised_host);
     *out = tls;
     return ERR_OK;
 }

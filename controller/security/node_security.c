@@ -110,15 +110,17 @@ struct tls_options node_security_server_options(const struct config *config, con
     return options_of_use(&use, (struct setting_places){.file = config});
 }
 
-/* NULL: see the reason. */
-static struct env_tls *open_tls_use(struct node_security *security, const char *listener, enum security_protocol protocol, bool is_server)
+/* `host` is what a server advertises, and NULL for a client. Returns NULL: see the reason. */
+static struct env_tls *open_tls_use(struct node_security *security, const char *listener, enum security_protocol protocol, const char *host)
 {
+    bool is_server = host != NULL;
     struct tls_use use = {.listener = security_text(security, "", listener),
                           .label = security_text(security, is_server ? "listener " : "the client of listener ", listener),
                           .is_server = is_server,
                           .has_sasl = protocol_has_sasl(protocol)};
     struct tls_options options = options_of_use(&use, (struct setting_places){.file = security->config});
     char why[TLS_REASON_MAX];
+    options.advertised_host = host;
     if (!security_check_class(security, listener, NULL, CONFIG_SSL_ENGINE_FACTORY_CLASS, "DefaultSslEngineFactory")) return NULL;
     if (env_tls_create(security->env, &options, &use.tls, why))
         (void)security_refuse(security, listener, "%s", why);
@@ -189,14 +191,16 @@ static void on_gate_refused(struct gate *gate, const struct connection *connecti
     audit_stranger(&listener->security->authorizer.audit, connection_peer(connection), listener->name, user, reason);
 }
 
-static bool open_listener_tls(struct guarded_listener *listener, enum security_protocol protocol)
+static bool open_listener_tls(struct guarded_listener *listener, const struct listener_config *config)
 {
     struct node_security *security = listener->security;
     char why[SETTING_REASON_MAX];
     listener->gate.principal_rules =
         principal_rules_create(config_of_listener(security->config, listener->name, NULL, CONFIG_SSL_PRINCIPAL_MAPPING_RULES)->text, why);
     if (!listener->gate.principal_rules) return security_refuse(security, listener->name, "%s", why);
-    listener->gate.tls = open_tls_use(security, listener->name, protocol, true);
+    /* --check-config does not know the name that a listener on all interfaces gets, and voters have their own list of addresses. */
+    bool has_host = !config->is_controller && (*config->host || config_is_set(security->config, CONFIG_ADVERTISED_LISTENERS));
+    listener->gate.tls = open_tls_use(security, listener->name, config->protocol, has_host ? config->advertised_host : "");
     return listener->gate.tls != NULL;
 }
 
@@ -215,7 +219,7 @@ static bool open_guarded_listener(struct node_security *security, const struct l
         log_line(env_logger(security->env), LOG_WARN, "config", "listener %s also lets clients in without %s, until %s.transition is off",
                  config->name, gate->is_sasl_optional ? "SASL" : "TLS", gate->is_sasl_optional ? "sasl" : "ssl");
     return security_check_class(security, config->name, NULL, CONFIG_PRINCIPAL_BUILDER_CLASS, "DefaultKafkaPrincipalBuilder") &&
-           (!protocol_has_tls(config->protocol) || open_listener_tls(listener, config->protocol)) &&
+           (!protocol_has_tls(config->protocol) || open_listener_tls(listener, config)) &&
            (!protocol_has_sasl(config->protocol) || listener_sasl_open(listener));
 }
 
@@ -238,7 +242,7 @@ static bool open_dialer(struct node_security *security, const struct remote_list
     struct dialer *dialer = arena_alloc(&security->arena, sizeof *dialer);
     dialer->env = security->env;
     if (has_sasl && !listener_sasl_set_login(security, remote->name, mechanism_key, dialer)) return false;
-    if (has_tls && !(dialer->tls = open_tls_use(security, remote->name, remote->protocol, false))) return false;
+    if (has_tls && !(dialer->tls = open_tls_use(security, remote->name, remote->protocol, NULL))) return false;
     *out = dialer;
     return true;
 }

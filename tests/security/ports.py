@@ -92,6 +92,9 @@ def reports():
              f"registry on 127.0.0.1:{REGISTRY}.*what ACLs allow", f"HTTP port on 127.0.0.1:{HTTP}.*read and write records")
     for name, text in (("--check-config", tool("server", "--check-config", node.config())[1]), ("doctor", skiff("doctor"))):
         check(f"{name} says what each port allows without a login", all(re.search(port, text) for port in ports), text)
+    other = node.config(**{"ssl.keystore.location": certificate("elsewhere", "/CN=node", "ca", "DNS:elsewhere")})
+    same("--check-config warns of a certificate that lacks the advertised host", [True, False],
+         ["its certificate does not name" in text for text in (tool("server", "--check-config", other)[1], node.log())])
     matches("the log warns of an open controller", "WARN [^\n]*listener CONTROLLER", node.log())
 
 
