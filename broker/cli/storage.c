@@ -17,6 +17,8 @@
 static const char USAGE[] = "usage: skiff storage random-uuid | format -t ID -c FILE | info -c FILE\n\n"
                             "A node needs no formatting. format only chooses the id of a new cluster; info shows whose data is there.\n";
 
+#define PLAIN_ID_MAX 40 /* so many characters tell clusters apart in an object store */
+
 struct storage_run {
     const struct cli_command *command;
     const char *file, *given_id;
@@ -93,11 +95,11 @@ static int format_storage(const struct storage_run *run, const char *path)
 static bool take_storage_name(struct storage_run *run)
 {
     struct slice name = str_trim(slice_str(run->given_id));
-    bool is_plain = name.n < sizeof run->cluster_id;
+    bool is_plain = name.n <= PLAIN_ID_MAX;
     for (size_t i = 0; i < name.n; i++) is_plain &= name.p[i] >= ' ' && name.p[i] < 0x7f && name.p[i] != '\\';
     if (is_plain) return snprintf(run->cluster_id, sizeof run->cluster_id, "%.*s", SLICE_ARG(name)) > 0;
     uuid_text(uuid_of_name(name), run->cluster_id);
-    cli_note(run->command, "clients see the cluster id %s: an id stays as it is with up to 63 characters of ASCII and no backslash",
+    cli_note(run->command, "clients see the cluster id %s: an id stays as it is with up to 40 characters of ASCII and no backslash",
              run->cluster_id);
     return true;
 }

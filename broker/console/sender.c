@@ -14,6 +14,7 @@
 #define RDKAFKA_BATCH_BYTES      1000000
 #define LIMIT_WAIT_MS            2000
 #define DESCRIBE_CONFIGS_VERSION 4
+#define METADATA_VERSION         9
 #define TOPIC_RESOURCE           2
 #define RECORD_OVERHEAD          8
 #define IDEMPOTENT_IN_FLIGHT     5
@@ -38,8 +39,18 @@ static const struct send_failure {
     {RD_KAFKA_RESP_ERR__PURGE_INFLIGHT, true, "the command ended before the broker answered, so it may be written"},
 };
 
+static bool has_replica_of_topic(struct client *client, int32_t node, const char *name)
+{
+    struct metadata_request request = {.topics = &(struct metadata_request_topics){.name = slice_str(name)}, .topics_count = 1};
+    const struct metadata_response *answer = client_ask(client, node, API_METADATA, METADATA_VERSION, &request);
+    for (int32_t p = 0; answer && answer->topics_count == 1 && p < answer->topics->partitions_count; p++)
+        for (int32_t r = 0; r < answer->topics->partitions[p].replica_nodes_count; r++)
+            if (answer->topics->partitions[p].replica_nodes[r] == node) return true;
+    return false;
+}
+
 /* The protocol has no error for a full disk. NULL: no broker tells this user about its disks. */
-static const char *explain_lacking_replicas(struct console *console)
+static const char *explain_lacking_replicas(struct console *console, const char *topic)
 {
     struct client *client = client_create_unconnected(LIMIT_WAIT_MS);
     const char *text = NULL;
@@ -50,7 +61,7 @@ static const char *explain_lacking_replicas(struct console *console)
         const struct api_versions_response *facts = client_ask_facts(client, slice_str(nodes[i].host), nodes[i].port);
         if (facts && facts->skiff_clock_ms > 0 && !text)
             text = "start the missing brokers, or ask skiff doctor why replicas are not in sync";
-        if (facts && facts->skiff_full_log_dirs_count > 0)
+        if (facts && facts->skiff_full_log_dirs_count > 0 && has_replica_of_topic(client, nodes[i].id, topic))
             text = CONSOLE_TEXT(console, "the disk of node %d is full; skiff doctor says how to make room", nodes[i].id);
     }
     client_destroy(client);
@@ -66,7 +77,7 @@ static void tell_send_failure(struct sender *sender, int64_t number, rd_kafka_re
         if (SEND_FAILURES[i].err == err) failure = SEND_FAILURES[i];
     sender->is_hopeless |= failure.is_hopeless;
     if (++sender->failed > FAILURES_TOLD_MAX) return;
-    const char *cause = err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS ? explain_lacking_replicas(sender->console) : NULL;
+    const char *cause = err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS ? explain_lacking_replicas(sender->console, sender->topic) : NULL;
     if (cause) failure.cure = cause;
     cli_note(sender->console->command, "%s %lld for topic %s has failed (%s): %s", sender->unit, (long long)number, sender->topic,
              sender->console->rd.err2str(err), failure.cure);
@@ -119,6 +130,8 @@ static void set_java_producer_defaults(struct pairs *settings)
     bool can_be_idempotent = pairs_number(settings, "acks", pairs_number(settings, "request.required.acks", -1)) == -1 &&
                              pairs_number(settings, "retries", 1) > 0 &&
                              pairs_number(settings, "max.in.flight.requests.per.connection", 1) <= IDEMPOTENT_IN_FLIGHT;
+    if (pairs_get(settings, "partition.assignment.strategy", NULL))
+        pairs_set(settings, "partition.assignment.strategy", "range"); /* unused */
     pairs_default(settings, "enable.idempotence", can_be_idempotent ? "true" : "false");
     if (!pairs_get(settings, "message.max.bytes", NULL)) pairs_default(settings, "max.request.size", "1048576");
     /* A transaction's records have its timeout: librdkafka refuses a longer one. */

@@ -43,7 +43,8 @@ static size_t examine_ailment(struct exam *exam, const struct cluster_view *view
     if (example && cause != CAUSE_DISK_FULL)
         exam_add(exam, ailment->level, ailment->check, EXAM_NO_NODE,
                  EXAM_TEXT(exam, "%zu of %zu partitions %s, such as %.*s-%d%s", count, view->partition_count, ailment->text,
-                           SLICE_ARG(example->topic), example->index, cause == CAUSE_RECORDS_LOST ? ": their last whole copy is lost" : ""),
+                           SLICE_ARG(example->topic), example->index,
+                           cause == CAUSE_RECORDS_LOST ? ": their last whole copy seems lost" : ""),
                  cause == CAUSE_BROKER_DOWN ? ailment->cure : partition_cause_advice(cause));
     return count;
 }
@@ -121,7 +122,7 @@ void exam_cluster(struct exam *exam)
 {
     struct cluster_view view;
     if (exam->reached_count == 0) return;
-    if (!view_load(&view, exam->client) || !view_load_min_isr(&view)) {
+    if (!view_load(&view, exam->client) || ((view.active_controller != VIEW_UNKNOWN || view.is_denied) && !view_load_min_isr(&view))) {
         exam_add(exam, FINDING_ERROR, "not-checked", EXAM_NO_NODE,
                  EXAM_TEXT(exam, "no broker describes the cluster: %s", client_reason(exam->client)),
                  "see their logs, or allow more time with --timeout-ms");

@@ -68,6 +68,8 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     response->skiff_open_files = descriptors->used;
     response->skiff_open_files_max = descriptors->max;
     response->skiff_clock_ms = env_wall_ms(env);
+    const struct image_broker *self = image_broker_get(call->dispatch->image, call->dispatch->node_id);
+    response->skiff_is_stopping = call->dispatch->is_stopping || !self || self->fenced || self->in_controlled_shutdown;
     if (access_would_allow_cluster(&call->access, ACL_DESCRIBE_CONFIGS))
         config_describe_findings(call->dispatch->config, call->dispatch->image, &call->arena, response);
 

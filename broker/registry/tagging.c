@@ -41,11 +41,9 @@ bool rest_read_tag_edits(struct rest_call *call, struct schema_tag_edits *edits)
 /* The older form of the request: it becomes a registration of a stored version. */
 void serve_tagging(struct rest_call *call)
 {
-    static const char *const MEMBERS[][2] = {{"tagsToAdd", TAGS_TO_ADD},
-                                             {"tagsToRemove", TAGS_TO_REMOVE},
-                                             {"newVersion", "version"},
-                                             {"metadata", "metadata"},
-                                             {"ruleSet", "ruleSet"}};
+    static const char *const MEMBERS[][2] = {
+        {"tagsToAdd", TAGS_TO_ADD}, {"tagsToRemove", TAGS_TO_REMOVE}, {TAGS_TO_ADD, TAGS_TO_ADD}, {TAGS_TO_REMOVE, TAGS_TO_REMOVE},
+        {"newVersion", "version"},  {"metadata", "metadata"},         {"ruleSet", "ruleSet"}};
     const struct subject_version *version = rest_find_version(call, false);
     if (!version) return;
     if (doc_get(call->body, "rulesToMerge") || doc_get(call->body, "rulesToRemove")) {

@@ -21,7 +21,7 @@ static bool has_failed_disk(const struct view_node *node)
 
 static enum partition_cause diagnose_replica(const struct view_node *node, const struct view_partition *partition)
 {
-    if (!node || !node->is_up || !node->has_answered) return CAUSE_BROKER_DOWN;
+    if (!node || !node->is_up || !node->facts || node->facts->skiff_is_stopping) return CAUSE_BROKER_DOWN;
     if (partition->leader != NO_LEADER && node_ids_contain(partition->isr, node->id)) return CAUSE_REPLICA_BEHIND;
     if (!node->log_dirs) return CAUSE_NOT_CHECKED;
     if (has_failed_disk(node)) return CAUSE_DISK_FAILED;
@@ -46,9 +46,9 @@ const char *partition_cause_advice(enum partition_cause cause)
         [CAUSE_DISK_FAILED] = "their brokers run, but a disk has failed: repair or replace it",
         [CAUSE_DISK_FULL] = "their brokers run, but a disk is full: make room",
         [CAUSE_NOT_CHECKED] = "their brokers run, and the disks are not checked: ask again as a user with Describe on the cluster",
-        [CAUSE_RECORDS_LOST] = ("their brokers run, but none is known to have all records: a disk was lost, emptied or damaged. The active "
-                                "controller's log says which. "
-                                "Bring that disk back, or give up the lost records with `skiff leader-election --election-type unclean`"),
+        [CAUSE_RECORDS_LOST] = ("their brokers run, but none is known to have all records, as after a disk was lost, emptied or damaged. "
+                                "The active controller's log says why. "
+                                "Bring that disk back. Only if it is gone for good, see \"Give up lost records\" in the runbook"),
         [CAUSE_REPLICA_BEHIND] = "their brokers run: let the replicas catch up. If they do not, read the logs of those brokers"};
     return advice[cause];
 }

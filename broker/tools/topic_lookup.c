@@ -132,14 +132,35 @@ static const char *compile_java_pattern(struct arena *arena, const char *text, r
     return TEXT_OF(arena, "%s", reason);
 }
 
+static char *as_plain_pattern(struct arena *arena, const char *text)
+{
+    char *plain = arena_alloc(arena, strlen(text) + 1), *end = plain;
+    for (const char *at = text; *at; at++)
+        if (!strchr(" \"'", *at)) *end++ = (char)(*at == ',' ? '|' : *at);
+    return plain;
+}
+
+struct names topic_lookup_alternatives(struct arena *arena, const char *text)
+{
+    struct names items = {.arena = arena};
+    char *item = as_plain_pattern(arena, text);
+    int depth = 0;
+    for (char *at = item; *at; at += *at == '\\' && at[1] ? 2 : 1) {
+        depth += (strchr("([{", *at) != NULL) - (strchr(")]}", *at) != NULL);
+        if (*at != '|' || depth != 0) continue;
+        *at = '\0';
+        names_add(&items, item);
+        item = at + 1;
+    }
+    names_add(&items, item);
+    return items;
+}
+
 bool topic_lookup_match(struct tool *tool, const struct metadata_response *metadata, const char *text, bool **chosen)
 {
     regex_t pattern;
     regmatch_t match;
-    if (!text) text = ".*";
-    char *plain = arena_alloc(tool->arena, strlen(text) + 1), *end = plain;
-    for (const char *at = text; *at; at++)
-        if (!strchr(" \"'", *at)) *end++ = (char)(*at == ',' ? '|' : *at);
+    const char *plain = as_plain_pattern(tool->arena, text ? text : ".*");
     const char *problem = compile_java_pattern(tool->arena, plain, &pattern);
     if (problem) {
         tool_report_failure(tool, "%s is an invalid regex.", plain);

@@ -23,5 +23,7 @@ const struct list_partition_reassignments_response_partitions *topic_lookup_move
 
 /* Sets `chosen[i]` for each topic whose whole name matches. As in Kafka, a comma means "or". NULL matches all. */
 NODISCARD bool topic_lookup_match(struct tool *tool, const struct metadata_response *metadata, const char *text, bool **chosen);
+/* The parts of such a pattern between its outermost commas and bars. */
+struct names topic_lookup_alternatives(struct arena *arena, const char *text);
 
 #endif

@@ -165,18 +165,30 @@ static void list_chosen_topic(struct tool *tool, const struct metadata_response_
 
 /* Kafka takes every name as a pattern, so that orders.eu also means orders-eu. Under `skiff`, text that can be a name is one, also if that
  * topic is gone: the second run of a deletion must not take the neighbour. Other text is a pattern, which changes no internal topic. */
-static void spare_unnamed_topics(struct tool *tool, const char *pattern, const struct metadata_response *metadata, bool *matches)
+static bool match_names_first(struct tool *tool, const struct metadata_response *metadata, const char *text, bool **matches)
 {
-    bool is_change = cli_count(&tool->command, "--delete --alter") > 0, are_names = !pattern[strspn(pattern, NAME_CHARACTERS ", ")];
-    bool has_exact = false;
-    for (int32_t t = 0; t < metadata->topics_count; t++) has_exact |= slice_equal_str(metadata->topics[t].name, pattern);
-    for (int32_t t = 0; (is_change || has_exact) && t < metadata->topics_count; t++) {
-        struct slice name = metadata->topics[t].name;
-        if (!matches[t] || str_list_has(slice_str(pattern), name)) continue;
-        matches[t] = !are_names && !metadata->topics[t].is_internal && !slice_equal_str(name, "_schemas");
-        if (!are_names && !matches[t])
-            cli_note(&tool->command, "the internal topic %.*s stays as it is, unless it is named", SLICE_ARG(name));
+    bool is_change = cli_count(&tool->command, "--delete --alter") > 0;
+    struct names items = topic_lookup_alternatives(tool->arena, text), patterns = {.arena = tool->arena};
+    bool *is_named = arena_calloc(tool->arena, (size_t)metadata->topics_count, sizeof *is_named);
+    for (size_t i = 0; i < items.count; i++) {
+        int32_t t = 0;
+        while (t < metadata->topics_count && !slice_equal_str(metadata->topics[t].name, items.at[i])) t++;
+        if (t < metadata->topics_count)
+            is_named[t] = true;
+        else if (!is_change || items.at[i][strspn(items.at[i], NAME_CHARACTERS)])
+            names_add(&patterns, items.at[i]);
+        else if (items.count > 1 && !tool_has(tool, "--if-exists"))
+            cli_note(&tool->command, "there is no topic %s", items.at[i]);
     }
+    if (!topic_lookup_match(tool, metadata, names_join(&patterns, "|"), matches)) return false;
+    for (int32_t t = 0; t < metadata->topics_count; t++) {
+        struct slice name = metadata->topics[t].name;
+        bool is_spared =
+            is_change && (*matches)[t] && !is_named[t] && (metadata->topics[t].is_internal || slice_equal_str(name, "_schemas"));
+        if (is_spared) cli_note(&tool->command, "the internal topic %.*s stays as it is, unless it is named", SLICE_ARG(name));
+        (*matches)[t] = is_named[t] || ((*matches)[t] && !is_spared);
+    }
+    return true;
 }
 
 /* Leaves in `metadata` only the topics that the options choose. */
@@ -189,8 +201,7 @@ static bool keep_chosen_topics(struct tool *tool, const char *pattern, struct me
     if (id_text && !uuid_parse(slice_str(id_text), &id)) return TOOL_FAIL(tool, "'%s' is no topic id: --describe shows them", id_text);
     if (id_text && pattern)
         tool_print(tool, "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID\n");
-    if (!topic_lookup_match(tool, metadata, pattern, &matches)) return false;
-    if (pattern && !tool->command.kafka_name) spare_unnamed_topics(tool, pattern, metadata, matches);
+    if (!(pattern && !tool->command.kafka_name ? match_names_first : topic_lookup_match)(tool, metadata, pattern, &matches)) return false;
     for (int32_t t = 0; t < metadata->topics_count; t++) {
         if (metadata->topics[t].is_internal && tool_has(tool, "--exclude-internal")) continue;
         if (uuid_is_zero(id) ? matches[t] : uuid_equal(id, metadata->topics[t].topic_id)) metadata->topics[kept++] = metadata->topics[t];

@@ -2,6 +2,7 @@
 import json
 import re
 import shutil
+import signal
 import struct
 import urllib.request
 
@@ -89,8 +90,17 @@ def groups():
         shows(f"{name} shows a group that keeps rebalancing", lambda v=view: after_rebalances(v), "g has rebalanced .* a member left")
 
 
+def slow_stop():
+    """A broker that stops waits until the others know its successors, and answers meanwhile."""
+    nodes[1].process.send_signal(signal.SIGSTOP)
+    nodes[2].process.terminate()
+    text = eventually(lambda: "have no leader" in (said := skiff("doctor --timeout-ms 300")) and said or nodes[2].process.poll() == 0)
+    check("a broker that stops is not taken for a lost disk", "none is known" not in str(text), text)
+    nodes[1].process.send_signal(signal.SIGCONT)
+    nodes[2].process.wait(60)
+
+
 def full_disk():
-    nodes[2].stop()
     all_show("a broker that is down", "(?i)start the missing brokers")
     nodes[2].settings["log.dir.reserved.bytes"] = 1 << 60
     nodes[2].start()
@@ -120,6 +130,7 @@ lacking_rights()
 upgrade()
 groups()
 one_voter()
+slow_stop()
 full_disk()
 lost_copy()
 finish()

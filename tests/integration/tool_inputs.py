@@ -119,7 +119,8 @@ def deletions():
     for topic in ("orders.eu", "orders-eu"):
         run("topics", "--create", "--topic", topic)
     same("a name deletes one topic, and says so", "Deleted topic orders.eu.\n", run("topics", "--delete", "--topic", "orders.eu"))
-    matches("a second time it deletes nothing", "does not exist", run("topics", "--delete", "--topic", "orders.eu"))
+    for text in ("orders.eu", '"orders.eu"', "orders.eu,tmp-.*", "(a|b)|orders.eu"):
+        matches(f"then {text} deletes nothing", "does not exist", run("topics", "--delete", "--topic", text))
     matches("a pattern deletes what it matches", "Deleted topic orders-eu", run("topics", "--delete", "--topic", ".*"))
     same("but no internal topic", "__consumer_offsets\n", run("topics", "--list"))
 

@@ -749,7 +749,7 @@ START_TEST(tags_are_written_into_the_schema)
           "{'tagsToAdd':" TAGS("record", "Order", "'B'") ",'tagsToRemove':" TAGS("field", "Order.id", "'A','PII'") "}",
           ID_FIELD "],`confluent:tags`:[`B`]}");
     REFUSES("POST /subjects/a/versions/1/tags", "{'tagsToAdd':" TAGS("field", "Order.ssn", "'A'") "}", "42201", "Order.ssn");
-    REFUSES("POST /subjects/a/versions/1/tags", "{'tagsToAdd':['A']}", "42201", "schemaEntity");
+    REFUSES("POST /subjects/a/versions/1/tags", "{'schemaTagsToAdd':['A']}", "42201", "schemaEntity");
     SAYS("POST /subjects/p/versions",
          PROTO("message M { oneof o { int32 n = 1 [(confluent.field_meta).tags = `A`, (confluent.field_meta).doc = `d`]; } }", ""),
          "{'id':3}");
