@@ -395,7 +395,7 @@ START_TEST(a_transaction_ends_on_a_full_disk_and_no_other_begins)
     expect_state_after(2, "Ongoing");
     ck_assert_int_eq(produce(12, 1), KAFKA_NOT_ENOUGH_REPLICAS);
     if (_i == 0) {
-        expect_state_after(590, "Ongoing");
+        for (int i = 0; i < 59; i++) expect_state_after(10, "Ongoing");
         expect_state_after(10, "CompleteAbort");
     } else {
         commit(5);
