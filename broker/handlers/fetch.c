@@ -219,8 +219,12 @@ static void refuse_fetch_topic(struct fetch_call *f, const struct fetch_request_
 {
     struct call *call = f->call;
     struct fetch_response_responses *to = &f->unknown[f->unknown_count++];
-    struct fetch_result refused = {
-        .error = error, .high_watermark = -1, .last_stable_offset = -1, .log_start_offset = -1, .preferred_replica = -1};
+    struct fetch_result refused = {.error = error,
+                                   .high_watermark = -1,
+                                   .last_stable_offset = -1,
+                                   .log_start_offset = -1,
+                                   .missing_from = -1,
+                                   .preferred_replica = -1};
     to->topic = arena_copy(&call->arena, from->topic);
     to->topic_id = from->topic_id;
     to->partitions = arena_calloc(&call->arena, (size_t)from->partitions_count, sizeof *to->partitions);

@@ -87,6 +87,7 @@ MAY_DIFFER = [
     ("DescribeShareGroupOffsets", r"\d+ .*Partitions with 0", r"length: Kafka 1, Skiff 2", "one answer for each entry"),
     (".*ShareGroupState.*", r"\d+ (no group|GroupId empty)", r"Kafka 'absent', Skiff .*'ErrorCode': 42", "an error; Kafka answers with nothing"),
     ("(Read|Write)ShareGroupState", r"\d+ (no such .*|Topics.TopicId .*|.*\.Partition .*)", r"ErrorCode: Kafka 42, Skiff 3", "says that it is not there; Kafka, that it has no state"),
+    ("ReadShareGroupState", ".*", r"SkiffCreatedMs: ", "a tagged field that only Skiff has"),
     ("ReadShareGroupStateSummary", r"\d+ (no such .*|partition -1|Topics.TopicId .*|.*\.Partition .*)", r"DeliveryCompleteCount: Kafka -1, Skiff 0", "beside an error"),
     ("InitializeShareGroupState", r"\d+ (no state epoch|.*StateEpoch -1)", r"ErrorCode: Kafka 0, Skiff 124", "an order without an epoch does not overwrite a state that has one"),
     ("WriteShareGroupState", r"\d+ (a later state|.*StateEpoch (99|the greatest))", r"ErrorCode: Kafka 0, Skiff 124", "that epoch is one of an earlier group of this name"),
