@@ -177,6 +177,7 @@ struct replica_produce {
     int16_t api_version;
     bool is_restore; /* see struct record_batch_rules */
     struct plog_condition condition;
+    uintptr_t sender; /* see struct produce_waiter */
     bool has_transactional_id;
     bool may_use_reserve;       /* of a full log directory */
     bool is_from_coordinator;   /* the batches may be markers, and their sequence numbers (always 0) are not checked */

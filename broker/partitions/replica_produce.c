@@ -421,6 +421,7 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
         settle_produce(part);
         return;
     }
+    part->waiter.sender = part->request->sender;
     part->waiter.leader_epoch = replica->partition.leader_epoch;
     struct partition_event event = {.type = PARTITION_WAITING, .now_us = now_us, .waiting = &part->waiter};
     replica_feed(replica, &event);

@@ -550,6 +550,8 @@ static void on_waiting(struct partition *p, const struct partition_event *event,
     ASSERT(waiter->leader_epoch == p->leader_epoch);
     ASSERT(waiter->required_offset <= p->log_end);
     purgatory_add(waiter->is_local ? &p->flushes : &p->produce, waiter);
+    /* Only a sender's last batch waits until it can be read. Otherwise five requests in flight would mean five batches a flush. */
+    if (waiter->is_local) purgatory_complete_previous(&p->flushes, waiter, p->allowed_end, &actions->completed);
     purgatory_complete(&p->flushes, partition_local_ack_end(p), &actions->completed);
     purgatory_complete(&p->produce, p->high_watermark, &actions->completed);
     fail_waiters_below_minimum(p, actions);
