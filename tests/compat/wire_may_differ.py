@@ -11,6 +11,8 @@ MAY_DIFFER = [
     (".*", r".*(doubled|100 times)", r"length: Kafka 1, Skiff (2|100)", "one answer for each entry; Kafka keeps the last"),
     ("Produce|Fetch|ListOffsets|DeleteRecords|OffsetCommit|OffsetDelete", r".*(Topics|TopicData) a default|.*(PartitionData|Partitions) empty", r"Kafka 'absent', Skiff {.*: \[\]}",
      "a topic of which nothing is asked is answered with nothing"),
+    # ---- tagged fields that only Skiff has ----
+    ("DeleteTopics|WriteShareGroupState", r".*Skiff(Action|CreatedMs) .*", "", "Kafka skips the tag"),
     # ---- time ----
     (".*", r".*TimeoutMs (0|1|-1|-2|the least)", "", "it is done, or refused, at once; Kafka's clock runs out first"),
     # ---- one API each ----
@@ -26,6 +28,7 @@ MAY_DIFFER = [
     ("Fetch", ".*", r"LogStartOffset: Kafka -1, Skiff 0", "out of range: tells where the log begins"),
     ("Fetch", r"\d+ (negative bytes|.*MaxBytes (-1|-2|the least))", r"Records: Kafka b''", "below zero means as little as zero: one batch"),
     ("Fetch", r"\d+ .*MaxBytes 99", r"Records: ", "whole batches; Kafka cuts the last one"),
+    ("Fetch", r"([789]|1[012]) a session: Topics(\.Topic .*| a default)", "SessionId: Kafka 1, Skiff 0", "a session holds ids, and an unknown name has none"),
     ("Fetch", r"\d+ (last epoch 1 .*|.*LastFetchedEpoch (1|99|the greatest))", "", "a follower is told where it diverges"),
     ("Fetch", r"1[2345] .*", r"CurrentLeader", "who leads is told from the version that has the field; by Kafka from 16 on"),
     ("Fetch", ".*", r"NodeEndpoints.*: Kafka 'absent'", "and where, also to brokers"),
