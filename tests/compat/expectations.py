@@ -114,7 +114,7 @@ def members_without_a_rebalance_timeout_can_sync(peer):
 def share_groups_take_no_commits(peer):
     peer.insist("FindCoordinator", 3, {"Key": "any", "KeyType": 0})
     for group in (peer.sharer()["GroupId"], peer.idle_share_group()):
-        for version in (9,):
+        for version in (2, 8, 9):
             for member, generation in (("", -1), ("first", 1)):
                 request = w.commit((0, 0), group=group, topic="acks", member=member, generation=generation)(peer, version)
                 answer = peer.must("OffsetCommit", version, request)

@@ -16,7 +16,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 DOCUMENT = ROOT / "docs" / "COMPATIBILITY.md"
 SYSTEMS = ("skiff", "kafka")
-SUITES = (HERE / "kafka-tests.txt", HERE / "streams-tests.txt", HERE / "librdkafka-tests.txt")  # each a section; see kafka_tests.py and librdkafka_score.py
+SUITES = (HERE / "kafka-tests.txt", HERE / "streams-tests.txt", HERE.parent / "suites" / "results.txt",
+          HERE / "librdkafka-tests.txt")  # each a section; see kafka_tests.py and librdkafka_score.py
 TAP_LINE = re.compile(r"(not )?ok - ([A-Za-z0-9_.-]+)(?:: (.*?))?(?: # SKIP (.*))?$")
 
 INTRODUCTION = """\
