@@ -60,8 +60,7 @@ struct uuid log_dir_cluster_id(struct env *env, const char *path)
     struct uuid cluster_id = {{0}};
     struct buf *text = NULL;
     if (file_read_wait(env, path, CHECKPOINT_META, META_BYTES_MAX, &text) != ERR_OK) return cluster_id;
-    if (!log_dir_meta_parse(&meta, buf_slice(text)) || !uuid_parse(slice_str(meta.cluster_id), &cluster_id))
-        cluster_id = (struct uuid){{0}};
+    if (log_dir_meta_parse(&meta, buf_slice(text))) cluster_id = uuid_of_name(slice_str(meta.cluster_id));
     buf_unref(text);
     return cluster_id;
 }

@@ -28,26 +28,9 @@ bool group_settings_is(const struct image *image, struct slice group_id, enum gr
     return text.n == strlen(word) && strncasecmp((const char *)text.p, word, text.n) == 0;
 }
 
-/* An ISO 8601 duration of days, hours, minutes and seconds, which was checked when it was set. */
-static int64_t duration_in_ms(const char *text)
-{
-    static const char units[] = "DHMSdhms";
-    static const double unit_ms[] = {86400000, 3600000, 60000, 1000};
-    double total = 0, number = 0, fraction = 0;
-    for (; *text; text++) {
-        const char *unit = strchr(units, *text);
-        if (*text == '.' || *text == ',') fraction = 1;
-        if (*text >= '0' && *text <= '9') number = fraction > 0 ? number + (fraction /= 10) * (*text - '0') : 10 * number + (*text - '0');
-        if (!unit) continue;
-        total += number * unit_ms[(unit - units) % 4];
-        number = 0;
-    }
-    return total < 1e18 ? (int64_t)(total + 0.5) : INT64_MAX;
-}
-
 int64_t group_settings_reset_age(const struct image *image, struct slice group_id)
 {
     const char *duration = strchr(group_settings_text(image, group_id, GROUP_CONFIG_SHARE_AUTO_OFFSET_RESET), ':');
-    if (duration) return duration_in_ms(duration);
+    if (duration) return setting_duration_ms(duration);
     return group_settings_is(image, group_id, GROUP_CONFIG_SHARE_AUTO_OFFSET_RESET, "earliest") ? RESET_TO_EARLIEST : RESET_TO_LATEST;
 }
