@@ -124,7 +124,11 @@ refused_dir() { # NAME PATTERN: `skiff server` on $work/strange
   rm -r "$work/strange"
 }
 formatted 0 "$work/strange" my-cluster
-refused_dir "an id that is no UUID" 'cluster.id=my-cluster is not of the form'
+start_server named --override "port=$port" --override "log.dirs=$work/strange"
+must "an id that is no UUID is taken, as Kafka takes it" await 10 greeted named
+check "the cluster has that id" grep -q "in cluster my-cluster" "$work/named.log"
+ends TERM "$server_pid" 0
+rm -r "$work/strange"
 formatted 0 "$work/strange" "$id"
 mkdir "$work/strange/orders-0"
 refused_dir "the data of a Kafka broker" 'has 1 partitions of an Apache Kafka broker.*choose other log.dirs'

@@ -26,7 +26,7 @@ compile_with_checkout() { # FILE...
   cp -r --no-preserve=mode "$SCHEMA_REGISTRY"/{json-schema-provider/src/main/resources,protobuf-types/src/main/proto}/. \
     "$schemas_build/classes"
   sources=$(printf '%s:' "$SCHEMA_REGISTRY"/{client,core,*-provider,*-types,*-serializer}/src/main/java)
-  javac -J-XX:TieredStopAtLevel=1 -nowarn -proc:none -encoding UTF-8 -d "$schemas_build/classes" -cp "$checkout_classes" \
+  javac -J'-XX:TieredStopAtLevel=1' -nowarn -proc:none -encoding UTF-8 -d "$schemas_build/classes" -cp "$checkout_classes" \
     -sourcepath "$sources$SCHEMA_REGISTRY/core/src/test/java:$schemas_build/generated" "$@"
 }
 
