@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # A cluster of nodes on this machine, for trying things out and for tests.
 #
-#   deploy/local-cluster.sh start [--nodes 3] [--dir DIR] [--port 9092] [--registry 8081] [--set key=value]... [--wait]
+#   deploy/local-cluster.sh start [--nodes 3] [--dir DIR] [--port 9092] [--registry 8081] [--http 9644] [--set key=value]... [--wait]
 #   deploy/local-cluster.sh configure [as start]     writes the nodes' configs and starts nothing
+#   deploy/local-cluster.sh add [--wait]      starts one more node, a broker that is no controller
 #   deploy/local-cluster.sh stop [N]          SIGTERM, and SIGKILL after 20 s
 #   deploy/local-cluster.sh kill N            SIGKILL
 #   deploy/local-cluster.sh restart N [--wait]
@@ -16,6 +17,7 @@
 # Node I (0, 1, ...) takes clients on PORT+I and controllers on PORT+100+I, and keeps server.properties, pid, log and
 # data/ in DIR/I; --port 0 looks for free ports. `start` and `restart` return at once; --wait returns when clients can produce (--timeout SECONDS, 60).
 # With --registry PORT, node I serves the schema registry on PORT+I; 0 puts it 200 above the node's port for clients.
+# With --http PORT, node I serves the dashboard and the metrics on PORT+I.
 # Where DIR has a cluster already, `start` starts it as it was, and its options replace only what they name. A new one of three or more nodes
 # keeps three copies of each record (default.replication.factor=3, min.insync.replicas=2), unless --set says otherwise.
 # DIR is $SKIFF_CLUSTER_DIR or build/local-cluster. --server PROGRAM (or $SKIFF_SERVER) runs another program than
@@ -28,19 +30,20 @@ server=${SKIFF_SERVER:-$home/build/release/skiff}
 probe=${SKIFF_PROBE:-$home/build/release/probe}
 nodes=3 port=9092 wait=0 timeout=60 json=0 follow=0 command= node=
 registry= # none
+http_port= # none
 shared= # DIR had other files before the cluster came
 settings=()
 declare -A given=() # the options that change a cluster
 . "$home/deploy/free-ports.sh"
 
 die() { echo "local-cluster: $*" >&2; exit 1; }
-usage() { sed -n '4,14p' "${BASH_SOURCE[0]}" | sed 's/^# \{0,3\}//' >&2; exit 2; }
+usage() { sed -n '4,15p' "${BASH_SOURCE[0]}" | sed 's/^# \{0,3\}//' >&2; exit 2; }
 is_number() { [[ $1 =~ ^[0-9]+$ ]]; }
 
 parse_arguments() {
   while (($#)); do
     case $1 in
-      --nodes | --dir | --port | --registry | --set | --server | --timeout)
+      --nodes | --dir | --port | --registry | --http | --set | --server | --timeout)
         [[ -n ${2-} ]] || die "$1 needs a value"
         [[ $1 =~ ^--(dir|timeout)$ ]] || given[$1]=1
         case $1 in
@@ -48,6 +51,7 @@ parse_arguments() {
           --dir) dir=$2 ;;
           --port) port=$2 ;;
           --registry) registry=$2 ;;
+          --http) http_port=$2 ;;
           --set) settings+=("$2") ;;
           --server) server=$2 ;;
           --timeout) timeout=$2 ;;
@@ -73,10 +77,13 @@ check_arguments() {
   is_number "$port" && ((port + 100 + nodes <= 65536)) || die "--port $port: give 0 (any) or a port up to $((65436 - nodes))"
   [[ -z $registry ]] || { is_number "$registry" && (((registry ? registry : port + 200) + nodes <= 65536)); } ||
     die "--registry $registry: give 0 (beside --port) or a port up to $((65536 - nodes))"
+  [[ -z $http_port ]] || { is_number "$http_port" && ((http_port > 0 && http_port + nodes <= 65536)); } ||
+    die "--http $http_port: give a port from 1 to $((65536 - nodes))"
   is_number "$timeout" || die "--timeout $timeout: give seconds"
   [[ -z $node ]] || is_number "$node" || die "$node is not a node number"
   [[ -z $node || $command =~ ^(stop|kill|restart|pause|resume|logs)$ ]] || die "$command takes no node; how many there are says --nodes"
   for setting in ${settings[@]+"${settings[@]}"}; do [[ $setting == ?*=* ]] || die "--set $setting: give key=value"; done
+  [[ $command != add || ${#given[@]} == 0 ]] || die "add takes no ${!given[*]}: the new node gets the settings of node 0"
   [[ $dir == /* ]] || dir=$PWD/$dir
   [[ $dir != *,* ]] || die "--dir $dir: a comma would separate log directories: choose another name"
   [[ $server == */* && $server != /* ]] && server=$PWD/$server
@@ -91,13 +98,15 @@ remember_cluster() {
     shared=1
   fi
   mkdir -p "$dir" || die "give --dir a folder that you may write to, or set SKIFF_CLUSTER_DIR"
-  printf '%s\n' "nodes=$nodes" "port=$port" "server=$server" ${shared:+"shared=$shared"} ${registry:+"registry=$registry"} >"$dir/cluster"
+  printf '%s\n' "nodes=$nodes" "port=$port" "server=$server" ${shared:+"shared=$shared"} ${registry:+"registry=$registry"} \
+    ${http_port:+"http=$http_port"} >"$dir/cluster"
 }
 recall_cluster() {
   local key value
   [[ -r $dir/cluster ]] || die "no cluster in $dir: start one with '$0 start --dir $dir'"
   while IFS='=' read -r key value; do
     case $key in nodes) nodes=$value ;; port) port=$value ;; server) server=$value ;; shared) shared=$value ;; registry) registry=$value ;; esac
+    [[ $key != http ]] || http_port=$value
   done <"$dir/cluster"
 }
 need_node() {
@@ -231,12 +240,21 @@ command_configure() {
   ((port > 0)) || port=$(find_free_ports "$nodes")
   remember_cluster
   for ((i = 0; i < nodes; i++)); do write_config "$i"; done
-  set_registry
+  set_http_listeners
 }
 
-set_registry() {
+set_http_listeners() {
   local i
   [[ -z $registry ]] || for ((i = 0; i < nodes; i++)); do set_in_config "$i" schema.registry.listener "$(registry_address "$i")"; done
+  [[ -z $http_port ]] || for ((i = 0; i < nodes; i++)); do set_in_config "$i" admin.http.listener "127.0.0.1:$((http_port + i))"; done
+}
+
+refuse_shared_http_port() { # NUMBER-OF-NODES
+  local setting
+  for setting in ${settings[@]+"${settings[@]}"}; do
+    [[ $1 -gt 1 && $setting =~ ^admin\.http\.listener=.*:([1-9][0-9]*)$ ]] || continue
+    die "--set $setting would give $1 nodes one port: --http ${BASH_REMATCH[1]} gives each its own"
+  done
 }
 
 has_setting() { # KEY: --set names it
@@ -284,10 +302,15 @@ resize() { # OLD-NUMBER-OF-NODES
 
 # The cluster in DIR with the changes that the options name.
 change_cluster() {
-  local new_nodes=$nodes new_port=$port new_server=$server new_registry=$registry old_port old_nodes i setting
+  local new_nodes=$nodes new_port=$port new_server=$server new_registry=$registry new_http=$http_port old_port old_nodes i setting
   recall_cluster
   [[ -z ${given[--server]-}${SKIFF_SERVER-} ]] || server=$new_server
   old_port=$port old_nodes=$nodes registry=${new_registry:-$registry}
+  ! has_setting admin.http.listener || http_port=
+  http_port=${new_http:-$http_port}
+  refuse_shared_http_port $((${given[--nodes]-0} ? new_nodes : nodes))
+  [[ -z ${given[--nodes]-} || $new_nodes == "$nodes" || ! -e $dir/$((nodes - 1))/added ]] ||
+    die "--nodes $new_nodes would make controllers of the added brokers in $dir: use 'add', or start another cluster"
   if [[ -n ${given[--port]-} && $new_port != "$port" ]]; then
     port=$new_port
     ((port > 0)) || port=$(find_free_ports $((new_nodes > nodes ? new_nodes : nodes)))
@@ -300,14 +323,14 @@ change_cluster() {
   for setting in ${settings[@]+"${settings[@]}"}; do
     for ((i = 0; i < nodes; i++)); do set_in_config "$i" "${setting%%=*}" "${setting#*=}"; done
   done
-  set_registry
+  set_http_listeners
   remember_cluster
 }
 
 refuse_taken_ports() { # NODE...: before any of them runs
   local i address
   for i; do
-    for address in "$(client_address "$i")" "$(controller_address "$i")" ${registry:+"$(registry_address "$i")"}; do
+    for address in "$(client_address "$i")" "$(controller_address "$i")" ${registry:+"$(registry_address "$i")"} ${http_port:+$((http_port + i))}; do
       is_port_free "${address##*:}" || die "port ${address##*:} is in use: stop the other program, or give --port 0 for ports that are free"
     done
   done
@@ -316,6 +339,7 @@ refuse_taken_ports() { # NODE...: before any of them runs
 command_start() {
   local i stopped=()
   if [[ ! -r $dir/cluster ]]; then
+    refuse_shared_http_port "$nodes"
     keep_copies
     command_configure
   else
@@ -327,6 +351,24 @@ command_start() {
   refuse_taken_ports "${stopped[@]}"
   for i in "${stopped[@]}"; do launch "$i"; done
   ((!wait)) || await_ready "${stopped[@]}"
+}
+
+command_add() {
+  recall_cluster
+  ((nodes < 99)) || die "the cluster in $dir has 99 nodes, which is the limit"
+  node=$((nodes++))
+  refuse_taken_ports "$node"
+  mapfile -t settings < <(settings_of 0)
+  [[ -n $http_port ]] || refuse_shared_http_port "$nodes"
+  write_config "$node"
+  set_in_config "$node" process.roles broker
+  set_in_config "$node" listeners "PLAINTEXT://$(client_address "$node")"
+  set_in_config "$node" controller.quorum.voters "$(sed -n 's/^controller\.quorum\.voters=//p' "$dir/0/server.properties" | tail -n 1)"
+  touch "$dir/$node/added"
+  set_http_listeners
+  remember_cluster
+  launch "$node"
+  ((!wait)) || await_ready "$node"
 }
 
 command_stop() {
@@ -431,7 +473,7 @@ command_clean() {
 
 parse_arguments "$@"
 case $command in
-  configure | start | stop | kill | restart | status | bootstrap | registry | logs | clean) "command_$command" ;;
+  configure | start | add | stop | kill | restart | status | bootstrap | registry | logs | clean) "command_$command" ;;
   pause) command_signal STOP ;;
   resume) command_signal CONT ;;
   *) usage ;;

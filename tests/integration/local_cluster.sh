@@ -105,6 +105,20 @@ must "start after configure" cluster start --wait
 prints_nothing "takes the configs as they are" setting 0 '\(default.replication.factor\|min.insync.replicas\)'
 must "clean" cluster clean
 
+matches "one HTTP port for three nodes" 'would give 3 nodes one port: --http 9644' \
+  "$(cluster start --port 0 --set admin.http.listener=127.0.0.1:9644 2>&1)"
+port=$(find_free_ports 3)
+must "start with --http" cluster start --nodes 2 --port "$port" --http $((port + 200)) --set num.partitions=7 --wait
+matches "add with a setting" 'add takes no --set' "$(cluster add --set num.partitions=8 2>&1)"
+must "add a broker to a running cluster" cluster add --wait
+check "the old nodes know it" "$probe" ready 3 "127.0.0.1:$port"
+same "it has their settings" 7 "$(setting 2 num.partitions)"
+must "stop" cluster stop
+matches "--nodes after add" 'would make controllers of the added brokers' "$(cluster start --nodes 5 2>&1)"
+must "start with the added broker" cluster start --wait
+for node in 0 1 2; do same "node $node keeps its HTTP port" "127.0.0.1:$((port + 200 + node))" "$(field "$node" http)"; done
+must "clean" cluster clean
+
 # A folder of somebody's.
 mkdir -p "$work/cluster"
 echo mine >"$work/cluster/notes"
