@@ -300,7 +300,7 @@ static size_t decode_entries(struct decoder *d, const struct schema_op *op, size
 {
     const struct schema_op element = op_element(op);
     size_t size = op_element_size(op), cost = size > 1, kept = 0;
-    uint8_t copies = d->copies;
+    uint8_t copies = d->limits ? d->copies : 0;
     struct map seen = {.seed = copies ? d->limits->seed : 0};
     d->copies = 0;
     for (size_t i = 0; i < count && spend_limits(d, cost); i++) {
