@@ -229,10 +229,10 @@ static void subscribe_member(struct receiver *receiver)
 
 static bool read_reset_duration(struct receiver *receiver)
 {
-    const char *reset = pairs_get(&receiver->console->settings, "auto.offset.reset", "");
+    const char *reset = pairs_get(&receiver->console->settings, "auto.offset.reset", NULL);
     const struct setting setting = {.type = SETTING_STRING, .range = SETTING_OFFSET_RESET};
     char why[SETTING_REASON_MAX];
-    if (!str_begins_with(slice_str(reset), RESET_BY_DURATION)) return true;
+    if (!reset || !str_begins_with(slice_str(reset), RESET_BY_DURATION)) return true;
     if (!setting_parse(&setting, slice_str(reset), &(int64_t){0}, why))
         return !cli_failed(receiver->console->command, "auto.offset.reset=%s: it %s", reset, why);
     receiver->from_ms = max_i64(1, (int64_t)time(NULL) * 1000 - setting_duration_ms(strchr(reset, ':')));

@@ -10,7 +10,7 @@
 
 static size_t settings_bytes(const char *group, size_t count)
 {
-    return count > 0 ? BYTES_PER_GROUP + 2 * strlen(group) + count * BYTES_PER_SETTING : 0;
+    return count > 0 ? BYTES_PER_GROUP + 2 * slice_str(group).n + count * BYTES_PER_SETTING : 0;
 }
 
 static struct settings_amount add_amount(struct settings_amount amount, size_t groups, size_t bytes)
