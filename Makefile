@@ -171,11 +171,11 @@ SEES_share       := common proto proto/records
 SEES_schemas     := common
 SEES_registry    := common common/crypto proto proto/records controller/metadata broker/schemas
 SEES_settings    := common common/config proto proto/records controller/metadata broker/log
-SEES_control     := common common/config proto proto/net controller/metadata broker/replica
+SEES_control     := common common/config proto proto/net controller/metadata proto/records broker/log broker/partitions
 SEES_partitions  := $(SEES_control) proto/records broker/log broker/tier broker/settings broker/control
 SEES_groups      := $(SEES_partitions) controller/security broker/coordinator broker/transactions broker/partitions
 SEES_queues      := $(SEES_groups) broker/groups broker/share
-SEES_handlers    := $(SEES_queues) broker/queues
+SEES_handlers    := $(SEES_queues) broker/queues common/crypto
 SEES_server      := $(SEES_handlers) broker/handlers
 SEES_client      := $(SEES_net) common/io proto/net
 SEES_command     := $(SEES_net) proto/net broker/client
@@ -192,7 +192,7 @@ SEES_process     := $(SEES_server) broker/server common/io controller/raft contr
 SEES_migrate     := $(SEES_cnode) common/io proto/records controller/node broker/log broker/command broker/dump broker/process
 SEES_cli         := common common/crypto proto/auth common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata controller/security broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process broker/migrate
 # Headers that only their own folder sees.
-PRIVATE := *_internal.h login.h batch_check.h disks.h fill_forecast.h replica_cleaner.h replica_damage.h replica_fetcher.h replica_metrics.h replica_peers.h \
+PRIVATE := *_internal.h login.h batch_check.h fill_forecast.h replica_cleaner.h replica_damage.h replica_fetcher.h replica_metrics.h replica_peers.h \
            replica_tier.h
 # Layers that may touch the system; the others are linked into the simulator, too.
 IMPURE := io dashboard admin rest client command survey tools dump console doctor backup process migrate cli

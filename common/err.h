@@ -11,5 +11,7 @@ enum err {
 
 /* A static string, never NULL. */
 const char *err_text(enum err err);
+/* For an errno. */
+enum err err_of_errno(int error_number);
 
 #endif

@@ -45,4 +45,26 @@ static inline int64_t token_bucket_wait_us(struct token_bucket *bucket, double r
     return wait_us < most_us ? (int64_t)wait_us : (int64_t)most_us;
 }
 
+/* A bucket with its rate. */
+struct rate_limit {
+    double rate; /* bytes a second; 0: no limit */
+    struct token_bucket bucket;
+};
+
+static inline void rate_limit_passed(struct rate_limit *throttle, int64_t bytes, int64_t now_us)
+{
+    if (throttle->rate > 0) token_bucket_take(&throttle->bucket, throttle->rate, bytes, now_us);
+}
+
+static inline int64_t rate_limit_wait_us(struct rate_limit *throttle, int64_t now_us)
+{
+    return throttle->rate > 0 ? token_bucket_wait_us(&throttle->bucket, throttle->rate, now_us) : 0;
+}
+
+/* Limits one transfer to the bytes of one second. A fetch still sends a larger first batch whole. */
+static inline int32_t rate_limit_cut(const struct rate_limit *throttle, int32_t bytes_max)
+{
+    return throttle->rate > 0 && throttle->rate < bytes_max ? (int32_t)throttle->rate : bytes_max;
+}
+
 #endif

@@ -2,6 +2,8 @@
 #ifndef SKIFF_PROTO_ERRORS_H
 #define SKIFF_PROTO_ERRORS_H
 
+#include "common/slice.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -19,5 +21,18 @@ bool kafka_error_is_retriable(int16_t code);
 /* The code to send to a client that uses this version of the API: the same one, or an older one if the version does not know it
  * (error_versions.def). codec_encode_answer() does this for every error in an answer. */
 int16_t kafka_error_for(int16_t api_key, int16_t api_version, int16_t code);
+
+/* Why one item of a request is refused: a code and a text (in the arena, or static). KAFKA_NONE: it is not refused. */
+struct refusal {
+    enum kafka_error error;
+    struct slice message;
+};
+#define NOT_REFUSED ((struct refusal){KAFKA_NONE, SLICE_NULL})
+/* Has the error's own text, which tells nothing of the resource. */
+static inline struct refusal refusal_of_error(enum kafka_error error)
+{
+    return error ? (struct refusal){error, slice_str(kafka_error_message((int16_t)error))} : NOT_REFUSED;
+}
+static inline bool is_refused(struct refusal refusal) { return refusal.error != KAFKA_NONE; }
 
 #endif

@@ -5,10 +5,13 @@
 #include "broker/cli/node_progress.h"
 #include "broker/command/table.h"
 #include "common/checked.h"
+#include "common/config/config.h"
 #include "common/config/drain_order.h"
+#include "common/limits.h"
 #include "common/str.h"
-#include "controller/metadata/config_control.h"
+#include "controller/metadata/config_resource.h"
 #include "proto/api.h"
+#include "proto/errors.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include "common/limits.h"
 #include "common/str.h"
 #include "controller/metadata/image_deleted.h"
-#include "controller/metadata/partition_edit.h"
+#include "controller/metadata/topic_rules.h"
 #include "proto/records/record_batch.h"
 
 #include <dirent.h>

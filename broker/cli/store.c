@@ -5,7 +5,7 @@
 #include "broker/command/options.h"
 #include "common/config/config.h"
 #include "common/str.h"
-#include "controller/metadata/config_control.h"
+#include "controller/metadata/config_resource.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
 #include "proto/codec.h"

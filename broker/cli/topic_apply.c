@@ -4,7 +4,7 @@
 #include "broker/client/client.h"
 #include "broker/command/bootstrap.h"
 #include "broker/command/options.h"
-#include "controller/metadata/config_control.h"
+#include "controller/metadata/config_resource.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/errors.h"

@@ -3,7 +3,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "controller/metadata/cordon.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 #include <stdio.h>
 
@@ -206,7 +206,7 @@ static Skiff__LogDirectory **list_directories(struct arena *arena, struct disk_c
 static Skiff__PartitionList **list_damaged_and_lost(struct arena *arena, const struct disk_claims *claims, size_t *list_count)
 {
     size_t count = claims->damaged_count + claims->lost_count;
-    struct fetch_target *all = arena_calloc(arena, count, sizeof *all);
+    struct topic_id_partition *all = arena_calloc(arena, count, sizeof *all);
     for (size_t i = 0; i < count; i++) all[i] = i < claims->damaged_count ? claims->damaged[i] : claims->lost[i - claims->damaged_count];
     return controller_partition_lists(arena, all, count, list_count);
 }
@@ -230,7 +230,8 @@ static Skiff__FeatureRange **list_features(struct arena *arena, const struct dis
     return pointers;
 }
 
-Skiff__PartitionList **controller_partition_lists(struct arena *arena, const struct fetch_target *targets, size_t count, size_t *list_count)
+Skiff__PartitionList **controller_partition_lists(struct arena *arena, const struct topic_id_partition *targets, size_t count,
+                                                  size_t *list_count)
 {
     Skiff__PartitionList **lists = arena_calloc(arena, count, sizeof *lists);
     int32_t *partitions = arena_calloc(arena, count, sizeof *partitions);
@@ -524,7 +525,7 @@ void controller_channel_on_applied(struct controller_channel *cc, bool announce)
     if (cc->is_heartbeat_due || cc->first) controller_schedule(cc);
 }
 
-void controller_channel_on_offline(struct controller_channel *cc, const struct fetch_target *replicas, size_t count)
+void controller_channel_on_offline(struct controller_channel *cc, const struct topic_id_partition *replicas, size_t count)
 {
     cc->offline = mem_realloc(cc->offline, cc->offline_count + count + 1, sizeof *cc->offline);
     memcpy(cc->offline + cc->offline_count, replicas, count * sizeof *replicas);
@@ -533,7 +534,7 @@ void controller_channel_on_offline(struct controller_channel *cc, const struct f
     controller_schedule(cc);
 }
 
-void controller_channel_set_full(struct controller_channel *cc, const struct fetch_target *replicas, size_t count)
+void controller_channel_set_full(struct controller_channel *cc, const struct topic_id_partition *replicas, size_t count)
 {
     if (count == 0 && cc->full_count == 0) return;
     cc->full = mem_realloc(cc->full, count + 1, sizeof *cc->full);

@@ -12,13 +12,12 @@
 #define SKIFF_BROKER_CONTROL_CONTROLLER_CHANNEL_H
 
 #include "broker/control/lease.h"
-#include "broker/replica/fetch_session.h"
-#include "broker/replica/isr.h"
-#include "broker/replica/partition.h"
+#include "broker/partitions/disks.h"
 #include "common/env.h"
 #include "controller/metadata/access.h"
 #include "controller/metadata/image.h"
 #include "proto/net/channel.h"
+#include "proto/partition_ids.h"
 
 struct controller_channel;
 
@@ -28,26 +27,6 @@ struct controller_channel_listener {
     int16_t security_protocol;
 };
 
-/* What a registration says of this node's disks. The controller decides by it which of its replicas may still count as in sync. */
-struct disk_claims {
-    struct directory_claims {
-        struct uuid id;
-        int64_t written_epoch; /* the broker epoch that was last written and synced there; -1: none */
-        bool was_clean;
-        const struct fetch_target *held; /* the replicas that live there */
-        size_t held_count;
-    } directories[LOG_DIRS_MAX];
-    size_t directory_count;             /* only usable ones */
-    bool was_clean;                     /* the last process on these directories shut down cleanly */
-    bool is_flushing;                   /* log.flush.policy=fsync */
-    const struct fetch_target *damaged; /* replicas that recovery found damaged */
-    size_t damaged_count;
-    const struct fetch_target *lost; /* replicas whose files are gone from a usable directory */
-    size_t lost_count;
-    bool has_offline, has_unread; /* another directory is offline; it has been so since the start */
-    bool has_shards;
-    const char *cluster_id; /* "": no directory has one yet */
-};
 /* What the channel needs of this node's partitions. */
 struct controller_channel_disks {
     struct disk_claims (*claims)(const void *user);
@@ -90,12 +69,12 @@ void controller_channel_on_leader(struct controller_channel *channel, int32_t le
 /* To be called when the partitions have applied a newer image. `announce`: the controller waits to hear that (image_delta.announce). */
 void controller_channel_on_applied(struct controller_channel *channel, bool announce);
 /* A log directory went offline, with these replicas in it. */
-void controller_channel_on_offline(struct controller_channel *channel, const struct fetch_target *replicas, size_t count);
+void controller_channel_on_offline(struct controller_channel *channel, const struct topic_id_partition *replicas, size_t count);
 /* Tells the controller which replicas are in a full log directory. Each call replaces the list before, which is copied; count 0: all have
  * space again. Where another in-sync replica has space, the controller takes them out of the ISR and lets another replica lead. They may
  * come back when a later list does not have them. Do not fetch records for them meanwhile: their leaders would propose them for the ISR
  * again and again. */
-void controller_channel_set_full(struct controller_channel *channel, const struct fetch_target *replicas, size_t count);
+void controller_channel_set_full(struct controller_channel *channel, const struct topic_id_partition *replicas, size_t count);
 
 bool controller_channel_is_active(const struct controller_channel *channel);
 /* The broker's lease. It changes with each heartbeat. */
@@ -157,7 +136,7 @@ void controller_channel_cancel_tier(struct alter_tier *item);
 
 /* LogReport of proto/controller_rpc.proto. */
 struct replica_log_report {
-    struct fetch_target target;
+    struct topic_id_partition target;
     int32_t leader_epoch, last_epoch;
     int64_t end_offset;
     bool refuses_truncation, lacks_only_oldest;

@@ -28,7 +28,7 @@ enum channel_phase {
 struct follower_view {
     struct controller_channel *channel;
     int64_t applied_index, started_epoch;
-    struct fetch_target *full;
+    struct topic_id_partition *full;
     size_t full_count;
 };
 
@@ -66,9 +66,9 @@ struct controller_channel {
     struct lease lease;
     int64_t silence_us; /* when this node last missed the controllers; INT64_MIN: never */
 
-    struct fetch_target *offline; /* not yet told to the controller */
+    struct topic_id_partition *offline; /* not yet told to the controller */
     size_t offline_count, offline_told;
-    struct fetch_target *full; /* named in each heartbeat */
+    struct topic_id_partition *full; /* named in each heartbeat */
     size_t full_count;
 
     bool is_leaving;
@@ -122,7 +122,7 @@ static inline bool controller_rpc_may_go(const struct controller_rpc *rpc, int64
 bool controller_handle_outcome(struct controller_channel *cc, struct controller_rpc *rpc, const Skiff__Outcome *outcome, int64_t now_us);
 
 /* Groups the replicas by topic, as requests need them. The result lives in the arena. */
-Skiff__PartitionList **controller_partition_lists(struct arena *arena, const struct fetch_target *targets, size_t count,
+Skiff__PartitionList **controller_partition_lists(struct arena *arena, const struct topic_id_partition *targets, size_t count,
                                                   size_t *list_count);
 
 /* Opens a connection to the active controller. */

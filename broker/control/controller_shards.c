@@ -26,7 +26,7 @@ struct shard_news {
     int64_t applied_index, started_epoch;
     bool wants_heartbeat, wants_lease;
     size_t offline_count, full_count;
-    struct fetch_target targets[]; /* first the offline ones */
+    struct topic_id_partition targets[]; /* first the offline ones */
 };
 
 void controller_channel_add_follower(struct controller_channel *first, struct controller_channel *follower)
@@ -127,7 +127,7 @@ void controller_speak_for_followers(const struct controller_channel *cc, struct 
         count += view->full_count;
     }
     if (count == cc->full_count) return;
-    struct fetch_target *full = arena_calloc(arena, count, sizeof *full), *at = full;
+    struct topic_id_partition *full = arena_calloc(arena, count, sizeof *full), *at = full;
     for (size_t i = 0; i < cc->full_count; i++) *at++ = cc->full[i];
     for (const struct follower_view *view = cc->followers; view < cc->followers + cc->follower_count; view++)
         for (size_t i = 0; i < view->full_count; i++) *at++ = view->full[i];

@@ -1,8 +1,7 @@
 /* Changes of tiered storage on their way to the controller. See controller_channel.h. */
 #include "broker/control/controller_internal.h"
 #include "common/mem.h"
-#include "controller/metadata/store_owner.h"
-#include "controller/metadata/tier_control.h"
+#include "controller/metadata/records.h"
 
 #define TIER_CHANGES_PER_REQUEST 1000
 

@@ -1,7 +1,7 @@
 /* A client uses the bootstrap address once, and from then on the addresses that the brokers advertise. This follows it on that way. */
 #include "broker/doctor/exam_internal.h"
 #include "common/str.h"
-#include "controller/metadata/config_control.h"
+#include "controller/metadata/config_resource.h"
 #include "gen/kmsg.h"
 
 #include <netdb.h>

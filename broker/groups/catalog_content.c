@@ -4,10 +4,9 @@
 #include "common/config/topic_config.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
-#include "controller/metadata/config_control.h"
 #include "controller/metadata/config_describe.h"
-#include "controller/metadata/feature_control.h"
-#include "controller/metadata/topic_defaults.h"
+#include "controller/metadata/config_resource.h"
+#include "controller/metadata/features.h"
 #include "gen/catalog.pb-c.h"
 #include "proto/codec.h"
 

@@ -4,7 +4,7 @@
 #include "broker/settings/group_settings.h"
 #include "common/mem.h"
 #include "common/str.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/security/authorizer.h"
 

@@ -6,7 +6,7 @@
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "common/mutant.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 /* An office's core. */
 struct txn_desk {

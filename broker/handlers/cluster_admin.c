@@ -2,8 +2,7 @@
  * DescribeClientQuotas. */
 #include "broker/handlers/handler.h"
 #include "controller/metadata/config_describe.h"
-#include "controller/metadata/quota_control.h"
-#include "controller/metadata/reassign_control.h"
+#include "controller/metadata/describe.h"
 
 /* ---- ListPartitionReassignments -------------------------------------------------------------------------------------- */
 

@@ -2,8 +2,8 @@
  * all others. */
 #include "broker/handlers/forwarded.h"
 #include "common/assert.h"
-#include "controller/metadata/config_control.h"
 #include "controller/metadata/config_describe.h"
+#include "controller/metadata/config_resource.h"
 #include "controller/security/node_security.h"
 #include "proto/api.h"
 

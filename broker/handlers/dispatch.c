@@ -318,7 +318,7 @@ static struct call *call_create(struct dispatch *dispatch, struct request *reque
 
 static enum request_progress dispatch_peer_request(struct dispatch *dispatch, struct request *request)
 {
-    struct fetch_target target;
+    struct topic_id_partition target;
     if (!authorizer_admits_node(dispatch->authorizer, request)) return REQUEST_DONE;
     if (dispatch->shard_count > 1 && replica_peer_target(request, &target)) {
         shard_set owner = shard_set_of_owner(dispatch, target.topic_id, target.partition);

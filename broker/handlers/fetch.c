@@ -299,7 +299,7 @@ static void take_forgotten(struct fetch_call *f, const struct fetch_request *req
 {
     size_t count = 0;
     for (int32_t t = 0; t < request->forgotten_topics_data_count; t++) count += (size_t)request->forgotten_topics_data[t].partitions_count;
-    struct fetch_target *targets = arena_calloc(&f->call->arena, count, sizeof *targets);
+    struct topic_id_partition *targets = arena_calloc(&f->call->arena, count, sizeof *targets);
     f->fetch.forgotten = targets;
     for (int32_t t = 0; t < request->forgotten_topics_data_count; t++) {
         const struct fetch_request_forgotten_topics_data *topic = &request->forgotten_topics_data[t];
@@ -307,7 +307,7 @@ static void take_forgotten(struct fetch_call *f, const struct fetch_request *req
             f->call->api_version < TOPIC_IDS_FROM ? image_topic_by_name(call_image(f->call), topic->topic) : NULL;
         struct uuid id = named ? named->id : topic->topic_id;
         for (int32_t i = 0; i < topic->partitions_count; i++)
-            targets[f->fetch.forgotten_count++] = (struct fetch_target){.topic_id = id, .partition = topic->partitions[i]};
+            targets[f->fetch.forgotten_count++] = (struct topic_id_partition){.topic_id = id, .partition = topic->partitions[i]};
     }
 }
 

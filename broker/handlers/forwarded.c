@@ -1,7 +1,7 @@
 #include "broker/handlers/forwarded.h"
 
 #include "common/checked.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "proto/api.h"
 
 /* The controller ends a request by its timeout. If no answer has come so much later, the broker gives up. */

@@ -4,7 +4,7 @@
 
 #include "common/charset.h"
 #include "common/map.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 #define AUTHORIZED_OPERATIONS_UNKNOWN INT32_MIN
 #define ERROR_TEXT_FROM               6 /* DescribeGroups */

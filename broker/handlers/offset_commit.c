@@ -7,7 +7,7 @@
 #include "broker/settings/dynamic_config.h"
 #include "common/assert.h"
 #include "common/mutant.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 #define TOPIC_IDS_FROM 10 /* OffsetCommit */
 #define LOADING_FROM   2  /* TxnOffsetCommit: earlier clients give up on COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296) */

@@ -14,7 +14,7 @@
 #include "broker/replica/producer_gaps.h"
 #include "common/assert.h"
 #include "common/mutant.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "proto/records/record_batch.h"
 
 #define HINTS_FROM      10 /* KIP-951 */

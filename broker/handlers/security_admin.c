@@ -1,8 +1,7 @@
 /* Requests about ACLs, SCRAM users and delegation tokens that this broker answers from its image. Changes go to the controller. */
 #include "broker/handlers/handler.h"
-#include "controller/metadata/acl_control.h"
-#include "controller/metadata/scram_control.h"
-#include "controller/metadata/token_control.h"
+#include "controller/metadata/describe.h"
+#include "controller/metadata/tokens.h"
 
 enum request_progress handle_describe_acls(struct call *call, const void *message)
 {
@@ -22,10 +21,8 @@ enum request_progress handle_describe_user_scram_credentials(struct call *call, 
 
 enum request_progress handle_describe_delegation_token(struct call *call, const void *message)
 {
-    const struct control_settings settings = {.file = call->dispatch->config};
-    const struct control control = {.image = call_image(call), .settings = &settings, .arena = &call->arena, .access = &call->access};
     struct describe_delegation_token_response response;
-    token_describe(&control, message, &response);
+    token_describe(call_image(call), call->dispatch->config, &call->access, &call->arena, message, &response);
     for (int32_t i = 0; call->api_version < TOKEN_REQUESTER_FROM && i < response.tokens_count; i++)
         response.tokens[i].token_requester_principal_type = response.tokens[i].token_requester_principal_name = SLICE_LITERAL("");
     call_respond(call, &response);

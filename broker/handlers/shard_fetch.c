@@ -38,7 +38,7 @@ static bool is_full_fetch(const struct replica_fetch *fetch)
 {
     return fetch->session_epoch == FETCH_EPOCH_INITIAL || fetch->session_epoch == FETCH_EPOCH_FINAL;
 }
-static shard_set owner_of_target(const struct dispatch *dispatch, struct fetch_target target)
+static shard_set owner_of_target(const struct dispatch *dispatch, struct topic_id_partition target)
 {
     return shard_set_of_owner(dispatch, target.topic_id, target.partition);
 }
@@ -100,7 +100,7 @@ static void take_fetch_result(struct replica_fetch *whole, struct fetch_leg *leg
 static void take_results_in_order(struct shard_fetch *f)
 {
     for (size_t i = 0; i < f->whole->partition_count; i++) {
-        struct fetch_target target = f->whole->partitions[i].target;
+        struct topic_id_partition target = f->whole->partitions[i].target;
         struct fetch_leg *leg = &f->legs[shard_set_count(f->shards & (owner_of_target(f->home, target) - 1))];
         if (leg->taken == leg->fetch.result_count) continue;
         const struct fetch_result *next = &leg->fetch.results[leg->taken];
@@ -170,7 +170,7 @@ static const struct errand_type FETCH_ERRAND = {.begin = begin_fetch_leg,
 /* ---- the request ---- */
 
 static void pack_fetch_leg(struct shard_fetch *f, const struct replica_fetch *whole, struct fetch_leg *leg,
-                           struct fetch_position *positions, struct fetch_target *forgotten)
+                           struct fetch_position *positions, struct topic_id_partition *forgotten)
 {
     shard_set self = shard_set_of_home(leg->shard);
     leg->fetch = *whole;
@@ -196,7 +196,7 @@ static struct shard_fetch *start_shard_fetch(struct dispatch *home, struct repli
     f->shards = shards;
     f->deadline_us = saturating_add_i64(env_now_us(home->env), max_i64(whole->max_wait_ms, 0) * 1000);
     struct fetch_position *positions = arena_calloc(&f->arena, whole->partition_count + 1, sizeof *positions);
-    struct fetch_target *forgotten = arena_calloc(&f->arena, whole->forgotten_count + 1, sizeof *forgotten);
+    struct topic_id_partition *forgotten = arena_calloc(&f->arena, whole->forgotten_count + 1, sizeof *forgotten);
     struct slice rack = arena_copy(&f->arena, whole->rack);
     for (size_t position_at = 0, forgotten_at = 0; shards;) {
         struct fetch_leg *leg = &f->legs[f->leg_count++];

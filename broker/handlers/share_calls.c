@@ -1,7 +1,7 @@
 /* See share_calls.h. */
 #include "broker/handlers/share_calls.h"
 
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "proto/api.h"
 
 bool has_share_groups(const struct call *call) { return image_feature_level(call_image(call), FEATURE_SHARE) > 0; }

@@ -3,7 +3,7 @@
 
 #include "broker/queues/state_batch.h"
 #include "broker/queues/state_wire.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "proto/api.h"
 
 #define STATE_READS_MAX 64

@@ -4,7 +4,7 @@
 #include "broker/coordinator/streams_topology.h"
 #include "broker/handlers/topic_creation.h"
 #include "broker/handlers/topic_view.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 #define FAILURES_NAMED 3 /* in a status */
 

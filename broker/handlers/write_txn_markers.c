@@ -3,7 +3,7 @@
 #include "broker/groups/txn_coordinator.h"
 #include "broker/handlers/handler.h"
 #include "broker/partitions/replica_txn.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 #define MARKER_TIMEOUT_MS 30000      /* the request has none; this is Kafka's request.timeout.ms */
 #define MARKER_BYTES_MAX  (16 << 20) /* of all requests that wait; further markers are refused, and their coordinators repeat them */

@@ -3,7 +3,7 @@
 #include "broker/migrate/migration_internal.h"
 #include "broker/migrate/translate.h"
 #include "common/str.h"
-#include "controller/metadata/partition_edit.h"
+#include "controller/metadata/topic_rules.h"
 #include "controller/node/raft_recovery.h"
 #include "proto/pb.h"
 

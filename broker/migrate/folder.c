@@ -57,7 +57,7 @@ bool name_ends_with(const char *name, const char *end)
 enum err folder_remove(struct env *env, const char *path)
 {
     struct stat status;
-    if (lstat(path, &status) != 0) return errno == ENOENT ? ERR_OK : io_err(errno);
+    if (lstat(path, &status) != 0) return errno == ENOENT ? ERR_OK : err_of_errno(errno);
     if (!S_ISDIR(status.st_mode)) return env_unlink(env, path);
     struct arena arena;
     struct folder folder;
@@ -71,8 +71,8 @@ enum err folder_remove(struct env *env, const char *path)
 enum err folder_sync_all(const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) return io_err(errno);
-    enum err err = syncfs(fd) == 0 ? ERR_OK : io_err(errno);
+    if (fd < 0) return err_of_errno(errno);
+    enum err err = syncfs(fd) == 0 ? ERR_OK : err_of_errno(errno);
     close(fd);
     return err;
 }
@@ -82,10 +82,10 @@ enum err file_map(const char *path, struct slice *bytes)
     struct stat status;
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     *bytes = SLICE_LITERAL("");
-    if (fd < 0) return io_err(errno);
-    enum err err = fstat(fd, &status) == 0 ? ERR_OK : io_err(errno);
+    if (fd < 0) return err_of_errno(errno);
+    enum err err = fstat(fd, &status) == 0 ? ERR_OK : err_of_errno(errno);
     void *at = !err && status.st_size > 0 ? mmap(NULL, (size_t)status.st_size, PROT_READ, MAP_PRIVATE, fd, 0) : NULL;
-    if (at == MAP_FAILED) err = io_err(errno);
+    if (at == MAP_FAILED) err = err_of_errno(errno);
     if (at && !err) *bytes = slice_make(at, (size_t)status.st_size);
     close(fd);
     return err;

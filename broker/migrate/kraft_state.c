@@ -1,6 +1,6 @@
 #include "broker/migrate/kraft_state.h"
 
-#include "controller/metadata/config_control.h"
+#include "controller/metadata/config_resource.h"
 
 #define NO_LEADER_CHANGE (-2)
 enum { ZK_MIGRATING = 1, ZK_BEFORE_MIGRATION = 2 };

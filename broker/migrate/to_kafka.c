@@ -3,11 +3,13 @@
 #include "common/config/config_rules.h"
 #include "common/config/group_config.h"
 #include "common/config/topic_config.h"
-#include "controller/metadata/config_control.h"
-#include "controller/metadata/feature_control.h"
+#include "common/limits.h"
+#include "controller/metadata/config_resource.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/notes.h"
-#include "controller/metadata/quota_control.h"
+#include "controller/metadata/quota.h"
+#include "gen/metadata.pb-c.h"
 #include "proto/pb.h"
 
 #include <stdio.h>

@@ -125,7 +125,7 @@ enum err log_dir_set_journal_aside(struct log_dir *dir, const struct journal_con
 /* A log that was deleted or moved has left the inventory. */
 static enum err set_aside_if_listed(struct log_dir *dir, const struct journal_entry *entries, size_t count)
 {
-    struct fetch_target target = {entries->topic_id, entries->partition};
+    struct topic_id_partition target = {entries->topic_id, entries->partition};
     if (dir->inventory_err == ERR_OK && !map_get(&dir->absent, MAP_KEY(&target))) return ERR_OK;
     if (log_dir_has_original_of(dir, target)) return ERR_OK; /* a move writes the log back first */
     return set_aside_by_topic_id(dir, entries, count);
@@ -137,7 +137,7 @@ enum err log_dir_set_orphaned_entries_aside(struct log_dir *dir, const struct jo
     size_t first = 0;
     enum err err = ERR_OK;
     LIST_FOR_EACH (&dir->unclaimed, node) {
-        struct fetch_target target = disk_log_in_dir(node)->target;
+        struct topic_id_partition target = disk_log_in_dir(node)->target;
         if (journal_contents_find(journal, target.topic_id, target.partition, &first) > 0) has_log[first] = true;
     }
     for (size_t at = 0, count = 0; !err && at < journal->count; at += count) {

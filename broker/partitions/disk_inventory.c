@@ -12,7 +12,6 @@
  *   3. If its directory fails before that, it is made again in that directory, and so is offline.
  *
  *   4. A release that keeps no inventory drops skiff.inventory from meta.properties. The file is then outdated, and is removed. */
-#include "broker/control/controller_channel.h"
 #include "broker/partitions/disks_internal.h"
 #include "common/mem.h"
 
@@ -24,11 +23,11 @@ enum listed_as { LISTED_UNUSED, LISTED_USED, LISTED_NOT };
 
 /* A replica that has no struct disk_log in the directory. USED: its files are lost. NOT: it has left, but the disk may still show it. */
 struct absent_log {
-    struct fetch_target target;
+    struct topic_id_partition target;
     enum listed_as listed;
 };
 
-static bool forget_absent(struct log_dir *dir, struct fetch_target target)
+static bool forget_absent(struct log_dir *dir, struct topic_id_partition target)
 {
     struct absent_log *absent = map_remove(&dir->absent, MAP_KEY(&target));
     if (!absent) return false;
@@ -37,7 +36,7 @@ static bool forget_absent(struct log_dir *dir, struct fetch_target target)
     return true;
 }
 
-static void note_absent(struct log_dir *dir, struct fetch_target target, enum listed_as listed)
+static void note_absent(struct log_dir *dir, struct topic_id_partition target, enum listed_as listed)
 {
     struct absent_log *absent = mem_alloc(sizeof *absent);
     *absent = (struct absent_log){target, listed};
@@ -75,7 +74,7 @@ void log_dir_free_absent(struct log_dir *dir)
 }
 
 /* A log that seems lost may have moved to a directory that is offline, so that one comes first. */
-struct log_dir *disks_find_home(const struct disks *disks, struct fetch_target target)
+struct log_dir *disks_find_home(const struct disks *disks, struct topic_id_partition target)
 {
     struct log_dir *lost_in = NULL;
     for (size_t i = 0; i < disks->dir_count; i++) {
@@ -87,7 +86,7 @@ struct log_dir *disks_find_home(const struct disks *disks, struct fetch_target t
     return lost_in;
 }
 
-bool log_dir_lists_as_used(const struct log_dir *dir, struct fetch_target target)
+bool log_dir_lists_as_used(const struct log_dir *dir, struct topic_id_partition target)
 {
     const struct absent_log *absent = map_get(&dir->absent, MAP_KEY(&target));
     return absent && absent->listed == LISTED_USED;
@@ -100,7 +99,7 @@ bool disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t parti
     bool has_offline = false;
     for (size_t i = 0; i < disks->dir_count; i++) {
         if (disks->dirs[i]->is_online) continue;
-        note_absent(disks->dirs[i], (struct fetch_target){topic_id, partition}, LISTED_NOT);
+        note_absent(disks->dirs[i], (struct topic_id_partition){topic_id, partition}, LISTED_NOT);
         has_offline = true;
     }
     return has_offline;
@@ -108,7 +107,7 @@ bool disks_note_offline(struct disks *disks, struct uuid topic_id, int32_t parti
 
 bool disks_vouch_for(const struct disks *disks, const char *topic, int32_t partition, struct uuid topic_id)
 {
-    struct fetch_target target = {topic_id, partition};
+    struct topic_id_partition target = {topic_id, partition};
     char name[TOPIC_NAME_MAX + 16];
     (void)snprintf(name, sizeof name, "%s-%d", topic, target.partition);
     const struct disk_log *log = map_get(&disks->unclaimed, slice_str(name));
@@ -145,7 +144,7 @@ struct inventory_lines {
     char id[UUID_TEXT_SIZE];
 };
 
-static void write_inventory_line(struct inventory_lines *lines, struct fetch_target target, enum listed_as listed)
+static void write_inventory_line(struct inventory_lines *lines, struct topic_id_partition target, enum listed_as listed)
 {
     if (listed == LISTED_NOT || uuid_is_zero(target.topic_id)) return;
     if (!uuid_equal(lines->topic_id, target.topic_id)) uuid_text(target.topic_id, lines->id);
@@ -171,7 +170,7 @@ void log_dir_write_inventory(const struct log_dir *dir, struct writer *w)
 
 static void take_inventory_line(void *dir, struct slice id, int32_t partition, int64_t listed)
 {
-    struct fetch_target target = {.partition = partition};
+    struct topic_id_partition target = {.partition = partition};
     if (uuid_parse(id, &target.topic_id)) note_absent(dir, target, listed == LISTED_UNUSED ? LISTED_UNUSED : LISTED_USED);
 }
 
@@ -185,7 +184,7 @@ enum err log_dir_read_inventory(struct log_dir *dir)
     return ERR_OK;
 }
 
-static bool is_listed_later(const struct log_dir *dir, struct fetch_target target)
+static bool is_listed_later(const struct log_dir *dir, struct topic_id_partition target)
 {
     for (size_t i = 0; i < dir->disks->dir_count; i++) {
         const struct log_dir *other = dir->disks->dirs[i];
@@ -209,7 +208,7 @@ static bool strike_found_logs(struct log_dir *dir)
     return is_outdated;
 }
 
-static void report_lost_log(struct log_dir *dir, struct fetch_target target)
+static void report_lost_log(struct log_dir *dir, struct topic_id_partition target)
 {
     struct disks *disks = dir->disks;
     char id[UUID_TEXT_SIZE];

@@ -211,7 +211,7 @@ void disk_log_end_keeping(struct disk_log *log)
 
 struct disk_log *disks_find_kept(const struct disks *disks, struct uuid topic_id, int32_t partition)
 {
-    struct fetch_target target = {topic_id, partition};
+    struct topic_id_partition target = {topic_id, partition};
     return map_count(&disks->kept.logs) > 0 ? map_get(&disks->kept.logs, MAP_KEY(&target)) : NULL;
 }
 

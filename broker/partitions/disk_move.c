@@ -217,7 +217,7 @@ static bool step_move_mirror(struct disk_move *move, int64_t bytes_max)
     enum err err = plog_mirror_step(move->mirror, bytes_max, &move->op, &bytes);
     move->is_op_under_way = err == ERR_AGAIN;
     disks->moved_bytes += (uint64_t)bytes;
-    replica_throttle_passed(&disks->move_throttle, bytes, env_now_us(disks->env));
+    rate_limit_passed(&disks->move_throttle, bytes, env_now_us(disks->env));
     log_dir_count_written(move->target, bytes);
     if (err != ERR_OK && err != ERR_AGAIN) on_copy_error(move, err);
     return err == ERR_OK;
@@ -229,7 +229,7 @@ static void end_copy_pass(struct disk_move *move)
     disk_log_flush(move->log);
     /* The rename in the source may need a block, and the move is what will give it space. */
     if (log_dir_is_full(move->source) && move->source->space.free_bytes < CHECKPOINT_ROOM) (void)log_dir_free_kept_space(move->source);
-    if (plog_mirror_lag(move->mirror).bytes > replica_throttle_cut(&disks->move_throttle, FROZEN_BYTES_MAX)) {
+    if (plog_mirror_lag(move->mirror).bytes > rate_limit_cut(&disks->move_throttle, FROZEN_BYTES_MAX)) {
         pause_move(move);
         return;
     }
@@ -243,15 +243,15 @@ static void end_copy_pass(struct disk_move *move)
 
 static void continue_copying(struct disk_move *move, int64_t now_us)
 {
-    struct replica_throttle *throttle = &move->target->disks->move_throttle;
-    int64_t wait_us = replica_throttle_wait_us(throttle, now_us);
+    struct rate_limit *throttle = &move->target->disks->move_throttle;
+    int64_t wait_us = rate_limit_wait_us(throttle, now_us);
     if (log_dir_is_full(move->target))
         give_up_move(move, "that directory has become full");
     else if (plog_is_busy(move->log->log) || plog_is_cleaning(move->log->log))
         pause_move(move);
     else if (wait_us > 0)
         wake_move(move, min_i64(wait_us, LOOK_LATEST_US));
-    else if (step_move_mirror(move, replica_throttle_cut(throttle, MOVE_PIECE_BYTES)))
+    else if (step_move_mirror(move, rate_limit_cut(throttle, MOVE_PIECE_BYTES)))
         end_copy_pass(move);
 }
 
@@ -411,7 +411,7 @@ struct disk_future disk_log_future(const struct disk_log *log)
 
 void disks_set_move_rate(struct disks *disks, double rate)
 {
-    if (rate != disks->move_throttle.rate) disks->move_throttle = (struct replica_throttle){.rate = rate};
+    if (rate != disks->move_throttle.rate) disks->move_throttle = (struct rate_limit){.rate = rate};
 }
 
 void disks_wake_moves(struct disks *disks)

@@ -206,7 +206,7 @@ enum err disks_recover_moves(struct disks *disks, char *reason, size_t reason_si
     return traces.err;
 }
 
-bool log_dir_has_original_of(const struct log_dir *source, struct fetch_target target)
+bool log_dir_has_original_of(const struct log_dir *source, struct topic_id_partition target)
 {
     char name[ENTRY_NAME_SIZE];
     struct slice topic;

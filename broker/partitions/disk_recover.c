@@ -135,7 +135,7 @@ static void free_claims(struct claims *claims)
 /* Remembers a damaged replica for the registration, so that the controller removes it from the ISR before it elects a leader. */
 static void note_damaged(struct disks *disks, const struct log_dir *dir, const char *name, int32_t partition)
 {
-    struct fetch_target target = {log_dir_read_topic_id(dir, name), partition};
+    struct topic_id_partition target = {log_dir_read_topic_id(dir, name), partition};
     if (uuid_is_zero(target.topic_id)) return;
     disks->damaged = mem_realloc(disks->damaged, disks->damaged_count + 1, sizeof *disks->damaged);
     disks->damaged[disks->damaged_count++] = target;
@@ -161,7 +161,7 @@ static enum err open_damaged(struct disks *disks, struct log_dir *dir, const cha
 
 static void keep_unclaimed(struct disks *disks, struct log_dir *dir, struct plog *plog, int64_t high_watermark)
 {
-    struct disk_log *log = disk_log_create(dir, (struct fetch_target){plog_topic_id(plog), plog_partition(plog)});
+    struct disk_log *log = disk_log_create(dir, (struct topic_id_partition){plog_topic_id(plog), plog_partition(plog)});
     log->log = plog;
     log->high_watermark = high_watermark;
     list_push_back(&dir->unclaimed, &log->in_dir);
@@ -225,7 +225,8 @@ static enum err take_opened_log(struct claims *claims, const char *name, struct 
 static bool has_lost_all_records(const struct log_dir *dir, const struct claims *claims, const struct plog *log)
 {
     bool has_offsets = claims->recovery_points.is_whole || claims->high_watermarks.is_whole;
-    return !has_offsets && plog_end(log) == 0 && log_dir_lists_as_used(dir, (struct fetch_target){plog_topic_id(log), plog_partition(log)});
+    return !has_offsets && plog_end(log) == 0 &&
+           log_dir_lists_as_used(dir, (struct topic_id_partition){plog_topic_id(log), plog_partition(log)});
 }
 
 static enum err set_last_entries_aside(struct log_dir *dir, const struct journal_contents *journal, const struct plog *log, size_t count)

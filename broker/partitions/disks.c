@@ -85,7 +85,7 @@ void disk_log_on_error(struct disk_log *log, const char *what, enum err err)
 
 /* ---- logs come and go ---- */
 
-struct disk_log *disk_log_create(struct log_dir *dir, struct fetch_target target)
+struct disk_log *disk_log_create(struct log_dir *dir, struct topic_id_partition target)
 {
     struct disk_log *log = mem_alloc(sizeof *log);
     log->target = target;
@@ -172,7 +172,7 @@ static struct disk_log *find_unclaimed(struct disks *disks, const char *topic, i
     return log;
 }
 
-static struct log_dir *dir_of_new_log(const struct disks *disks, const char *topic, struct fetch_target target)
+static struct log_dir *dir_of_new_log(const struct disks *disks, const char *topic, struct topic_id_partition target)
 {
     struct log_dir *home = disks_find_home(disks, target);
     return home ? home : disks_choose_dir(disks, topic, target.partition);
@@ -180,7 +180,7 @@ static struct log_dir *dir_of_new_log(const struct disks *disks, const char *top
 
 /* A full directory may be unable to write its checkpoints for long. So it holds back only a log that would be made in it, or that its
  * inventory may still list (D-HOME). */
-static bool must_await_checkpoints(struct disks *disks, const char *topic, struct fetch_target target)
+static bool must_await_checkpoints(struct disks *disks, const char *topic, struct topic_id_partition target)
 {
     bool must_wait = false;
     for (size_t i = 0; i < disks->dir_count; i++) {
@@ -193,7 +193,7 @@ static bool must_await_checkpoints(struct disks *disks, const char *topic, struc
 }
 
 /* A full directory may be unable to rename a kept log for long. So it holds back only a log that would be made in it. */
-static bool must_await_rename(struct disks *disks, const char *topic, struct fetch_target target)
+static bool must_await_rename(struct disks *disks, const char *topic, struct topic_id_partition target)
 {
     char name[TOPIC_NAME_MAX + 16];
     bool must_wait = false;
@@ -218,8 +218,8 @@ bool disks_may_attach(struct disks *disks, const char *topic, int32_t partition,
     if (!disks_is_any_online(disks)) return false; /* setting a stray log aside has failed in the last directory */
     struct disk_log *kept = disks_find_kept(disks, topic_id, partition);
     if (kept) return disk_log_is_back(kept, topic);
-    if (!is_found && must_await_rename(disks, topic, (struct fetch_target){topic_id, partition})) return false;
-    if (is_found || !must_await_checkpoints(disks, topic, (struct fetch_target){topic_id, partition})) return true;
+    if (!is_found && must_await_rename(disks, topic, (struct topic_id_partition){topic_id, partition})) return false;
+    if (is_found || !must_await_checkpoints(disks, topic, (struct topic_id_partition){topic_id, partition})) return true;
     if (!disks->awaits_checkpoint) env_timer_set(disks->env, &disks->checkpoint, env_now_us(disks->env));
     disks->awaits_checkpoint = true;
     return false;
@@ -237,9 +237,9 @@ struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t pa
         list_remove(&log->in_dir);
         plog_configure(log->log, config);
     } else {
-        struct log_dir *dir = dir_of_new_log(disks, topic, (struct fetch_target){topic_id, partition});
+        struct log_dir *dir = dir_of_new_log(disks, topic, (struct topic_id_partition){topic_id, partition});
         ASSERT(dir != NULL);
-        log = disk_log_create(dir, (struct fetch_target){topic_id, partition});
+        log = disk_log_create(dir, (struct topic_id_partition){topic_id, partition});
     }
     log->owner = owner;
     list_push_back(log->log ? &log->dir->attached : &log->dir->unused, &log->in_dir);

@@ -28,12 +28,12 @@
 
 #include "broker/log/log.h"
 #include "common/limits.h"
+#include "proto/partition_ids.h"
 
 struct disks;
 struct log_dir;
 struct disk_log; /* one log in its directory */
 struct metrics;
-struct disk_claims; /* broker/control/controller_channel.h */
 
 struct disk_events {
     /* About an attached log. */
@@ -118,6 +118,26 @@ void disks_destroy(struct disks *disks);
 
 /* ---- directories --------------------------------------------------------------------------------------------------- */
 
+/* What a registration says of this node's disks. The controller decides by it which of its replicas may still count as in sync. */
+struct disk_claims {
+    struct directory_claims {
+        struct uuid id;
+        int64_t written_epoch; /* the broker epoch that was last written and synced there; -1: none */
+        bool was_clean;
+        const struct topic_id_partition *held; /* the replicas that live there */
+        size_t held_count;
+    } directories[LOG_DIRS_MAX];
+    size_t directory_count;                   /* only usable ones */
+    bool was_clean;                           /* the last process on these directories shut down cleanly */
+    bool is_flushing;                         /* log.flush.policy=fsync */
+    const struct topic_id_partition *damaged; /* replicas that recovery found damaged */
+    size_t damaged_count;
+    const struct topic_id_partition *lost; /* replicas whose files are gone from a usable directory */
+    size_t lost_count;
+    bool has_offline, has_unread; /* another directory is offline; it has been so since the start */
+    bool has_shards;
+    const char *cluster_id; /* "": no directory has one yet */
+};
 /* What a restarting broker may claim of its disks. Its pointers are valid until the next call. The caller sets
  * is_flushing. */
 struct disk_claims disks_claims(const struct disks *disks);

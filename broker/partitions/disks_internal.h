@@ -5,15 +5,14 @@
 #include "broker/log/checkpoint.h"
 #include "broker/partitions/disks.h"
 #include "broker/partitions/fill_forecast.h"
-#include "broker/partitions/replica_throttle.h"
-#include "broker/replica/fetch_session.h"
 #include "common/histogram.h"
 #include "common/map.h"
 #include "common/patience.h"
+#include "common/token_bucket.h"
 
 struct disk_log {
     struct plog *log; /* NULL until disk_log_use() */
-    struct fetch_target target;
+    struct topic_id_partition target;
     struct log_dir *dir;
     void *owner;                    /* the replica that gets the events; NULL: none */
     int64_t high_watermark;         /* the last known one; only used while there is no owner to ask */
@@ -143,8 +142,8 @@ struct log_dir {
     enum err inventory_err;    /* why the start could not read the inventory that meta.properties promises */
     bool is_inventory_due;     /* the one on the disk is outdated, and must not get a new broker epoch (D-HOME) */
     struct map originals;      /* of moves to this directory, during the start (disk_place.c) */
-    struct map absent;         /* by struct fetch_target (disk_inventory.c) */
-    struct fetch_target *held; /* for disks_claims() */
+    struct map absent;         /* by struct topic_id_partition (disk_inventory.c) */
+    struct topic_id_partition *held; /* for disks_claims() */
     struct list moves;         /* to this directory; the first one is under way */
     struct list arriving;      /* frozen logs of other directories, which the checkpoints here must name already */
 
@@ -176,7 +175,7 @@ struct disks {
     struct log_dir *dirs[LOG_DIRS_MAX];
     size_t dir_count;
     struct map unclaimed; /* by TOPIC-PARTITION */
-    struct fetch_target *damaged;
+    struct topic_id_partition *damaged;
     size_t damaged_count;
     uint32_t journaled_count, journaled_max; /* logs, in all directories */
     bool is_stopped;
@@ -195,12 +194,12 @@ struct disks {
         enum err err;
     } epoch_write;
 
-    struct fetch_target *lost; /* disk_inventory.c */
+    struct topic_id_partition *lost; /* disk_inventory.c */
     size_t lost_count;
     bool has_namesakes; /* some unclaimed logs are not in the map (disks.c) */
     struct map wishes;  /* by TOPIC-PARTITION (disk_place.c) */
     struct list ended_moves;
-    struct replica_throttle move_throttle;
+    struct rate_limit move_throttle;
     uint64_t moved_bytes, failed_moves; /* for metrics */
     struct list discarded;              /* disk_discard.c */
     struct env_timer discard;
@@ -215,7 +214,7 @@ static inline struct disk_log *disk_log_to_write_back(struct list_node *node) { 
 
 /* ---- disks.c ---- */
 
-struct disk_log *disk_log_create(struct log_dir *dir, struct fetch_target target);
+struct disk_log *disk_log_create(struct log_dir *dir, struct topic_id_partition target);
 void disk_log_free(struct disk_log *log);
 /* Takes the log out of the unclaimed ones, and out of its list. */
 void disk_log_end_unclaimed(struct disk_log *log);
@@ -347,9 +346,9 @@ NODISCARD enum err disks_check_inventories(struct disks *disks, char *reason, si
 /* Changes when the inventory must be written. Costs less than its text. */
 uint64_t log_dir_inventory_stamp(const struct log_dir *dir);
 void log_dir_write_inventory(const struct log_dir *dir, struct writer *w);
-bool log_dir_lists_as_used(const struct log_dir *dir, struct fetch_target target);
+bool log_dir_lists_as_used(const struct log_dir *dir, struct topic_id_partition target);
 /* The directory in which a log without files must be made; NULL: any. */
-struct log_dir *disks_find_home(const struct disks *disks, struct fetch_target target);
+struct log_dir *disks_find_home(const struct disks *disks, struct topic_id_partition target);
 void disk_log_note_present(const struct disk_log *log);
 /* The log leaves the directory. Includes log_dir_drop_claims(). */
 void log_dir_note_departure(struct log_dir *dir, const struct disk_log *log);
@@ -370,7 +369,7 @@ NODISCARD enum err disks_recover_moves(struct disks *disks, char *reason, size_t
 /* After that, when recovery has ended or failed. */
 void disks_settle_originals(struct disks *disks, bool is_recovered);
 /* Until that call: whether this start has finished a move of the log out of `source`. */
-bool log_dir_has_original_of(const struct log_dir *source, struct fetch_target target);
+bool log_dir_has_original_of(const struct log_dir *source, struct topic_id_partition target);
 
 /* ---- disk_recover.c ---- */
 

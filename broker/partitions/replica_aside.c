@@ -7,7 +7,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/salvage.h"
 
 #include <stdio.h>
@@ -37,7 +37,7 @@ void replica_aside_forget(const struct replica *replica)
     aside_part(replica)->aside = NULL;
 }
 
-static bool has_unclean_election_since(const struct replica_manager *m, struct fetch_target target, int32_t epoch)
+static bool has_unclean_election_since(const struct replica_manager *m, struct topic_id_partition target, int32_t epoch)
 {
     const struct image_partition *now = image_partition_get(m->image, target.topic_id, target.partition);
     if (!now) return false;
@@ -56,7 +56,7 @@ bool replica_may_be_last_copy(void *manager, const struct plog *log, int64_t ear
     const struct replica_manager *m = manager;
     bool is_recovered = m->broker_epoch / SALVAGE_EPOCH_JUMP > earlier_broker_epoch / SALVAGE_EPOCH_JUMP;
     return is_recovered || m->broker_epoch <= earlier_broker_epoch ||
-           has_unclean_election_since(m, (struct fetch_target){plog_topic_id(log), plog_partition(log)}, plog_last_epoch(log));
+           has_unclean_election_since(m, (struct topic_id_partition){plog_topic_id(log), plog_partition(log)}, plog_last_epoch(log));
 }
 
 /* Records below the partition's start have gone by retention or DeleteRecords. */

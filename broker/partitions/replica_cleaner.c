@@ -31,7 +31,7 @@ struct running_cleaning {
 };
 
 struct due_replica {
-    struct fetch_target target;
+    struct topic_id_partition target;
     double urgency;
     size_t rank; /* makes the order unique */
 };
@@ -225,7 +225,7 @@ static void start_cleaning(struct cleaner *cleaner, const struct replica *replic
 static void start_due_cleanings(struct cleaner *cleaner)
 {
     while (cleaner->due_count > 0 && (int64_t)cleaner->running_count < cleanings_max(cleaner)) {
-        struct fetch_target target = cleaner->due[--cleaner->due_count].target;
+        struct topic_id_partition target = cleaner->due[--cleaner->due_count].target;
         const struct replica *replica = replica_find(cleaner->manager, target.topic_id, target.partition);
         if (replica && replica_is_cleanable(replica)) start_cleaning(cleaner, replica);
     }

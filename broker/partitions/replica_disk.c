@@ -102,7 +102,7 @@ void replica_fail(const struct replica *replica)
 
 static void report_offline(struct replica_manager *m, const struct log_dir *dir)
 {
-    struct fetch_target *targets = mem_calloc(replica_manager_count(m) + 1, sizeof *targets);
+    struct topic_id_partition *targets = mem_calloc(replica_manager_count(m) + 1, sizeof *targets);
     size_t count = 0;
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
         if (replica->dir == dir) targets[count++] = replica->target;
@@ -126,7 +126,7 @@ static void on_log_stranded(void *owner)
     controller_channel_on_offline(replica->manager->channel, &replica->target, 1);
 }
 
-void replica_on_read_error(struct replica_manager *m, struct fetch_target target, enum err err)
+void replica_on_read_error(struct replica_manager *m, struct topic_id_partition target, enum err err)
 {
     const struct replica *replica = replica_find(m, target.topic_id, target.partition);
     if (!replica || replica->partition.role == PARTITION_OFFLINE) return;
@@ -141,7 +141,7 @@ static bool is_in_full_dir(const struct replica *replica) { return log_dir_is_on
 
 void replica_tell_full(struct replica_manager *m)
 {
-    struct fetch_target *targets = mem_calloc(replica_manager_count(m) + 1, sizeof *targets);
+    struct topic_id_partition *targets = mem_calloc(replica_manager_count(m) + 1, sizeof *targets);
     size_t count = 0;
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
         if (is_in_full_dir(replica) || replica_is_resigning(replica)) targets[count++] = replica->target;

@@ -27,14 +27,14 @@ struct fetch_queue {
     struct list parked;   /* requests that wait for news */
     struct list woken;    /* requests that look again at the end of this turn */
     struct list answered; /* done() is due */
-    struct replica_throttle throttle;
+    struct rate_limit throttle;
 };
 
 /* A read of bytes that are not in memory. It may live longer than its request. */
 struct fetch_cold_read {
     struct plog_disk_read disk_read;
     struct replica_manager *manager;
-    struct fetch_target target;
+    struct topic_id_partition target;
     struct replica_fetch *request; /* NULL: the request has ended */
 };
 
@@ -215,7 +215,7 @@ static int64_t measure_fetch(const struct replica_fetch *request, const struct r
 }
 
 /* KIP-73: the throttle for this fetch; NULL: none. Followers in sync have none, so that they stay in sync. */
-static struct replica_throttle *fetch_throttle_of(const struct replica_fetch *request, const struct replica *replica)
+static struct rate_limit *fetch_throttle_of(const struct replica_fetch *request, const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
     int32_t follower = is_follower(request) && replica->is_throttled[THROTTLE_LEADER] ? partition_find(p, request->replica_id) : -1;
@@ -225,9 +225,9 @@ static struct replica_throttle *fetch_throttle_of(const struct replica_fetch *re
 
 static int64_t held_back_us(const struct replica_fetch *request, const struct replica *replica)
 {
-    struct replica_throttle *throttle = fetch_throttle_of(request, replica);
+    struct rate_limit *throttle = fetch_throttle_of(request, replica);
     ASSERT(request->manager != NULL);
-    return throttle ? replica_throttle_wait_us(throttle, env_now_us(request->manager->env)) : 0;
+    return throttle ? rate_limit_wait_us(throttle, env_now_us(request->manager->env)) : 0;
 }
 
 struct prospect {
@@ -356,7 +356,7 @@ static enum finding fail_read(const struct replica *replica, struct draft *draft
 static void report_failed_reads(struct replica_manager *m, const struct draft *drafts, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        struct fetch_target target = {drafts[i].result.topic_id, drafts[i].result.partition};
+        struct topic_id_partition target = {drafts[i].result.topic_id, drafts[i].result.partition};
         if (drafts[i].read_err != ERR_OK) replica_on_read_error(m, target, drafts[i].read_err);
     }
 }
@@ -380,9 +380,9 @@ static enum finding read_records(struct replica_fetch *request, const struct rep
     struct plog_read read = read_of(request, replica, &draft->entry->position);
     enum finding nothing = is_news(draft->entry, &draft->result) ? FINDING_NEWS : FINDING_NOTHING;
     if (read.limit <= read.offset || is_without_space(request, &draft->entry->position)) return nothing;
-    const struct replica_throttle *throttle = fetch_throttle_of(request, replica);
+    const struct rate_limit *throttle = fetch_throttle_of(request, replica);
     if (held_back_us(request, replica) > 0) return FINDING_LATER;
-    if (throttle) read.bytes_max = replica_throttle_cut(throttle, read.bytes_max);
+    if (throttle) read.bytes_max = rate_limit_cut(throttle, read.bytes_max);
     bool is_first = *left == request->max_bytes;
     if (*left <= 0 && !is_first) return FINDING_LATER;
     read.bytes_max = (int32_t)max_i64(min_i64(read.bytes_max, *left), 0);
@@ -463,10 +463,10 @@ static bool commit_draft(struct draft *draft, bool is_full)
 static void count_throttled(const struct replica_fetch *request, const struct fetch_result *result)
 {
     struct replica_manager *m = request->manager;
-    struct replica_throttle *throttle = &m->fetches->throttle;
+    struct rate_limit *throttle = &m->fetches->throttle;
     if (throttle->rate <= 0 || result->bytes == 0 || !is_follower(request)) return;
     const struct replica *replica = replica_find(m, result->topic_id, result->partition);
-    if (replica && replica->is_throttled[THROTTLE_LEADER]) replica_throttle_passed(throttle, result->bytes, env_now_us(m->env));
+    if (replica && replica->is_throttled[THROTTLE_LEADER]) rate_limit_passed(throttle, result->bytes, env_now_us(m->env));
 }
 
 static void answer_replica_fetch(struct replica_fetch *request, struct draft *drafts, size_t count)

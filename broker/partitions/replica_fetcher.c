@@ -66,7 +66,7 @@ struct replica_fetcher {
     uint64_t sessions; /* number of sessions so far */
     int32_t session_id, session_epoch;
     bool is_beginning; /* the first fetch of this session has no answer yet */
-    struct fetch_target *forgotten;
+    struct topic_id_partition *forgotten;
     size_t forgotten_count, forgotten_capacity;
 
     struct list replicas;
@@ -82,7 +82,7 @@ struct replica_fetcher {
 
 struct replica_fetchers {
     struct map by_leader;
-    struct replica_throttle throttle, move_throttle;
+    struct rate_limit throttle, move_throttle;
     struct log_limit error_limit;
 };
 
@@ -121,7 +121,7 @@ static void delay(const struct replica *replica)
 }
 
 /* KIP-73: the throttle of the replica; NULL: none. A replica in sync has none, so that it stays in sync. */
-static struct replica_throttle *fetcher_throttle_of(const struct replica *replica)
+static struct rate_limit *fetcher_throttle_of(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
     if ((!replica->is_moved_here && !replica->is_throttled[THROTTLE_FOLLOWER]) || isr_has(p->isr, p->local)) return NULL;
@@ -134,8 +134,8 @@ static void make_ready_or_busy(const struct replica *replica)
 {
     if (fetcher_part(replica)->is_left_out) recall_forgotten(fetcher_part(replica)->fetcher, replica);
     fetcher_part(replica)->is_left_out = false;
-    struct replica_throttle *throttle = fetcher_throttle_of(replica);
-    int64_t held_us = throttle ? replica_throttle_wait_us(throttle, env_now_us(replica->manager->env)) : 0;
+    struct rate_limit *throttle = fetcher_throttle_of(replica);
+    int64_t held_us = throttle ? rate_limit_wait_us(throttle, env_now_us(replica->manager->env)) : 0;
     if (!partition_can_fetch(&replica->partition)) {
         set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     } else if (held_us > 0) {
@@ -178,7 +178,7 @@ static void remember_forgotten(struct replica_fetcher *f, const struct replica *
 static void recall_forgotten(struct replica_fetcher *f, const struct replica *replica)
 {
     for (size_t i = 0; i < f->forgotten_count; i++) {
-        const struct fetch_target *target = &f->forgotten[i];
+        const struct topic_id_partition *target = &f->forgotten[i];
         if (target->partition != replica->target.partition || !uuid_equal(target->topic_id, replica->target.topic_id)) continue;
         f->forgotten[i--] = f->forgotten[--f->forgotten_count];
     }
@@ -228,9 +228,9 @@ static struct fetch_call *free_fetcher_call(struct replica_fetcher *f)
 static void name_replica(const struct replica *replica, uint64_t serial, struct fetch_request_partitions *out)
 {
     const struct partition *p = &replica->partition;
-    const struct replica_throttle *throttle = fetcher_throttle_of(replica);
+    const struct rate_limit *throttle = fetcher_throttle_of(replica);
     int32_t bytes_max = replica->manager->options.fetch_partition_bytes;
-    if (throttle) bytes_max = replica_throttle_cut(throttle, bytes_max);
+    if (throttle) bytes_max = rate_limit_cut(throttle, bytes_max);
     ASSERT(partition_can_fetch(p));
     *out = (struct fetch_request_partitions){
         .partition = replica->target.partition,
@@ -489,10 +489,9 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
         fetcher_part(replica)->failures = 0;
         disk_log_count_written(replica->disk, appended.bytes);
         replica->manager->counters.replication_bytes_in += (uint64_t)appended.bytes;
-        if (replica->is_throttled[THROTTLE_FOLLOWER])
-            replica_throttle_passed(&replica->manager->fetchers->throttle, appended.bytes, now_us);
+        if (replica->is_throttled[THROTTLE_FOLLOWER]) rate_limit_passed(&replica->manager->fetchers->throttle, appended.bytes, now_us);
         if (replica->is_moved_here && fetcher_throttle_of(replica))
-            replica_throttle_passed(&replica->manager->fetchers->move_throttle, appended.bytes, now_us);
+            rate_limit_passed(&replica->manager->fetchers->move_throttle, appended.bytes, now_us);
         learn_offsets(replica, part, now_us);
         make_ready_or_busy(replica);
         return;

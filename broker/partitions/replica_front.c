@@ -11,7 +11,7 @@
 
 struct front_cuts {
     struct replica_manager *manager;
-    struct fetch_target *due; /* the last one has its turn */
+    struct topic_id_partition *due; /* the last one has its turn */
     size_t due_count;
     int looks;
     struct env_timer timer;
@@ -21,7 +21,7 @@ struct front_cuts {
 
 static const struct replica *replica_in_turn(const struct front_cuts *cuts)
 {
-    struct fetch_target target = cuts->due[cuts->due_count - 1];
+    struct topic_id_partition target = cuts->due[cuts->due_count - 1];
     return replica_find(cuts->manager, target.topic_id, target.partition);
 }
 

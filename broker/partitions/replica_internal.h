@@ -48,7 +48,7 @@ struct replica {
     const struct plog *log; /* for reading; see replica_use_log() */
     const struct log_dir *dir;
     struct replica_manager *manager;
-    struct fetch_target target;
+    struct topic_id_partition target;
     const struct topic_settings *settings; /* one reference */
     bool is_throttled[THROTTLE_SIDES];     /* as the leader, as a follower */
     bool is_moved_here;                    /* by the controller, which has a throttle of its own (move_control.h) */
@@ -222,7 +222,7 @@ void replica_flush_cancel(const struct replica *replica);
 /* Takes the replica offline. The caller tells the controller. */
 void replica_fail(const struct replica *replica);
 /* Reports that a log could not be read. The replica may have been deleted meanwhile. */
-void replica_on_read_error(struct replica_manager *manager, struct fetch_target target, enum err err);
+void replica_on_read_error(struct replica_manager *manager, struct topic_id_partition target, enum err err);
 /* Cuts the log at `offset`, after replica_may_drop(). The replica can fetch again when the cut is durable. */
 void replica_truncate(const struct replica *replica, int64_t offset);
 /* The same, but empties the log, which then starts at `offset`. */

@@ -8,8 +8,8 @@
 #include "broker/partitions/replica_tier.h"
 #include "common/checked.h"
 #include "common/mem.h"
-#include "controller/metadata/feature_control.h"
-#include "controller/metadata/move_control.h"
+#include "controller/metadata/cordon.h"
+#include "controller/metadata/features.h"
 
 #include <stdio.h>
 
@@ -290,7 +290,7 @@ const struct replica *replica_create(struct replica_manager *m, const struct ima
     if (!disks_may_attach(m->disks, topic->name, partition, topic->id)) return NULL;
     struct replica *replica = mem_alloc(sizeof *replica);
     replica->manager = m;
-    replica->target = (struct fetch_target){topic->id, partition};
+    replica->target = (struct topic_id_partition){topic->id, partition};
     replica_produce_init(replica);
     replica_fetch_init(replica);
     replica_admin_init(replica);

@@ -17,6 +17,7 @@
 #include "broker/log/log.h"
 #include "broker/log/producer_state.h"
 #include "broker/partitions/replica_throttle.h"
+#include "broker/partitions/shard_layout.h"
 #include "broker/replica/fetch_session.h"
 #include "broker/replica/partition.h"
 #include "broker/settings/cleaner_settings.h"
@@ -32,16 +33,6 @@ struct replica_manager;
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
-/* Each shard of a node has a manager, with a share of the partitions and its own folders for their logs (shard_layout.h). */
-struct replica_share {
-    uint32_t index, count;
-};
-/* The shard that has the partition, if there are `count` shards. Where logs lie depends on this function, so it must never change. */
-uint32_t replica_share_of(struct uuid topic_id, int32_t partition, uint32_t count);
-static inline bool replica_share_has(struct replica_share share, struct uuid topic_id, int32_t partition)
-{
-    return share.count == 1 || replica_share_of(topic_id, partition, share.count) == share.index;
-}
 struct replica_share replica_manager_share(const struct replica_manager *manager);
 
 /* Tiered storage. */
@@ -238,7 +229,7 @@ struct replica_fetch {
     _Atomic int64_t *found_bytes; /* optional: shared with fetches at other managers, whose bytes count for min_bytes, too */
     const struct fetch_position *partitions;
     size_t partition_count;
-    const struct fetch_target *forgotten;
+    const struct topic_id_partition *forgotten;
     size_t forgotten_count;
     void (*done)(struct replica_fetch *request, int64_t now_us);
     void *user;
@@ -371,7 +362,7 @@ enum kafka_error replica_manager_advance_start(struct replica_manager *manager, 
 
 struct request;
 /* The partition that a request with PRIVATE_API_REPLICA is about. False: it is malformed. */
-bool replica_peer_target(const struct request *request, struct fetch_target *target);
+bool replica_peer_target(const struct request *request, struct topic_id_partition *target);
 /* Answers a request with PRIVATE_API_REPLICA, which the caller has authorized. False: the answer comes later. */
 bool replica_manager_answer_peer(struct replica_manager *manager, struct request *request);
 

@@ -5,9 +5,7 @@
 #include "broker/partitions/replica_fetcher.h"
 #include "broker/partitions/replica_internal.h"
 #include "broker/partitions/replica_tier.h"
-#include "common/big_endian.h"
 #include "controller/metadata/cordon.h"
-#include "controller/metadata/move_control.h"
 #include "controller/metadata/offline_notes.h"
 
 /* Until this process is registered, the image may contain the roles of an earlier process of this node. */
@@ -72,14 +70,6 @@ static void report_lost(const struct replica *replica, const struct image_topic 
     if ((is_counted_on || is_unnoted) && m->channel) controller_channel_on_offline(m->channel, &replica->target, 1);
 }
 
-/* Steps of the golden ratio spread the partitions of a topic evenly, also those of one broker, which has every n-th of them. */
-uint32_t replica_share_of(struct uuid topic_id, int32_t partition, uint32_t count)
-{
-    const uint64_t golden_step = 0x9e3779b9;
-    uint64_t first = big_endian_load(topic_id.bytes + 12, 4);
-    return (uint32_t)(((first + (uint32_t)partition * golden_step) & UINT32_MAX) * count >> 32);
-}
-
 struct replica_share replica_manager_share(const struct replica_manager *m) { return m->options.share; }
 
 static bool is_ours(const struct replica_manager *m, const struct image_topic *topic, int32_t partition)
@@ -116,7 +106,7 @@ static void apply_metadata_partition(struct replica_manager *m, const struct ima
 void replica_recreate(const struct replica *replica, struct removal_cause cause)
 {
     struct replica_manager *m = replica->manager;
-    struct fetch_target target = replica->target;
+    struct topic_id_partition target = replica->target;
     ASSERT(replica->partition.role == PARTITION_FOLLOWER);
     replica_delete(replica, cause);
     const struct image_topic *topic = image_topic_by_id(m->image, target.topic_id);
@@ -135,7 +125,7 @@ void replica_begin_anew(const struct replica *replica)
 /* A topic may have been deleted and brought back since the last change that this node has applied. */
 static void remove_if_unknown(const struct replica *replica)
 {
-    struct fetch_target target = replica->target;
+    struct topic_id_partition target = replica->target;
     if (deleted_log_is_kept(replica->manager, target.topic_id, target.partition))
         replica_delete_but_keep_log(replica);
     else if (!image_partition_get(replica->manager->image, target.topic_id, target.partition))
@@ -203,7 +193,7 @@ static void apply_broker_configs(struct replica_manager *m)
 static void apply_brokers(struct replica_manager *m, const struct broker_list *brokers)
 {
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
-        const struct fetch_target *target = &replica->target;
+        const struct topic_id_partition *target = &replica->target;
         const struct image_partition *now = image_partition_get(m->image, target->topic_id, target->partition);
         if (now && replica->partition.role == PARTITION_LEADER) assign(replica, now);
     }

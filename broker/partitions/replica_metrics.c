@@ -101,7 +101,7 @@ struct replica_totals {
 static void count_leader(const struct replica *replica, struct replica_totals *totals)
 {
     const struct partition *p = &replica->partition;
-    const struct fetch_target *target = &replica->target;
+    const struct topic_id_partition *target = &replica->target;
     uint32_t adding = image_adding(image_reassignment_get(replica->manager->image, target->topic_id, target->partition)).count;
     int32_t in_sync = isr_count(p->isr), least = isr_effective_minimum(p->min_insync, p->replica_count);
     totals->leaders++;

@@ -41,7 +41,7 @@ static void search(struct replica_list_offset *request);
 struct offset_cold_read {
     struct plog_disk_read disk_read;
     struct replica_manager *manager;
-    struct fetch_target target;
+    struct topic_id_partition target;
     struct replica_list_offset *request;
 };
 
@@ -67,7 +67,7 @@ static void wait_for_disk(struct replica_list_offset *request, struct plog_want 
     struct offset_cold_read *cold = mem_alloc(sizeof *cold);
     cold->disk_read.done = on_list_offset_cold_read;
     cold->manager = m;
-    cold->target = (struct fetch_target){request->topic_id, request->partition};
+    cold->target = (struct topic_id_partition){request->topic_id, request->partition};
     cold->request = request;
     request->cold = cold;
     list_push_back(&m->offsets->waiting, &request->node);

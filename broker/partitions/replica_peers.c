@@ -3,7 +3,7 @@
 
 #include "broker/partitions/replica_cleaner.h"
 #include "common/mem.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "proto/net/connection.h"
 #include "proto/pb.h"
 #include "proto/private_api.h"
@@ -131,7 +131,7 @@ static bool route_peer_question(struct replica_manager *m, struct request *reque
     return refuse_peer(request, KAFKA_UNSUPPORTED_VERSION);
 }
 
-bool replica_peer_target(const struct request *request, struct fetch_target *target)
+bool replica_peer_target(const struct request *request, struct topic_id_partition *target)
 {
     struct arena arena;
     if (request->body.n > PEER_REQUEST_BYTES_MAX) return false;

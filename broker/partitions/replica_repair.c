@@ -34,7 +34,7 @@
 #define RESIGN_AGAIN_US      ((int64_t)60 * 1000000)
 
 struct repair_ticket {
-    struct fetch_target target; /* key in the map */
+    struct topic_id_partition target; /* key in the map */
     int64_t due_us;
     uint32_t rounds, failed_rounds;
     bool has_news; /* something became suspect since the last round began */
@@ -93,7 +93,7 @@ static void schedule_next_round(struct repairs *r)
 static void on_log_suspect(void *repairs, struct uuid topic_id, int32_t partition)
 {
     struct repairs *r = repairs;
-    struct fetch_target target = {topic_id, partition};
+    struct topic_id_partition target = {topic_id, partition};
     int64_t now_us = env_now_us(r->manager->env);
     struct repair_ticket *ticket = map_get(&r->tickets, MAP_KEY(&target));
     if (!ticket) {

@@ -3,7 +3,7 @@
 #include "broker/partitions/replica_internal.h"
 #include "common/mem.h"
 #include "common/mutant.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 #define REPORT_SOON_US  20000 /* one request then has all partitions of a change */
 #define REPORT_AGAIN_US 1000000

@@ -18,7 +18,7 @@ struct retention {
     struct list to_retain; /* replicas whose log start was moved up */
     /* One replica at a time reads the age of a segment from the disk. */
     struct plog_care care;
-    struct fetch_target confirming;
+    struct topic_id_partition confirming;
     struct list to_confirm; /* the others, also by retention_part.to_retain */
     struct front_cuts *cuts;
 };

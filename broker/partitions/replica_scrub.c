@@ -22,7 +22,7 @@
 #define SCRUB_DELAY_MS  60000 /* after a start the disks have better things to do */
 
 struct scrub_place {
-    struct fetch_target target;
+    struct topic_id_partition target;
     int64_t offset;
 };
 
@@ -117,7 +117,7 @@ static void take_scrub_note(struct scrubber *s, struct slice line)
 
 /* ---- a pass ---- */
 
-static bool is_scrubbed_before(const struct fetch_target *a, const struct fetch_target *b)
+static bool is_scrubbed_before(const struct topic_id_partition *a, const struct topic_id_partition *b)
 {
     int order = memcmp(a->topic_id.bytes, b->topic_id.bytes, sizeof a->topic_id.bytes);
     return order != 0 ? order < 0 : a->partition < b->partition;

@@ -42,18 +42,3 @@ bool replica_throttle_names(const struct image_topic *topic, int32_t partition, 
     }
     return false;
 }
-
-void replica_throttle_passed(struct replica_throttle *throttle, int64_t bytes, int64_t now_us)
-{
-    if (throttle->rate > 0) token_bucket_take(&throttle->bucket, throttle->rate, bytes, now_us);
-}
-
-int64_t replica_throttle_wait_us(struct replica_throttle *throttle, int64_t now_us)
-{
-    return throttle->rate > 0 ? token_bucket_wait_us(&throttle->bucket, throttle->rate, now_us) : 0;
-}
-
-int32_t replica_throttle_cut(const struct replica_throttle *throttle, int32_t bytes_max)
-{
-    return throttle->rate > 0 && throttle->rate < bytes_max ? (int32_t)throttle->rate : bytes_max;
-}

@@ -12,12 +12,6 @@
 
 enum throttle_side { THROTTLE_LEADER, THROTTLE_FOLLOWER, THROTTLE_SIDES };
 
-/* A node has one for each side. */
-struct replica_throttle {
-    double rate; /* bytes a second; 0: no limit */
-    struct token_bucket bucket;
-};
-
 /* The throttled.rate of this side, as it is set for the broker or for all brokers. If neither is set: `otherwise`, where INT64_MAX means no
  * limit. */
 double replica_throttle_rate(const struct image *image, int32_t broker_id, enum throttle_side side, int64_t otherwise);
@@ -25,10 +19,5 @@ double replica_throttle_rate(const struct image *image, int32_t broker_id, enum 
 double replica_throttle_named_rate(const struct image *image, int32_t broker_id, const char *name, int64_t otherwise);
 /* Whether the topic's throttled.replicas of this side names the broker's replica. */
 bool replica_throttle_names(const struct image_topic *topic, int32_t partition, int32_t broker_id, enum throttle_side side);
-void replica_throttle_passed(struct replica_throttle *throttle, int64_t bytes, int64_t now_us);
-/* How long the next fetch must wait; 0: not at all. */
-int64_t replica_throttle_wait_us(struct replica_throttle *throttle, int64_t now_us);
-/* Limits a fetch of one partition to the bytes of one second. A larger first batch is still sent whole. */
-int32_t replica_throttle_cut(const struct replica_throttle *throttle, int32_t bytes_max);
 
 #endif

@@ -276,7 +276,7 @@ static void begin_segment_copy(struct tier_job *job, int64_t from)
     Skiff__TierSegment *segment = &job->segment;
     struct plog_closed_segment local = {0};
     if (plog_closed_segment_at(log, from, &local))
-        replica_throttle_passed(&tier->tiers->copy_throttle, local.bytes, env_now_us(tier_job_env(job)));
+        rate_limit_passed(&tier->tiers->copy_throttle, local.bytes, env_now_us(tier_job_env(job)));
     job->export = plog_export_begin(log, from, tier->tiers->manager->options.tier.chunk_bytes, on_exported, job);
     skiff__tier_segment__init(segment);
     segment->base_offset = name.number, segment->leader_epoch = name.epoch, segment->token = name.token;

@@ -251,7 +251,7 @@ static void begin_tier_job(struct tier_keeper *keeper, int64_t now_us)
     struct tiers *tiers = keeper->tier->tiers;
     int64_t from = 0;
     enum tier_job_kind kind = next_tier_job(keeper, &from);
-    int64_t held_us = kind == TIER_JOB_COPY ? replica_throttle_wait_us(&tiers->copy_throttle, now_us) : 0;
+    int64_t held_us = kind == TIER_JOB_COPY ? rate_limit_wait_us(&tiers->copy_throttle, now_us) : 0;
     if (held_us > 0) env_timer_set(keeper_env(keeper), &keeper->look, now_us + min_i64(held_us, tier_interval_us(tiers)));
     if (kind == TIER_JOB_NONE || held_us > 0) return;
     if (tiers->job_count >= tiers->manager->options.tier.store.background_max) {

@@ -7,9 +7,9 @@
 #include "common/crc32c.h"
 #include "common/mem.h"
 #include "common/str.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
-#include "controller/metadata/store_owner.h"
+#include "controller/metadata/records.h"
 
 #include <stdio.h>
 

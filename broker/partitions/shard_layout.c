@@ -3,11 +3,11 @@
 
 #include "broker/partitions/disks_internal.h"
 #include "broker/partitions/log_dir.h"
-#include "broker/partitions/replica_manager.h"
+#include "common/big_endian.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 #include <stdio.h>
 
@@ -381,4 +381,12 @@ struct shard_layout shard_layout_settle(struct env *env, const char *const *log_
     }
     mem_free(dirs);
     return layout;
+}
+
+/* Steps of the golden ratio spread the partitions of a topic evenly, also those of one broker, which has every n-th of them. */
+uint32_t replica_share_of(struct uuid topic_id, int32_t partition, uint32_t count)
+{
+    const uint64_t golden_step = 0x9e3779b9;
+    uint64_t first = big_endian_load(topic_id.bytes + 12, 4);
+    return (uint32_t)(((first + (uint32_t)partition * golden_step) & UINT32_MAX) * count >> 32);
 }

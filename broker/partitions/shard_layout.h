@@ -21,6 +21,7 @@
 
 #include "common/env.h"
 #include "common/limits.h"
+#include "common/uuid.h"
 
 struct shard_layout {
     uint32_t count;
@@ -30,5 +31,16 @@ struct shard_layout {
 /* Brings the directories to `wanted` shards if that is safe. Otherwise logs why not, and returns the number that they have. A directory
  * that cannot be brought to the number is left to its opening, which refuses it. */
 struct shard_layout shard_layout_settle(struct env *env, const char *const *log_dirs, size_t dir_count, int32_t node_id, uint32_t wanted);
+
+/* Each shard of a node has a replica manager, with a share of the partitions and its own folders for their logs. */
+struct replica_share {
+    uint32_t index, count;
+};
+/* The shard that has the partition, if there are `count` shards. Where logs lie depends on this function, so it must never change. */
+uint32_t replica_share_of(struct uuid topic_id, int32_t partition, uint32_t count);
+static inline bool replica_share_has(struct replica_share share, struct uuid topic_id, int32_t partition)
+{
+    return share.count == 1 || replica_share_of(topic_id, partition, share.count) == share.index;
+}
 
 #endif

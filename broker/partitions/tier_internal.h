@@ -24,7 +24,7 @@ struct tiers {
     struct list waiting;  /* keepers that have work, and wait for their turn */
     uint32_t job_count;
     struct clock_trust clock;
-    struct replica_throttle copy_throttle;
+    struct rate_limit copy_throttle;
     uint64_t copied_bytes, errors;
     int64_t failing_since_us, failed_us; /* the first and the last one of the latest run of errors */
     struct log_limit error_limit;

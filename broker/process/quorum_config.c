@@ -3,7 +3,7 @@
 #include "broker/process/own_address.h"
 #include "broker/process/refuse.h"
 #include "common/str.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "controller/node/raft_addresses.h"
 
 #include <dirent.h>

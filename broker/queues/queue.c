@@ -15,7 +15,7 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "common/str.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 #define STATE_TIMEOUT_MS 20000 /* below the 30 s that clients wait for an answer */
 #define RELOAD_PAUSE_US  100000

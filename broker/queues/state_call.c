@@ -4,7 +4,7 @@
 #include "broker/queues/state_wire.h"
 #include "common/assert.h"
 #include "common/checked.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 
 #define PAUSE_FIRST_US  2000

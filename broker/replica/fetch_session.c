@@ -3,7 +3,7 @@
 
 #include "common/mem.h"
 
-_Static_assert(sizeof(struct fetch_target) == 20, "a map key has no padding");
+_Static_assert(sizeof(struct topic_id_partition) == 20, "a map key has no padding");
 
 static struct fetch_entry *entry_in_session(struct list_node *node) { return CONTAINER_OF(node, struct fetch_entry, in_session); }
 static struct fetch_session *session_in_cache(struct list_node *node) { return CONTAINER_OF(node, struct fetch_session, in_cache); }
@@ -68,7 +68,7 @@ static void remove_entry(struct fetch_entry *entry)
     mem_free(entry);
 }
 
-static struct fetch_entry *find_entry(const struct fetch_session *session, const struct fetch_target *target)
+static struct fetch_entry *find_entry(const struct fetch_session *session, const struct topic_id_partition *target)
 {
     return map_get(&session->by_target, MAP_KEY(target));
 }

@@ -25,19 +25,16 @@
 #include "common/map.h"
 #include "common/uuid.h"
 #include "proto/errors.h"
+#include "proto/partition_ids.h"
 
 #define FETCH_SESSION_NONE    0         /* id */
 #define FETCH_EPOCH_INITIAL   0         /* a full fetch that asks for a session */
 #define FETCH_EPOCH_FINAL     (-1)      /* a full fetch outside sessions; closes the session that it names */
 #define FETCH_SESSION_IDLE_US 120000000 /* a session that was not used for so long may be replaced by any other (Kafka's 2 minutes) */
 
-struct fetch_target {
-    struct uuid topic_id;
-    int32_t partition;
-};
 /* What a client wants of one partition. */
 struct fetch_position {
-    struct fetch_target target;
+    struct topic_id_partition target;
     int32_t current_leader_epoch; /* -1: the client does not say */
     int64_t offset;
     int32_t last_fetched_epoch; /* -1: no divergence check */
@@ -97,7 +94,7 @@ struct fetch_session_request {
     uint64_t owner;  /* a session is found only by the number with which it was made */
     const struct fetch_position *positions;
     size_t position_count;
-    const struct fetch_target *forgotten;
+    const struct topic_id_partition *forgotten;
     size_t forgotten_count;
     int64_t now_us;
     int32_t new_id;  /* that a new session must have: if it is in use, there is no session. 0: any */

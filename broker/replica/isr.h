@@ -5,12 +5,12 @@
 #define SKIFF_BROKER_REPLICA_ISR_H
 
 #include "common/limits.h"
+#include "proto/partition_ids.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-typedef uint64_t isr_set;
 _Static_assert(REPLICAS_MAX <= 64, "a replica set is one 64-bit word");
 
 #define ISR_OFFSET_UNKNOWN (-1) /* this replica has not fetched in this leader epoch */

@@ -71,12 +71,6 @@ struct partition_replica {
     int64_t log_start;       /* the replica's log starts here, durably; -1 before the first fetch */
 };
 
-/* A proposed ISR. The controller takes it only if both epochs are still the partition's. */
-struct isr_proposal {
-    int32_t leader_epoch, partition_epoch;
-    isr_set isr;
-};
-
 struct partition_settings {
     int32_t local_id;
     bool counts_unflushed; /* log.flush.policy=os: a record counts as held when it is in the page cache */

@@ -5,7 +5,7 @@
  * from the catalog that has it. */
 #include "broker/rest/rest_internal.h"
 #include "common/checked.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
 #include "broker/registry/records.h"
 #include "common/checked.h"
 #include "controller/metadata/cordon.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/net/dialer.h"

@@ -76,10 +76,10 @@ struct node_disks {
     void *user;
 };
 
-static const struct fetch_target *join_targets(struct arena *arena, const struct fetch_target *first, size_t *count,
-                                               const struct fetch_target *second, size_t second_count)
+static const struct topic_id_partition *join_targets(struct arena *arena, const struct topic_id_partition *first, size_t *count,
+                                                     const struct topic_id_partition *second, size_t second_count)
 {
-    struct fetch_target *joined = arena_calloc(arena, *count + second_count, sizeof *joined);
+    struct topic_id_partition *joined = arena_calloc(arena, *count + second_count, sizeof *joined);
     for (size_t i = 0; i < *count; i++) joined[i] = first[i];
     for (size_t i = 0; i < second_count; i++) joined[(*count)++] = second[i];
     return joined;

@@ -1,9 +1,10 @@
 #include "broker/survey/cluster_view.h"
 
 #include "common/checked.h"
+#include "common/config/config.h"
 #include "common/config/drain_order.h"
 #include "common/str.h"
-#include "controller/metadata/config_control.h"
+#include "controller/metadata/config_resource.h"
 #include "controller/metadata/move_plan.h"
 #include "proto/api.h"
 #include "proto/codec.h"

@@ -1,7 +1,7 @@
 #include "broker/tools/config_edit.h"
 
 #include "common/str.h"
-#include "controller/metadata/config_control.h"
+#include "controller/metadata/config_resource.h"
 #include "proto/codec.h"
 
 #include <stdlib.h>

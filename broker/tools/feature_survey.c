@@ -5,7 +5,7 @@
 #include "broker/command/progress.h"
 #include "broker/command/table.h"
 #include "broker/survey/cluster_view.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
 #include "proto/codec.h"

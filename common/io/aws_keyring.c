@@ -2,6 +2,9 @@
  * meanwhile, and so do all if the source fails. They wait only if there are none that are valid. */
 #include "common/checked.h"
 #include "common/io/aws_internal.h"
+#include "common/mem.h"
+
+#include <uv.h>
 
 #define RENEW_BEFORE_MS 300000 /* EC2 has the next credentials ready so long before the end of the last */
 #define REREAD_MS       60000  /* credentials without an end may be replaced in their file */

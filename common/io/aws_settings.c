@@ -4,8 +4,10 @@
 
 #include <errno.h>
 #include <pwd.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define PROFILE_FILE_MAX ((size_t)1 << 20)
@@ -20,15 +22,15 @@ const char *aws_variable(const char *name)
 
 struct slice aws_read_file(struct arena *arena, const char *path, size_t bytes_max)
 {
-    struct env_file *file = NULL;
-    int64_t size = 0;
-    size_t got = 0;
-    if (io_file_open(NULL, path, ENV_OPEN_READ, &file) != ERR_OK) return SLICE_NULL;
-    bool fits = io_file_size(file, &size) == ERR_OK && (uint64_t)size <= bytes_max;
-    char *text = fits ? arena_alloc(arena, (size_t)size + 1) : NULL;
-    bool is_read = fits && io_file_pread_wait(NULL, file, text, (size_t)size, 0, &got) == ERR_OK;
+    struct stat status;
+    FILE *file = fopen(path, "re");
+    if (!file) return SLICE_NULL;
+    bool fits = fstat(fileno(file), &status) == 0 && (uint64_t)status.st_size <= bytes_max;
+    char *text = fits ? arena_alloc(arena, (size_t)status.st_size + 1) : NULL;
+    size_t got = fits ? fread(text, 1, (size_t)status.st_size, file) : 0;
+    bool is_read = fits && !ferror(file);
     int error_number = fits ? errno : EFBIG;
-    env_file_unref(file);
+    (void)fclose(file);
     errno = error_number;
     return is_read ? slice_make(text, got) : SLICE_NULL;
 }

@@ -43,7 +43,7 @@ static bool is_connected_to_itself(int fd)
 
 static void note_failure(struct io_stream *stream, int error_number)
 {
-    enum err err = io_err(error_number);
+    enum err err = err_of_errno(error_number);
     if (stream->connect_err == ERR_OK || stream->connect_err == ERR_REFUSED) stream->connect_err = err;
 }
 

@@ -27,41 +27,6 @@
 #define DESCRIPTOR_PAUSE_NS   10000000
 #define DESCRIPTOR_PAUSES_MAX 500
 
-enum err io_err(int error_number)
-{
-    switch (error_number) {
-    case 0: return ERR_OK;
-    case EAGAIN: return ERR_AGAIN;
-    case ENOENT: return ERR_NOT_FOUND;
-    case EEXIST:
-    case ENOTEMPTY: return ERR_EXISTS;
-    case ENOSPC:
-    case EDQUOT:
-    case EFBIG: return ERR_NO_SPACE;
-    case EACCES:
-    case EPERM:
-    case EROFS: return ERR_DENIED;
-    case EMFILE:
-    case ENFILE:
-    case ENOMEM:
-    case ENOBUFS: return ERR_LIMIT;
-    case EINVAL:
-    case EISDIR:
-    case ENOTDIR:
-    case ENAMETOOLONG: return ERR_INVALID;
-    case EADDRINUSE: return ERR_IN_USE;
-    case ECONNREFUSED: return ERR_REFUSED;
-    case ECONNRESET:
-    case EPIPE:
-    case ENOTCONN: return ERR_RESET;
-    case ETIMEDOUT: return ERR_TIMEOUT;
-    case EHOSTUNREACH:
-    case ENETUNREACH:
-    case EADDRNOTAVAIL: return ERR_UNREACHABLE_HOST;
-    default: return ERR_IO;
-    }
-}
-
 /* ---- opening ------------------------------------------------------------------------------------------------------- */
 
 /* The limit is read each time, because an operator may change it. */
@@ -80,7 +45,7 @@ enum err io_file_open(struct env *env, const char *path, unsigned flags, struct 
     if (flags & ENV_OPEN_TRUNCATE) mode |= O_TRUNC;
     if (flags & ENV_OPEN_DIRECT) mode |= O_DSYNC;
     int fd = (int)TEMP_FAILURE_RETRY(open(path, mode | O_CLOEXEC, FILE_MODE));
-    if (fd < 0) return io_err(errno);
+    if (fd < 0) return err_of_errno(errno);
     /* Some file systems refuse this. O_DSYNC alone is as safe, and a little slower. */
     if (flags & ENV_OPEN_DIRECT) (void)fcntl(fd, F_SETFL, O_DIRECT);
     struct io_file *file = mem_alloc(sizeof *file);
@@ -111,7 +76,7 @@ void io_file_close(struct env_file *handle)
 enum err io_file_size(struct env_file *file, int64_t *size)
 {
     struct stat status;
-    if (fstat(io_fd(file), &status) != 0) return io_err(errno);
+    if (fstat(io_fd(file), &status) != 0) return err_of_errno(errno);
     *size = status.st_size;
     return ERR_OK;
 }
@@ -119,7 +84,7 @@ enum err io_file_size(struct env_file *file, int64_t *size)
 enum err io_file_changed_ms(struct env_file *file, int64_t *changed_ms)
 {
     struct stat status;
-    if (fstat(io_fd(file), &status) != 0) return io_err(errno);
+    if (fstat(io_fd(file), &status) != 0) return err_of_errno(errno);
     *changed_ms = (int64_t)status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1000000;
     return ERR_OK;
 }
@@ -134,7 +99,7 @@ static enum err write_some(int fd, const struct iovec *parts, int count, int64_t
         end_direct_io(fd);
         result = TEMP_FAILURE_RETRY(pwritev(fd, parts, count, position));
     }
-    if (result < 0) return io_err(errno);
+    if (result < 0) return err_of_errno(errno);
     *written = (size_t)result;
     /* A write of 0 bytes without an error means that the device is full. */
     return result == 0 ? ERR_NO_SPACE : ERR_OK;
@@ -166,7 +131,7 @@ enum err io_file_pwritev(struct env *env, struct env_file *file, const struct sl
 enum err io_file_truncate(struct env *env, struct env_file *file, int64_t size)
 {
     (void)env;
-    return TEMP_FAILURE_RETRY(ftruncate(io_fd(file), size)) == 0 ? ERR_OK : io_err(errno);
+    return TEMP_FAILURE_RETRY(ftruncate(io_fd(file), size)) == 0 ? ERR_OK : err_of_errno(errno);
 }
 
 enum err io_file_allocate(struct env *env, struct env_file *file, int64_t position, int64_t size)
@@ -175,7 +140,7 @@ enum err io_file_allocate(struct env *env, struct env_file *file, int64_t positi
     /* Btrfs does not compress what is written into reserved space. So a file that grows gets none, unlike one that is reserved whole. */
     if (position > 0 && is_on_file_system(io_fd(file), BTRFS_SUPER_MAGIC)) return ERR_OK;
     if (TEMP_FAILURE_RETRY(fallocate(io_fd(file), FALLOC_FL_KEEP_SIZE, position, size)) == 0) return ERR_OK;
-    return errno == EOPNOTSUPP || errno == ENOSYS ? ERR_OK : io_err(errno);
+    return errno == EOPNOTSUPP || errno == ENOSYS ? ERR_OK : err_of_errno(errno);
 }
 
 /* ---- reading ------------------------------------------------------------------------------------------------------- */
@@ -184,7 +149,7 @@ enum err io_file_allocate(struct env *env, struct env_file *file, int64_t positi
 static enum err end_or_cold(int fd, int64_t position)
 {
     struct stat status;
-    if (fstat(fd, &status) != 0) return io_err(errno);
+    if (fstat(fd, &status) != 0) return err_of_errno(errno);
     return position < status.st_size ? ERR_AGAIN : ERR_OK;
 }
 
@@ -201,7 +166,7 @@ static enum err read_file_all(int fd, void *into, size_t size, int64_t position,
         else if (flags != 0 && (errno == EOPNOTSUPP || errno == ENOSYS))
             return ERR_INVALID;
         else if (errno != EINTR)
-            return io_err(errno);
+            return err_of_errno(errno);
     }
     return ERR_OK;
 }
@@ -236,26 +201,26 @@ enum err io_file_pread_wait(struct env *env, struct env_file *handle, void *into
 enum err io_file_rename(struct env *env, const char *from, const char *to)
 {
     (void)env;
-    return rename(from, to) == 0 ? ERR_OK : io_err(errno);
+    return rename(from, to) == 0 ? ERR_OK : err_of_errno(errno);
 }
 
 enum err io_file_unlink(struct env *env, const char *path)
 {
     (void)env;
-    return unlink(path) == 0 ? ERR_OK : io_err(errno);
+    return unlink(path) == 0 ? ERR_OK : err_of_errno(errno);
 }
 
 enum err io_file_rmdir(struct env *env, const char *path)
 {
     (void)env;
-    return rmdir(path) == 0 ? ERR_OK : io_err(errno);
+    return rmdir(path) == 0 ? ERR_OK : err_of_errno(errno);
 }
 
 static enum err make_one(const char *path)
 {
     struct stat status;
     if (mkdir(path, DIRECTORY_MODE) == 0) return ERR_OK;
-    if (errno != EEXIST) return io_err(errno);
+    if (errno != EEXIST) return err_of_errno(errno);
     return stat(path, &status) == 0 && S_ISDIR(status.st_mode) ? ERR_OK : ERR_EXISTS;
 }
 
@@ -292,7 +257,7 @@ enum err io_file_list(struct env *env, const char *path, void (*each)(void *, co
     (void)env;
     struct dirent **entries = NULL;
     int count = scandir(path, &entries, NULL, compare_entries);
-    if (count < 0) return io_err(errno);
+    if (count < 0) return err_of_errno(errno);
     for (int i = 0; i < count; i++) {
         const char *name = entries[i]->d_name;
         if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0) each(context, name, entry_is_directory(path, entries[i]));
@@ -306,7 +271,7 @@ enum err io_file_space(struct env *env, const char *path, int64_t *free_bytes, i
 {
     (void)env;
     struct statvfs status;
-    if (statvfs(path, &status) != 0) return io_err(errno);
+    if (statvfs(path, &status) != 0) return err_of_errno(errno);
     *free_bytes = (int64_t)(status.f_bavail * status.f_frsize);
     *total_bytes = (int64_t)(status.f_blocks * status.f_frsize);
     return ERR_OK;
@@ -320,9 +285,9 @@ struct held_lock {
 enum err io_file_lock(struct env *env, const char *path)
 {
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, FILE_MODE);
-    if (fd < 0) return io_err(errno);
+    if (fd < 0) return err_of_errno(errno);
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        enum err err = errno == EWOULDBLOCK ? ERR_IN_USE : io_err(errno);
+        enum err err = errno == EWOULDBLOCK ? ERR_IN_USE : err_of_errno(errno);
         close(fd);
         return err;
     }
@@ -368,7 +333,7 @@ static enum err compare_with_sectors(int direct, struct slice bytes, int64_t pos
     struct buf *buf = buf_create(size + sector);
     uint8_t *first = buf->data + (0 - (uintptr_t)buf->data) % sector;
     ssize_t got = TEMP_FAILURE_RETRY(pread(direct, first, size, position - (int64_t)before));
-    enum err err = got < 0 ? io_err(errno) : ERR_OK;
+    enum err err = got < 0 ? err_of_errno(errno) : ERR_OK;
     if (!err && (got < (ssize_t)(before + bytes.n) || memcmp(first + before, bytes.p, bytes.n) != 0)) err = ERR_CORRUPT;
     buf_unref(buf);
     return err;
@@ -403,7 +368,7 @@ enum err io_sync_directory(const char *path)
 {
     int fd = open_directory(path);
     /* The directory was removed or renamed meanwhile. A commit of its parent makes that durable. */
-    if (fd < 0) return errno == ENOENT ? ERR_OK : io_err(errno);
+    if (fd < 0) return errno == ENOENT ? ERR_OK : err_of_errno(errno);
     enum err err = TEMP_FAILURE_RETRY(fsync(fd)) == 0 ? ERR_OK : ERR_IO;
     close(fd);
     return err;

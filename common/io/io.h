@@ -43,7 +43,4 @@ void tls_pem_deinit(struct tls_pem *pem);
 /* Lines on stderr: [2026-01-31 12:00:00,123] INFO [component] text */
 struct logger io_stderr_logger(enum log_level level);
 
-/* For an errno. */
-enum err io_err(int error_number);
-
 #endif

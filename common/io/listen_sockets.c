@@ -112,14 +112,14 @@ static enum err bind_listen_plan(struct listen_sockets *sockets, const struct li
     bool is_fatal = false;
     for (size_t i = 0; i < plan->count && !is_fatal; i++) {
         int error_number = add_listen_socket(sockets, plan, plan->addresses[i]);
-        enum err err = io_err(error_number);
+        enum err err = err_of_errno(error_number);
         is_fatal = err == ERR_IN_USE || err == ERR_LIMIT;
         if (is_fatal || !sockets->error_number || (err && sockets->error_number == EADDRNOTAVAIL)) sockets->error_number = error_number;
         if (err == ERR_IN_USE && sockets->count > 0) note_taken_address(sockets, &plan->addresses[i]);
     }
     if (!is_fatal && sockets->count > 0) return ERR_OK;
     listen_sockets_close(sockets);
-    return io_err(sockets->error_number);
+    return err_of_errno(sockets->error_number);
 }
 
 static enum err listen_on_host(struct listen_sockets *sockets, const char *host, uint16_t port, int backlog, void (*tune)(int fd))

@@ -6,7 +6,9 @@
  * says nothing about which objects exist. */
 #include "common/checked.h"
 #include "common/io/store_internal.h"
+#include "common/limits.h"
 #include "common/map.h"
+#include "common/mem.h"
 #include "common/str.h"
 #include "common/writer.h"
 
@@ -60,7 +62,7 @@ static enum err fail_with_errno(const struct visit *visit, const char *action)
 {
     struct store_call *call = &visit->task->call;
     char text[128];
-    enum err err = io_err(errno);
+    enum err err = err_of_errno(errno);
     if (err != ERR_NO_SPACE && err != ERR_DENIED) err = ERR_IO;
     return store_fail(call->reason, err, "cannot %s %s/%s: %s", action, visit->store->path, call->key,
                       strerror_r(errno, text, sizeof text));

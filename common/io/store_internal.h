@@ -2,8 +2,9 @@
 #ifndef SKIFF_COMMON_IO_STORE_INTERNAL_H
 #define SKIFF_COMMON_IO_STORE_INTERNAL_H
 
-#include "common/io/io_internal.h"
 #include "common/store.h"
+
+#include <stdatomic.h>
 
 /* A call as its thread sees it. It is a copy, because the caller may cancel the call and free it while the thread still waits. */
 struct store_task {
@@ -12,6 +13,8 @@ struct store_task {
     _Atomic bool has_moved; /* see `hang_reason` */
     int64_t body_read;      /* by store_read_body() */
     uint32_t body_crc;
+    /* Reads a body that lies in a file. The task's thread has no env, and passes NULL. */
+    enum err (*read_file)(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 };
 
 /* The first member of a backend's struct. Many threads use it at once. */

@@ -5,6 +5,7 @@
  *
  * A thread touches the loop only to hand back a job that is not cancelled, and it holds the mutex from that check to the handing back. So
  * the loop may go away once all jobs are cancelled. */
+#include "common/io/io_internal.h"
 #include "common/io/store_internal.h"
 
 #include <pthread.h>
@@ -188,6 +189,7 @@ static struct store_job *create_store_job(struct store_pool *pool, struct store_
     job->job.finish = finish_store_job;
     job->queue = call->is_awaited ? &pool->awaited : &pool->background;
     job->caller = call;
+    job->task.read_file = io_file_pread_wait;
     call->internal = job;
     if (pool->backend->hang_reason && list_is_empty(&pool->under_way))
         env_timer_set(&pool->io->env, &pool->watch, pool->io->env.now_us + WATCH_EVERY_US);

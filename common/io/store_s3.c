@@ -4,6 +4,7 @@
  * exactly that. Any other answer, such as a proxy's 404 or a body that was cut, is an error of another kind. */
 #include "common/checked.h"
 #include "common/io/s3_store_internal.h"
+#include "common/mem.h"
 
 #include <inttypes.h>
 

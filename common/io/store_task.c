@@ -71,7 +71,7 @@ enum err store_read_body(struct store_task *task, void *into, size_t size, size_
     if (call->body.buf)
         memcpy(into, call->body.buf->data + position, wanted);
     else
-        err = io_file_pread_wait(NULL, call->body.file, into, wanted, position, got);
+        err = task->read_file(NULL, call->body.file, into, wanted, position, got);
     if (err) return store_fail(call->reason, ERR_IO, "%s was not stored: reading the local file: %s", call->key, err_text(err));
     if (*got < wanted) return store_fail(call->reason, ERR_CORRUPT, "%s was not stored: the local file ends too early", call->key);
     task->body_read += (int64_t)wanted;

@@ -156,7 +156,7 @@ static bool read_once(struct io_stream *stream)
     ssize_t got = readv(stream->fd, parts, 2);
     if (got < 0) {
         if (errno == EINTR) return true;
-        if (errno != EAGAIN) io_stream_fail(stream, io_err(errno) == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_RESET);
+        if (errno != EAGAIN) io_stream_fail(stream, err_of_errno(errno) == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_RESET);
         return false;
     }
     if (got == 0) {
@@ -417,7 +417,7 @@ static bool write_socket(struct io_stream *stream)
             io_stream_fail(stream, ERR_IO);
             return false;
         } else if (result < 0 && errno != EINTR) {
-            io_stream_fail(stream, io_err(errno) == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_RESET);
+            io_stream_fail(stream, err_of_errno(errno) == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_RESET);
             return false;
         }
     }

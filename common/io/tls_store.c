@@ -169,7 +169,7 @@ static struct buf *load_store_file(struct store_reading *reading, const char *pa
     struct buf *bytes = NULL;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0 || fstat(fd, &status) != 0) {
-        (void)tls_refuse(reading->reason, "%s cannot be read: %s", reading->where, err_text(io_err(errno)));
+        (void)tls_refuse(reading->reason, "%s cannot be read: %s", reading->where, err_text(err_of_errno(errno)));
     } else if (!S_ISREG(status.st_mode) || status.st_size == 0 || status.st_size > STORE_BYTES_MAX) {
         (void)tls_refuse(reading->reason, "%s must be a file of 1 byte to %d MB", reading->where, STORE_BYTES_MAX >> 20);
     } else {

@@ -1,6 +1,6 @@
 #include "controller/metadata/access.h"
 
-#include "controller/metadata/config_control.h"
+#include "controller/metadata/config_resource.h"
 
 #define BIT_OF(operation) (1 << ACL_##operation)
 

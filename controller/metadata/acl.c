@@ -406,3 +406,9 @@ bool acl_set_grants_any(const struct acl_set *set, const struct acl_question *qu
     }
     return false;
 }
+
+bool acl_is_valid_filter(const struct acl *f)
+{
+    return f->resource >= ACL_ANY && f->resource < ACL_RESOURCE_END && f->pattern >= ACL_ANY && f->pattern <= ACL_PREFIXED &&
+           f->operation >= ACL_ANY && f->operation < ACL_OPERATION_END && f->permission >= ACL_ANY && f->permission <= ACL_ALLOW;
+}

@@ -90,4 +90,7 @@ struct acl_rights acl_set_rights(const struct acl_set *set, const struct acl_que
 /* Whether an ACL allows the operation on some resource of the type, and none denies it on all that this one covers. Ignores the name. */
 bool acl_set_grants_any(const struct acl_set *set, const struct acl_question *question);
 
+#define ACL_INVALID_FILTER "The filter has an unknown type, operation or permission."
+bool acl_is_valid_filter(const struct acl *filter);
+
 #endif

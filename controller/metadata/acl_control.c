@@ -2,12 +2,8 @@
 
 #include "controller/metadata/feature_control.h"
 
-#include <stdlib.h>
-
-#define INVALID_FILTER  "The filter has an unknown type, operation or permission."
 #define ACL_BYTES_MAX   (32 << 20)
 #define LOOKS_MAX       1000000 /* at ACLs and patterns, for the filters of one request: some hundredths of a second */
-#define SORTED_MAX      20000   /* sorting more would hold the loop; Kafka sorts none */
 
 struct acl acl_of_creation(const struct create_acls_request_creations *c)
 {
@@ -18,12 +14,6 @@ struct acl acl_of_creation(const struct create_acls_request_creations *c)
 struct acl acl_of_deletion(const struct delete_acls_response_matching_acls *d)
 {
     return (struct acl){d->resource_type, d->pattern_type, d->operation, d->permission_type, d->resource_name, d->principal, d->host};
-}
-
-static bool is_valid_acl_filter(const struct acl *f)
-{
-    return f->resource >= ACL_ANY && f->resource < ACL_RESOURCE_END && f->pattern >= ACL_ANY && f->pattern <= ACL_PREFIXED &&
-           f->operation >= ACL_ANY && f->operation < ACL_OPERATION_END && f->permission >= ACL_ANY && f->permission <= ACL_ALLOW;
 }
 
 /* ---- CreateAcls ---- */
@@ -120,8 +110,8 @@ void acl_delete(struct control *control, const struct delete_acls_request *reque
         struct acl filter = {f->resource_type_filter, f->pattern_type_filter, f->operation,  f->permission_type,
                              f->resource_name_filter, f->principal_filter,    f->host_filter};
         struct writer found = {0};
-        struct refusal refusal = {KAFKA_INVALID_REQUEST, SLICE_LITERAL(INVALID_FILTER)};
-        if (is_valid_acl_filter(&filter)) {
+        struct refusal refusal = {KAFKA_INVALID_REQUEST, SLICE_LITERAL(ACL_INVALID_FILTER)};
+        if (acl_is_valid_filter(&filter)) {
             looks += acl_set_find(&control->image->acls, &filter, collect_acl, &found);
             refusal = delete_found_acls(control, &found, &room, &response->filter_results[i]);
         }
@@ -134,66 +124,3 @@ void acl_delete(struct control *control, const struct delete_acls_request *reque
 }
 
 /* ---- DescribeAcls ---- */
-
-static int compare_acl_patterns(const void *left, const void *right)
-{
-    const struct describe_acls_response_resources *a = left, *b = right;
-    return a->resource_type != b->resource_type ? a->resource_type - b->resource_type
-           : a->pattern_type != b->pattern_type ? a->pattern_type - b->pattern_type
-                                                : slice_compare(a->resource_name, b->resource_name);
-}
-
-static int compare_described_acls(const void *left, const void *right)
-{
-    const struct describe_acls_response_acls *a = left, *b = right;
-    int order = slice_compare(a->principal, b->principal);
-    if (order == 0) order = slice_compare(a->host, b->host);
-    return order ? order : a->operation != b->operation ? a->operation - b->operation : a->permission_type - b->permission_type;
-}
-
-struct acl_listing {
-    struct arena *arena;
-    struct describe_acls_response *response;
-    struct describe_acls_response_acls *rows, last;
-    size_t count;
-};
-
-/* Copies the texts: the ACLs lie all over the heap, and the encoder would miss the processor's cache for each once more. */
-static void list_acl(void *context, const struct acl *acl)
-{
-    struct acl_listing *listing = context;
-    struct describe_acls_response *response = listing->response;
-    struct describe_acls_response_resources pattern = {
-        .resource_type = acl->resource, .resource_name = acl->name, .pattern_type = acl->pattern, .acls = &listing->rows[listing->count]};
-    if (listing->count == 0 || compare_acl_patterns(&pattern, &response->resources[response->resources_count - 1]) != 0) {
-        pattern.resource_name = arena_copy(listing->arena, acl->name);
-        response->resources[response->resources_count++] = pattern;
-    }
-    response->resources[response->resources_count - 1].acls_count++;
-    if (!slice_equal(listing->last.principal, acl->principal)) listing->last.principal = arena_copy(listing->arena, acl->principal);
-    if (!slice_equal(listing->last.host, acl->host)) listing->last.host = arena_copy(listing->arena, acl->host);
-    listing->last.operation = acl->operation;
-    listing->last.permission_type = acl->permission;
-    listing->rows[listing->count++] = listing->last;
-}
-
-void acl_describe(const struct image *image, bool has_authorizer, const struct describe_acls_request *request, struct arena *arena,
-                  struct describe_acls_response *response)
-{
-    struct acl filter = {request->resource_type_filter, request->pattern_type_filter, request->operation,  request->permission_type,
-                         request->resource_name_filter, request->principal_filter,    request->host_filter};
-    *response = (struct describe_acls_response){.error_message = SLICE_LITERAL("")};
-    if (!has_authorizer || !is_valid_acl_filter(&filter)) {
-        response->error_code = has_authorizer ? KAFKA_INVALID_REQUEST : KAFKA_SECURITY_DISABLED;
-        response->error_message = slice_str(has_authorizer ? INVALID_FILTER : "No Authorizer is configured on the broker");
-        return;
-    }
-    size_t most = map_count(&image->acls.entries);
-    struct acl_listing listing = {.arena = arena, .response = response, .rows = arena_calloc(arena, most, sizeof *listing.rows)};
-    response->resources = arena_calloc(arena, most, sizeof *response->resources);
-    (void)acl_set_find(&image->acls, &filter, list_acl, &listing);
-    if (listing.count > SORTED_MAX) return;
-    qsort(response->resources, (size_t)response->resources_count, sizeof *response->resources, compare_acl_patterns);
-    for (int32_t i = 0; i < response->resources_count; i++)
-        qsort(response->resources[i].acls, (size_t)response->resources[i].acls_count, sizeof *listing.rows, compare_described_acls);
-}

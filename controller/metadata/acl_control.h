@@ -1,4 +1,4 @@
-/* CreateAcls, DeleteAcls and DescribeAcls. The caller has checked the client's right. */
+/* CreateAcls and DeleteAcls. The caller has checked the client's right. */
 #ifndef SKIFF_CONTROLLER_METADATA_ACL_CONTROL_H
 #define SKIFF_CONTROLLER_METADATA_ACL_CONTROL_H
 
@@ -9,8 +9,5 @@ struct acl acl_of_creation(const struct create_acls_request_creations *creation)
 struct acl acl_of_deletion(const struct delete_acls_response_matching_acls *deleted);
 void acl_create(struct control *control, const struct create_acls_request *request, struct create_acls_response *response);
 void acl_delete(struct control *control, const struct delete_acls_request *request, struct delete_acls_response *response);
-/* The response points into the image. */
-void acl_describe(const struct image *image, bool has_authorizer, const struct describe_acls_request *request, struct arena *arena,
-                  struct describe_acls_response *response);
 
 #endif

@@ -5,7 +5,7 @@
 #include "common/mutant.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/move_control.h"
-#include "controller/metadata/notes.h"
+#include "controller/metadata/note_control.h"
 #include "controller/metadata/offline_notes.h"
 #include "controller/metadata/replica_claims.h"
 #include "controller/metadata/replication_control.h"

@@ -16,6 +16,7 @@
 #include "controller/metadata/notes.h"
 #include "controller/metadata/replication_control.h"
 #include "controller/metadata/topic_control.h"
+#include "controller/metadata/topic_rules.h"
 
 #include <stdio.h>
 
@@ -61,17 +62,6 @@ static const char *config_text_of(struct control *control, struct slice s)
 
 /* ---- the resource ---------------------------------------------------------------------------------------------------- */
 
-struct setting_table config_resource_table(int8_t type)
-{
-    switch (type) {
-    case CONFIG_RESOURCE_TOPIC: return (struct setting_table){topic_config_table, TOPIC_CONFIG_COUNT};
-    case CONFIG_RESOURCE_BROKER: return (struct setting_table){config_table, CONFIG_COUNT};
-    case CONFIG_RESOURCE_CLIENT_METRICS: return (struct setting_table){client_metrics_config_table, CLIENT_METRICS_CONFIG_COUNT};
-    case CONFIG_RESOURCE_GROUP: return (struct setting_table){group_config_table, GROUP_CONFIG_COUNT};
-    default: return (struct setting_table){NULL, 0};
-    }
-}
-
 /* NULL: unknown. */
 static const struct setting *setting_of(const struct config_edit *edit, struct slice name)
 {
@@ -88,7 +78,7 @@ static void read_stored(const struct config_edit *edit, struct slice own[static 
 
 static struct refusal begin_topic(struct config_edit *edit, struct slice name)
 {
-    struct refusal refusal = topic_check_name(edit->control, name);
+    struct refusal refusal = topic_check_name(edit->control->arena, name);
     if (name.n == 0) return REFUSE(edit->control, INVALID_REQUEST, "Default topic resources are not allowed.");
     if (is_refused(refusal)) return refusal;
     edit->topic = image_topic_by_name(edit->control->image, name);
@@ -249,7 +239,7 @@ static struct refusal check_dead_letter_value(struct control *control, const str
     if (setting->type == SETTING_STRING && name.n > 0 && (name.n > TOPIC_NAME_MAX || (name.n >= 2 && memcmp(name.p, "__", 2) == 0)))
         return REFUSE(control, INVALID_CONFIG, "%s: DLQ topic name must not start with '__', and has at most 249 characters.",
                       setting->name);
-    struct refusal bad_name = setting->type == SETTING_STRING && name.n > 0 ? topic_check_name(control, name) : NOT_REFUSED;
+    struct refusal bad_name = setting->type == SETTING_STRING && name.n > 0 ? topic_check_name(control->arena, name) : NOT_REFUSED;
     if (bad_name.error) return REFUSE(control, INVALID_CONFIG, "%s: %.*s.", setting->name, SLICE_ARG(bad_name.message));
     return check_value(control, setting, value);
 }

@@ -8,24 +8,6 @@
 #include "controller/metadata/topic_defaults.h"
 #include "gen/kmsg.h"
 
-/* Kafka's numbers of resource types. */
-enum config_resource {
-    CONFIG_RESOURCE_TOPIC = 2,
-    CONFIG_RESOURCE_BROKER = 4,
-    CONFIG_RESOURCE_LOGGER = 8,
-    CONFIG_RESOURCE_CLIENT_METRICS = 16,
-    CONFIG_RESOURCE_GROUP = 32
-};
-/* Those of the operations of IncrementalAlterConfigs. */
-enum config_operation { CONFIG_SET = 0, CONFIG_DELETE = 1, CONFIG_APPEND = 2, CONFIG_SUBTRACT = 3 };
-
-struct setting_table {
-    const struct setting *settings;
-    size_t count;
-};
-/* What can be set on a resource of that type. */
-struct setting_table config_resource_table(int8_t type);
-
 void config_incremental_alter(struct control *control, const struct incremental_alter_configs_request *request,
                               struct incremental_alter_configs_response *response);
 void config_alter(struct control *control, const struct alter_configs_request *request, struct alter_configs_response *response);

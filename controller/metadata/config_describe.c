@@ -5,10 +5,11 @@
 #include "common/assert.h"
 #include "common/config/group_config.h"
 #include "common/config/listener_settings.h"
+#include "common/config/topic_config.h"
 #include "common/limits.h"
 #include "common/str.h"
-#include "controller/metadata/config_control.h"
-#include "controller/metadata/topic_control.h"
+#include "controller/metadata/config_resource.h"
+#include "controller/metadata/topic_rules.h"
 
 #define SYNONYMS_MAX 5
 
@@ -127,7 +128,7 @@ static void describe_config_topic(const struct asked_node *node, const struct de
 {
     const struct image_topic *topic = image_topic_by_name(node->image, resource->resource_name);
     if (!topic) {
-        bool is_valid = !is_refused(topic_check_name(&(struct control){.arena = node->arena}, resource->resource_name));
+        bool is_valid = !is_refused(topic_check_name(node->arena, resource->resource_name));
         out->error_code = is_valid ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC_EXCEPTION;
         out->error_message = slice_str(kafka_error_message(out->error_code));
         return;

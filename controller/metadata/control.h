@@ -55,18 +55,6 @@ struct control {
     int64_t uncounted_ms;                 /* time that has passed, and is still in the left_ms of deleted topics */
 };
 
-/* Why one item of a request is refused: a code and a text (in the arena, or static). KAFKA_NONE: it is not refused. */
-struct refusal {
-    enum kafka_error error;
-    struct slice message;
-};
-#define NOT_REFUSED                ((struct refusal){KAFKA_NONE, SLICE_NULL})
 #define REFUSE(control, code, ...) ((struct refusal){KAFKA_##code, arena_explain((control)->arena, __VA_ARGS__)})
-/* Has the error's own text, which tells nothing of the resource. */
-static inline struct refusal refusal_of_error(enum kafka_error error)
-{
-    return error ? (struct refusal){error, slice_str(kafka_error_message((int16_t)error))} : NOT_REFUSED;
-}
-static inline bool is_refused(struct refusal refusal) { return refusal.error != KAFKA_NONE; }
 
 #endif

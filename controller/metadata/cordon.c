@@ -66,3 +66,19 @@ uint32_t cordon_count_closed(const struct image *image)
     for (const struct image_broker *broker; (broker = image_next_broker(image, &at));) count += cordon_is_closed(image, broker->id);
     return count;
 }
+
+int64_t move_throttle_rate(const struct image *image)
+{
+    const char *text = note_of_broker(image, NO_BROKER, NOTE_MOVE_RATE);
+    int64_t rate = 0;
+    return text && str_parse_i64(slice_str(text), &rate) ? rate : 0;
+}
+
+bool move_is_throttled(const struct image *image, const struct image_topic *topic, int32_t partition, int32_t broker_id)
+{
+    struct drain_order order;
+    if (drain_order_find(cordon_drain_orders(image), broker_id, &order) && drain_order_is_refill(&order)) return true;
+    if (!node_ids_contain(image_adding(image_reassignment_get(image, topic->id, partition)), broker_id)) return false;
+    const char *kind = note_of_move(topic, partition);
+    return kind && strcmp(kind, NOTE_MOVE_RUSH) != 0;
+}

@@ -24,4 +24,9 @@ bool cordon_is_closed(const struct image *image, int32_t broker_id);
 /* Of the registered brokers. */
 uint32_t cordon_count_closed(const struct image *image);
 
+/* For brokers: the bytes a second that each may copy for moves; 0: there are none. */
+int64_t move_throttle_rate(const struct image *image);
+/* Whether that rate holds for the broker's replica of this partition while it is not in sync. */
+bool move_is_throttled(const struct image *image, const struct image_topic *topic, int32_t partition, int32_t broker_id);
+
 #endif

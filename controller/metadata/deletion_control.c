@@ -4,7 +4,7 @@
 #include "common/str.h"
 #include "controller/metadata/deleted_records.h"
 #include "controller/metadata/feature_control.h"
-#include "controller/metadata/notes.h"
+#include "controller/metadata/note_control.h"
 #include "controller/metadata/partition_edit.h"
 #include "controller/metadata/topic_defaults.h"
 #include "proto/pb.h"

@@ -7,7 +7,7 @@
 #include "common/limits.h"
 #include "common/mem.h"
 #include "common/str.h"
-#include "controller/metadata/config_control.h"
+#include "controller/metadata/config_resource.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/notes.h"
 

@@ -1,41 +1,12 @@
-/* Feature levels: what this build supports and what a new cluster starts with (reference: KIP-584). Constant: any thread. */
+/* Decisions about feature levels (controller/metadata/features.h). */
 #ifndef SKIFF_CONTROLLER_METADATA_FEATURE_CONTROL_H
 #define SKIFF_CONTROLLER_METADATA_FEATURE_CONTROL_H
 
 #include "controller/metadata/control.h"
+#include "controller/metadata/features.h"
 #include "gen/controller_rpc.pb-c.h"
 #include "gen/kmsg.h"
 
-/* Levels of skiff.version. 2 brought quotas, reassignments and the removal of brokers. */
-#define SKIFF_LEVEL_WITHOUT_CARDS 2 /* the highest one of controllers that do not say theirs (RaftCard in proto/raft.proto) */
-#define SKIFF_LEVEL_VOTER_CHANGES 3 /* voters are added and removed, their addresses are in the log, quorums have generations */
-#define SKIFF_LEVEL_STORAGE       4 /* logs are compacted, and replicas ask each other (proto/replica_rpc.proto) */
-#define SKIFF_LEVEL_TRANSACTIONS  5 /* transactions, groups of the consumer protocol, settings of groups and of client metrics */
-#define SKIFF_LEVEL_SECURITY      6 /* ACLs, SCRAM users, delegation tokens, stored settings of single listeners */
-#define SKIFF_LEVEL_QUEUES        7 /* share groups, streams groups, conditional appends of the schema registry */
-#define SKIFF_LEVEL_TIERS         7 /* tiered storage */
-#define SKIFF_LEVEL_SAFE_DELETION 8 /* replicas that refuse a truncation, deleted topics that are kept, the owner of the object store */
-#define SKIFF_LEVEL_MAX           8
-
-/* Names for image_feature_level(). The last four are 0 below their level of skiff.version, and can be lowered at any time. */
-#define FEATURE_METADATA    "metadata.version"
-#define FEATURE_SKIFF       "skiff.version"
-#define FEATURE_TRANSACTION "transaction.version" /* 1: flexible records in __transaction_state; 2: KIP-890 */
-#define FEATURE_GROUP       "group.version"       /* 1: the consumer protocol (KIP-848) */
-#define FEATURE_SHARE       "share.version"       /* 1: share groups (KIP-932); 2: with dead-letter topics (KIP-1191) */
-#define FEATURE_STREAMS     "streams.version"     /* 1: streams groups (KIP-1071) */
-
-struct feature {
-    const char *name;
-    uint32_t level_min, level_max;
-    uint32_t level_first; /* in a new cluster; 0: not finalized */
-    uint32_t skiff_level; /* the skiff.version that a level above 0 needs */
-};
-extern const struct feature FEATURES[];
-extern const size_t FEATURE_COUNT;
-
-/* NULL: this build has no such feature. */
-const struct feature *feature_find(struct slice name);
 /* Refuses a broker that does not support one of the image's finalized levels, and says which. */
 struct refusal feature_check_broker(struct control *control, Skiff__FeatureRange *const *ranges, size_t count);
 /* Refuses `what` with UNSUPPORTED_VERSION while the finalized skiff.version is below `level`: it cannot be written yet. */
@@ -43,8 +14,6 @@ struct refusal feature_check_level(struct control *control, uint32_t level, cons
 /* UpdateFeatures. Raising skiff.version also switches on the features that it brings, unless the request names them. */
 void feature_update(struct control *control, int16_t version, const struct update_features_request *request,
                     struct update_features_response *response);
-/* Checks a value of initial.features. */
-NODISCARD bool feature_check_initial(struct slice list, char reason[static SETTING_REASON_MAX]);
 /* Finalizes the levels of a new cluster, and writes its first users if the level allows that. */
 void feature_bootstrap(struct control *control);
 

@@ -5,7 +5,7 @@
 #include "common/config/drain_order.h"
 #include "common/str.h"
 #include "controller/metadata/cordon.h"
-#include "controller/metadata/notes.h"
+#include "controller/metadata/note_control.h"
 #include "controller/metadata/partition_edit.h"
 
 /* The moves to a broker share its throttle, and each must outrun the producers of its partition. So only a few run at a time. */
@@ -36,22 +36,6 @@ static bool is_balancer_on(const struct image *image, const struct config *file)
     struct slice wish = balancer_setting(image, file, CONFIG_BALANCER_ENABLE);
     if (!slice_equal_str(wish, "auto")) return slice_equal_str(wish, "true");
     return slice_equal_str(slice_str(note_of_broker(image, NO_BROKER, NOTE_BALANCER)), NOTE_BALANCER_FOUNDED);
-}
-
-int64_t move_throttle_rate(const struct image *image)
-{
-    const char *text = note_of_broker(image, NO_BROKER, NOTE_MOVE_RATE);
-    int64_t rate = 0;
-    return text && str_parse_i64(slice_str(text), &rate) ? rate : 0;
-}
-
-bool move_is_throttled(const struct image *image, const struct image_topic *topic, int32_t partition, int32_t broker_id)
-{
-    struct drain_order order;
-    if (drain_order_find(cordon_drain_orders(image), broker_id, &order) && drain_order_is_refill(&order)) return true;
-    if (!node_ids_contain(image_adding(image_reassignment_get(image, topic->id, partition)), broker_id)) return false;
-    const char *kind = note_of_move(topic, partition);
-    return kind && strcmp(kind, NOTE_MOVE_RUSH) != 0;
 }
 
 /* ---- what there is to do --------------------------------------------------------------------------------------------- */

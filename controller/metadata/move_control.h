@@ -33,9 +33,4 @@ void move_on_broker_added(struct control *control, int32_t broker_id);
 struct refusal move_check_removal(struct control *control, int32_t broker_id);
 void move_on_broker_removed(struct control *control, const struct image_broker *broker);
 
-/* For brokers: the bytes a second that each may copy for moves; 0: there are none. */
-int64_t move_throttle_rate(const struct image *image);
-/* Whether that rate holds for the broker's replica of this partition while it is not in sync. */
-bool move_is_throttled(const struct image *image, const struct image_topic *topic, int32_t partition, int32_t broker_id);
-
 #endif

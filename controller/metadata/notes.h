@@ -3,7 +3,7 @@
 #ifndef SKIFF_CONTROLLER_METADATA_NOTES_H
 #define SKIFF_CONTROLLER_METADATA_NOTES_H
 
-#include "controller/metadata/control.h"
+#include "controller/metadata/image.h"
 
 #define NOTE_PREFIX "skiff.note."
 #define NOTE_SET    "true" /* the value of a note that is only there or not */
@@ -34,10 +34,7 @@ const char *note_of_move(const struct image_topic *topic, int32_t partition);
 /* The partition of a NOTE_MOVE; -1 for any other name. */
 int32_t note_moved_partition(const char *name);
 
-/* These write a record unless the image has that value already. NULL removes the note. */
-void note_put_broker(struct control *control, int32_t broker_id, const char *name, const char *value);
-void note_put_move(struct control *control, const struct image_topic *topic, int32_t partition, const char *value);
-/* The topic may be one that the same batch creates. */
-void note_pin_topic(struct control *control, struct slice topic_name);
+#define NOTE_NAME_MAX 48
+const char *move_note_name(int32_t partition, char name[static NOTE_NAME_MAX]);
 
 #endif

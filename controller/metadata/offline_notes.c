@@ -3,10 +3,9 @@
 #include "controller/metadata/offline_notes.h"
 
 #include "common/str.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/notes.h"
-#include "controller/metadata/told_replicas.h"
 
 #include <stdio.h>
 
@@ -48,7 +47,7 @@ struct offline_note offline_note_get(const struct image_topic *topic, int32_t pa
     return take_offline_field(&fields);
 }
 
-static void edit_offline_group(struct control *control, const struct image_topic *topic, int32_t first, int32_t broker_id,
+static void edit_offline_group(struct records *records, const struct image_topic *topic, int32_t first, int32_t broker_id,
                                offline_edit_fn *edit, void *context)
 {
     char name[OFFLINE_NAME_SIZE], text[NOTE_PARTITIONS * NOTE_FIELD_MAX];
@@ -66,50 +65,16 @@ static void edit_offline_group(struct control *control, const struct image_topic
     }
     text[used] = '\0';
     if (slice_equal_str(before, value)) return;
-    records_add_config(control->records, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, topic->name,
-                       offline_note_name(first, broker_id, name), value);
-    records_cut(control->records);
+    records_add_config(records, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, topic->name, offline_note_name(first, broker_id, name),
+                       value);
+    records_cut(records);
 }
 
-void offline_notes_edit(struct control *control, int32_t broker_id, offline_edit_fn *edit, void *context)
+void offline_notes_edit(const struct image *image, struct records *records, int32_t broker_id, offline_edit_fn *edit, void *context)
 {
     const struct image_topic *topic;
-    if (!offline_notes_are_kept(control->image)) return;
-    for (uint32_t at = 0; (topic = image_next_topic_or_deleted(control->image, &at));)
+    if (!offline_notes_are_kept(image)) return;
+    for (uint32_t at = 0; (topic = image_next_topic_or_deleted(image, &at));)
         for (int32_t first = 0; first < topic->partition_count; first += NOTE_PARTITIONS)
-            edit_offline_group(control, topic, first, broker_id, edit, context);
-}
-
-struct told_failure {
-    const struct told_replicas *offline;
-    const struct image_broker *broker;
-};
-
-static void note_told_failure(void *context, const struct image_topic *topic, int32_t partition, struct offline_note *note)
-{
-    const struct told_failure *failure = context;
-    if (!told_replicas_has(failure->offline, failure->broker->id, topic->id, partition)) return;
-    if (note->state == OFFLINE_NOT) note->served_epoch = failure->broker->unfenced_epoch;
-    note->state = OFFLINE_AWAY;
-}
-
-void offline_notes_on_failed(struct control *control, const struct image_broker *broker)
-{
-    offline_notes_edit(control, broker->id, note_told_failure, &(struct told_failure){control->offline, broker});
-}
-
-static void clear_offline_note(void *keeps_away, const struct image_topic *topic, int32_t partition, struct offline_note *note)
-{
-    (void)topic, (void)partition;
-    if (note->state == OFFLINE_BACK || !*(bool *)keeps_away) note->state = OFFLINE_NOT;
-}
-
-void offline_notes_on_unfenced(struct control *control, int32_t broker_id)
-{
-    offline_notes_edit(control, broker_id, clear_offline_note, &(bool){true});
-}
-
-void offline_notes_on_removed(struct control *control, int32_t broker_id)
-{
-    offline_notes_edit(control, broker_id, clear_offline_note, &(bool){false});
+            edit_offline_group(records, topic, first, broker_id, edit, context);
 }

@@ -3,7 +3,7 @@
 #ifndef SKIFF_CONTROLLER_METADATA_OFFLINE_NOTES_H
 #define SKIFF_CONTROLLER_METADATA_OFFLINE_NOTES_H
 
-#include "controller/metadata/control.h"
+#include "controller/metadata/records.h"
 
 struct offline_note {
     enum offline_state {
@@ -23,11 +23,6 @@ static inline bool offline_note_is_away(const struct image_topic *topic, int32_t
 
 /* Calls `edit` for each partition of the cluster, and writes the changed notes after any records that `edit` writes. */
 typedef void offline_edit_fn(void *context, const struct image_topic *topic, int32_t partition, struct offline_note *note);
-void offline_notes_edit(struct control *control, int32_t broker_id, offline_edit_fn *edit, void *context);
-
-/* Notes the broker's replicas that control->offline has. */
-void offline_notes_on_failed(struct control *control, const struct image_broker *broker);
-void offline_notes_on_unfenced(struct control *control, int32_t broker_id);
-void offline_notes_on_removed(struct control *control, int32_t broker_id);
+void offline_notes_edit(const struct image *image, struct records *records, int32_t broker_id, offline_edit_fn *edit, void *context);
 
 #endif

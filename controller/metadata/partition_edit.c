@@ -7,18 +7,11 @@
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/offline_notes.h"
 #include "controller/metadata/told_replicas.h"
+#include "controller/metadata/topic_rules.h"
 
 #include <stdio.h>
 
 #define REFUSAL_WAIT_US 1000000 /* all running followers learn at about the same time that the leader lacks records */
-
-/* Looked up at each election, as in Kafka. A change of the file counts when the controller starts again. */
-bool topic_allows_unclean(const struct image *image, const struct image_topic *topic, const struct config *file)
-{
-    const char *text = image_topic_config(image, topic, "unclean.leader.election.enable", "unclean.leader.election.enable");
-    if (text) return text[0] == 't' || text[0] == 'T';
-    return file && config_flag(file, CONFIG_UNCLEAN_LEADER_ELECTION_ENABLE);
-}
 
 void partition_edit_begin(struct partition_edit *edit, const struct control *control, const struct image_topic *topic, int32_t partition)
 {

@@ -61,8 +61,6 @@ struct partition_edit {
     struct node_ids barred;  /* replicas that may not lead: all, if the topic is deleted (image_deleted.h) */
 };
 
-/* unclean.leader.election.enable. `file`: the config of the controller, or NULL. */
-bool topic_allows_unclean(const struct image *image, const struct image_topic *topic, const struct config *file);
 void partition_edit_begin(struct partition_edit *edit, const struct control *control, const struct image_topic *topic, int32_t partition);
 /* Takes the broker out of the ISR, and sets `leaving`. */
 void partition_edit_leave(struct partition_edit *edit, int32_t broker_id);

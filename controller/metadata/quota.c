@@ -210,3 +210,12 @@ int64_t quotas_connect(struct quotas *quotas, const struct image *image, struct 
     quotas->throttled[QUOTA_CONNECT] += wait_us > 0;
     return wait_us;
 }
+
+const char *const QUOTA_ENTITY_NAMES[QUOTA_ENTITY_TYPES] = {"user", "client-id", "ip"};
+
+enum quota_entity_type quota_type_of(struct slice name)
+{
+    size_t i = 0;
+    while (i < QUOTA_ENTITY_TYPES && !slice_equal_str(name, QUOTA_ENTITY_NAMES[i])) i++;
+    return (enum quota_entity_type)i;
+}

@@ -51,4 +51,8 @@ bool quotas_mutate(struct quota_mutation *mutation, const struct image *image, i
  * refused does not count. */
 int64_t quotas_connect(struct quotas *quotas, const struct image *image, struct slice address, int64_t now_us);
 
+extern const char *const QUOTA_ENTITY_NAMES[QUOTA_ENTITY_TYPES];
+/* QUOTA_ENTITY_TYPES: the type is unknown. */
+enum quota_entity_type quota_type_of(struct slice name);
+
 #endif

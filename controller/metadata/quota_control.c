@@ -3,17 +3,9 @@
 #include "common/assert.h"
 #include "common/ip_text.h"
 #include "controller/metadata/feature_control.h"
+#include "controller/metadata/quota.h"
 
 #include <math.h>
-
-const char *const QUOTA_ENTITY_NAMES[QUOTA_ENTITY_TYPES] = {"user", "client-id", "ip"};
-
-enum quota_entity_type quota_type_of(struct slice name)
-{
-    size_t i = 0;
-    while (i < QUOTA_ENTITY_TYPES && !slice_equal_str(name, QUOTA_ENTITY_NAMES[i])) i++;
-    return (enum quota_entity_type)i;
-}
 
 /* ---- AlterClientQuotas ----------------------------------------------------------------------------------------------- */
 
@@ -135,96 +127,3 @@ void quota_alter(struct control *control, const struct alter_client_quotas_reque
 }
 
 /* ---- DescribeClientQuotas -------------------------------------------------------------------------------------------- */
-
-enum match_type { MATCH_EXACT = 0, MATCH_DEFAULT = 1, MATCH_SPECIFIED = 2 };
-
-struct filter {
-    bool has[QUOTA_ENTITY_TYPES];
-    enum match_type match[QUOTA_ENTITY_TYPES];
-    struct slice names[QUOTA_ENTITY_TYPES];
-    char address[IP_TEXT_MAX]; /* what names[QUOTA_IP] points to */
-    bool is_strict;
-};
-
-static enum kafka_error read_component(struct filter *filter, const struct describe_client_quotas_request_components *component,
-                                       const char **message)
-{
-    enum quota_entity_type type = quota_type_of(component->entity_type);
-    *message = component->entity_type.n == 0 ? "Invalid empty entity type." : "Unsupported entity type.";
-    if (component->entity_type.n == 0) return KAFKA_INVALID_REQUEST;
-    if (type == QUOTA_ENTITY_TYPES) return KAFKA_UNSUPPORTED_VERSION;
-    *message = "Duplicate entity type filter.";
-    if (filter->has[type]) return KAFKA_INVALID_REQUEST;
-    *message = "Unknown match type.";
-    if (component->match_type < MATCH_EXACT || component->match_type > MATCH_SPECIFIED) return KAFKA_INVALID_REQUEST;
-    bool is_exact = component->match_type == MATCH_EXACT;
-    *message = is_exact ? "Request specified MATCH_TYPE_EXACT, but set match string to null."
-                        : "Request specified a match string, but the match type takes none.";
-    if (is_exact == slice_is_null(component->match)) return KAFKA_INVALID_REQUEST;
-    filter->has[type] = true;
-    filter->match[type] = (enum match_type)component->match_type;
-    filter->names[type] = component->match;
-    if (type == QUOTA_IP && is_exact && ip_text_canonical(component->match, filter->address))
-        filter->names[type] = slice_str(filter->address);
-    return KAFKA_NONE;
-}
-
-static enum kafka_error read_filter(const struct describe_client_quotas_request *request, struct filter *filter, const char **message)
-{
-    enum kafka_error error = KAFKA_NONE;
-    filter->is_strict = request->strict;
-    for (int32_t i = 0; error == KAFKA_NONE && i < request->components_count; i++)
-        error = read_component(filter, &request->components[i], message);
-    if (error != KAFKA_NONE) return error;
-    *message = "Invalid entity filter component combination.";
-    bool is_mixed = filter->has[QUOTA_IP] && (filter->has[QUOTA_USER] || filter->has[QUOTA_CLIENT_ID]);
-    return is_mixed ? KAFKA_INVALID_REQUEST : KAFKA_NONE;
-}
-
-static bool is_match(const struct filter *filter, const struct quota_entity *entity)
-{
-    for (size_t i = 0; i < QUOTA_ENTITY_TYPES; i++) {
-        if (!filter->has[i]) {
-            if (filter->is_strict && entity->has[i]) return false;
-            continue;
-        }
-        const char *name = entity->names[i];
-        if (!entity->has[i]) return false;
-        if (filter->match[i] == MATCH_DEFAULT && name) return false;
-        if (filter->match[i] == MATCH_EXACT && (!name || !slice_equal_str(filter->names[i], name))) return false;
-    }
-    return true;
-}
-
-static void describe_one_quota(const struct image_quota *quota, struct arena *arena, struct describe_client_quotas_response_entries *out)
-{
-    out->entity = arena_calloc(arena, QUOTA_ENTITY_TYPES, sizeof *out->entity);
-    for (size_t i = 0; i < QUOTA_ENTITY_TYPES; i++) {
-        if (!quota->entity.has[i]) continue;
-        const char *name = quota->entity.names[i];
-        out->entity[out->entity_count++] =
-            (struct describe_client_quotas_response_entity){slice_str(QUOTA_ENTITY_NAMES[i]), name ? slice_str(name) : SLICE_NULL};
-    }
-    out->values = arena_calloc(arena, quota->count, sizeof *out->values);
-    for (uint32_t i = 0; i < quota->count; i++)
-        out->values[out->values_count++] =
-            (struct describe_client_quotas_response_values){slice_str(quota->values[i].key), quota->values[i].value};
-}
-
-void quota_describe(const struct image *image, const struct describe_client_quotas_request *request, struct arena *arena,
-                    struct describe_client_quotas_response *response)
-{
-    struct filter filter = {0};
-    const char *message = NULL;
-    enum kafka_error error = read_filter(request, &filter, &message);
-    if (error != KAFKA_NONE) {
-        response->error_code = (int16_t)error;
-        response->error_message = slice_str(message);
-        response->entries_count = -1;
-        return;
-    }
-    response->entries_count = 0;
-    response->entries = arena_calloc(arena, map_count(&image->quotas), sizeof *response->entries);
-    MAP_FOR_EACH (&image->quotas, struct image_quota, quota)
-        if (is_match(&filter, &quota->entity)) describe_one_quota(quota, arena, &response->entries[response->entries_count++]);
-}

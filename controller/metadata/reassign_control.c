@@ -5,7 +5,7 @@
 #include "controller/metadata/assignment.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/feature_control.h"
-#include "controller/metadata/notes.h"
+#include "controller/metadata/note_control.h"
 #include "controller/metadata/partition_edit.h"
 
 /* ---- AlterPartitionReassignments ------------------------------------------------------------------------------------- */
@@ -216,88 +216,6 @@ uint32_t reassign_grow_internal_topics(struct control *control, uint32_t factor,
 }
 
 /* ---- ListPartitionReassignments -------------------------------------------------------------------------------------- */
-
-struct listing {
-    const struct image *image;
-    struct arena *arena;
-    struct list_partition_reassignments_response *response;
-};
-
-static int32_t *copy_reassignment_ids(struct arena *arena, struct node_ids ids, int32_t *count)
-{
-    int32_t *copy = arena_calloc(arena, ids.count, sizeof *copy);
-    if (ids.count) memcpy(copy, ids.ids, ids.count * sizeof *copy);
-    *count = (int32_t)ids.count;
-    return copy;
-}
-
-/* Partitions of one topic share a row of the answer. */
-static void list_one(const struct listing *listing, const struct image_topic *topic, const struct image_reassignment *reassignment)
-{
-    struct list_partition_reassignments_response *response = listing->response;
-    struct list_partition_reassignments_response_topics *last =
-        response->topics_count ? &response->topics[response->topics_count - 1] : NULL;
-    ASSERT(response->topics != NULL);
-    if (!last || !slice_equal_str(last->name, topic->name)) {
-        last = &response->topics[response->topics_count++];
-        last->name = slice_make(topic->name, topic->name_size);
-        last->partitions = arena_calloc(listing->arena, (size_t)topic->partition_count, sizeof *last->partitions);
-    }
-    struct list_partition_reassignments_response_partitions *out = &last->partitions[last->partitions_count++];
-    out->partition_index = reassignment->key.partition;
-    out->replicas =
-        copy_reassignment_ids(listing->arena, image_replicas(&topic->partitions[reassignment->key.partition]), &out->replicas_count);
-    out->adding_replicas = copy_reassignment_ids(listing->arena, image_adding(reassignment), &out->adding_replicas_count);
-    out->removing_replicas = copy_reassignment_ids(listing->arena, image_removing(reassignment), &out->removing_replicas_count);
-}
-
-/* `asked`: which partitions to list; NULL: all. */
-static void list_topic(const struct listing *listing, const struct image_topic *topic, const bool *asked)
-{
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        const struct image_reassignment *reassignment = image_reassignment_get(listing->image, topic->id, i);
-        if (reassignment && (!asked || asked[i])) list_one(listing, topic, reassignment);
-    }
-}
-
-/* Lists each partition once, however often the request names it. Each name costs one look-up. */
-static void list_named(const struct listing *listing, const struct list_partition_reassignments_request *request)
-{
-    const struct image_topic **topics = arena_calloc(listing->arena, (size_t)request->topics_count, sizeof(*topics));
-    bool **asked = arena_calloc(listing->arena, (size_t)request->topics_count, sizeof(*asked));
-    struct map seen; /* name -> bool[] */
-    size_t count = 0;
-    map_init(&seen, image_seed(listing->image));
-    for (int32_t t = 0; t < request->topics_count; t++) {
-        const struct list_partition_reassignments_request_topics *from = &request->topics[t];
-        const struct image_topic *topic = image_topic_by_name(listing->image, from->name);
-        if (!topic) continue;
-        bool *marks = map_get(&seen, from->name);
-        if (!marks) {
-            marks = arena_calloc(listing->arena, (size_t)topic->partition_count, sizeof *marks);
-            map_put(&seen, from->name, marks);
-            topics[count] = topic;
-            asked[count++] = marks;
-        }
-        for (int32_t i = 0; i < from->partition_indexes_count; i++)
-            if (from->partition_indexes[i] >= 0 && from->partition_indexes[i] < topic->partition_count)
-                marks[from->partition_indexes[i]] = true;
-    }
-    map_deinit(&seen);
-    for (size_t i = 0; i < count; i++) list_topic(listing, topics[i], asked[i]);
-}
-
-void reassign_list(const struct image *image, const struct list_partition_reassignments_request *request, struct arena *arena,
-                   struct list_partition_reassignments_response *response)
-{
-    struct listing listing = {.image = image, .arena = arena, .response = response};
-    const struct image_topic *topic = NULL;
-    bool is_idle = map_count(&image->reassignments) == 0;
-    response->topics = arena_calloc(arena, map_count(&image->reassignments), sizeof *response->topics);
-    for (uint32_t at = 0; !is_idle && request->topics_count < 0 && (topic = image_next_topic(image, &at));)
-        list_topic(&listing, topic, NULL);
-    if (!is_idle && request->topics_count > 0) list_named(&listing, request);
-}
 
 /* ---- ElectLeaders ---------------------------------------------------------------------------------------------------- */
 

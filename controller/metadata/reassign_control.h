@@ -1,4 +1,4 @@
-/* Operators move replicas and leaders with AlterPartitionReassignments, ListPartitionReassignments and ElectLeaders, which have Kafka's
+/* Operators move replicas and leaders with AlterPartitionReassignments and ElectLeaders, which have Kafka's
  * codes and texts. The controller itself gives internal topics more replicas when brokers join. Answers live in the arena. */
 #ifndef SKIFF_CONTROLLER_METADATA_REASSIGN_CONTROL_H
 #define SKIFF_CONTROLLER_METADATA_REASSIGN_CONTROL_H
@@ -9,10 +9,6 @@
 /* A partition that is refused does not affect the others. */
 void reassign_partitions(struct control *control, const struct alter_partition_reassignments_request *request,
                          struct alter_partition_reassignments_response *response);
-
-/* Lists the reassignments under way: of all topics, or of those that the request names. */
-void reassign_list(const struct image *image, const struct list_partition_reassignments_request *request, struct arena *arena,
-                   struct list_partition_reassignments_response *response);
 
 enum election_type { ELECTION_PREFERRED = 0, ELECTION_UNCLEAN = 1 };
 void elect_leaders(struct control *control, const struct elect_leaders_request *request, struct elect_leaders_response *response);

@@ -334,3 +334,89 @@ void records_add_cluster(struct records *records, const char *cluster_id)
     record.body_case = SKIFF__METADATA_RECORD__BODY_CLUSTER, record.cluster = &body;
     records_add(records, &record);
 }
+
+Skiff__TierRecord tier_to_record(struct image_tier *tier)
+{
+    Skiff__TierRecord record = SKIFF__TIER_RECORD__INIT;
+    record.topic_id = pb_uuid_data(&tier->key.topic_id);
+    record.partition = tier->key.partition;
+    record.is_on = tier->is_on;
+    record.start = tier->start;
+    record.end = tier->end;
+    record.last_epoch = tier->last_epoch;
+    record.sequence = tier->sequence;
+    record.manifest_epoch = tier->manifest_epoch;
+    record.manifest_token = tier->manifest_token;
+    return record;
+}
+
+bool tier_from_record(const Skiff__TierRecord *record, struct image_tier *tier)
+{
+    *tier = (struct image_tier){.key.partition = record->partition,
+                                .is_on = record->is_on,
+                                .start = record->start,
+                                .end = record->end,
+                                .last_epoch = record->last_epoch,
+                                .sequence = record->sequence,
+                                .manifest_epoch = record->manifest_epoch,
+                                .manifest_token = record->manifest_token};
+    return pb_uuid(record->topic_id, &tier->key.topic_id) && tier->start >= 0 && tier->start <= tier->end && tier->sequence >= 0 &&
+           tier->sequence < INT64_MAX && tier->manifest_epoch >= 0;
+}
+
+void records_add_tier(struct records *records, struct image_tier tier)
+{
+    Skiff__TierRecord body = tier_to_record(&tier);
+    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
+    record.body_case = SKIFF__METADATA_RECORD__BODY_TIER, record.tier = &body;
+    records_add(records, &record);
+    records_cut(records);
+}
+
+void records_add_leftovers(struct records *records, struct uuid topic_id, bool is_removed)
+{
+    Skiff__LeftoversRecord body = SKIFF__LEFTOVERS_RECORD__INIT;
+    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
+    body.topic_id = pb_uuid_data(&topic_id);
+    body.removed = is_removed;
+    record.body_case = SKIFF__METADATA_RECORD__BODY_LEFTOVERS, record.leftovers = &body;
+    records_add(records, &record);
+    records_cut(records);
+}
+
+Skiff__StoreOwnerRecord store_owner_to_record(const struct image_store_owner *owner)
+{
+    Skiff__StoreOwnerRecord record = SKIFF__STORE_OWNER_RECORD__INIT;
+    record.sequence = owner->sequence;
+    record.owner_id = owner->owner_id;
+    record.generation = owner->generation;
+    record.token = owner->token;
+    record.next_generation = owner->next_generation;
+    record.next_token = owner->next_token;
+    record.is_recovered = owner->is_recovered;
+    return record;
+}
+
+bool store_owner_from_record(const Skiff__StoreOwnerRecord *record, struct image_store_owner *owner)
+{
+    *owner = (struct image_store_owner){.sequence = record->sequence,
+                                        .owner_id = record->owner_id,
+                                        .generation = record->generation,
+                                        .token = record->token,
+                                        .next_generation = record->next_generation,
+                                        .next_token = record->next_token,
+                                        .is_recovered = record->is_recovered};
+    bool is_next_above = owner->next_generation == 0 || owner->next_generation > owner->generation;
+    return owner->sequence > 0 && owner->sequence <= STORE_GENERATION_MAX && owner->generation >= 0 && is_next_above &&
+           owner->generation <= STORE_GENERATION_MAX && owner->next_generation <= STORE_GENERATION_MAX;
+}
+
+void records_add_store_owner(struct records *records, const struct image_store_owner *owner)
+{
+    Skiff__StoreOwnerRecord body = store_owner_to_record(owner);
+    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
+    record.body_case = SKIFF__METADATA_RECORD__BODY_STORE_OWNER;
+    record.store_owner = &body;
+    records_add(records, &record);
+    records_cut(records);
+}

@@ -11,6 +11,8 @@
 #include "controller/metadata/image.h"
 #include "gen/metadata.pb-c.h"
 
+#define STORE_GENERATION_MAX (INT64_MAX / 2)
+
 struct records {
     struct buf **batches; /* complete ones */
     uint32_t batch_count, batch_capacity;
@@ -64,5 +66,16 @@ void records_add_token(struct records *records, Skiff__TokenRecord *body);
 void records_add_feature(struct records *records, const char *name, uint32_t level);
 void records_add_producer_ids(struct records *records, int64_t next_producer_id);
 void records_add_cluster(struct records *records, const char *cluster_id);
+
+/* The record borrows the topic's id from `tier`. */
+Skiff__TierRecord tier_to_record(struct image_tier *tier);
+/* False: the record makes no sense. */
+NODISCARD bool tier_from_record(const Skiff__TierRecord *record, struct image_tier *tier);
+void records_add_tier(struct records *records, struct image_tier tier);
+void records_add_leftovers(struct records *records, struct uuid topic_id, bool is_removed);
+Skiff__StoreOwnerRecord store_owner_to_record(const struct image_store_owner *owner);
+/* False: the record makes no sense. */
+NODISCARD bool store_owner_from_record(const Skiff__StoreOwnerRecord *record, struct image_store_owner *owner);
+void records_add_store_owner(struct records *records, const struct image_store_owner *owner);
 
 #endif

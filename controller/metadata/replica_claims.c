@@ -127,7 +127,7 @@ uint32_t replica_claims_judge(struct control *control, const struct image_broker
 {
     struct claim_hearing hearing = {.control = control, .before = before, .request = request, .has_all_directories = has_all_directories};
     open_claim_hearing(&hearing);
-    offline_notes_edit(control, before->id, hear_claim, &hearing);
+    offline_notes_edit(control->image, control->records, before->id, hear_claim, &hearing);
     told_replicas_deinit(&hearing.lists);
     return hearing.failed_count;
 }

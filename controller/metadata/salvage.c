@@ -1,11 +1,10 @@
 #include "controller/metadata/salvage.h"
 
 #include "common/limits.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/image_edit.h"
-#include "controller/metadata/partition_edit.h"
-#include "controller/metadata/store_owner.h"
+#include "controller/metadata/topic_rules.h"
 
 #define PRODUCER_ID_JUMP INT64_C(1000000000000)
 
@@ -48,6 +47,13 @@ static void salvage_partition(struct image_partition *partition, int32_t jump, s
     partition->partition_epoch += jump;
 }
 
+void salvage_store_owner(struct image *image)
+{
+    if (image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return;
+    image->store_owner.sequence++;
+    image->store_owner.is_recovered = true;
+}
+
 void image_salvage(struct image *image, int32_t generations, struct node_ids lost, const struct config *file)
 {
     int32_t jump = generations * SALVAGE_EPOCH_JUMP;
@@ -61,7 +67,7 @@ void image_salvage(struct image *image, int32_t generations, struct node_ids los
     MAP_FOR_EACH (&image->brokers, struct image_broker, broker) broker->fenced = true;
     image->last_broker_epoch += jump;
     image->next_producer_id += generations * PRODUCER_ID_JUMP;
-    store_owner_salvage(image);
+    salvage_store_owner(image);
     if (image_feature_level(image, "skiff.version") < SKIFF_LEVEL_VOTER_CHANGES)
         image_set_feature(image, "skiff.version", SKIFF_LEVEL_VOTER_CHANGES);
     image_check(image);

@@ -29,4 +29,7 @@ static inline int32_t salvage_first_epoch(int32_t leader_epoch) { return leader_
  * `file`: the config of the controller, or NULL. */
 void image_salvage(struct image *image, int32_t generations, struct node_ids lost, const struct config *file);
 
+/* The part of image_salvage() that marks the owner of the object store as recovered. */
+void salvage_store_owner(struct image *image);
+
 #endif

@@ -9,7 +9,6 @@
 #include <stdio.h>
 
 #define CREDENTIALS_MAX      100000 /* in a cluster, for each mechanism */
-#define USER_NAME_BYTES_MAX  1024
 #define CREDENTIAL_BYTES_MAX 256 /* of a salt or a salted password */
 
 Skiff__ScramRecord *scram_record_of(struct control *control, struct scram_user *user)
@@ -29,25 +28,7 @@ Skiff__ScramRecord *scram_record_of(struct control *control, struct scram_user *
     return record;
 }
 
-static bool is_storable_user_name(struct slice name) { return name.n > 0 && name.n <= USER_NAME_BYTES_MAX && !memchr(name.p, 0, name.n); }
-
 /* ---- a new cluster ---- */
-
-bool scram_check_initial(struct slice list, char reason[static SETTING_REASON_MAX])
-{
-    const char *wrong = list.n > 0 && !crypto_load() ? CRYPTO_MISSING : NULL;
-    struct scram_user user;
-    struct arena arena;
-    int count = 0;
-    arena_init(&arena, SIZE_MAX);
-    for (; !wrong && list.n > 0; count++) {
-        wrong = scram_take_user(&list, &arena, &user);
-        if (!wrong && !is_storable_user_name(user.name)) wrong = "it has no name";
-    }
-    arena_deinit(&arena);
-    if (wrong) (void)snprintf(reason, SETTING_REASON_MAX, "user %d: %s", count, wrong);
-    return !wrong;
-}
 
 void scram_bootstrap(struct control *control)
 {
@@ -87,7 +68,7 @@ static struct user_change *begin_user_change(struct user_changes *changes, struc
     if (change->count++ > 0)
         refusal =
             (struct refusal){KAFKA_DUPLICATE_RESOURCE, SLICE_LITERAL("A user credential cannot be altered twice in the same request")};
-    else if (!is_storable_user_name(name))
+    else if (!scram_is_storable_name(name))
         refusal = (struct refusal){KAFKA_UNACCEPTABLE_CREDENTIAL, slice_str(name.n ? "A username has at most 1024 bytes, and no zero byte"
                                                                                    : "Username must not be empty")};
     else if (!scram_is_mechanism(mechanism))
@@ -159,53 +140,3 @@ void scram_alter(struct control *control, const struct alter_user_scram_credenti
 }
 
 /* ---- DescribeUserScramCredentials ---- */
-
-static void describe_scram_user(const struct image *image, struct slice name, struct arena *arena,
-                                struct describe_user_scram_credentials_response_results *result)
-{
-    *result = (struct describe_user_scram_credentials_response_results){.user = name, .error_message = SLICE_LITERAL("")};
-    for (int8_t mechanism = SCRAM_SHA_256; scram_is_mechanism(mechanism); mechanism++) {
-        const Skiff__ScramRecord *stored = image_scram_user(image, mechanism, name);
-        if (!stored) continue;
-        if (!result->credential_infos) result->credential_infos = arena_calloc(arena, 2, sizeof *result->credential_infos);
-        result->credential_infos[result->credential_infos_count++] =
-            (struct describe_user_scram_credentials_response_credential_infos){mechanism, stored->iterations};
-    }
-}
-
-static void refuse_described_user(struct describe_user_scram_credentials_response_results *result, enum kafka_error error, const char *text,
-                                  struct arena *arena)
-{
-    result->credential_infos_count = 0;
-    result->error_code = (int16_t)error;
-    result->error_message =
-        arena_printf(arena, "%s: %.*s", text, (int)min_size(result->user.n, CLIENT_ID_MAX), (const char *)result->user.p);
-}
-
-void scram_describe(const struct image *image, const struct describe_user_scram_credentials_request *request, struct arena *arena,
-                    struct describe_user_scram_credentials_response *response)
-{
-    const struct map *users = image->scram_users;
-    size_t count = request->users_count > 0 ? (size_t)request->users_count : map_count(&users[0]) + map_count(&users[1]);
-    struct map seen;
-    map_init(&seen, image_seed(image));
-    *response = (struct describe_user_scram_credentials_response){.error_message = SLICE_LITERAL("")};
-    response->results = arena_calloc(arena, count, sizeof *response->results);
-    for (size_t i = 0; request->users_count <= 0 && i < 2; i++)
-        MAP_FOR_EACH (&users[i], const Skiff__ScramRecord, user)
-            if (i == 0 || !map_get(&users[0], slice_str(user->name)))
-                describe_scram_user(image, slice_str(user->name), arena, &response->results[response->results_count++]);
-    for (int32_t i = 0; i < request->users_count; i++) {
-        struct describe_user_scram_credentials_response_results *result = map_get(&seen, request->users[i].name);
-        if (result) {
-            refuse_described_user(result, KAFKA_DUPLICATE_RESOURCE,
-                                  "Cannot describe SCRAM credentials for the same user twice in a single request", arena);
-            continue;
-        }
-        map_put(&seen, request->users[i].name, result = &response->results[response->results_count++]);
-        describe_scram_user(image, request->users[i].name, arena, result);
-        if (result->credential_infos_count == 0)
-            refuse_described_user(result, KAFKA_RESOURCE_NOT_FOUND, "Attempt to describe a user credential that does not exist", arena);
-    }
-    map_deinit(&seen);
-}

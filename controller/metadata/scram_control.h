@@ -9,11 +9,6 @@ struct scram_user;
 
 void scram_alter(struct control *control, const struct alter_user_scram_credentials_request *request,
                  struct alter_user_scram_credentials_response *response);
-/* The response points into the image. */
-void scram_describe(const struct image *image, const struct describe_user_scram_credentials_request *request, struct arena *arena,
-                    struct describe_user_scram_credentials_response *response);
-/* Checks a value of initial.scram.credentials. */
-NODISCARD bool scram_check_initial(struct slice list, char reason[static SETTING_REASON_MAX]);
 /* Writes the users of a new cluster. */
 void scram_bootstrap(struct control *control);
 /* What a server keeps of the user's password, in the arena. */

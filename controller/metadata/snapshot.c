@@ -4,11 +4,9 @@
 #include "common/mem.h"
 #include "common/reader.h"
 #include "controller/metadata/deleted_records.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/records.h"
-#include "controller/metadata/store_owner.h"
-#include "controller/metadata/tier_control.h"
 #include "proto/pb.h"
 
 #include <stdio.h>

@@ -4,59 +4,9 @@
 #include "common/checked.h"
 #include "common/mutant.h"
 #include "controller/metadata/feature_control.h"
-#include "controller/metadata/store_owner.h"
 #include "proto/pb.h"
 
 /* ---- records ---- */
-
-Skiff__TierRecord tier_to_record(struct image_tier *tier)
-{
-    Skiff__TierRecord record = SKIFF__TIER_RECORD__INIT;
-    record.topic_id = pb_uuid_data(&tier->key.topic_id);
-    record.partition = tier->key.partition;
-    record.is_on = tier->is_on;
-    record.start = tier->start;
-    record.end = tier->end;
-    record.last_epoch = tier->last_epoch;
-    record.sequence = tier->sequence;
-    record.manifest_epoch = tier->manifest_epoch;
-    record.manifest_token = tier->manifest_token;
-    return record;
-}
-
-bool tier_from_record(const Skiff__TierRecord *record, struct image_tier *tier)
-{
-    *tier = (struct image_tier){.key.partition = record->partition,
-                                .is_on = record->is_on,
-                                .start = record->start,
-                                .end = record->end,
-                                .last_epoch = record->last_epoch,
-                                .sequence = record->sequence,
-                                .manifest_epoch = record->manifest_epoch,
-                                .manifest_token = record->manifest_token};
-    return pb_uuid(record->topic_id, &tier->key.topic_id) && tier->start >= 0 && tier->start <= tier->end && tier->sequence >= 0 &&
-           tier->sequence < INT64_MAX && tier->manifest_epoch >= 0;
-}
-
-void records_add_tier(struct records *records, struct image_tier tier)
-{
-    Skiff__TierRecord body = tier_to_record(&tier);
-    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
-    record.body_case = SKIFF__METADATA_RECORD__BODY_TIER, record.tier = &body;
-    records_add(records, &record);
-    records_cut(records);
-}
-
-void records_add_leftovers(struct records *records, struct uuid topic_id, bool is_removed)
-{
-    Skiff__LeftoversRecord body = SKIFF__LEFTOVERS_RECORD__INIT;
-    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
-    body.topic_id = pb_uuid_data(&topic_id);
-    body.removed = is_removed;
-    record.body_case = SKIFF__METADATA_RECORD__BODY_LEFTOVERS, record.leftovers = &body;
-    records_add(records, &record);
-    records_cut(records);
-}
 
 /* ---- decisions ---- */
 
@@ -82,6 +32,18 @@ static void alter_one_tier(struct control *control, int32_t broker_id, const Ski
     bool is_next = change->prior_sequence == now->sequence && wanted.sequence > now->sequence;
     struct image_tier next = merge_tiers(now, &wanted, is_next);
     if (is_next || next.start > now->start) records_add_tier(control->records, next);
+}
+
+static bool has_owner_level(const struct image *image) { return image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION; }
+
+static void store_owner_alter(struct control *control, const Skiff__StoreOwnerRecord *proposal)
+{
+    const struct image_store_owner *now = &control->image->store_owner;
+    struct image_store_owner wanted;
+    if (!has_owner_level(control->image) || !store_owner_from_record(proposal, &wanted)) return;
+    bool keeps_id = now->owner_id == 0 || wanted.owner_id == now->owner_id;
+    if (wanted.sequence == now->sequence + 1 && wanted.generation >= now->generation && keeps_id)
+        records_add_store_owner(control->records, &wanted);
 }
 
 void tier_alter(struct control *control, const Skiff__AlterTierRequest *request)

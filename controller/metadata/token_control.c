@@ -9,58 +9,6 @@
 
 #define REQUESTER_SHARE           10 /* one requester may have this part of all tokens */
 #define RENEWERS_MAX              16
-#define TOKEN_PRINCIPAL_BYTES_MAX 1024
-#define OWNERS_ASKED_MAX          100 /* each is compared with every token */
-
-static struct slice token_secret(const struct config *file)
-{
-    return file ? file->values[CONFIG_DELEGATION_TOKEN_SECRET_KEY].text : SLICE_NULL;
-}
-static struct digest token_hmac(const struct config *file, const char *id)
-{
-    return crypto_hmac(DIGEST_SHA512, token_secret(file), slice_str(id));
-}
-
-static bool has_fingerprint(const Skiff__TokenRecord *token, const struct digest *fingerprint)
-{
-    return secret_equal(pb_slice(token->fingerprint), digest_slice(fingerprint));
-}
-
-const Skiff__TokenRecord *token_find(const struct image *image, const struct config *file, struct slice id)
-{
-    const Skiff__TokenRecord *token = token_secret(file).n > 0 ? map_get(&image->tokens, id) : NULL;
-    if (!token) return NULL;
-    struct digest hmac = token_hmac(file, token->id), fingerprint = crypto_hash(DIGEST_SHA256, digest_slice(&hmac));
-    return has_fingerprint(token, &fingerprint) ? token : NULL;
-}
-
-/* Whoever has logged in with a token gets no other: it could then keep its access for ever. */
-static enum kafka_error check_token_request(const struct control *control)
-{
-    if (!control->access || !control->access->has_credential) return KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
-    return token_secret(control->settings->file).n > 0 && crypto_load() ? KAFKA_NONE : KAFKA_DELEGATION_TOKEN_AUTH_DISABLED;
-}
-
-static bool is_party_to_token(const Skiff__TokenRecord *token, const char *principal)
-{
-    for (size_t i = 0; i < token->n_renewers; i++)
-        if (strcmp(token->renewers[i], principal) == 0) return true;
-    return strcmp(token->owner, principal) == 0 || strcmp(token->requester, principal) == 0;
-}
-
-/* NULL: such a principal cannot be stored. */
-static char *join_principal(struct arena *arena, struct slice type, struct slice name)
-{
-    if (!slice_equal_str(type, "User") || name.n == 0 || name.n > TOKEN_PRINCIPAL_BYTES_MAX || memchr(name.p, 0, name.n)) return NULL;
-    return pb_lend((const char *)arena_printf(arena, "User:%.*s", SLICE_ARG(name)).p);
-}
-
-static void split_principal(const char *principal, struct slice *type, struct slice *name)
-{
-    ASSERT(principal != NULL);
-    *type = slice_make(principal, strcspn(principal, ":"));
-    *name = slice_str(principal[type->n] ? principal + type->n + 1 : "");
-}
 
 /* The client may ask for less than the setting gives. */
 static int64_t token_time_after(const struct control *control, enum config_key setting, int64_t asked_ms, int64_t wall_ms)
@@ -91,7 +39,7 @@ static enum kafka_error name_token_parties(struct control *control, const struct
     token->renewers = arena_calloc(control->arena, (size_t)request->renewers_count, sizeof *token->renewers);
     for (int32_t i = 0; i < request->renewers_count; i++) {
         token->renewers[token->n_renewers] =
-            join_principal(control->arena, request->renewers[i].principal_type, request->renewers[i].principal_name);
+            token_join_principal(control->arena, request->renewers[i].principal_type, request->renewers[i].principal_name);
         if (!token->renewers[token->n_renewers++]) return KAFKA_INVALID_PRINCIPAL_TYPE;
     }
     return KAFKA_NONE;
@@ -144,15 +92,15 @@ void token_create(struct control *control, int64_t wall_ms, const struct create_
     skiff__token_record__init(&token);
     token.requester = token.owner = pb_lend(control->access ? control->access->principal : "");
     if (request->owner_principal_name.n > 0)
-        token.owner = join_principal(control->arena, request->owner_principal_type, request->owner_principal_name);
+        token.owner = token_join_principal(control->arena, request->owner_principal_type, request->owner_principal_name);
     *response = (struct create_delegation_token_response){.issue_timestamp_ms = -1,
                                                           .expiry_timestamp_ms = -1,
                                                           .max_timestamp_ms = -1,
                                                           .token_id = SLICE_LITERAL(""),
                                                           .hmac = SLICE_LITERAL("")};
-    split_principal(token.owner ? token.owner : "", &response->principal_type, &response->principal_name);
-    split_principal(token.requester, &response->token_requester_principal_type, &response->token_requester_principal_name);
-    enum kafka_error error = check_token_request(control);
+    token_split_principal(token.owner ? token.owner : "", &response->principal_type, &response->principal_name);
+    token_split_principal(token.requester, &response->token_requester_principal_type, &response->token_requester_principal_name);
+    enum kafka_error error = token_check_request(control->settings->file, control->access);
     if (!error) error = name_token_parties(control, request, &token);
     if (!error) error = feature_check_level(control, SKIFF_LEVEL_SECURITY, "Delegation tokens").error;
     if (!error && !make_room_for_token(control, wall_ms)) error = KAFKA_POLICY_VIOLATION;
@@ -173,13 +121,13 @@ void token_create(struct control *control, int64_t wall_ms, const struct create_
 
 static enum kafka_error find_own_token(const struct control *control, struct slice hmac, const Skiff__TokenRecord **found)
 {
-    enum kafka_error error = check_token_request(control);
+    enum kafka_error error = token_check_request(control->settings->file, control->access);
     if (error) return error;
     struct digest fingerprint = crypto_hash(DIGEST_SHA256, hmac);
     MAP_FOR_EACH (&control->image->tokens, const Skiff__TokenRecord, token) {
-        if (!has_fingerprint(token, &fingerprint)) continue;
+        if (!token_has_fingerprint(token, &fingerprint)) continue;
         *found = token;
-        return is_party_to_token(token, control->access->principal) ? KAFKA_NONE : KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH;
+        return token_has_party(token, control->access->principal) ? KAFKA_NONE : KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH;
     }
     return KAFKA_DELEGATION_TOKEN_NOT_FOUND;
 }
@@ -224,46 +172,3 @@ const char *token_expire(struct control *control, int64_t wall_ms, const struct 
 }
 
 /* ---- DescribeDelegationToken ---- */
-
-static bool is_token_shown(const struct control *control, const Skiff__TokenRecord *token, char *const *owners, int32_t owner_count)
-{
-    const struct access *access = control->access;
-    bool is_asked = owner_count < 0;
-    for (int32_t i = 0; i < owner_count; i++) is_asked |= owners[i] && is_party_to_token(token, owners[i]);
-    return is_asked && (is_party_to_token(token, access->principal) ||
-                        access_would_allow(access, ACL_DESCRIBE, ACL_DELEGATION_TOKEN, slice_str(token->id)) ||
-                        access_would_allow(access, ACL_DESCRIBE_TOKENS, ACL_USER, slice_str(token->owner)));
-}
-
-static void describe_one_token(const struct control *control, const Skiff__TokenRecord *token,
-                               struct describe_delegation_token_response_tokens *out)
-{
-    struct digest hmac = token_hmac(control->settings->file, token->id);
-    *out = (struct describe_delegation_token_response_tokens){.issue_timestamp = token->issue_ms,
-                                                              .expiry_timestamp = token->expiry_ms,
-                                                              .max_timestamp = token->max_ms,
-                                                              .token_id = slice_str(token->id),
-                                                              .hmac = arena_copy(control->arena, digest_slice(&hmac)),
-                                                              .renewers_count = (int32_t)token->n_renewers};
-    split_principal(token->owner, &out->principal_type, &out->principal_name);
-    split_principal(token->requester, &out->token_requester_principal_type, &out->token_requester_principal_name);
-    out->renewers = arena_calloc(control->arena, token->n_renewers, sizeof *out->renewers);
-    for (size_t i = 0; i < token->n_renewers; i++)
-        split_principal(token->renewers[i], &out->renewers[i].principal_type, &out->renewers[i].principal_name);
-}
-
-void token_describe(const struct control *control, const struct describe_delegation_token_request *request,
-                    struct describe_delegation_token_response *response)
-{
-    char *owners[OWNERS_ASKED_MAX];
-    *response = (struct describe_delegation_token_response){.error_code = (int16_t)check_token_request(control)};
-    if (!response->error_code && request->owners_count > OWNERS_ASKED_MAX) response->error_code = KAFKA_INVALID_REQUEST;
-    if (response->error_code) return;
-    for (int32_t i = 0; i < request->owners_count; i++)
-        owners[i] = join_principal(control->arena, request->owners[i].principal_type, request->owners[i].principal_name);
-    response->tokens = arena_calloc(control->arena, map_count(&control->image->tokens), sizeof *response->tokens);
-    MAP_FOR_EACH (&control->image->tokens, const Skiff__TokenRecord, token)
-        if (is_token_shown(control, token, owners, request->owners_count) &&
-            token_find(control->image, control->settings->file, slice_str(token->id)))
-            describe_one_token(control, token, &response->tokens[response->tokens_count++]);
-}

@@ -7,10 +7,11 @@
 #include "controller/metadata/config_control.h"
 #include "controller/metadata/deletion_control.h"
 #include "controller/metadata/image_deleted.h"
-#include "controller/metadata/notes.h"
+#include "controller/metadata/note_control.h"
 #include "controller/metadata/partition_edit.h"
 #include "controller/metadata/placement.h"
 #include "controller/metadata/quota.h"
+#include "controller/metadata/topic_rules.h"
 
 /* A new topic, or new partitions of an existing one. */
 struct growth {
@@ -22,30 +23,6 @@ struct growth {
 };
 
 /* ---- names ----------------------------------------------------------------------------------------------------------- */
-
-struct refusal topic_check_name(struct control *control, struct slice name)
-{
-    const char *text = (const char *)name.p;
-    int size = (int)name.n;
-    if (size == 0) return REFUSE(control, INVALID_TOPIC_EXCEPTION, "Topic name is invalid: the empty string is not allowed");
-    if ((size == 1 && text[0] == '.') || (size == 2 && text[0] == '.' && text[1] == '.'))
-        return REFUSE(control, INVALID_TOPIC_EXCEPTION, "Topic name is invalid: '%.*s' is not allowed", size, text);
-    if (name.n > TOPIC_NAME_MAX)
-        return REFUSE(control, INVALID_TOPIC_EXCEPTION,
-                      "Topic name is invalid: the length of '%.*s' is longer than the max allowed length %d", TOPIC_NAME_MAX, text,
-                      TOPIC_NAME_MAX);
-    for (int i = 0; i < size; i++) {
-        char c = text[i];
-        bool is_fine = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
-        if (!is_fine)
-            return REFUSE(control, INVALID_TOPIC_EXCEPTION,
-                          "Topic name is invalid: '%.*s' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'",
-                          size, text);
-    }
-    if (slice_equal_str(name, "__cluster_metadata"))
-        return REFUSE(control, INVALID_TOPIC_EXCEPTION, "Creation of internal topic __cluster_metadata is prohibited.");
-    return NOT_REFUSED;
-}
 
 /* "a.b" and "a_b" would be one name in metrics. Only names with either character can collide, so most are never compared. */
 static bool may_collide(struct slice name) { return name.n > 0 && (memchr(name.p, '.', name.n) || memchr(name.p, '_', name.n)); }
@@ -253,7 +230,7 @@ static struct refusal create_one(struct creation *creation, const struct create_
     struct refusal refusal = check_once(control, &creation->names, topic->name);
     if (!is_refused(refusal) && !access_allows_topic_or_cluster(control->access, ACL_CREATE, topic->name))
         refusal = REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "Authorization failed.");
-    if (!is_refused(refusal)) refusal = topic_check_name(control, topic->name);
+    if (!is_refused(refusal)) refusal = topic_check_name(control->arena, topic->name);
     if (!is_refused(refusal) && image_topic_by_name(control->image, topic->name))
         refusal = REFUSE(control, TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.", SLICE_ARG(topic->name));
     if (!is_refused(refusal)) refusal = check_collision(control, &creation->taken, topic->name);

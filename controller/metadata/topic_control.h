@@ -6,8 +6,6 @@
 #include "controller/metadata/control.h"
 #include "gen/kmsg.h"
 
-/* INVALID_TOPIC_EXCEPTION, or nothing. */
-struct refusal topic_check_name(struct control *control, struct slice name);
 /* Refuses the name of an existing topic, and one that collides with it in metrics. */
 struct refusal topic_check_name_is_free(struct control *control, struct slice name);
 void topic_create(struct control *control, const struct create_topics_request *request, struct create_topics_response *response);

@@ -4,19 +4,8 @@
 #define SKIFF_CONTROLLER_METADATA_TOPIC_DEFAULTS_H
 
 #include "common/config/topic_config.h"
+#include "controller/metadata/config_resource.h"
 #include "controller/metadata/control.h"
-
-/* Kafka's numbers of where a value comes from. */
-enum config_source {
-    CONFIG_SOURCE_TOPIC = 1,
-    CONFIG_SOURCE_BROKER = 2,         /* dynamic, of one broker */
-    CONFIG_SOURCE_BROKER_DEFAULT = 3, /* dynamic, of all brokers */
-    CONFIG_SOURCE_STATIC = 4,         /* the node's file */
-    CONFIG_SOURCE_DEFAULT = 5,
-    CONFIG_SOURCE_LOGGER = 6,
-    CONFIG_SOURCE_CLIENT_METRICS = 7,
-    CONFIG_SOURCE_GROUP = 8,
-};
 
 struct topic_default {
     struct slice text;

@@ -6,6 +6,7 @@
 #include "controller/metadata/offline_notes.h"
 #include "controller/metadata/partition_edit.h"
 #include "controller/metadata/topic_control.h"
+#include "controller/metadata/topic_rules.h"
 #include "proto/deleted_action.h"
 
 /* ---- the list ---- */

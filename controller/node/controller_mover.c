@@ -4,8 +4,9 @@
  *
  * Without work no timer runs, and no broker is asked. */
 #include "common/mem.h"
+#include "controller/metadata/cordon.h"
 #include "controller/metadata/move_control.h"
-#include "controller/metadata/notes.h"
+#include "controller/metadata/note_control.h"
 #include "controller/node/controller_internal.h"
 #include "controller/node/log_survey.h"
 

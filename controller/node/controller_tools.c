@@ -6,6 +6,7 @@
 #include "common/version.h"
 #include "controller/metadata/acl_control.h"
 #include "controller/metadata/config_describe.h"
+#include "controller/metadata/describe.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/quota_control.h"
 #include "controller/metadata/reassign_control.h"

@@ -2,7 +2,7 @@
 #include "common/config/listener_settings.h"
 #include "common/jansson_library.h"
 #include "common/str.h"
-#include "controller/metadata/token_control.h"
+#include "controller/metadata/tokens.h"
 #include "controller/security/security_internal.h"
 #include "proto/pb.h"
 

@@ -2,7 +2,6 @@
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "common/str.h"
-#include "controller/metadata/scram_control.h"
 #include "controller/security/security_internal.h"
 #include "proto/net/connection.h"
 

@@ -4,6 +4,8 @@
 #include "common/base64.h"
 #include "common/str.h"
 
+#include <stdio.h>
+
 #define SALT_CHARACTERS 26
 
 struct scram_keys scram_derive_keys(enum scram_mechanism mechanism, struct slice salted_password)
@@ -106,4 +108,23 @@ void scram_salt_user(struct scram_user *user, const uint8_t random[static SCRAM_
     if (user->salted_password.n > 0) return;
     struct digest salted = crypto_pbkdf2(scram_digest(user->mechanism), user->password, user->salt, user->iterations);
     user->salted_password = arena_copy(arena, digest_slice(&salted));
+}
+
+#define USER_NAME_BYTES_MAX 1024
+bool scram_is_storable_name(struct slice name) { return name.n > 0 && name.n <= USER_NAME_BYTES_MAX && !memchr(name.p, 0, name.n); }
+
+bool scram_check_initial(struct slice list, char reason[static SETTING_REASON_MAX])
+{
+    const char *wrong = list.n > 0 && !crypto_load() ? CRYPTO_MISSING : NULL;
+    struct scram_user user;
+    struct arena arena;
+    int count = 0;
+    arena_init(&arena, SIZE_MAX);
+    for (; !wrong && list.n > 0; count++) {
+        wrong = scram_take_user(&list, &arena, &user);
+        if (!wrong && !scram_is_storable_name(user.name)) wrong = "it has no name";
+    }
+    arena_deinit(&arena);
+    if (wrong) (void)snprintf(reason, SETTING_REASON_MAX, "user %d: %s", count, wrong);
+    return !wrong;
 }

@@ -3,6 +3,7 @@
 #define SKIFF_PROTO_AUTH_SCRAM_H
 
 #include "common/arena.h"
+#include "common/config/setting.h"
 #include "common/crypto/crypto.h"
 
 #define SCRAM_ITERATIONS_MIN 4096
@@ -36,5 +37,9 @@ struct scram_user {
 const char *scram_take_user(struct slice *rest, struct arena *arena, struct scram_user *user);
 /* Gives the user a salt and a salted password, unless it has them. */
 void scram_salt_user(struct scram_user *user, const uint8_t random[static SCRAM_RANDOM_BYTES], struct arena *arena);
+
+bool scram_is_storable_name(struct slice name);
+/* Checks a value of initial.scram.credentials. */
+NODISCARD bool scram_check_initial(struct slice list, char reason[static SETTING_REASON_MAX]);
 
 #endif

@@ -115,7 +115,7 @@ END_TEST
 START_TEST(full_replicas_are_told_in_each_heartbeat_until_they_have_space)
 {
     struct world w;
-    struct fetch_target full[3] = {{meta_uuid(1), 0}, {meta_uuid(1), 5}, {meta_uuid(2), 0}};
+    struct topic_id_partition full[3] = {{meta_uuid(1), 0}, {meta_uuid(1), 5}, {meta_uuid(2), 0}};
     begin(&w, 4);
     controller_channel_set_full(w.channel, full, 3);
     sim_run_for(w.sim, 10 * SIM_MS);

@@ -319,7 +319,7 @@ static void see_unclean_election(struct checker *checker, uint32_t partition, co
 }
 
 /* Recovery has cut this log at a flipped bit. As after a wipe, the replica owes nothing until its node has registered again. */
-static void excuse_rotten_log(struct checker *checker, const struct fetch_target *target)
+static void excuse_rotten_log(struct checker *checker, const struct topic_id_partition *target)
 {
     struct checker_node *node = &checker->nodes[checker->current_node];
     for (uint32_t t = 0; t < checker->workload->topic_count; t++) {

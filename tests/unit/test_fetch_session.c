@@ -108,7 +108,7 @@ END_TEST
 START_TEST(forgotten_partitions_leave)
 {
     struct fetch_session *session = begin_new(false, 0);
-    struct fetch_target gone = {.topic_id = {{1}}, .partition = 2};
+    struct topic_id_partition gone = {.topic_id = {{1}}, .partition = 2};
     enum kafka_error error = KAFKA_NONE;
     struct fetch_session_request next = {.session_id = session->id, .session_epoch = 1, .forgotten = &gone, .forgotten_count = 1};
     ck_assert_ptr_eq(begin(next, &error), session);

@@ -4,7 +4,7 @@
 #include "controller/metadata/config_control.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/move_control.h"
-#include "controller/metadata/notes.h"
+#include "controller/metadata/note_control.h"
 #include "controller/metadata/reassign_control.h"
 #include "tests/unit/suite.h"
 

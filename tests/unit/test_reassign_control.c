@@ -2,6 +2,7 @@
 #include "controller/metadata/config_control.h"
 #include "tests/unit/metadata_fixture.h"
 
+#include "controller/metadata/describe.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/quota_control.h"
 #include "controller/metadata/reassign_control.h"

@@ -4,7 +4,7 @@
 #include "controller/metadata/deletion_control.h"
 #include "controller/metadata/feature_control.h"
 #include "controller/metadata/image_edit.h"
-#include "controller/metadata/store_owner.h"
+#include "controller/metadata/salvage.h"
 #include "controller/metadata/tier_control.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
@@ -281,7 +281,7 @@ START_TEST(o_owner_only_the_next_proposal_counts_and_only_from_its_level)
     struct image_store_owner first = {.sequence = 1, .owner_id = 7, .generation = 4, .token = 9};
     begin_with_tier();
     image_set_feature(&meta.image, FEATURE_SKIFF, SKIFF_LEVEL_TIERS);
-    store_owner_salvage(&meta.image);
+    salvage_store_owner(&meta.image);
     ck_assert(!propose_owner(first) && meta.image.store_owner.sequence == 0);
     image_set_feature(&meta.image, FEATURE_SKIFF, SKIFF_LEVEL_SAFE_DELETION);
     ck_assert(propose_owner(first) && !propose_owner(first));

@@ -1,0 +1,15 @@
+/* Rules about topics that the controller, brokers and commands all apply. */
+#ifndef SKIFF_CONTROLLER_METADATA_TOPIC_RULES_H
+#define SKIFF_CONTROLLER_METADATA_TOPIC_RULES_H
+
+#include "common/arena.h"
+#include "common/config/config.h"
+#include "controller/metadata/image.h"
+#include "proto/errors.h"
+
+/* INVALID_TOPIC_EXCEPTION, or nothing. */
+struct refusal topic_check_name(struct arena *arena, struct slice name);
+/* unclean.leader.election.enable. `file`: the config of the controller, or NULL. */
+bool topic_allows_unclean(const struct image *image, const struct image_topic *topic, const struct config *file);
+
+#endif
