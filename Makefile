@@ -1,6 +1,6 @@
 # Skiff: build, tests, demo.  `make help` lists the targets.
 #
-# Every layer is one static archive that sees only the folders it may include (build/inc/FOLDER holds links to them), so a
+# Every folder is one static archive that sees only the folders it may include (build/inc/FOLDER holds links to them), so a
 # dependency that points the wrong way does not compile.  Sources are found by folder: a new file needs no line here.
 
 MODE   ?= release
@@ -102,114 +102,82 @@ $(shell mkdir -p build && touch build/tools-found)
 endif
 endif
 
-# ---- layers: name, folder, what it may include -----------------------------------------------------------------------
-# From the ground up: each includes only folders that come before its own. A folder here is its own files, not those of the folders in it.
-LAYERS := common crypto io config proto records auth net raft metadata security cnode compaction log tier replica coordinator transactions share \
-          schemas registry settings control partitions groups queues handlers server client command survey dashboard admin rest tools dump console doctor \
-          backup process migrate cli
-DIR_common      := common
-DIR_crypto      := common/crypto
-DIR_io          := common/io
-DIR_config      := common/config
-DIR_proto       := proto
-DIR_records     := proto/records
-DIR_auth        := proto/auth
-DIR_net         := proto/net
-DIR_raft        := controller/raft
-DIR_metadata    := controller/metadata
-DIR_security    := controller/security
-DIR_cnode       := controller/node
-DIR_compaction  := broker/compaction
-DIR_log         := broker/log
-DIR_tier        := broker/tier
-DIR_replica     := broker/replica
-DIR_coordinator := broker/coordinator
-DIR_transactions := broker/transactions
-DIR_share       := broker/share
-DIR_schemas     := broker/schemas
-DIR_registry    := broker/registry
-DIR_settings    := broker/settings
-DIR_control     := broker/control
-DIR_partitions  := broker/partitions
-DIR_groups      := broker/groups
-DIR_queues      := broker/queues
-DIR_handlers    := broker/handlers
-DIR_server      := broker/server
-DIR_client      := broker/client
-DIR_command     := broker/command
-DIR_survey      := broker/survey
-DIR_dashboard   := broker/dashboard
-DIR_admin       := broker/admin
-DIR_rest        := broker/rest
-DIR_tools       := broker/tools
-DIR_dump        := broker/dump
-DIR_console     := broker/console
-DIR_doctor      := broker/doctor
-DIR_backup      := broker/backup
-DIR_process     := broker/process
-DIR_migrate     := broker/migrate
-DIR_cli         := broker/cli
-SEES_common      :=
-SEES_crypto      := common
-SEES_io          := common common/crypto
-SEES_config      := common
-SEES_proto       := common
-SEES_records     := common proto
-SEES_auth        := common common/crypto common/config
-SEES_net         := $(SEES_auth) proto proto/auth
-SEES_raft        := common
-SEES_metadata    := $(SEES_net)
-SEES_security    := $(SEES_net) proto/net controller/metadata
-SEES_cnode       := $(SEES_security) controller/raft controller/security
-SEES_compaction  := common proto proto/records
-SEES_log         := common proto proto/records broker/compaction
-SEES_tier        := common proto proto/records broker/log
-SEES_replica     := common proto
-SEES_coordinator := common proto
-SEES_transactions := common proto
-SEES_share       := common proto proto/records
-SEES_schemas     := common
-SEES_registry    := common common/crypto proto proto/records controller/metadata broker/schemas
-SEES_settings    := common common/config proto proto/records controller/metadata broker/log
-SEES_control     := common common/config proto proto/net controller/metadata proto/records broker/log broker/partitions
-SEES_partitions  := $(SEES_control) proto/records broker/log broker/tier broker/settings broker/control
-SEES_groups      := $(SEES_partitions) controller/security broker/coordinator broker/transactions broker/partitions
-SEES_queues      := $(SEES_groups) broker/groups broker/share
-SEES_handlers    := $(SEES_queues) broker/queues common/crypto
-SEES_server      := $(SEES_handlers) broker/handlers
-SEES_client      := $(SEES_net) common/io proto/net
-SEES_command     := $(SEES_net) proto/net broker/client
-SEES_survey      := common common/config proto proto/records controller/metadata broker/client broker/command
-SEES_dashboard   := $(SEES_command) proto/records controller/metadata broker/command broker/survey
-SEES_admin       := $(SEES_net) proto/net controller/raft controller/metadata controller/security controller/node common/io broker/dashboard
-SEES_rest        := $(SEES_security) common/io proto/records controller/security broker/registry broker/dashboard broker/admin
-SEES_tools       := $(SEES_net) controller/metadata broker/client broker/command broker/survey
-SEES_dump        := common proto proto/records broker/log broker/command
-SEES_console     := $(SEES_command) common/io proto/records broker/command broker/dump
-SEES_doctor      := $(SEES_survey) broker/survey
-SEES_backup      := common common/io proto proto/records broker/log broker/tier broker/client
-SEES_process     := $(SEES_server) broker/server common/io controller/raft controller/node broker/dashboard broker/admin broker/client broker/rest
-SEES_migrate     := $(SEES_cnode) common/io proto/records controller/node broker/log broker/command broker/dump broker/process
-SEES_cli         := common common/crypto proto/auth common/io common/config proto proto/net proto/records controller/raft controller/node controller/metadata controller/security broker/log broker/settings broker/handlers broker/client broker/command broker/survey broker/dashboard broker/tools broker/backup broker/process broker/migrate
-# Headers that only their own folder sees.
-PRIVATE := *_internal.h login.h batch_check.h fill_forecast.h replica_cleaner.h replica_damage.h replica_fetcher.h replica_metrics.h replica_peers.h \
-           replica_tier.h
-# Layers that may touch the system; the others are linked into the simulator, too.
-IMPURE := io dashboard admin rest client command survey tools dump console doctor backup process migrate cli
-# Layers that are on no path of a record through a broker. A release has them compiled for size, which keeps the container image below 15 MB.
-# With sanitizers they are not optimized: that would take longer than it saves.
-COLD := config registry command survey dashboard admin rest tools dump doctor backup process migrate cli
-COLD_FLAGS := $(if $(filter release,$(MODE)),-Os,$(if $(filter asan tsan,$(MODE)),-O0))
-# Tests spend most of their time in these. Elsewhere gcc's address sanitizer checks by calls, which compile in a third less time.
-HOT := common proto records raft log
-BY_CALLS := $(if $(filter asan,$(MODE)$(CC_IS_CLANG)),--param=asan-instrumentation-with-call-threshold=0)
-# These are on no such path either, but tests run them too long to leave them unoptimized.
-SMALL := $(if $(filter release,$(MODE)),cnode schemas settings console client auth control)
-FLAGS_OF = $(if $(filter $1,$(COLD) $(SMALL)),$(COLD_FLAGS)) $(if $(filter $1,$(HOT)),,$(BY_CALLS)) $(if $(filter $1,$(IMPURE)),-D_GNU_SOURCE)
-PURE := $(filter-out $(IMPURE),$(LAYERS))
+# ---- folders ---------------------------------------------------------------------------------------------------------
+# $(call folder, PATH, TRAITS, USES), from the ground up. PATH means the folder's own files, not its subfolders. It may include the folders
+# in USES and what these may include, except their *_internal.h.
+#
+#   pure, system   only `system` may call the operating system; `pure` is linked into the simulator, too
+#   hot            tests spend most of their time here, so gcc's address sanitizer checks inline. Calls compile in a third less time
+#   small          no record passes through it, so a release compiles it for size
+#   cold           like small, and not optimized with sanitizers, which would take longer than it saves
+define FOLDER
+$(foreach used,$(filter-out $(FOLDERS),$3),$(error $1 may not use $(used), which does not stand above it in the Makefile))
+FOLDERS += $1
+TRAITS_$1 := $2
+SEES_$1 := $(sort $1 $(foreach used,$3,$(SEES_$(used))))
+endef
+FOLDERS :=
+folder = $(eval $(call FOLDER,$(strip $1),$2,$3))
+$(call folder, common,                                pure hot,)
+$(call folder, common/crypto,                         pure,         common)
+$(call folder, common/config,                         pure cold,    common)
+$(call folder, common/store,                          system,       common/crypto)
+$(call folder, common/io,                             system,       common/store)
+$(call folder, proto,                                 pure hot,     common)
+$(call folder, proto/records,                         pure hot,     proto)
+$(call folder, proto/auth,                            pure small,   common/crypto common/config)
+$(call folder, proto/net,                             pure,         proto proto/auth)
+$(call folder, controller/raft,                       pure hot,     common)
+$(call folder, controller/metadata,                   pure,         proto proto/auth)
+$(call folder, controller/security,                   pure,         proto/net controller/metadata)
+$(call folder, controller/quorum,                     pure small,   proto/net controller/raft controller/metadata)
+$(call folder, controller/control,                    pure,         controller/metadata)
+$(call folder, controller/node,                       pure small,   controller/security controller/quorum controller/control)
+$(call folder, broker/storage/compaction,             pure,         proto/records)
+$(call folder, broker/storage/log,                    pure hot,     broker/storage/compaction)
+$(call folder, broker/storage/tier,                   pure,         broker/storage/log)
+$(call folder, broker/storage/disks,                  pure,         controller/metadata broker/storage/log)
+$(call folder, broker/cluster,                        pure small,   proto/net broker/storage/disks)
+$(call folder, broker/replication/core,               pure,         proto)
+$(call folder, broker/replication,                    pure,         broker/storage/tier broker/cluster broker/replication/core)
+$(call folder, broker/coordinators/runtime,           pure,         broker/replication)
+$(call folder, broker/coordinators/groups/core,       pure,         proto)
+$(call folder, broker/coordinators/groups,            pure,         controller/security broker/coordinators/runtime broker/coordinators/groups/core)
+$(call folder, broker/coordinators/transactions/core, pure,         proto)
+$(call folder, broker/coordinators/transactions,      pure,         broker/coordinators/groups broker/coordinators/transactions/core)
+$(call folder, broker/coordinators/share/core,        pure,         proto/records)
+$(call folder, broker/coordinators/share,             pure,         broker/coordinators/groups broker/coordinators/share/core)
+$(call folder, broker/handlers,                       pure,         broker/coordinators/transactions broker/coordinators/share)
+$(call folder, broker/server,                         pure,         broker/handlers)
+$(call folder, broker/http,                           system cold,  common/io controller/node)
+$(call folder, broker/registry/formats,               pure small,   common)
+$(call folder, broker/registry/core,                  pure cold,    proto/records controller/metadata broker/registry/formats)
+$(call folder, broker/registry,                       system cold,  broker/http broker/registry/core)
+$(call folder, broker/client,                         system cold,  common/io proto/records proto/net controller/control)
+$(call folder, broker/process,                        system cold,  broker/server broker/registry broker/client)
+$(call folder, broker/cli/command,                    system cold,  broker/client)
+$(call folder, broker/cli/admin,                      system cold,  broker/cli/command)
+$(call folder, broker/cli/groups,                     system cold,  broker/cli/admin)
+$(call folder, broker/cli/nodes,                      system cold,  broker/cli/command)
+$(call folder, broker/cli/doctor,                     system cold,  broker/cli/command)
+$(call folder, broker/cli/dashboard,                  system cold,  broker/http broker/cli/command)
+$(call folder, broker/cli/backup,                     system cold,  broker/storage/tier broker/cli/command)
+$(call folder, broker/cli/offline,                    system cold,  broker/process broker/cli/command)
+$(call folder, broker/cli/migrate,                    system cold,  broker/cli/offline)
+$(call folder, broker/cli/console,                    system small, broker/cli/offline)
+$(call folder, broker/cli,                            system cold,  $(filter broker/cli/%,$(FOLDERS)))
+$(call folder, broker,                                system,       broker/cli)
 
-SRC = $(sort $(wildcard $(DIR_$(1))/*.c))
-OBJ = $(patsubst %.c,$(B)/%.o,$(filter-out proto/kmsgc.c,$(call SRC,$(1))))
+PURE := $(foreach f,$(FOLDERS),$(if $(filter pure,$(TRAITS_$f)),$f))
+BY_CALLS := $(if $(filter asan,$(MODE)$(CC_IS_CLANG)),--param=asan-instrumentation-with-call-threshold=0)
+FLAGS_system := -D_GNU_SOURCE
+FLAGS_small := $(if $(filter release,$(MODE)),-Os)
+FLAGS_cold := $(FLAGS_small) $(if $(filter asan tsan,$(MODE)),-O0)
+FLAGS_OF = $(foreach trait,$(TRAITS_$1),$(FLAGS_$(trait))) $(if $(filter hot,$(TRAITS_$1)),,$(BY_CALLS)) -Ibuild/inc/$(subst /,.,$1)
+SOURCES := $(filter-out proto/kmsgc.c,$(sort $(wildcard $(FOLDERS:=/*.c))))
+# The objects of some sources or patterns; the archives of a folder and of all that it may use.
+objects = $(patsubst %.c,$(B)/%.o,$(sort $(wildcard $1)))
+archives = $(SEES_$1:%=$(B)/%.a)
 
 # ---- generated sources: build/gen ------------------------------------------------------------------------------------
 KMSG := $(sort $(wildcard proto/schema/*.kmsg))
@@ -260,37 +228,33 @@ version: ## print the version that a build gets
 # ---- include views ---------------------------------------------------------------------------------------------------
 # Made while this file is read: as a recipe, they would be gone for a moment in which a parallel make looks for the headers behind
 # them, finds none, and takes everything that includes them for up to date.
-VIEW_OF = $(subst /,.,$(DIR_$(1)))
-VIEWS := $(foreach l,$(LAYERS),$(foreach d,$(DIR_$(l)) $(SEES_$(l)),$(call VIEW_OF,$(l)):$(d)))
-VIEWED := $(CURDIR) $(VIEWS) $(PRIVATE) $(wildcard $(foreach l,$(LAYERS),$(DIR_$(l))/*.h $(DIR_$(l))/*.def))
+VIEWS := $(foreach f,$(FOLDERS),$(addprefix $(subst /,.,$f):,$(SEES_$f)))
+VIEWED := $(CURDIR) $(VIEWS) $(wildcard $(FOLDERS:=/*.h) $(FOLDERS:=/*.def))
 ifneq ($(filter-out clean help version,$(or $(MAKECMDGOALS),all)),)
 ifneq ($(shell cat build/inc/.done 2>/dev/null),$(strip $(VIEWED)))
-$(shell rm -rf build/inc; mkdir -p build/inc/tests; ln -s $(foreach d,common proto controller broker tests,$(CURDIR)/$(d)) build/inc/tests; \
-  for view in $(VIEWS); do into=build/inc/$${view/:/\/} from=$(CURDIR)/$${view#*:}; mkdir -p $$into; ln -s $$from/*.h $$into; \
-  for list in $$from/*.def; do [ ! -e $$list ] || ln -s $$list $$into; done; \
-  dir=$${view#*:}; [ $${view%%:*} = $${dir//\//.} ] || (cd $$into && rm -f $(PRIVATE)); done; echo '$(strip $(VIEWED))' >build/inc/.done)
+$(shell rm -rf build/inc; mkdir -p build/inc/tests $(addprefix build/inc/,$(subst :,/,$(VIEWS))))
+$(shell ln -s $(addprefix $(CURDIR)/,common proto controller broker deploy tests) build/inc/tests; shopt -s nullglob; \
+  for view in $(VIEWS); do dir=$${view#*:} GLOBIGNORE='$(CURDIR)/'$$dir'/*_internal.h'; [ $${view%:*} != $${dir//\//.} ] || GLOBIGNORE=; \
+  set -- $(CURDIR)/$$dir/*.{h,def}; [ -z "$$1" ] || ln -s "$$@" build/inc/$${view/:/\/}; done)
+$(file >build/inc/.done,$(strip $(VIEWED)))
 endif
 endif
 
-define LAYER_RULES
-$(B)/$(DIR_$(1))/%.o: $(DIR_$(1))/%.c $(GEN_H) | build/inc/.done
-	$$(BEGIN_CC)
-	$$(Q)$$(CC) $$(CFLAGS_ALL) $(call FLAGS_OF,$(1)) -Ibuild/inc/$(call VIEW_OF,$(1)) -I$(GEN) -MMD -MP -c -o $$@ $$<
-$(B)/lib$(1).a: $(call OBJ,$(1)) $(if $(filter proto,$(1)),$(GEN_O))
-	@mkdir -p $$(@D)
-	@rm -f $$@
-	$$(Q)$$(AR) rcs $$@ $$^
-endef
-$(foreach l,$(LAYERS),$(eval $(call LAYER_RULES,$(l))))
+$(SOURCES:%.c=$(B)/%.o): $(B)/%.o: %.c $(GEN_H) | build/inc/.done
+	$(BEGIN_CC)
+	$(Q)$(CC) $(CFLAGS_ALL) $(call FLAGS_OF,$(*D)) -I$(GEN) -MMD -MP -c -o $@ $<
 # The assembler embeds these, so the compiler's list of dependencies lacks them.
-$(B)/broker/admin/web_files.o: $(wildcard broker/admin/web/*)
-ARCHIVES := $(foreach l,$(LAYERS),$(B)/lib$(l).a)
-PURE_ARCHIVES := $(foreach l,$(PURE),$(B)/lib$(l).a)
+$(B)/broker/http/web_files.o: $(wildcard broker/http/web/*)
+
+$(foreach f,$(FOLDERS),$(eval $(B)/$f.a: $(filter-out %/kmsgc.o,$(call objects,$f/*.c))))
+$(B)/proto.a: $(GEN_O)
+$(B)/%.a:
+	@rm -f $@
+	$(Q)$(AR) rcs $@ $^
+ARCHIVES := $(call archives,broker/cli)
+PURE_ARCHIVES := $(PURE:%=$(B)/%.a)
 GROUP = -Wl,--start-group $(1) -Wl,--end-group
 
-$(B)/broker/main.o: broker/main.c $(GEN_H) | build/inc/.done
-	$(BEGIN_CC)
-	$(Q)$(CC) $(CFLAGS_ALL) -D_GNU_SOURCE -Ibuild/inc/broker.cli -I$(GEN) -MMD -MP -c -o $@ $<
 $(B)/skiff: $(B)/broker/main.o $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(ARCHIVES)) $(LIBS)
@@ -347,7 +311,7 @@ deps: ## install the Debian packages that build and tests need
 
 # ---- checks ----------------------------------------------------------------------------------------------------------
 check-purity: $(PURE_ARCHIVES) ## no I/O, clock, randomness or thread symbol below the purity line
-	tests/tidy/purity.sh '$(foreach l,$(IMPURE),$(DIR_$(l)))' $(PURE_ARCHIVES)
+	tests/tidy/purity.sh '$(filter-out $(PURE),$(FOLDERS))' $(PURE_ARCHIVES)
 check-headers: $(GEN_H) build/inc/.done ## every header compiles alone
 	tests/tidy/headers.sh "$(CC)" "$(BASE) $(WARN)"
 format-check: ## clang-format would change nothing

@@ -1,3 +1,3 @@
-#include "broker/cli/cli.h"
+#include "broker/cli/command/cli.h"
 
 int main(int argc, char **argv) { return cli_main(argc, argv); }

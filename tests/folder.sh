@@ -40,7 +40,7 @@ fi
 paths=("$@") programs=() asan=() release=()
 (($#)) || mapfile -t paths < <(git diff --name-only --diff-filter=d HEAD && git ls-files --others --exclude-standard)
 for path in "${paths[@]}"; do
-  [[ -e $path ]] || { echo "There is no $path. Name a folder of tests/folders.txt, as in: make test DIR=broker/log" >&2; exit 2; }
+  [[ -e $path ]] || { echo "There is no $path. Name a folder of tests/folders.txt, as in: make test DIR=broker/storage/log" >&2; exit 2; }
   [[ -n $(tests_of "${path#./}") ]] || echo "Not tested here: $path has no line in tests/folders.txt. make check runs all tests." >&2
 done
 while read -r test; do
@@ -61,7 +61,7 @@ while read -r test; do
   [[ " ${ASAN_SCRIPTS-} " != *" $test "* ]] || asan+=(asan-servers)
 done < <(for path in "${paths[@]}"; do tests_of "${path#./}"; done | sort -u)
 if ((${#programs[@]} == 0)); then
-  echo "There is nothing to run. Name a folder of tests/folders.txt, as in: make test DIR=broker/log" >&2
+  echo "There is nothing to run. Name a folder of tests/folders.txt, as in: make test DIR=broker/storage/log" >&2
   exit 2
 fi
 ((${#asan[@]} == 0)) || make --no-print-directory -j"$(nproc)" MODE=asan "${asan[@]}"

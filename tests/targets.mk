@@ -31,7 +31,7 @@ check: ## install what is missing, build, run the tests: ten minutes on two core
 	  --after '$(BUILD) MODE=release release-tests' $(SIM_RUN_RELEASE) $(subst $(B)/,build/release/,$(UNIT_SLOW)) \
 	  --after '$(BUILD) MODE=asan check-build' $(call IN_ASAN,$(UNIT_QUICK) $(CHECK_C)) $(SIM_RUN_ASAN)
 
-test: ## run the tests of the folders with changes, or of DIR=broker/log
+test: ## run the tests of the folders with changes, or of DIR=broker/storage/log
 	@SCRIPTS="$(CHECK_RUN) $(RELEASED_RUN)" ASAN_SCRIPTS="$(CHECK_RUN_ASAN)" SLOW_PROGRAMS="$(UNIT_SLOW)" tests/folder.sh $(DIR)
 
 # The simulator has one thread, so the thread sanitizer can find nothing in tests/node.

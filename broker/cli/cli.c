@@ -1,4 +1,4 @@
-#include "broker/cli/cli.h"
+#include "broker/cli/command/cli.h"
 
 #include "broker/process/process.h"
 #include "common/version.h"
@@ -13,7 +13,7 @@ struct command {
 };
 static const struct command commands[] = {
 #define COMMAND(name, function, summary) {(name), (function), (summary)},
-#include "broker/cli/commands.def"
+#include "broker/cli/command/commands.def"
 #undef COMMAND
 };
 

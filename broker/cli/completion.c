@@ -1,8 +1,8 @@
 /* `skiff completion`: completion for bash and zsh. The scripts only pass on the words typed so far; the candidates come from each
  * command's own table of options, and the names of topics and groups from the cluster. */
-#include "broker/cli/cli.h"
-#include "broker/command/options.h"
-#include "broker/tools/names.h"
+#include "broker/cli/command/cli.h"
+#include "broker/cli/command/options.h"
+#include "broker/cli/admin/names.h"
 
 #include <stdio.h>
 #include <sys/wait.h>
@@ -104,7 +104,7 @@ static int complete_last_word(struct arena *arena, int count, char **words)
     if (!command && count == 2) {
         struct names commands = {.arena = arena};
 #define COMMAND(name, function, summary) names_add(&commands, name);
-#include "broker/cli/commands.def"
+#include "broker/cli/command/commands.def"
 #undef COMMAND
         return offer_candidates(commands, typed);
     }

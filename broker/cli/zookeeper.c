@@ -1,6 +1,6 @@
 /* `skiff zookeeper`, which stands behind the names of ZooKeeper's scripts. Tutorials begin with them, so starting and stopping succeed. */
-#include "broker/cli/cli.h"
-#include "broker/command/options.h"
+#include "broker/cli/command/cli.h"
+#include "broker/cli/command/options.h"
 
 #include <stdio.h>
 #include <string.h>

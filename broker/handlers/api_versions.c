@@ -1,5 +1,5 @@
 /* ApiVersions: the first request of every client (docs/PROTOCOL.md; KIP-511, KIP-584). */
-#include "broker/groups/hanging_watch.h"
+#include "broker/coordinators/transactions/hanging_watch.h"
 #include "broker/handlers/handler.h"
 #include "common/version.h"
 #include "controller/metadata/config_describe.h"

@@ -12,7 +12,7 @@
  * ACLs, and a fetch with a topic that is refused gets none. */
 #include "broker/handlers/handler.h"
 #include "broker/handlers/shards.h"
-#include "broker/replica/fetch_session.h"
+#include "broker/replication/core/fetch_session.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mutant.h"

@@ -1,6 +1,6 @@
 /* FindCoordinator: the coordinator of a group is the leader of the partition of __consumer_offsets that has the group. For a transactional
  * id the topic is __transaction_state, for the state of a share group __share_group_state. The first request creates the topic. */
-#include "broker/groups/txn_coordinator.h"
+#include "broker/coordinators/transactions/txn_coordinator.h"
 #include "broker/handlers/group_call.h"
 #include "broker/handlers/leader_hold.h"
 #include "broker/handlers/share_calls.h"

@@ -1,7 +1,7 @@
 #include "broker/handlers/group_call.h"
 
-#include "broker/queues/queues.h"
-#include "broker/queues/share_order.h"
+#include "broker/coordinators/share/queues.h"
+#include "broker/coordinators/share/share_order.h"
 #include "common/assert.h"
 
 struct group_fan *group_fan_create(struct call *call, size_t count, group_fan_fn *answer)

@@ -3,7 +3,7 @@
 #ifndef SKIFF_BROKER_HANDLERS_GROUP_CALL_H
 #define SKIFF_BROKER_HANDLERS_GROUP_CALL_H
 
-#include "broker/groups/group_coordinator.h"
+#include "broker/coordinators/groups/group_coordinator.h"
 #include "broker/handlers/handler.h"
 
 /* The requests to the coordinator that belong to one call. Each group has an item. */

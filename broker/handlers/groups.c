@@ -1,5 +1,5 @@
 /* Requests of group members (JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat) and of tools (DescribeGroups,
- * ConsumerGroupDescribe, ListGroups, DeleteGroups). The coordinator's decisions are made in broker/coordinator. */
+ * ConsumerGroupDescribe, ListGroups, DeleteGroups). The coordinator's decisions are made in broker/coordinators/groups/core. */
 #include "broker/handlers/group_call.h"
 
 #include "common/charset.h"

@@ -6,9 +6,9 @@
 #ifndef SKIFF_BROKER_HANDLERS_HANDLER_H
 #define SKIFF_BROKER_HANDLERS_HANDLER_H
 
-#include "broker/control/controller_channel.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/handlers/dispatch.h"
-#include "broker/partitions/replica_manager.h"
+#include "broker/replication/replica_manager.h"
 #include "common/arena.h"
 #include "common/config/config.h"
 #include "common/limits.h"

@@ -1,6 +1,6 @@
 /* Requests of admin tools about a broker's logs. DeleteRecords waits for all replicas; the others are answered at once. */
 #include "broker/handlers/topic_view.h"
-#include "broker/log/producer_state.h"
+#include "broker/storage/log/producer_state.h"
 #include "common/map.h"
 
 /* ---- DeleteRecords --------------------------------------------------------------------------------------------------- */

@@ -1,10 +1,10 @@
 /* OffsetCommit and TxnOffsetCommit. The coordinator gets only the partitions that exist, and the answer has all of them in the order of the
  * client's request. A TxnOffsetCommit becomes an OffsetCommit with a producer, once the transaction's coordinator has confirmed that it
- * will send a marker to the group's partition (broker/partitions/replica_txn.h). */
+ * will send a marker to the group's partition (broker/replication/replica_txn.h). */
 #include "broker/handlers/group_call.h"
 
-#include "broker/groups/txn_verify.h"
-#include "broker/settings/dynamic_config.h"
+#include "broker/coordinators/transactions/txn_verify.h"
+#include "broker/cluster/dynamic_config.h"
 #include "common/assert.h"
 #include "common/mutant.h"
 #include "controller/metadata/features.h"

@@ -1,6 +1,6 @@
 #include "broker/handlers/peer_probe.h"
 
-#include "broker/partitions/replica_manager.h"
+#include "broker/replication/replica_manager.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/map.h"

@@ -11,7 +11,7 @@
 #include "broker/handlers/produce_txn.h"
 #include "broker/handlers/shards.h"
 #include "broker/handlers/topic_view.h"
-#include "broker/replica/producer_gaps.h"
+#include "broker/replication/core/producer_gaps.h"
 #include "common/assert.h"
 #include "common/mutant.h"
 #include "controller/metadata/features.h"

@@ -1,8 +1,8 @@
-/* The batches of a Produce with a transactional id: guards, and verification where these ask for it (broker/partitions/replica_txn.h). */
+/* The batches of a Produce with a transactional id: guards, and verification where these ask for it (broker/replication/replica_txn.h). */
 #ifndef SKIFF_BROKER_HANDLERS_PRODUCE_TXN_H
 #define SKIFF_BROKER_HANDLERS_PRODUCE_TXN_H
 
-#include "broker/groups/txn_verify.h"
+#include "broker/coordinators/transactions/txn_verify.h"
 #include "broker/handlers/handler.h"
 
 /* Must live as long as the request. */

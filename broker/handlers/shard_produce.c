@@ -101,7 +101,7 @@ static const struct errand_type PRODUCE_ERRAND = {.begin = begin_produce_leg,
 static void on_shard_produce_abandoned(struct request *request) { errand_signal(request->user, PRODUCE_CANCELLED); }
 
 /* A batch for a topic of which only the name is known is refused. Any shard may get the batch after it, and must remember that refusal
- * (broker/replica/producer_gaps.h). */
+ * (broker/replication/core/producer_gaps.h). */
 static shard_set shards_of_batch(const struct call *call, const struct produce_partition *part)
 {
     bool is_nameless = call->api_version < TOPIC_IDS_FROM && !image_topic_by_id(call_image(call), part->topic_id);

@@ -3,7 +3,7 @@
 #define SKIFF_BROKER_HANDLERS_SHARE_CALLS_H
 
 #include "broker/handlers/group_call.h"
-#include "broker/queues/queues.h"
+#include "broker/coordinators/share/queues.h"
 
 #define SHARE_MEMBER_ID_MAX 36 /* bytes, as in Kafka */
 

@@ -1,8 +1,8 @@
-/* ShareFetch and ShareAcknowledge. Both become one struct share_call (broker/queues/queues.h), with a part for each partition that is
+/* ShareFetch and ShareAcknowledge. Both become one struct share_call (broker/coordinators/share/queues.h), with a part for each partition that is
  * acknowledged or fetched. */
 #include "broker/handlers/share_calls.h"
 
-#include "broker/settings/group_settings.h"
+#include "broker/cluster/group_settings.h"
 #include "common/checked.h"
 #include "proto/api.h"
 

@@ -2,7 +2,7 @@
  */
 #include "broker/handlers/share_calls.h"
 
-#include "broker/queues/state_batch.h"
+#include "broker/coordinators/share/state_batch.h"
 
 static void answer_share_heartbeat(struct group_fan *fan) { call_respond(fan->call, &fan->items[0].group.request.out); }
 

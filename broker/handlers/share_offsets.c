@@ -2,7 +2,7 @@
  * their leaders where the logs end. */
 #include "broker/handlers/share_calls.h"
 
-#include "broker/queues/state_batch.h"
+#include "broker/coordinators/share/state_batch.h"
 #include "common/checked.h"
 #include "proto/api.h"
 

@@ -1,8 +1,8 @@
 /* The five requests with which brokers reach the coordinators of __share_group_state. */
 #include "broker/handlers/share_calls.h"
 
-#include "broker/queues/state_batch.h"
-#include "broker/queues/state_wire.h"
+#include "broker/coordinators/share/state_batch.h"
+#include "broker/coordinators/share/state_wire.h"
 #include "controller/metadata/features.h"
 #include "proto/api.h"
 

@@ -1,6 +1,6 @@
 /* DescribeTransactions and ListTransactions: the committed state of the ids that this broker coordinates. */
-#include "broker/groups/producer_search.h"
-#include "broker/groups/txn_coordinator.h"
+#include "broker/coordinators/transactions/producer_search.h"
+#include "broker/coordinators/transactions/txn_coordinator.h"
 #include "broker/handlers/handler.h"
 #include "common/checked.h"
 #include "common/pattern.h"

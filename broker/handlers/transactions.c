@@ -1,7 +1,7 @@
 /* The requests that change a transaction: InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, EndTxn. */
 #include "broker/handlers/transactions.h"
 
-#include "broker/groups/txn_coordinator.h"
+#include "broker/coordinators/transactions/txn_coordinator.h"
 #include "broker/handlers/topic_creation.h"
 #include "broker/handlers/topic_view.h"
 

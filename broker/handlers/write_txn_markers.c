@@ -1,8 +1,8 @@
 /* WriteTxnMarkers, from transaction coordinators and from `kafka-transactions abort`. The answer has the order of the request, and leaves
  * when each marker is committed or has failed. */
-#include "broker/groups/txn_coordinator.h"
+#include "broker/coordinators/transactions/txn_coordinator.h"
 #include "broker/handlers/handler.h"
-#include "broker/partitions/replica_txn.h"
+#include "broker/replication/replica_txn.h"
 #include "controller/metadata/features.h"
 
 #define MARKER_TIMEOUT_MS 30000      /* the request has none; this is Kafka's request.timeout.ms */

@@ -1,6 +1,6 @@
 #include "broker/process/busy_port.h"
 
-#include "broker/admin/port_owner.h"
+#include "broker/http/port_owner.h"
 #include "broker/process/node_status.h"
 #include "common/io/listen_sockets.h"
 

@@ -1,7 +1,7 @@
 #include "broker/process/node_dirs.h"
 
-#include "broker/log/checkpoint.h"
-#include "broker/partitions/log_dir.h"
+#include "broker/storage/log/checkpoint.h"
+#include "broker/storage/disks/log_dir.h"
 #include "broker/process/refuse.h"
 #include "common/str.h"
 

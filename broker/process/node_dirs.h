@@ -2,13 +2,13 @@
 #ifndef SKIFF_BROKER_PROCESS_NODE_DIRS_H
 #define SKIFF_BROKER_PROCESS_NODE_DIRS_H
 
-#include "broker/log/checkpoint.h"
+#include "broker/storage/log/checkpoint.h"
 #include "common/config/config.h"
 #include "common/env.h"
 #include "common/limits.h"
 #include "common/uuid.h"
 
-/* While one of these folders is there, a directory is partly Kafka's and partly Skiff's (broker/migrate/migration_internal.h). */
+/* While one of these folders is there, a directory is partly Kafka's and partly Skiff's (broker/cli/migrate/migration_internal.h). */
 #define NODE_DIRS_ADOPTING  "adopting-from-kafka"
 #define NODE_DIRS_EXPORTING "exporting-to-kafka"
 

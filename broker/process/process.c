@@ -11,10 +11,10 @@
  * SIGTERM, SIGINT or SIGHUP: leaderships move away, logs are flushed and marked clean, another controller takes over the leadership of
  * Raft, and the process ends. A second signal ends it at once. */
 #include "broker/process/process.h"
-#include "broker/admin/admin.h"
-#include "broker/admin/outlook.h"
-#include "broker/admin/process_metrics.h"
-#include "broker/admin/quorum_json.h"
+#include "broker/http/admin.h"
+#include "broker/http/outlook.h"
+#include "broker/http/process_metrics.h"
+#include "broker/http/quorum_json.h"
 #include "broker/client/local_brokers.h"
 #include "broker/process/advertised_names.h"
 #include "broker/process/audit_file.h"
@@ -33,7 +33,7 @@
 #include "broker/process/server_options.h"
 #include "broker/process/service_manager.h"
 #include "broker/process/shard_loops.h"
-#include "broker/rest/rest.h"
+#include "broker/registry/rest.h"
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
 #include "common/assert.h"

@@ -4,7 +4,7 @@
 #include "broker/process/refuse.h"
 #include "common/str.h"
 #include "controller/metadata/features.h"
-#include "controller/node/raft_addresses.h"
+#include "controller/quorum/raft_addresses.h"
 
 #include <dirent.h>
 #include <stdio.h>

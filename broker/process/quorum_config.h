@@ -12,7 +12,7 @@
 
 #include "broker/process/node_dirs.h"
 #include "common/config/listeners.h"
-#include "controller/node/raft_node.h"
+#include "controller/quorum/raft_node.h"
 
 /* False: the node names other controllers but could never be in one cluster with them, and stderr says what to write. A node that has
  * founded a cluster with such settings already goes on alone, with a warning, because its records are there. Also false for a wrong

@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_PROCESS_SHARD_LOOPS_H
 #define SKIFF_BROKER_PROCESS_SHARD_LOOPS_H
 
-#include "broker/admin/admin.h"
+#include "broker/http/admin.h"
 #include "broker/process/service_manager.h"
 #include "broker/server/broker_node.h"
 

@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_SERVER_BROKER_METRICS_H
 #define SKIFF_BROKER_SERVER_BROKER_METRICS_H
 
-#include "broker/groups/group_coordinator.h"
+#include "broker/coordinators/groups/group_coordinator.h"
 #include "common/metrics.h"
 #include "proto/net/connection.h"
 

@@ -1,7 +1,7 @@
 #include "broker/server/broker_options.h"
 
-#include "broker/partitions/log_dir.h"
-#include "broker/tier/tier_cache.h"
+#include "broker/storage/disks/log_dir.h"
+#include "broker/storage/tier/tier_cache.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/str.h"

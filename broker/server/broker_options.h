@@ -2,8 +2,8 @@
 #ifndef SKIFF_BROKER_SERVER_BROKER_OPTIONS_H
 #define SKIFF_BROKER_SERVER_BROKER_OPTIONS_H
 
-#include "broker/control/controller_channel.h"
-#include "broker/partitions/replica_manager.h"
+#include "broker/cluster/controller_channel.h"
+#include "broker/replication/replica_manager.h"
 #include "common/config/config.h"
 #include "common/config/listeners.h"
 #include "proto/net/connection.h"

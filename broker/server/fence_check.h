@@ -6,8 +6,8 @@
 #ifndef SKIFF_BROKER_SERVER_FENCE_CHECK_H
 #define SKIFF_BROKER_SERVER_FENCE_CHECK_H
 
-#include "broker/control/controller_channel.h"
-#include "broker/partitions/replica_manager.h"
+#include "broker/cluster/controller_channel.h"
+#include "broker/replication/replica_manager.h"
 
 struct fence_check {
     /* Set by the owner: */

@@ -1,5 +1,5 @@
 /* env_download(), with libcurl, in a lane of its own. */
-#include "common/io/curl_library.h"
+#include "common/store/curl_library.h"
 #include "common/io/tls_internal.h"
 #include "common/writer.h"
 

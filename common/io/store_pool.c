@@ -6,7 +6,7 @@
  * A thread touches the loop only to hand back a job that is not cancelled, and it holds the mutex from that check to the handing back. So
  * the loop may go away once all jobs are cancelled. */
 #include "common/io/io_internal.h"
-#include "common/io/store_internal.h"
+#include "common/store/backend.h"
 
 #include <pthread.h>
 #include <signal.h>

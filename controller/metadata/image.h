@@ -79,7 +79,7 @@ static inline struct node_ids image_removing(const struct image_reassignment *r)
     return (struct node_ids){r ? r->ids + r->adding_count : NULL, r ? r->removing_count : 0};
 }
 
-/* What the object store has of a partition (broker/tier/README.md). */
+/* What the object store has of a partition (broker/storage/tier/README.md). */
 struct image_tier {
     struct image_partition_key key;
     bool is_on;
@@ -92,7 +92,7 @@ struct image_tier {
     uint64_t manifest_token;
 };
 
-/* What the owner object of the object store should say (broker/partitions/tier_owner_internal.h). Zeros: no store was claimed yet. */
+/* What the owner object of the object store should say (broker/replication/tier_owner_internal.h). Zeros: no store was claimed yet. */
 struct image_store_owner {
     int64_t sequence;  /* counts the changes */
     uint64_t owner_id; /* random; unlike the cluster id, nobody can paste it */

@@ -7,8 +7,8 @@
 #include "common/mem.h"
 #include "common/str.h"
 #include "common/writer.h"
-#include "controller/metadata/acl_control.h"
-#include "controller/metadata/config_control.h"
+#include "controller/control/acl_control.h"
+#include "controller/control/config_control.h"
 
 #include <stdarg.h>
 #include <stdio.h>

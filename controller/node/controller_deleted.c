@@ -4,9 +4,9 @@
  * it longer. */
 #include "common/checked.h"
 #include "common/mem.h"
-#include "controller/metadata/deletion_control.h"
+#include "controller/control/deletion_control.h"
 #include "controller/metadata/image_deleted.h"
-#include "controller/metadata/undelete_control.h"
+#include "controller/control/undelete_control.h"
 #include "controller/node/controller_internal.h"
 #include "proto/codec.h"
 #include "proto/pb.h"

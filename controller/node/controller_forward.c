@@ -1,11 +1,11 @@
 /* Clients' admin requests: a Kafka request body comes in, a Kafka response body goes out. Most are forwarded by the clients' brokers; some
  * tools ask the controller itself (controller_tools.c). */
 #include "common/assert.h"
-#include "controller/metadata/config_control.h"
-#include "controller/metadata/feature_control.h"
-#include "controller/metadata/quota_control.h"
-#include "controller/metadata/reassign_control.h"
-#include "controller/metadata/topic_control.h"
+#include "controller/control/config_control.h"
+#include "controller/control/feature_control.h"
+#include "controller/control/quota_control.h"
+#include "controller/control/reassign_control.h"
+#include "controller/control/topic_control.h"
 #include "controller/node/change_text.h"
 #include "controller/node/controller_internal.h"
 #include "proto/api.h"

@@ -20,11 +20,11 @@
 #define SKIFF_CONTROLLER_NODE_CONTROLLER_INTERNAL_H
 
 #include "controller/metadata/delta.h"
-#include "controller/metadata/heartbeat.h"
-#include "controller/metadata/log_reports.h"
+#include "controller/control/heartbeat.h"
+#include "controller/control/log_reports.h"
 #include "controller/metadata/quota.h"
-#include "controller/metadata/reach.h"
-#include "controller/metadata/told_replicas.h"
+#include "controller/control/reach.h"
+#include "controller/control/told_replicas.h"
 #include "controller/node/change_text.h"
 #include "controller/node/controller_locks.h"
 #include "controller/node/controller_node.h"

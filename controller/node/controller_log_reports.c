@@ -1,6 +1,6 @@
 /* REPORT_LOGS: takes the brokers' reports of where their logs end, and holds the elections that these allow. */
-#include "controller/metadata/feature_control.h"
-#include "controller/metadata/replication_control.h"
+#include "controller/control/feature_control.h"
+#include "controller/control/replication_control.h"
 #include "controller/node/controller_internal.h"
 #include "proto/pb.h"
 

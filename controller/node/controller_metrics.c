@@ -2,7 +2,7 @@
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "controller/node/controller_internal.h"
-#include "controller/node/raft_node.h"
+#include "controller/quorum/raft_node.h"
 
 #include <stdio.h>
 

@@ -1,12 +1,12 @@
-/* Runs drains and the balancer (controller/metadata/move_control.h) while this node is the active controller.
+/* Runs drains and the balancer (controller/control/move_control.h) while this node is the active controller.
  *
  *   the image changes --> timer --there is work--> step --needs sizes--> survey --> step --> timer ...
  *
  * Without work no timer runs, and no broker is asked. */
 #include "common/mem.h"
 #include "controller/metadata/cordon.h"
-#include "controller/metadata/move_control.h"
-#include "controller/metadata/note_control.h"
+#include "controller/control/move_control.h"
+#include "controller/control/note_control.h"
 #include "controller/node/controller_internal.h"
 #include "controller/node/log_survey.h"
 

@@ -4,7 +4,7 @@
 #include "common/config/config.h"
 #include "common/log_limit.h"
 #include "common/mem.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/control/feature_control.h"
 #include "controller/node/controller_internal.h"
 
 #include <stdio.h>
@@ -62,7 +62,7 @@ static void name_eligible(const struct image_partition *partition, char *text, s
     if (count == 0 && partition->last_known_leader == NO_BROKER) (void)snprintf(text, size, "a broker that has lost the log");
 }
 
-/* Rule E4 of controller/metadata/partition_edit.h. */
+/* Rule E4 of controller/control/partition_edit.h. */
 static bool elects_longest_log(const struct image *image, const struct image_partition *partition)
 {
     const struct image_broker *broker = image_broker_get(image, image_replicas(partition).ids[0]);
@@ -149,7 +149,7 @@ static void warn_of_compaction(struct news *news, const struct image_topic *topi
 {
     const char *policy = image_topic_config(&news->node->image, topic, "cleanup.policy", "log.cleanup.policy");
     bool is_internal =
-        strncmp(topic->name, "__", 2) == 0; /* the offsets topic is kept small in another way (broker/coordinator/README.md) */
+        strncmp(topic->name, "__", 2) == 0; /* the offsets topic is kept small in another way (broker/coordinators/groups/core/README.md) */
     if (!policy || strcmp(policy, "compact") != 0 || is_internal) return;
     if (image_feature_level(&news->node->image, "skiff.version") >= SKIFF_LEVEL_STORAGE) return;
     log_line_limited(env_logger(news->node->env), &news->compacted, now_us, "topics with cleanup.policy=compact", "controller",

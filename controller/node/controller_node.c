@@ -2,7 +2,7 @@
 
 #include "common/assert.h"
 #include "common/mem.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/control/feature_control.h"
 #include "controller/metadata/notes.h"
 #include "controller/metadata/snapshot.h"
 #include "controller/node/controller_internal.h"

@@ -12,9 +12,9 @@
 #ifndef SKIFF_CONTROLLER_NODE_CONTROLLER_NODE_H
 #define SKIFF_CONTROLLER_NODE_CONTROLLER_NODE_H
 
-#include "controller/metadata/cluster_control.h"
+#include "controller/control/cluster_control.h"
 #include "controller/metadata/update.h"
-#include "controller/node/raft_node.h"
+#include "controller/quorum/raft_node.h"
 #include "controller/security/node_security.h"
 #include "proto/net/connection.h"
 

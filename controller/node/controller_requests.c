@@ -2,9 +2,9 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
-#include "controller/metadata/producer_ids.h"
-#include "controller/metadata/replication_control.h"
-#include "controller/metadata/tier_control.h"
+#include "controller/control/producer_ids.h"
+#include "controller/control/replication_control.h"
+#include "controller/control/tier_control.h"
 #include "controller/node/controller_internal.h"
 #include "proto/api.h"
 #include "proto/pb.h"
@@ -165,7 +165,7 @@ static enum heartbeat_wish wish_of(const struct controller_node *node, const Ski
                                   heartbeats_shutdown_index(&node->heartbeats, request->broker_id));
 }
 
-/* Writes what an unfenced broker may rely on for its lease (broker/control/lease.h). */
+/* Writes what an unfenced broker may rely on for its lease (broker/cluster/lease.h). */
 static void promise_request(const struct controller_node *node, const struct operation *operation, Skiff__BrokerHeartbeatResponse *response)
 {
     const Skiff__BrokerHeartbeatRequest *request = operation->message;

@@ -1,7 +1,7 @@
 /* Operations that change ACLs, SCRAM users and delegation tokens. controller_forward.c lists them. */
-#include "controller/metadata/acl_control.h"
-#include "controller/metadata/scram_control.h"
-#include "controller/metadata/token_control.h"
+#include "controller/control/acl_control.h"
+#include "controller/control/scram_control.h"
+#include "controller/control/token_control.h"
 #include "controller/node/change_text.h"
 #include "controller/node/controller_internal.h"
 

@@ -2,8 +2,8 @@
  * replicas. */
 #include "common/checked.h"
 #include "common/mem.h"
-#include "controller/metadata/reassign_control.h"
-#include "controller/metadata/replication_control.h"
+#include "controller/control/reassign_control.h"
+#include "controller/control/replication_control.h"
 #include "controller/node/controller_internal.h"
 
 #define DIAL_TIMEOUT_US  1000000

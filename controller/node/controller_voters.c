@@ -5,9 +5,9 @@
 #include "common/checked.h"
 #include "common/config/listeners.h"
 #include "common/mem.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/control/feature_control.h"
 #include "controller/node/controller_internal.h"
-#include "controller/node/raft_addresses.h"
+#include "controller/quorum/raft_addresses.h"
 #include "controller/raft/raft_membership.h"
 #include "proto/api.h"
 

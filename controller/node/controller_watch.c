@@ -1,4 +1,4 @@
-/* The watch that nodes keep with the active controller, to find brokers that are cut off. The rules are in controller/metadata/reach.h.
+/* The watch that nodes keep with the active controller, to find brokers that are cut off. The rules are in controller/control/reach.h.
  *
  *   node        WATCH --> ... held for HOLD_US ... --> answer --> WATCH --> ...
  *   controller  no request of broker 2 for 500 ms: probes its kernel; no answer: answers all WATCHes that it holds with "probe broker 2"

@@ -3,7 +3,7 @@
 #define SKIFF_CONTROLLER_NODE_LOG_SURVEY_H
 
 #include "common/env.h"
-#include "controller/metadata/move_survey.h"
+#include "controller/control/move_survey.h"
 
 struct dialer;
 struct log_survey;

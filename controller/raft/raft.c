@@ -339,7 +339,7 @@ static void receive_probe(struct raft *raft, const struct raft_message *message)
  *
  * A node that hears of a later generation stores that together with a new directory id, so it never votes with the old quorum again. Its
  * log may have committed entries that the new quorum does not have. The log of a new generation begins with a snapshot far beyond all of
- * them (controller/node/raft_recovery.h), which replaces them like any snapshot. */
+ * them (controller/quorum/raft_recovery.h), which replaces them like any snapshot. */
 static bool admit_generation(struct raft *raft, const struct raft_message *message)
 {
     struct raft_generation own = raft->hard.generation, other = message->generation;

@@ -6,7 +6,7 @@
 #include "common/reader.h"
 #include "common/writer.h"
 #include "proto/net/assembler.h"
-#include "proto/net/login.h"
+#include "proto/net/login_internal.h"
 
 #include <stdio.h>
 

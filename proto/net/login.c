@@ -1,4 +1,4 @@
-#include "proto/net/login.h"
+#include "proto/net/login_internal.h"
 
 #include "common/assert.h"
 #include "common/mem.h"

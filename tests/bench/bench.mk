@@ -1,15 +1,15 @@
 # The benchmark beside Apache Kafka: no part of `make check`.
 LOAD_OBJ := $(patsubst %,$(B)/tests/bench/%.o,load load_closed load_consumers load_groups load_scale load_share load_sparse load_storage \
   load_transactions load_txn_failover open_loop members process raw receipts sharers transactor)
-$(B)/load: $(LOAD_OBJ) $(B)/tests/integration/wire.o $(B)/libcommon.a
+$(B)/load: $(LOAD_OBJ) $(B)/tests/integration/wire.o $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/floor: $(patsubst %,$(B)/tests/bench/%.o,floor open_loop raw ring) $(B)/tests/integration/wire.o $(B)/libcommon.a
+$(B)/floor: $(patsubst %,$(B)/tests/bench/%.o,floor open_loop raw ring) $(B)/tests/integration/wire.o $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/floor-small: $(patsubst %,$(B)/tests/bench/%.o,floor_small raw ring) $(B)/tests/integration/wire.o $(B)/libcommon.a
+$(B)/floor-small: $(patsubst %,$(B)/tests/bench/%.o,floor_small raw ring) $(B)/tests/integration/wire.o $(B)/common.a
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/acl-check: $(B)/tests/bench/acl_check.o $(B)/libmetadata.a $(B)/libcommon.a
+$(B)/acl-check: $(B)/tests/bench/acl_check.o $(B)/controller/metadata.a $(B)/common.a
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
 bench-security: all $(B)/acl-check ## what TLS and ACLs cost, beside Apache Kafka
 	tests/bench/security.sh

@@ -1,6 +1,6 @@
 # The client matrix (tests/compat/clients/matrix.sh). Its fast part belongs to `make check`.
 CLIENT_LIBRDKAFKA_OBJ := $(patsubst %.c,$(B)/%.o,$(sort $(wildcard tests/compat/clients/librdkafka/*.c)))
-$(B)/client-librdkafka: $(CLIENT_LIBRDKAFKA_OBJ) $(B)/libcommon.a
+$(B)/client-librdkafka: $(CLIENT_LIBRDKAFKA_OBJ) $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ -lrdkafka -pthread
 

@@ -1,5 +1,5 @@
 # Which values of settings Skiff and Apache Kafka take.
-$(B)/config-values: $(B)/tests/compat/config_values.o $(B)/libconfig.a $(B)/libcommon.a
+$(B)/config-values: $(B)/tests/compat/config_values.o $(B)/common/config.a $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(filter %.a,$^) $(LIBS)
 

@@ -1,5 +1,5 @@
 # Apache Kafka's DumpLogSegments reads what our log writes.
-$(B)/write-log: $(B)/tests/compat/write_log.o $(B)/liblog.a $(B)/libcompaction.a $(B)/librecords.a $(B)/libproto.a $(B)/libio.a $(B)/libcrypto.a $(B)/libcommon.a
+$(B)/write-log: $(B)/tests/compat/write_log.o $(B)/broker/storage/log.a $(B)/broker/storage/compaction.a $(B)/proto/records.a $(B)/proto.a $(B)/common/io.a $(B)/common/store.a $(B)/common/crypto.a $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(filter %.a,$^)) $(LIBS)
 

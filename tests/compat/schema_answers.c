@@ -1,9 +1,9 @@
-/* Answers the questions of tests/compat/schemas/beside.py with broker/schemas; Answers.java answers them with the Java libraries.
+/* Answers the questions of tests/compat/schemas/beside.py with broker/registry/formats; Answers.java answers them with the Java libraries.
  *
  * A question is a line of words: TYPE, then one schema to print or two to compare (reader, writer). A schema is "TEXT,NAME,TEXT,...": its
  * own text, then its references. The answer is "refused WHY", "texts CANONICAL NORMALIZED RESOLVED SERIALIZED", "reads" or "fails WHY".
  * Everything but the first word is in base64. LENIENT in the environment chooses that policy. */
-#include "broker/schemas/schema.h"
+#include "broker/registry/formats/schema.h"
 #include "common/assert.h"
 #include "common/base64.h"
 #include "common/str.h"

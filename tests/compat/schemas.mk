@@ -1,5 +1,5 @@
-# broker/schemas beside the reference implementations of its formats.
-$(B)/schema-answers: $(B)/tests/compat/schema_answers.o $(B)/libschemas.a $(B)/libcommon.a
+# broker/registry/formats beside the reference implementations of its formats.
+$(B)/schema-answers: $(B)/tests/compat/schema_answers.o $(B)/broker/registry/formats.a $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(filter %.a,$^) $(LIBS)
 

@@ -2,7 +2,7 @@
  *
  *     write-log DIRECTORY     makes DIRECTORY/sample-0 (closed cleanly), sample-1 (recovered after a crash with a torn tail)
  *                             and sample-2 (truncated over several segments, then continued) */
-#include "broker/log/log.h"
+#include "broker/storage/log/log.h"
 #include "common/io/io.h"
 #include "common/prng.h"
 #include "proto/records/record_batch.h"

@@ -3,7 +3,7 @@ $(B)/disk-fault.so: tests/fault/disk_fault.c
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) -std=c17 -O2 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -fvisibility=hidden -o $@ $< -ldl
-$(B)/produce-once: $(B)/tests/fault/produce_once.o $(B)/tests/integration/wire.o $(B)/libcommon.a
+$(B)/produce-once: $(B)/tests/fault/produce_once.o $(B)/tests/integration/wire.o $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
 

@@ -13,7 +13,7 @@ endif
 $(B)/tests/fuzz/fuzz_%: $(B)/tests/fuzz/fuzz_%.o $(FUZZ_SHARED) $(FUZZ_MAIN) $(ARCHIVES)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(FUZZ_LINK) -o $@ $(filter %.o,$^) $(call GROUP,$(filter %.a,$^)) $(LIBS)
-$(B)/tests/fuzz/canary: $(B)/tests/fuzz/canary.o $(B)/libcommon.a
+$(B)/tests/fuzz/canary: $(B)/tests/fuzz/canary.o $(B)/common.a
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(FUZZ_LINK) -o $@ $^
 fuzz-programs: $(FUZZ:%=$(B)/tests/fuzz/%) $(B)/tests/fuzz/canary
 check-fuzz: $(FUZZ:%=$(B)/tests/fuzz/%) ## replay the committed fuzzing inputs and variants of them

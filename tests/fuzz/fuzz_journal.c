@@ -1,7 +1,7 @@
 /* Journal files. The input is a list of frames: place in the file, ring size, position and `released`, each as one byte that counts blocks;
  * then the length of the entries, and their bytes. The frames get right checksums, so that what lies behind that check is reached.
  * Every entry that comes out lies inside the file, and is found under its log. */
-#include "broker/log/journal_frame.h"
+#include "broker/storage/log/journal_frame.h"
 #include "common/mem.h"
 #include "common/reader.h"
 #include "tests/fuzz/fuzz.h"

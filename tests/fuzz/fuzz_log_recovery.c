@@ -3,7 +3,7 @@
  *
  * After an unclean stop every batch before the first change is there and whatever else is served is whole, or the log is
  * refused; opening it again gives the same.  After a clean stop nothing is promised but that nothing breaks. */
-#include "broker/log/log.h"
+#include "broker/storage/log/log.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "proto/records/record_batch.h"

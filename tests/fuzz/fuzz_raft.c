@@ -6,7 +6,7 @@
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/reader.h"
-#include "controller/node/raft_wire.h"
+#include "controller/quorum/raft_wire.h"
 #include "controller/raft/raft_state.h"
 #include "proto/pb.h"
 #include "tests/fuzz/fuzz.h"

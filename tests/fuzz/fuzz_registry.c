@@ -1,7 +1,7 @@
 /* The schema registry's requests and records. Each line of the input is "METHOD TARGET BODY", or "RECORD KEY VALUE" for a record of another
  * writer. A refusal is JSON and changes nothing. The registry reads each of its own records, and no id changes its schema (REG-ID). */
-#include "broker/registry/records.h"
-#include "broker/registry/registry.h"
+#include "broker/registry/core/records.h"
+#include "broker/registry/core/registry.h"
 #include "common/assert.h"
 #include "common/str.h"
 #include "tests/fuzz/fuzz.h"

@@ -1,7 +1,7 @@
 /* The states of share groups. The input is a list of requests, whose numbers are small or extreme, and of changes to the bytes of their
  * records. A write that succeeds takes nothing back; a snapshot of each state gives the same state; a window can begin from each. */
-#include "broker/share/share_window.h"
-#include "broker/share/state_table.h"
+#include "broker/coordinators/share/core/share_window.h"
+#include "broker/coordinators/share/core/state_table.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/reader.h"

@@ -1,6 +1,6 @@
 /* The window of a share group. The input is a log, and then what members, the clock, saves and leaders do. A model with one entry for each
  * offset says what may be handed out, which acknowledgements succeed, and what a save stores. */
-#include "broker/share/share_window.h"
+#include "broker/coordinators/share/core/share_window.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"

@@ -1,6 +1,6 @@
 /* What a broker reads from the object store. The input is tried as a key, and with a right checksum as a manifest and as an index.
  * Whatever is accepted can be searched, and a manifest gives a next one that is accepted, too. */
-#include "broker/tier/tier_manifest.h"
+#include "broker/storage/tier/tier_manifest.h"
 #include "common/crc32c.h"
 #include "common/writer.h"
 #include "tests/fuzz/fuzz.h"

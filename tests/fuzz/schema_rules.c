@@ -1,6 +1,6 @@
 #include "tests/fuzz/schema_rules.h"
 
-#include "broker/schemas/work_internal.h"
+#include "broker/registry/formats/work_internal.h"
 #include "common/assert.h"
 #include "common/str.h"
 

@@ -1,6 +1,6 @@
 # Bytes from Apache Kafka's own classes: the file is committed, and made again by `make golden` (Java and Maven).
 CHECK_C += $(B)/tests/golden/check_golden
-$(B)/tests/golden/check_golden: $(B)/tests/golden/check_golden.o $(B)/librecords.a $(B)/libproto.a $(B)/libcommon.a
+$(B)/tests/golden/check_golden: $(B)/tests/golden/check_golden.o $(B)/proto/records.a $(B)/proto.a $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ $(LIBS)
 check-golden: $(B)/tests/golden/check_golden ## Kafka's own bytes decode and encode to the same bytes

@@ -1,15 +1,15 @@
 # Programs for tests with real processes, and the scenarios (every script here but the library).
-WIRE_OBJ := $(B)/tests/integration/wire.o $(B)/libcommon.a
+WIRE_OBJ := $(B)/tests/integration/wire.o $(B)/common.a
 $(B)/probe: $(B)/tests/integration/probe.o $(WIRE_OBJ)
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/admin: $(B)/tests/integration/admin.o $(B)/libcommon.a
+$(B)/admin: $(B)/tests/integration/admin.o $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ -lrdkafka -pthread
 $(B)/txn-client: $(B)/tests/integration/txn_client.o
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ -lrdkafka -pthread
-$(B)/tear: $(B)/tests/integration/tear.o $(B)/libcommon.a
+$(B)/tear: $(B)/tests/integration/tear.o $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
 $(B)/bad-input: $(B)/tests/integration/bad_input.o $(WIRE_OBJ)

@@ -5,7 +5,7 @@
 
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/groups/group_coordinator.h"
+#include "broker/coordinators/groups/group_coordinator.h"
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
 

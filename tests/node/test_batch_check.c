@@ -1,5 +1,5 @@
-/* broker/partitions/batch_check: batches are validated, and converted to the topic's codec. */
-#include "broker/partitions/batch_check.h"
+/* broker/replication/batch_check: batches are validated, and converted to the topic's codec. */
+#include "broker/replication/batch_check_internal.h"
 #include "common/mem.h"
 #include "proto/records/record_walk.h"
 #include "tests/node/fixture/host.h"

@@ -2,7 +2,7 @@
  * read from the replica in their rack. */
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/partitions/replica_manager.h"
+#include "broker/replication/replica_manager.h"
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
 

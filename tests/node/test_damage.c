@@ -1,7 +1,7 @@
 /* Whole nodes whose segments rot: who finds it, what clients get meanwhile, and how the replicas heal. */
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/partitions/replica_damage.h"
+#include "broker/replication/replica_damage_internal.h"
 #include "common/metrics.h"
 #include "tests/unit/suite.h"
 

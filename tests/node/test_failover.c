@@ -2,7 +2,7 @@
 #include "tests/node/fixture/nodes.h"
 
 #include "broker/handlers/leader_hold.h"
-#include "broker/partitions/replica_manager.h"
+#include "broker/replication/replica_manager.h"
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
 

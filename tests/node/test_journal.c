@@ -1,5 +1,5 @@
 /* The journal of a log directory, one story each: what it saves, whose entries count, the way back, disks that fail or are full. */
-#include "broker/log/checkpoint.h"
+#include "broker/storage/log/checkpoint.h"
 #include "tests/node/fixture/directory.h"
 #include "tests/unit/suite.h"
 

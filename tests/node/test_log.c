@@ -1,5 +1,5 @@
 /* The partition log against a list model, and its promises one by one. */
-#include "broker/log/log_internal.h"
+#include "broker/storage/log/log_internal.h"
 #include "tests/node/fixture/log.h"
 #include "tests/unit/suite.h"
 

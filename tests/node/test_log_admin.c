@@ -1,7 +1,7 @@
 /* What operators ask of the logs of whole nodes: DeleteRecords, DescribeProducers, DescribeLogDirs, ends of followers' logs. */
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/partitions/replica_manager.h"
+#include "broker/replication/replica_manager.h"
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
 

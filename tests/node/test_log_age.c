@@ -1,7 +1,7 @@
 /* Retention and producer ids when the wall clock is wrong (L-CLOCK): at the start, by a jump, or in what clients write. */
 #include "tests/node/fixture/log.h"
 
-#include "broker/log/log_internal.h"
+#include "broker/storage/log/log_internal.h"
 #include "common/crc32c.h"
 #include "tests/unit/suite.h"
 

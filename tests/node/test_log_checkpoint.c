@@ -1,5 +1,5 @@
 /* The text files of a log directory: Kafka's formats, and replacement that a crash cannot tear. */
-#include "broker/log/checkpoint.h"
+#include "broker/storage/log/checkpoint.h"
 #include "tests/node/fixture/host.h"
 #include "tests/unit/suite.h"
 

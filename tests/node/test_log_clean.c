@@ -1,5 +1,5 @@
 /* Compaction of one log. tests/node/fixture/keyed.h explains the letters. */
-#include "broker/log/damage.h"
+#include "broker/storage/log/damage.h"
 #include "tests/node/fixture/keyed.h"
 #include "tests/unit/suite.h"
 

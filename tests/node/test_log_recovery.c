@@ -1,6 +1,6 @@
 /* Recovery of the partition log: power fails at every file operation of a script that does everything a log does, with every
  * outcome that the simulated disk knows; then what comes back is held against the list of what was appended and flushed. */
-#include "broker/log/checkpoint.h"
+#include "broker/storage/log/checkpoint.h"
 #include "tests/node/fixture/log.h"
 #include "tests/unit/suite.h"
 

@@ -1,7 +1,7 @@
 /* Damage that meets a start, retention or a truncation. The ward's segments begin at the offsets 0, 16 and 32, and the log ends at 40. */
 #include "tests/node/fixture/ward.h"
 
-#include "broker/log/log_internal.h"
+#include "broker/storage/log/log_internal.h"
 #include "tests/unit/suite.h"
 
 #define LATER_FILE(name) BENCH_DIR "/" BENCH_NAME "/000000000000000000" name

@@ -1,5 +1,5 @@
 /* Transactions in one log: its last stable offset and its aborted transactions, against the full history. */
-#include "broker/log/damage_internal.h"
+#include "broker/storage/log/damage_internal.h"
 #include "tests/node/fixture/keyed.h"
 #include "tests/unit/suite.h"
 

@@ -1,5 +1,5 @@
 /* Guards, markers and read_committed at one replica manager. The test plays the coordinator and the follower. */
-#include "broker/partitions/replica_txn.h"
+#include "broker/replication/replica_txn.h"
 #include "tests/node/fixture/partitions.h"
 #include "tests/unit/suite.h"
 

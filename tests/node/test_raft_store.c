@@ -5,7 +5,7 @@
  * snapshot, snapshots of its own, compaction. */
 #include "common/mem.h"
 #include "common/writer.h"
-#include "controller/node/raft_store.h"
+#include "controller/quorum/raft_store.h"
 #include "controller/raft/raft_state.h"
 #include "tests/sim/sim.h"
 #include "tests/unit/suite.h"

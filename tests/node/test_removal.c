@@ -1,4 +1,4 @@
-/* D-REMOVAL: the lines and counts of broker/log/removal.h, its refusals, and the reasons that whole nodes give it. */
+/* D-REMOVAL: the lines and counts of broker/storage/log/removal.h, its refusals, and the reasons that whole nodes give it. */
 #include "tests/node/fixture/log.h"
 #include "tests/node/one_partition.h"
 

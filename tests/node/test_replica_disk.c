@@ -1,5 +1,5 @@
 /* Disks that fail, fill up or stall under a replica manager: who is told, and what goes on. */
-#include "broker/partitions/replica_internal.h"
+#include "broker/replication/replica_internal.h"
 #include "tests/node/fixture/partitions.h"
 #include "tests/unit/suite.h"
 

@@ -1,5 +1,5 @@
-/* broker/partitions/replica_manager on a virtual host: the answers to requests, and what is durable when they are given. */
-#include "broker/partitions/replica_internal.h"
+/* broker/replication/replica_manager on a virtual host: the answers to requests, and what is durable when they are given. */
+#include "broker/replication/replica_internal.h"
 #include "tests/node/fixture/partitions.h"
 #include "tests/unit/suite.h"
 

@@ -2,7 +2,7 @@
  * programs of this folder on such nodes. */
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/log/checkpoint.h"
+#include "broker/storage/log/checkpoint.h"
 #include "common/metrics.h"
 #include "tests/unit/suite.h"
 

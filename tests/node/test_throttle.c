@@ -2,8 +2,8 @@
  * test_quota.c. */
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/partitions/replica_manager.h"
-#include "broker/partitions/replica_throttle.h"
+#include "broker/replication/replica_manager.h"
+#include "broker/replication/replica_throttle.h"
 #include "proto/errors.h"
 #include "tests/unit/suite.h"
 

@@ -1,9 +1,9 @@
 /* Reads through the cache from segments that the test puts into the simulator's store, and a log that begins in the middle of a history.
  */
-#include "broker/log/log_export.h"
-#include "broker/log/producer_state.h"
-#include "broker/tier/tier_manifest.h"
-#include "broker/tier/tier_read.h"
+#include "broker/storage/log/log_export.h"
+#include "broker/storage/log/producer_state.h"
+#include "broker/storage/tier/tier_manifest.h"
+#include "broker/storage/tier/tier_read.h"
 #include "common/crc32c.h"
 #include "tests/node/fixture/log.h"
 #include "tests/sim/sim_store.h"

@@ -2,7 +2,7 @@
  * tests/unit/test_transactions.c tests a coordinator by itself. */
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/groups/txn_coordinator.h"
+#include "broker/coordinators/transactions/txn_coordinator.h"
 #include "common/metrics.h"
 #include "tests/unit/suite.h"
 

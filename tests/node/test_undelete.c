@@ -1,10 +1,10 @@
 /* Deleted topics and segments that are kept for file.delete.delay.ms, on whole nodes (D-UNDELETE). */
 #include "tests/node/txn_offsets_client.h"
 
-#include "broker/partitions/replica_internal.h"
+#include "broker/replication/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/tier/catalog_key.h"
-#include "broker/tier/tier_key.h"
+#include "broker/storage/tier/catalog_key.h"
+#include "broker/storage/tier/tier_key.h"
 #include "controller/metadata/image_deleted.h"
 #include "proto/deleted_action.h"
 #include "tests/sim/sim_internal.h"

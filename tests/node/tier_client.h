@@ -5,8 +5,8 @@
 #include "tests/node/fixture/await.h"
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/log/checkpoint.h"
-#include "broker/tier/tier_manifest.h"
+#include "broker/storage/log/checkpoint.h"
+#include "broker/storage/tier/tier_manifest.h"
 #include "proto/errors.h"
 #include "tests/sim/sim_store.h"
 #include "tests/unit/suite.h"

@@ -5,8 +5,8 @@
 
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/groups/group_coordinator.h"
-#include "broker/groups/txn_coordinator.h"
+#include "broker/coordinators/groups/group_coordinator.h"
+#include "broker/coordinators/transactions/txn_coordinator.h"
 #include "common/mutant.h"
 #include "tests/unit/suite.h"
 

@@ -26,7 +26,7 @@
 #ifndef SKIFF_TESTS_SIM_CHECKER_H
 #define SKIFF_TESTS_SIM_CHECKER_H
 
-#include "broker/partitions/replica_manager.h"
+#include "broker/replication/replica_manager.h"
 #include "controller/metadata/image.h"
 #include "controller/raft/raft.h"
 #include "tests/sim/workload.h"

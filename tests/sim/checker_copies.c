@@ -1,7 +1,7 @@
 /* K-KEPT and K-LOG (mistakes.h), by the bytes on all disks. */
 #include "tests/sim/cluster.h"
 
-#include "broker/log/journal.h"
+#include "broker/storage/log/journal.h"
 
 enum fate { FATE_ACKED = 1, FATE_LOST = 2 };
 enum copy {

@@ -2,7 +2,7 @@
 #include "tests/sim/cluster.h"
 
 #include "broker/server/broker_node.h"
-#include "broker/tier/tier_manifest.h"
+#include "broker/storage/tier/tier_manifest.h"
 #include "common/checked.h"
 #include "tests/sim/sim_internal.h"
 

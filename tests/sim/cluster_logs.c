@@ -1,7 +1,7 @@
 /* The bytes of the partitions' logs: those of a replica that counts hold what was acknowledged, and in the end all are equal. */
 #include "tests/sim/cluster.h"
 
-#include "broker/log/checkpoint.h"
+#include "broker/storage/log/checkpoint.h"
 #include "broker/server/broker_node.h"
 #include "common/assert.h"
 #include "common/checked.h"

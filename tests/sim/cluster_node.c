@@ -1,7 +1,7 @@
 /* One node of a simulated cluster: the same assembly as the real process (broker/cli), with two loops over the simulator. */
 #include "tests/sim/cluster.h"
 
-#include "broker/log/checkpoint.h"
+#include "broker/storage/log/checkpoint.h"
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
 #include "common/assert.h"

@@ -1,5 +1,5 @@
 /* What a run draws and sees of deleted topics that are kept. See undeletes.h. */
-#include "broker/partitions/replica_internal.h"
+#include "broker/replication/replica_internal.h"
 #include "broker/server/broker_node.h"
 #include "common/checked.h"
 #include "controller/metadata/image_deleted.h"

@@ -2,7 +2,7 @@
 #ifndef SKIFF_TESTS_SIM_RAFT_CLUSTER_INTERNAL_H
 #define SKIFF_TESTS_SIM_RAFT_CLUSTER_INTERNAL_H
 
-#include "controller/node/raft_node.h"
+#include "controller/quorum/raft_node.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/raft_cluster.h"
 #include "tests/sim/sim.h"

@@ -3,7 +3,7 @@
 #ifndef SKIFF_TESTS_SIM_RAFT_RIG_H
 #define SKIFF_TESTS_SIM_RAFT_RIG_H
 
-#include "controller/node/raft_node.h"
+#include "controller/quorum/raft_node.h"
 #include "tests/sim/sim.h"
 
 #define RIG_NODES_MAX  6

@@ -4,7 +4,6 @@
 set -u
 file=$1 stamp=$2 bad=0
 folder=${file%/*}
-[[ $file != broker/main.c ]] || folder=broker/cli
 flags=(-std=c17 -D_GNU_SOURCE "-Ibuild/inc/${folder//\//.}" -Ibuild/gen)
 
 gcc "${flags[@]}" -O1 -fanalyzer -Wno-analyzer-malloc-leak -Wno-analyzer-use-of-uninitialized-value -Werror \

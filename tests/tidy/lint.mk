@@ -2,7 +2,7 @@
 # its headers changes. The stamps' folder is named after the tools: one that is added later sees all files.
 LINT_TOOLS := clang-tidy cppcheck
 LINT_DIR := build/lint/gcc$(subst $() ,,$(LINT_TOOLS:%=+%))
-LINT_STAMPS := $(patsubst %.c,$(LINT_DIR)/%.clean,$(filter-out proto/kmsgc.c,$(foreach l,$(LAYERS),$(call SRC,$(l)))) broker/main.c)
+LINT_STAMPS := $(patsubst %.c,$(LINT_DIR)/%.clean,$(SOURCES))
 $(LINT_DIR)/%.clean: %.c .clang-tidy tests/tidy/analyze.sh | lint-tools $(GEN_H) $(GEN)/gen/version_text.h
 	@mkdir -p $(@D)
 	$(Q)tests/tidy/analyze.sh $< $@ $(LINT_TOOLS)

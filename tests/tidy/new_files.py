@@ -88,7 +88,7 @@ def include_flags(path: str) -> list[str]:
     if path.startswith("deploy/"):
         return ["-Ibuild/inc/common", "-iquote", "."]
     folder = os.path.dirname(path)
-    return ["-Ibuild/inc/" + ("broker.cli" if folder == "broker" else folder.replace("/", "."))]
+    return ["-Ibuild/inc/" + folder.replace("/", ".")]
 
 
 def run_clang_tidy(tool: str, files: list[str]) -> str:

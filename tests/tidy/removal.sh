@@ -1,30 +1,31 @@
 #!/bin/bash
-# D-REMOVAL: in broker/, only broker/log/removal.c unlinks, renames or truncates files, or deletes objects. The exceptions are listed here.
+# D-REMOVAL: in broker/, only broker/storage/log/removal.c unlinks, renames or truncates files, or deletes objects. The exceptions are listed here.
 set -u
 cd "$(dirname "$0")/../.." || exit 2
 
 # FILE:FUNCTION, below broker/.
 allowed=(
   # They empty or shorten indexes, snapshots, checkpoints, notes and the file that keeps space.
-  log/abort_index.c:write_abort_file log/log_abort_list.c:write_abort_list log/log_inspect.c:write_new_index log/segment.c:write_file
-  log/log_swap.c:write_swapped_index log/log_save.c:write_file_end log/log_producers.c:plog_write_snapshot_at
-  log/checkpoint_file.c:write_temporary log/log_aside_damage.c:write_text_wait partitions/replica_scrub.c:scrubber_save
-  log/log_truncate.c:write_limit partitions/disk_space.c:log_dir_free_kept_space partitions/disk_space.c:log_dir_lend_kept_space
+  storage/log/abort_index.c:write_abort_file storage/log/log_abort_list.c:write_abort_list storage/log/log_inspect.c:write_new_index
+  storage/log/segment.c:write_file storage/log/log_swap.c:write_swapped_index storage/log/log_save.c:write_file_end
+  storage/log/log_producers.c:plog_write_snapshot_at storage/log/checkpoint_file.c:write_temporary
+  storage/log/log_aside_damage.c:write_text_wait replication/replica_scrub.c:scrubber_save storage/log/log_truncate.c:write_limit
+  storage/disks/disk_space.c:log_dir_free_kept_space storage/disks/disk_space.c:log_dir_lend_kept_space
   # They begin or give up a copy whose original is still in its place.
-  log/log_copy.c:plog_copy_segment log/log_copy.c:plog_empty_copy log/log_mirror.c:open_mirror_file log/log_patch.c:begin_splice
-  log/log_swap.c:plog_swap_open log/log_aside_damage.c:copy_tail_wait
+  storage/log/log_copy.c:plog_copy_segment storage/log/log_copy.c:plog_empty_copy storage/log/log_mirror.c:open_mirror_file
+  storage/log/log_patch.c:begin_splice storage/log/log_swap.c:plog_swap_open storage/log/log_aside_damage.c:copy_tail_wait
   # They change a segment only behind its last batch.
-  log/log_append.c:cut_back log/segment.c:segment_give_back log/log_scan.c:pad_emptied_first
+  storage/log/log_append.c:cut_back storage/log/segment.c:segment_give_back storage/log/log_scan.c:pad_emptied_first
   # A start begins the journal again only after it has replayed the old one.
-  log/journal.c:reserve_journal_file
+  storage/log/journal.c:reserve_journal_file
   # The catalog's objects describe topics and groups.
-  groups/catalog.c:begin_catalog_call groups/catalog.c:on_catalog_call_done
+  server/catalog.c:begin_catalog_call server/catalog.c:on_catalog_call_done
   # `skiff adopt` and `skiff export-kafka` replace metadata logs and notes.
-  migrate/adopt.c:keep_adoption_marker migrate/export.c:remove_notes_of_log migrate/folder.c:folder_remove
-  migrate/migration.c:hand_over_dirs
+  cli/migrate/adopt.c:keep_adoption_marker cli/migrate/export.c:remove_notes_of_log cli/migrate/folder.c:folder_remove
+  cli/migrate/migration.c:hand_over_dirs
   # Files of commands: archives, repaired indexes, locks, the audit log.
-  backup/archive.c:create_archive_file backup/archive.c:write_manifest dump/audit_files.c:audit_replace dump/check_log.c:open_audited_lock
-  cli/server_stop.c:remove_pid_file process/audit_file.c:rotate_audit_file
+  cli/backup/archive.c:create_archive_file cli/backup/archive.c:write_manifest cli/offline/audit_files.c:audit_replace
+  cli/offline/check_log.c:open_audited_lock cli/server_stop.c:remove_pid_file process/audit_file.c:rotate_audit_file
   # The user has asked for a data directory that goes with the process.
   process/data_place.c:remove_throwaway_entry
 )
@@ -33,7 +34,7 @@ allowed=(
 find_uses() {
   local words='env_(unlink|rename|truncate)|ENV_OPEN_TRUNCATE|STORE_DELETE|O_TRUNC'
   local calls='unlink(at)?|remove|rename(at2?)?|f?truncate(64)?|fallocate|creat'
-  find broker -name '*.[ch]' ! -path broker/log/removal.c -exec awk -v words="$words" -v calls="$calls" '
+  find broker -name '*.[ch]' ! -path broker/storage/log/removal.c -exec awk -v words="$words" -v calls="$calls" '
     FNR == 1 { name = "" }
     /^[A-Za-z]/ && match($0, /[A-Za-z0-9_]+\(/) { name = substr($0, RSTART, RLENGTH - 1) }
     /^ *(\/\*|\* )/ { next }
@@ -52,6 +53,6 @@ check() { # WHAT WRONG: what is wrong, or nothing
 
 uses=$(find_uses)
 listed=$(printf '%s\n' "${allowed[@]}")
-check "files and objects are removed through broker/log/removal.h" "$(grep -vxF "$listed" <<<"$uses")"
+check "files and objects are removed through broker/storage/log/removal.h" "$(grep -vxF "$listed" <<<"$uses")"
 check "each exception is still needed" "$(grep -vxF "$uses" <<<"$listed")"
 exit "$bad"

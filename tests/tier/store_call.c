@@ -10,7 +10,7 @@
  *   cancel           all of those
  *   place            where the objects of S3 are, and STS; asks nobody */
 #include "common/checked.h"
-#include "common/io/aws_internal.h"
+#include "common/store/aws_internal.h"
 #include "common/str.h"
 #include "tests/tier/store_rig.h"
 

@@ -3,7 +3,7 @@
 # The stores by themselves. Their programs are built with the sanitizers where the other C tests are.
 STORE_PROGRAMS := $(B)/store-contract $(B)/store-call
 STORE_TESTS := tests/tier/stores.py tests/tier/store_credentials.py
-$(STORE_PROGRAMS): $(B)/store-%: $(B)/tests/tier/store_%.o $(B)/libio.a $(B)/libcrypto.a $(B)/libcommon.a
+$(STORE_PROGRAMS): $(B)/store-%: $(B)/tests/tier/store_%.o $(B)/common/io.a $(B)/common/store.a $(B)/common/crypto.a $(B)/common.a
 	$(if $(V),,@echo "  CC $@")
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ $(LIBS) $(CHECK_LIBS)
 ASAN_NEEDS += $(STORE_PROGRAMS)

@@ -1,4 +1,4 @@
-/* A shard of the group coordinator with a log that is an array, for tests of broker/coordinator.
+/* A shard of the group coordinator with a log that is an array, for tests of broker/coordinators/groups/core.
  *
  * step() feeds one event and takes the actions apart: batches wait in `flight` until commit_all(), commit_one() or refuse_one(); with
  * `is_auto` they are committed at once. What was committed stands in `log`, from which check_replay() loads a second shard and compares:
@@ -6,7 +6,7 @@
 #ifndef SKIFF_TESTS_UNIT_GROUP_FIXTURE_H
 #define SKIFF_TESTS_UNIT_GROUP_FIXTURE_H
 
-#include "broker/coordinator/group_shard.h"
+#include "broker/coordinators/groups/core/group_shard.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/prng.h"

@@ -4,11 +4,11 @@
 #define SKIFF_TESTS_UNIT_METADATA_FIXTURE_H
 
 #include "common/mem.h"
-#include "controller/metadata/cluster_control.h"
+#include "controller/control/cluster_control.h"
 #include "controller/metadata/replay.h"
-#include "controller/metadata/replication_control.h"
+#include "controller/control/replication_control.h"
 #include "controller/metadata/snapshot.h"
-#include "controller/metadata/topic_control.h"
+#include "controller/control/topic_control.h"
 #include "proto/pb.h"
 
 #include <check.h>

@@ -2,7 +2,7 @@
 #ifndef SKIFF_TESTS_UNIT_SCHEMA_ROWS_H
 #define SKIFF_TESTS_UNIT_SCHEMA_ROWS_H
 
-#include "broker/schemas/schema.h"
+#include "broker/registry/formats/schema.h"
 #include "common/writer.h"
 #include "tests/unit/suite.h"
 

@@ -1,6 +1,6 @@
 /* Brokers as members: registration with what a restarting broker may claim, fencing, controlled shutdown. */
-#include "controller/metadata/config_control.h"
-#include "controller/metadata/told_replicas.h"
+#include "controller/control/config_control.h"
+#include "controller/control/told_replicas.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

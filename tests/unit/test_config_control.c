@@ -1,5 +1,5 @@
 /* Dynamic configs: Kafka's operations, codes and texts. */
-#include "controller/metadata/config_control.h"
+#include "controller/control/config_control.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

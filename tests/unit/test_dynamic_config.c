@@ -1,7 +1,7 @@
 /* Settings of brokers that change while they run: the rules of the file hold for them, too, and what released nodes stored does no
  * harm. */
-#include "broker/settings/dynamic_config.h"
-#include "broker/settings/topic_settings.h"
+#include "broker/cluster/dynamic_config.h"
+#include "broker/cluster/topic_settings.h"
 #include "controller/metadata/dynamic_rules.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"

@@ -1,5 +1,5 @@
 /* The leader epochs that a log remembers, compared with a plain list of the epoch of each offset. */
-#include "broker/log/epoch_cache.h"
+#include "broker/storage/log/epoch_cache.h"
 #include "common/checked.h"
 #include "common/prng.h"
 #include "tests/unit/suite.h"

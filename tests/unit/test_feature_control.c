@@ -1,5 +1,5 @@
 /* Features that depend on skiff.version, the lowering of metadata.version, and the levels of a new cluster. */
-#include "controller/metadata/feature_control.h"
+#include "controller/control/feature_control.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

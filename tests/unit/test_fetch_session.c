@@ -1,5 +1,5 @@
-/* broker/replica/fetch_session: KIP-227's rules, dirty lists, slots. */
-#include "broker/replica/fetch_session.h"
+/* broker/replication/core/fetch_session: KIP-227's rules, dirty lists, slots. */
+#include "broker/replication/core/fetch_session.h"
 #include "tests/unit/suite.h"
 
 static struct fetch_session_cache cache;

@@ -1,5 +1,5 @@
 /* The forecast of a full disk, for courses of the room over days. */
-#include "broker/partitions/fill_forecast.h"
+#include "broker/storage/disks/fill_forecast_internal.h"
 #include "common/checked.h"
 #include "tests/unit/suite.h"
 

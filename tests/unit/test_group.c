@@ -1,4 +1,4 @@
-/* broker/coordinator: membership of a classic group: join, sync, heartbeat, leave, rebalance. */
+/* broker/coordinators/groups/core: membership of a classic group: join, sync, heartbeat, leave, rebalance. */
 #include "tests/unit/group_fixture.h"
 #include "tests/unit/suite.h"
 

@@ -1,6 +1,6 @@
-/* The options of `skiff consumer-groups` (broker/cli/group_options.h): what goes together, and what is refused before anything is done. */
-#include "broker/cli/group_options.h"
-#include "broker/survey/group_text.h"
+/* The options of `skiff consumer-groups` (broker/cli/groups/group_options.h): what goes together, and what is refused before anything is done. */
+#include "broker/cli/groups/group_options.h"
+#include "broker/client/group_text.h"
 #include "tests/unit/suite.h"
 
 #define WORDS_MAX 16

@@ -1,7 +1,7 @@
-/* broker/coordinator: the records of __consumer_offsets against bytes that Kafka 4.3.1's own classes wrote
+/* broker/coordinators/groups/core: the records of __consumer_offsets against bytes that Kafka 4.3.1's own classes wrote
  * (GroupCoordinatorRecordHelpers with GroupCoordinatorRecordSerde, and GroupMetadataValue at every version); subscriptions. */
-#include "broker/coordinator/group_records.h"
-#include "broker/coordinator/subscription.h"
+#include "broker/coordinators/groups/core/group_records.h"
+#include "broker/coordinators/groups/core/subscription.h"
 #include "tests/unit/suite.h"
 
 #include <stdlib.h>

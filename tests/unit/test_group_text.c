@@ -1,5 +1,5 @@
-/* What people write for `skiff consumer-groups` (broker/survey/group_text.h): what is read, and what is refused. */
-#include "broker/survey/group_text.h"
+/* What people write for `skiff consumer-groups` (broker/client/group_text.h): what is read, and what is refused. */
+#include "broker/client/group_text.h"
 #include "tests/unit/suite.h"
 
 START_TEST(times_are_read_as_kafka_reads_them)

@@ -1,5 +1,5 @@
 /* Sessions: evidence and timeouts in logical time. */
-#include "controller/metadata/heartbeat.h"
+#include "controller/control/heartbeat.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

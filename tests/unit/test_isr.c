@@ -1,5 +1,5 @@
-/* broker/replica/isr: in-sync sets and the high watermark as arithmetic. */
-#include "broker/replica/isr.h"
+/* broker/replication/core/isr: in-sync sets and the high watermark as arithmetic. */
+#include "broker/replication/core/isr.h"
 #include "tests/unit/suite.h"
 
 #define U ISR_OFFSET_UNKNOWN

@@ -1,4 +1,4 @@
-#include "broker/compaction/key_map.h"
+#include "broker/storage/compaction/key_map.h"
 #include "common/map.h"
 #include "tests/unit/suite.h"
 

@@ -1,5 +1,5 @@
 /* What a heartbeat's answer allows, in logical time. The whole of it, with cut networks and clocks that drift, is for group_sim. */
-#include "broker/control/lease.h"
+#include "broker/cluster/lease.h"
 #include "tests/unit/suite.h"
 
 #define SECOND  ((int64_t)1000000)

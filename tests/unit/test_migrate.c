@@ -1,9 +1,9 @@
 /* Kafka's metadata log as Skiff's image and back, and the choice among the files of controllers. */
-#include "broker/migrate/handover.h"
-#include "broker/migrate/translate.h"
+#include "broker/cli/migrate/handover.h"
+#include "broker/cli/migrate/translate.h"
 #include "common/prng.h"
-#include "controller/metadata/config_control.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/control/config_control.h"
+#include "controller/control/feature_control.h"
 #include "controller/metadata/image_edit.h"
 #include "proto/pb.h"
 #include "proto/schema.h"

@@ -1,11 +1,11 @@
 /* Drains and the balancer, decided on an image. move_step() keeps nothing between two calls, so each step might be another controller's. */
 #include "tests/unit/metadata_fixture.h"
 
-#include "controller/metadata/config_control.h"
+#include "controller/control/config_control.h"
 #include "controller/metadata/cordon.h"
-#include "controller/metadata/move_control.h"
-#include "controller/metadata/note_control.h"
-#include "controller/metadata/reassign_control.h"
+#include "controller/control/move_control.h"
+#include "controller/control/note_control.h"
+#include "controller/control/reassign_control.h"
 #include "tests/unit/suite.h"
 
 #define BROKERS    5

@@ -1,5 +1,5 @@
 /* The planner of drains and of the balancer: examples, and its rules M1 to M4 on random clusters. */
-#include "controller/metadata/move_plan.h"
+#include "controller/control/move_plan.h"
 
 #include "common/prng.h"
 #include "tests/unit/suite.h"

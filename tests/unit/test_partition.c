@@ -1,6 +1,6 @@
-/* broker/replica/partition: plays the transcripts tests/scenario/partition_*.txt. A line without indent is an event; the indented
+/* broker/replication/core/partition: plays the transcripts tests/scenario/partition_*.txt. A line without indent is an event; the indented
  * lines below it are what the partition must say, all of it and nothing more. The files explain the rules better than code. */
-#include "broker/replica/partition.h"
+#include "broker/replication/core/partition.h"
 #include "common/mem.h"
 #include "common/str.h"
 #include "tests/unit/suite.h"

@@ -1,5 +1,5 @@
 /* Where replicas go, in many shapes of clusters: how far apart the brokers with the most and the least are. */
-#include "controller/metadata/placement.h"
+#include "controller/control/placement.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

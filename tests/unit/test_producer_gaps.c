@@ -1,5 +1,5 @@
-/* broker/replica/producer_gaps: a producer's beginning that was refused is waited for. */
-#include "broker/replica/producer_gaps.h"
+/* broker/replication/core/producer_gaps: a producer's beginning that was refused is waited for. */
+#include "broker/replication/core/producer_gaps.h"
 #include "tests/unit/suite.h"
 
 #define PRODUCER(id)           (&(struct producer_gap_key){.producer_id = (id)})

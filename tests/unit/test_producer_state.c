@@ -1,5 +1,5 @@
 /* The rules for idempotent producers (I-DUP and others in docs/INVARIANTS.md), against a small model and one by one; saved state. */
-#include "broker/log/producer_state.h"
+#include "broker/storage/log/producer_state.h"
 #include "common/prng.h"
 #include "tests/unit/suite.h"
 

@@ -1,5 +1,5 @@
-/* broker/replica/purgatory: waiters leave in offset order, each once. */
-#include "broker/replica/purgatory.h"
+/* broker/replication/core/purgatory: waiters leave in offset order, each once. */
+#include "broker/replication/core/purgatory.h"
 #include "tests/unit/suite.h"
 
 static struct purgatory purgatory;

@@ -1,6 +1,6 @@
-/* Asking a loop from another thread (broker/admin/question.h): answered, too late, never. The sanitizers see what is freed twice or not
+/* Asking a loop from another thread (broker/http/question.h): answered, too late, never. The sanitizers see what is freed twice or not
  * at all, or touched by two threads. */
-#include "broker/admin/question.h"
+#include "broker/http/question.h"
 #include "common/io/io.h"
 #include "tests/unit/suite.h"
 

@@ -2,7 +2,7 @@
 #include "common/ip_text.h"
 #include "controller/metadata/describe.h"
 #include "controller/metadata/quota.h"
-#include "controller/metadata/quota_control.h"
+#include "controller/control/quota_control.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

@@ -1,5 +1,5 @@
 /* Who is cut off: evidence in logical time. Whole clusters are in test_controller_sessions.c. */
-#include "controller/metadata/reach.h"
+#include "controller/control/reach.h"
 #include "tests/unit/suite.h"
 
 #define SECOND 1000000

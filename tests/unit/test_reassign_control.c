@@ -1,12 +1,12 @@
 /* Reassignments (KIP-455), elections, removal of brokers, feature levels and quotas, decided on an image. */
-#include "controller/metadata/config_control.h"
+#include "controller/control/config_control.h"
 #include "tests/unit/metadata_fixture.h"
 
 #include "controller/metadata/describe.h"
-#include "controller/metadata/feature_control.h"
-#include "controller/metadata/quota_control.h"
-#include "controller/metadata/reassign_control.h"
-#include "controller/metadata/told_replicas.h"
+#include "controller/control/feature_control.h"
+#include "controller/control/quota_control.h"
+#include "controller/control/reassign_control.h"
+#include "controller/control/told_replicas.h"
 #include "tests/unit/suite.h"
 
 static struct meta meta;

@@ -1,7 +1,7 @@
 /* The core of the schema registry. Each test is a conversation; after each change a second catalog reads the compacted records, as a node
  * that starts later would, and must give the same answers (REG-REPLAY). */
-#include "broker/registry/records.h"
-#include "broker/registry/registry.h"
+#include "broker/registry/core/records.h"
+#include "broker/registry/core/registry.h"
 #include "tests/unit/suite.h"
 
 #include <stdio.h>

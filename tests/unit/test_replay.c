@@ -1,6 +1,6 @@
 /* Replay under random operations from a seed: P-ISR, P-PE, B-EPOCH and Q-LEADER after each batch; A-REPLAY: the live image, one
  * that replays the log from its begin, and one that starts from a snapshot are equal. */
-#include "controller/metadata/config_control.h"
+#include "controller/control/config_control.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

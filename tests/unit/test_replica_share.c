@@ -1,6 +1,6 @@
 /* Two replica managers in one process, each on a loop and a thread of its own, divide the partitions of a node. */
-#include "broker/control/controller_channel.h"
-#include "broker/partitions/replica_manager.h"
+#include "broker/cluster/controller_channel.h"
+#include "broker/replication/replica_manager.h"
 #include "common/io/io.h"
 #include "proto/records/record_batch.h"
 #include "tests/unit/metadata_fixture.h"

@@ -1,6 +1,6 @@
 /* ISR, ELR and leaders: the rules of partition_edit.h and KIP-497/841/903/966. */
 #include "common/config/config.h"
-#include "controller/metadata/told_replicas.h"
+#include "controller/control/told_replicas.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

@@ -1,5 +1,5 @@
 /* controller/metadata/salvage: who leads after `skiff recover`. One partition has three replicas, and only its last one survives. */
-#include "controller/metadata/partition_edit.h"
+#include "controller/control/partition_edit.h"
 #include "controller/metadata/salvage.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"

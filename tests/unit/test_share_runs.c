@@ -1,7 +1,7 @@
 /* How a share group reads record batches: which offsets have something to deliver, and when.
  *
  * A run is "FIRST-LAST", and then "." if it is passed over, or else "bN" for its batch and "@MS" if it is due that much later. */
-#include "broker/share/share_runs.h"
+#include "broker/coordinators/share/core/share_runs.h"
 #include "common/mem.h"
 #include "proto/records/record_batch.h"
 #include "tests/unit/suite.h"

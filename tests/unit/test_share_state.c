@@ -1,7 +1,7 @@
 /* What is stored of a share group: how writes merge, and the table of a partition of __share_group_state. After each test another
  * coordinator loads the log, and must know the same. share_fixture.h explains the texts. */
-#include "broker/share/share_window.h"
-#include "broker/share/state_table.h"
+#include "broker/coordinators/share/core/share_window.h"
+#include "broker/coordinators/share/core/state_table.h"
 #include "tests/unit/share_fixture.h"
 #include "tests/unit/suite.h"
 

@@ -1,6 +1,6 @@
 /* The window of a share group in one partition: who gets which records, what ends a delivery, and what is saved. share_fixture.h explains
  * the texts. */
-#include "broker/share/share_window.h"
+#include "broker/coordinators/share/core/share_window.h"
 #include "common/mem.h"
 #include "tests/unit/share_fixture.h"
 #include "tests/unit/suite.h"

@@ -1,5 +1,5 @@
-/* broker/log/tail_cache: the limit counts all memory that the cache keeps alive. */
-#include "broker/log/tail_cache.h"
+/* broker/storage/log/tail_cache: the limit counts all memory that the cache keeps alive. */
+#include "broker/storage/log/tail_cache.h"
 #include "tests/unit/suite.h"
 
 #define BUFFER_BYTES 10000

@@ -1,11 +1,11 @@
 /* The pure parts of tiered storage: keys, manifests, and what the controller lets a leader commit. */
-#include "broker/tier/tier_manifest.h"
+#include "broker/storage/tier/tier_manifest.h"
 #include "common/checked.h"
-#include "controller/metadata/deletion_control.h"
-#include "controller/metadata/feature_control.h"
+#include "controller/control/deletion_control.h"
+#include "controller/control/feature_control.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/salvage.h"
-#include "controller/metadata/tier_control.h"
+#include "controller/control/tier_control.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

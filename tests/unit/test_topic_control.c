@@ -1,5 +1,5 @@
 /* CreateTopics, DeleteTopics, CreatePartitions: Kafka's semantics, codes and texts; placement. */
-#include "controller/metadata/placement.h"
+#include "controller/control/placement.h"
 #include "controller/metadata/quota.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"

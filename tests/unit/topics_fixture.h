@@ -1,8 +1,8 @@
-/* A cluster for a shard of the group coordinator (broker/coordinator/group_cluster.h): topics in an array, and the settings. */
+/* A cluster for a shard of the group coordinator (broker/coordinators/groups/core/group_cluster.h): topics in an array, and the settings. */
 #ifndef SKIFF_TESTS_UNIT_TOPICS_FIXTURE_H
 #define SKIFF_TESTS_UNIT_TOPICS_FIXTURE_H
 
-#include "broker/coordinator/group_shard.h"
+#include "broker/coordinators/groups/core/group_shard.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef SKIFF_TESTS_UNIT_TXN_FIXTURE_H
 #define SKIFF_TESTS_UNIT_TXN_FIXTURE_H
 
-#include "broker/transactions/txn_shard.h"
+#include "broker/coordinators/transactions/core/txn_shard.h"
 #include "tests/unit/suite.h"
 
 #define ID            SLICE_LITERAL("shop")

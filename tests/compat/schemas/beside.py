@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Asks broker/schemas and a reference implementation about generated schemas, and compares the answers.
+"""Asks broker/registry/formats and a reference implementation about generated schemas, and compares the answers.
 
     beside.py AVRO|JSON|PROTOBUF PAIRS OURS THEIRS...      THEIRS is the command of a program like OURS (schema_answers.c)
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# broker/schemas gives the answers of the reference implementations, on generated schemas: of Apache Avro and of protoc, and of the classes
+# broker/registry/formats gives the answers of the reference implementations, on generated schemas: of Apache Avro and of protoc, and of the classes
 # of Confluent's registry if SCHEMA_REGISTRY names a checkout of it. Maven Central does not have those.
 set -uo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

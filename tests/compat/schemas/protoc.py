@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""broker/schemas and protoc agree on what a .proto file means.
+"""broker/registry/formats and protoc agree on what a .proto file means.
 
     protoc.py FILES OURS [THEIRS...]      with THEIRS, the texts that we make of protoc's descriptors are compared with that program's
 

@@ -1,7 +1,7 @@
 /* The client and the operator of a scenario. See scenario.h. */
 #include "tests/sim/tier_scenario/scenario.h"
 
-#include "controller/metadata/config_control.h"
+#include "controller/control/config_control.h"
 #include "proto/errors.h"
 
 #define REQUEST_MS 2000

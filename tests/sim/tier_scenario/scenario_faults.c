@@ -1,7 +1,7 @@
 /* The faults of a scenario. See scenario.h. */
 #include "tests/sim/tier_scenario/scenario.h"
 
-#include "broker/tier/tier_manifest.h"
+#include "broker/storage/tier/tier_manifest.h"
 #include "common/checked.h"
 
 #include <stdlib.h>

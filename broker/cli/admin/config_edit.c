@@ -1,0 +1,95 @@
+#include "broker/cli/admin/config_edit.h"
+
+#include "common/str.h"
+#include "controller/metadata/config_resource.h"
+#include "proto/codec.h"
+
+#include <stdlib.h>
+
+#define DESCRIBE_VERSION 4
+#define ALTER_VERSION    1
+#define OPERATION_SET    0
+#define OPERATION_DELETE 1
+
+struct config_edit config_edit_begin(struct tool *tool) { return (struct config_edit){{.arena = tool->arena}, {.arena = tool->arena}}; }
+
+void config_edit_put(struct config_edit *edit, const char *key, const char *value)
+{
+    for (size_t i = 0; i < edit->keys.count; i++) {
+        if (strcmp(edit->keys.at[i], key) != 0) continue;
+        edit->values.at[i] = value;
+        return;
+    }
+    names_add(&edit->keys, key);
+    names_add(&edit->values, value);
+}
+
+bool config_edit_parse(struct config_edit *edit, const char *assignment)
+{
+    struct slice value = slice_str(assignment), key;
+    if (!str_split(&value, '=', &key) || slice_is_null(value)) return false;
+    key = str_trim(key);
+    value = str_trim(value);
+    config_edit_put(edit, TEXT_OF_SLICE(edit->keys.arena, key), TEXT_OF_SLICE(edit->keys.arena, value));
+    return key.n > 0;
+}
+
+void config_edit_suggest(struct tool *tool, enum config_owner owner, const struct config_edit *edit)
+{
+    struct setting_table table = config_resource_table((int8_t)owner);
+    for (size_t i = 0; i < edit->keys.count; i++) {
+        struct slice key = slice_str(edit->keys.at[i]);
+        const struct setting *nearest = setting_nearest(table.settings, table.count, key);
+        if (nearest && !slice_equal_str(key, nearest->name))
+            cli_note(&tool->command, "there is no setting %s; did you mean %s?", edit->keys.at[i], nearest->name);
+    }
+}
+
+/* A broker alone knows its own settings. Returns -1 if any node will do. */
+static int32_t node_for_config_owner(enum config_owner owner, const char *name)
+{
+    int64_t id = -1;
+    return (owner == OWNER_BROKER || owner == OWNER_BROKER_LOGGER) && str_parse_i64(slice_str(name), &id) ? (int32_t)id : -1;
+}
+
+bool config_edit_apply(struct tool *tool, enum config_owner owner, const char *name, const struct config_edit *edit)
+{
+    struct incremental_alter_configs_request_resources resource = {.resource_type = (int8_t)owner, .resource_name = slice_str(name)};
+    struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1};
+    int32_t node = tool->bootstrap.controllers ? -1 : node_for_config_owner(owner, name); /* only the active controller changes */
+    resource.configs = CODEC_NEW(tool->arena, incremental_alter_configs_request_configs, edit->keys.count);
+    for (size_t i = 0; i < edit->keys.count; i++)
+        resource.configs[resource.configs_count++] =
+            (struct incremental_alter_configs_request_configs){.name = slice_str(edit->keys.at[i]),
+                                                               .config_operation = edit->values.at[i] ? OPERATION_SET : OPERATION_DELETE,
+                                                               .value = slice_str(edit->values.at[i])};
+    const struct incremental_alter_configs_response *answer =
+        node < 0 ? tool_ask(tool, API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION, &request)
+                 : tool_ask_node(tool, node, API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION, &request);
+    if (!answer || !tool_check_single(tool, answer->responses_count)) return false;
+    tool->has_changed = true;
+    bool is_done = tool_check(tool, answer->responses->error_code, answer->responses->error_message);
+    /* Also after a success: brokers take unknown keys, and deleting one is no error. */
+    config_edit_suggest(tool, owner, edit);
+    return is_done;
+}
+
+static int compare_described_configs(const void *a, const void *b)
+{
+    const struct describe_configs_response_configs *x = a, *y = b;
+    return slice_compare(x->name, y->name);
+}
+
+const struct describe_configs_response_results *config_edit_read(struct tool *tool, enum config_owner owner, const char *name)
+{
+    struct describe_configs_request_resources resource = {
+        .resource_type = (int8_t)owner, .resource_name = slice_str(name), .configuration_keys_count = -1};
+    struct describe_configs_request request = {.resources = &resource, .resources_count = 1, .include_synonyms = true};
+    int32_t node = node_for_config_owner(owner, name);
+    const struct describe_configs_response *answer = node < 0 ? tool_ask(tool, API_DESCRIBE_CONFIGS, DESCRIBE_VERSION, &request)
+                                                              : tool_ask_node(tool, node, API_DESCRIBE_CONFIGS, DESCRIBE_VERSION, &request);
+    if (!answer || !tool_check_single(tool, answer->results_count)) return NULL;
+    struct describe_configs_response_results *result = answer->results;
+    if (result->configs_count) qsort(result->configs, (size_t)result->configs_count, sizeof *result->configs, compare_described_configs);
+    return tool_check(tool, result->error_code, result->error_message) ? result : NULL;
+}

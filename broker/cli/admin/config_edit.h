@@ -1,0 +1,38 @@
+/* Reads and changes the settings of a topic, a broker or another resource. */
+#ifndef SKIFF_BROKER_TOOLS_CONFIG_EDIT_H
+#define SKIFF_BROKER_TOOLS_CONFIG_EDIT_H
+
+#include "broker/cli/admin/tool.h"
+
+/* Kafka's numbers. */
+enum config_owner { OWNER_TOPIC = 2, OWNER_BROKER = 4, OWNER_BROKER_LOGGER = 8, OWNER_CLIENT_METRICS = 16, OWNER_GROUP = 32 };
+enum config_origin {
+    ORIGIN_UNKNOWN,
+    ORIGIN_TOPIC,
+    ORIGIN_BROKER,
+    ORIGIN_CLUSTER,
+    ORIGIN_FILE,
+    ORIGIN_DEFAULT,
+    ORIGIN_BROKER_LOGGER,
+    ORIGIN_CLIENT_METRICS,
+    ORIGIN_GROUP,
+    ORIGIN_COUNT
+};
+
+struct config_edit {
+    struct names keys, values; /* a value of NULL deletes its key */
+};
+
+struct config_edit config_edit_begin(struct tool *tool);
+/* Replaces an earlier value of the key. */
+void config_edit_put(struct config_edit *edit, const char *key, const char *value);
+/* Takes "KEY=VALUE". Returns false, and says nothing, if it is not that. */
+NODISCARD bool config_edit_parse(struct config_edit *edit, const char *assignment);
+/* All or nothing. The name "" stands for all brokers. */
+NODISCARD bool config_edit_apply(struct tool *tool, enum config_owner owner, const char *name, const struct config_edit *edit);
+/* Prints "did you mean" for each key that is nearly a setting. */
+void config_edit_suggest(struct tool *tool, enum config_owner owner, const struct config_edit *edit);
+/* All settings with their synonyms, sorted by name. */
+const struct describe_configs_response_results *config_edit_read(struct tool *tool, enum config_owner owner, const char *name);
+
+#endif

@@ -1,0 +1,130 @@
+#include "broker/cli/admin/config_quotas.h"
+
+#include "broker/client/terminal.h"
+#include "common/checked.h"
+#include "proto/codec.h"
+
+#include <float.h>
+#include <math.h>
+#include <stdlib.h>
+
+#define QUOTAS_VERSION     1
+#define CLIENT_QUOTA_KEYS  "producer_byte_rate consumer_byte_rate request_percentage controller_mutation_rate"
+#define ADDRESS_QUOTA_KEYS "connection_creation_rate"
+
+enum quota_match { MATCH_NAME, MATCH_DEFAULT, MATCH_ANY };
+
+/* As Java prints it: the fewest digits that read back, "1024.0", and from ten million on "1.048576E7". */
+static const char *java_double_text(struct arena *arena, double value)
+{
+    char text[32];
+    int decimals = 0;
+    do (void)snprintf(text, sizeof text, "%.*e", decimals, value);
+    while (strtod(text, NULL) != value && ++decimals < DBL_DECIMAL_DIG);
+    int size = (int)strcspn(text, "e"), exponent = text[size] ? (int)strtol(text + size + 1, NULL, 10) : 0;
+    if (exponent >= -3 && exponent < 7) return TEXT_OF(arena, "%.*f", max_i32(decimals - exponent, 1), value);
+    return TEXT_OF(arena, "%.*s%sE%d", size, text, decimals ? "" : ".0", exponent);
+}
+
+static const struct describe_client_quotas_response *ask_subject_quotas(struct tool *tool, const struct quota_subject *subject)
+{
+    struct describe_client_quotas_request_components parts[QUOTA_PARTS_MAX] = {0};
+    struct describe_client_quotas_request request = {.components = parts, .components_count = subject->count, .strict = true};
+    for (int32_t i = 0; i < subject->count; i++) {
+        const char *name = subject->names[i];
+        parts[i].entity_type = slice_str(subject->types[i]);
+        parts[i].match_type = (int8_t)(!name ? MATCH_ANY : *name ? MATCH_NAME : MATCH_DEFAULT);
+        if (parts[i].match_type == MATCH_NAME) parts[i].match = slice_str(name);
+    }
+    const struct describe_client_quotas_response *answer = tool_ask(tool, API_DESCRIBE_CLIENT_QUOTAS, QUOTAS_VERSION, &request);
+    return answer && tool_check(tool, answer->error_code, answer->error_message) ? answer : NULL;
+}
+
+static void add_quota_holder(struct names *holders, const struct describe_client_quotas_response_entries *entry, const char *type,
+                             const char *title)
+{
+    for (int32_t i = 0; i < entry->entity_count; i++) {
+        if (!slice_equal_str(entry->entity[i].entity_type, type)) continue;
+        if (slice_is_null(entry->entity[i].entity_name))
+            NAMES_ADD(holders, "the default %s", title);
+        else
+            NAMES_ADD(holders, "%s '%.*s'", title, SLICE_ARG(entry->entity[i].entity_name));
+    }
+}
+
+static void print_quota_entry(struct arena *arena, const struct describe_client_quotas_response_entries *entry)
+{
+    struct names holders = {.arena = arena}, values = {.arena = arena};
+    add_quota_holder(&holders, entry, "user", "user-principal");
+    add_quota_holder(&holders, entry, "client-id", "client-id");
+    add_quota_holder(&holders, entry, "ip", "ip");
+    for (int32_t i = 0; i < entry->values_count; i++)
+        NAMES_ADD(&values, "%.*s=%s", SLICE_ARG(entry->values[i].key), java_double_text(arena, entry->values[i].value));
+    names_sort(&values);
+    terminal_printf(stdout, "Quota configs for %s are %s\n", names_join(&holders, ", "), names_join(&values, ", "));
+}
+
+static void put_quota_entry(struct tool *tool, const struct describe_client_quotas_response_entries *entry)
+{
+    struct json *json = &tool->json;
+    json_begin_object(json, NULL);
+    for (int32_t i = 0; i < entry->entity_count; i++)
+        json_put_text(json, TEXT_OF_SLICE(tool->arena, entry->entity[i].entity_type), entry->entity[i].entity_name);
+    json_begin_object(json, "configs");
+    for (int32_t i = 0; i < entry->values_count; i++)
+        json_put_text(json, TEXT_OF_SLICE(tool->arena, entry->values[i].key), arena_printf(tool->arena, "%.15g", entry->values[i].value));
+    json_end(json);
+    json_end(json);
+}
+
+bool config_quotas_describe(struct tool *tool, const struct quota_subject *subject)
+{
+    const struct describe_client_quotas_response *answer = ask_subject_quotas(tool, subject);
+    for (int32_t i = 0; answer && i < answer->entries_count; i++) {
+        if (tool->is_json)
+            put_quota_entry(tool, &answer->entries[i]);
+        else
+            print_quota_entry(tool->arena, &answer->entries[i]);
+    }
+    return answer != NULL;
+}
+
+static bool check_quota_key(struct tool *tool, const struct quota_subject *subject, const char *key)
+{
+    struct names keys = names_split(tool->arena, strcmp(subject->types[0], "ip") == 0 ? ADDRESS_QUOTA_KEYS : CLIENT_QUOTA_KEYS, ' ');
+    if (strncmp(key, "SCRAM-", strlen("SCRAM-")) == 0)
+        return TOOL_FAIL(tool, "a password is for one named user, and is not changed together with quotas; nothing was changed");
+    return names_contain(&keys, key) || TOOL_FAIL(tool, "there is no quota %s; there are: %s", key, names_join(&keys, ", "));
+}
+
+static bool check_quota_is_set(struct tool *tool, const struct quota_subject *subject, const char *key)
+{
+    const struct describe_client_quotas_response *now = ask_subject_quotas(tool, subject);
+    if (!now) return false;
+    for (int32_t i = 0; now->entries_count > 0 && i < now->entries->values_count; i++)
+        if (slice_equal_str(now->entries->values[i].key, key)) return true;
+    return TOOL_FAIL(tool, "%s cannot be deleted: it is not set", key);
+}
+
+bool config_quotas_alter(struct tool *tool, const struct quota_subject *subject, const struct config_edit *edit)
+{
+    struct alter_client_quotas_request_entity parts[QUOTA_PARTS_MAX] = {0};
+    struct alter_client_quotas_request_entries entry = {.entity = parts, .entity_count = subject->count};
+    struct alter_client_quotas_request request = {.entries = &entry, .entries_count = 1};
+    for (int32_t i = 0; i < subject->count; i++) {
+        parts[i].entity_type = slice_str(subject->types[i]);
+        if (*subject->names[i]) parts[i].entity_name = slice_str(subject->names[i]);
+    }
+    entry.ops = CODEC_NEW(tool->arena, alter_client_quotas_request_ops, edit->keys.count);
+    for (size_t i = 0; i < edit->keys.count; i++) {
+        const char *key = edit->keys.at[i], *text = edit->values.at[i];
+        char *end = NULL;
+        double value = text ? strtod(text, &end) : 0;
+        if (!check_quota_key(tool, subject, key) || (!text && !check_quota_is_set(tool, subject, key))) return false;
+        if (text && (end == text || *end || !isfinite(value))) return TOOL_FAIL(tool, "%s takes a number, not '%s'", key, text);
+        entry.ops[entry.ops_count++] = (struct alter_client_quotas_request_ops){.key = slice_str(key), .value = value, .remove = !text};
+    }
+    const struct alter_client_quotas_response *answer = tool_change(tool, API_ALTER_CLIENT_QUOTAS, QUOTAS_VERSION, &request);
+    return answer && tool_check_single(tool, answer->entries_count) &&
+           tool_check(tool, answer->entries->error_code, answer->entries->error_message);
+}

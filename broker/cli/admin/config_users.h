@@ -1,0 +1,13 @@
+/* The part of `skiff configs` for the SCRAM passwords of users. */
+#ifndef SKIFF_BROKER_TOOLS_CONFIG_USERS_H
+#define SKIFF_BROKER_TOOLS_CONFIG_USERS_H
+
+#include "broker/cli/admin/config_quotas.h"
+
+/* Whether the subject is a named user, and the edit has nothing but passwords. */
+bool config_users_can_alter(const struct quota_subject *subject, const struct config_edit *edit);
+NODISCARD bool config_users_alter(struct tool *tool, const char *name, const struct config_edit *edit);
+/* Does nothing unless the subject is one user, or all of them. */
+NODISCARD bool config_users_describe(struct tool *tool, const struct quota_subject *subject);
+
+#endif

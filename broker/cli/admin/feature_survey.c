@@ -1,0 +1,248 @@
+/* The command asks every node what it supports, to find the newest levels and to name the nodes that lack them. Whether a level may be
+ * raised is decided by the active controller alone. */
+#include "broker/cli/admin/feature_survey.h"
+#include "broker/cli/command/json.h"
+#include "broker/cli/command/progress.h"
+#include "broker/cli/command/table.h"
+#include "broker/client/cluster_view.h"
+#include "controller/metadata/features.h"
+#include "gen/kmsg.h"
+#include "proto/api.h"
+#include "proto/codec.h"
+#include "proto/errors.h"
+#include "proto/private_api.h"
+
+#define TIMEOUT_MS              15000
+#define API_VERSIONS_VERSION    4
+#define UPDATE_FEATURES_VERSION 1
+#define UPGRADE_TYPE            1
+
+struct feature_row {
+    struct slice name;
+    int16_t level;  /* in force; 0: the feature is off */
+    int16_t newest; /* the highest that some node supports */
+    bool is_new;    /* it is off because it needs a higher skiff.version */
+};
+struct feature_survey {
+    struct cluster_view view;
+    const struct api_versions_response **answers; /* for each node of the view; NULL: it has not answered */
+    struct feature_row *rows;
+    size_t row_count;
+};
+
+/* ---- asking the nodes ---------------------------------------------------------------------------------------------- */
+
+static const struct api_versions_response *ask_features(struct client *client, const struct view_node *node)
+{
+    struct api_versions_request request;
+    if (!node->is_up || slice_is_null(node->host)) return NULL;
+    CODEC_INIT(api_versions_request, &request);
+    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
+    request.client_software_version = SLICE_LITERAL("1");
+    const struct api_versions_response *answer =
+        client_ask_address(client, node->host, (uint16_t)node->port, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
+    return answer && !answer->error_code ? answer : NULL;
+}
+
+int16_t feature_survey_level(const struct api_versions_response *answer, struct slice name)
+{
+    for (int32_t i = 0; i < answer->finalized_features_count; i++)
+        if (slice_equal(answer->finalized_features[i].name, name)) return answer->finalized_features[i].max_version_level;
+    return 0;
+}
+
+static void note_supported_feature(struct feature_survey *survey, const struct api_versions_response_supported_features *range)
+{
+    size_t at = 0;
+    while (at < survey->row_count && !slice_equal(survey->rows[at].name, range->name)) at++;
+    if (at == survey->row_count) survey->rows[survey->row_count++].name = range->name;
+    if (range->max_version > survey->rows[at].newest) survey->rows[at].newest = range->max_version;
+}
+
+static bool survey_features(struct feature_survey *survey, struct client *client)
+{
+    const struct api_versions_response *freshest = NULL;
+    size_t range_count = 0;
+    *survey = (struct feature_survey){0};
+    if (!view_load(&survey->view, client)) return false;
+    survey->answers = arena_calloc(client_arena(client), survey->view.node_count, sizeof(void *));
+    for (size_t n = 0; n < survey->view.node_count; n++) {
+        const struct api_versions_response *answer = survey->answers[n] = ask_features(client, &survey->view.nodes[n]);
+        if (!answer) continue;
+        range_count += (size_t)answer->supported_features_count;
+        if (!freshest || answer->finalized_features_epoch > freshest->finalized_features_epoch) freshest = answer;
+    }
+    if (!freshest) {
+        client_complain(client, "no node tells its features");
+        return false;
+    }
+    survey->rows = arena_calloc(client_arena(client), range_count, sizeof *survey->rows);
+    for (size_t n = 0; n < survey->view.node_count; n++)
+        for (int32_t i = 0; survey->answers[n] && i < survey->answers[n]->supported_features_count; i++)
+            note_supported_feature(survey, &survey->answers[n]->supported_features[i]);
+    for (size_t i = 0; i < survey->row_count; i++) {
+        const struct feature *feature = feature_find(survey->rows[i].name);
+        int16_t skiff_level = feature_survey_level(freshest, SLICE_LITERAL(FEATURE_SKIFF)); /* 0 on Apache Kafka */
+        survey->rows[i].level = feature_survey_level(freshest, survey->rows[i].name);
+        survey->rows[i].is_new = feature && skiff_level > 0 && feature->skiff_level > (uint32_t)skiff_level;
+    }
+    return true;
+}
+
+/* With a row: whether the node has answered and lacks its newest level. Without: whether the node has not answered. */
+static bool is_node_in_the_way(const struct feature_survey *survey, size_t node, const struct feature_row *row)
+{
+    const struct api_versions_response *answer = survey->answers[node];
+    if (!row || !answer) return !row && !answer;
+    for (int32_t i = 0; i < answer->supported_features_count; i++)
+        if (slice_equal(answer->supported_features[i].name, row->name)) return answer->supported_features[i].max_version < row->newest;
+    return true;
+}
+
+/* Their ids, as in "1,4"; empty if there are none. */
+static struct slice list_nodes_in_the_way(const struct feature_survey *survey, const struct feature_row *row)
+{
+    struct slice list = SLICE_LITERAL("");
+    for (size_t n = 0; n < survey->view.node_count; n++)
+        if (is_node_in_the_way(survey, n, row))
+            list =
+                arena_printf(client_arena(survey->view.client), "%.*s%s%d", SLICE_ARG(list), list.n ? "," : "", survey->view.nodes[n].id);
+    return list;
+}
+
+/* A feature that an operator has switched off stays off. */
+static bool is_to_raise(const struct feature_row *row) { return (row->level > 0 || row->is_new) && row->level < row->newest; }
+
+/* ---- describe ------------------------------------------------------------------------------------------------------ */
+
+static void put_nodes_in_the_way(struct json *json, const char *key, const struct feature_survey *survey, const struct feature_row *row)
+{
+    json_begin_array(json, key);
+    for (size_t n = 0; n < survey->view.node_count; n++)
+        if (is_node_in_the_way(survey, n, row)) json_put_number(json, NULL, survey->view.nodes[n].id);
+    json_end(json);
+}
+
+static void print_features_json(const struct feature_survey *survey, bool is_raised)
+{
+    struct json json = {.out = stdout};
+    json_begin_object(&json, NULL);
+    json_begin_array(&json, "features");
+    for (size_t i = 0; i < survey->row_count; i++) {
+        const struct feature_row *row = &survey->rows[i];
+        json_begin_object(&json, NULL);
+        json_put_text(&json, "name", row->name);
+        json_put_number(&json, "level", is_raised && is_to_raise(row) ? row->newest : row->level);
+        json_put_number(&json, "newest", row->newest);
+        put_nodes_in_the_way(&json, "too_old", survey, row);
+        json_end(&json);
+    }
+    json_end(&json);
+    put_nodes_in_the_way(&json, "silent", survey, NULL);
+    json_put_flag(&json, "changed", is_raised);
+    json_end(&json);
+}
+
+static void print_features(const struct feature_survey *survey)
+{
+    static const char *const titles[] = {"FEATURE", "LEVEL", "NEWEST", "NODES-TOO-OLD"};
+    struct slice silent = list_nodes_in_the_way(survey, NULL);
+    struct table table;
+    table_begin(&table, client_arena(survey->view.client), titles, sizeof titles / sizeof *titles);
+    for (size_t i = 0; i < survey->row_count; i++) {
+        struct slice too_old = list_nodes_in_the_way(survey, &survey->rows[i]);
+        table_put(&table, survey->rows[i].name);
+        table_put_number(&table, survey->rows[i].level);
+        table_put_number(&table, survey->rows[i].newest);
+        table_put(&table, too_old.n ? too_old : SLICE_LITERAL("-"));
+    }
+    table_print(&table);
+    if (silent.n) (void)printf("Nodes that have not answered: %.*s\n", SLICE_ARG(silent));
+    if (survey->view.active_controller == VIEW_UNKNOWN) (void)printf("No controller is active, so only brokers were asked.\n");
+}
+
+/* ---- upgrade ------------------------------------------------------------------------------------------------------- */
+
+/* Returns false with client_reason(). A controller that has just taken office refuses until it has heard from the others, so a refusal is
+ * final at once only if the survey has found a node that is too old. */
+static bool send_feature_update(const struct feature_survey *survey, const struct update_features_request *request, struct slice too_old)
+{
+    struct client *client = survey->view.client;
+    int64_t began_us = client_now_us(client);
+    do {
+        const struct update_features_response *answer =
+            client_ask(client, survey->view.source, API_UPDATE_FEATURES, UPDATE_FEATURES_VERSION, request);
+        if (!answer) continue;
+        if (!answer->error_code) return true;
+        struct slice reason = answer->error_message.n ? answer->error_message : slice_str(kafka_error_message(answer->error_code));
+        client_complain(client, "%.*s", SLICE_ARG(reason));
+        if (too_old.n && answer->error_code == KAFKA_INVALID_UPDATE_VERSION) return false;
+    } while (client_may_try_again(client, began_us));
+    return false;
+}
+
+static bool has_new_levels(const struct feature_survey *survey, const struct api_versions_response *answer)
+{
+    for (size_t i = 0; i < survey->row_count; i++)
+        if (is_to_raise(&survey->rows[i]) && feature_survey_level(answer, survey->rows[i].name) < survey->rows[i].newest) return false;
+    return true;
+}
+
+/* The change is committed. Waits for the running nodes to apply it, so that the next command finds it on each. */
+static void await_new_levels(const struct feature_survey *survey)
+{
+    struct client *client = survey->view.client;
+    int64_t began_us = client_now_us(client);
+    for (size_t n = 0; n < survey->view.node_count; n++)
+        for (const struct api_versions_response *answer = survey->answers[n];
+             answer && !has_new_levels(survey, answer) && client_may_try_again(client, began_us);)
+            answer = ask_features(client, &survey->view.nodes[n]);
+}
+
+static int upgrade_features(const struct cli_command *command, const struct feature_survey *survey, bool is_dry_run, bool is_json)
+{
+    struct client *client = survey->view.client;
+    struct update_features_request request = {.timeout_ms = TIMEOUT_MS / 2, .validate_only = is_dry_run};
+    struct slice too_old = SLICE_LITERAL("");
+    request.feature_updates = CODEC_NEW(client_arena(client), update_features_request_feature_updates, survey->row_count);
+    for (size_t i = 0; i < survey->row_count; i++) {
+        const struct feature_row *row = &survey->rows[i];
+        if (!is_to_raise(row)) continue;
+        request.feature_updates[request.feature_updates_count++] = (struct update_features_request_feature_updates){
+            .feature = row->name, .max_version_level = row->newest, .upgrade_type = UPGRADE_TYPE};
+        if (too_old.n == 0) too_old = list_nodes_in_the_way(survey, row);
+    }
+    bool has_work = request.feature_updates_count > 0;
+    if (has_work && !send_feature_update(survey, &request, too_old))
+        return cli_failed(command, too_old.n ? "%s\nUpgrade these nodes first: %.*s" : "%s%.*s", client_reason(client), SLICE_ARG(too_old));
+    if (has_work && !is_dry_run) await_new_levels(survey);
+    if (is_json) {
+        print_features_json(survey, has_work && !is_dry_run);
+        return CLI_OK;
+    }
+    if (has_work) cli_note(command, "there is no way back: releases that lack these levels can then no longer run this cluster");
+    if (!has_work) (void)printf("Nothing to raise: each feature that is on has the newest level that a running node supports.\n");
+    for (size_t i = 0; i < survey->row_count; i++) {
+        const struct feature_row *row = &survey->rows[i];
+        if (is_to_raise(row))
+            (void)printf("%.*s %s raised from %d to %d.\n", SLICE_ARG(row->name), is_dry_run ? "can be" : "is", row->level, row->newest);
+    }
+    return CLI_OK;
+}
+
+bool feature_survey_run(struct tool *tool)
+{
+    struct feature_survey survey;
+    tool->bootstrap.timeout_ms = TIMEOUT_MS;
+    if (!tool_connect(tool)) return false;
+    struct progress *progress = progress_begin("asking each node for its features");
+    bool is_surveyed = survey_features(&survey, tool->client);
+    progress_end(progress);
+    if (!is_surveyed) return TOOL_FAIL(tool, "%s", client_reason(tool->client));
+    if (tool_has(tool, "upgrade")) return upgrade_features(&tool->command, &survey, tool_has(tool, "--dry-run"), tool->is_json) == CLI_OK;
+    if (tool->is_json)
+        print_features_json(&survey, false);
+    else
+        print_features(&survey);
+    return true;
+}

@@ -1,0 +1,234 @@
+/* `skiff quorum`: shows the voters, adds and removes them, with Kafka's own requests (docs/QUORUM.md). */
+#include "broker/cli/command/cli.h"
+#include "broker/client/client.h"
+#include "broker/cli/command/bootstrap.h"
+#include "broker/cli/command/json.h"
+#include "broker/cli/command/options.h"
+#include "broker/cli/command/table.h"
+#include "common/checked.h"
+#include "gen/kmsg.h"
+#include "proto/api.h"
+#include "proto/errors.h"
+
+#define QUESTION_TIMEOUT_MS 15000
+#define CHANGE_TIMEOUT_MS   5000
+
+static const char USAGE[] = "usage: skiff quorum status          who votes, who follows, and how far behind\n"
+                            "       skiff quorum add ID...       give running controllers a vote\n"
+                            "       skiff quorum remove ID...    take it away, from running or lost ones\n";
+
+struct quorum {
+    struct client *client;
+    int32_t broker; /* the one that has answered */
+    const struct describe_quorum_response *answer;
+    const struct describe_quorum_response_partitions *log;
+};
+
+static bool load_quorum(struct quorum *quorum)
+{
+    struct describe_quorum_request_partitions partition = {.partition_index = 0};
+    struct describe_quorum_request_topics topic = {
+        .topic_name = SLICE_LITERAL("__cluster_metadata"), .partitions = &partition, .partitions_count = 1};
+    size_t count = 0;
+    const struct client_node *brokers = client_nodes(quorum->client, &count);
+    for (size_t i = 0; i < count; i++) {
+        const struct describe_quorum_response *answer = client_ask(quorum->client, brokers[i].id, API_DESCRIBE_QUORUM, 2,
+                                                                   &(struct describe_quorum_request){.topics = &topic, .topics_count = 1});
+        if (!answer || answer->topics_count != 1 || answer->topics[0].partitions_count != 1 || answer->topics[0].partitions[0].error_code)
+            continue;
+        *quorum = (struct quorum){quorum->client, brokers[i].id, answer, answer->topics[0].partitions};
+        return true;
+    }
+    client_complain(quorum->client,
+                    "no broker reaches an active controller: the log of each node names the controllers that do not answer");
+    return false;
+}
+
+/* The one that was heard last: a node whose disk was just replaced is listed twice. */
+static const struct describe_quorum_response_replica_state *find_quorum_member(const struct describe_quorum_response_replica_state *members,
+                                                                               int32_t count, int32_t id)
+{
+    const struct describe_quorum_response_replica_state *found = NULL;
+    for (int32_t i = 0; i < count; i++)
+        if (members[i].replica_id == id && (!found || members[i].last_fetch_timestamp > found->last_fetch_timestamp)) found = &members[i];
+    return found;
+}
+
+static const struct describe_quorum_response_replica_state *find_quorum_voter(const struct quorum *quorum, int32_t id)
+{
+    return find_quorum_member(quorum->log->current_voters, quorum->log->current_voters_count, id);
+}
+
+/* NULL: the node is no controller. */
+static const struct describe_quorum_response_listeners *find_quorum_listener(const struct quorum *quorum, int32_t id)
+{
+    for (int32_t i = 0; i < quorum->answer->nodes_count; i++)
+        if (quorum->answer->nodes[i].node_id == id && quorum->answer->nodes[i].listeners_count > 0)
+            return quorum->answer->nodes[i].listeners;
+    return NULL;
+}
+
+/* ---- status ---------------------------------------------------------------------------------------------------------- */
+
+struct quorum_row {
+    int32_t id;
+    struct slice role, address, directory;
+    int64_t lag, silent_ms; /* -1: it has not answered this leader */
+};
+
+/* The voters come first. */
+static struct quorum_row make_quorum_row(const struct quorum *quorum, int32_t place)
+{
+    const struct describe_quorum_response_partitions *log = quorum->log;
+    bool is_voter = place < log->current_voters_count;
+    const struct describe_quorum_response_replica_state *member =
+        is_voter ? &log->current_voters[place] : &log->observers[place - log->current_voters_count];
+    const struct describe_quorum_response_replica_state *leader = find_quorum_voter(quorum, log->leader_id);
+    const struct describe_quorum_response_listeners *listener = find_quorum_listener(quorum, member->replica_id);
+    struct arena *arena = client_arena(quorum->client);
+    char directory[UUID_TEXT_SIZE];
+    uuid_text(member->replica_directory_id, directory);
+    bool was_heard = leader && member->last_fetch_timestamp >= 0;
+    return (struct quorum_row){
+        .id = member->replica_id,
+        .role = slice_str(member == leader ? "leader"
+                          : is_voter       ? "voter"
+                          : listener       ? "learner"
+                                           : "broker"),
+        .address = listener ? arena_printf(arena, "%.*s:%u", SLICE_ARG(listener->host), listener->port) : SLICE_NULL,
+        .directory = arena_printf(arena, "%s", directory),
+        .lag = was_heard ? leader->log_end_offset - member->log_end_offset : -1,
+        .silent_ms = was_heard ? max_i64(leader->last_fetch_timestamp - member->last_fetch_timestamp, 0) : -1,
+    };
+}
+
+static void print_quorum_json(const struct quorum *quorum)
+{
+    struct json json = {.out = stdout};
+    json_begin_object(&json, NULL);
+    json_put_number(&json, "leader", quorum->log->leader_id);
+    json_put_number(&json, "term", quorum->log->leader_epoch);
+    json_put_number(&json, "committed", quorum->log->high_watermark - 1);
+    json_begin_array(&json, "voters");
+    for (int32_t i = 0; i < quorum->log->current_voters_count; i++) json_put_number(&json, NULL, quorum->log->current_voters[i].replica_id);
+    json_end(&json);
+    json_begin_array(&json, "nodes");
+    for (int32_t i = 0; i < quorum->log->current_voters_count + quorum->log->observers_count; i++) {
+        struct quorum_row row = make_quorum_row(quorum, i);
+        json_begin_object(&json, NULL);
+        json_put_number(&json, "id", row.id);
+        json_put_text(&json, "role", row.role);
+        json_put_text(&json, "address", row.address);
+        json_put_text(&json, "directory_id", row.directory);
+        json_put_known(&json, "lag", row.lag);
+        json_put_known(&json, "silent_ms", row.silent_ms);
+        json_end(&json);
+    }
+    json_end(&json);
+    json_end(&json);
+}
+
+static void print_quorum_table(const struct quorum *quorum)
+{
+    static const char *const titles[] = {"ID", "ROLE", "ADDRESS", "DIRECTORY", "LAG", "SILENT-MS"};
+    struct table table;
+    int32_t voters = quorum->log->current_voters_count;
+    table_begin(&table, client_arena(quorum->client), titles, sizeof titles / sizeof *titles);
+    for (int32_t i = 0; i < voters + quorum->log->observers_count; i++) {
+        struct quorum_row row = make_quorum_row(quorum, i);
+        table_put_number(&table, row.id);
+        table_put(&table, row.role);
+        table_put(&table, slice_is_null(row.address) ? SLICE_LITERAL("-") : row.address);
+        table_put(&table, row.directory);
+        table_put_number(&table, row.lag);
+        table_put_number(&table, row.silent_ms);
+    }
+    table_print(&table);
+    (void)printf("The quorum needs %d of %d voters.%s\n", voters / 2 + 1, voters,
+                 voters == 2 ? " Each of them can stop the cluster: add a third." : "");
+}
+
+/* ---- add and remove -------------------------------------------------------------------------------------------------- */
+
+static enum kafka_error note_change_error(const struct quorum *quorum, int16_t code, struct slice message)
+{
+    if (code) client_complain(quorum->client, "%.*s", SLICE_ARG(message.n ? message : slice_str(kafka_error_message(code))));
+    return (enum kafka_error)code;
+}
+
+static enum kafka_error ask_to_add_voter(const struct quorum *quorum, int32_t id)
+{
+    const struct describe_quorum_response_replica_state *learner =
+        find_quorum_member(quorum->log->observers, quorum->log->observers_count, id);
+    const struct describe_quorum_response_listeners *listener = find_quorum_listener(quorum, id);
+    if (!learner)
+        return note_change_error(quorum, KAFKA_REQUEST_TIMED_OUT, SLICE_LITERAL("it does not follow the metadata log: start it first"));
+    if (!listener)
+        return note_change_error(quorum, KAFKA_INVALID_REQUEST, SLICE_LITERAL("it is only a broker: add controller to its process.roles"));
+    struct add_raft_voter_request_listeners address = {.name = listener->name, .host = listener->host, .port = listener->port};
+    struct add_raft_voter_request request = {.timeout_ms = CHANGE_TIMEOUT_MS,
+                                             .voter_id = id,
+                                             .voter_directory_id = learner->replica_directory_id,
+                                             .listeners = &address,
+                                             .listeners_count = 1,
+                                             .ack_when_committed = true};
+    const struct add_raft_voter_response *answer = client_ask(quorum->client, quorum->broker, API_ADD_RAFT_VOTER, 0, &request);
+    return answer ? note_change_error(quorum, answer->error_code, answer->error_message) : KAFKA_REQUEST_TIMED_OUT;
+}
+
+static enum kafka_error ask_to_remove_voter(const struct quorum *quorum, const struct describe_quorum_response_replica_state *voter)
+{
+    struct remove_raft_voter_request request = {.voter_id = voter->replica_id, .voter_directory_id = voter->replica_directory_id};
+    const struct remove_raft_voter_response *answer = client_ask(quorum->client, quorum->broker, API_REMOVE_RAFT_VOTER, 0, &request);
+    return answer ? note_change_error(quorum, answer->error_code, answer->error_message) : KAFKA_REQUEST_TIMED_OUT;
+}
+
+/* Succeeds if the node is as wanted in the end, whoever made it so: an answer can be lost with the active controller. */
+static bool set_vote(struct quorum *quorum, int32_t id, bool is_wanted)
+{
+    int64_t began_us = client_now_us(quorum->client);
+    while (load_quorum(quorum)) {
+        const struct describe_quorum_response_replica_state *voter = find_quorum_voter(quorum, id);
+        if ((voter != NULL) == is_wanted) return true;
+        enum kafka_error error = voter ? ask_to_remove_voter(quorum, voter) : ask_to_add_voter(quorum, id);
+        if (error == KAFKA_NONE) return true;
+        bool may_pass = error == KAFKA_REQUEST_TIMED_OUT || error == KAFKA_DUPLICATE_VOTER || error == KAFKA_VOTER_NOT_FOUND;
+        if (!may_pass || !client_may_try_again(quorum->client, began_us)) break;
+    }
+    return false;
+}
+
+int command_quorum(int argc, char **argv)
+{
+    const char *bootstrap = NULL, *reason = NULL;
+    bool is_json = false;
+    const char *client_config = NULL;
+    const struct cli_option options[] = {CLI_OPTION_BOOTSTRAP(&bootstrap), CLI_OPTION_CLIENT_CONFIG(&client_config),
+                                         CLI_OPTION_JSON(&is_json)};
+    struct cli_command command = {.name = "quorum",
+                                  .usage = USAGE,
+                                  .verbs = "status add remove",
+                                  .options = options,
+                                  .option_count = sizeof options / sizeof *options};
+    int32_t ids[CLI_WORDS_MAX] = {0};
+    int status = CLI_OK;
+    if (!cli_parse(&command, argc, argv, &status)) return status;
+    if (!bootstrap_resolve(&command, client_config, &bootstrap)) return CLI_FAILED;
+    const char *verb = command.word_count > 0 ? command.words[0] : "";
+    bool is_add = strcmp(verb, "add") == 0;
+    if (command.word_count > 1 ? !is_add && strcmp(verb, "remove") != 0 : strcmp(verb, "status") != 0)
+        return cli_misused(&command, "say what to do: status, add ID or remove ID");
+    for (size_t i = 1; i < command.word_count; i++)
+        if (!cli_parse_node_id(&command, command.words[i], &ids[i])) return CLI_MISUSED;
+    struct quorum quorum = {.client = client_create(bootstrap, QUESTION_TIMEOUT_MS, &reason)};
+    if (!quorum.client) return cli_failed(&command, "%s", reason);
+    for (size_t i = 1; status == CLI_OK && i < command.word_count; i++)
+        if (!set_vote(&quorum, ids[i], is_add))
+            status = cli_failed(&command, "cannot %s node %d: %s", verb, ids[i], client_reason(quorum.client));
+    if (status == CLI_OK && load_quorum(&quorum))
+        (is_json ? print_quorum_json : print_quorum_table)(&quorum);
+    else if (status == CLI_OK)
+        status = cli_failed(&command, "%s", client_reason(quorum.client));
+    client_destroy(quorum.client);
+    return status;
+}

@@ -1,0 +1,141 @@
+/* `skiff store take-over`: makes this cluster the owner of its object store (docs/TIERED.md). The brokers do the work when they find
+ * remote.log.storage.take.over set to their generation. That rises with the takeover, so an order counts once. */
+#include "broker/cli/command/cli.h"
+#include "broker/cli/command/bootstrap.h"
+#include "broker/cli/command/options.h"
+#include "common/config/config.h"
+#include "common/str.h"
+#include "controller/metadata/config_resource.h"
+#include "gen/kmsg.h"
+#include "proto/api.h"
+#include "proto/codec.h"
+#include "proto/errors.h"
+#include "proto/private_api.h"
+#include "proto/store_access.h"
+
+#include <stdio.h>
+
+#define API_VERSIONS_VERSION  3
+#define ALTER_CONFIGS_VERSION 1
+
+static const char USAGE[] =
+    "usage: skiff store take-over [OPTION]...\n\n"
+    "Makes this cluster the owner of the object store that its brokers keep out of. The owner before stops writing\n"
+    "and deleting there. Run it only when `skiff doctor` names it.\n";
+
+struct store_view {
+    size_t count, owner_count;
+    enum store_access access; /* of the first broker */
+    bool is_split;            /* another one sees something else */
+    int64_t generation;       /* the highest */
+};
+
+static bool ask_for_store_view(struct client *client, bool prints, struct store_view *view)
+{
+    struct api_versions_request request;
+    CODEC_INIT(api_versions_request, &request);
+    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
+    request.client_software_version = SLICE_LITERAL(PRIVATE_DOCTOR_VERSION);
+    *view = (struct store_view){0};
+    const struct client_node *nodes = client_nodes(client, &view->count);
+    for (size_t i = 0; i < view->count; i++) {
+        const struct api_versions_response *facts = client_ask(client, nodes[i].id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
+        if (!facts) return false;
+        enum store_access access = store_access_of(facts->skiff_store_access);
+        if (prints) (void)printf("The object store of node %d %s.\n", nodes[i].id, store_access_text(access));
+        if (i == 0) view->access = access;
+        view->is_split |= access != view->access;
+        view->owner_count += access == STORE_ACCESS_OWNER;
+        if (facts->skiff_store_generation > view->generation) view->generation = facts->skiff_store_generation;
+    }
+    return true;
+}
+
+/* A null `generation` takes the order back. */
+static bool order_takeover(struct client *client, struct slice generation)
+{
+    size_t count = 0;
+    const struct client_node *nodes = client_nodes(client, &count);
+    struct incremental_alter_configs_request_configs config = {.name = slice_str(config_table[CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER].name),
+                                                               .config_operation = slice_is_null(generation) ? CONFIG_DELETE : CONFIG_SET,
+                                                               .value = generation};
+    struct incremental_alter_configs_request_resources resource = {
+        .resource_type = CONFIG_RESOURCE_BROKER, .resource_name = SLICE_LITERAL(""), .configs = &config, .configs_count = 1};
+    struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1};
+    const struct incremental_alter_configs_response *response =
+        client_ask(client, nodes[client_seed_index(client)].id, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION, &request);
+    if (!response) return false;
+    if (response->responses_count == 1 && response->responses->error_code == KAFKA_NONE) return true;
+    struct slice message = response->responses_count == 1 ? response->responses->error_message : SLICE_NULL;
+    if (message.n > 0)
+        client_complain(client, "%.*s", SLICE_ARG(message));
+    else
+        client_complain(client, "the cluster refuses: this needs the right ALTER_CONFIGS on the cluster");
+    return false;
+}
+
+static bool ask_to_take_over(enum store_access access, bool is_confirmed)
+{
+    char line[64];
+    if (access == STORE_ACCESS_OTHER_CLUSTER || access == STORE_ACCESS_BEHIND)
+        (void)printf("The other cluster can then no longer copy or delete there, and its groups' offsets in the store are overwritten.\n"
+                     "Restore what you need of it first.\n");
+    if (is_confirmed) return true;
+    (void)printf("Type \"take over\" to go on: ");
+    (void)fflush(stdout);
+    return fgets(line, sizeof line, stdin) && slice_equal_str(str_trim(slice_str(line)), "take over");
+}
+
+static int await_takeover(const struct cli_command *command, struct client *client)
+{
+    struct store_view view;
+    int64_t began_us = client_now_us(client);
+    bool is_done = false;
+    do is_done = ask_for_store_view(client, false, &view) && view.owner_count == view.count;
+    while (!is_done && client_may_try_again(client, began_us));
+    if (!order_takeover(client, SLICE_NULL))
+        cli_note(command, "remote.log.storage.take.over is still set for all brokers: %s", client_reason(client));
+    if (!is_done)
+        return cli_failed(command, "only %zu of %zu brokers see the store as this cluster's: ask skiff doctor", view.owner_count,
+                          view.count);
+    (void)printf("The object store is this cluster's now.\n");
+    return CLI_OK;
+}
+
+static int take_store_over(const struct cli_command *command, struct client *client, bool is_confirmed)
+{
+    struct store_view view;
+    if (!ask_for_store_view(client, true, &view)) return cli_failed(command, "%s", client_reason(client));
+    if (view.is_split)
+        return cli_failed(command, "the brokers do not see the same store. Nothing was changed: give all one remote.log.storage.url");
+    if (view.access == STORE_ACCESS_NONE) return cli_failed(command, "the brokers have no remote.log.storage.url, or are too old");
+    if (view.access == STORE_ACCESS_OWNER || view.access == STORE_ACCESS_UNCLAIMED) {
+        (void)printf("There is nothing to take over.\n");
+        return CLI_OK;
+    }
+    if (!ask_to_take_over(view.access, is_confirmed)) return cli_failed(command, "not confirmed: nothing was changed (scripts use --yes)");
+    if (!order_takeover(client, arena_printf(client_arena(client), "%lld", (long long)view.generation)))
+        return cli_failed(command, "%s", client_reason(client));
+    return await_takeover(command, client);
+}
+
+int command_store(int argc, char **argv)
+{
+    struct bootstrap bootstrap = {0};
+    bool is_confirmed = false;
+    const struct cli_option options[] = {
+        BOOTSTRAP_OPTIONS(&bootstrap),
+        {"--timeout-ms", "MS", "how long to wait for the brokers (30000)", .number = &bootstrap.timeout_ms},
+        {"--yes", NULL, "do not ask", .flag = &is_confirmed},
+    };
+    struct cli_command command = {
+        .name = "store", .usage = USAGE, .verbs = "take-over", .options = options, .option_count = sizeof options / sizeof *options};
+    int status = CLI_OK;
+    if (!cli_parse(&command, argc, argv, &status)) return status;
+    if (command.word_count != 1 || strcmp(command.words[0], "take-over") != 0) return cli_misused(&command, "say what to do: take-over");
+    struct client *client = bootstrap_connect(&command, &bootstrap);
+    if (!client) return CLI_FAILED;
+    status = take_store_over(&command, client, is_confirmed);
+    client_destroy(client);
+    return status;
+}

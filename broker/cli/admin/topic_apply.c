@@ -1,0 +1,212 @@
+/* `skiff topic apply`: makes a topic what the command line says, and prints a line for each change. For configuration management. */
+#include "broker/cli/command/cli.h"
+#include "broker/cli/admin/topic_deleted.h"
+#include "broker/client/client.h"
+#include "broker/cli/command/bootstrap.h"
+#include "broker/cli/command/options.h"
+#include "controller/metadata/config_resource.h"
+#include "proto/api.h"
+#include "proto/codec.h"
+#include "proto/errors.h"
+
+#include <stdio.h>
+
+#define APPLY_TIMEOUT_MS          30000
+#define METADATA_VERSION          9
+#define CREATE_TOPICS_VERSION     5
+#define CREATE_PARTITIONS_VERSION 2
+#define DESCRIBE_CONFIGS_VERSION  4
+#define ALTER_CONFIGS_VERSION     1
+#define BROKER_DEFAULT            (-1)
+#define SOURCE_IS_TOPIC           1 /* ConfigSource of a value that the topic sets itself */
+
+static const char USAGE[] = "usage: skiff topic apply NAME [SETTING=VALUE]...\n"
+                            "       skiff topic deleted\n"
+                            "       skiff topic undelete|purge NAME\n\n"
+                            "apply     creates the topic, or adds partitions and changes the named settings. Prints a line for each\n"
+                            "          change, and nothing if the topic already is as described. Deletes nothing.\n"
+                            "deleted   lists the deleted topics that can be brought back, and until when.\n"
+                            "undelete  brings one back, with its records, settings and committed offsets.\n"
+                            "purge     removes one for good, before its time is over.\n";
+
+struct wanted_topic {
+    struct client *client;
+    int32_t broker; /* the one that is asked */
+    struct slice name;
+    int64_t partitions, replication_factor;
+    struct create_topics_request_configs settings[CLI_WORDS_MAX];
+    int32_t setting_count;
+    bool is_dry_run;
+};
+
+/* Like all functions below: after false, client_reason() says why. */
+static bool accept_topic_result(const struct wanted_topic *topic, int16_t error, struct slice message)
+{
+    if (error) client_complain(topic->client, "%s%s%.*s", kafka_error_name(error), message.n ? ": " : "", SLICE_ARG(message));
+    return error == KAFKA_NONE;
+}
+
+static bool expect_one_result(const struct wanted_topic *topic, int32_t count)
+{
+    if (count != 1) client_complain(topic->client, "broker %d sent %d results for one topic", topic->broker, count);
+    return count == 1;
+}
+
+static bool create_wanted_topic(struct wanted_topic *topic)
+{
+    struct create_topics_request_topics entry = {.name = topic->name,
+                                                 .num_partitions = (int32_t)topic->partitions,
+                                                 .replication_factor = (int16_t)topic->replication_factor,
+                                                 .configs = topic->settings,
+                                                 .configs_count = topic->setting_count};
+    struct create_topics_request request = {
+        .topics = &entry, .topics_count = 1, .timeout_ms = APPLY_TIMEOUT_MS, .validate_only = topic->is_dry_run};
+    const struct create_topics_response *response =
+        client_ask(topic->client, topic->broker, API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &request);
+    if (!response || !expect_one_result(topic, response->topics_count)) return false;
+    const struct create_topics_response_topics *result = response->topics;
+    if (!accept_topic_result(topic, result->error_code, result->error_message)) return false;
+    (void)printf("%.*s: new, partitions %d, replication factor %d\n", SLICE_ARG(topic->name), result->num_partitions,
+                 result->replication_factor);
+    return true;
+}
+
+static bool check_topic_shape(const struct wanted_topic *topic, const struct metadata_response_topics *found)
+{
+    if (topic->partitions != BROKER_DEFAULT && topic->partitions < found->partitions_count) {
+        client_complain(topic->client, "it has %d partitions and cannot shrink to %lld", found->partitions_count,
+                        (long long)topic->partitions);
+        return false;
+    }
+    /* Only too few replicas are an error: a partition has more than its share while it moves. */
+    for (int32_t i = 0; i < found->partitions_count; i++) {
+        const struct metadata_response_partitions *partition = &found->partitions[i];
+        if (partition->replica_nodes_count >= topic->replication_factor) continue;
+        client_complain(topic->client, "partition %d has %d of %lld replicas: add the others with kafka-reassign-partitions",
+                        partition->partition_index, partition->replica_nodes_count, (long long)topic->replication_factor);
+        return false;
+    }
+    return true;
+}
+
+static bool topic_has_setting(const struct describe_configs_response_results *found, const struct create_topics_request_configs *setting)
+{
+    for (int32_t i = 0; i < found->configs_count; i++)
+        if (slice_equal(found->configs[i].name, setting->name))
+            return found->configs[i].config_source == SOURCE_IS_TOPIC && slice_equal(found->configs[i].value, setting->value);
+    return false;
+}
+
+static bool apply_topic_settings(const struct wanted_topic *topic)
+{
+    struct describe_configs_request_resources asked = {
+        .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = topic->name, .configuration_keys_count = -1};
+    struct describe_configs_request question = {.resources = &asked, .resources_count = 1};
+    const struct describe_configs_response *found =
+        client_ask(topic->client, topic->broker, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &question);
+    if (!found || !expect_one_result(topic, found->results_count)) return false;
+    if (!accept_topic_result(topic, found->results->error_code, found->results->error_message)) return false;
+
+    struct incremental_alter_configs_request_configs changes[CLI_WORDS_MAX];
+    int32_t count = 0;
+    for (int32_t i = 0; i < topic->setting_count; i++)
+        if (!topic_has_setting(found->results, &topic->settings[i]))
+            changes[count++] =
+                (struct incremental_alter_configs_request_configs){.name = topic->settings[i].name, .value = topic->settings[i].value};
+    if (count == 0) return true;
+
+    struct incremental_alter_configs_request_resources resource = {
+        .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = topic->name, .configs = changes, .configs_count = count};
+    struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1, .validate_only = topic->is_dry_run};
+    const struct incremental_alter_configs_response *response =
+        client_ask(topic->client, topic->broker, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION, &request);
+    if (!response || !expect_one_result(topic, response->responses_count)) return false;
+    if (!accept_topic_result(topic, response->responses->error_code, response->responses->error_message)) return false;
+    for (int32_t i = 0; i < count; i++)
+        (void)printf("%.*s: %.*s=%.*s\n", SLICE_ARG(topic->name), SLICE_ARG(changes[i].name), SLICE_ARG(changes[i].value));
+    return true;
+}
+
+static bool grow_wanted_topic(const struct wanted_topic *topic, int32_t partitions_now)
+{
+    if (topic->partitions <= partitions_now) return true;
+    struct create_partitions_request_topics entry = {.name = topic->name, .count = (int32_t)topic->partitions, .assignments_count = -1};
+    struct create_partitions_request request = {
+        .topics = &entry, .topics_count = 1, .timeout_ms = APPLY_TIMEOUT_MS, .validate_only = topic->is_dry_run};
+    const struct create_partitions_response *response =
+        client_ask(topic->client, topic->broker, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION, &request);
+    if (!response || !expect_one_result(topic, response->results_count)) return false;
+    if (!accept_topic_result(topic, response->results->error_code, response->results->error_message)) return false;
+    (void)printf("%.*s: partitions from %d to %d\n", SLICE_ARG(topic->name), partitions_now, entry.count);
+    return true;
+}
+
+static bool apply_wanted_topic(struct wanted_topic *topic)
+{
+    size_t node_count = 0;
+    const struct client_node *nodes = client_nodes(topic->client, &node_count);
+    struct metadata_request_topics asked = {.name = topic->name};
+    struct metadata_request request = {.topics = &asked, .topics_count = 1, .allow_auto_topic_creation = false};
+    const struct metadata_response *response = NULL;
+    for (size_t i = 0; i < node_count && !response; i++) {
+        topic->broker = nodes[i].id;
+        response = client_ask(topic->client, topic->broker, API_METADATA, METADATA_VERSION, &request);
+    }
+    if (!response || !expect_one_result(topic, response->topics_count)) return false;
+    const struct metadata_response_topics *found = response->topics;
+    if (found->error_code) return create_wanted_topic(topic); /* which also explains a name that is not allowed */
+    /* Partitions come last because they cannot be taken back. */
+    return check_topic_shape(topic, found) && apply_topic_settings(topic) && grow_wanted_topic(topic, found->partitions_count);
+}
+
+static int read_wanted_topic(struct wanted_topic *topic, const struct cli_command *command)
+{
+    if (command->word_count < 2 || strcmp(command->words[0], "apply") != 0)
+        return cli_misused(command, "say what to do: apply NAME, deleted, undelete NAME or purge NAME");
+    if (topic->replication_factor > INT16_MAX) return cli_misused(command, "--replication-factor is at most %d", INT16_MAX);
+    for (size_t i = 1; i < command->word_count; i++)
+        if (strlen(command->words[i]) > INT16_MAX) return cli_misused(command, "an argument is longer than %d bytes", INT16_MAX);
+    topic->name = slice_str(command->words[1]);
+    for (size_t i = 2; i < command->word_count; i++) {
+        const char *word = command->words[i];
+        struct slice name = slice_make(word, strcspn(word, "="));
+        if (name.n == 0 || !word[name.n]) return cli_misused(command, "'%s' is not of the form SETTING=VALUE", word);
+        for (int32_t other = 0; other < topic->setting_count; other++)
+            if (slice_equal(topic->settings[other].name, name)) return cli_misused(command, "%.*s is given twice", SLICE_ARG(name));
+        topic->settings[topic->setting_count++] =
+            (struct create_topics_request_configs){.name = name, .value = slice_str(&word[name.n + 1])};
+    }
+    return CLI_OK;
+}
+
+int command_topic(int argc, char **argv)
+{
+    const char *bootstrap = NULL, *reason = NULL;
+    struct wanted_topic topic = {.partitions = BROKER_DEFAULT, .replication_factor = BROKER_DEFAULT};
+    const char *client_config = NULL;
+    const struct cli_option options[] = {
+        CLI_OPTION_BOOTSTRAP(&bootstrap),
+        CLI_OPTION_CLIENT_CONFIG(&client_config),
+        {"--partitions", "N", "the number of partitions; it can only grow", .number = &topic.partitions, .only_with = "apply"},
+        {"--replication-factor", "N", "replicas of a new topic; an existing one must have at least N", .number = &topic.replication_factor,
+         .only_with = "apply"},
+        {"--dry-run", NULL, "check and print the changes, but do not make them", .flag = &topic.is_dry_run, .only_with = "apply"},
+        {"--id", "ID", "which one, if several deleted topics have the name", .only_with = "undelete purge"},
+        {"--unclean", NULL, "undelete it even if records may be missing", .only_with = "undelete"}};
+    struct cli_command command = {.name = "topic",
+                                  .usage = USAGE,
+                                  .verbs = "apply " TOPIC_DELETED_VERBS,
+                                  .options = options,
+                                  .option_count = sizeof options / sizeof *options};
+    int status = CLI_OK;
+    if (!cli_parse(&command, argc, argv, &status)) return status;
+    if (!bootstrap_resolve(&command, client_config, &bootstrap)) return CLI_FAILED;
+    if (cli_count(&command, TOPIC_DELETED_VERBS) > 0) return topic_deleted_run(&command, bootstrap);
+    status = read_wanted_topic(&topic, &command);
+    if (status != CLI_OK) return status;
+    topic.client = client_create(bootstrap, APPLY_TIMEOUT_MS, &reason);
+    if (!topic.client) return cli_failed(&command, "%s", reason);
+    if (!apply_wanted_topic(&topic)) status = cli_failed(&command, "%.*s: %s", SLICE_ARG(topic.name), client_reason(topic.client));
+    client_destroy(topic.client);
+    return status;
+}

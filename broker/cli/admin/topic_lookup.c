@@ -1,0 +1,177 @@
+#include "broker/cli/admin/topic_lookup.h"
+
+#include <ctype.h>
+#include <regex.h>
+#include <stdlib.h>
+
+#define METADATA_VERSION 12
+#define LOG_DIRS_VERSION 4
+#define WORD_CHARACTERS  "A-Za-z0-9_"
+
+static int compare_metadata_topics(const void *a, const void *b)
+{
+    const struct metadata_response_topics *x = a, *y = b;
+    return slice_compare(x->name, y->name);
+}
+
+static int compare_metadata_partitions(const void *a, const void *b)
+{
+    const struct metadata_response_partitions *x = a, *y = b;
+    return (x->partition_index > y->partition_index) - (x->partition_index < y->partition_index);
+}
+
+static int compare_metadata_brokers(const void *a, const void *b)
+{
+    const struct metadata_response_brokers *x = a, *y = b;
+    return (x->node_id > y->node_id) - (x->node_id < y->node_id);
+}
+
+struct metadata_response *topic_lookup_all(struct tool *tool)
+{
+    struct metadata_request request = {.topics_count = -1};
+    struct metadata_response *all = tool_ask(tool, API_METADATA, METADATA_VERSION, &request);
+    if (!all) return NULL;
+    if (all->brokers_count) qsort(all->brokers, (size_t)all->brokers_count, sizeof *all->brokers, compare_metadata_brokers);
+    if (all->topics_count) qsort(all->topics, (size_t)all->topics_count, sizeof *all->topics, compare_metadata_topics);
+    for (int32_t t = 0; t < all->topics_count; t++) {
+        struct metadata_response_topics *topic = &all->topics[t];
+        if (topic->partitions_count)
+            qsort(topic->partitions, (size_t)topic->partitions_count, sizeof *topic->partitions, compare_metadata_partitions);
+    }
+    return all;
+}
+
+const struct metadata_response_topics *topic_lookup(const struct metadata_response *metadata, struct slice name)
+{
+    struct metadata_response_topics key = {.name = name};
+    if (metadata->topics_count == 0) return NULL;
+    return bsearch(&key, metadata->topics, (size_t)metadata->topics_count, sizeof key, compare_metadata_topics);
+}
+
+const struct metadata_response_partitions *topic_lookup_partition(const struct metadata_response *metadata, struct slice name,
+                                                                  int32_t index)
+{
+    const struct metadata_response_topics *topic = topic_lookup(metadata, name);
+    return topic && index >= 0 && index < topic->partitions_count ? &topic->partitions[index] : NULL;
+}
+
+void topic_lookup_suggest(struct tool *tool, const struct metadata_response *metadata, const char *name)
+{
+    struct names all = {.arena = tool->arena};
+    for (int32_t t = 0; t < metadata->topics_count; t++) NAMES_ADD(&all, "%.*s", SLICE_ARG(metadata->topics[t].name));
+    const char *nearest = names_nearest(&all, name);
+    if (nearest && strcmp(nearest, name) != 0) cli_note(&tool->command, "did you mean %s?", nearest);
+}
+
+const struct describe_log_dirs_response *topic_lookup_log_dirs(struct tool *tool, int32_t broker)
+{
+    struct describe_log_dirs_request request = {.topics_count = -1};
+    const struct describe_log_dirs_response *answer = tool_ask_node(tool, broker, API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION, &request);
+    return answer && tool_check(tool, answer->error_code, SLICE_NULL) ? answer : NULL;
+}
+
+const struct list_partition_reassignments_response *topic_lookup_moves(struct tool *tool)
+{
+    if (!tool_connect(tool)) return NULL;
+    struct list_partition_reassignments_request request = {.timeout_ms = tool_request_timeout_ms(tool), .topics_count = -1};
+    const struct list_partition_reassignments_response *moves = tool_ask(tool, API_LIST_PARTITION_REASSIGNMENTS, 0, &request);
+    return moves && tool_check(tool, moves->error_code, moves->error_message) ? moves : NULL;
+}
+
+const struct list_partition_reassignments_response_partitions *topic_lookup_move(const struct list_partition_reassignments_response *moves,
+                                                                                 struct slice name, int32_t index)
+{
+    for (int32_t t = 0; t < moves->topics_count; t++) {
+        if (!slice_equal(moves->topics[t].name, name)) continue;
+        for (int32_t p = 0; p < moves->topics[t].partitions_count; p++)
+            if (moves->topics[t].partitions[p].partition_index == index) return &moves->topics[t].partitions[p];
+    }
+    return NULL;
+}
+
+/* ---- patterns ---- */
+
+/* POSIX for the character behind a backslash; NULL if there is none. */
+static const char *translate_pattern_escape(struct arena *arena, char escaped, bool is_in_class)
+{
+    if (escaped == 'd') return is_in_class ? "0-9" : "[0-9]";
+    if (escaped == 'w') return is_in_class ? WORD_CHARACTERS : "[" WORD_CHARACTERS "]";
+    if (!ispunct((unsigned char)escaped)) return NULL;
+    return TEXT_OF(arena, is_in_class ? "[.%c.]" : "[[.%c.]]", escaped);
+}
+
+/* What POSIX would read differently is refused: a pattern may choose the topics to delete.
+ * Returns NULL, and then regfree() is due, or what is wrong with it. */
+static const char *compile_java_pattern(struct arena *arena, const char *text, regex_t *pattern)
+{
+    struct names parts = {.arena = arena};
+    bool is_in_class = false;
+    char reason[128];
+    for (const char *at = text; *at; at++) {
+        const char *part = TEXT_OF(arena, "%c", *at);
+        if (*at == '\\') {
+            part = translate_pattern_escape(arena, *++at, is_in_class);
+            if (!part) return "a backslash is understood only before d, w and punctuation";
+        } else if (is_in_class) {
+            if (*at == '[' || *at == '&') return "classes within classes are not supported";
+            is_in_class = *at != ']';
+        } else if (*at == '(' && at[1] == '?') {
+            if (at[2] != ':') return "flags and look-around are not supported";
+            at += strlen("?:");
+        } else if (strchr("*+?}", *at)) {
+            if (at[1] == '+') return "possessive quantifiers are not supported";
+            at += at[1] == '?'; /* a lazy quantifier matches the same whole names */
+        } else {
+            is_in_class = *at == '[';
+        }
+        names_add(&parts, part);
+    }
+    int error = regcomp(pattern, names_join(&parts, ""), REG_EXTENDED);
+    if (!error) return NULL;
+    (void)regerror(error, pattern, reason, sizeof reason);
+    return TEXT_OF(arena, "%s", reason);
+}
+
+static char *as_plain_pattern(struct arena *arena, const char *text)
+{
+    char *plain = arena_alloc(arena, strlen(text) + 1), *end = plain;
+    for (const char *at = text; *at; at++)
+        if (!strchr(" \"'", *at)) *end++ = (char)(*at == ',' ? '|' : *at);
+    return plain;
+}
+
+struct names topic_lookup_alternatives(struct arena *arena, const char *text)
+{
+    struct names items = {.arena = arena};
+    char *item = as_plain_pattern(arena, text);
+    int depth = 0;
+    for (char *at = item; *at; at += *at == '\\' && at[1] ? 2 : 1) {
+        depth += (strchr("([{", *at) != NULL) - (strchr(")]}", *at) != NULL);
+        if (*at != '|' || depth != 0) continue;
+        *at = '\0';
+        names_add(&items, item);
+        item = at + 1;
+    }
+    names_add(&items, item);
+    return items;
+}
+
+bool topic_lookup_match(struct tool *tool, const struct metadata_response *metadata, const char *text, bool **chosen)
+{
+    regex_t pattern;
+    regmatch_t match;
+    const char *plain = as_plain_pattern(tool->arena, text ? text : ".*");
+    const char *problem = compile_java_pattern(tool->arena, plain, &pattern);
+    if (problem) {
+        tool_report_failure(tool, "%s is an invalid regex.", plain);
+        cli_note(&tool->command, "%s; '.*' stands for any text", problem);
+        return false;
+    }
+    *chosen = arena_calloc(tool->arena, (size_t)metadata->topics_count, sizeof **chosen);
+    for (int32_t t = 0; t < metadata->topics_count; t++) {
+        const char *name = TEXT_OF_SLICE(tool->arena, metadata->topics[t].name);
+        (*chosen)[t] = regexec(&pattern, name, 1, &match, 0) == 0 && match.rm_so == 0 && name[match.rm_eo] == '\0';
+    }
+    regfree(&pattern);
+    return true;
+}

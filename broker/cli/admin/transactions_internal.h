@@ -1,0 +1,34 @@
+/* What the verbs of `skiff transactions` share.
+ *
+ * An attempt is one run of a verb. It only collects rows, so that it can be repeated while a coordinator loads or a leader changes. */
+#ifndef SKIFF_BROKER_TOOLS_TRANSACTIONS_INTERNAL_H
+#define SKIFF_BROKER_TOOLS_TRANSACTIONS_INTERNAL_H
+
+#include "broker/cli/admin/tool.h"
+
+struct txn_tool {
+    struct tool tool;
+    /* The options; NULL or -1 if not given. */
+    const char *id, *id_pattern, *topic;
+    int64_t partition, broker, duration_ms, timeout_minutes, start_offset, producer_id, producer_epoch, coordinator_epoch;
+    int64_t began_us;
+    bool has_said_it_waits;
+    bool wants_retry;   /* the attempt has failed, and has not said why */
+    struct names cells; /* row after row */
+};
+
+/* transactions.c */
+/* Like tool_check(), but an error that will pass sets `wants_retry` until the timeout. */
+NODISCARD bool txn_tool_check(struct txn_tool *t, const char *subject, int16_t error, struct slice message);
+void txn_tool_put(struct txn_tool *t, int64_t number);
+void txn_tool_put_optional(struct txn_tool *t, bool is_present, int64_t number);
+/* The ids that one broker coordinates; only that of `producer_id`, unless it is -1. */
+const struct list_transactions_response *txn_tool_list(struct txn_tool *t, int32_t broker, int64_t producer_id);
+const struct describe_transactions_response_transaction_states *txn_tool_describe(struct txn_tool *t, int32_t broker, struct slice id);
+
+/* transactions_repair.c: the verbs that ask partitions. */
+NODISCARD bool txn_tool_describe_producers(struct txn_tool *t);
+NODISCARD bool txn_tool_find_hanging(struct txn_tool *t);
+NODISCARD bool txn_tool_abort(struct txn_tool *t);
+
+#endif

@@ -1,0 +1,30 @@
+/* The parts that save.c and restore.c put in order. A function that returns false has set the job's reason. */
+#ifndef SKIFF_BROKER_BACKUP_BACKUP_INTERNAL_H
+#define SKIFF_BROKER_BACKUP_BACKUP_INTERNAL_H
+
+#include "broker/cli/backup/bucket.h"
+
+/* Reads a partition from where the job restores. */
+static inline bool source_read(struct job *job, const Skiff__BackupTopic *topic, int32_t partition, archive_take_fn *take, void *context)
+{
+    return (job->store ? bucket_read : archive_read)(job, topic, partition, take, context);
+}
+
+/* committed.c */
+/* Adds what every group has committed for the topics of the manifest. */
+bool committed_save(struct job *job, Skiff__Backup *backup);
+/* Fails if a group of the topic has members, or has committed an offset for a topic of that name. */
+bool committed_check_free(struct job *job, const Skiff__BackupTopic *topic);
+/* Goes on after a group that fails, and prints the offsets of that group. */
+bool committed_restore(struct job *job, const Skiff__BackupTopic *topic);
+
+/* save_records.c */
+/* Notes in the manifest where each partition starts and ends now. */
+bool save_ranges(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route);
+bool save_records(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route);
+
+/* restore_records.c */
+/* Fills the empty partitions of a new topic. */
+bool restore_records(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route);
+
+#endif

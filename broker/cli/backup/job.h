@@ -1,0 +1,78 @@
+/* One run of a backup or a restore: its options, its memory, why it failed, and its questions to the cluster. Main thread.
+ *
+ * A step is a function that asks the cluster something and uses the answer. job_run() repeats it while leaders change, so a step must be
+ * safe to repeat. Answers and job_scratch() are freed after each attempt: memory does not grow with the records. */
+#ifndef SKIFF_BROKER_BACKUP_JOB_H
+#define SKIFF_BROKER_BACKUP_JOB_H
+
+#include "broker/cli/backup/backup.h"
+#include "broker/client/client.h"
+#include "gen/kmsg.h"
+#include "proto/api.h"
+#include "proto/codec.h"
+#include "proto/errors.h"
+
+#define JOB_BROKER_WAIT_MS 8000 /* for the timeout field of requests: less than the job waits for an answer */
+#define JOB_RESOURCE_TOPIC 2    /* in requests about settings */
+
+struct job {
+    const struct backup_options *options;
+    struct arena arena; /* lives as long as the job */
+    struct client *client;
+    struct store_reader *store; /* NULL: the source is no object store */
+    uint64_t connects;          /* how often the brokers were looked up */
+    bool *is_silent;            /* for each of client_nodes(): it has not answered since the last look-up */
+    const char *cluster_id;
+    int32_t incomplete_count; /* partitions that are known to lack records, and are restored all the same */
+    char reason[1024];
+};
+
+void job_init(struct job *job, const struct backup_options *options);
+void job_deinit(struct job *job);
+/* Sets the reason, which may be among the arguments. Returns false. */
+bool job_fail(struct job *job, const char *format, ...) PRINTF_LIKE(2, 3);
+/* A copy with a NUL at its end that lives as long as the job. */
+char *job_keep(struct job *job, struct slice text);
+/* A copy without characters that could control a terminal: in job_scratch(), or in the job's arena before job_connect(). */
+const char *job_printable(struct job *job, struct slice text);
+
+/* ---- steps ---- */
+
+enum attempt { ATTEMPT_DONE, ATTEMPT_AGAIN, ATTEMPT_FAILED };
+typedef enum attempt job_step_fn(struct job *job, void *context);
+
+bool job_connect(struct job *job);
+/* Returns false if the step failed, or was not done within the timeout of the options. */
+bool job_run(struct job *job, job_step_fn *step, void *context);
+struct arena *job_scratch(struct job *job);
+/* What follows from an error code in an answer. Sets the reason; `message` may be null. */
+enum attempt job_judge(struct job *job, int16_t error, struct slice message);
+/* These two set the reason and return ATTEMPT_AGAIN and ATTEMPT_FAILED. */
+#define JOB_AGAIN(job, ...)   (job_fail(job, __VA_ARGS__), ATTEMPT_AGAIN)
+#define JOB_GIVE_UP(job, ...) (job_fail(job, __VA_ARGS__), ATTEMPT_FAILED)
+/* Fails because an answer is not about what was asked. */
+enum attempt job_misfit(struct job *job, int16_t api_key);
+
+/* ---- questions, for steps. NULL or false: the reason is set, and the step returns ATTEMPT_AGAIN. ---- */
+
+#define JOB_ANY_BROKER (-1)
+const void *job_ask(struct job *job, int32_t broker, int16_t api_key, const void *request);
+const void *job_ask_coordinator(struct job *job, struct slice group, int16_t api_key, const void *request);
+/* `topic` NULL: all topics. Otherwise the answer has exactly one. */
+const struct metadata_response *job_ask_metadata(struct job *job, int32_t broker, const char *topic);
+
+/* Who leads the partitions of one topic. */
+struct topic_route {
+    const char *name;
+    struct uuid id;
+    int32_t count;
+    struct route_leader {
+        int32_t id, epoch;
+    } * leaders;
+    uint64_t connects; /* of the job when the leaders were looked up */
+};
+struct topic_route topic_route_make(struct arena *arena, const char *name, struct uuid id, int32_t count);
+/* Makes sure that route->leaders[partition] names a broker. */
+bool job_find_leader(struct job *job, struct topic_route *route, int32_t partition);
+
+#endif

@@ -1,0 +1,160 @@
+#include "broker/cli/backup/manifest.h"
+
+#include "common/checked.h"
+#include "common/crc32c.h"
+#include "common/limits.h"
+#include "common/reader.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define FORMAT_LINE SLICE_LITERAL("skiff backup, format 1\n")
+#define CRC_BYTES   4
+
+void *manifest_new(struct job *job, const ProtobufCMessageDescriptor *descriptor)
+{
+    void *message = arena_alloc(&job->arena, descriptor->sizeof_message);
+    protobuf_c_message_init(descriptor, message);
+    return message;
+}
+
+void *manifest_list(struct job *job, size_t count) { return arena_calloc(&job->arena, count, sizeof(void *)); }
+
+bool manifest_has_room(struct job *job)
+{
+    return job->arena.used <= MANIFEST_BYTES_MAX ||
+           job_fail(job,
+                    "settings, committed offsets and lists of segments take more than %zu MiB: take fewer topics at a time with --topic",
+                    MANIFEST_BYTES_MAX >> 20);
+}
+
+/* ---- the file ------------------------------------------------------------------------------------------------------ */
+
+struct buf *manifest_encode(const Skiff__Backup *backup)
+{
+    struct writer w;
+    writer_init(&w, 0);
+    writer_bytes(&w, FORMAT_LINE);
+    (void)skiff__backup__pack(backup, writer_reserve(&w, skiff__backup__get_packed_size(backup)));
+    writer_u32(&w, crc32c(writer_slice(&w)));
+    return writer_take(&w);
+}
+
+bool manifest_is_topic_name(const char *name)
+{
+    size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    return size > 0 && size <= TOPIC_NAME_MAX && !name[size] && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+}
+
+bool manifest_is_group_sound(const Skiff__BackupGroup *group, size_t partition_count)
+{
+    for (size_t i = 0; i < group->n_offsets; i++) {
+        const Skiff__BackupOffset *saved = group->offsets[i];
+        if (saved->partition < 0 || (size_t)saved->partition >= partition_count || saved->metadata.len > INT16_MAX) return false;
+    }
+    return group->name.len <= INT16_MAX && group->n_offsets <= partition_count;
+}
+
+bool manifest_is_topic_sound(const Skiff__BackupTopic *topic)
+{
+    for (size_t i = 0; i < topic->n_partitions; i++) {
+        const Skiff__BackupPartition *saved = topic->partitions[i];
+        if (saved->start_offset < 0 || saved->end_offset < saved->start_offset || saved->removed < 0) return false;
+    }
+    for (size_t i = 0; i < topic->n_settings; i++)
+        if (strlen(topic->settings[i]->name) > INT16_MAX || strlen(topic->settings[i]->value) > INT16_MAX) return false;
+    for (size_t i = 0; i < topic->n_groups; i++)
+        if (!manifest_is_group_sound(topic->groups[i], topic->n_partitions)) return false;
+    return manifest_is_topic_name(topic->name) && topic->n_partitions > 0 && topic->n_partitions <= TOPIC_PARTITIONS_MAX &&
+           topic->replication_factor > 0 && topic->replication_factor <= INT16_MAX;
+}
+
+static bool check_manifest(struct job *job, const Skiff__Backup *backup)
+{
+    if (!backup || pb_has_unknown(&backup->base))
+        return job_fail(job, "the manifest has a newer format: use the version of skiff that made it");
+    for (size_t i = 0; i < backup->n_topics; i++)
+        if (!manifest_is_topic_sound(backup->topics[i]) || (i > 0 && strcmp(backup->topics[i - 1]->name, backup->topics[i]->name) >= 0))
+            return job_fail(job, "the manifest is damaged: topic number %zu is not valid", i + 1);
+    return true;
+}
+
+Skiff__Backup *manifest_decode(struct job *job, struct slice bytes)
+{
+    struct reader r = reader_make(bytes);
+    struct slice format = reader_bytes(&r, FORMAT_LINE.n);
+    struct slice message = reader_bytes(&r, r.left - min_size(r.left, CRC_BYTES));
+    uint32_t crc = reader_u32(&r);
+    if (!reader_done(&r) || crc != crc32c(slice_make(bytes.p, bytes.n - CRC_BYTES))) {
+        job_fail(job, "the manifest is damaged: its checksum does not match");
+        return NULL;
+    }
+    Skiff__Backup *backup = slice_equal(format, FORMAT_LINE) ? pb_unpack(&skiff__backup__descriptor, message, &job->arena) : NULL;
+    return check_manifest(job, backup) ? backup : NULL;
+}
+
+/* ---- topics -------------------------------------------------------------------------------------------------------- */
+
+static const char *saved_topic_name(const void *element) { return (*(Skiff__BackupTopic *const *)element)->name; }
+static int compare_saved_topics(const void *a, const void *b) { return strcmp(saved_topic_name(a), saved_topic_name(b)); }
+static int compare_with_saved_topic(const void *name, const void *element)
+{
+    return slice_compare(*(const struct slice *)name, slice_str(saved_topic_name(element)));
+}
+
+bool manifest_choose(struct job *job, Skiff__Backup *backup, const char *place)
+{
+    const struct backup_options *options = job->options;
+    bool *has_matched = arena_calloc(&job->arena, options->topic_count, sizeof *has_matched);
+    size_t kept = 0;
+    for (size_t t = 0; t < backup->n_topics; t++) {
+        Skiff__BackupTopic *topic = backup->topics[t];
+        bool is_chosen = options->topic_count == 0;
+        for (size_t i = 0; i < options->topic_count; i++)
+            if (fnmatch(options->topics[i], topic->name, 0) == 0) is_chosen = has_matched[i] = true;
+        if (options->is_without_offsets) topic->n_groups = 0;
+        if (is_chosen) backup->topics[kept++] = topic;
+    }
+    backup->n_topics = kept;
+    for (size_t i = 0; i < options->topic_count; i++)
+        if (!has_matched[i])
+            return job_fail(job, "no topic of %s matches --topic %s (internal topics never do)", place, options->topics[i]);
+    if (kept == 0) return job_fail(job, "%s has no topics", place);
+    qsort(backup->topics, kept, sizeof(void *), compare_saved_topics);
+    return true;
+}
+
+Skiff__BackupTopic *manifest_find(const Skiff__Backup *backup, struct slice name)
+{
+    Skiff__BackupTopic **found = bsearch(&name, backup->topics, backup->n_topics, sizeof(void *), compare_with_saved_topic);
+    return found ? *found : NULL;
+}
+
+/* The list doubles whenever its length is a power of two. */
+void manifest_add_group(struct job *job, Skiff__BackupTopic *topic, Skiff__BackupGroup *group)
+{
+    if ((topic->n_groups & (topic->n_groups - 1)) == 0) {
+        Skiff__BackupGroup **longer = manifest_list(job, max_size(1, 2 * topic->n_groups));
+        for (size_t i = 0; i < topic->n_groups; i++) longer[i] = topic->groups[i];
+        topic->groups = longer;
+    }
+    topic->groups[topic->n_groups++] = group;
+}
+
+void manifest_note_time(Skiff__BackupPartition *saved, int64_t max_timestamp)
+{
+    if (max_timestamp > 0 && (saved->oldest_ms == 0 || max_timestamp < saved->oldest_ms)) saved->oldest_ms = max_timestamp;
+}
+
+void manifest_print_topic(const char *verb, const Skiff__BackupTopic *topic)
+{
+    long long records = 0, bytes = 0;
+    for (size_t p = 0; p < topic->n_partitions; p++) {
+        records += topic->partitions[p]->end_offset - topic->partitions[p]->start_offset - topic->partitions[p]->removed;
+        bytes += topic->partitions[p]->bytes;
+    }
+    (void)printf("%s %s: partitions %zu, records %lld, bytes %lld, groups %zu\n", verb, topic->name, topic->n_partitions, records, bytes,
+                 topic->n_groups);
+    (void)fflush(stdout);
+}

@@ -1,0 +1,382 @@
+/* A restore, from a backup (archive.h) or an object store (bucket.h). It first checks that source and the cluster, and changes nothing
+ * unless both are fit. Then each topic in turn is created and filled, its groups get their offsets, and the topic gets its own settings. */
+#include "broker/cli/backup/backup_internal.h"
+#include "broker/client/terminal.h"
+#include "common/str.h"
+#include "proto/private_api.h"
+
+#include <time.h>
+
+/* The settings of a topic while it is filled: the brokers take each batch as it is, and delete none. */
+static const char *const filling_settings[][2] = {
+    {"cleanup.policy", "delete"},
+    {"compression.type", "producer"},
+    {"max.message.bytes", "2147483647"},
+    {"message.timestamp.after.max.ms", "9223372036854775807"},
+    {"message.timestamp.before.max.ms", "9223372036854775807"},
+    {"message.timestamp.type", "CreateTime"},
+    {"retention.bytes", "-1"},
+    {"retention.ms", "-1"},
+    {"unclean.leader.election.enable", "false"},
+};
+#define FILLING_COUNT      (sizeof filling_settings / sizeof *filling_settings)
+#define TIERED_SETTING     "remote.storage.enable"
+#define TIER_FILLING_COUNT 3 /* further ones of a tiered topic */
+
+/* ---- the backup ---------------------------------------------------------------------------------------------------- */
+
+static bool verify_files(struct job *job, const Skiff__Backup *backup)
+{
+    for (size_t t = 0; t < backup->n_topics; t++) {
+        for (size_t p = 0; p < backup->topics[t]->n_partitions; p++)
+            if (!source_read(job, backup->topics[t], (int32_t)p, NULL, NULL)) return false;
+        manifest_print_topic("checked", backup->topics[t]);
+    }
+    return true;
+}
+
+static const Skiff__Backup *open_backup(struct job *job)
+{
+    Skiff__Backup *backup = job->options->store_url ? bucket_read_catalog(job) : archive_read_manifest(job);
+    if (!backup || (!job->store && !manifest_choose(job, backup, "the backup"))) return NULL;
+    time_t began = (time_t)(backup->began_ms / 1000);
+    struct tm parts;
+    char when[64] = "an unknown time";
+    if (gmtime_r(&began, &parts)) (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S UTC", &parts);
+    if (!job->store)
+        terminal_printf(stdout, "A backup of cluster %s, begun at %s by skiff %s.\n", backup->cluster_id, when, backup->made_by);
+    else if (backup->began_ms > 0)
+        terminal_printf(stdout, "The store of cluster %s. Its newest segment of these topics is from %s.\n", backup->cluster_id, when);
+    else if (job->options->may_rebuild) /* only a manifest has the times */
+        terminal_printf(stdout, "The store of cluster %s.\n", backup->cluster_id);
+    else
+        terminal_printf(stdout, "The store of cluster %s. It has no segment of these topics.\n", backup->cluster_id);
+    (void)fflush(stdout);
+    return backup;
+}
+
+/* ---- topics -------------------------------------------------------------------------------------------------------- */
+
+struct topic_to_restore {
+    const Skiff__BackupTopic *saved;
+    bool is_tried;      /* the notes about it are printed */
+    bool lacks_tiering; /* it was tiered, but the cluster has no object store */
+    bool is_tiered;     /* in the end */
+    /* If it is tiered while it is filled: how much stays on the brokers. Otherwise NULL. */
+    const char *local_retention_ms, *local_retention_bytes;
+    struct uuid id; /* of the new topic */
+};
+
+static void put_new_setting(struct create_topics_request_topics *topic, struct slice name, struct slice value)
+{
+    int32_t at = 0;
+    while (at < topic->configs_count && !slice_equal(topic->configs[at].name, name)) at++;
+    if (at == topic->configs_count) topic->configs_count++;
+    topic->configs[at] = (struct create_topics_request_configs){.name = name, .value = value};
+}
+
+static bool is_setting_of_tiering(const char *name)
+{
+    return strncmp(name, "remote.", strlen("remote.")) == 0 || strncmp(name, "local.retention.", strlen("local.retention.")) == 0;
+}
+
+/* The topic as it shall be in the end. Has room for the filling settings. */
+static struct create_topics_request_topics plan_new_topic(struct job *job, const struct topic_to_restore *restored)
+{
+    const Skiff__BackupTopic *saved = restored->saved;
+    const struct backup_options *options = job->options;
+    struct create_topics_request_topics topic = {
+        .name = slice_str(saved->name),
+        .num_partitions = (int32_t)saved->n_partitions,
+        .replication_factor = (int16_t)(options->replication_factor ? options->replication_factor : saved->replication_factor),
+        .configs = CODEC_NEW(job_scratch(job), create_topics_request_configs,
+                             saved->n_settings + options->setting_count + FILLING_COUNT + TIER_FILLING_COUNT),
+    };
+    for (size_t i = 0; i < saved->n_settings; i++)
+        if (saved->settings[i]->is_own && !(restored->lacks_tiering && is_setting_of_tiering(saved->settings[i]->name)))
+            put_new_setting(&topic, slice_str(saved->settings[i]->name), slice_str(saved->settings[i]->value));
+    for (size_t i = 0; i < options->setting_count; i++) put_new_setting(&topic, options->settings[i].name, options->settings[i].value);
+    return topic;
+}
+
+/* NULL: *attempt says what follows. */
+static const struct create_topics_response_topics *ask_creation(struct job *job, struct create_topics_request_topics *topic, bool is_trial,
+                                                                enum attempt *attempt)
+{
+    struct create_topics_request request = {
+        .topics = topic, .topics_count = 1, .timeout_ms = JOB_BROKER_WAIT_MS, .validate_only = is_trial};
+    const struct create_topics_response *answer = job_ask(job, JOB_ANY_BROKER, API_CREATE_TOPICS, &request);
+    *attempt = ATTEMPT_AGAIN;
+    if (!answer) return NULL;
+    if (answer->topics_count != 1)
+        *attempt = job_misfit(job, API_CREATE_TOPICS);
+    else if (answer->topics->error_code == KAFKA_TOPIC_ALREADY_EXISTS)
+        *attempt = JOB_GIVE_UP(job, "it exists, and a restore overwrites nothing: delete it, or choose the others with --topic");
+    else if (answer->topics->error_code == KAFKA_INVALID_REPLICATION_FACTOR)
+        *attempt =
+            JOB_GIVE_UP(job, "%s Start more brokers, or use --replication-factor.", job_printable(job, answer->topics->error_message));
+    else
+        *attempt = job_judge(job, answer->topics->error_code, answer->topics->error_message);
+    return *attempt == ATTEMPT_DONE ? answer->topics : NULL;
+}
+
+static struct slice planned_setting(const struct create_topics_response_topics *planned, const char *name)
+{
+    for (int32_t i = 0; i < planned->configs_count; i++)
+        if (slice_equal_str(planned->configs[i].name, name)) return planned->configs[i].value;
+    return SLICE_NULL;
+}
+
+static void note_changed_settings(const Skiff__BackupTopic *saved, const struct create_topics_response_topics *planned)
+{
+    for (size_t i = 0; i < saved->n_settings; i++) {
+        const Skiff__BackupSetting *setting = saved->settings[i];
+        struct slice value = planned_setting(planned, setting->name);
+        if (!slice_is_null(value) && !slice_equal_str(value, setting->value))
+            terminal_printf(stderr, "note: %s: %s was %s and will be %.*s\n", saved->name, setting->name, setting->value, SLICE_ARG(value));
+    }
+}
+
+/* Records keep their timestamps. Without this check the restore of an old backup would succeed, and the topic be empty minutes later. */
+static bool check_age(struct job *job, const Skiff__BackupTopic *saved, const struct create_topics_response_topics *planned)
+{
+    int64_t retention_ms = -1, now_ms = env_wall_ms(client_env(job->client));
+    if (job->options->may_expire || !strstr(job_printable(job, planned_setting(planned, "cleanup.policy")), "delete") ||
+        !str_parse_i64(planned_setting(planned, "retention.ms"), &retention_ms) || retention_ms < 0)
+        return true;
+    for (size_t p = 0; p < saved->n_partitions; p++) {
+        int64_t oldest_ms = saved->partitions[p]->oldest_ms;
+        if (oldest_ms > 0 && now_ms - oldest_ms > retention_ms)
+            return job_fail(job,
+                            "it has records that are %lld ms old, and with retention.ms=%lld the cluster would soon delete them: keep them "
+                            "with --config retention.ms=-1, or accept that with --let-expire",
+                            (long long)(now_ms - oldest_ms), (long long)retention_ms);
+    }
+    return true;
+}
+
+static bool was_topic_tiered(const Skiff__BackupTopic *saved)
+{
+    for (size_t i = 0; i < saved->n_settings; i++)
+        if (strcmp(saved->settings[i]->name, TIERED_SETTING) == 0) return strcmp(saved->settings[i]->value, "true") == 0;
+    return false;
+}
+
+/* Asks whether the cluster would create a tiered topic at all. That needs no right which a restore does not need anyway. */
+static enum attempt step_try_tiering(struct job *job, void *context)
+{
+    struct topic_to_restore *topic = context;
+    struct create_topics_request_topics wanted = plan_new_topic(job, topic);
+    struct create_topics_request request = {.topics = &wanted, .topics_count = 1, .timeout_ms = JOB_BROKER_WAIT_MS, .validate_only = true};
+    wanted.configs_count = 0;
+    put_new_setting(&wanted, SLICE_LITERAL("retention.ms"), SLICE_LITERAL("-1"));
+    put_new_setting(&wanted, SLICE_LITERAL("retention.bytes"), SLICE_LITERAL("-1"));
+    put_new_setting(&wanted, SLICE_LITERAL(TIERED_SETTING), SLICE_LITERAL("true"));
+    const struct create_topics_response *answer = job_ask(job, JOB_ANY_BROKER, API_CREATE_TOPICS, &request);
+    if (!answer) return ATTEMPT_AGAIN;
+    if (answer->topics_count != 1) return job_misfit(job, API_CREATE_TOPICS);
+    int16_t error = answer->topics->error_code;
+    topic->lacks_tiering = error == KAFKA_INVALID_CONFIG;
+    if (topic->lacks_tiering)
+        terminal_printf(
+            stderr, "note: %s will not be tiered, must fit the brokers' disks, and loses its settings remote.* and local.retention.*: %s\n",
+            topic->saved->name, job_printable(job, answer->topics->error_message));
+    /* The trial with all settings explains other refusals. */
+    return error && kafka_error_is_retriable(error) ? job_judge(job, error, answer->topics->error_message) : ATTEMPT_DONE;
+}
+
+/* -2 means "as much as retention keeps", which is everything while the topic is filled. So the value behind it is looked up. */
+static const char *planned_local_limit(struct job *job, const struct create_topics_response_topics *planned, const char *local,
+                                       const char *whole)
+{
+    struct slice value = planned_setting(planned, local);
+    int64_t limit = 0;
+    if (slice_equal_str(value, "-2")) value = planned_setting(planned, whole);
+    return str_parse_i64(value, &limit) && limit >= 0 ? job_keep(job, value) : "-1";
+}
+
+/* A compacted topic must stay whole on the brokers, but is not compacted while it is filled. So it is tiered only afterwards. */
+static void plan_local_retention(struct job *job, struct topic_to_restore *topic, const struct create_topics_response_topics *planned)
+{
+    topic->is_tiered = slice_equal_str(planned_setting(planned, TIERED_SETTING), "true");
+    bool is_tiered_at_once = topic->is_tiered && !strstr(job_printable(job, planned_setting(planned, "cleanup.policy")), "compact");
+    topic->local_retention_ms = is_tiered_at_once ? planned_local_limit(job, planned, "local.retention.ms", "retention.ms") : NULL;
+    topic->local_retention_bytes = is_tiered_at_once ? planned_local_limit(job, planned, "local.retention.bytes", "retention.bytes") : NULL;
+}
+
+/* The brokers keep no more on their disks than they will in the end, so the topic need not fit them. */
+static void put_filling_settings(const struct topic_to_restore *topic, struct create_topics_request_topics *wanted)
+{
+    for (size_t i = 0; i < FILLING_COUNT; i++)
+        put_new_setting(wanted, slice_str(filling_settings[i][0]), slice_str(filling_settings[i][1]));
+    if (!topic->local_retention_ms) {
+        if (topic->is_tiered) put_new_setting(wanted, SLICE_LITERAL(TIERED_SETTING), SLICE_LITERAL("false"));
+        return;
+    }
+    put_new_setting(wanted, SLICE_LITERAL("local.retention.ms"), slice_str(topic->local_retention_ms));
+    put_new_setting(wanted, SLICE_LITERAL("local.retention.bytes"), slice_str(topic->local_retention_bytes));
+    put_new_setting(wanted, SLICE_LITERAL("remote.log.copy.disable"), SLICE_LITERAL("false"));
+}
+
+static enum attempt step_try_topic(struct job *job, void *context)
+{
+    struct topic_to_restore *topic = context;
+    struct create_topics_request_topics wanted = plan_new_topic(job, topic);
+    enum attempt attempt;
+    const struct create_topics_response_topics *planned = ask_creation(job, &wanted, true, &attempt);
+    if (!planned) return attempt;
+    if (!topic->is_tried) note_changed_settings(topic->saved, planned);
+    topic->is_tried = true;
+    plan_local_retention(job, topic, planned);
+    return check_age(job, topic->saved, planned) ? ATTEMPT_DONE : ATTEMPT_FAILED;
+}
+
+/* If an answer is lost, the next attempt finds the topic and fails: it cannot know who has created it. */
+static enum attempt step_create_topic(struct job *job, void *context)
+{
+    struct topic_to_restore *topic = context;
+    struct create_topics_request_topics wanted = plan_new_topic(job, topic);
+    enum attempt attempt;
+    put_filling_settings(topic, &wanted);
+    const struct create_topics_response_topics *created = ask_creation(job, &wanted, false, &attempt);
+    if (created) topic->id = created->topic_id;
+    return attempt;
+}
+
+/* AlterConfigs replaces all settings of the topic, so the filling settings go. */
+static enum attempt step_settle_topic(struct job *job, void *context)
+{
+    const struct topic_to_restore *topic = context;
+    struct create_topics_request_topics wanted = plan_new_topic(job, topic);
+    struct alter_configs_request_resources resource = {
+        .resource_type = JOB_RESOURCE_TOPIC, .resource_name = wanted.name, .configs_count = wanted.configs_count};
+    struct alter_configs_request request = {.resources = &resource, .resources_count = 1};
+    resource.configs = CODEC_NEW(job_scratch(job), alter_configs_request_configs, (size_t)wanted.configs_count);
+    for (int32_t i = 0; i < wanted.configs_count; i++)
+        resource.configs[i] = (struct alter_configs_request_configs){.name = wanted.configs[i].name, .value = wanted.configs[i].value};
+    const struct alter_configs_response *answer = job_ask(job, JOB_ANY_BROKER, API_ALTER_CONFIGS, &request);
+    if (!answer) return ATTEMPT_AGAIN;
+    if (answer->responses_count != 1) return job_misfit(job, API_ALTER_CONFIGS);
+    return job_judge(job, answer->responses->error_code, answer->responses->error_message);
+}
+
+/* ---- the whole ----------------------------------------------------------------------------------------------------- */
+
+static bool needs_restore_flag(const Skiff__BackupTopic *topic)
+{
+    for (size_t p = 0; p < topic->n_partitions; p++)
+        if (topic->partitions[p]->start_offset > 0 || topic->partitions[p]->removed > 0 || topic->partitions[p]->has_log_append_time)
+            return true;
+    return false;
+}
+
+/* Brokers that tell their version know the field IsRestore of Produce: both came with 0.2.0. */
+static enum attempt step_check_brokers(struct job *job, void *context)
+{
+    size_t count = 0;
+    const struct client_node *nodes = client_nodes(job->client, &count);
+    struct api_versions_request request;
+    (void)context;
+    CODEC_INIT(api_versions_request, &request);
+    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
+    request.client_software_version = SLICE_LITERAL("1");
+    for (size_t i = 0; i < count; i++) {
+        const struct api_versions_response *answer = job_ask(job, nodes[i].id, API_API_VERSIONS, &request);
+        if (!answer) return ATTEMPT_AGAIN;
+        if (slice_is_null(answer->skiff_version))
+            return JOB_GIVE_UP(
+                job,
+                "it starts above offset 0, is compacted or has log append times, which broker %d cannot restore: upgrade that broker to "
+                "Skiff 0.2.0 or newer",
+                nodes[i].id);
+    }
+    return ATTEMPT_DONE;
+}
+
+static bool check_topic_target(struct job *job, struct topic_to_restore *topic)
+{
+    if (!topic->is_tried && was_topic_tiered(topic->saved) && !job_run(job, step_try_tiering, topic)) return false;
+    return job_run(job, step_try_topic, topic) && (!needs_restore_flag(topic->saved) || job_run(job, step_check_brokers, NULL)) &&
+           committed_check_free(job, topic->saved);
+}
+
+static bool check_target(struct job *job, const Skiff__Backup *backup, struct topic_to_restore *topics)
+{
+    /* A cluster with that id could be the source, or could replace the source's catalog with its own. */
+    if (job->store && slice_equal_str(client_cluster_id(job->client), backup->cluster_id))
+        return job_fail(job, "the cluster has the id %s, like the one that wrote the store: restore into a cluster with a new id",
+                        backup->cluster_id);
+    for (size_t t = 0; t < backup->n_topics; t++) {
+        topics[t].saved = backup->topics[t];
+        if (!check_topic_target(job, &topics[t])) return job_fail(job, "topic %s: %s", backup->topics[t]->name, job->reason);
+    }
+    return true;
+}
+
+/* Only the records of a store tell how old they are and what they need, so then the cluster is checked a second time. */
+static bool check_both_sides(struct job *job, const Skiff__Backup *backup, struct topic_to_restore *topics)
+{
+    if (!job_connect(job) || !check_target(job, backup, topics) || !verify_files(job, backup)) return false;
+    return !job->store || (bucket_check_unchanged(job, backup) && check_target(job, backup, topics));
+}
+
+static bool restore_topics(struct job *job, const Skiff__Backup *backup, const struct topic_to_restore *topics)
+{
+    bool has_all_offsets = true;
+    for (size_t t = 0; t < backup->n_topics; t++) {
+        struct topic_to_restore topic = topics[t];
+        const char *name = topic.saved->name;
+        if (!job_run(job, step_create_topic, &topic))
+            return job_fail(job, "topic %s: %s\n%zu of %zu topics are restored.", name, job->reason, t, backup->n_topics);
+        struct topic_route route = topic_route_make(&job->arena, name, topic.id, (int32_t)topic.saved->n_partitions);
+        bool is_filled = restore_records(job, topic.saved, &route);
+        if (is_filled) has_all_offsets &= committed_restore(job, topic.saved);
+        if (!is_filled || !job_run(job, step_settle_topic, &topic))
+            return job_fail(job,
+                            "topic %s: %s\n%zu of %zu topics are restored. This one is incomplete: delete it, then restore it and the rest "
+                            "with --topic.",
+                            name, job->reason, t, backup->n_topics);
+        manifest_print_topic("restored", topic.saved);
+    }
+    if (job->store && !bucket_check_unchanged(job, backup))
+        return job_fail(job, "%s\nAll topics are restored, but without what the store has got since the restore began.", job->reason);
+    return has_all_offsets ||
+           job_fail(job,
+                    "all records are restored, but not the offsets above: set them with skiff consumer-groups --reset-offsets --from-file");
+}
+
+static bool end_restore(struct job *job, bool ok, const char *success)
+{
+    if (ok && job->incomplete_count > 0)
+        ok = job_fail(job, "the store has lost records of %d partitions, as noted above. All other records were taken",
+                      job->incomplete_count);
+    if (ok)
+        terminal_printf(stdout, "%s\n", success);
+    else
+        terminal_printf(stderr, "skiff restore: %s\n", job->reason);
+    store_reader_close(job->store);
+    job_deinit(job);
+    return ok;
+}
+
+bool backup_verify(const struct backup_options *options)
+{
+    struct job job;
+    job_init(&job, options);
+    const Skiff__Backup *backup = open_backup(&job);
+    return end_restore(&job, backup && verify_files(&job, backup), "No damage was found.");
+}
+
+bool backup_restore(const struct backup_options *options)
+{
+    struct job job;
+    job_init(&job, options);
+    const Skiff__Backup *backup = open_backup(&job);
+    struct topic_to_restore *topics = backup ? arena_calloc(&job.arena, backup->n_topics, sizeof *topics) : NULL;
+    bool is_fit = backup && check_both_sides(&job, backup, topics);
+    if (is_fit)
+        (void)fprintf(stderr, "note: " BACKUP_LACKS "\n");
+    else
+        job_fail(&job, "%s\nNothing was restored.", job.reason);
+    return end_restore(&job, is_fit && restore_topics(&job, backup, topics), "The restore is complete. Every record has its old offset.");
+}

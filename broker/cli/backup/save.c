@@ -1,0 +1,136 @@
+/* A backup. The order of its phases makes it consistent:
+ *
+ * 1. The topics, their partitions and settings.
+ *
+ * 2. The committed offsets of all groups.
+ *
+ * 3. The end of every partition. A consumer commits after it has read a record, and after it has written what it makes of the record. So
+ *    whatever led to an offset of phase 2 lies below these ends.
+ *
+ * 4. The records below these ends. They are committed, so every later leader has the same ones, apart from compaction (save_records.c). */
+#include "broker/cli/backup/backup_internal.h"
+#include "broker/client/terminal.h"
+#include "common/assert.h"
+#include "common/version.h"
+
+#define SOURCE_TOPIC 1 /* DescribeConfigs: the topic itself has the setting */
+
+static Skiff__BackupTopic *note_topic(struct job *job, const struct metadata_response_topics *told)
+{
+    Skiff__BackupTopic *topic = MANIFEST_NEW(job, backup_topic);
+    topic->name = job_keep(job, told->name);
+    topic->id = pb_lend_bytes(arena_copy(&job->arena, slice_make(told->topic_id.bytes, sizeof told->topic_id.bytes)));
+    topic->replication_factor = told->partitions[0].replica_nodes_count;
+    topic->n_partitions = (size_t)told->partitions_count;
+    topic->partitions = manifest_list(job, topic->n_partitions);
+    for (size_t p = 0; p < topic->n_partitions; p++) topic->partitions[p] = MANIFEST_NEW(job, backup_partition);
+    return topic;
+}
+
+/* A partition that is moving has its old and its new replicas. Only the new ones count. */
+static void discount_moves(const Skiff__Backup *backup, const struct list_partition_reassignments_response *moves)
+{
+    for (int32_t t = 0; t < moves->topics_count; t++) {
+        Skiff__BackupTopic *topic = manifest_find(backup, moves->topics[t].name);
+        const struct list_partition_reassignments_response_partitions *move = moves->topics[t].partitions;
+        if (topic && moves->topics[t].partitions_count > 0)
+            topic->replication_factor = move->replicas_count - move->removing_replicas_count;
+    }
+}
+
+static enum attempt step_list_topics(struct job *job, void *context)
+{
+    Skiff__Backup *backup = context;
+    struct list_partition_reassignments_request all = {.timeout_ms = JOB_BROKER_WAIT_MS, .topics_count = -1};
+    const struct metadata_response *answer = job_ask_metadata(job, JOB_ANY_BROKER, NULL);
+    const struct list_partition_reassignments_response *moves = job_ask(job, JOB_ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, &all);
+    if (!answer || !moves) return ATTEMPT_AGAIN;
+    if (moves->error_code) return job_judge(job, moves->error_code, moves->error_message);
+    backup->cluster_id = pb_lend(job->cluster_id);
+    backup->topics = manifest_list(job, (size_t)answer->topics_count);
+    for (int32_t t = 0; t < answer->topics_count; t++) {
+        if (answer->topics[t].is_internal) continue;
+        Skiff__BackupTopic *topic = answer->topics[t].partitions_count > 0 ? note_topic(job, &answer->topics[t]) : NULL;
+        if (!topic || !manifest_is_topic_name(topic->name)) return job_misfit(job, API_METADATA);
+        backup->topics[backup->n_topics++] = topic;
+    }
+    if (!manifest_choose(job, backup, "the cluster")) return ATTEMPT_FAILED;
+    discount_moves(backup, moves);
+    return ATTEMPT_DONE;
+}
+
+/* These name brokers of this cluster, for a reassignment that is under way. */
+static bool is_throttle_setting(struct slice name)
+{
+    return slice_equal_str(name, "leader.replication.throttled.replicas") ||
+           slice_equal_str(name, "follower.replication.throttled.replicas");
+}
+
+static enum attempt step_save_settings(struct job *job, void *context)
+{
+    Skiff__BackupTopic *topic = context;
+    struct describe_configs_request_resources asked = {
+        .resource_type = JOB_RESOURCE_TOPIC, .resource_name = slice_str(topic->name), .configuration_keys_count = -1};
+    struct describe_configs_request request = {.resources = &asked, .resources_count = 1};
+    const struct describe_configs_response *answer = job_ask(job, JOB_ANY_BROKER, API_DESCRIBE_CONFIGS, &request);
+    if (!answer) return ATTEMPT_AGAIN;
+    if (answer->results_count != 1) return job_misfit(job, API_DESCRIBE_CONFIGS);
+    if (answer->results->error_code) return job_judge(job, answer->results->error_code, answer->results->error_message);
+    topic->settings = manifest_list(job, (size_t)answer->results->configs_count);
+    for (int32_t i = 0; i < answer->results->configs_count; i++) {
+        const struct describe_configs_response_configs *told = &answer->results->configs[i];
+        if (slice_is_null(told->value) || is_throttle_setting(told->name)) continue;
+        Skiff__BackupSetting *setting = MANIFEST_NEW(job, backup_setting);
+        setting->name = job_keep(job, told->name);
+        setting->value = job_keep(job, told->value);
+        setting->is_own = told->config_source == SOURCE_TOPIC;
+        topic->settings[topic->n_settings++] = setting;
+    }
+    return manifest_has_room(job) ? ATTEMPT_DONE : ATTEMPT_FAILED;
+}
+
+static bool save_topics(struct job *job, Skiff__Backup *backup)
+{
+    struct topic_route *routes = arena_calloc(&job->arena, backup->n_topics, sizeof *routes);
+    for (size_t t = 0; t < backup->n_topics; t++) {
+        Skiff__BackupTopic *topic = backup->topics[t];
+        struct uuid id;
+        bool has_id = pb_uuid(topic->id, &id);
+        ASSERT(has_id);
+        routes[t] = topic_route_make(&job->arena, topic->name, id, (int32_t)topic->n_partitions);
+        if (!job_run(job, step_save_settings, topic)) return job_fail(job, "the settings of %s: %s", topic->name, job->reason);
+    }
+    if (!job->options->is_without_offsets && !committed_save(job, backup)) return false;
+    for (size_t t = 0; t < backup->n_topics; t++)
+        if (!save_ranges(job, backup->topics[t], &routes[t])) return false;
+    for (size_t t = 0; t < backup->n_topics; t++) {
+        if (!save_records(job, backup->topics[t], &routes[t])) return false;
+        manifest_print_topic("saved", backup->topics[t]);
+    }
+    return true;
+}
+
+static bool make_backup(struct job *job)
+{
+    Skiff__Backup *backup = MANIFEST_NEW(job, backup);
+    if (!job_connect(job)) return false;
+    backup->made_by = pb_lend(SKIFF_VERSION);
+    backup->began_ms = env_wall_ms(client_env(job->client));
+    if (!job_run(job, step_list_topics, backup) || !archive_begin(job)) return false;
+    if (save_topics(job, backup) && archive_finish(job, backup)) return true;
+    return job_fail(job, "%s\nThe backup in %s is unfinished: remove it.", job->reason, job->options->directory);
+}
+
+bool backup_save(const struct backup_options *options)
+{
+    struct job job;
+    job_init(&job, options);
+    bool ok = make_backup(&job);
+    if (ok) (void)fprintf(stderr, "note: " BACKUP_LACKS "\n");
+    if (ok)
+        terminal_printf(stdout, "The backup in %s is complete.\n", options->directory);
+    else
+        terminal_printf(stderr, "skiff backup: %s\n", job.reason);
+    job_deinit(&job);
+    return ok;
+}

@@ -1,0 +1,278 @@
+/* Produces records that were set aside again, at the end of their partition. Keys, values, headers and timestamps stay; offsets are new.
+ *
+ * The files are read twice: first for damage and for the markers of transactions, then for the records. After each request a file in the
+ * directory gets the offset up to which they are restored, so that a second run does not produce them again. */
+#include "broker/cli/backup/set_aside.h"
+
+#include "broker/cli/backup/repack.h"
+#include "broker/cli/backup/set_aside_files.h"
+#include "broker/storage/log/log_aside.h"
+#include "common/map.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define ASIDE_MERGED_MAX    ((size_t)256 << 10) /* each batch costs a flush on every replica */
+#define ASIDE_PROGRESS_SIZE 21                  /* 20 digits and a newline */
+
+/* The markers of one producer that the second reading has not passed yet. */
+struct aside_markers {
+    int64_t producer_id;
+    struct aside_marker {
+        struct aside_marker *next;
+        bool is_abort;
+        int64_t bad_bytes; /* that were skipped before it */
+    } *first, *last;
+};
+
+struct aside_restore {
+    struct set_aside aside;
+    struct map markers; /* struct aside_markers by producer id */
+    struct topic_route route;
+    int progress_fd;
+    int64_t read_end;   /* of the first reading */
+    int64_t done_end;   /* the old offsets below it are restored */
+    int64_t merged_end; /* the same, once `merged` is sent */
+    struct repack merged;
+    int64_t producer_id;
+    int16_t producer_epoch;
+    struct buf *sending;
+    int64_t first_offset; /* the new one of the first record */
+    int64_t restored, aborted, undecided, earlier;
+};
+
+/* ---- transactions ---- */
+
+static bool note_aside_marker(struct job *job, void *context, const struct record_batch *batch)
+{
+    struct aside_restore *r = context;
+    struct txn_marker marker;
+    if (batch->base_offset < r->read_end)
+        return job_fail(job, "offset %lld comes after %lld: the files overlap. Put each into a copy of the directory, and restore those",
+                        (long long)batch->base_offset, (long long)r->read_end - 1);
+    r->read_end = record_batch_next_offset(batch);
+    if (!record_batch_read_marker(batch, &marker)) return true;
+    struct aside_markers *markers = map_get(&r->markers, MAP_KEY(&batch->producer_id));
+    if (!markers) {
+        markers = arena_alloc(&job->arena, sizeof *markers);
+        markers->producer_id = batch->producer_id;
+        map_put(&r->markers, MAP_KEY(&markers->producer_id), markers);
+    }
+    struct aside_marker *added = arena_alloc(&job->arena, sizeof *added);
+    added->is_abort = marker.is_abort;
+    added->bad_bytes = r->aside.bad_bytes;
+    *(markers->last ? &markers->last->next : &markers->first) = added;
+    markers->last = added;
+    return true;
+}
+
+/* Whether a read_committed consumer would have got the batch. Counts the records of the others. */
+static bool is_aside_batch_visible(struct aside_restore *r, const struct record_batch *batch)
+{
+    struct aside_markers *markers = map_get(&r->markers, MAP_KEY(&batch->producer_id));
+    const struct aside_marker *next = markers ? markers->first : NULL;
+    struct txn_marker marker;
+    if (next && record_batch_read_marker(batch, &marker)) markers->first = next->next;
+    if (record_batch_is_control(batch)) return false;
+    if (next && next->bad_bytes != r->aside.bad_bytes) next = NULL; /* its own marker may be among the bad bytes */
+    if (!record_batch_is_transactional(batch) || (next && !next->is_abort)) return true;
+    *(next ? &r->aborted : &r->undecided) += batch->count;
+    return false;
+}
+
+/* ---- the topic ---- */
+
+/* Records of a log that was gone have their topic's id in place of its name. */
+static enum attempt step_name_aside_topic(struct job *job, void *context)
+{
+    struct set_aside *aside = context;
+    char id[UUID_TEXT_SIZE];
+    uuid_text(aside->topic_id, id);
+    if (strcmp(aside->topic, id) != 0) return ATTEMPT_DONE;
+    const struct metadata_response *answer = job_ask_metadata(job, JOB_ANY_BROKER, NULL);
+    for (int32_t i = 0; answer && i < answer->topics_count; i++)
+        if (uuid_equal(answer->topics[i].topic_id, aside->topic_id)) aside->topic = job_keep(job, answer->topics[i].name);
+    return answer ? ATTEMPT_DONE : ATTEMPT_AGAIN;
+}
+
+static enum attempt step_find_aside_topic(struct job *job, void *context)
+{
+    struct aside_restore *r = context;
+    bool is_own = job->options->topic_count == 0;
+    const char *name = is_own ? r->aside.topic : job->options->topics[0];
+    const struct metadata_response *answer = job_ask_metadata(job, JOB_ANY_BROKER, name);
+    if (!answer) return ATTEMPT_AGAIN;
+    const struct metadata_response_topics *topic = answer->topics;
+    if (topic->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+        return JOB_GIVE_UP(job, "cluster %s has no topic %s: check --bootstrap-server, or create a topic and name it with --topic",
+                           job->cluster_id, job_printable(job, slice_str(name)));
+    if (topic->error_code) return job_judge(job, topic->error_code, SLICE_NULL);
+    if (is_own && !uuid_equal(topic->topic_id, r->aside.topic_id))
+        return JOB_GIVE_UP(job,
+                           "the records are of another topic than %s of cluster %s, which has a different id. --topic %s puts them there",
+                           name, job->cluster_id, name);
+    if (r->aside.partition >= topic->partitions_count)
+        return JOB_GIVE_UP(job, "the records are of partition %d, and %s has only %d partitions", r->aside.partition, name,
+                           topic->partitions_count);
+    r->route = topic_route_make(&job->arena, name, topic->topic_id, topic->partitions_count);
+    return ATTEMPT_DONE;
+}
+
+static enum attempt step_refuse_compacted(struct job *job, void *context)
+{
+    const char *name = ((const struct aside_restore *)context)->route.name;
+    struct slice key = SLICE_LITERAL("cleanup.policy");
+    struct describe_configs_request_resources asked = {
+        .resource_type = JOB_RESOURCE_TOPIC, .resource_name = slice_str(name), .configuration_keys = &key, .configuration_keys_count = 1};
+    struct describe_configs_request request = {.resources = &asked, .resources_count = 1};
+    const struct describe_configs_response *answer = job_ask(job, JOB_ANY_BROKER, API_DESCRIBE_CONFIGS, &request);
+    if (!answer) return ATTEMPT_AGAIN;
+    if (answer->results_count != 1) return job_misfit(job, API_DESCRIBE_CONFIGS);
+    if (answer->results->error_code) return job_judge(job, answer->results->error_code, answer->results->error_message);
+    if (answer->results->configs_count != 1) return job_misfit(job, API_DESCRIBE_CONFIGS);
+    if (!strstr(job_keep(job, answer->results->configs->value), "compact")) return ATTEMPT_DONE;
+    return JOB_GIVE_UP(job,
+                       "%s is compacted: these records would replace newer values of their keys, and bring deleted keys back. Restore "
+                       "them to a new topic with --topic and compare, or accept that with --topic %s",
+                       name, name);
+}
+
+static enum attempt step_get_producer_id(struct job *job, void *context)
+{
+    struct aside_restore *r = context;
+    struct init_producer_id_request request = {.producer_id = NO_PRODUCER_ID, .producer_epoch = NO_PRODUCER_EPOCH};
+    const struct init_producer_id_response *answer = job_ask(job, JOB_ANY_BROKER, API_INIT_PRODUCER_ID, &request);
+    if (!answer) return ATTEMPT_AGAIN;
+    r->producer_id = answer->producer_id;
+    r->producer_epoch = answer->producer_epoch;
+    return job_judge(job, answer->error_code, SLICE_NULL);
+}
+
+/* ---- how far it got ---- */
+
+static bool save_aside_progress(struct job *job, const struct aside_restore *r)
+{
+    char text[ASIDE_PROGRESS_SIZE + 1];
+    (void)snprintf(text, sizeof text, "%020lld\n", (long long)r->done_end);
+    if (pwrite(r->progress_fd, text, ASIDE_PROGRESS_SIZE, 0) == ASIDE_PROGRESS_SIZE && fsync(r->progress_fd) == 0) return true;
+    return job_fail(job, "cannot note the progress in %s: %s", job->options->directory, strerror(errno));
+}
+
+static bool open_aside_progress(struct job *job, struct aside_restore *r)
+{
+    char id[UUID_TEXT_SIZE], text[ASIDE_PROGRESS_SIZE + 1] = "";
+    uuid_text(r->route.id, id);
+    const char *path = (const char *)arena_printf(&job->arena, "%s/restored-to-%s", job->options->directory, id).p;
+    r->progress_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+    if (r->progress_fd < 0) return job_fail(job, "cannot write %s: %s. Run this as the node's user", path, strerror(errno));
+    if (flock(r->progress_fd, LOCK_EX | LOCK_NB) != 0) return job_fail(job, "another process restores these records: %s is locked", path);
+    if (pread(r->progress_fd, text, ASIDE_PROGRESS_SIZE, 0) < 0) return job_fail(job, "cannot read %s: %s", path, strerror(errno));
+    r->done_end = strtoll(text, NULL, 10);
+    return save_aside_progress(job, r);
+}
+
+/* ---- producing ---- */
+
+static enum attempt step_produce_aside(struct job *job, void *context)
+{
+    struct aside_restore *r = context;
+    struct produce_request_partition_data part = {.index = r->aside.partition, .records = buf_slice(r->sending)};
+    struct produce_request_topic_data topic = {.topic_id = r->route.id, .partition_data = &part, .partition_data_count = 1};
+    struct produce_request request = {
+        .acks = -1, .timeout_ms = JOB_BROKER_WAIT_MS, .topic_data = &topic, .topic_data_count = 1, .is_restore = true};
+    if (!job_find_leader(job, &r->route, part.index)) return ATTEMPT_AGAIN;
+    const struct produce_response *answer = job_ask(job, r->route.leaders[part.index].id, API_PRODUCE, &request);
+    if (!answer) return ATTEMPT_AGAIN;
+    if (answer->responses_count != 1 || answer->responses->partition_responses_count != 1) return job_misfit(job, API_PRODUCE);
+    const struct produce_response_partition_responses *got = answer->responses->partition_responses;
+    if (r->restored == 0) r->first_offset = got->base_offset;
+    return job_judge(job, got->error_code, got->error_message);
+}
+
+/* Takes over the reference, which may be NULL. `end`: the old offset behind the batch. */
+static bool produce_aside_batch(struct job *job, struct aside_restore *r, struct buf *bytes, int64_t end)
+{
+    struct record_batch batch;
+    if (!bytes) return true;
+    record_batch_stamp(bytes->data, 0, -1);
+    record_batch_set_producer(bytes->data, bytes->size, r->producer_id, r->producer_epoch, (int32_t)(r->restored & INT32_MAX));
+    r->sending = bytes;
+    bool ok = record_batch_parse(buf_slice(bytes), &batch) == ERR_OK && job_run(job, step_produce_aside, r);
+    if (ok) {
+        r->restored += batch.count;
+        r->done_end = end;
+    }
+    buf_unref(bytes);
+    return ok && save_aside_progress(job, r);
+}
+
+static bool produce_merged(struct job *job, struct aside_restore *r)
+{
+    return produce_aside_batch(job, r, repack_take(&r->merged), r->merged_end);
+}
+
+static bool take_plain_aside(struct job *job, void *context, const struct record_batch *batch)
+{
+    struct aside_restore *r = context;
+    if (!repack_add(&r->merged, batch, ASIDE_MERGED_MAX)) {
+        if (!produce_merged(job, r)) return false;
+        if (!repack_add(&r->merged, batch, ASIDE_MERGED_MAX))
+            return produce_aside_batch(job, r, buf_copy(batch->bytes), record_batch_next_offset(batch));
+    }
+    r->merged_end = record_batch_next_offset(batch);
+    return true;
+}
+
+static bool take_aside_batch(struct job *job, void *context, const struct record_batch *batch)
+{
+    struct aside_restore *r = context;
+    if (!is_aside_batch_visible(r, batch) || batch->count == 0) return true;
+    if (record_batch_next_offset(batch) <= r->done_end) {
+        r->earlier += batch->count;
+        return true;
+    }
+    if (record_batch_is_thinned(batch) || (batch->attributes & RECORD_BATCH_DELETE_HORIZON))
+        return repack_split(job, batch, r->done_end, take_plain_aside, r);
+    return record_batch_is_transactional(batch) ? repack_without_txn(job, batch, take_plain_aside, r) : take_plain_aside(job, r, batch);
+}
+
+static void print_aside_result(const struct aside_restore *r)
+{
+    (void)printf("Restored %lld records to %s-%d", (long long)r->restored, r->route.name, r->aside.partition);
+    if (r->restored > 0) (void)printf(", from offset %lld on", (long long)r->first_offset);
+    (void)printf(".\n");
+    if (r->earlier > 0) (void)printf("An earlier run has restored %lld.\n", (long long)r->earlier);
+    if (r->aborted > 0) (void)printf("Left out %lld of aborted transactions.\n", (long long)r->aborted);
+    if (r->undecided > 0) (void)printf("Left out %lld of transactions that had not ended.\n", (long long)r->undecided);
+    if (r->aside.bad_bytes > 0) (void)printf("Left out %lld damaged bytes.\n", (long long)r->aside.bad_bytes);
+}
+
+bool set_aside_restore(const struct backup_options *options)
+{
+    struct aside_restore r = {.progress_fd = -1};
+    struct job job;
+    job_init(&job, options);
+    map_init(&r.markers, 0);
+    bool is_ready = set_aside_open(&job, &r.aside) && set_aside_read(&job, &r.aside, note_aside_marker, &r) && job_connect(&job) &&
+                    job_run(&job, step_name_aside_topic, &r.aside) && job_run(&job, step_find_aside_topic, &r) &&
+                    (options->topic_count > 0 || job_run(&job, step_refuse_compacted, &r)) && open_aside_progress(&job, &r) &&
+                    job_run(&job, step_get_producer_id, &r);
+    bool ok = is_ready && set_aside_read(&job, &r.aside, take_aside_batch, &r) && produce_merged(&job, &r);
+    if (is_ready) print_aside_result(&r);
+    bool is_whole = r.aside.bad_bytes == 0;
+    if (ok && !is_whole)
+        (void)printf("Keep the directory until you can do without what was left out. Another replica may have a whole copy.\n");
+    else if (ok)
+        (void)printf("Remove the directory now. Other nodes may have set the same records aside: restore them only once.\n");
+    else
+        (void)fprintf(stderr, "skiff set-aside: %s\n%s\n", job.reason,
+                      is_ready ? "The same command goes on behind the last request that was answered." : "Nothing was restored.");
+    if (r.progress_fd >= 0) (void)close(r.progress_fd);
+    buf_unref(repack_take(&r.merged));
+    map_deinit(&r.markers);
+    job_deinit(&job);
+    return ok && is_whole;
+}

@@ -1,0 +1,14 @@
+/* The command line: `skiff COMMAND ...`.  Each command is one function; commands.def lists them.  Runs on the main thread. */
+#ifndef SKIFF_BROKER_CLI_CLI_H
+#define SKIFF_BROKER_CLI_CLI_H
+
+/* Exit status. argv[0] is the command's own name. */
+#define COMMAND(name, function, summary) int function(int argc, char **argv);
+#include "broker/cli/command/commands.def"
+#undef COMMAND
+
+int cli_main(int argc, char **argv);
+/* The command behind one of Kafka's names; NULL for any other program. */
+const char *cli_command_of_program(const char *path);
+
+#endif

@@ -1,0 +1,13 @@
+/* A node in the words that `skiff node list` and the dashboard share. */
+#ifndef SKIFF_BROKER_SURVEY_NODE_JSON_H
+#define SKIFF_BROKER_SURVEY_NODE_JSON_H
+
+#include "broker/cli/command/json.h"
+#include "broker/client/cluster_view.h"
+
+/* "up", "down", "draining", ... */
+const char *view_node_state(const struct view_node *node);
+/* Writes members into an object that is open. */
+void view_put_node(struct json *json, const struct view_node *node);
+
+#endif

@@ -1,0 +1,277 @@
+#include "broker/cli/command/options.h"
+
+#include "broker/client/terminal.h"
+#include "common/assert.h"
+#include "common/checked.h"
+#include "common/str.h"
+#include "common/version.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#define HELP_COLUMN 36
+#define SLIP_MAX    2 /* letters by which a name may be off for "did you mean" */
+
+/* ---- messages and help ---- */
+
+static void print_invocation(FILE *out, const struct cli_command *command)
+{
+    (void)fprintf(out, "%s%s", command->kafka_name ? "" : "skiff ", command->kafka_name ? command->kafka_name : command->name);
+}
+
+static void begin_cli_message(const struct cli_command *command)
+{
+    (void)fflush(stdout); /* keeps the order where both streams go to one file */
+    (void)fprintf(stderr, "skiff %s: ", command->name);
+}
+
+int cli_misused(const struct cli_command *command, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    begin_cli_message(command);
+    terminal_vprintf(stderr, format, arguments);
+    (void)fputs("; see ", stderr);
+    print_invocation(stderr, command);
+    (void)fputs(" --help\n", stderr);
+    va_end(arguments);
+    return command->dialect == CLI_SKIFF ? CLI_MISUSED : CLI_FAILED;
+}
+
+int cli_failed(const struct cli_command *command, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    begin_cli_message(command);
+    terminal_vprintf(stderr, format, arguments);
+    (void)fputc('\n', stderr);
+    va_end(arguments);
+    return CLI_FAILED;
+}
+
+void cli_note(const struct cli_command *command, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    begin_cli_message(command);
+    terminal_vprintf(stderr, format, arguments);
+    (void)fputc('\n', stderr);
+    va_end(arguments);
+}
+
+static void print_command_help(FILE *out, const struct cli_command *command)
+{
+    (void)fprintf(out, "%s\n", command->usage);
+    for (size_t i = 0; i < command->option_count; i++) {
+        const struct cli_option *option = &command->options[i];
+        int width = option->letter && command->dialect != CLI_SKIFF ? fprintf(out, "  -%c, ", option->letter) : fprintf(out, "  ");
+        width += fprintf(out, "%s %s", option->name, option->argument ? option->argument : "");
+        (void)fprintf(out, "%*s%s\n", max_i32(HELP_COLUMN - width, 2), "", option->help);
+    }
+    if (command->example) (void)fputs("\nexample:\n", out);
+    for (struct slice rest = slice_str(command->example), line; str_split(&rest, '\n', &line) && line.n;) {
+        (void)fputs("  ", out);
+        print_invocation(out, command);
+        (void)fprintf(out, " %.*s\n", SLICE_ARG(line));
+    }
+}
+
+static void list_command_options(const struct cli_command *command)
+{
+    for (struct slice rest = slice_str(command->verbs), verb; str_split(&rest, ' ', &verb);) (void)printf("%.*s\t\n", SLICE_ARG(verb));
+    for (size_t i = 0; i < command->option_count; i++)
+        (void)printf("%s\t%s\n", command->options[i].name, command->options[i].argument ? command->options[i].argument : "");
+    (void)printf("--help\t\n");
+}
+
+/* ---- what was given ---- */
+
+static const char *given_value(const struct cli_command *command, struct slice name)
+{
+    for (size_t i = 0; i < command->option_count; i++)
+        if (slice_equal_str(name, command->options[i].name)) return command->values[i];
+    return command->word_count && slice_equal_str(name, command->words[0]) ? "" : NULL;
+}
+
+const char *cli_value(const struct cli_command *command, const char *name) { return given_value(command, slice_str(name)); }
+bool cli_has(const struct cli_command *command, const char *name) { return cli_value(command, name) != NULL; }
+
+size_t cli_count(const struct cli_command *command, const char *names)
+{
+    size_t count = 0;
+    for (struct slice rest = slice_str(names), name; str_split(&rest, ' ', &name);) count += given_value(command, name) != NULL;
+    return count;
+}
+
+const char *cli_kafka_name(const char *program)
+{
+    const char *slash = strrchr(program, '/'), *name = slash ? slash + 1 : program;
+    return strncmp(name, "kafka-", strlen("kafka-")) == 0 ? name : NULL;
+}
+
+/* ---- parsing ---- */
+
+static bool parse_byte_count(struct slice text, int64_t *bytes)
+{
+    static const char UNITS[] = "KMG";
+    const char *unit = text.n ? strchr(UNITS, toupper(text.p[text.n - 1])) : NULL;
+    int64_t factor = unit ? INT64_C(1024) << (10 * (unit - UNITS)) : 1;
+    if (unit) text.n--;
+    return str_parse_i64(text, bytes) && *bytes > 0 && checked_mul_i64(*bytes, factor, bytes);
+}
+
+static int store_option_value(const struct cli_command *command, const struct cli_option *option, const char *value)
+{
+    int64_t *number = option->number;
+    if (option->text) *option->text = value;
+    if (option->texts) option->texts->at[option->texts->count++] = value;
+    if (number && (!str_parse_i64(slice_str(value), number) || *number < 1 || *number > INT32_MAX))
+        return cli_misused(command, "%s takes a number from 1 to %d, not '%s'", option->name, INT32_MAX, value);
+    if (option->integer && !str_parse_i64(slice_str(value), option->integer))
+        return cli_misused(command, "%s takes a whole number, not '%s'", option->name, value);
+    if (option->integer && (option->min || option->max) && (*option->integer < option->min || *option->integer > option->max))
+        return cli_misused(command, "%s takes a number from %lld to %lld, not '%s'", option->name, (long long)option->min,
+                           (long long)option->max, value);
+    if (option->bytes && !parse_byte_count(slice_str(value), option->bytes))
+        return cli_misused(command, "%s takes a positive number of bytes such as 500000, 64K, 50M or 1G, not '%s'", option->name, value);
+    return CLI_OK;
+}
+
+static bool looks_like_option(const struct cli_command *command, const char *argument)
+{
+    return argument[0] == '-' && (argument[1] == '-' || (command->dialect != CLI_SKIFF && isalpha((unsigned char)argument[1])));
+}
+
+/* "topic" of "--topic=a". */
+static struct slice bare_option_name(const char *argument)
+{
+    argument += argument[1] == '-' ? 2 : 1;
+    return slice_make(argument, strcspn(argument, "="));
+}
+
+/* Returns NULL, and sets *status, if the argument names no option or several. */
+static const struct cli_option *match_option(const struct cli_command *command, const char *argument, int *status)
+{
+    struct slice name = bare_option_name(argument), typed = slice_make(argument, strcspn(argument, "="));
+    const struct cli_option *longer = NULL, *rival = NULL, *nearest = NULL;
+    unsigned least = SLIP_MAX + 1;
+    for (size_t i = 0; i < command->option_count; i++) {
+        const struct cli_option *option = &command->options[i];
+        struct slice full = bare_option_name(option->name);
+        if (slice_equal(name, full) || (name.n == 1 && name.p[0] == (uint8_t)option->letter)) return option;
+        if (command->dialect != CLI_SKIFF && name.n && name.n < full.n && memcmp(name.p, full.p, name.n) == 0)
+            rival = longer, longer = option;
+        unsigned distance = str_distance(name, full);
+        if (distance < least) least = distance, nearest = option;
+    }
+    if (longer && !rival) return longer;
+    if (longer)
+        *status = cli_misused(command, "%.*s could be %s or %s", SLICE_ARG(typed), rival->name, longer->name);
+    else if (nearest)
+        *status = cli_misused(command, "there is no option %.*s (did you mean %s?)", SLICE_ARG(typed), nearest->name);
+    else
+        *status = cli_misused(command, "there is no option %.*s", SLICE_ARG(typed));
+    return NULL;
+}
+
+/* The shell cuts "a:9092, b:9093" in two. The kernel lays arguments end to end, so putting the blank back joins them. */
+static void rejoin_address_list(int argc, char **argv, int *at)
+{
+    for (; *at + 1 < argc && *argv[*at] && *argv[*at + 1] != '-' && strchr(argv[*at + 1], ':'); ++*at) {
+        char *end = argv[*at] + strlen(argv[*at]);
+        if (end[-1] != ',' || end + 1 != argv[*at + 1]) return;
+        *end = ' ';
+    }
+}
+
+/* Reads the option at argv[*at], and leaves *at on the last argument that belongs to it. */
+static int read_command_option(struct cli_command *command, int argc, char **argv, int *at)
+{
+    int status = CLI_OK;
+    const char *equals = strchr(argv[*at], '='), *value = equals ? equals + 1 : NULL, *next = *at + 1 < argc ? argv[*at + 1] : NULL;
+    const struct cli_option *option = match_option(command, argv[*at], &status);
+    if (!option) return status;
+    const char **kept = &command->values[option - command->options];
+    if (!option->argument) {
+        *kept = "";
+        if (option->flag) *option->flag = true;
+        if (option->texts) option->texts->at[option->texts->count++] = NULL;
+        return value ? cli_misused(command, "%s takes no value", option->name) : CLI_OK;
+    }
+    bool is_optional = option->argument[0] == '[';
+    if (!value && next && strncmp(next, "--", 2) != 0 && !(is_optional && looks_like_option(command, next))) value = argv[++*at];
+    if (!value && !is_optional) return cli_misused(command, "%s needs a value: %s", option->name, option->argument);
+    if (*kept && !option->texts && command->dialect == CLI_KAFKA) return cli_misused(command, "%s is given twice", option->name);
+    if (strcmp(option->argument, "HOST:PORT,...") == 0) rejoin_address_list(argc, argv, at);
+    *kept = value ? value : "";
+    return value ? store_option_value(command, option, value) : CLI_OK;
+}
+
+static int check_command_words(const struct cli_command *command)
+{
+    static const char EN_DASH[] = "\u2013", EM_DASH[] = "\u2014";
+    size_t allowed = command->verbs ? 1 : 0;
+    for (size_t i = 0; i < command->word_count; i++)
+        if (strncmp(command->words[i], EN_DASH, strlen(EN_DASH)) == 0 || strncmp(command->words[i], EM_DASH, strlen(EM_DASH)) == 0)
+            return cli_misused(command, "'%s' begins with a long dash, as web pages print it: type two hyphens", command->words[i]);
+    if (command->verbs && cli_count(command, command->verbs) == 0)
+        return cli_misused(command, "say what to do, one of: %s", command->verbs);
+    if (command->takes_words || command->word_count <= allowed) return CLI_OK;
+    return cli_misused(command, "'%s' belongs to no option (a value with blanks needs quotes)", command->words[allowed]);
+}
+
+static int check_option_company(const struct cli_command *command, const struct cli_option *option)
+{
+    if (option->only_with && cli_count(command, option->only_with) == 0)
+        return cli_misused(command, "%s needs %s%s", option->name, strchr(option->only_with, ' ') ? "one of " : "", option->only_with);
+    for (struct slice rest = slice_str(option->not_with), name; str_split(&rest, ' ', &name);)
+        if (given_value(command, name)) return cli_misused(command, "%s does not go with %.*s", option->name, SLICE_ARG(name));
+    return CLI_OK;
+}
+
+/* Returns true if the argument asks about the command itself, and has been answered. */
+static bool answer_about_command(const struct cli_command *command, const char *argument, int *status)
+{
+    struct slice name = looks_like_option(command, argument) ? bare_option_name(argument) : SLICE_NULL;
+    if (slice_equal_str(name, "help") || strcmp(argument, "-h") == 0) {
+        print_command_help(stdout, command);
+        if (command->kafka_name && command->dialect == CLI_KAFKA) *status = CLI_FAILED;
+    } else if (slice_equal_str(name, "version") && command->dialect != CLI_SKIFF) {
+        (void)printf("skiff %s\n", SKIFF_VERSION);
+    } else if (strcmp(argument, CLI_LIST_OPTIONS) == 0) {
+        list_command_options(command);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+bool cli_parse(struct cli_command *command, int argc, char **argv, int *status)
+{
+    ASSERT(command->option_count <= CLI_OPTIONS_MAX);
+    command->kafka_name = cli_kafka_name(argv[0]);
+    *status = argc < 2 && command->dialect != CLI_SKIFF ? CLI_FAILED : CLI_OK;
+    if (*status != CLI_OK) print_command_help(stderr, command);
+    for (int at = 1; at < argc && *status == CLI_OK; at++) {
+        if (answer_about_command(command, argv[at], status)) return false;
+        if (looks_like_option(command, argv[at]))
+            *status = read_command_option(command, argc, argv, &at);
+        else if (command->word_count < CLI_WORDS_MAX)
+            command->words[command->word_count++] = argv[at];
+        else
+            *status = cli_misused(command, "too many arguments, from '%s' on", argv[at]);
+    }
+    if (*status == CLI_OK && command->dialect != CLI_SKIFF) *status = check_command_words(command);
+    for (size_t i = 0; i < command->option_count && *status == CLI_OK; i++)
+        if (command->values[i]) *status = check_option_company(command, &command->options[i]);
+    return *status == CLI_OK;
+}
+
+bool cli_parse_node_id(const struct cli_command *command, const char *word, int32_t *id)
+{
+    int64_t number = 0;
+    if (str_parse_i64(slice_str(word), &number) && number >= 0 && checked_narrow_i32(number, id)) return true;
+    (void)cli_misused(command, "'%s' is no node id: give the number that node.id has", word);
+    return false;
+}

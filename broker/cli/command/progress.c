@@ -1,0 +1,92 @@
+#include "broker/cli/command/progress.h"
+
+#include "common/mem.h"
+
+#include <pthread.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#define FILE_PERIOD_S 10
+#define ERASE_LINE    "\r\033[K"
+
+struct progress {
+    char text[160];
+    _Atomic int64_t done, total;
+    pthread_t thread;
+    bool has_thread;
+    pthread_mutex_t mutex;
+    pthread_cond_t ended;
+    bool is_ended; /* under the mutex */
+};
+
+static void draw_progress_line(struct progress *progress, int seconds, bool is_terminal)
+{
+    char count[64] = "";
+    long long done = atomic_load(&progress->done), total = atomic_load(&progress->total);
+    if (total > 0)
+        (void)snprintf(count, sizeof count, ": %lld of %lld", done, total);
+    else if (done > 0)
+        (void)snprintf(count, sizeof count, ": %lld", done);
+    (void)fprintf(stderr, is_terminal ? ERASE_LINE "%s%s (%d s)" : "%s%s (%d s)\n", progress->text, count, seconds);
+}
+
+static void *run_progress_thread(void *user)
+{
+    struct progress *progress = user;
+    bool is_terminal = isatty(STDERR_FILENO);
+    int seconds = 0;
+    (void)pthread_mutex_lock(&progress->mutex);
+    while (!progress->is_ended) {
+        struct timespec next;
+        (void)clock_gettime(CLOCK_REALTIME, &next);
+        next.tv_sec++;
+        if (pthread_cond_timedwait(&progress->ended, &progress->mutex, &next) == 0) continue;
+        if (++seconds % FILE_PERIOD_S == 0 || is_terminal) draw_progress_line(progress, seconds, is_terminal);
+    }
+    (void)pthread_mutex_unlock(&progress->mutex);
+    if (is_terminal && seconds) (void)fputs(ERASE_LINE, stderr);
+    return NULL;
+}
+
+struct progress *progress_begin(const char *format, ...)
+{
+    struct progress *progress = mem_alloc(sizeof *progress);
+    sigset_t all, before;
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(progress->text, sizeof progress->text, format, arguments);
+    va_end(arguments);
+    (void)pthread_mutex_init(&progress->mutex, NULL);
+    (void)pthread_cond_init(&progress->ended, NULL);
+    /* The thread inherits the mask: signals must interrupt the command, not the drawing. */
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    progress->has_thread = pthread_create(&progress->thread, NULL, run_progress_thread, progress) == 0;
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return progress;
+}
+
+void progress_update(struct progress *progress, int64_t done, int64_t total)
+{
+    if (!progress) return;
+    atomic_store_explicit(&progress->done, done, memory_order_relaxed);
+    atomic_store_explicit(&progress->total, total, memory_order_relaxed);
+}
+
+void progress_end(struct progress *progress)
+{
+    if (!progress) return;
+    (void)pthread_mutex_lock(&progress->mutex);
+    progress->is_ended = true;
+    (void)pthread_cond_signal(&progress->ended);
+    (void)pthread_mutex_unlock(&progress->mutex);
+    if (progress->has_thread) (void)pthread_join(progress->thread, NULL);
+    (void)pthread_cond_destroy(&progress->ended);
+    (void)pthread_mutex_destroy(&progress->mutex);
+    mem_free(progress);
+}

@@ -1,0 +1,63 @@
+#include "broker/cli/command/table.h"
+
+#include "common/assert.h"
+#include "common/charset.h"
+
+#include <stdio.h>
+
+#define FIRST_CAPACITY 64
+
+void table_begin(struct table *table, struct arena *arena, const char *const *titles, size_t columns)
+{
+    ASSERT(columns > 0 && columns <= TABLE_COLUMNS_MAX);
+    *table = (struct table){.arena = arena, .columns = columns};
+    for (size_t i = 0; i < columns; i++) table_put(table, slice_str(titles[i]));
+}
+
+struct slice table_printable(struct arena *arena, struct slice text)
+{
+    uint8_t *printable = arena_alloc(arena, text.n);
+    if (text.n) charset_make_printable(memcpy(printable, text.p, text.n), text.n);
+    return slice_make(printable, text.n);
+}
+
+void table_put(struct table *table, struct slice text)
+{
+    if (table->count == table->capacity) {
+        size_t capacity = table->capacity ? table->capacity * 2 : FIRST_CAPACITY;
+        struct slice *cells = arena_calloc(table->arena, capacity, sizeof *cells);
+        if (table->count) memcpy(cells, table->cells, table->count * sizeof *cells);
+        table->cells = cells;
+        table->capacity = capacity;
+    }
+    table->cells[table->count++] = arena_copy(table->arena, text);
+}
+
+void table_put_number(struct table *table, int64_t number)
+{
+    table_put(table, number == -1 ? SLICE_LITERAL("-") : arena_printf(table->arena, "%lld", (long long)number));
+}
+
+struct slice table_bytes(struct arena *arena, int64_t bytes)
+{
+    if (bytes < 0) return SLICE_LITERAL("-");
+    if (bytes < 1024) return arena_printf(arena, "%lld B", (long long)bytes);
+    const char *unit = "KMGTPE";
+    for (; bytes >= INT64_C(1024) * 1024; unit++) bytes /= 1024;
+    return arena_printf(arena, "%.1f %ciB", (double)bytes / 1024, *unit);
+}
+
+void table_print(const struct table *table)
+{
+    size_t widths[TABLE_COLUMNS_MAX] = {0};
+    ASSERT(table->count % table->columns == 0);
+    for (size_t i = 0; i < table->count; i++)
+        if (table->cells[i].n > widths[i % table->columns]) widths[i % table->columns] = table->cells[i].n;
+    for (size_t i = 0; i < table->count; i++) {
+        size_t column = i % table->columns;
+        bool is_last = column == table->columns - 1;
+        struct slice cell = table_printable(table->arena, table->cells[i]);
+        (void)printf("%.*s%*s", SLICE_ARG(cell), is_last ? 0 : (int)(widths[column] - table->cells[i].n + 2), "");
+        if (is_last) (void)printf("\n");
+    }
+}

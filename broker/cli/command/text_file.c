@@ -1,0 +1,60 @@
+#include "broker/cli/command/text_file.h"
+
+#include "common/charset.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#define PROPERTIES_MAX 4096
+
+/* Returns 0 or an errno. */
+static int load_file_bytes(const char *path, struct writer *bytes)
+{
+    FILE *file = fopen(path, "re");
+    if (!file) return errno;
+    for (char part[4096]; writer_size(bytes) <= TEXT_FILE_BYTES_MAX && !feof(file) && !ferror(file);)
+        writer_bytes(bytes, slice_make(part, fread(part, 1, sizeof part, file)));
+    int error = ferror(file) ? errno : 0;
+    (void)fclose(file);
+    return error;
+}
+
+bool text_file_read(const struct cli_command *command, const char *path, struct arena *arena, struct slice *text)
+{
+    struct writer bytes, decoded;
+    int status = CLI_OK;
+    writer_init(&bytes, 4096);
+    writer_init(&decoded, 4096);
+    int error = load_file_bytes(path, &bytes);
+    (void)charset_decode(writer_slice(&bytes), &decoded);
+    struct slice all = writer_slice(&decoded);
+    if (error)
+        status = cli_failed(command, "cannot read %s: %s", path, strerror(error));
+    else if (writer_size(&bytes) > TEXT_FILE_BYTES_MAX)
+        status = cli_failed(command, "%s is larger than %d MiB: is it the right file?", path, TEXT_FILE_BYTES_MAX >> 20);
+    else if (all.n && memchr(all.p, 0, all.n))
+        status = cli_failed(command, "%s has zero bytes: it is no text, or a part of it is UTF-16; save all of it as UTF-8", path);
+    *text = status == CLI_OK ? arena_copy(arena, all) : SLICE_NULL;
+    writer_deinit(&bytes);
+    writer_deinit(&decoded);
+    return status == CLI_OK;
+}
+
+bool text_file_read_properties(const struct cli_command *command, const char *path, struct arena *arena, struct property_list *list)
+{
+    struct slice text;
+    struct properties reader;
+    *list = (struct property_list){.at = arena_calloc(arena, PROPERTIES_MAX + 1, sizeof *list->at)};
+    if (!text_file_read(command, path, arena, &text)) return false;
+    properties_begin(&reader, text);
+    while (list->count <= PROPERTIES_MAX && properties_next(&reader, arena, &list->at[list->count])) list->count++;
+    if (list->count > PROPERTIES_MAX) cli_note(command, "%s has more than %d settings: is it the right file?", path, PROPERTIES_MAX);
+    return list->count <= PROPERTIES_MAX;
+}
+
+const char *property_list_find(const struct property_list *list, struct arena *arena, const char *key)
+{
+    for (size_t i = list->count; i-- > 0;)
+        if (slice_equal_str(list->at[i].key, key)) return (const char *)arena_printf(arena, "%.*s", SLICE_ARG(list->at[i].value)).p;
+    return NULL;
+}

@@ -1,0 +1,22 @@
+/* Reads the files that options name, as editors save them (common/charset.h). On failure these print why and return false. */
+#ifndef SKIFF_BROKER_COMMAND_TEXT_FILE_H
+#define SKIFF_BROKER_COMMAND_TEXT_FILE_H
+
+#include "broker/cli/command/options.h"
+#include "common/config/properties.h"
+
+#define TEXT_FILE_BYTES_MAX (16 << 20)
+
+struct property_list {
+    struct property *at;
+    size_t count;
+};
+
+/* *text is UTF-8, in the arena. */
+NODISCARD bool text_file_read(const struct cli_command *command, const char *path, struct arena *arena, struct slice *text);
+NODISCARD bool text_file_read_properties(const struct cli_command *command, const char *path, struct arena *arena,
+                                         struct property_list *list);
+/* The last value of that key, NUL-terminated, or NULL. */
+const char *property_list_find(const struct property_list *list, struct arena *arena, const char *key);
+
+#endif

@@ -1,0 +1,123 @@
+/* How a worker reaches the cluster. The page matters most when nodes are down, so a silent broker costs one timeout and is then left out.
+ */
+#include "broker/client/credentials.h"
+#include "broker/cli/command/client_config.h"
+#include "broker/cli/dashboard/page_internal.h"
+#include "proto/api.h"
+
+#define HURRY_AFTER_MS 3000 /* a node that is cut off from many brokers must still answer in time */
+#define HURRIED_MS     250
+
+int64_t page_now_ms(const struct page_job *job) { return env_clock_ns(client_env(job->client)) / 1000000; }
+
+/* A certificate names the advertised host, not the address on which the broker listens. */
+static bool reaches_own_broker_directly(void) { return !credentials_get() || !credentials_get()->has_tls; }
+
+static bool bootstrap_page_client(struct page_job *job)
+{
+    const struct page_order *order = &job->order;
+    char own[HOST_MAX + 16] = "";
+    if (order->port && reaches_own_broker_directly())
+        (void)snprintf(own, sizeof own, strchr(order->host, ':') ? "[%s]:%u" : "%s:%u", order->host, order->port);
+    /* A broker that does not serve may have old metadata, or none. */
+    if (!*order->not_ready && client_connect(job->client, own, CLIENT_BROKERS)) return true;
+    return client_connect(job->client, (const char *)arena_printf(job->arena, "%s,%s", order->outlook.brokers, own).p, CLIENT_BROKERS);
+}
+
+static bool keep_answering_brokers(struct page_job *job)
+{
+    size_t count = 0, kept = 0;
+    const struct client_node *nodes = client_nodes(job->client, &count);
+    struct client_node *answering = arena_calloc(job->arena, count, sizeof *answering);
+    struct api_versions_request request = {0};
+    int64_t began_ms = page_now_ms(job);
+    client_complain(job->client, "all are fenced");
+    for (size_t i = 0; i < count; i++) {
+        struct client_node node = nodes[i];
+        /* In a container the advertised address often works only from outside. */
+        if (node.id == job->order.node_id && job->order.port && reaches_own_broker_directly()) {
+            (void)snprintf(node.host, sizeof node.host, "%s", job->order.host);
+            node.port = job->order.port;
+        }
+        if (page_now_ms(job) - began_ms > HURRY_AFTER_MS) client_set_timeout(job->client, HURRIED_MS);
+        if (client_ask_address(job->client, slice_str(node.host), node.port, API_API_VERSIONS, 0, &request)) answering[kept++] = node;
+    }
+    client_set_nodes(job->client, answering, kept);
+    job->lacks_brokers = kept < count;
+    return kept > 0;
+}
+
+bool page_connect(struct page_job *job, int64_t timeout_ms)
+{
+    const char *file = job->order.client_config;
+    bool has_credentials = !*file || client_config_use(&(struct cli_command){.name = "server"}, file);
+    job->client = client_create_unconnected(PAGE_QUESTION_MS);
+    job->arena = client_arena(job->client);
+    job->lacks_login = !has_credentials;
+    if (!has_credentials) return page_fail(job, HTTP_UNAVAILABLE, "admin.http.command.config cannot be used: the node's log says why");
+    if (!*job->order.outlook.brokers) return page_fail(job, HTTP_UNAVAILABLE, "this node knows of no broker that serves");
+    bool is_reached = bootstrap_page_client(job) && keep_answering_brokers(job);
+    enum err err = client_failure(job->client);
+    job->lacks_login = !is_reached && (err == ERR_TLS || err == ERR_LOGIN || (err == ERR_RESET && !*job->order.not_ready));
+    if (job->lacks_login)
+        return page_fail(job, HTTP_UNAVAILABLE, "the brokers do not let the dashboard in (%s)",
+                         *file ? client_reason(job->client) : "admin.http.command.config is not set");
+    if (!is_reached) return page_fail(job, HTTP_UNAVAILABLE, "no broker answers (%s)", client_reason(job->client));
+    client_set_timeout(job->client, timeout_ms);
+    return true;
+}
+
+bool page_load_view(struct page_job *job, struct cluster_view *view)
+{
+    if (!page_connect(job, PAGE_QUESTION_MS)) return false;
+    if (view_load_without_quorum(view, job->client) && view_load_min_isr(view)) return true;
+    return page_fail(job, HTTP_UNAVAILABLE, "%s", client_reason(job->client));
+}
+
+bool page_lacks_topic(struct page_job *job, struct slice topic)
+{
+    return page_fail(job, HTTP_NOT_FOUND, "there is no topic '%.*s': /topics lists them, and skiff topics --create makes one",
+                     SLICE_ARG(topic));
+}
+
+bool page_load_topic(struct page_job *job, struct group_rows *rows)
+{
+    struct group_scope scope = {.topic = page_parameter(job, "name")};
+    if (!page_connect(job, PAGE_RECORDS_MS)) return false;
+    *rows = (struct group_rows){.arena = job->arena};
+    int16_t error = group_add_scope(job->client, &scope, rows);
+    if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || error == KAFKA_INVALID_TOPIC_EXCEPTION) return page_lacks_topic(job, scope.topic);
+    group_rows_sort(rows);
+    if (!error) error = group_find_leaders(job->client, rows);
+    if (!error && rows->count > 0) return true;
+    return page_fail(job, HTTP_UNAVAILABLE, "no broker describes the topic: %s", kafka_error_message(error));
+}
+
+void page_keep_partition(struct group_rows *rows, size_t partition)
+{
+    rows->at[0] = rows->at[partition];
+    rows->count = 1;
+}
+
+void page_skip_silent_leaders(const struct page_job *job, struct group_rows *rows)
+{
+    size_t count = 0;
+    const struct client_node *nodes = client_nodes(job->client, &count);
+    for (size_t i = 0; i < rows->count; i++) {
+        size_t n = 0;
+        while (n < count && nodes[n].id != rows->at[i].leader) n++;
+        if (n == count && rows->at[i].leader >= 0) rows->at[i].leader = LEADER_NONE;
+    }
+}
+
+void page_measure_logs(struct page_job *job, struct group_rows *rows)
+{
+    page_skip_silent_leaders(job, rows);
+    (void)group_ask_offsets(job->client, rows, OFFSETS_EARLIEST);
+    for (size_t i = 0; i < rows->count; i++) {
+        rows->at[i].start = rows->at[i].found;
+        if (rows->at[i].error) rows->at[i].leader = LEADER_NONE;
+    }
+    (void)group_ask_offsets(job->client, rows, OFFSETS_LATEST);
+    for (size_t i = 0; i < rows->count; i++) rows->at[i].end = rows->at[i].start == ROW_UNKNOWN ? ROW_UNKNOWN : rows->at[i].found;
+}

@@ -1,0 +1,165 @@
+/* GET /topics/NAME/records. A place is what `from` and `to` name: an offset in each partition. A cursor is a place spelled out,
+ * "0:12,1:40". */
+#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/dashboard/record_json.h"
+#include "broker/cli/dashboard/record_scan.h"
+#include "common/checked.h"
+#include "common/str.h"
+
+#define LIMIT_DEFAULT  100
+#define LIMIT_MAX      1000
+#define PARTITIONS_MAX 256 /* their cursor must fit into the head of a request */
+#define TIME_TEXT_MAX  40
+
+/* ---- places: these set `found` in each row -------------------------------------------------------------------------- */
+
+static bool parse_page_time(struct slice text, int64_t *ms)
+{
+    char time[TIME_TEXT_MAX + 16];
+    if (text.n > 0 && text.p[0] == '@') return str_parse_i64(slice_make(text.p + 1, text.n - 1), ms);
+    if (text.n > TIME_TEXT_MAX) return false;
+    (void)snprintf(time, sizeof time, "%.*s%s", SLICE_ARG(text), text.n == strlen("2026-01-31") ? "T00:00:00" : "");
+    char *blank = strchr(time, ' '); /* the "+" of a zone, as a URL reads it */
+    if (blank) *blank = '+';
+    return group_text_parse_time(slice_str(time), ms);
+}
+
+static void find_time_place(struct page_job *job, struct group_rows *rows, int64_t ms)
+{
+    (void)group_ask_offsets(job->client, rows, max_i64(ms, 0));
+    for (size_t i = 0; i < rows->count; i++) {
+        struct group_row *row = &rows->at[i];
+        if (row->error) row->end = ROW_UNKNOWN;
+        if (row->found == ROW_UNKNOWN) row->found = row->end;
+    }
+}
+
+/* A partition that the cursor does not name is newer than the cursor, so all its records come behind that place. */
+static bool find_cursor_place(struct group_rows *rows, struct slice text)
+{
+    struct slice pair, number;
+    while (str_split(&text, ',', &pair)) {
+        int64_t partition = 0, offset = 0;
+        if (!str_split(&pair, ':', &number) || !str_parse_i64(number, &partition) || !str_parse_i64(pair, &offset)) return false;
+        if (partition < 0 || partition > INT32_MAX || offset < 0) return false;
+        struct group_row *row = group_rows_find(rows, rows->at[0].topic, (int32_t)partition);
+        if (row) row->found = offset;
+    }
+    return true;
+}
+
+static bool find_page_place(struct page_job *job, struct group_rows *rows, const char *name, const char *fallback)
+{
+    struct slice text = page_parameter(job, name);
+    int64_t offset = 0, ms = 0;
+    if (slice_is_null(text)) text = slice_str(fallback);
+    bool is_offset = str_parse_i64(text, &offset) && offset >= 0, is_latest = slice_equal_str(text, "latest");
+    for (size_t i = 0; i < rows->count; i++) rows->at[i].found = is_offset ? offset : is_latest ? rows->at[i].end : 0;
+    if (is_offset || is_latest || slice_equal_str(text, "earliest") || find_cursor_place(rows, text)) return true;
+    if (!parse_page_time(text, &ms))
+        return page_fail(job, HTTP_BAD_REQUEST,
+                         "%s must be earliest, latest, an offset, a time such as 2026-01-31T12:00:00Z, or the 'next' of an answer, not "
+                         "'%.*s'; from=-N gives the newest N records, up to %d",
+                         name, SLICE_ARG(text), LIMIT_MAX);
+    find_time_place(job, rows, ms);
+    return true;
+}
+
+/* ---- what to scan -------------------------------------------------------------------------------------------------- */
+
+static bool choose_read_partitions(struct page_job *job, struct group_rows *rows)
+{
+    int64_t partition = -1;
+    if (!page_number(job, "partition", 0, (int64_t)rows->count - 1, &partition)) return false;
+    if (partition >= 0) page_keep_partition(rows, (size_t)partition);
+    if (rows->count <= PARTITIONS_MAX) return true;
+    return page_fail(job, HTTP_BAD_REQUEST, "the topic has %zu partitions, and one request reads at most %d: choose one with partition=N",
+                     rows->count, PARTITIONS_MAX);
+}
+
+static void fit_range_to_log(struct scan_range *range)
+{
+    const struct group_row *row = range->row;
+    if (row->end == ROW_UNKNOWN) { /* the cursor keeps its place for the time when the partition is back */
+        range->to = range->from = max_i64(row->found, 0);
+        (void)snprintf(range->trouble, sizeof range->trouble, "it has no leader that answers");
+        return;
+    }
+    range->from = min_i64(max_i64(range->from, row->start), row->end);
+    range->to = min_i64(max_i64(range->to, range->from), row->end);
+}
+
+/* Leaves the end of what was asked for in `target` of each row. */
+static bool plan_record_scan(struct page_job *job, struct group_rows *rows, struct record_scan *scan)
+{
+    int64_t back = 0, markers = 0;
+    if (!page_number(job, "markers", 0, 1, &markers)) return false;
+    scan->wants_markers = markers && slice_is_null(scan->key);
+    scan->wants_newest = str_parse_i64(page_parameter(job, "from"), &back) && back < 0 && back >= -LIMIT_MAX;
+    int64_t limit = scan->wants_newest ? -back : LIMIT_DEFAULT;
+    if (!page_number(job, "limit", 1, LIMIT_MAX, &limit) || !find_page_place(job, rows, "to", "latest")) return false;
+    for (size_t i = 0; i < rows->count; i++) rows->at[i].target = min_i64(rows->at[i].found, rows->at[i].end);
+    if (!scan->wants_newest && !find_page_place(job, rows, "from", "earliest")) return false;
+    scan->limit = (size_t)(scan->wants_newest ? min_i64(limit, -back) : limit);
+    scan->range_count = rows->count;
+    scan->ranges = arena_calloc(job->arena, rows->count, sizeof *scan->ranges);
+    bool is_any_led = false;
+    for (size_t i = 0; i < rows->count; i++) {
+        const struct group_row *row = &rows->at[i];
+        scan->ranges[i] = (struct scan_range){.row = row, .from = scan->wants_newest ? row->target + back : row->found, .to = row->target};
+        fit_range_to_log(&scan->ranges[i]);
+        is_any_led |= row->end != ROW_UNKNOWN;
+    }
+    return is_any_led || page_fail(job, HTTP_UNAVAILABLE, "no leader of these partitions answers: /cluster says what is wrong");
+}
+
+/* ---- the answer ---------------------------------------------------------------------------------------------------- */
+
+static void put_scan_cursors(struct page_job *job, const struct record_scan *scan)
+{
+    struct writer previous = {0}, next = {0};
+    bool has_older = false, has_more = false;
+    for (size_t i = 0; i < scan->range_count; i++) {
+        const struct scan_range *range = &scan->ranges[i];
+        writer_bytes(&previous, arena_printf(job->arena, "%s%d:%lld", i ? "," : "", range->row->partition, (long long)range->from));
+        writer_bytes(&next, arena_printf(job->arena, "%s%d:%lld", i ? "," : "", range->row->partition, (long long)range->to));
+        if (range->row->end == ROW_UNKNOWN) continue;
+        has_older |= range->from > range->row->start;
+        has_more |= range->to < range->row->target;
+    }
+    json_put_text(&job->json, "previous", has_older ? writer_slice(&previous) : SLICE_NULL);
+    json_put_text(&job->json, "next", writer_slice(&next));
+    json_put_flag(&job->json, "more", has_more);
+    writer_deinit(&previous);
+    writer_deinit(&next);
+}
+
+static void put_scan_answer(struct page_job *job, const struct record_scan *scan)
+{
+    struct json *json = &job->json;
+    json_begin_object(json, NULL);
+    json_begin_array(json, "records");
+    for (size_t i = 0; i < scan->pick_count; i++) page_put_record(json, &scan->picks[i]);
+    json_end(json);
+    put_scan_cursors(job, scan);
+    json_put_number(json, "scanned", scan->scanned_records);
+    json_begin_array(json, "warnings");
+    for (size_t i = 0; i < scan->range_count; i++)
+        if (*scan->ranges[i].trouble)
+            json_put_text(json, NULL,
+                          arena_printf(job->arena, "partition %d: %s", scan->ranges[i].row->partition, scan->ranges[i].trouble));
+    json_end(json);
+    json_end(json);
+}
+
+void page_read_records(struct page_job *job)
+{
+    struct group_rows rows;
+    if (!page_load_topic(job, &rows) || !choose_read_partitions(job, &rows)) return;
+    page_measure_logs(job, &rows);
+    struct record_scan scan = {.client = job->client, .key = page_parameter(job, "key")};
+    if (!plan_record_scan(job, &rows, &scan)) return;
+    record_scan_run(&scan, PAGE_WORK_MS);
+    put_scan_answer(job, &scan);
+    record_scan_deinit(&scan);
+}

@@ -1,0 +1,11 @@
+/* A record as JSON. Bytes that are text stay text; others become {"base64": ...}. */
+#ifndef SKIFF_BROKER_DASHBOARD_RECORD_JSON_H
+#define SKIFF_BROKER_DASHBOARD_RECORD_JSON_H
+
+#include "broker/cli/command/json.h"
+#include "broker/cli/dashboard/record_scan.h"
+
+/* Writes an element of an array. A very large record is cut, and has "truncated". */
+void page_put_record(struct json *json, const struct scan_pick *pick);
+
+#endif

@@ -1,0 +1,166 @@
+/* A client uses the bootstrap address once, and from then on the addresses that the brokers advertise. This follows it on that way. */
+#include "broker/cli/doctor/exam_internal.h"
+#include "common/str.h"
+#include "controller/metadata/config_resource.h"
+#include "gen/kmsg.h"
+
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define METADATA_VERSION         9
+#define DESCRIBE_CONFIGS_VERSION 2
+#define OWN_ID_BEHIND            "broker id, expected "
+
+/* Who has answered at an address. */
+struct visit {
+    struct visit *next;
+    const char *host, *address;
+    enum err err;
+    struct slice cluster_id;
+    int32_t node;
+};
+
+/* No answer of Kafka's protocol says who gives it. But a broker describes only its own settings, and names itself when it refuses. */
+static int32_t ask_own_node_id(struct exam *exam, const char *host, uint16_t port, int32_t guess)
+{
+    struct slice key = SLICE_LITERAL("broker.id");
+    struct describe_configs_request_resources resource = {.resource_type = CONFIG_RESOURCE_BROKER,
+                                                          .resource_name = slice_str(EXAM_TEXT(exam, "%d", guess)),
+                                                          .configuration_keys = &key,
+                                                          .configuration_keys_count = 1};
+    struct describe_configs_request request = {.resources = &resource, .resources_count = 1};
+    const struct describe_configs_response *answer =
+        client_ask_address(exam->client, slice_str(host), port, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request);
+    if (!answer || answer->results_count != 1) return EXAM_NO_NODE;
+    if (!answer->results[0].error_code) return guess;
+    const char *named = strstr(EXAM_TEXT(exam, "%.*s", SLICE_ARG(answer->results[0].error_message)), OWN_ID_BEHIND);
+    return named ? (int32_t)strtol(named + strlen(OWN_ID_BEHIND), NULL, 10) : EXAM_NO_NODE;
+}
+
+static struct visit *visit_address(struct exam *exam, const char *host, uint16_t port, int32_t guess)
+{
+    struct visit *visit = arena_alloc(client_arena(exam->client), sizeof *visit);
+    visit->host = host;
+    visit->address = EXAM_TEXT(exam, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
+    struct metadata_request request = {0};
+    const struct metadata_response *answer =
+        client_ask_address(exam->client, slice_str(host), port, API_METADATA, METADATA_VERSION, &request);
+    visit->err = answer ? ERR_OK : client_failure(exam->client);
+    visit->cluster_id = answer ? answer->cluster_id : SLICE_NULL;
+    visit->node = answer ? ask_own_node_id(exam, host, port, guess) : EXAM_NO_NODE;
+    return visit;
+}
+
+static bool is_of_examined_cluster(const struct exam *exam, const struct visit *visit)
+{
+    return !visit->err && slice_equal(visit->cluster_id, client_cluster_id(exam->client));
+}
+
+static bool resolves_to_loopback(const char *host)
+{
+    struct addrinfo *found = NULL;
+    char text[NI_MAXHOST] = "";
+    if (getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found) != 0) return false;
+    (void)getnameinfo(found->ai_addr, found->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST);
+    freeaddrinfo(found);
+    return strncmp(text, "127.", strlen("127.")) == 0 || strcmp(text, "::1") == 0;
+}
+
+/* Returns the visits that have led into the cluster. */
+static const struct visit *examine_bootstrap(struct exam *exam, const char *bootstrap)
+{
+    struct visit *good = NULL;
+    uint16_t port = 0;
+    for (struct slice rest = slice_str(bootstrap), address, host;
+         str_split(&rest, ',', &address) && str_parse_host_port(address, &host, &port);) {
+        struct visit *visit = visit_address(exam, EXAM_TEXT(exam, "%.*s", SLICE_ARG(host)), port, 0);
+        if (visit->err) {
+            exam_add(exam, FINDING_WARNING, "bootstrap", EXAM_NO_NODE,
+                     EXAM_TEXT(exam, "no broker answers at %s: %s", visit->address, err_text(visit->err)),
+                     "start it, or take it off the list of bootstrap servers: clients lose time with it");
+        } else if (!is_of_examined_cluster(exam, visit)) {
+            exam_add(exam, FINDING_ERROR, "bootstrap", EXAM_NO_NODE,
+                     EXAM_TEXT(exam, "%s belongs to cluster %.*s, not to %.*s", visit->address, SLICE_ARG(visit->cluster_id),
+                               SLICE_ARG(client_cluster_id(exam->client))),
+                     "list the brokers of one cluster only: a client takes whichever answers first");
+        } else {
+            visit->next = good;
+            good = visit;
+        }
+    }
+    return good;
+}
+
+/* `other` is a cure besides another address. */
+struct address_fault {
+    const char *check, *text, *other;
+};
+
+static struct address_fault find_address_fault(struct exam *exam, const struct client_node *node, const struct visit *visit)
+{
+    static const char MEND_MAPPING[] = "mend the port mapping or the name";
+    if (visit->err == ERR_UNRESOLVED)
+        return (struct address_fault){"unresolved", "a name that does not resolve here",
+                                      EXAM_TEXT(exam, "add %s to DNS or to /etc/hosts of every client", node->host)};
+    if (visit->err == ERR_REFUSED)
+        return (struct address_fault){"unreachable", "where nothing listens",
+                                      "see that it runs, that its `listeners` cover this address, and that a container publishes the port"};
+    if (visit->err == ERR_RESET || visit->err == ERR_CORRUPT || visit->err == ERR_LIMIT || visit->err == ERR_CLOSED)
+        return (struct address_fault){"not-a-broker", "where something else than a broker answers", MEND_MAPPING};
+    if (visit->err)
+        return (struct address_fault){"unreachable", EXAM_TEXT(exam, "which is not reached from here (%s)", err_text(visit->err)),
+                                      EXAM_TEXT(exam, "see that it runs, and that routes and firewalls let port %u through", node->port)};
+    if (!is_of_examined_cluster(exam, visit))
+        return (struct address_fault){"wrong-cluster",
+                                      EXAM_TEXT(exam, "which leads to cluster %.*s, not to %.*s", SLICE_ARG(visit->cluster_id),
+                                                SLICE_ARG(client_cluster_id(exam->client))),
+                                      MEND_MAPPING};
+    if (visit->node != node->id && visit->node != EXAM_NO_NODE)
+        return (struct address_fault){"wrong-node", EXAM_TEXT(exam, "which leads to node %d", visit->node), MEND_MAPPING};
+    return (struct address_fault){0};
+}
+
+/* `known` is a bootstrap address that has led to this node, or NULL. */
+static void follow_advertised(struct exam *exam, const struct client_node *node, const struct visit *known)
+{
+    const struct visit *visit = visit_address(exam, node->host, node->port, node->id);
+    struct address_fault fault = find_address_fault(exam, node, visit);
+    const char *told = EXAM_TEXT(exam, "node %d sends clients to %s", node->id, visit->address);
+    const char *cure = EXAM_TEXT(exam, "in advertised.listeners of node %d replace %s by %s, and restart it", node->id, visit->address,
+                                 known ? known->address : "an address at which clients reach that node");
+    if (fault.check) {
+        exam_add(exam, FINDING_ERROR, fault.check, node->id, EXAM_TEXT(exam, "%s, %s", told, fault.text),
+                 EXAM_TEXT(exam, "%s; or %s", known ? cure : fault.other, known ? fault.other : cure));
+        return;
+    }
+    if (known && resolves_to_loopback(node->host) && !resolves_to_loopback(known->host))
+        exam_add(exam, FINDING_WARNING, "loopback", node->id, EXAM_TEXT(exam, "%s, which works only on this host", told), cure);
+    else
+        exam_add(
+            exam, FINDING_OK, "address", node->id,
+            EXAM_TEXT(exam, "%s, %s", told, visit->node == node->id ? "and answers there" : "and a broker of its cluster answers there"),
+            NULL);
+    exam->reached_count++;
+    exam_machine(exam, node);
+}
+
+static int compare_examined_nodes(const void *first, const void *second)
+{
+    const struct client_node *a = first, *b = second;
+    return (a->id > b->id) - (a->id < b->id);
+}
+
+void exam_addresses(struct exam *exam, const char *bootstrap)
+{
+    const struct visit *visits = examine_bootstrap(exam, bootstrap);
+    size_t count = 0;
+    const struct client_node *told = client_nodes(exam->client, &count);
+    struct client_node *nodes = memcpy(arena_calloc(client_arena(exam->client), count, sizeof *told), told, count * sizeof *told);
+    qsort(nodes, count, sizeof *nodes, compare_examined_nodes);
+    for (size_t i = 0; i < count; i++) {
+        const struct visit *known = visits;
+        while (known && known->node != nodes[i].id) known = known->next;
+        follow_advertised(exam, &nodes[i], known);
+    }
+}

@@ -1,0 +1,283 @@
+/* `skiff consumer-groups`: does what Kafka's kafka-consumer-groups does, with the same options. It asks as any client does. Only the
+ * reasons for rebalances come from an extension of DescribeGroups, which a Kafka broker does not answer. */
+#include "broker/cli/command/cli.h"
+#include "broker/cli/groups/group_commands.h"
+#include "broker/client/client.h"
+#include "broker/client/terminal.h"
+#include "broker/cli/command/json.h"
+#include "broker/cli/command/progress.h"
+#include "broker/cli/command/table.h"
+#include "broker/client/group_questions.h"
+#include "broker/client/group_text.h"
+#include "broker/cli/admin/names.h"
+#include "common/pattern.h"
+#include "common/str.h"
+#include "proto/errors.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#define OPTIONS_BYTES_MAX (16 << 20)
+
+/* ---- for all actions ----------------------------------------------------------------------------------------------- */
+
+int group_command_complain(const char *format, ...)
+{
+    va_list arguments;
+    (void)fflush(stdout);
+    (void)fputs("skiff consumer-groups: ", stderr);
+    va_start(arguments, format);
+    terminal_vprintf(stderr, format, arguments);
+    va_end(arguments);
+    (void)fputc('\n', stderr);
+    return 1;
+}
+
+int group_command_complain_of(struct client *client, struct slice name, int16_t error)
+{
+    bool is_unanswered = error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_REQUEST_TIMED_OUT;
+    const char *reason = is_unanswered ? client_reason(client) : "";
+    return group_command_complain("%.*s: %s (%s)%s%s", SLICE_ARG(name), kafka_error_message(error), kafka_error_name(error),
+                                  *reason ? "; " : "", reason);
+}
+
+/* --all-groups and --list leave out groups of Connect and the like. --describe shows such a group if it is named. Kafka's tool also leaves
+ * out streams groups. */
+static bool is_consumers(const struct group_listing *listing, enum group_style style)
+{
+    if (style != GROUP_STYLE_KAFKA && group_has_readers(listing->protocol_type)) return true;
+    return listing->protocol_type.n == 0 || slice_equal_str(listing->protocol_type, "consumer");
+}
+
+/* The groups of consumers, by name. False: some are missing, and stderr says why. */
+static bool list_consumers(struct client *client, enum group_style style, struct group_listing **listings, size_t *count)
+{
+    size_t all = 0;
+    struct progress *progress = progress_begin("asking each broker for its groups");
+    bool is_whole = group_list(client, listings, &all);
+    progress_end(progress);
+    *count = 0;
+    for (size_t i = 0; i < all; i++)
+        if (is_consumers(&(*listings)[i], style)) (*listings)[(*count)++] = (*listings)[i];
+    return is_whole || !group_command_complain("not every broker said which groups it coordinates: %s", client_reason(client));
+}
+
+bool group_command_groups(struct client *client, const struct group_options *options, struct slice **groups, size_t *count)
+{
+    struct group_listing *listings = NULL;
+    *groups = options->groups;
+    *count = options->group_count;
+    if (!options->has[GROUP_OPTION_ALL_GROUPS]) return true;
+    bool is_whole = list_consumers(client, options->style, &listings, count);
+    *groups = arena_calloc(client_arena(client), *count, sizeof **groups);
+    for (size_t i = 0; i < *count; i++) (*groups)[i] = listings[i].group;
+    return is_whole;
+}
+
+/* ---- --list -------------------------------------------------------------------------------------------------------- */
+
+/* Whether the name is one of "a,b", in any letter case. True if no names are given. */
+static bool is_groups_among(struct slice name, const char *names)
+{
+    struct slice rest = slice_str(names), part;
+    bool is_fine = !names || !*names;
+    while (!is_fine && str_split(&rest, ',', &part)) {
+        part = str_trim(part);
+        is_fine = part.n == name.n && strncasecmp((const char *)part.p, (const char *)name.p, name.n) == 0;
+    }
+    return is_fine;
+}
+
+/* "Classic": brokers write it in small letters. */
+static struct slice capitalized(struct arena *arena, struct slice text)
+{
+    return text.n ? arena_printf(arena, "%c%.*s", toupper(text.p[0]), (int)text.n - 1, (const char *)text.p + 1) : SLICE_LITERAL("-");
+}
+
+int group_command_list(struct client *client, const struct group_options *options)
+{
+    const char *titles[3] = {"GROUP"};
+    struct arena *arena = client_arena(client);
+    struct group_listing *listings = NULL;
+    struct table table;
+    size_t count = 0, columns = 1;
+    bool has_type = options->has[GROUP_OPTION_TYPE], has_state = options->has[GROUP_OPTION_STATE];
+    int status = !list_consumers(client, options->style, &listings, &count);
+    if (has_type) titles[columns++] = "TYPE";
+    if (has_state) titles[columns++] = "STATE";
+    bool is_bare = columns == 1 && options->style != GROUP_STYLE_JSON;
+    table_begin(&table, arena, titles, columns);
+    for (size_t i = 0; i < count; i++) {
+        if (!is_groups_among(listings[i].state, options->value[GROUP_OPTION_STATE])) continue;
+        if (!is_groups_among(listings[i].type, options->value[GROUP_OPTION_TYPE])) continue;
+        if (is_bare) terminal_printf(stdout, "%.*s\n", SLICE_ARG(table_printable(arena, listings[i].group)));
+        table_put(&table, listings[i].group);
+        if (has_type) table_put(&table, capitalized(arena, listings[i].type));
+        if (has_state) table_put(&table, listings[i].state);
+    }
+    if (!is_bare) group_table_print(&table, GROUP_TABLE_LIST, options->style);
+    return status;
+}
+
+/* ---- --delete, --delete-offsets ------------------------------------------------------------------------------------ */
+
+static int16_t delete_group_with_progress(struct client *client, struct slice group)
+{
+    struct progress *progress = progress_begin("waiting for the coordinator");
+    int16_t error = group_delete(client, group);
+    progress_end(progress);
+    return error;
+}
+
+/* Kafka's tool ends with 0 when a coordinator refuses. */
+static int delete_groups_as_kafka(struct client *client, const struct slice *groups, size_t count)
+{
+    struct names deleted = {.arena = client_arena(client)}, refused = deleted;
+    int status = 0;
+    for (size_t i = 0; i < count; i++) {
+        int16_t error = delete_group_with_progress(client, groups[i]);
+        struct slice name = table_printable(deleted.arena, groups[i]);
+        if (error)
+            NAMES_ADD(&refused, "* Group '%.*s' could not be deleted due to: %s\n", SLICE_ARG(name), kafka_error_message(error));
+        else
+            NAMES_ADD(&deleted, "'%.*s'", SLICE_ARG(name));
+        status |= kafka_error_is_retriable(error);
+    }
+    if (refused.count)
+        terminal_printf(stdout, "\nError: Deletion of some consumer groups failed:\n%s", names_join(&refused, ""));
+    else
+        terminal_printf(stdout, "Deletion of requested consumer groups (%s) was successful.\n", names_join(&deleted, ", "));
+    if (refused.count && deleted.count)
+        terminal_printf(stdout, "\nThese consumer groups were deleted successfully: %s\n", names_join(&deleted, ", "));
+    return status;
+}
+
+static void put_group_result(const char *key, struct slice name, const char *result)
+{
+    struct json json = {.out = stdout};
+    json_begin_object(&json, NULL);
+    json_put_text(&json, key, name);
+    json_put_text(&json, "result", slice_str(result));
+    json_end(&json);
+}
+
+int group_command_delete(struct client *client, const struct group_options *options)
+{
+    struct slice *groups = NULL;
+    size_t count = 0;
+    int status = !group_command_groups(client, options, &groups, &count);
+    if (options->style == GROUP_STYLE_KAFKA) return status | delete_groups_as_kafka(client, groups, count);
+    for (size_t i = 0; i < count; i++) {
+        int16_t error = delete_group_with_progress(client, groups[i]);
+        if (error == KAFKA_NON_EMPTY_GROUP)
+            status = group_command_complain("group %.*s has members: it can be deleted only while it has none", SLICE_ARG(groups[i]));
+        else if (error)
+            status = group_command_complain_of(client, groups[i], error);
+        else if (options->style == GROUP_STYLE_JSON)
+            put_group_result("group", groups[i], "deleted");
+        else
+            terminal_printf(stdout, "Group '%.*s' is deleted.\n", SLICE_ARG(table_printable(client_arena(client), groups[i])));
+    }
+    return status;
+}
+
+/* Adds a row that says that the topic does not exist. */
+static void put_missing(struct table *table, struct slice topic, int16_t error)
+{
+    table_put(table, topic);
+    table_put_number(table, -1);
+    table_put(table, arena_printf(table->arena, "Error: %s", kafka_error_message(error)));
+}
+
+static int put_rows(struct table *table, const struct group_rows *rows)
+{
+    int status = 0;
+    for (size_t i = 0; i < rows->count; i++) {
+        const struct group_row *row = &rows->at[i];
+        table_put(table, row->topic);
+        table_put_number(table, row->partition);
+        table_put(table,
+                  row->error ? arena_printf(table->arena, "Error: %s", kafka_error_message(row->error)) : SLICE_LITERAL("Successful"));
+        status |= row->error != KAFKA_NONE;
+    }
+    return status;
+}
+
+int group_command_delete_offsets(struct client *client, const struct group_options *options)
+{
+    static const char *const titles[] = {"TOPIC", "PARTITION", "STATUS"};
+    struct group_rows rows = {.arena = client_arena(client)};
+    struct table table;
+    int status = 0;
+    table_begin(&table, client_arena(client), titles, 3);
+    for (size_t i = 0; i < options->topic_count; i++) {
+        const struct group_scope *scope = &options->topics[i];
+        int16_t error = group_add_scope(client, scope, &rows);
+        if (error) put_missing(&table, scope->topic, error);
+        status |= error != KAFKA_NONE;
+    }
+    group_rows_sort(&rows);
+    struct progress *progress = progress_begin("waiting for the coordinator");
+    int16_t error = group_delete_offsets(client, options->groups[0], &rows);
+    progress_end(progress);
+    if (error == KAFKA_NON_EMPTY_GROUP)
+        return group_command_complain("group %.*s has members, and not as consumers of topics: its offsets can be deleted only while it "
+                                      "has none",
+                                      SLICE_ARG(options->groups[0]));
+    if (error) return group_command_complain_of(client, options->groups[0], error);
+    status |= put_rows(&table, &rows);
+    bool is_kafkas = options->style == GROUP_STYLE_KAFKA;
+    if (is_kafkas && status) (void)printf("\nError: Encountered some partition-level error, see the follow-up details.\n");
+    if (is_kafkas && !status)
+        terminal_printf(stdout, "Request succeeded for deleting offsets from group %.*s.\n", SLICE_ARG(options->groups[0]));
+    group_table_print(&table, GROUP_TABLE_RESULTS, options->style);
+    return is_kafkas ? 0 : status;
+}
+
+/* ---- the command --------------------------------------------------------------------------------------------------- */
+
+static int validate_topic_pattern(const struct group_options *options)
+{
+    char reason[PATTERN_REASON_MAX];
+    const char *text = options->value[GROUP_OPTION_VALIDATE_REGEX];
+    struct pattern *pattern = pattern_create(slice_str(text), reason);
+    const char *problem = pattern ? NULL : reason;
+    pattern_destroy(pattern);
+    if (options->style == GROUP_STYLE_JSON)
+        put_group_result("regex", slice_str(text), problem ? problem : "valid");
+    else
+        terminal_printf(stdout, "The regular expression `%s` is %s%s.\n", text, problem ? "invalid: " : "valid", problem ? problem : "");
+    return problem && options->style != GROUP_STYLE_KAFKA;
+}
+
+static int run_groups(struct group_options *options)
+{
+    static int (*const actions[])(struct client * client, const struct group_options *options) = {
+        [GROUP_OPTION_LIST] = group_command_list,
+        [GROUP_OPTION_DESCRIBE] = group_command_describe,
+        [GROUP_OPTION_RESET_OFFSETS] = group_command_reset,
+        [GROUP_OPTION_DELETE] = group_command_delete,
+        [GROUP_OPTION_DELETE_OFFSETS] = group_command_delete_offsets,
+    };
+    if (cli_has(&options->command, "--timeout")) options->bootstrap.start_wait_ms = options->bootstrap.timeout_ms;
+    struct client *client = bootstrap_connect(&options->command, &options->bootstrap);
+    if (!client) return CLI_FAILED;
+    int status = actions[options->action](client, options);
+    client_destroy(client);
+    return status;
+}
+
+int command_consumer_groups(int argc, char **argv)
+{
+    struct arena arena;
+    struct group_options options;
+    int status = CLI_OK;
+    arena_init(&arena, OPTIONS_BYTES_MAX);
+    if (group_options_parse(argc, argv, &arena, &options, &status))
+        status = options.action == GROUP_OPTION_VALIDATE_REGEX ? validate_topic_pattern(&options) : run_groups(&options);
+    arena_deinit(&arena);
+    return status;
+}

@@ -1,0 +1,252 @@
+/* `skiff recover`: shows what the disk of this stopped node has, asks, and makes a new quorum from it (docs/QUORUM.md). */
+#include "broker/cli/command/cli.h"
+#include "broker/cli/offline/recover_report.h"
+#include "broker/client/client.h"
+#include "broker/cli/command/client_config.h"
+#include "broker/cli/command/options.h"
+#include "broker/process/config_file.h"
+#include "broker/process/quorum_config.h"
+#include "common/io/io.h"
+#include "common/mem.h"
+#include "common/str.h"
+#include "controller/metadata/salvage.h"
+#include "controller/metadata/snapshot.h"
+#include "controller/quorum/raft_contacts.h"
+#include "controller/quorum/raft_recovery.h"
+#include "gen/kmsg.h"
+#include "proto/api.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define QUESTION_TIMEOUT_MS  2000
+#define ENDPOINT_CONTROLLERS 2
+
+static const char USAGE[] = "usage: skiff recover --config FILE [--lost ID,...] [--dry-run] [--yes]\n\n"
+                            "For a cluster that has lost the disks of half of its voters or more. Makes a new quorum from the metadata of\n"
+                            "this stopped node, with this node as its only voter. Shows first what is kept and what is lost.\n";
+
+struct recover_run {
+    const struct cli_command *command;
+    bool is_dry, is_confirmed;
+    const char *lost_text; /* NULL: not given */
+    int32_t lost[BROKERS_MAX];
+    uint32_t lost_count;
+    struct config config;
+    struct listeners listeners;
+    struct node_dirs dirs;
+    int64_t written_s;
+    struct raft_node_config raft_config;
+    struct raft_recovery recovery;
+    struct raft_status status;
+    struct image image;
+};
+
+/* ---- reading --------------------------------------------------------------------------------------------------------- */
+
+static void show_config_line(void *user, const char *line)
+{
+    (void)user;
+    (void)fprintf(stderr, "skiff recover: %s\n", line);
+}
+
+static int find_metadata_to_recover(struct recover_run *run, struct env *env, const char *file)
+{
+    char reason[CONFIG_LINE_MAX];
+    struct stat directory;
+    if (!config_file_read(&run->config, file)) return CLI_FAILED;
+    if (config_finish(&run->config) != ERR_OK) return cli_failed(run->command, "%s", run->config.error);
+    if (listeners_parse(&run->listeners, &run->config, "localhost", reason)) return cli_failed(run->command, "%s", reason);
+    if (!node_dirs_check(&run->dirs, env, &run->config)) return CLI_FAILED;
+    run->written_s = recover_last_write_s(run->dirs.controller);
+    if (run->written_s == 0 || stat(run->dirs.controller, &directory) != 0)
+        return cli_failed(run->command, "%s has no metadata: run this on a node that still has its disk", run->dirs.controller);
+    if (directory.st_uid != geteuid())
+        return cli_failed(run->command, "%s belongs to user %u, whose node could not use files of yours: run this with sudo -u '#%u'",
+                          run->dirs.controller, directory.st_uid, directory.st_uid);
+    if (!node_dirs_prepare(&run->dirs, env, &run->config)) return CLI_FAILED;
+    quorum_config_fill(&run->raft_config, &run->config, &run->listeners, &run->dirs);
+    return CLI_OK;
+}
+
+static int replay_whole_log(struct recover_run *run)
+{
+    char why[REPLAY_ERROR_MAX] = "";
+    enum err err = raft_recovery_replay(&run->recovery, &run->image, why);
+    return err == ERR_OK ? CLI_OK : cli_failed(run->command, "%s: use the newest version of Skiff that the cluster has run", why);
+}
+
+static int choose_lost_nodes(struct recover_run *run)
+{
+    const struct raft_voters *voters = &run->status.membership.current;
+    struct slice rest = slice_str(run->lost_text), word;
+    int64_t id = 0;
+    for (uint32_t i = 0; !run->lost_text && i < voters->count; i++)
+        if (voters->voters[i].id != run->raft_config.node_id) run->lost[run->lost_count++] = voters->voters[i].id;
+    while (str_split(&rest, ',', &word)) {
+        if (!str_parse_i64(str_trim(word), &id) || id < 0 || id > INT32_MAX || run->lost_count == BROKERS_MAX)
+            return cli_misused(run->command, "--lost %s: give node ids with commas between them", run->lost_text);
+        run->lost[run->lost_count++] = (int32_t)id;
+    }
+    return CLI_OK;
+}
+
+/* ---- is the quorum really lost? -------------------------------------------------------------------------------------- */
+
+/* The active controller of this cluster as the controller at that address knows it, or RAFT_NOBODY. */
+static int32_t ask_for_active_controller(const struct recover_run *run, const struct raft_node_voter *address)
+{
+    struct describe_cluster_request request = {.endpoint_type = ENDPOINT_CONTROLLERS};
+    struct client *client = client_create_unconnected(QUESTION_TIMEOUT_MS);
+    const struct describe_cluster_response *answer =
+        client_ask_address(client, slice_str(address->host), address->port, API_DESCRIBE_CLUSTER, 1, &request);
+    int32_t id = answer && slice_equal_str(answer->cluster_id, run->image.cluster_id) ? answer->controller_id : RAFT_NOBODY;
+    client_destroy(client);
+    return id;
+}
+
+static int refuse_living_quorum(const struct recover_run *run)
+{
+    const struct raft_voters *voters = &run->status.membership.current;
+    int32_t ids[3 * VOTERS_MAX];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < voters->count; i++)
+        if (!raft_listed_address(&run->raft_config, voters->voters[i].id)) ids[count++] = voters->voters[i].id;
+    for (uint32_t i = 0; i < run->raft_config.voter_count; i++) ids[count++] = run->raft_config.voters[i].id;
+    for (uint32_t i = 0; i < raft_count_seeds(run->raft_config.seeds); i++) ids[count++] = raft_seed_id(i);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct raft_node_voter *address = raft_addresses_find(run->recovery.addresses, ids[i]);
+        int32_t active = address && ids[i] != run->raft_config.node_id ? ask_for_active_controller(run, address) : RAFT_NOBODY;
+        if (active != RAFT_NOBODY && active != run->raft_config.node_id)
+            return cli_failed(run->command,
+                              "the quorum is not lost: %s:%u says that node %d is the active controller. Nothing was changed; start this "
+                              "node, and it follows",
+                              address->host, address->port, active);
+    }
+    return CLI_OK;
+}
+
+/* ---- telling, asking, doing ------------------------------------------------------------------------------------------ */
+
+static void print_recovery_report(const struct recover_run *run)
+{
+    char voters[200], when[32] = "?";
+    struct tm utc;
+    time_t written = (time_t)run->written_s;
+    int64_t age_s = time(NULL) - written;
+    if (gmtime_r(&written, &utc)) (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S", &utc);
+    raft_voter_ids_text(&run->status.membership.current, voters, sizeof voters);
+    (void)printf("Node %d of cluster %s, generation %u. Voters: %s.\n\n", run->raft_config.node_id, run->image.cluster_id,
+                 raft_generation(run->recovery.raft).number, voters);
+    (void)printf("Kept: the metadata up to entry %" PRId64 " (term %" PRId64 "), written %s UTC, %" PRId64 " h %" PRId64 " min ago.\n"
+                 "  It has %zu topics and %zu brokers, and all that this node has seen committed.\n",
+                 run->status.last_index, run->status.last_term, when, age_s / 3600, age_s / 60 % 60, (size_t)map_count(&run->image.topics),
+                 (size_t)map_count(&run->image.brokers));
+    (void)printf("Lost: whatever the quorum decided after that entry: topics, settings, which replicas are in sync. If the cluster\n"
+                 "  went on without this node, the records of that time can be lost, too. Compare --dry-run on all surviving\n"
+                 "  nodes, brokers included, and recover the one with the highest term and, within it, the highest entry.\n"
+                 "  Tiered topics keep what the object store has, and need it to get a leader. This cluster takes the store\n"
+                 "  over once the lost one has left it alone for half a minute.\n\n"
+                 "Taken for lost (--lost):");
+    for (uint32_t i = 0; i < run->lost_count; i++) (void)printf("%s node %d", i ? "," : "", run->lost[i]);
+    (void)printf("%s.\n", run->lost_count ? "" : " no node");
+    recover_report_partitions(&run->image, &run->config, (struct node_ids){run->lost, run->lost_count});
+    (void)printf("\n");
+    (void)fflush(stdout);
+}
+
+static bool ask_to_recover(const struct recover_run *run)
+{
+    char expected[32], line[64];
+    (void)snprintf(expected, sizeof expected, "recover node %d", run->raft_config.node_id);
+    (void)printf("This cannot be undone, and all nodes need this version of Skiff afterwards.\nType \"%s\" to go on: ", expected);
+    (void)fflush(stdout);
+    return fgets(line, sizeof line, stdin) && slice_equal_str(str_trim(slice_str(line)), expected);
+}
+
+static int write_new_quorum(struct recover_run *run)
+{
+    struct writer state;
+    uint32_t generation = raft_generation(run->recovery.raft).number + 1;
+    image_salvage(&run->image, raft_recovery_generations_passed(&run->recovery), (struct node_ids){run->lost, run->lost_count},
+                  &run->config);
+    writer_init(&state, 4096);
+    snapshot_write(&run->image, &state);
+    enum err err = raft_recovery_commit(&run->recovery, writer_slice(&state));
+    writer_deinit(&state);
+    if (err != ERR_OK)
+        return cli_failed(run->command, "cannot write to %s: %s: mend that, and run this again", run->dirs.controller, err_text(err));
+    (void)printf("Node %d is now the only voter of generation %u. Next:\n"
+                 "  1. Start it, and then restart the other surviving nodes.\n"
+                 "  2. Start empty nodes under the ids of the lost ones.\n"
+                 "  3. Give the controllers their votes: skiff quorum add ID... --bootstrap-server HOST:PORT\n",
+                 run->raft_config.node_id, generation);
+    return CLI_OK;
+}
+
+static int recover_opened(struct recover_run *run)
+{
+    raft_status(run->recovery.raft, &run->status);
+    int status = choose_lost_nodes(run);
+    if (status == CLI_OK) status = replay_whole_log(run);
+    if (status != CLI_OK) return status;
+    print_recovery_report(run);
+    status = refuse_living_quorum(run);
+    if (status != CLI_OK || run->is_dry) return status;
+    if (!config_has_role(&run->config, "controller"))
+        return cli_failed(run->command, "this node is only a broker: add controller to its process.roles and a listener for controllers, "
+                                        "name it in the controller.quorum settings of all nodes, and run this again");
+    if (!run->is_confirmed && !ask_to_recover(run))
+        return cli_failed(run->command, "not confirmed: nothing was changed (scripts use --yes)");
+    return write_new_quorum(run);
+}
+
+static int recover_node(struct recover_run *run, struct env *env, const char *file)
+{
+    int status = find_metadata_to_recover(run, env, file);
+    if (status != CLI_OK) return status;
+    enum err err = raft_recovery_open(&run->recovery, env, &run->raft_config);
+    if (err != ERR_OK)
+        return cli_failed(run->command, "cannot use the metadata in %s (%s): leave it as it is, and try another node", run->dirs.controller,
+                          err_text(err));
+    image_init(&run->image, env_random64(env));
+    status = recover_opened(run);
+    image_deinit(&run->image);
+    raft_recovery_close(&run->recovery);
+    return status;
+}
+
+int command_recover(int argc, char **argv)
+{
+    const char *file = NULL, *lost = NULL;
+    bool is_dry = false, is_confirmed = false;
+    const char *client_config = NULL;
+    const struct cli_option options[] = {
+        {"--config", "FILE", "the server.properties of this node", .text = &file},
+        {"--lost", "ID,...", "nodes whose records are gone (all other voters)", .text = &lost},
+        {"--dry-run", NULL, "only show what would be kept and lost", .flag = &is_dry},
+        {"--yes", NULL, "do not ask", .flag = &is_confirmed},
+        CLI_OPTION_CLIENT_CONFIG(&client_config),
+    };
+    struct cli_command command = {.name = "recover", .usage = USAGE, .options = options, .option_count = sizeof options / sizeof *options};
+    int status = CLI_OK;
+    if (!cli_parse(&command, argc, argv, &status)) return status;
+    if (!client_config_use(&command, client_config)) return CLI_FAILED;
+    if (!file || command.word_count > 0) return cli_misused(&command, "name the config of this node with --config FILE");
+    struct logger logger = io_stderr_logger(LOG_WARN);
+    struct io *io = io_create(&logger);
+    struct recover_run *run = mem_alloc(sizeof *run);
+    run->command = &command;
+    run->lost_text = lost;
+    run->is_dry = is_dry;
+    run->is_confirmed = is_confirmed;
+    config_init(&run->config, show_config_line, NULL);
+    status = recover_node(run, io_env(io), file);
+    io_destroy(io);
+    config_deinit(&run->config);
+    mem_free(run);
+    return status;
+}

@@ -1,0 +1,65 @@
+/* The questions of `skiff consumer-groups` to a cluster: to coordinators about groups, to leaders about partitions. Main thread.
+ *
+ * While a coordinator moves or loads, or the leader of a partition changes, a question is repeated until the client's timeout. The
+ * functions return Kafka errors. If no node answered, that is KAFKA_COORDINATOR_NOT_AVAILABLE or KAFKA_REQUEST_TIMED_OUT, and
+ * client_reason() says more. */
+#ifndef SKIFF_BROKER_SURVEY_GROUP_QUESTIONS_H
+#define SKIFF_BROKER_SURVEY_GROUP_QUESTIONS_H
+
+#include "broker/client/client.h"
+#include "broker/client/group_rows.h"
+#include "broker/client/group_text.h"
+#include "gen/kmsg.h"
+
+struct group_listing {
+    struct slice group, protocol_type, state, type;
+};
+/* Every group of every coordinator, sorted by name. False: a coordinator did not answer, and its groups are missing. */
+bool group_list(struct client *client, struct group_listing **listings, size_t *count);
+
+struct group_description {
+    /* A group of the consumer protocol or a streams group is put in these terms, too: its assignor is the protocol. */
+    const struct describe_groups_response_groups *group;
+    const struct consumer_group_describe_response_groups *consumer; /* NULL: a classic group. The members are in the same order. */
+    int32_t coordinator;
+};
+/* KAFKA_GROUP_ID_NOT_FOUND: there is no such group. */
+int16_t group_describe(struct client *client, struct slice group, struct group_description *out);
+/* The same partitions in the form of a classic member's assignment. */
+const struct consumer_protocol_assignment *group_convert_assignment(struct arena *arena,
+                                                                    const struct consumer_group_describe_response_assignment *from);
+const struct consumer_group_describe_response_groups *group_convert_streams(struct client *client,
+                                                                            const struct streams_group_describe_response_groups *from);
+/* Whether the members' assignments are partitions that group_parse_assignment() can read. */
+static inline bool group_has_readers(struct slice protocol_type)
+{
+    return slice_equal_str(protocol_type, "consumer") || slice_equal_str(protocol_type, "streams");
+}
+/* Adds a row for each partition with an offset. */
+int16_t group_fetch_offsets(struct client *client, struct slice group, struct group_rows *rows);
+/* Commits the targets of sorted rows. Each row gets the error of its partition. Returns the error of the group, or the first of a
+ * partition. */
+int16_t group_commit(struct client *client, struct slice group, struct group_rows *rows);
+int16_t group_delete(struct client *client, struct slice group);
+/* For sorted rows. Each row gets the error of its partition. Returns the error of the group. */
+int16_t group_delete_offsets(struct client *client, struct slice group, struct group_rows *rows);
+
+/* Adds a row for each partition of the scope. Asks the cluster only if the scope is a whole topic. */
+int16_t group_add_scope(struct client *client, const struct group_scope *scope, struct group_rows *rows);
+/* Finds the leaders of sorted rows. */
+int16_t group_find_leaders(struct client *client, struct group_rows *rows);
+/* ListOffsets: OFFSETS_LATEST, OFFSETS_EARLIEST, or the first record from a time on. Sets `found` in sorted rows that have a leader.
+ * Returns the first error that a row got. */
+#define OFFSETS_LATEST   (-1)
+#define OFFSETS_EARLIEST (-2)
+int16_t group_ask_offsets(struct client *client, struct group_rows *rows, int64_t timestamp);
+
+/* NULL: the bytes are not the assignment of a consumer. */
+const struct consumer_protocol_assignment *group_parse_assignment(struct client *client, struct slice bytes);
+/* Fetches about `bytes` from the row's leader, but at least one whole batch. The last batch may be cut. Asks only once. */
+struct fetch_response_partitions group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes,
+                                                     bool is_read_committed);
+/* The age of the first record that the group has not committed, or ROW_UNKNOWN. Fetches one batch, or more if that was emptied. */
+int64_t group_ask_lag_ms(struct client *client, const struct group_row *row);
+
+#endif

@@ -1,0 +1,162 @@
+#include "broker/cluster/topic_settings.h"
+
+#include "broker/cluster/dynamic_config.h"
+#include "common/checked.h"
+#include "common/config/topic_config.h"
+#include "common/str.h"
+
+#include <stdlib.h>
+
+#define SEGMENT_BYTES_LEAST 78 /* the marker that ends a transaction must fit */
+
+const struct topic_settings topic_settings_default = {
+    .log =
+        {
+            .segment_bytes = 1 << 30,
+            .segment_ms = 604800000,
+            .segment_index_bytes = 10485760,
+            .index_interval_bytes = 4096,
+            .producer_id_expiration_ms = 86400000,
+        },
+    .cleaning = {.max_lag_ms = INT64_MAX, .delete_retention_ms = 86400000, .dirty_ratio = 0.5},
+    .retention_ms = 604800000,
+    .retention_bytes = -1,
+    .local_retention_ms = -2,
+    .local_retention_bytes = -2,
+    .min_insync = 1,
+    .flush_messages = INT64_MAX,
+    .flush_ms = INT64_MAX,
+    .set_delete_delay_ms = -1,
+    .max_message_bytes = 1048588,
+    .timestamp_before_max_ms = INT64_MAX,
+    .timestamp_after_max_ms = 3600000,
+    .is_deleted_by_age = true,
+    .gzip_level = -1,
+    .lz4_level = 9,
+    .zstd_level = 3,
+};
+
+/* The topic's own value, otherwise the one that is set for the broker or for all brokers. Stored values that are not allowed are ignored:
+ * older releases accepted some that are refused today, and a newer node may allow more. */
+static const char *topic_text_of(const struct image *image, int32_t broker_id, const struct image_topic *topic, enum topic_config key,
+                                 enum config_key broker_key)
+{
+    const char *own = image_configs_get(&topic->configs, topic_config_table[key].name);
+    return setting_allows(&topic_config_table[key], own) ? own : dynamic_config_value(image, broker_id, broker_key);
+}
+
+static int64_t number_of(const char *text, int64_t otherwise)
+{
+    int64_t number = 0;
+    return text && str_parse_i64(str_trim(slice_str(text)), &number) ? number : otherwise;
+}
+
+static bool topic_list_has(const char *list, const char *word)
+{
+    struct slice rest = slice_str(list), part;
+    while (str_split(&rest, ',', &part))
+        if (slice_equal_str(str_trim(part), word)) return true;
+    return false;
+}
+
+void topic_settings_set_compression(struct topic_settings *settings, const char *type)
+{
+    settings->compression = COMPRESSION_NONE;
+    settings->is_recompressed = strcmp(type, "producer") != 0;
+    if (!settings->is_recompressed || strcmp(type, "uncompressed") == 0) return;
+    if (compression_parse(slice_str(type), &settings->compression) != ERR_OK) settings->is_recompressed = false; /* a newer node wrote it */
+}
+
+int32_t topic_settings_compression_level(const struct topic_settings *settings)
+{
+    switch (settings->compression) {
+    case COMPRESSION_GZIP: return (int32_t)settings->gzip_level;
+    case COMPRESSION_LZ4: return (int32_t)settings->lz4_level;
+    case COMPRESSION_ZSTD: return (int32_t)settings->zstd_level;
+    case COMPRESSION_NONE:
+    case COMPRESSION_SNAPPY: break;
+    }
+    return 0;
+}
+
+int64_t topic_own_number(const struct image_topic *topic, enum topic_config key)
+{
+    const char *own = image_configs_get(&topic->configs, topic_config_table[key].name);
+    char reason[SETTING_REASON_MAX];
+    int64_t number = 0;
+    return own && setting_parse(&topic_config_table[key], slice_str(own), &number, reason) ? number : 0;
+}
+
+static bool is_of_coordinators(const struct image_topic *topic)
+{
+    return strcmp(topic->name, "__consumer_offsets") == 0 || strcmp(topic->name, "__transaction_state") == 0 ||
+           strcmp(topic->name, "__share_group_state") == 0;
+}
+
+/* Only the topic's own value counts, so that no default of a broker can make records expendable. The oldest segments of a topic that is
+ * only compacted hold live keys, and all clients depend on the coordinators' topics. */
+static enum disk_priority disk_priority_of(const struct image_topic *topic, bool is_deleted_by_age)
+{
+    const char *own = image_configs_get(&topic->configs, topic_config_table[TOPIC_CONFIG_DISK_PRIORITY].name);
+    if (!own || is_of_coordinators(topic)) return DISK_PRIORITY_NORMAL;
+    if (strcmp(own, "expendable") == 0) return is_deleted_by_age ? DISK_PRIORITY_EXPENDABLE : DISK_PRIORITY_LOW;
+    return strcmp(own, "low") == 0 ? DISK_PRIORITY_LOW : DISK_PRIORITY_NORMAL;
+}
+
+void topic_settings_resolve(const struct topic_settings *node, const struct image *image, int32_t broker_id,
+                            const struct image_topic *topic, struct topic_settings *out)
+{
+    *out = *node;
+    const struct {
+        enum topic_config key;
+        enum config_key broker_key;
+        int64_t *value;
+    } numbers[] = {
+        {TOPIC_CONFIG_SEGMENT_BYTES, CONFIG_LOG_SEGMENT_BYTES, &out->log.segment_bytes},
+        {TOPIC_CONFIG_SEGMENT_MS, CONFIG_LOG_ROLL_MS, &out->log.segment_ms},
+        {TOPIC_CONFIG_SEGMENT_JITTER_MS, CONFIG_LOG_ROLL_JITTER_MS, &out->log.segment_jitter_ms},
+        {TOPIC_CONFIG_SEGMENT_INDEX_BYTES, CONFIG_LOG_INDEX_SIZE_MAX_BYTES, &out->log.segment_index_bytes},
+        {TOPIC_CONFIG_INDEX_INTERVAL_BYTES, CONFIG_LOG_INDEX_INTERVAL_BYTES, &out->log.index_interval_bytes},
+        {TOPIC_CONFIG_MESSAGE_TIMESTAMP_BEFORE_MAX_MS, CONFIG_LOG_MESSAGE_TIMESTAMP_BEFORE_MAX_MS, &out->timestamp_before_max_ms},
+        {TOPIC_CONFIG_MESSAGE_TIMESTAMP_AFTER_MAX_MS, CONFIG_LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS, &out->timestamp_after_max_ms},
+        {TOPIC_CONFIG_MIN_COMPACTION_LAG_MS, CONFIG_LOG_CLEANER_MIN_COMPACTION_LAG_MS, &out->cleaning.min_lag_ms},
+        {TOPIC_CONFIG_MAX_COMPACTION_LAG_MS, CONFIG_LOG_CLEANER_MAX_COMPACTION_LAG_MS, &out->cleaning.max_lag_ms},
+        {TOPIC_CONFIG_DELETE_RETENTION_MS, CONFIG_LOG_CLEANER_DELETE_RETENTION_MS, &out->cleaning.delete_retention_ms},
+        {TOPIC_CONFIG_RETENTION_MS, CONFIG_LOG_RETENTION_MS, &out->retention_ms},
+        {TOPIC_CONFIG_RETENTION_BYTES, CONFIG_LOG_RETENTION_BYTES, &out->retention_bytes},
+        {TOPIC_CONFIG_LOCAL_RETENTION_MS, CONFIG_LOG_LOCAL_RETENTION_MS, &out->local_retention_ms},
+        {TOPIC_CONFIG_LOCAL_RETENTION_BYTES, CONFIG_LOG_LOCAL_RETENTION_BYTES, &out->local_retention_bytes},
+        {TOPIC_CONFIG_FLUSH_MESSAGES, CONFIG_LOG_FLUSH_INTERVAL_MESSAGES, &out->flush_messages},
+        {TOPIC_CONFIG_FLUSH_MS, CONFIG_LOG_FLUSH_INTERVAL_MS, &out->flush_ms},
+        {TOPIC_CONFIG_FILE_DELETE_DELAY_MS, CONFIG_LOG_SEGMENT_DELETE_DELAY_MS, &out->set_delete_delay_ms},
+        {TOPIC_CONFIG_MAX_MESSAGE_BYTES, CONFIG_MESSAGE_MAX_BYTES, &out->max_message_bytes},
+        {TOPIC_CONFIG_COMPRESSION_GZIP_LEVEL, CONFIG_COMPRESSION_GZIP_LEVEL, &out->gzip_level},
+        {TOPIC_CONFIG_COMPRESSION_LZ4_LEVEL, CONFIG_COMPRESSION_LZ4_LEVEL, &out->lz4_level},
+        {TOPIC_CONFIG_COMPRESSION_ZSTD_LEVEL, CONFIG_COMPRESSION_ZSTD_LEVEL, &out->zstd_level},
+    };
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+        *numbers[i].value = number_of(topic_text_of(image, broker_id, topic, numbers[i].key, numbers[i].broker_key), *numbers[i].value);
+    int64_t internal_bytes = topic_own_number(topic, TOPIC_CONFIG_INTERNAL_SEGMENT_BYTES);
+    if (internal_bytes > 0) out->log.segment_bytes = max_i64(internal_bytes, SEGMENT_BYTES_LEAST);
+    if (out->set_delete_delay_ms >= 0) out->log.delete_delay_ms = out->set_delete_delay_ms;
+    /* A single broker cannot have its own value: the controllers, which elect leaders, must see the same one. */
+    out->min_insync = number_of(image_topic_config(image, topic, "min.insync.replicas", "min.insync.replicas"), out->min_insync);
+    out->log.producer_id_expiration_ms =
+        number_of(dynamic_config_value(image, broker_id, CONFIG_PRODUCER_ID_EXPIRATION_MS), out->log.producer_id_expiration_ms);
+    const char *ratio =
+        topic_text_of(image, broker_id, topic, TOPIC_CONFIG_MIN_CLEANABLE_DIRTY_RATIO, CONFIG_LOG_CLEANER_MIN_CLEANABLE_RATIO);
+    if (ratio) out->cleaning.dirty_ratio = strtod(ratio, NULL);
+    const char *time = topic_text_of(image, broker_id, topic, TOPIC_CONFIG_MESSAGE_TIMESTAMP_TYPE, CONFIG_LOG_MESSAGE_TIMESTAMP_TYPE);
+    if (time) out->log.is_log_append_time = slice_equal_str(slice_str(time), "LogAppendTime");
+    const char *compression = topic_text_of(image, broker_id, topic, TOPIC_CONFIG_COMPRESSION_TYPE, CONFIG_COMPRESSION_TYPE);
+    if (compression) topic_settings_set_compression(out, compression);
+    const char *policy = topic_text_of(image, broker_id, topic, TOPIC_CONFIG_CLEANUP_POLICY, CONFIG_LOG_CLEANUP_POLICY);
+    if (policy) {
+        out->log.is_compacted = topic_list_has(policy, "compact");
+        out->is_deleted_by_age = topic_list_has(policy, "delete");
+    }
+    if (is_of_coordinators(topic)) out->cleaning.active_bytes_max = node->offsets_active_bytes;
+    out->is_tiered = topic_own_number(topic, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE) && !is_of_coordinators(topic);
+    out->is_copy_disabled = topic_own_number(topic, TOPIC_CONFIG_REMOTE_LOG_COPY_DISABLE);
+    out->disk_priority = disk_priority_of(topic, out->is_deleted_by_age);
+}

@@ -1,0 +1,168 @@
+/* What the files of this folder know about groups of the consumer protocol (consumer_group.h). Only they include it. */
+#ifndef SKIFF_BROKER_COORDINATOR_CONSUMER_INTERNAL_H
+#define SKIFF_BROKER_COORDINATOR_CONSUMER_INTERNAL_H
+
+#include "broker/coordinators/groups/core/group_internal.h"
+
+#define CONSUMER_FIRST_EPOCH      1
+#define CONSUMER_RECORD_BYTES_MAX (900u << 10) /* a profile, or the topics of a regex: fits into the default max.message.bytes */
+#define CONSUMER_PROTOCOLS_MAX    32           /* of a classic member; each is compared with those of all others */
+#define CONSUMER_MEMBERS_PER_MS   10           /* work that touches every member pauses a millisecond for this many */
+
+/* ---- records become state (consumer_state.c) ---- */
+
+void consumer_create(struct group_shard *shard, struct group *group, enum group_kind kind);
+/* Does nothing for a classic group. No answer may wait. */
+void consumer_destroy(struct group_shard *shard, struct group *group);
+/* Lets a record take effect; a null value is a tombstone. Returns false if it is malformed. It may free the member or regex of the key. */
+bool consumer_apply(struct group_shard *shard, struct group *group, const struct group_record_key *key, struct slice value);
+struct consumer_profile consumer_blank_profile(void);
+size_t consumer_bytes(const struct consumer_group *consumer);
+void consumer_invariants(const struct group *group);
+
+/* ---- state becomes records (consumer_records.c); each takes effect at once ---- */
+
+/* For values without long strings, which can always be encoded. */
+void consumer_write_value(struct group_shard *shard, struct group *group, enum consumer_record kind, struct slice name,
+                          const union consumer_value *value);
+void consumer_write_epoch(struct group_shard *shard, struct group *group, int32_t epoch, int64_t topics_hash);
+void consumer_write_assignment_epoch(struct group_shard *shard, struct group *group, int32_t epoch);
+void consumer_write_target(struct group_shard *shard, struct group *group, struct slice member_id, const struct held_set *target);
+void consumer_write_holding(struct group_shard *shard, struct group *group, struct slice member_id, const struct consumer_holding *holding);
+void consumer_write_member_tombstones(struct group_shard *shard, struct consumer_member *member);
+/* Returns false, and writes nothing, if the record would be too large. */
+bool consumer_write_regex(struct group_shard *shard, struct consumer_regex *regex, const struct name_set *topics);
+/* These two return the value of the record, in the arena; SLICE_NULL if it would be too large. */
+struct slice consumer_encode_value(enum group_kind group_kind, enum consumer_record kind, const union consumer_value *value,
+                                   size_t bytes_max, struct arena *arena);
+struct slice consumer_encode_profile(enum group_kind kind, const struct consumer_profile *profile, struct arena *arena);
+/* Calls `take` with the key of each record that the group may have, in the order in which Kafka needs their tombstones. */
+void consumer_each_key(const struct group *group, void (*take)(void *context, struct slice key), void *context);
+
+/* ---- the way to the log (consumer_log.c) ---- */
+
+/* Queues a record and lets it take effect. `name` is the member's id or the regex, if the key has one. */
+void consumer_write(struct group_shard *shard, struct group *group, enum consumer_record kind, struct slice name, struct slice value);
+/* Queues a record without any effect. */
+void consumer_queue_record(struct group *group, struct slice key, struct slice value);
+/* Ends a unit: the records since the last call go into one batch, so the log gets all of them or none. */
+void consumer_end_unit(struct group *group);
+/* Ends the unit and starts a batch if none is on its way. To be called at the end of every change. */
+void consumer_flush(struct group_shard *shard, struct group *group);
+/* Flushes, and completes the request when all records so far are committed. Without an error its answer must be filled in. */
+void consumer_answer(struct group_shard *shard, struct group *group, struct group_request *request, enum kafka_error error);
+/* Returns true if the group cannot change now. Then the request has been refused, or waits and is handled again. */
+bool consumer_defers(struct group_shard *shard, struct group *group, struct group_request *request);
+void consumer_on_committed(struct group_shard *shard, struct group_batch *batch);
+void consumer_on_refused(struct group_shard *shard, struct group_batch *batch, enum kafka_error error);
+void consumer_fail_answers(struct group_shard *shard, struct group *group, enum kafka_error error);
+/* A committed record that has not taken effect yet: the log is being loaded, or the group deleted. Returns false if it is malformed. */
+bool consumer_replay(struct group_shard *shard, struct group *group, const struct group_record_key *key, const struct group_record *record);
+void consumer_forget_log(struct consumer_group *consumer);
+
+/* ---- epochs and targets (consumer_target.c) ---- */
+
+/* Notes why the epoch is about to rise. `member` may be NULL. */
+void consumer_remember(struct group_shard *shard, struct group *group, enum rebalance_cause cause, const struct consumer_member *member);
+void consumer_raise_epoch(struct group_shard *shard, struct group *group);
+/* Raises the epoch if subscribed topics have changed. */
+void consumer_look_at_topics(struct group_shard *shard, struct group *group);
+void consumer_make_due_targets(struct group_shard *shard, struct group *group);
+/* Both. */
+void consumer_update_targets(struct group_shard *shard, struct group *group);
+/* The one that most members ask for. */
+enum assignor consumer_assignor(const struct group_shard *shard, const struct consumer_group *consumer);
+
+/* ---- regular expressions (consumer_regex.c) ---- */
+
+/* NULL: the member has none. */
+struct consumer_regex *consumer_regex_of(const struct consumer_member *member);
+/* Begins a scan if topics have come or gone since the last one. A short scan ends before this returns. */
+void consumer_regex_refresh(struct group_shard *shard, struct consumer_regex *regex, struct slice subscriber);
+void consumer_regex_cancel(struct group_shard *shard, struct consumer_regex *regex);
+/* Writes the tombstone of a regex that has lost its last member. */
+void consumer_regex_release(struct group_shard *shard, struct group *group, struct slice text);
+void on_regex_timer(struct group_shard *shard);
+
+/* ---- members (consumer_member.c) ---- */
+
+/* The partitions that a member says it has. A count of -1: it does not say. */
+struct consumer_owned {
+    const struct consumer_group_heartbeat_request_topic_partitions *topics;
+    int32_t count;
+};
+/* How many of them there are, and how many are in the set. */
+size_t consumer_owned_count(struct consumer_owned owned);
+size_t consumer_owned_in(struct consumer_owned owned, const struct held_set *set);
+/* Whether they are the set. */
+bool consumer_owns_exactly(struct consumer_owned owned, const struct held_set *set);
+
+int32_t consumer_setting_of(const struct group_shard *shard, const struct group *group, enum consumer_setting setting);
+/* They return NULL also if `group` is NULL or classic. */
+struct consumer_member *consumer_find_member(const struct group *group, struct slice id);
+struct consumer_member *consumer_find_instance(const struct group *group, struct slice instance_id);
+/* NONE, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID. */
+enum kafka_error consumer_check_member(const struct group *group, struct slice id, struct slice instance_id);
+/* Whether the group, which may be NULL or classic, has room for another member. */
+enum kafka_error consumer_check_room(const struct group_shard *shard, const struct group *group, int32_t size_max);
+/* The same for a subscription to these names. */
+bool consumer_has_room_for_topics(const struct group *group, const struct name_set *names);
+struct slice consumer_new_member_id(struct group_request *request);
+/* Gives a static member's partitions to its next process, whose id is new to the group. */
+void consumer_replace_member(struct group_shard *shard, struct consumer_member *old, struct slice id);
+/* Adds the member or changes its profile; `bytes` is that encoded. Returns whether its subscription has changed. */
+bool consumer_set_profile(struct group_shard *shard, struct group *group, struct slice id, const struct consumer_profile *profile,
+                          struct slice bytes);
+/* Leaves out the topics that are gone, or to which the member no longer subscribes: the next targets may be a while away. */
+struct held_set consumer_wanted_part(const struct group_cluster *cluster, const struct consumer_member *member, const struct held_set *set);
+/* Moves the member as near to its target as is safe. `is_resubscribed`: its target may have topics that it no longer wants. */
+void consumer_reconcile(struct group_shard *shard, struct consumer_member *member, struct consumer_owned owned, bool is_resubscribed);
+/* Whether another member holds a part of this one's target. */
+bool consumer_is_blocked(const struct consumer_member *member);
+/* Writes the holding of a static member that stops. */
+void consumer_suspend_member(struct group_shard *shard, struct consumer_member *member);
+/* consumer_members_removed() must follow, once for any number of members. */
+void consumer_remove_member(struct group_shard *shard, struct consumer_member *member, enum rebalance_cause cause);
+void consumer_members_removed(struct group_shard *shard, struct group *group);
+/* Starts the member's session anew. */
+void consumer_member_heard(struct group_shard *shard, struct consumer_member *member);
+/* Starts the member's rebalance timeout, unless it runs. */
+void consumer_start_deadline(struct group_shard *shard, struct consumer_member *member);
+/* Gives all members the timers that their records call for. */
+void consumer_start_timers(struct group_shard *shard, struct group *group);
+void on_consumer_timer(struct group_shard *shard, struct group_timer *timer);
+
+/* ---- migration (consumer_migration.c) ---- */
+
+/* Returns false if the metadata of a classic member is malformed. */
+bool consumer_parse_subscription(struct slice metadata, struct arena *arena, struct consumer_protocol_subscription *out);
+struct consumer_owned consumer_owned_by(const struct group_shard *shard, const struct consumer_protocol_subscription *subscription,
+                                        struct arena *arena);
+/* The assigned partitions of a classic member, as SyncGroup gives them. */
+struct slice consumer_encode_assignment(const struct group_shard *shard, const struct consumer_member *member, struct arena *arena);
+/* SLICE_NULL if the member does not support the protocol. */
+struct slice consumer_protocol_metadata(const struct consumer_member *member, struct slice protocol);
+/* Whether all classic members support the protocol. */
+bool consumer_all_support(const struct consumer_group *consumer, struct slice protocol);
+/* The first member's first protocol that all support; SLICE_NULL: none. */
+struct slice consumer_common_protocol(const struct consumer_group *consumer);
+/* Gives a classic group this kind, and returns NULL; or changes nothing, and returns why. Only a consumer group can take members over. */
+const char *consumer_upgrade(struct group_shard *shard, struct group *group, enum group_kind kind);
+/* Whether only classic members are left, and the group may become a classic one. */
+bool consumer_can_downgrade(const struct group_shard *shard, const struct group *group);
+/* Queues the records. The group becomes classic when they are committed. */
+void consumer_downgrade(struct group_shard *shard, struct group *group, bool must_rebalance);
+
+/* ---- requests (consumer_heartbeat.c, consumer_classic.c, consumer_query.c) ---- */
+
+/* Whether a field of a request is there, and has only blanks. */
+bool is_blank_field(struct slice text);
+/* consumer_defers() for a group that may also be NULL, or a classic one that the heartbeat is to take over. */
+bool consumer_heartbeat_defers(struct group_shard *shard, struct group *group, struct group_request *request);
+void on_consumer_heartbeat(struct group_shard *shard, struct group_request *request);
+/* JoinGroup, SyncGroup, Heartbeat or LeaveGroup for a consumer group. */
+void on_classic_member(struct group_shard *shard, struct group *group, struct group_request *request);
+enum kafka_error consumer_check_commit(const struct group_shard *shard, const struct group *group, const struct group_request *request);
+enum kafka_error consumer_check_fetch(const struct group *group, const struct offset_fetch_request_groups *in);
+
+#endif

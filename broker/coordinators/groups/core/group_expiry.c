@@ -1,0 +1,188 @@
+/* Deletes offsets that have expired, and those of deleted topics. See group_internal.h.
+ *
+ * An offset is forgotten after its tombstone is committed (G-EXP). A group with commits on their way to the log is left for the next round:
+ * a tombstone behind a new commit would delete the new offset. For the same reason a key with a staged offset does not expire. */
+#include "broker/coordinators/groups/core/group_internal.h"
+
+#include "common/assert.h"
+#include "common/checked.h"
+#include "common/hidden_name.h"
+#include "common/mem.h"
+#include "common/mutant.h"
+
+#define EXPIRY_RECORDS_PER_STEP 20000 /* bounds the memory of one round; the rest follows soon */
+#define EXPIRY_GO_ON_MS         100
+
+/* From when on the age of the offset counts. Returns false if it cannot expire now. */
+static bool unused_since(const struct group *group, const struct committed_offset *offset, int64_t *since_ms)
+{
+    *since_ms = offset->commit_ms;
+    if (group->consumer) {
+        if (group_size(group) == 0) *since_ms = max_i64(*since_ms, group->consumer->assigned_wall_ms);
+        return true;
+    }
+    if (slice_is_null(group->protocol_type)) return true; /* a simple group: since its commit */
+    if (group->state == GROUP_EMPTY) {
+        if (group->state_ms != -1) *since_ms = group->state_ms;
+        return true;
+    }
+    return group->state == GROUP_STABLE && group_is_consumer(group); /* topics it no longer subscribes to */
+}
+
+static bool is_expired(const struct group_shard *shard, const struct group *group, const struct group_topic *topic, uint32_t i)
+{
+    int64_t since_ms = 0;
+    struct committed_offset offset = group_topic_at(topic, i);
+    if (!unused_since(group, &offset, &since_ms) || hidden_name_is(group_topic_name(topic))) return false;
+    if (staged_has(group, group_topic_name(topic), offset.partition) && !MUTANT("staged_offset_expires")) return false;
+    if (offset.expire_ms >= 0) { /* the client chose how long the offset lives: the difference to its commit */
+        int64_t lasts_ms = saturating_add_i64(offset.expire_ms, -max_i64(offset.commit_ms, -INT64_MAX));
+        return stamp_age_ms(&shard->clock, offset.commit_ms) >= lasts_ms;
+    }
+    return stamp_age_ms(&shard->clock, since_ms) >= shard->config->offsets_retention_ms;
+}
+
+static uint64_t count_expired_of(const struct group_shard *shard, const struct group *group, const struct group_topic *topic)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < group_topic_count(topic); i++) count += is_expired(shard, group, topic, i);
+    return count;
+}
+
+/* The topics of a group that have expired offsets. */
+struct expired_topic {
+    const struct group_topic *topic;
+    uint64_t count;
+    bool is_subscribed;
+};
+struct expired {
+    struct expired_topic *items;
+    size_t count;
+    uint64_t offsets; /* expired ones of topics without a subscriber */
+};
+
+/* The subscriptions are read last, and once for all expired topics, because that takes longest. */
+static void mark_subscribed(const struct group_shard *shard, const struct group *group, struct expired *expired)
+{
+    struct map topics;
+    map_init(&topics, shard->seed);
+    for (size_t i = 0; i < expired->count; i++)
+        map_put(&topics, group_topic_name(expired->items[i].topic), &expired->items[i].is_subscribed);
+    group_mark_subscribed(group, &topics);
+    map_deinit(&topics);
+}
+
+static void find_expired(const struct group_shard *shard, const struct group *group, struct expired *expired)
+{
+    *expired = (struct expired){.items = mem_calloc(map_count(&group->offsets.topics), sizeof *expired->items)};
+    MAP_FOR_EACH (&group->offsets.topics, const struct group_topic, topic) {
+        uint64_t count = count_expired_of(shard, group, topic);
+        if (count > 0) expired->items[expired->count++] = (struct expired_topic){.topic = topic, .count = count};
+    }
+    mark_subscribed(shard, group, expired);
+    for (size_t i = 0; i < expired->count; i++)
+        if (!expired->items[i].is_subscribed) expired->offsets += expired->items[i].count;
+}
+
+static void add_expired(const struct group_shard *shard, const struct expired *expired, struct group_batch *batch)
+{
+    for (size_t t = 0; t < expired->count && !batch_is_full(batch); t++) {
+        const struct group_topic *topic = expired->items[t].topic;
+        if (expired->items[t].is_subscribed) continue;
+        for (uint32_t i = 0; i < group_topic_count(topic) && !batch_is_full(batch); i++)
+            if (is_expired(shard, batch->group, topic, i))
+                batch_add_offset_tombstone(batch, group_topic_name(topic), group_topic_at(topic, i).partition);
+    }
+}
+
+/* Returns the number of records written. A large group takes several rounds; the last one writes the group's own tombstone. */
+static size_t expire_offsets(struct group_shard *shard, struct group *group, const struct expired *expired, bool is_over)
+{
+    struct group_batch *batch = batch_create(group, BATCH_OFFSETS);
+    add_expired(shard, expired, batch);
+    shard->counters.offsets_expired += batch->append.count;
+    bool has_more = batch->append.count < expired->offsets;
+    if (is_over && !has_more) {
+        batch->kind = BATCH_DELETE;
+        batch_add_group_tombstone(batch);
+    }
+    size_t count = batch->append.count;
+    batch_submit(shard, batch, NULL);
+    return has_more ? EXPIRY_RECORDS_PER_STEP : count;
+}
+
+static size_t expire_group(struct group_shard *shard, struct group *group)
+{
+    size_t count = 0;
+    if (group->batch_count > 0 || group->is_deleting || group_is_of_kind(group, GROUP_KIND_SHARE)) return 0;
+    struct expired expired;
+    find_expired(shard, group, &expired);
+    bool is_over = group->state == GROUP_EMPTY && group_size(group) == 0 && map_count(&group->pending) == 0 &&
+                   expired.offsets == group->offsets.count && group->staged_count == 0;
+    if (is_over && !group->is_committed)
+        group_destroy(shard, group);
+    else if (expired.offsets > 0 || is_over)
+        count = expire_offsets(shard, group, &expired, is_over);
+    mem_free(expired.items);
+    return count;
+}
+
+void on_expiry(struct group_shard *shard)
+{
+    size_t count = 0;
+    MAP_FOR_EACH (&shard->groups, struct group, group) {
+        count += expire_group(shard, group);
+        if (count >= EXPIRY_RECORDS_PER_STEP) break;
+    }
+    timer_set(shard, &shard->expiry,
+              count >= EXPIRY_RECORDS_PER_STEP ? EXPIRY_GO_ON_MS : shard->config->offsets_retention_check_interval_ms);
+}
+
+/* ---- deleted topics ---- */
+
+/* Whether the offset is one of this topic. An offset that was committed without a topic id may be. */
+static bool is_of(const struct committed_offset *offset, struct uuid id)
+{
+    return uuid_is_zero(offset->topic_id) || uuid_equal(offset->topic_id, id);
+}
+
+static void submit_or_destroy(struct group_shard *shard, struct group_batch *batch)
+{
+    if (batch->append.count > 0)
+        batch_submit(shard, batch, NULL);
+    else
+        batch_destroy(batch);
+}
+
+static void drop_topic(struct group_shard *shard, struct group *group, struct slice name, struct uuid id)
+{
+    struct group_batch *batch = batch_create(group, BATCH_OFFSETS);
+    batch_add_tombstones_under_way(shard, batch, name);
+    const struct group_topic *topic = group_offsets_topic(&group->offsets, name);
+    for (uint32_t i = 0; topic && i < group_topic_count(topic); i++) {
+        struct committed_offset offset = group_topic_at(topic, i);
+        if (!is_of(&offset, id)) continue;
+        batch = batch_with_room(shard, batch);
+        batch_add_offset_tombstone(batch, name, offset.partition);
+    }
+    MAP_FOR_EACH (&group->staged, const struct staged_key, key) {
+        if (!slice_equal(key->topic, name) || !staged_is_of_topic(key, id)) continue;
+        batch = batch_with_room(shard, batch);
+        batch_add_offset_tombstone(batch, name, key->partition);
+    }
+    submit_or_destroy(shard, batch);
+}
+
+void on_topic_deleted(struct group_shard *shard, struct slice topic, struct uuid id)
+{
+    struct known_topic kept;
+    if (cluster_has_deleted(shard->config->cluster, id, &kept)) {
+        move_deleted_offsets(shard, &kept);
+        return;
+    }
+    MAP_FOR_EACH (&shard->groups, struct group, group) {
+        if (group->is_deleting) continue;
+        if (group->batch_count > 0 || group->staged_count > 0 || group_offsets_topic(&group->offsets, topic))
+            drop_topic(shard, group, topic, id);
+    }
+}

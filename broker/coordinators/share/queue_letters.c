@@ -1,0 +1,209 @@
+/* Writes a dead letter for each record that was rejected or has used up its deliveries (KIP-1191), and then archives the record. A letter
+ * may be written twice. If the settings or the topic refuse it for good, the record is archived without one, as in Kafka, and the log names
+ * its offset. See queues_internal.h. */
+#include "broker/coordinators/share/queues_internal.h"
+
+#include "broker/cluster/group_settings.h"
+#include "broker/coordinators/share/core/share_runs.h"
+#include "common/checked.h"
+#include "common/mutant.h"
+#include "proto/api.h"
+#include "proto/records/record_batch.h"
+
+#define LETTERS_MAX        1000
+#define LETTERS_BYTES      (256 << 10) /* a batch ends at the first letter beyond this */
+#define LETTERS_PAUSE_US   200000
+#define LETTERS_TIMEOUT_MS 10000
+#define LETTERS_VERSION    9 /* of Produce */
+
+static struct slice letter_topic_name(const struct queue *queue)
+{
+    return slice_str(group_settings_text(queue->queues->options.image, queue->key.group, GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME));
+}
+
+static const struct image_topic *letter_topic(const struct queue *queue)
+{
+    return image_topic_by_name(queue->queues->options.image, letter_topic_name(queue));
+}
+
+static void pause_letters(struct queue *queue) { queue->letters.pause_until_us = env_now_us(queue->queues->env) + LETTERS_PAUSE_US; }
+
+static void end_letters(struct queue *queue)
+{
+    share_window_archive(&queue->window, queue->letters.span.first, queue->letters.span.last);
+    queue->letters.size = LETTERS_MANY;
+    queue_wake(queue);
+}
+
+static void give_up_letters(struct queue *queue, const char *why)
+{
+    struct queues *queues = queue->queues;
+    const struct share_span *span = &queue->letters.span;
+    queues->lost_letter_count += (uint64_t)(span->last - span->first + 1);
+    log_line_limited(env_logger(queues->env), &queues->letter_log, env_now_us(queues->env), "dead letters that were not written", "queues",
+                     "share group %.*s gives up offsets %lld-%lld of %s-%d without a dead letter in '%.*s': %s",
+                     SLICE_ARG(queue->key.group), (long long)span->first, (long long)span->last,
+                     image_topic_by_id(queues->options.image, queue->key.topic_id)->name, queue->key.partition,
+                     SLICE_ARG(letter_topic_name(queue)), why);
+    end_letters(queue);
+}
+
+/* ---- the batch ---- */
+
+static void add_letter(const struct queue *queue, struct record_batch_builder *builder, int64_t offset, const struct record *original)
+{
+    const struct share_span *span = &queue->letters.span;
+    bool is_rejected = span->is_rejected || span->deliveries < queue->rules.delivery_limit; /* a loaded state does not say */
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    const struct record_header headers[] = {
+        {SLICE_LITERAL("__dlq.errors.topic"), slice_str(image_topic_by_id(queue->queues->options.image, queue->key.topic_id)->name)},
+        {SLICE_LITERAL("__dlq.errors.partition"), arena_printf(&arena, "%d", queue->key.partition)},
+        {SLICE_LITERAL("__dlq.errors.offset"), arena_printf(&arena, "%lld", (long long)offset)},
+        {SLICE_LITERAL("__dlq.errors.group"), queue->key.group},
+        {SLICE_LITERAL("__dlq.errors.delivery.count"), arena_printf(&arena, "%d", span->deliveries)},
+        {SLICE_LITERAL("__dlq.errors.message"),
+         slice_str(is_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.")},
+    };
+    record_batch_builder_add(builder, env_wall_ms(queue->queues->env), original ? original->key : SLICE_NULL,
+                             original ? original->value : SLICE_NULL, headers, sizeof headers / sizeof *headers);
+    arena_deinit(&arena);
+}
+
+/* Adds the letters that come before `end`, without their originals. Returns whether one for `end` is wanted, too. */
+static bool add_letters_before(const struct queue *queue, struct record_batch_builder *builder, int64_t end)
+{
+    const struct share_span *span = &queue->letters.span;
+    for (int64_t offset; (offset = span->first + builder->count) <= span->last && record_batch_builder_size(builder) < LETTERS_BYTES;) {
+        if (offset >= end) return true;
+        add_letter(queue, builder, offset, NULL);
+    }
+    return false;
+}
+
+static void add_copied_letters(const struct queue *queue, struct record_batch_builder *builder, struct slice batches)
+{
+    bool wants_more = true;
+    for (struct record_batch batch; wants_more && record_batch_parse(batches, &batch) == ERR_OK;) {
+        struct record_iterator records;
+        bool is_open = record_iterator_init(&records, &batch, SHARE_OPENED_BYTES_MAX) == ERR_OK;
+        for (struct record record; is_open && wants_more && record_iterator_next(&records, &record);) {
+            wants_more = add_letters_before(queue, builder, record.offset);
+            if (wants_more && record.offset == queue->letters.span.first + builder->count)
+                add_letter(queue, builder, record.offset, &record);
+        }
+        record_iterator_deinit(&records);
+        wants_more = wants_more && add_letters_before(queue, builder, record_batch_next_offset(&batch));
+        batches = slice_make(batches.p + batch.bytes.n, batches.n - batch.bytes.n);
+    }
+}
+
+/* ---- the way to the topic ---- */
+
+static void on_letters_produced(struct txn_link_call *call, const void *message, int64_t now_us)
+{
+    struct queue *queue = CONTAINER_OF(call, struct queue, letters.produce);
+    struct queue_letters *letters = &queue->letters;
+    const struct produce_response *response = message;
+    bool has_answer = response && response->responses_count == 1 && response->responses->partition_responses_count == 1;
+    int16_t error = (int16_t)(has_answer ? response->responses->partition_responses->error_code : KAFKA_REQUEST_TIMED_OUT);
+    bool is_too_large = error == KAFKA_MESSAGE_TOO_LARGE || error == KAFKA_RECORD_LIST_TOO_LARGE;
+    (void)now_us;
+    queue_wake(queue);
+    if (!error || MUTANT("share_letter_not_awaited")) {
+        queue->queues->letter_count += (uint64_t)(letters->span.last - letters->span.first + 1);
+        end_letters(queue);
+    } else if (is_too_large && letters->span.last > letters->span.first)
+        letters->size = LETTERS_SINGLE;
+    else if (is_too_large && letters->had_copy)
+        letters->size = LETTERS_BARE;
+    else if (kafka_error_is_retriable(error))
+        pause_letters(queue);
+    else
+        give_up_letters(queue, kafka_error_name(error));
+}
+
+/* `batches` has the originals, or is empty. */
+static void send_letters(struct queue *queue, struct slice batches)
+{
+    struct queue_letters *letters = &queue->letters;
+    const struct image_topic *topic = letter_topic(queue);
+    struct record_batch_spec spec;
+    struct record_batch_builder builder;
+    if (!topic) return;
+    record_batch_spec_init(&spec);
+    record_batch_builder_init(&builder, &spec);
+    add_copied_letters(queue, &builder, batches);
+    letters->had_copy = builder.count > 0;
+    if (!letters->had_copy) (void)add_letters_before(queue, &builder, INT64_MAX);
+    letters->span.last = letters->span.first + builder.count - 1;
+    struct buf *batch = record_batch_builder_finish(&builder);
+    struct produce_request_partition_data partition = {queue->key.partition % topic->partition_count, buf_slice(batch)};
+    struct produce_request_topic_data data = {.name = letter_topic_name(queue), .partition_data = &partition, .partition_data_count = 1};
+    const struct produce_request request = {.acks = -1, .timeout_ms = LETTERS_TIMEOUT_MS / 2, .topic_data = &data, .topic_data_count = 1};
+    letters->produce = (struct txn_link_call){
+        .api_key = API_PRODUCE, .api_version = LETTERS_VERSION, .timeout_ms = LETTERS_TIMEOUT_MS, .done = on_letters_produced};
+    if (!txn_link_send(queue->queues->links, &letters->produce, topic->partitions[partition.index].leader, &request)) pause_letters(queue);
+    buf_unref(batch);
+}
+
+/* If the log has lost the first original, the others are read in the next round. */
+static void on_originals_read(struct queue *queue, const struct read_wish *wish, const struct read_outcome *outcome)
+{
+    if (outcome->log_start > wish->offset) queue->letters.span.last = min_i64(queue->letters.span.last, outcome->log_start - 1);
+    if (outcome->buf || outcome->error == KAFKA_OFFSET_OUT_OF_RANGE)
+        send_letters(queue, outcome->buf ? outcome->batches : SLICE_LITERAL(""));
+    else
+        pause_letters(queue);
+}
+
+/* Why the group's topic may not be used; NULL: it may, or is to be created. */
+static const char *letter_topic_flaw(const struct queue *queue, const struct image_topic *topic)
+{
+    const struct config *config = queue->queues->options.config;
+    struct slice name = letter_topic_name(queue), prefix = slice_str(config_text(config, CONFIG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX));
+    if (name.n < prefix.n || !slice_equal(slice_make(name.p, prefix.n), prefix))
+        return "its name does not begin with errors.deadletterqueue.topic.name.prefix";
+    if (topic)
+        return topic_own_number(topic, TOPIC_CONFIG_ERRORS_DEADLETTERQUEUE_GROUP_ENABLE)
+                   ? NULL
+                   : "the topic lacks errors.deadletterqueue.group.enable=true";
+    return config_flag(config, CONFIG_ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE)
+               ? NULL
+               : "there is no such topic, and errors.deadletterqueue.auto.create.topics.enable is false";
+}
+
+void queue_write_letters(struct queue *queue, int64_t now_us)
+{
+    const struct queues_options *options = &queue->queues->options;
+    struct queue_letters *letters = &queue->letters;
+    const struct share_span *span =
+        letters->read || letters->produce.link || now_us < letters->pause_until_us ? NULL : share_window_dead_letters(&queue->window);
+    if (!span) return;
+    const struct image_topic *topic = letter_topic(queue);
+    const char *flaw = letter_topic_flaw(queue, topic);
+    letters->span = *span;
+    if (!queue->rules.has_dead_letters)
+        end_letters(queue);
+    else if (flaw)
+        give_up_letters(queue, flaw);
+    else if (!topic) {
+        options->create_topic(options->user, letter_topic_name(queue));
+        pause_letters(queue);
+    } else {
+        letters->span.last = min_i64(span->last, span->first + (letters->size == LETTERS_MANY ? LETTERS_MAX - 1 : 0));
+        if (letters->size != LETTERS_BARE &&
+            group_settings_is(options->image, queue->key.group, GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE, "true"))
+            queue_read_start(queue, &letters->read, (struct read_wish){.offset = span->first, .bytes_max = LETTERS_BYTES},
+                             on_originals_read);
+        else
+            send_letters(queue, SLICE_LITERAL(""));
+    }
+}
+
+void queue_cancel_letters(struct queue *queue)
+{
+    queue_read_cancel(&queue->letters.read);
+    txn_link_cancel(&queue->letters.produce);
+    queue->letters = (struct queue_letters){0};
+}

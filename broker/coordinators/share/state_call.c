@@ -1,0 +1,179 @@
+/* See state_call.h. */
+#include "broker/coordinators/share/state_call.h"
+
+#include "broker/coordinators/share/state_wire.h"
+#include "common/assert.h"
+#include "common/checked.h"
+#include "controller/metadata/features.h"
+#include "controller/metadata/image_deleted.h"
+
+#define PAUSE_FIRST_US  2000
+#define PAUSE_MAX_US    200000
+#define LINK_TIMEOUT_MS 7000 /* longer than the default of share.coordinator.write.timeout.ms */
+
+static struct state_call *state_call_of(struct list_node *node) { return CONTAINER_OF(node, struct state_call, node); }
+static struct coordinator_shell *shell_of_call(const struct state_call *call) { return &call->caller->coordinator->shell; }
+
+int32_t state_partition_of(const struct image_topic *topic, const struct state_key *key)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    int32_t partition = partition_of_key(topic, state_key_text(key, &arena));
+    arena_deinit(&arena);
+    return partition;
+}
+
+static void end_state_try(struct state_call *call)
+{
+    state_coordinator_cancel(&call->here);
+    txn_link_cancel(&call->elsewhere);
+    env_timer_clear(shell_of_call(call)->env, &call->timer);
+}
+
+void state_call_cancel(struct state_call *call)
+{
+    if (!call->caller) return;
+    end_state_try(call);
+    list_remove(&call->node);
+    call->caller = NULL;
+}
+
+static void finish_state_call(struct state_call *call, enum kafka_error error)
+{
+    end_state_try(call);
+    call->request.error = error;
+    list_remove(&call->node);
+    list_push_back(&call->caller->finished, &call->node);
+    soon_ask(&call->caller->deliver);
+}
+
+/* Only those that have finished so far: their done() may begin calls that fail at once. */
+static void deliver_state_calls(struct soon *soon, int64_t now_us)
+{
+    struct state_caller *caller = CONTAINER_OF(soon, struct state_caller, deliver);
+    struct list due;
+    list_init(&due);
+    for (struct list_node *node; (node = list_pop_front(&caller->finished));) list_push_back(&due, node);
+    for (struct list_node *node; (node = list_pop_front(&due));) {
+        struct state_call *call = state_call_of(node);
+        call->caller = NULL;
+        call->done(call, now_us);
+    }
+}
+
+/* The metadata of one of the two brokers may lag behind, so an unknown partition is a reason to try again. */
+static void on_state_try_over(struct state_call *call, enum kafka_error error)
+{
+    struct coordinator_shell *shell = shell_of_call(call);
+    bool is_passing = error == KAFKA_NOT_COORDINATOR || error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
+                      error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
+                      (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION && image_topic_by_id(shell->image, call->request.key.topic_id));
+    if (!is_passing || call->is_relayed || shell->is_stopped) {
+        finish_state_call(call, error);
+        return;
+    }
+    env_timer_set(shell->env, &call->timer, min_i64(env_now_us(shell->env) + call->pause_us, call->deadline_us));
+    call->pause_us = min_i64(2 * call->pause_us, PAUSE_MAX_US);
+}
+
+static void on_state_answered_here(struct state_visit *visit)
+{
+    on_state_try_over(CONTAINER_OF(visit, struct state_call, here), visit->request->error);
+}
+
+static void on_state_answered_elsewhere(struct txn_link_call *link_call, const void *response, int64_t now_us)
+{
+    struct state_call *call = CONTAINER_OF(link_call, struct state_call, elsewhere);
+    (void)now_us;
+    if (response) state_wire_take(response, &call->request);
+    on_state_try_over(call, response ? call->request.error : KAFKA_COORDINATOR_NOT_AVAILABLE);
+}
+
+static enum kafka_error check_state_key(const struct coordinator_shell *shell, const struct state_key *key, enum state_op op)
+{
+    if (shell->is_stopped) return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    if (key->group.n == 0 || key->group.n > INT16_MAX || key->partition < 0) return KAFKA_INVALID_REQUEST;
+    if (op == STATE_DELETE && image_deleted_get(shell->image, key->topic_id)) return KAFKA_NONE;
+    return image_partition_get(shell->image, key->topic_id, key->partition) ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+static void try_state_call(struct state_call *call)
+{
+    struct state_caller *caller = call->caller;
+    struct coordinator_shell *shell = shell_of_call(call);
+    const struct image_topic *topic = image_topic_by_name(shell->image, SLICE_LITERAL(SHARE_STATE_TOPIC));
+    enum kafka_error error = check_state_key(shell, &call->request.key, call->request.op);
+    end_state_try(call);
+    if (error) {
+        finish_state_call(call, error);
+        return;
+    }
+    int32_t partition = topic ? state_partition_of(topic, &call->request.key) : 0;
+    call->broker_id = topic ? topic->partitions[partition].leader : NO_LEADER;
+    env_timer_set(shell->env, &call->timer, call->deadline_us);
+    if (!topic && !call->is_relayed) caller->create_topic(caller->user, SLICE_LITERAL(SHARE_STATE_TOPIC));
+    bool is_here = topic && (call->is_relayed || shell_leads(shell, topic, partition));
+    if (!is_here && image_feature_level(shell->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) call->request.created_ms = 0;
+    if (is_here)
+        state_coordinator_send(caller->coordinator, partition, &call->here);
+    else if (call->broker_id == NO_LEADER || !state_wire_send(caller->links, &call->elsewhere, call->broker_id, &call->request))
+        on_state_try_over(call, KAFKA_COORDINATOR_NOT_AVAILABLE);
+}
+
+static void on_state_call_timer(struct env_timer *timer, int64_t now_us)
+{
+    struct state_call *call = CONTAINER_OF(timer, struct state_call, timer);
+    if (now_us >= call->deadline_us)
+        finish_state_call(call, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    else
+        try_state_call(call);
+}
+
+void state_call_start(struct state_caller *caller, struct state_call *call)
+{
+    ASSERT(call->done && !call->caller);
+    call->caller = caller;
+    call->here = (struct state_visit){.request = &call->request, .done = on_state_answered_here};
+    call->elsewhere = (struct txn_link_call){.timeout_ms = LINK_TIMEOUT_MS, .done = on_state_answered_elsewhere};
+    call->deadline_us = env_now_us(shell_of_call(call)->env) + call->timeout_ms * 1000;
+    call->pause_us = PAUSE_FIRST_US;
+    env_timer_init(&call->timer, on_state_call_timer);
+    list_push_back(&caller->running, &call->node);
+    try_state_call(call);
+}
+
+void state_caller_reroute(struct state_caller *caller)
+{
+    const struct image_topic *topic = image_topic_by_name(caller->coordinator->shell.image, SLICE_LITERAL(SHARE_STATE_TOPIC));
+    if (!topic) return;
+    LIST_FOR_EACH (&caller->running, node) {
+        struct state_call *call = state_call_of(node);
+        if (call->is_relayed || topic->partitions[state_partition_of(topic, &call->request.key)].leader == call->broker_id) continue;
+        call->pause_us = PAUSE_FIRST_US;
+        try_state_call(call);
+    }
+}
+
+void state_caller_init(struct state_caller *caller)
+{
+    const struct coordinator_shell *shell = &caller->coordinator->shell;
+    caller->links = txn_links_create(shell->env, shell->replicas, shell->node_id, "share-states");
+    list_init(&caller->running);
+    list_init(&caller->finished);
+    soon_init(&caller->deliver, shell->env, deliver_state_calls);
+}
+
+void state_caller_stop(struct state_caller *caller, int64_t now_us)
+{
+    for (struct list_node *node; (node = list_first(&caller->running));)
+        finish_state_call(state_call_of(node), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    while (!list_is_empty(&caller->finished)) deliver_state_calls(&caller->deliver, now_us);
+    soon_cancel(&caller->deliver);
+}
+
+void state_caller_deinit(struct state_caller *caller)
+{
+    ASSERT(list_is_empty(&caller->running) && list_is_empty(&caller->finished));
+    soon_cancel(&caller->deliver);
+    txn_links_destroy(caller->links);
+}

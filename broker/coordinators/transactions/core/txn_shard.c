@@ -1,0 +1,214 @@
+/* The events of a shard, its timers, and ids that expire. See txn_shard.h. */
+#include "broker/coordinators/transactions/core/txn_internal.h"
+
+#include "common/checked.h"
+#include "common/mutant.h"
+
+#define EXPIRIES_MAX    10000 /* at a time, so that the loop serves others in between */
+#define EXPIRY_PAUSE_MS 1000
+
+void txn_shard_init(struct txn_shard *shard, const struct txn_config *config, uint64_t seed)
+{
+    *shard = (struct txn_shard){.config = *config, .spare_producer_id = -1};
+    map_init(&shard->entries, seed);
+    map_init(&shard->appends, seed);
+    heap_init(&shard->timers);
+    list_init(&shard->requests);
+    list_init(&shard->starved);
+}
+
+void txn_shard_deinit(struct txn_shard *shard)
+{
+    MAP_FOR_EACH (&shard->entries, struct txn_entry, entry) txn_entry_destroy(shard, entry);
+    map_deinit(&shard->entries);
+    map_deinit(&shard->appends);
+    heap_deinit(&shard->timers);
+}
+
+const struct txn_value *txn_shard_find(const struct txn_shard *shard, struct slice transactional_id)
+{
+    const struct txn_entry *entry = map_get(&shard->entries, transactional_id);
+    return entry && entry->value.state != TXN_DEAD ? &entry->value : NULL;
+}
+
+/* ---- loading ---- */
+
+static bool load_txn_record(struct txn_shard *shard, struct slice key, struct slice value)
+{
+    struct slice id;
+    if (!txn_record_parse_key(key, &id)) return false;
+    struct txn_entry *entry = txn_entry_obtain(shard, id);
+    struct buf *record = slice_is_null(value) ? NULL : buf_copy(value);
+    bool is_sound = txn_entry_replay(shard, entry, record);
+    buf_unref(record);
+    if (entry->value.state == TXN_DEAD) txn_entry_destroy(shard, entry);
+    return is_sound;
+}
+
+/* A transaction keeps the age that it had under the coordinator before, as far as the wall clock can be trusted. Whatever that clock says,
+ * it is aborted at the latest one timeout from now. */
+static void resume_loaded_txns(struct txn_shard *shard)
+{
+    const struct txn_event *event = shard->event;
+    shard->is_serving = true;
+    shard->sweep_ms = event->now_ms + shard->config.expiration_interval_ms;
+    MAP_FOR_EACH (&shard->entries, struct txn_entry, entry) {
+        int64_t age_ms = clock_trust_age_ms(event->trust, entry->value.started_ms, event->now_ms * 1000);
+        entry->opened_ms = event->now_ms - min_i64(max_i64(age_ms, 0), INT32_MAX);
+        entry->touched_ms = event->now_ms;
+        entry->is_loaded = true;
+        entry->cause = TXN_BY_EARLIER_COORDINATOR;
+        entry->is_marked = txn_is_prepared(entry->value.state) && MUTANT("txn_load_forgets_markers");
+        if (txn_is_prepared(entry->value.state) && !entry->is_marked) list_push_back(&shard->actions->decided, &entry->decided);
+        txn_entry_advance(shard, entry);
+    }
+}
+
+/* ---- requests ---- */
+
+static enum kafka_error check_txn_request(const struct txn_shard *shard, const struct txn_request *request)
+{
+    if (request->type == TXN_INIT && (request->timeout_ms <= 0 || request->timeout_ms > shard->config.timeout_max_ms))
+        return KAFKA_INVALID_TRANSACTION_TIMEOUT;
+    return shard->request_count < TXN_REQUESTS_MAX ? KAFKA_NONE : KAFKA_CONCURRENT_TRANSACTIONS;
+}
+
+/* Such a question need not wait for its turn. If an end is just being written, its marker comes after the partition took its guard. */
+static bool is_verified_at_once(const struct txn_shard *shard, const struct txn_request *request)
+{
+    const struct txn_value *value = request->type == TXN_VERIFY ? txn_shard_find(shard, request->transactional_id) : NULL;
+    return value && shard->event->is_sure && txn_covers(value, request);
+}
+
+static void take_txn_request(struct txn_shard *shard, struct txn_request *request)
+{
+    enum kafka_error error = check_txn_request(shard, request);
+    if (error || is_verified_at_once(shard, request)) {
+        txn_request_finish(shard, request, error);
+        return;
+    }
+    request->entry = txn_entry_obtain(shard, request->transactional_id);
+    if (request->type == TXN_INIT) pool_assign(shard->config.pool, &request->entry->memory, request->user);
+    request->deadline_ms = shard->event->now_ms + TXN_WAIT_MS;
+    list_push_back(&request->entry->requests, &request->node);
+    list_push_back(&shard->requests, &request->by_age);
+    shard->request_count++;
+    txn_entry_advance(shard, request->entry);
+}
+
+static struct txn_request *oldest_txn_request(const struct txn_shard *shard)
+{
+    struct list_node *node = list_first(&shard->requests);
+    return node ? CONTAINER_OF(node, struct txn_request, by_age) : NULL;
+}
+
+static void take_spare_producer_id(struct txn_shard *shard, int64_t producer_id)
+{
+    shard->has_asked_for_id = false;
+    shard->spare_producer_id = producer_id;
+    for (struct list_node *node; shard->spare_producer_id >= 0 && (node = list_first(&shard->starved));)
+        txn_entry_advance(shard, CONTAINER_OF(node, struct txn_entry, starved));
+}
+
+/* ---- time ---- */
+
+static bool is_txn_id_expired(const struct txn_shard *shard, const struct txn_entry *entry)
+{
+    if (txn_is_open(entry->value.state) || entry->value.state == TXN_DEAD || entry->append || !list_is_empty(&entry->requests))
+        return false;
+    if (shard->event->now_ms - entry->touched_ms >= shard->config.expiration_ms) return true;
+    return entry->is_loaded &&
+           clock_trust_age_ms(shard->event->trust, entry->value.updated_ms, entry->touched_ms * 1000) >= shard->config.expiration_ms;
+}
+
+static void expire_txn_ids(struct txn_shard *shard)
+{
+    size_t count = 0;
+    MAP_FOR_EACH (&shard->entries, struct txn_entry, entry) {
+        if (!is_txn_id_expired(shard, entry)) continue;
+        txn_entry_expire(shard, entry);
+        if (++count == EXPIRIES_MAX) break;
+    }
+    shard->sweep_ms = shard->event->now_ms + (count == EXPIRIES_MAX ? EXPIRY_PAUSE_MS : shard->config.expiration_interval_ms);
+}
+
+static void tick_txn_shard(struct txn_shard *shard)
+{
+    int64_t now_ms = shard->event->now_ms;
+    for (struct txn_request *request; (request = oldest_txn_request(shard)) && request->deadline_ms <= now_ms;) {
+        struct txn_entry *entry = request->entry;
+        /* Only behind markers is it sure that this broker is the right one to ask again. */
+        bool is_behind_markers = shard->event->is_sure && !entry->append && txn_is_prepared(entry->value.state);
+        txn_request_finish(shard, request, is_behind_markers ? KAFKA_CONCURRENT_TRANSACTIONS : KAFKA_COORDINATOR_NOT_AVAILABLE);
+        txn_entry_advance(shard, entry);
+    }
+    for (struct heap_node *timer; (timer = heap_first(&shard->timers)) && timer->key <= now_ms;)
+        txn_entry_advance(shard, CONTAINER_OF(timer, struct txn_entry, timer));
+    if (shard->sweep_ms <= now_ms) expire_txn_ids(shard);
+}
+
+static int64_t next_txn_deadline(const struct txn_shard *shard)
+{
+    const struct txn_request *request = oldest_txn_request(shard);
+    const struct heap_node *timer = heap_first(&shard->timers);
+    if (!shard->is_serving || map_count(&shard->entries) == 0) return INT64_MAX;
+    return min_i64(shard->sweep_ms, min_i64(request ? request->deadline_ms : INT64_MAX, timer ? timer->key : INT64_MAX));
+}
+
+/* ---- the step ---- */
+
+static void take_txn_event(struct txn_shard *shard, const struct txn_event *event)
+{
+    switch (event->type) {
+    case TXN_EVENT_RECORD:
+        shard->records_loaded++;
+        shard->records_skipped += !load_txn_record(shard, event->record.key, event->record.value);
+        break;
+    case TXN_EVENT_LOADED: resume_loaded_txns(shard); break;
+    case TXN_EVENT_REQUEST: take_txn_request(shard, event->request); break;
+    case TXN_EVENT_APPENDED: {
+        const struct txn_append *append = map_get(&shard->appends, MAP_KEY(&event->appended.token));
+        ASSERT(append != NULL);
+        txn_entry_appended(shard, append->entry, event->appended.is_committed);
+        break;
+    }
+    case TXN_EVENT_MARKED:
+        ASSERT(txn_is_prepared(event->marked->value.state) && !event->marked->is_marked);
+        event->marked->is_marked = true;
+        txn_entry_advance(shard, event->marked);
+        break;
+    case TXN_EVENT_PRODUCER_ID: take_spare_producer_id(shard, event->producer_id); break;
+    case TXN_EVENT_TICK: tick_txn_shard(shard); break;
+    case TXN_EVENT_UNLOADED:
+        shard->is_serving = false;
+        for (struct txn_request *request; (request = oldest_txn_request(shard));) txn_request_finish(shard, request, KAFKA_NOT_COORDINATOR);
+        break;
+    }
+}
+
+/* Each state was checked when it was drafted. */
+static void txn_shard_invariants(const struct txn_shard *shard)
+{
+    uint32_t count = 0;
+    for (size_t i = 0; i < TXN_STATE_COUNT; i++) count += shard->counts[i];
+    ASSERT(count == map_count(&shard->entries));
+    ASSERT(list_is_empty(&shard->requests) == (shard->request_count == 0));
+    ASSERT(list_is_empty(&shard->starved) || shard->spare_producer_id < 0);
+}
+
+void txn_shard_step(struct txn_shard *shard, const struct txn_event *event, struct txn_actions *actions)
+{
+    ASSERT(event->type == TXN_EVENT_UNLOADED || shard->is_serving == (event->type > TXN_EVENT_LOADED));
+    list_init(&actions->appends);
+    list_init(&actions->decided);
+    list_init(&actions->completed);
+    shard->event = event;
+    shard->actions = actions;
+    take_txn_event(shard, event);
+    actions->deadline_ms = next_txn_deadline(shard);
+    actions->wants_producer_id = shard->is_serving && !shard->has_asked_for_id && !list_is_empty(&shard->starved);
+    shard->has_asked_for_id |= actions->wants_producer_id;
+    shard->event = NULL;
+    shard->actions = NULL;
+    txn_shard_invariants(shard);
+}

@@ -1,0 +1,395 @@
+#include "broker/http/admin.h"
+
+#include "broker/http/http_acceptor.h"
+#include "broker/http/http_connections.h"
+#include "broker/http/http_library.h"
+#include "broker/http/http_listen.h"
+#include "broker/http/https_relay.h"
+#include "broker/http/process_metrics.h"
+#include "broker/http/site.h"
+#include "common/assert.h"
+#include "common/mem.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+
+#define CONNECTION_BYTES       ((size_t)16384) /* a request's head and an answer's */
+#define CONNECTION_TIMEOUT_S   15u
+#define STACK_BYTES            ((size_t)262144)
+
+#define TEXT    "text/plain; charset=utf-8"
+#define METRICS "text/plain; version=0.0.4; charset=utf-8"
+
+struct answer {
+    unsigned status;
+    const char *type;
+    struct writer body;
+    int64_t made_ms;
+    bool is_made;
+};
+
+/* The answers of the loops to one request. */
+struct round {
+    struct question *questions[ADMIN_LOOPS_MAX];
+    const struct admin_loop *loops[ADMIN_LOOPS_MAX]; /* the loop of each question */
+    size_t count;
+    bool is_starting; /* some loops do not run yet */
+    bool is_complete; /* all loops that run have answered */
+};
+
+struct page {
+    const char *path;
+    void (*make)(struct admin *admin, struct answer *answer);
+};
+#define PAGE_COUNT 3
+
+struct admin {
+    struct admin_options options;
+    char version[32];
+    struct http_library library;
+    struct MHD_Daemon *daemon;
+    struct http_connections connections;
+    struct https_relay *relay;      /* NULL: no TLS */
+    struct listen_sockets sockets;  /* none with TLS; the daemon takes the first */
+    struct http_acceptor *acceptor; /* for the other sockets; NULL: there are none */
+    uint16_t port;
+    struct question_gate *gate;
+    struct site *site;
+    _Atomic size_t loop_count;
+    atomic_bool runs[ADMIN_LOOPS_MAX];
+    struct answer answers[PAGE_COUNT]; /* libmicrohttpd's thread */
+};
+
+static void say_http(struct answer *answer, unsigned status, const char *type, const char *text)
+{
+    answer->status = status;
+    answer->type = type;
+    writer_bytes(&answer->body, slice_str(text));
+}
+
+/* ---- asking the loops ---------------------------------------------------------------------------------------------- */
+
+static void round_await(struct admin *admin, struct round *round)
+{
+    questions_await(admin->gate, round->questions, round->count, ADMIN_PATIENCE_MS);
+    round->is_complete = true;
+    for (size_t i = 0; i < round->count; i++) round->is_complete &= round->questions[i] != NULL;
+}
+
+static void round_begin(struct admin *admin, struct round *round, bool wants_metrics)
+{
+    *round = (struct round){0};
+    for (size_t i = 0; i < atomic_load(&admin->loop_count); i++) {
+        const struct admin_loop *loop = &admin->options.loops[i];
+        if (!atomic_load(&admin->runs[i])) {
+            round->is_starting = true;
+            continue;
+        }
+        round->loops[round->count] = loop;
+        round->questions[round->count++] =
+            question_ask(admin->gate, loop->env, loop->fill, loop->user, wants_metrics, admin->options.series_max, NULL);
+    }
+    round_await(admin, round);
+}
+
+static void round_end(struct round *round)
+{
+    for (size_t i = 0; i < round->count; i++) question_done(round->questions[i]);
+}
+
+/* ---- pages --------------------------------------------------------------------------------------------------------- */
+
+static void fill_process_page(const struct admin *admin, uint64_t left_out, struct metrics *metrics)
+{
+    char node_id[16];
+    (void)snprintf(node_id, sizeof node_id, "%d", admin->options.node_id);
+    struct slice labels[] = {slice_str(admin->version), slice_str(node_id)};
+    metrics_put(metrics, METRIC_SERIES_LEFT_OUT, (double)left_out);
+    metrics_put_labelled(metrics, METRIC_BUILD_INFO, labels, 1);
+    process_measure(metrics);
+}
+
+static void put_limits_reached(const struct admin *admin, const struct round *round, struct metrics *metrics)
+{
+    for (enum budget budget = 0; budget < BUDGET_COUNT; budget++) {
+        uint64_t count = budget == BUDGET_HTTP_CONNECTIONS ? admin->connections.closed_count : 0;
+        for (size_t i = 0; i < round->count; i++) count += question_report(round->questions[i])->limits_reached[budget];
+        metrics_put_one(metrics, METRIC_LIMIT_REACHED, budget_label(budget), (double)count);
+    }
+}
+
+/* A group's offsets and their partitions may be in different shards, so lags take a second round. Returns whether it was complete. */
+static bool merge_shard_pages(struct admin *admin, const struct round *round, struct metrics *broker)
+{
+    struct round lags = {0};
+    for (size_t i = 0; i < round->count; i++)
+        if (round->loops[i]->add_lags) metrics_merge(broker, &question_report(round->questions[i])->metrics);
+    for (size_t i = 0; i < round->count && broker->series[METRIC_GROUP_OFFSET].first; i++) {
+        const struct admin_loop *loop = round->loops[i];
+        if (loop->add_lags)
+            lags.questions[lags.count++] =
+                question_ask(admin->gate, loop->env, loop->add_lags, loop->user, true, broker->series_max, broker);
+    }
+    round_await(admin, &lags);
+    for (size_t i = 0; lags.is_complete && i < lags.count; i++)
+        metrics_merge_one(broker, &question_report(lags.questions[i])->metrics, METRIC_GROUP_LAG);
+    round_end(&lags);
+    return lags.is_complete;
+}
+
+static size_t count_shard_loops(const struct round *round)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < round->count; i++) count += round->loops[i]->add_lags != NULL;
+    return count;
+}
+
+/* `broker` is the page of all shards, or NULL. */
+static void write_metric_pages(const struct admin *admin, const struct round *round, const struct metrics *broker, struct answer *answer)
+{
+    struct metrics own;
+    const struct metrics *pages[ADMIN_LOOPS_MAX + 1];
+    size_t count = 0;
+    uint64_t left_out = 0;
+    if (broker) pages[count++] = broker;
+    for (size_t i = 0; i < round->count; i++)
+        if (!broker || !round->loops[i]->add_lags) pages[count++] = &question_report(round->questions[i])->metrics;
+    for (size_t i = 0; i < count; i++) left_out += pages[i]->left_out;
+    metrics_init(&own, BUDGET_COUNT);
+    put_limits_reached(admin, round, &own);
+    fill_process_page(admin, left_out, &own);
+    pages[count++] = &own;
+    answer->status = HTTP_OK;
+    answer->type = METRICS;
+    metrics_write(pages, count, &answer->body);
+    metrics_deinit(&own);
+}
+
+static void make_metrics(struct admin *admin, struct answer *answer)
+{
+    struct round round;
+    struct metrics broker;
+    round_begin(admin, &round, true);
+    metrics_init(&broker, admin->options.series_max);
+    bool has_shards = count_shard_loops(&round) > 1;
+    /* If a part were missing, the node's counters would seem to be gone. */
+    if (round.is_complete && (!has_shards || merge_shard_pages(admin, &round, &broker)))
+        write_metric_pages(admin, &round, has_shards ? &broker : NULL, answer);
+    else
+        say_http(answer, HTTP_UNAVAILABLE, TEXT, "a loop of this process does not answer\n");
+    metrics_deinit(&broker);
+    round_end(&round);
+}
+
+/* A loop that does not run yet is no sign of trouble, because recovery may take long. */
+static void make_health(struct admin *admin, struct answer *answer)
+{
+    struct round round;
+    round_begin(admin, &round, false);
+    if (!round.is_complete)
+        say_http(answer, HTTP_UNAVAILABLE, HTTP_JSON, "{\"status\":\"stuck\",\"reason\":\"a loop of this process does not answer\"}\n");
+    else
+        say_http(answer, HTTP_OK, HTTP_JSON, round.is_starting ? "{\"status\":\"starting\"}\n" : "{\"status\":\"ok\"}\n");
+    round_end(&round);
+}
+
+/* Both answers also have what the controllers' loop says of the quorum, because a node may serve clients without a quorum. */
+static void say_ready(struct answer *answer, const struct round *round, const char *reason)
+{
+    char text[REPORT_REASON_MAX + 64] = "{\"status\":\"ready\"";
+    /* All reasons are texts of this program, so nothing in them needs an escape. */
+    if (reason) (void)snprintf(text, sizeof text, "{\"status\":\"not ready\",\"reason\":\"%s\"", reason);
+    say_http(answer, reason ? HTTP_UNAVAILABLE : HTTP_OK, HTTP_JSON, text);
+    for (size_t i = 0; i < round->count; i++) {
+        const struct report *report = question_report(round->questions[i]);
+        if (!report || writer_size(&report->quorum) == 0) continue;
+        writer_u8(&answer->body, ',');
+        writer_bytes(&answer->body, writer_slice(&report->quorum));
+    }
+    writer_bytes(&answer->body, SLICE_LITERAL("}\n"));
+}
+
+/* NULL: the node is ready. */
+static const char *why_not_ready(const struct round *round)
+{
+    if (!round->is_complete) return "a loop of this process does not answer";
+    if (round->is_starting) return "the logs are being recovered";
+    for (size_t i = 0; i < round->count; i++)
+        if (!question_report(round->questions[i])->is_ready) return question_report(round->questions[i])->reason;
+    return NULL;
+}
+
+static void make_ready(struct admin *admin, struct answer *answer)
+{
+    struct round round;
+    round_begin(admin, &round, false);
+    say_ready(answer, &round, why_not_ready(&round));
+    round_end(&round);
+}
+
+static void describe_for_site(void *admin, struct page_order *order)
+{
+    struct round round;
+    round_begin(admin, &round, false);
+    const char *reason = why_not_ready(&round);
+    (void)snprintf(order->not_ready, sizeof order->not_ready, "%s", reason ? reason : "");
+    for (size_t i = 0; i < round.count; i++) {
+        const struct report *report = question_report(round.questions[i]);
+        if (report && writer_size(&report->quorum) > 0) order->outlook = report->outlook;
+    }
+    round_end(&round);
+}
+
+static const struct page pages[PAGE_COUNT] = {{"/metrics", make_metrics}, {"/health", make_health}, {"/ready", make_ready}};
+
+/* ---- HTTP ---------------------------------------------------------------------------------------------------------- */
+
+static enum MHD_Result send_answer(const struct admin *admin, struct MHD_Connection *connection, const struct answer *answer)
+{
+    const struct http_library *http = &admin->library;
+    struct slice body = writer_slice(&answer->body);
+    void *bytes = answer->body.buf ? answer->body.buf->data : NULL;
+    struct MHD_Response *response = http->create_response(body.n, bytes, MHD_RESPMEM_MUST_COPY);
+    if (!response) return MHD_NO;
+    (void)http->add_header(response, "Content-Type", answer->type);
+    (void)http->add_header(response, "Cache-Control", "no-store");
+    enum MHD_Result result = http->queue_response(connection, answer->status, response);
+    http->destroy_response(response);
+    return result;
+}
+
+static enum MHD_Result send_page(struct admin *admin, struct MHD_Connection *connection, size_t page)
+{
+    struct answer *answer = &admin->answers[page];
+    if (!answer->is_made || admin_now_ms() - answer->made_ms >= ADMIN_FRESH_MS) {
+        writer_deinit(&answer->body);
+        writer_init(&answer->body, 256);
+        pages[page].make(admin, answer);
+        answer->made_ms = admin_now_ms();
+        answer->is_made = true;
+    }
+    return send_answer(admin, connection, answer);
+}
+
+/* Called when the head of a request has come. Only the site asks for more calls, by setting *request. */
+static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connection, const char *path, const char *method,
+                                       const char *version, const char *upload, size_t *upload_size, void **request)
+{
+    struct admin *admin = user;
+    struct slice body = slice_make(upload, *upload_size);
+    (void)version;
+    *upload_size = 0;
+    http_connections_touch(&admin->connections, connection);
+    if (*request) return site_continue(*request, body);
+    bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
+    for (size_t i = 0; is_get && !site_is_closed(admin->site) && i < PAGE_COUNT; i++)
+        if (strcmp(path, pages[i].path) == 0) return send_page(admin, connection, i);
+    return site_begin(admin->site, connection, method, path, request);
+}
+
+/* ---- life ---------------------------------------------------------------------------------------------------------- */
+
+static void serve_decrypted(void *user, int socket, const struct env_stream *client)
+{
+    struct admin *admin = user;
+    http_library_adopt(&admin->library, admin->daemon, socket, env_stream_peer(client));
+}
+
+/* Without a socket the connections come from the relay. */
+static enum err start_http_daemon(struct admin *admin, int socket, char *reason)
+{
+    unsigned flags = MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME | (socket < 0 ? MHD_USE_NO_LISTEN_SOCKET : 0);
+    admin->daemon = admin->library.start_daemon(
+        flags, 0, NULL, NULL, on_http_request, admin, MHD_OPTION_CONNECTION_LIMIT, http_connections_hard_limit(&admin->connections),
+        MHD_OPTION_NOTIFY_CONNECTION, http_connections_notify, &admin->connections, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
+        MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S, MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, MHD_OPTION_NOTIFY_COMPLETED,
+        site_on_completed, NULL, socket < 0 ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, socket, MHD_OPTION_END);
+    if (admin->daemon) return ERR_OK; /* the library owns the socket, also when this fails */
+    (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: libmicrohttpd does not start; set it to nothing to go without");
+    return ERR_IO;
+}
+
+static enum err open_plain_http(struct admin *admin, char *reason)
+{
+    struct listen_sockets *sockets = &admin->sockets;
+    enum err err = http_listen(admin->options.listener, sockets, reason);
+    if (err) return err;
+    admin->port = sockets->port;
+    err = start_http_daemon(admin, sockets->fds[0], reason);
+    sockets->fds[0] = -1;
+    if (err || sockets->count == 1) return err;
+    admin->acceptor = http_acceptor_create(&admin->library, admin->daemon, sockets->fds + 1, sockets->count - 1);
+    if (admin->acceptor) return ERR_OK;
+    (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: too many open files or threads: raise the limit");
+    return ERR_LIMIT;
+}
+
+enum err admin_open(const struct admin_options *options, struct admin **out, char reason[static CONFIG_LINE_MAX])
+{
+    ASSERT(options->loop_count > 0 && options->loop_count <= ADMIN_LOOPS_MAX);
+    bool has_tls = options->config && config_flag(options->config, CONFIG_ADMIN_HTTP_TLS);
+    struct admin *admin = mem_alloc(sizeof *admin);
+    http_connections_init(&admin->connections, &admin->library, "admin.http.listener",
+                          config_budget(options->config, BUDGET_HTTP_CONNECTIONS));
+    struct https_relay_options https = {
+        options->config, options->listener, http_connections_hard_limit(&admin->connections), serve_decrypted, admin, NULL};
+    *out = NULL;
+    admin->options = *options;
+    admin->loop_count = options->loop_count;
+    (void)snprintf(admin->version, sizeof admin->version, "%s", options->version);
+    admin->gate = gate_create();
+    admin->site = site_create(&(struct site_options){.http = &admin->library,
+                                                     .config = options->config,
+                                                     .listeners = options->listeners,
+                                                     .audit = options->audit,
+                                                     .broker_port = options->broker_port,
+                                                     .describe = describe_for_site,
+                                                     .user = admin});
+    enum err err = ERR_NOT_FOUND;
+    if (!admin->site)
+        (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: too many open files: raise the limit");
+    else if (!http_library_load(&admin->library))
+        (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener needs %s: install libmicrohttpd12, or set it to nothing",
+                       HTTP_LIBRARY_FILE);
+    else
+        err = has_tls ? start_http_daemon(admin, -1, reason) : open_plain_http(admin, reason);
+    if (!err && has_tls) err = https_relay_open(&https, &admin->relay, &admin->port, reason);
+    if (err) {
+        admin_close(admin);
+        return err;
+    }
+    *out = admin;
+    return ERR_OK;
+}
+
+uint16_t admin_port(const struct admin *admin) { return admin->port; }
+
+void admin_loop_runs(struct admin *admin, size_t loop)
+{
+    ASSERT(loop < admin->options.loop_count);
+    atomic_store(&admin->runs[loop], true);
+}
+
+void admin_add_loop(struct admin *admin, struct admin_loop loop)
+{
+    size_t at = atomic_load(&admin->loop_count);
+    ASSERT(at < ADMIN_LOOPS_MAX);
+    admin->options.loops[at] = loop;
+    atomic_store(&admin->runs[at], true);
+    atomic_store(&admin->loop_count, at + 1);
+}
+
+void admin_close(struct admin *admin)
+{
+    if (!admin) return;
+    https_relay_close(admin->relay);
+    http_acceptor_destroy(admin->acceptor);
+    listen_sockets_close(&admin->sockets);
+    gate_close(admin->gate);
+    if (admin->site) site_stop(admin->site);
+    if (admin->daemon) admin->library.stop_daemon(admin->daemon); /* closes the socket, ends the thread */
+    if (admin->site) site_destroy(admin->site);
+    for (size_t i = 0; i < PAGE_COUNT; i++) writer_deinit(&admin->answers[i].body);
+    gate_unref(admin->gate);
+    mem_free(admin);
+}

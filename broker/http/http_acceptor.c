@@ -1,0 +1,72 @@
+#include "broker/http/http_acceptor.h"
+
+#include "common/mem.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define ACCEPT_BACKOFF_MS 100
+
+struct http_acceptor {
+    const struct http_library *library;
+    struct MHD_Daemon *daemon;
+    pthread_t thread;
+    int stop_fd;
+    size_t poll_count;
+    struct pollfd polls[]; /* stop_fd, then the sockets */
+};
+
+/* Returns false if the connection stays in the system's queue, as it does when the process is out of descriptors. */
+static bool accept_http_connection(const struct http_acceptor *acceptor, int listening_fd)
+{
+    struct sockaddr_storage peer;
+    socklen_t size = sizeof peer;
+    int fd = accept4(listening_fd, (struct sockaddr *)&peer, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (fd < 0) return errno == EAGAIN || errno == EINTR || errno == ECONNABORTED;
+    /* The daemon applies its connection limits, and closes a socket that it refuses. */
+    (void)acceptor->library->add_connection(acceptor->daemon, fd, (struct sockaddr *)&peer, size);
+    return true;
+}
+
+static void *run_http_acceptor(void *user)
+{
+    struct http_acceptor *acceptor = user;
+    struct pollfd *stop = &acceptor->polls[0];
+    while (!stop->revents) {
+        bool is_stuck = poll(acceptor->polls, acceptor->poll_count, -1) < 0;
+        for (size_t i = 1; i < acceptor->poll_count && !is_stuck; i++)
+            if (acceptor->polls[i].revents) is_stuck = !accept_http_connection(acceptor, acceptor->polls[i].fd);
+        if (is_stuck) (void)poll(stop, 1, ACCEPT_BACKOFF_MS);
+    }
+    return NULL;
+}
+
+struct http_acceptor *http_acceptor_create(const struct http_library *library, struct MHD_Daemon *daemon, const int *fds, size_t count)
+{
+    int stop_fd = eventfd(0, EFD_CLOEXEC);
+    if (stop_fd < 0) return NULL;
+    struct http_acceptor *acceptor = mem_alloc(sizeof *acceptor + (count + 1) * sizeof *acceptor->polls);
+    acceptor->library = library;
+    acceptor->daemon = daemon;
+    acceptor->stop_fd = stop_fd;
+    acceptor->poll_count = count + 1;
+    acceptor->polls[0] = (struct pollfd){.fd = stop_fd, .events = POLLIN};
+    for (size_t i = 0; i < count; i++) acceptor->polls[i + 1] = (struct pollfd){.fd = fds[i], .events = POLLIN};
+    if (pthread_create(&acceptor->thread, NULL, run_http_acceptor, acceptor) == 0) return acceptor;
+    (void)close(stop_fd);
+    mem_free(acceptor);
+    return NULL;
+}
+
+void http_acceptor_destroy(struct http_acceptor *acceptor)
+{
+    if (!acceptor) return;
+    (void)eventfd_write(acceptor->stop_fd, 1);
+    (void)pthread_join(acceptor->thread, NULL);
+    (void)close(acceptor->stop_fd);
+    mem_free(acceptor);
+}

@@ -1,0 +1,11 @@
+/* What a worker is told about the cluster before it asks anybody. On the controller's loop, which every node has. */
+#ifndef SKIFF_BROKER_ADMIN_OUTLOOK_H
+#define SKIFF_BROKER_ADMIN_OUTLOOK_H
+
+#include "broker/http/page_order.h"
+
+struct controller_node;
+/* `outlook` must be zeroed. What does not fit is left out. */
+void outlook_describe(struct controller_node *node, struct page_outlook *outlook);
+
+#endif

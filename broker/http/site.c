@@ -1,0 +1,371 @@
+#include "broker/http/site.h"
+
+#include "broker/http/http_connections.h"
+#include "broker/http/http_guard.h"
+#include "broker/http/question.h"
+#include "broker/http/web_files.h"
+#include "broker/http/workers.h"
+#include "common/config/review.h"
+#include "common/mem.h"
+#include "common/str.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define VISITS_MAX     12 /* far fewer than the connections of one address, so that monitoring finds a free one */
+#define BODY_BYTES_MAX ((size_t)1 << 20)
+#define UPLOAD_MS_MAX  15000
+#define STACK_BYTES    ((size_t)262144)
+
+/* Nothing but this port's own files may run or load, and no script may turn text into markup. */
+#define CONTENT_POLICY                                                                                                                     \
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "   \
+    "frame-ancestors 'none'; require-trusted-types-for 'script'"
+
+#define BUSY         "this node is busy with other requests, or is stopping: try again in a moment"
+#define NO_RESOURCES "this node cannot start a worker: it needs /proc, and room for a process and a few open files"
+#define CUT_SHORT    "the request took too much time or memory, or the node is stopping: ask for less, or try again"
+#define TOO_LARGE    "a record that is sent over HTTP has at most 1048576 bytes: use a Kafka client for this one"
+#define SWITCH_ON(what, value)                                                                                                             \
+    what " records over HTTP is switched off, because this port asks nobody who they are. To switch it on, set admin.http.records=" value  \
+         " in this node's config and restart it"
+
+static const struct site_route {
+    const char *method, *path;
+    enum page_access access;
+} site_routes[] = {
+#define ROUTE(method, path, access, function, parameters) {(method), (path), PAGE_ACCESS_##access},
+#include "broker/http/routes.def"
+#undef ROUTE
+};
+#define ROUTE_COUNT (sizeof site_routes / sizeof *site_routes)
+
+struct site {
+    struct site_options options;
+    struct page_order order; /* what all orders have in common */
+    char *names;
+    bool is_closed;
+    struct audit audit; /* libmicrohttpd's thread */
+    struct workers workers;
+    size_t visits; /* libmicrohttpd's thread */
+    pthread_mutex_t mutex;
+    pthread_cond_t resumed;
+    size_t suspended; /* this and the next: under the mutex */
+    bool is_stopping;
+};
+
+/* Belongs to its own thread while the connection is suspended, otherwise to libmicrohttpd's. */
+struct visit {
+    struct site *site;
+    struct MHD_Connection *connection;
+    struct page_order order;
+    int order_file, answer_file;
+    size_t body_bytes;
+    int64_t began_ms;
+    pthread_t thread;
+    bool has_thread;
+    unsigned status;   /* 0: not decided yet */
+    const char *error; /* NULL: the answer is in its file */
+};
+
+/* ---- answers ------------------------------------------------------------------------------------------------------- */
+
+static enum MHD_Result site_send(const struct site *site, struct MHD_Connection *connection, unsigned status, const char *type,
+                                 struct MHD_Response *response)
+{
+    const struct http_library *http = site->options.http;
+    if (!response) return MHD_NO;
+    (void)http->add_header(response, "Content-Type", type);
+    (void)http->add_header(response, "Cache-Control", "no-store");
+    (void)http->add_header(response, "Connection", "close");
+    (void)http->add_header(response, "Content-Security-Policy", CONTENT_POLICY);
+    (void)http->add_header(response, "Cross-Origin-Resource-Policy", "same-origin");
+    (void)http->add_header(response, "X-Content-Type-Options", "nosniff");
+    enum MHD_Result result = http->queue_response(connection, status, response);
+    http->destroy_response(response);
+    return result;
+}
+
+/* All errors are texts of this program, so nothing in them needs an escape. */
+static struct MHD_Response *site_error(const struct site *site, const char *error)
+{
+    char text[512];
+    (void)snprintf(text, sizeof text, "{\"error\":\"%s\"}\n", error);
+    return site->options.http->create_response(strlen(text), text, MHD_RESPMEM_MUST_COPY);
+}
+
+static enum MHD_Result site_refuse(const struct site *site, struct MHD_Connection *connection, unsigned status, const char *error)
+{
+    return site_send(site, connection, status, HTTP_JSON, site_error(site, error));
+}
+
+static enum MHD_Result site_refuse_method(const struct site *site, struct MHD_Connection *connection, bool takes_post)
+{
+    struct MHD_Response *response = site_error(site, "GET reads, POST /topics/NAME/records sends a record, and nothing else is served");
+    if (response) (void)site->options.http->add_header(response, "Allow", takes_post ? "GET, HEAD, POST" : "GET, HEAD");
+    return site_send(site, connection, HTTP_NOT_ALLOWED, HTTP_JSON, response);
+}
+
+static enum MHD_Result answer_visit(struct visit *visit)
+{
+    if (visit->error) return site_refuse(visit->site, visit->connection, visit->status, visit->error);
+    size_t size = (size_t)lseek(visit->answer_file, 0, SEEK_END);
+    struct MHD_Response *response = visit->site->options.http->create_file_response(size, visit->answer_file);
+    if (response) visit->answer_file = -1; /* the response closes it */
+    return site_send(visit->site, visit->connection, visit->status, HTTP_JSON, response);
+}
+
+static void fail_visit(struct visit *visit, unsigned status, const char *error)
+{
+    visit->status = status;
+    visit->error = error;
+}
+
+/* ---- the order of a visit ------------------------------------------------------------------------------------------ */
+
+static void append_to_order(struct visit *visit, struct slice bytes)
+{
+    if (!visit->error && write(visit->order_file, bytes.p, bytes.n) != (ssize_t)bytes.n) fail_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
+}
+
+static void add_order_parameter(struct visit *visit, struct slice name, struct slice value)
+{
+    struct writer w = {0};
+    if (++visit->order.parameter_count > PAGE_PARAMETERS_MAX) fail_visit(visit, HTTP_BAD_REQUEST, "the request has too many parameters");
+    writer_u32(&w, (uint32_t)name.n);
+    writer_bytes(&w, name);
+    writer_u32(&w, (uint32_t)value.n);
+    writer_bytes(&w, value);
+    append_to_order(visit, writer_slice(&w));
+    writer_deinit(&w);
+}
+
+static enum MHD_Result on_query_parameter(void *user, enum MHD_ValueKind kind, const char *name, size_t name_size, const char *value,
+                                          size_t value_size)
+{
+    (void)kind;
+    if (name_size > 0) add_order_parameter(user, slice_make(name, name_size), slice_make(value ? value : "", value_size));
+    return MHD_YES;
+}
+
+static struct visit *create_visit(struct site *site, struct MHD_Connection *connection, size_t route, struct slice name)
+{
+    struct visit *visit = mem_alloc(sizeof *visit);
+    site->visits++;
+    *visit = (struct visit){.site = site, .connection = connection, .order = site->order, .began_ms = admin_now_ms()};
+    visit->order.route = (uint32_t)route;
+    visit->order_file = memfd_create("order", MFD_CLOEXEC);
+    visit->answer_file = memfd_create("answer", MFD_CLOEXEC);
+    if (visit->answer_file < 0 || lseek(visit->order_file, sizeof visit->order, SEEK_SET) < 0)
+        fail_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
+    if (!slice_is_null(name)) add_order_parameter(visit, SLICE_LITERAL("name"), name);
+    (void)site->options.http->each_value(connection, MHD_GET_ARGUMENT_KIND, on_query_parameter, visit);
+    return visit;
+}
+
+/* ---- the thread of a visit ----------------------------------------------------------------------------------------- */
+
+static void *run_visit(void *user)
+{
+    struct visit *visit = user;
+    struct site *site = visit->site;
+    enum worker_end end = WORKER_NOT_STARTED;
+    site->options.describe(site->options.user, &visit->order);
+    if (pwrite(visit->order_file, &visit->order, sizeof visit->order, 0) == (ssize_t)sizeof visit->order)
+        end = workers_run(&site->workers, visit->order_file, visit->answer_file, &visit->status);
+    bool is_write = site_routes[visit->order.route].access == PAGE_ACCESS_WRITE;
+    if (end == WORKER_CUT_SHORT)
+        fail_visit(visit, HTTP_TIMED_OUT, is_write ? PAGE_MAY_BE_WRITTEN : CUT_SHORT);
+    else if (end != WORKER_ANSWERED)
+        fail_visit(visit, HTTP_UNAVAILABLE, end == WORKER_NO_TURN ? BUSY : NO_RESOURCES);
+    pthread_mutex_lock(&site->mutex);
+    site->options.http->resume(visit->connection);
+    site->suspended--;
+    pthread_cond_signal(&site->resumed);
+    pthread_mutex_unlock(&site->mutex);
+    return NULL;
+}
+
+/* The mutex keeps the new thread from resuming the connection before it is suspended. */
+static bool start_visit_thread(struct visit *visit)
+{
+    struct site *site = visit->site;
+    pthread_attr_t attributes;
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    pthread_mutex_lock(&site->mutex);
+    visit->has_thread = !site->is_stopping && pthread_create(&visit->thread, &attributes, run_visit, visit) == 0;
+    if (visit->has_thread) {
+        site->options.http->suspend(visit->connection);
+        site->suspended++;
+    }
+    pthread_mutex_unlock(&site->mutex);
+    pthread_attr_destroy(&attributes);
+    return visit->has_thread;
+}
+
+/* ---- requests ------------------------------------------------------------------------------------------------------ */
+
+static bool path_fits_route(const char *path, const char *pattern, struct slice *name)
+{
+    const char *hole = strstr(pattern, "NAME");
+    if (!hole) return strcmp(path, pattern) == 0;
+    const char *tail = hole + strlen("NAME");
+    size_t before = (size_t)(hole - pattern), after = strlen(tail), size = strlen(path);
+    if (size <= before + after || strncmp(path, pattern, before) != 0 || strcmp(path + size - after, tail) != 0) return false;
+    *name = slice_make(path + before, size - before - after);
+    return true;
+}
+
+/* ROUTE_COUNT: there is none. */
+static size_t find_site_route(const char *method, const char *path, struct slice *name)
+{
+    size_t i = 0;
+    while (i < ROUTE_COUNT && (strcmp(method, site_routes[i].method) != 0 || !path_fits_route(path, site_routes[i].path, name))) i++;
+    return i;
+}
+
+static const char *site_refusal(const struct site *site, struct MHD_Connection *connection, const char *method)
+{
+    const struct http_library *http = site->options.http;
+    struct http_caller caller = {.host = http->find_value(connection, MHD_HEADER_KIND, "Host"),
+                                 .origin = http->find_value(connection, MHD_HEADER_KIND, "Origin"),
+                                 .fetch_site = http->find_value(connection, MHD_HEADER_KIND, "Sec-Fetch-Site"),
+                                 .fetch_dest = http->find_value(connection, MHD_HEADER_KIND, "Sec-Fetch-Dest"),
+                                 .is_post = strcmp(method, "POST") == 0};
+    return http_guard_refusal(&caller, site->names);
+}
+
+static enum MHD_Result send_web_file(const struct site *site, struct MHD_Connection *connection, const struct web_file *file)
+{
+    return site_send(site, connection, HTTP_OK, file->type,
+                     site->options.http->create_response(strlen(file->text), file->text, MHD_RESPMEM_PERSISTENT));
+}
+
+bool site_is_closed(const struct site *site) { return site->is_closed; }
+
+enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection, const char *method, const char *path, void **request)
+{
+    struct slice name = SLICE_NULL;
+    bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
+    size_t route = find_site_route(is_get ? "GET" : method, path, &name);
+    const struct web_file *file = web_file_find(path);
+    if (site->is_closed)
+        return site_refuse(site, connection, HTTP_FORBIDDEN, "this port demands a certificate, but has no TLS: set admin.http.tls=true");
+    if (route == ROUTE_COUNT && !is_get) return site_refuse_method(site, connection, find_site_route("POST", path, &name) < ROUTE_COUNT);
+    if (route == ROUTE_COUNT && !file)
+        return site_refuse(site, connection, HTTP_NOT_FOUND,
+                           "there is / (the dashboard), /cluster, /topics, /topics/NAME, /topics/NAME/records, /groups, /groups/NAME, "
+                           "/metrics, /health and /ready");
+    const char *refusal = site_refusal(site, connection, method);
+    if (refusal) return site_refuse(site, connection, HTTP_FORBIDDEN, refusal);
+    if (file) return send_web_file(site, connection, file);
+    if (site_routes[route].access > site->order.access)
+        return site_refuse(site, connection, HTTP_FORBIDDEN, is_get ? SWITCH_ON("reading", "read") : SWITCH_ON("sending", "write"));
+    if (site->visits == VISITS_MAX) return site_refuse(site, connection, HTTP_UNAVAILABLE, BUSY);
+    if (site_routes[route].access != PAGE_ACCESS_OFF)
+        audit_http_records(&site->audit, admin_now_ms() * 1000, http_connection_address(site->options.http, connection),
+                           is_get ? ACL_READ : ACL_WRITE, name);
+    *request = create_visit(site, connection, route, name);
+    return MHD_YES;
+}
+
+/* A body that is too large is read to its end and dropped, because libmicrohttpd cannot answer in the middle of one. */
+enum MHD_Result site_continue(void *request, struct slice upload)
+{
+    struct visit *visit = request;
+    if (upload.n > 0) {
+        visit->body_bytes += upload.n;
+        if (visit->body_bytes > BODY_BYTES_MAX) fail_visit(visit, HTTP_TOO_LARGE, TOO_LARGE);
+        append_to_order(visit, upload);
+        return admin_now_ms() - visit->began_ms < UPLOAD_MS_MAX ? MHD_YES : MHD_NO;
+    }
+    if (visit->status) return answer_visit(visit);
+    return start_visit_thread(visit) ? MHD_YES : site_refuse(visit->site, visit->connection, HTTP_UNAVAILABLE, BUSY);
+}
+
+void site_on_completed(void *user, struct MHD_Connection *connection, void **request, enum MHD_RequestTerminationCode code)
+{
+    struct visit *visit = *request;
+    (void)user, (void)connection, (void)code;
+    if (!visit) return;
+    if (visit->has_thread) pthread_join(visit->thread, NULL); /* it has resumed the connection, which is the last thing it does */
+    if (visit->order_file >= 0) (void)close(visit->order_file);
+    if (visit->answer_file >= 0) (void)close(visit->answer_file);
+    visit->site->visits--;
+    mem_free(visit);
+    *request = NULL;
+}
+
+/* ---- life ---------------------------------------------------------------------------------------------------------- */
+
+static void add_site_name(struct writer *names, const char *name)
+{
+    writer_bytes(names, slice_str(name ? name : ""));
+    writer_u8(names, ',');
+}
+
+static char *list_site_names(const struct site_options *options)
+{
+    char machine[HOST_MAX + 1] = "";
+    struct writer names = {0};
+    if (gethostname(machine, sizeof machine - 1) == 0) add_site_name(&names, machine);
+    add_site_name(&names, config_text(options->config, CONFIG_ADMIN_HTTP_LISTENER));
+    add_site_name(&names, config_text(options->config, CONFIG_ADMIN_HTTP_HOSTS));
+    for (size_t i = 0; i < options->listeners->count; i++) {
+        add_site_name(&names, options->listeners->items[i].host);
+        add_site_name(&names, options->listeners->items[i].advertised_host);
+    }
+    char *text = mem_strndup((const char *)writer_slice(&names).p, writer_size(&names));
+    writer_deinit(&names);
+    return text;
+}
+
+static void fill_common_order(struct page_order *order, const struct site_options *options)
+{
+    const char *host = options->broker_port ? options->listeners->items[options->listeners->inter_broker].host : "";
+    if (!*host || strcmp(host, "0.0.0.0") == 0) host = "127.0.0.1";
+    (void)snprintf(order->host, sizeof order->host, "%s", strcmp(host, "::") == 0 ? "::1" : host);
+    order->port = options->broker_port;
+    order->node_id = config_node_id(options->config);
+    order->outlook.controller = -1;
+    (void)snprintf(order->client_config, sizeof order->client_config, "%.*s",
+                   SLICE_ARG(options->config->values[CONFIG_ADMIN_HTTP_COMMAND_CONFIG].text));
+    for (enum page_access access = PAGE_ACCESS_OFF; access <= PAGE_ACCESS_WRITE; access++)
+        if (strcmp(config_text(options->config, CONFIG_ADMIN_HTTP_RECORDS), page_access_name(access)) == 0) order->access = access;
+}
+
+struct site *site_create(const struct site_options *options)
+{
+    struct site *site = mem_alloc(sizeof *site);
+    site->options = *options;
+    site->is_closed = config_http_is_closed(options->config);
+    site->audit = (struct audit){.sink = options->audit, .node_id = config_node_id(options->config)};
+    site->names = list_site_names(options);
+    fill_common_order(&site->order, options);
+    pthread_mutex_init(&site->mutex, NULL);
+    pthread_cond_init(&site->resumed, NULL);
+    if (workers_init(&site->workers)) return site;
+    site_destroy(site);
+    return NULL;
+}
+
+void site_stop(struct site *site)
+{
+    workers_stop(&site->workers);
+    pthread_mutex_lock(&site->mutex);
+    site->is_stopping = true;
+    while (site->suspended > 0) pthread_cond_wait(&site->resumed, &site->mutex);
+    pthread_mutex_unlock(&site->mutex);
+}
+
+void site_destroy(struct site *site)
+{
+    workers_deinit(&site->workers);
+    pthread_cond_destroy(&site->resumed);
+    pthread_mutex_destroy(&site->mutex);
+    mem_free(site->names);
+    mem_free(site);
+}

@@ -1,0 +1,38 @@
+/* The dashboard and its JSON routes (docs/DASHBOARD.md): everything on the HTTP port but /metrics, /health and /ready.
+ *
+ * libmicrohttpd's thread checks a request and serves files, but never waits. A request for JSON becomes a visit: its connection is put
+ * aside while a thread of its own waits for a worker. Bodies and answers lie in memory files, so the node's heap does not grow. */
+#ifndef SKIFF_BROKER_ADMIN_SITE_H
+#define SKIFF_BROKER_ADMIN_SITE_H
+
+#include "broker/http/http_library.h"
+#include "broker/http/page_order.h"
+#include "common/config/listeners.h"
+#include "controller/security/audit.h"
+
+struct site;
+struct site_options {
+    const struct http_library *http;
+    const struct config *config; /* this and the listeners are read only by site_create() */
+    const struct listeners *listeners;
+    struct audit_sink audit;
+    uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
+    /* Fills in what the loops know now. Called on the thread of a visit, and may wait. */
+    void (*describe)(void *user, struct page_order *order);
+    void *user;
+};
+
+/* NULL: there are no descriptors left. */
+struct site *site_create(const struct site_options *options);
+/* Whether site_begin() refuses every request. */
+bool site_is_closed(const struct site *site);
+/* libmicrohttpd's callbacks: for the head of a request, for each later call with *request set, and for the end. */
+enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection, const char *method, const char *path, void **request);
+enum MHD_Result site_continue(void *request, struct slice upload);
+void site_on_completed(void *user, struct MHD_Connection *connection, void **request, enum MHD_RequestTerminationCode code);
+/* Ends all workers and gives their connections back, which libmicrohttpd needs before it stops. */
+void site_stop(struct site *site);
+/* After libmicrohttpd has stopped. */
+void site_destroy(struct site *site);
+
+#endif

@@ -1,0 +1,12 @@
+/* The files of broker/http/web, which are a part of the binary. They take no memory until they are served. Any thread. */
+#ifndef SKIFF_BROKER_ADMIN_WEB_FILES_H
+#define SKIFF_BROKER_ADMIN_WEB_FILES_H
+
+struct web_file {
+    const char *path, *type;
+    char *text; /* read-only, although libmicrohttpd takes no const */
+};
+/* NULL: no file has this path. */
+const struct web_file *web_file_find(const char *path);
+
+#endif

@@ -1,0 +1,64 @@
+/* Avro schemas, as Apache Avro's Java library 1.12 reads, prints and compares them. */
+#ifndef SKIFF_BROKER_SCHEMAS_AVRO_INTERNAL_H
+#define SKIFF_BROKER_SCHEMAS_AVRO_INTERNAL_H
+
+#include "broker/registry/formats/tree_internal.h"
+
+/* Primitive kinds come first, named ones last. A number can be read as any later number. */
+enum avro_kind {
+    AVRO_NULL,
+    AVRO_BOOLEAN,
+    AVRO_INT,
+    AVRO_LONG,
+    AVRO_FLOAT,
+    AVRO_DOUBLE,
+    AVRO_BYTES,
+    AVRO_STRING,
+    AVRO_ARRAY,
+    AVRO_MAP,
+    AVRO_UNION,
+    AVRO_RECORD,
+    AVRO_ENUM,
+    AVRO_FIXED,
+};
+extern const char *const avro_kind_names[];
+
+struct avro_field {
+    struct slice name;
+    struct avro_type *type;
+    struct slice doc;
+    const char *order;          /* NULL: ascending */
+    const struct tree *initial; /* the default; NULL without one */
+    struct items aliases;       /* of struct slice */
+    struct items properties;    /* of struct tree: the members that Avro gives no meaning */
+};
+
+struct avro_type {
+    struct slice name; /* with the namespace; that of its kind if it has none */
+    enum avro_kind kind;
+    bool is_error;
+    struct slice space, simple_name, doc;
+    struct items aliases; /* of struct slice: full names; ".name" for one outside all namespaces */
+    struct items properties;
+    struct avro_type *element;   /* of an array or a map */
+    struct items members;        /* a union's types, a record's fields, an enum's symbols (struct slice) */
+    struct items by_name;        /* the same fields or symbols */
+    struct slice default_symbol; /* of an enum */
+    int64_t size;                /* of a fixed */
+};
+
+struct avro_schema {
+    struct avro_type *root;
+    struct items referenced;  /* the root of each reference, by name */
+    struct items own_records; /* that no reference defines */
+};
+
+static inline bool avro_is_named(const struct avro_type *type) { return type->kind >= AVRO_RECORD; }
+
+void *avro_parse(struct work *work, const struct schema_source *source);
+struct slice avro_print(struct work *work, const void *schema, enum schema_form form);
+void avro_compare(struct work *work, const void *reader, const void *writer, struct sides sides);
+struct items avro_fields(struct work *work, const void *schema);
+void avro_tag(struct work *work, void *schema, const struct schema_tag_edit *edit);
+
+#endif

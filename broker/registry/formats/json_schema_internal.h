@@ -1,0 +1,77 @@
+/* JSON Schema, drafts 4 to 2020-12. Confluent's registry sorts the keywords of a schema into nodes of one kind each, and compares nodes. So
+ * do these files: {"type": "string", "enum": [...]} is "all of" a string node and an enum node. */
+#ifndef SKIFF_BROKER_SCHEMAS_JSON_SCHEMA_INTERNAL_H
+#define SKIFF_BROKER_SCHEMAS_JSON_SCHEMA_INTERNAL_H
+
+#include "broker/registry/formats/tree_internal.h"
+
+/* The kinds up to JS_INTEGER are the values of "type". */
+enum js_kind {
+    JS_ARRAY,
+    JS_OBJECT,
+    JS_NUMBER,
+    JS_STRING,
+    JS_BOOLEAN,
+    JS_NULL,
+    JS_INTEGER,
+    JS_ANYTHING,
+    JS_NOTHING,
+    JS_ENUM,
+    JS_CONST,
+    JS_CONDITION,
+    JS_NOT,
+    JS_ALL_OF,
+    JS_ANY_OF,
+    JS_ONE_OF,
+    JS_REFERENCE,
+};
+extern const char *const js_kind_names[];
+
+/* A property, a pattern or a dependency. */
+struct js_member {
+    struct slice name;
+    struct js_node *schema; /* NULL for a dependency on names */
+    struct items names;     /* sorted */
+};
+
+struct js_node {
+    enum js_kind kind;
+    const struct tree *json; /* single values, such as limits, are read from here */
+    bool has_default, is_bytes;
+    bool is_closed;  /* further properties or items are not allowed */
+    bool is_implied; /* an "all of" that the text does not spell out */
+    bool counts_contained;
+    struct items parts;   /* what is combined; the leading items of an array; an enum's values as sorted texts */
+    struct js_node *only; /* what is negated; all items of an array; the target of a reference, if it is known */
+    struct js_node *additional, *unevaluated;
+    struct items properties, required, needed_names, needed_schemas; /* sorted */
+    struct items patterns;
+};
+
+/* A keyword with a number that limits values of one kind. */
+struct js_limit {
+    const char *keyword; /* NULL ends the list */
+    const char *label;   /* in Confluent's names of findings */
+    enum js_kind kind;
+    bool is_upper;
+};
+extern const struct js_limit js_limits[];
+
+/* What a "$ref" can point to: the schema, its references, and the parts of them that have an id or an anchor. */
+struct js_documents {
+    struct work *work;
+    const char *id_keyword;
+    struct map *by_url; /* struct tree */
+    struct map *bases;  /* for each object with a "$ref": the URL that it is relative to */
+};
+void js_add_document(struct js_documents *documents, struct slice url, struct tree *json);
+/* What the "$ref" in `object` points to, or NULL. Nothing is ever fetched. */
+struct tree *js_follow(const struct js_documents *documents, const struct tree *object);
+struct slice js_resolve_url(struct work *work, struct slice base, struct slice url);
+
+void *json_schema_parse(struct work *work, const struct schema_source *source);
+struct slice json_schema_print(struct work *work, const void *schema, enum schema_form form);
+void json_schema_compare(struct work *work, const void *reader, const void *writer, struct sides sides);
+struct items json_schema_fields(struct work *work, const void *schema);
+
+#endif

@@ -1,0 +1,285 @@
+/* HTTP, on libmicrohttpd's thread, which never waits for the loop. See rest_internal.h. */
+#include "broker/http/http_guard.h"
+#include "broker/http/question.h"
+#include "broker/registry/rest_internal.h"
+#include "common/mem.h"
+#include "common/str.h"
+
+#include <stdio.h>
+
+#define BODY_BYTES_MAX       ((size_t)8 << 20)  /* twice the largest schema: as a string of JSON it has escapes */
+#define SMALL_BYTES_MAX      ((size_t)16 << 10) /* every connection may have a body and an answer of this size */
+#define LARGE_BYTES_MAX      ((size_t)64 << 20) /* all larger ones together */
+#define CONNECTION_BYTES     ((size_t)32768)    /* a request's head, which may hold a token */
+#define CONNECTION_TIMEOUT_S 30u
+#define UPLOAD_MS_MAX        30000
+
+/* What only the relay knows of a connection. It stays until another connection gets the descriptor. */
+struct rest_client {
+    int socket;
+    char peer[ENV_ADDRESS_MAX];
+    char *certificate;
+};
+
+static const char *find_header(const struct rest_visit *visit, const char *name)
+{
+    return visit->rest->http.find_value(visit->connection, MHD_HEADER_KIND, name);
+}
+
+/* ---- memory ---- */
+
+/* Counts `bytes` for the visit, in place of what it had. */
+static bool charge_visit(struct rest_visit *visit, size_t bytes)
+{
+    _Atomic size_t *total = &visit->rest->large_bytes;
+    *total -= visit->charged;
+    visit->charged = bytes > SMALL_BYTES_MAX ? bytes : 0;
+    if (atomic_fetch_add(total, visit->charged) + visit->charged <= LARGE_BYTES_MAX || visit->charged == 0) return true;
+    *total -= visit->charged;
+    visit->charged = 0;
+    registry_refuse(&visit->answer, REGISTRY_BUSY, "This node is busy with other large requests: try again in a moment.");
+    return false;
+}
+
+static void refuse_large_body(struct rest_visit *visit)
+{
+    registry_refuse(&visit->answer, REGISTRY_REQUEST_TOO_LARGE, "A request may have %zu bytes: split the schema, and use references.",
+                    BODY_BYTES_MAX);
+}
+
+/* ---- to the loop and back ---- */
+
+static void on_rest_doorbell(struct env_message *message, int64_t now_us)
+{
+    struct rest *rest = CONTAINER_OF(message, struct rest, doorbell);
+    for (;;) {
+        pthread_mutex_lock(&rest->mutex);
+        struct list_node *node = list_pop_front(&rest->inbox);
+        if (node) list_push_back(&rest->taken, node);
+        rest->is_ringing = node != NULL;
+        pthread_mutex_unlock(&rest->mutex);
+        if (!node) return;
+        struct rest_visit *visit = CONTAINER_OF(node, struct rest_visit, held);
+        visit->arrived_us = now_us;
+        rest_log_in(visit);
+    }
+}
+
+static void refuse_while_stopping(struct rest_visit *visit)
+{
+    registry_refuse(&visit->answer, REGISTRY_BUSY, "This node is stopping: ask another one.");
+}
+
+/* False: the visit has its answer. */
+static bool hand_visit_over(struct rest_visit *visit)
+{
+    struct rest *rest = visit->rest;
+    pthread_mutex_lock(&rest->mutex);
+    bool is_taken = !rest->is_stopping;
+    if (is_taken) {
+        rest->http.suspend(visit->connection);
+        list_push_back(&rest->inbox, &visit->held);
+        if (!rest->is_ringing) env_post(rest->env, &rest->doorbell);
+        rest->is_ringing = true;
+    }
+    pthread_mutex_unlock(&rest->mutex);
+    if (!is_taken) refuse_while_stopping(visit);
+    return is_taken;
+}
+
+void rest_http_give_back(struct rest_visit *visit)
+{
+    struct rest *rest = visit->rest;
+    writer_deinit(&visit->body);
+    (void)charge_visit(visit, writer_size(&visit->answer.body));
+    pthread_mutex_lock(&rest->mutex);
+    list_remove(&visit->held);
+    rest->http.resume(visit->connection);
+    pthread_mutex_unlock(&rest->mutex);
+}
+
+/* ---- a request ---- */
+
+/* Clients that ask for plain JSON get that name for it. */
+static const char *choose_media_type(const struct rest_visit *visit)
+{
+    const char *accepted = find_header(visit, "Accept");
+    return accepted && strstr(accepted, HTTP_JSON) && !strstr(accepted, REGISTRY_MEDIA_TYPE) ? HTTP_JSON : REGISTRY_MEDIA_TYPE;
+}
+
+static enum MHD_Result send_visit_answer(struct rest_visit *visit)
+{
+    const struct http_library *http = &visit->rest->http;
+    struct buf *body = visit->answer.body.buf;
+    struct MHD_Response *response = http->create_response(body ? body->size : 0, body ? body->data : NULL, MHD_RESPMEM_PERSISTENT);
+    if (!response) return MHD_NO;
+    visit->rest->answer_counts[visit->answer.status / 100]++;
+    (void)http->add_header(response, "Content-Type", choose_media_type(visit));
+    (void)http->add_header(response, "X-Content-Type-Options", "nosniff");
+    if (visit->answer.status == REGISTRY_NOT_LOGGED_IN)
+        (void)http->add_header(response, "WWW-Authenticate", "Basic realm=\"schema registry\"");
+    enum MHD_Result result = http->queue_response(visit->connection, visit->answer.status, response);
+    http->destroy_response(response);
+    return result;
+}
+
+static void identify_visitor(struct rest_visit *visit)
+{
+    struct rest *rest = visit->rest;
+    int socket = rest->http.connection_info(visit->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    pthread_mutex_lock(&rest->mutex);
+    const struct rest_client *client = map_get(&rest->clients, MAP_KEY(&socket));
+    ASSERT(client != NULL);
+    memcpy(visit->peer, client->peer, sizeof visit->peer);
+    if (client->certificate) visit->certificate = mem_strdup(client->certificate);
+    pthread_mutex_unlock(&rest->mutex);
+}
+
+/* Only browsers send these headers. Other clients may use any name for this node, such as that of a load balancer. */
+static const char *check_browser(const struct rest_visit *visit)
+{
+    struct http_caller caller = {find_header(visit, "Host"), find_header(visit, "Origin"), find_header(visit, "Sec-Fetch-Site"),
+                                 find_header(visit, "Sec-Fetch-Dest"), strcmp(visit->method, "GET") != 0};
+    const char *names = config_text(visit->rest->options.config, CONFIG_ADMIN_HTTP_HOSTS);
+    return caller.origin || caller.fetch_site ? http_guard_refusal(&caller, names) : NULL;
+}
+
+/* A stranger shall not take the memory for large bodies, so the login is checked before such a body is read. */
+static enum MHD_Result begin_visit(struct rest_visit *visit, const char *method)
+{
+    int64_t length = 0;
+    visit->method = method;
+    visit->content_type = find_header(visit, "Content-Type");
+    visit->authorization = find_header(visit, "Authorization");
+    visit->takes_new_members = find_header(visit, "Confluent-Accept-Unknown-Properties") != NULL;
+    identify_visitor(visit);
+    const char *announced = find_header(visit, "Content-Length"), *refusal = check_browser(visit);
+    if (announced && str_parse_i64(slice_str(announced), &length) && length > (int64_t)BODY_BYTES_MAX) refuse_large_body(visit);
+    if (refusal) registry_refuse(&visit->answer, REGISTRY_FOREIGN_SITE, "%s", refusal);
+    bool may_be_large = length > (int64_t)SMALL_BYTES_MAX || find_header(visit, "Transfer-Encoding");
+    visit->is_head_only = !visit->answer.status && may_be_large && protocol_has_sasl(visit->rest->listener.protocol);
+    if (visit->is_head_only && !hand_visit_over(visit)) visit->is_head_only = false;
+    return MHD_YES;
+}
+
+/* The body of a refused request is read to its end and dropped: a client that still sends would not see the answer. */
+static enum MHD_Result take_visit_upload(struct rest_visit *visit, struct slice bytes)
+{
+    size_t size = writer_size(&visit->body) + bytes.n;
+    if (!visit->answer.status && size > BODY_BYTES_MAX) refuse_large_body(visit);
+    if (!visit->answer.status && charge_visit(visit, size)) {
+        writer_bytes(&visit->body, bytes);
+    } else {
+        writer_deinit(&visit->body);
+        (void)charge_visit(visit, 0);
+    }
+    return admin_now_ms() - visit->began_ms < UPLOAD_MS_MAX ? MHD_YES : MHD_NO;
+}
+
+/* Called for the head, for each part of the body, for its end, and once more each time that the loop has given the visit back. */
+static enum MHD_Result on_rest_request(void *user, struct MHD_Connection *connection, const char *path, const char *method,
+                                       const char *version, const char *upload, size_t *upload_size, void **request)
+{
+    struct rest_visit *visit = *request;
+    struct slice bytes = slice_make(upload, *upload_size);
+    (void)user, (void)path, (void)version;
+    http_connections_touch(&visit->rest->connections, connection);
+    *upload_size = 0;
+    if (!visit->method) return begin_visit(visit, method);
+    bool is_back_with_head = visit->is_head_only;
+    visit->is_head_only = false;
+    if (bytes.n > 0) return take_visit_upload(visit, bytes);
+    if (is_back_with_head || (!visit->answer.status && hand_visit_over(visit))) return MHD_YES;
+    return send_visit_answer(visit);
+}
+
+/* Only here the target is as it was sent. Later its escapes are gone, and a subject's %2F could not be told from a slash. */
+static void *create_rest_visit(void *rest, const char *target, struct MHD_Connection *connection)
+{
+    struct rest_visit *visit = mem_alloc(sizeof *visit);
+    *visit =
+        (struct rest_visit){.rest = rest, .connection = connection, .target = mem_strdup(target ? target : ""), .began_ms = admin_now_ms()};
+    return visit;
+}
+
+static void destroy_rest_visit(void *user, struct MHD_Connection *connection, void **request, enum MHD_RequestTerminationCode code)
+{
+    struct rest_visit *visit = *request;
+    (void)user, (void)connection, (void)code;
+    if (!visit) return;
+    (void)charge_visit(visit, 0);
+    registry_answer_deinit(&visit->answer);
+    writer_deinit(&visit->body);
+    writer_deinit(&visit->first_body);
+    mem_free(visit->target);
+    mem_free(visit->certificate);
+    mem_free(visit->principal);
+    mem_free(visit);
+    *request = NULL;
+}
+
+/* ---- life ---- */
+
+static void serve_rest_client(void *user, int socket, const struct env_stream *stream)
+{
+    struct rest *rest = user;
+    const char *certificate = env_stream_subject(stream);
+    pthread_mutex_lock(&rest->mutex);
+    struct rest_client *client = map_get(&rest->clients, MAP_KEY(&socket));
+    if (!client) {
+        client = mem_alloc(sizeof *client);
+        client->socket = socket;
+        map_put(&rest->clients, MAP_KEY(&client->socket), client);
+    }
+    mem_free(client->certificate);
+    client->certificate = certificate ? mem_strdup(certificate) : NULL;
+    (void)snprintf(client->peer, sizeof client->peer, "%s", env_stream_peer(stream));
+    pthread_mutex_unlock(&rest->mutex);
+    if (rest->gate && rest->gate->tls && !env_stream_is_encrypted(stream)) rest->numbers.lenient_logins++;
+    http_library_adopt(&rest->http, rest->daemon, socket, env_stream_peer(stream));
+}
+
+uint64_t rest_closed_connections(const struct rest *rest) { return rest->connections.closed_count; }
+
+enum err rest_http_open(struct rest *rest, char reason[static CONFIG_LINE_MAX])
+{
+    const struct config *config = rest->options.config;
+    http_connections_init(&rest->connections, &rest->http, "schema.registry.listener",
+                          (size_t)config_number(config, CONFIG_SCHEMA_REGISTRY_MAX_CONNECTIONS));
+    unsigned connections_max = http_connections_hard_limit(&rest->connections);
+    struct https_relay_options relay = {
+        config, config_text(config, CONFIG_SCHEMA_REGISTRY_LISTENER), connections_max, serve_rest_client, rest, rest_on_tls_refused};
+    rest->doorbell.deliver = on_rest_doorbell;
+    rest->daemon = rest->http.start_daemon(
+        MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_rest_request,
+        rest, MHD_OPTION_CONNECTION_LIMIT, connections_max, MHD_OPTION_NOTIFY_CONNECTION, http_connections_notify, &rest->connections,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES, MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S,
+        MHD_OPTION_URI_LOG_CALLBACK, create_rest_visit, rest, MHD_OPTION_NOTIFY_COMPLETED, destroy_rest_visit, NULL, MHD_OPTION_END);
+    enum err err = !rest->daemon ? ERR_IO
+                                 : https_relay_attach(&relay, rest->io, rest->gate ? rest->gate->tls : NULL,
+                                                      rest->gate && rest->gate->is_tls_optional, &rest->relay, &rest->listener.port);
+    if (err)
+        (void)snprintf(reason, CONFIG_LINE_MAX, "schema.registry.listener=%.260s: %s: %s", relay.listener, err_text(err),
+                       rest->daemon ? "choose another address" : "libmicrohttpd does not start");
+    return err;
+}
+
+/* libmicrohttpd stops only when no connection is suspended. */
+void rest_http_close(struct rest *rest)
+{
+    https_relay_detach(rest->relay);
+    pthread_mutex_lock(&rest->mutex);
+    rest->is_stopping = true;
+    for (struct list_node *node; (node = list_pop_front(&rest->taken)) || (node = list_pop_front(&rest->inbox));) {
+        struct rest_visit *visit = CONTAINER_OF(node, struct rest_visit, held);
+        if (visit->delay.fire) env_timer_clear(rest->env, &visit->delay);
+        refuse_while_stopping(visit);
+        rest->http.resume(visit->connection);
+    }
+    pthread_mutex_unlock(&rest->mutex);
+    if (rest->daemon) rest->http.stop_daemon(rest->daemon);
+    MAP_FOR_EACH (&rest->clients, struct rest_client, client) {
+        mem_free(client->certificate);
+        mem_free(client);
+    }
+}

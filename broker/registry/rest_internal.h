@@ -1,0 +1,117 @@
+/* Shared by the files of the shell. A visit is one request of HTTP, from its first line to the end of its answer.
+ *
+ *   rest.c         life, the image, metrics
+ *   rest_http.c    libmicrohttpd's thread: reads a visit, hands it to the loop, and sends its answer
+ *   rest_login.c   on the loop: who the visitor is
+ *   rest_queue.c   on the loop: waits for a round, serves the visit, and stores its change */
+#ifndef SKIFF_BROKER_REST_REST_INTERNAL_H
+#define SKIFF_BROKER_REST_REST_INTERNAL_H
+
+#include "broker/http/http_connections.h"
+#include "broker/http/http_library.h"
+#include "broker/http/https_relay.h"
+#include "broker/registry/core/registry.h"
+#include "broker/registry/rest.h"
+#include "broker/registry/schemas_topic.h"
+#include "common/config/review.h"
+#include "controller/metadata/delta.h"
+#include "controller/security/node_security.h"
+#include "proto/net/gate.h"
+
+#include <pthread.h>
+
+#define KNOWN_PASSWORDS    1024
+
+/* Belongs to the loop while its connection is suspended, otherwise to libmicrohttpd's thread. */
+struct rest_visit {
+    struct rest *rest;
+    struct MHD_Connection *connection;
+    struct list_node held; /* under the mutex: in the inbox, or among those that the loop has taken */
+    /* The request. The headers are libmicrohttpd's. */
+    char *target, *certificate;
+    char peer[ENV_ADDRESS_MAX];
+    const char *method, *content_type, *authorization;
+    bool takes_new_members;
+    struct writer body;
+    size_t charged; /* of rest->large_bytes */
+    int64_t began_ms;
+    bool is_head_only; /* the loop shall only check the login */
+    /* Of the loop. */
+    struct list_node node; /* in one of the queue's lists */
+    struct env_timer delay;
+    char *principal;
+    int64_t arrived_us;
+    bool has_tried_memory;
+    struct registry_answer answer; /* status 0: none yet */
+    struct writer first_body;      /* of a change in several batches */
+};
+
+struct rest_numbers {
+    uint64_t stale_answers, conflicts, logins, refused_logins, lenient_logins, denials, skipped_records;
+    size_t subjects, versions, bytes;
+    int64_t offset, certificate_expiry_s;
+};
+
+struct rest {
+    struct rest_options options;
+    struct listener_config listener;
+    struct io *io;
+    struct env *env;
+    struct http_library http;
+    struct MHD_Daemon *daemon;
+    struct http_connections connections;
+    struct https_relay *relay;
+    bool has_thread;
+    /* The loop's. */
+    struct image image;
+    struct image_delta delta;
+    bool is_image_broken;
+    struct node_security *security;
+    struct authorizer *authorizer;
+    struct gate *gate; /* NULL: PLAINTEXT */
+    struct digest known_passwords[KNOWN_PASSWORDS];
+    struct schemas_topic topic;
+    /* Visits wait for a round to begin, for it to end, for their turn, and for the change before theirs. */
+    struct list unsynced, syncing, ready, changing;
+    struct rest_visit *writing;
+    struct env_timer turn, tick;
+    struct env_message activation;
+    struct log_limit failures, refusals;
+    struct rest_numbers numbers;
+    /* Shared. */
+    _Atomic size_t large_bytes;
+    _Atomic uint64_t answer_counts[6]; /* by the first digit of the status */
+    pthread_mutex_t mutex;
+    struct list inbox, taken;
+    struct env_message doorbell;
+    bool is_ringing, is_stopping;
+    struct map clients; /* by the descriptor that libmicrohttpd has */
+    struct rest_numbers published;
+};
+
+/* ---- rest_http.c ---- */
+
+NODISCARD enum err rest_http_open(struct rest *rest, char reason[static CONFIG_LINE_MAX]);
+/* After the loop has ended. */
+void rest_http_close(struct rest *rest);
+/* On the loop: the visit goes back to libmicrohttpd's thread, with its answer, or without one to be read to its end. */
+void rest_http_give_back(struct rest_visit *visit);
+
+/* ---- rest_login.c ---- */
+
+/* Gives the visit back, or passes it to rest_queue_add() with its principal. */
+void rest_log_in(struct rest_visit *visit);
+/* The on_refused() of the relay. */
+void rest_on_tls_refused(void *rest, const char *peer, struct slice reason);
+
+/* ---- rest_queue.c ---- */
+
+void rest_queue_init(struct rest *rest);
+void rest_queue_add(struct rest_visit *visit);
+
+/* ---- rest.c ---- */
+
+/* Makes the loop's numbers known to rest_measure(). */
+void rest_publish(struct rest *rest);
+
+#endif

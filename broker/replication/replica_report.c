@@ -1,0 +1,116 @@
+/* Q-REFUSE. Tells the controller where logs end: those of partitions without a leader, and those that a follower refuses to truncate
+ * because its leader lacks committed records. The controller elects by these reports (controller/control/log_reports.h). */
+#include "broker/replication/replica_internal.h"
+#include "common/mem.h"
+#include "common/mutant.h"
+#include "controller/metadata/features.h"
+
+#define REPORT_SOON_US  20000 /* one request then has all partitions of a change */
+#define REPORT_AGAIN_US 1000000
+
+struct log_reporter {
+    struct replica_manager *manager;
+    struct env_timer timer;
+    bool is_due_soon;
+};
+struct report_part {
+    bool has_refused, is_about_start;
+    int32_t refused_epoch;
+};
+REPLICA_PART(report);
+
+static bool has_reports(const struct replica_manager *m)
+{
+    return image_feature_level(m->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
+}
+
+bool replica_is_refusing(const struct replica *replica)
+{
+    const struct partition *p = &replica->partition;
+    if (report_part(replica)->is_about_start && !partition_is_vouched_for(p)) return false;
+    return report_part(replica)->has_refused && report_part(replica)->refused_epoch == p->leader_epoch && p->role == PARTITION_FOLLOWER;
+}
+
+static bool is_leaderless(const struct replica *replica)
+{
+    const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
+    return now && now->leader == NO_LEADER && now->leader_epoch == replica->partition.leader_epoch &&
+           replica->partition.role == PARTITION_IDLE;
+}
+
+static void on_report_due(struct env_timer *timer, int64_t now_us)
+{
+    struct log_reporter *reporter = CONTAINER_OF(timer, struct log_reporter, timer);
+    struct replica_manager *m = reporter->manager;
+    struct replica_log_report *reports = mem_calloc(replica_manager_count(m) + 1, sizeof *reports);
+    size_t count = 0;
+    reporter->is_due_soon = false;
+    for (const struct replica *replica = replica_next(m, NULL); replica; replica = replica_next(m, replica)) {
+        if (!replica_is_refusing(replica) && !is_leaderless(replica)) continue;
+        reports[count++] = (struct replica_log_report){.target = replica->target,
+                                                       .leader_epoch = replica->partition.leader_epoch,
+                                                       .last_epoch = plog_last_epoch(replica->log),
+                                                       .end_offset = replica->partition.log_end,
+                                                       .refuses_truncation = replica_is_refusing(replica),
+                                                       .lacks_only_oldest = report_part(replica)->is_about_start};
+    }
+    /* The timer goes on below the level, too, because raising the level changes no partition. */
+    if (count > 0) env_timer_set(m->env, timer, now_us + REPORT_AGAIN_US);
+    if (count == 0 || !has_reports(m)) {
+        mem_free(reports);
+        reports = NULL;
+        count = 0;
+    }
+    controller_channel_report_logs(m->channel, reports, count);
+}
+
+void replica_report_soon(struct replica_manager *m)
+{
+    if (m->reporter->is_due_soon || m->is_closing || !m->channel) return;
+    m->reporter->is_due_soon = true;
+    env_timer_set(m->env, &m->reporter->timer, env_now_us(m->env) + REPORT_SOON_US);
+}
+
+bool replica_refuses_truncation(const struct replica *replica, int64_t offset, int64_t leader_high_watermark)
+{
+    const struct partition *p = &replica->partition;
+    struct replica_manager *m = replica->manager;
+    if (offset >= p->high_watermark || !has_reports(m) || replica_follows_unclean_election(replica)) return false;
+    /* The leader has committed at least as many records of its own since. Then fewer are set aside if its history stays. */
+    if (leader_high_watermark >= p->high_watermark || MUTANT("follower_never_refuses")) return false;
+    *report_part(replica) = (struct report_part){.has_refused = true, .refused_epoch = p->leader_epoch};
+    env_mark(m->env, "a follower refused a truncation");
+    log_line(env_logger(m->env), LOG_ERROR, "replica",
+             "%s: leader %d lacks offsets %lld to %lld, which were committed. This replica keeps them, and asks the controller for another "
+             "leader. Was broker %d started from an old copy of its disk?",
+             REPLICA_NAME(replica), p->leader_id, (long long)offset, (long long)p->high_watermark - 1, p->leader_id);
+    replica_report_soon(m);
+    return true;
+}
+
+void replica_refuse_start(const struct replica *replica, int64_t from, int64_t end)
+{
+    const struct partition *p = &replica->partition;
+    struct replica_manager *m = replica->manager;
+    if (!has_reports(m) || !partition_is_vouched_for(p) || MUTANT("follower_never_refuses")) return;
+    *report_part(replica) = (struct report_part){.has_refused = true, .is_about_start = true, .refused_epoch = p->leader_epoch};
+    env_mark(m->env, "a follower refused a log start");
+    log_line(
+        env_logger(m->env), LOG_ERROR, "replica",
+        "%s: leader %d lacks offsets %lld to %lld, though it has not deleted them. This replica keeps them, and asks the controller for "
+        "another leader. Were segment files removed from broker %d?",
+        REPLICA_NAME(replica), p->leader_id, (long long)from, (long long)end - 1, p->leader_id);
+    replica_report_soon(m);
+}
+
+struct log_reporter *log_reporter_create(struct replica_manager *m)
+{
+    struct log_reporter *reporter = mem_alloc(sizeof *reporter);
+    reporter->manager = m;
+    env_timer_init(&reporter->timer, on_report_due);
+    return reporter;
+}
+
+void log_reporter_stop(struct log_reporter *reporter) { env_timer_clear(reporter->manager->env, &reporter->timer); }
+
+void log_reporter_destroy(struct log_reporter *reporter) { mem_free(reporter); }

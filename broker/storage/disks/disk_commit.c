@@ -1,0 +1,204 @@
+/* Commit rounds, truncations and deletions of logs. See disks.h.
+ *
+ * A round that takes longer than log.flush.stall.ms counts as failed; time in which this process stood still does not count. After a failed
+ * round the directory goes offline, unless disk_repair.c can help. The kernel may have dropped the unwritten pages, and the next sync would
+ * succeed without them. */
+#include "broker/storage/disks/disks_internal.h"
+#include "common/mem.h"
+#include "common/mutant.h"
+
+/* The reserve of descriptors is a quarter of open_files_max, and a log that rolls holds up to six until its flush. */
+#define RESERVE_OPENS_SHARE 64
+
+static bool has_listener(const struct disk_log *log) { return log->owner && log->dir->is_online; }
+
+void disk_log_free_when_over(struct disk_log *log)
+{
+    bool is_deleted = !log->is_deleting && log->deletion.done;
+    if (is_deleted && !log->is_flushing && !log->is_truncating && !list_is_linked(&log->to_write_back)) disk_log_free(log);
+}
+
+/* ---- commit rounds ---- */
+
+void disk_log_flush(struct disk_log *log)
+{
+    struct log_dir *dir = log->dir;
+    if (!log->log || !dir->is_online || list_is_linked(&log->to_sync)) return;
+    bool is_small = dir->journal.is_in_use && plog_journal_bytes(log->log) > 0;
+    list_push_back(is_small ? &dir->journal.to_write : &dir->to_flush, &log->to_sync);
+    disks_schedule(dir->disks);
+}
+
+void disk_log_enter_flush(struct disk_log *log, struct list *under_way)
+{
+    log->is_flushing = true;
+    log->flush_truncations = log->truncations;
+    list_push_back(under_way, &log->to_sync);
+}
+
+void disk_log_end_flush(struct disk_log *log, enum err err, int64_t now_us)
+{
+    const struct disk_events *events = log->dir->disks->options.events;
+    bool was_unused = plog_flushed_end(log->log) == 0;
+    bool has_moved = plog_flush_done(log->log, &log->flush, err) || MUTANT("stale_flush_counts");
+    if (was_unused && has_moved) log_dir_want_inventory(log->dir);
+    list_remove(&log->to_sync);
+    log->is_flushing = false;
+    if (err == ERR_OK && has_moved && has_listener(log)) events->on_durable(log->owner, log->flush.end, log->flush_truncations, now_us);
+    if (err == ERR_OK && has_listener(log)) events->on_flush_end(log->owner);
+    disk_log_free_when_over(log);
+}
+
+void log_dir_end_round(struct log_dir *dir, enum err err, int64_t now_us)
+{
+    dir->is_committing = false;
+    histogram_add(&dir->disks->flushes, now_us - dir->committing_since_us, now_us);
+    patience_end(&dir->stall);
+    if (err == ERR_OK) log_dir_end_write_backs(dir);
+    while (!list_is_empty(&dir->flushing)) disk_log_end_flush(disk_log_to_sync(list_first(&dir->flushing)), err, now_us);
+    if (err != ERR_OK) log_dir_fail(dir, "a flush", err);
+    disks_schedule(dir->disks);
+}
+
+static void on_commit(struct env_op *op, enum err err, int64_t now_us)
+{
+    struct log_dir *dir = CONTAINER_OF(op, struct log_dir, commit);
+    if (err == ERR_OK || !log_dir_begin_repair(dir)) log_dir_end_round(dir, err, now_us);
+}
+
+static void on_stall(struct patience *patience, int64_t now_us)
+{
+    (void)now_us;
+    struct log_dir *dir = CONTAINER_OF(patience, struct log_dir, stall);
+    log_dir_fail(dir, "a flush (log.flush.stall.ms)", ERR_TIMEOUT);
+}
+
+static void join_round(struct disk_log *log, struct file_set *set)
+{
+    list_remove(&log->to_sync);
+    if (!plog_flush_begin(log->log, set, &log->flush)) return;
+    disk_log_begin_write_back(log, set);
+    disk_log_enter_flush(log, &log->dir->flushing);
+}
+
+void log_dir_start_commit(struct log_dir *dir)
+{
+    if (dir->is_committing || !dir->is_online) return;
+    if (list_is_empty(&dir->to_flush) && list_is_empty(&dir->journal.due)) return;
+    struct file_set set;
+    file_set_init(&set);
+    while (!list_is_empty(&dir->to_flush)) join_round(disk_log_to_sync(list_first(&dir->to_flush)), &set);
+    log_dir_begin_due_write_backs(dir, &set);
+    if (!list_is_empty(&dir->flushing) || !list_is_empty(&dir->journal.writing_back)) {
+        dir->is_committing = true;
+        dir->committing_since_us = env_now_us(dir->env);
+        dir->commit = (struct env_op){.done = on_commit};
+        patience_begin(&dir->stall, dir->env, dir->disks->options.flush_stall_ms * 1000, on_stall);
+        file_set_commit(&set, dir->env, &dir->commit);
+    }
+    file_set_deinit(&set);
+}
+
+/* ---- descriptors ---- */
+
+static bool is_any_flush_pending(const struct disks *disks)
+{
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        const struct log_dir *dir = disks->dirs[i];
+        bool is_pending =
+            dir->is_committing || dir->journal.is_writing || !list_is_empty(&dir->to_flush) || !list_is_empty(&dir->journal.to_write);
+        if (dir->is_online && is_pending) return true;
+    }
+    return false;
+}
+
+bool disks_may_append(struct disks *disks)
+{
+    if (disks->logs.reserve_opens <= disks->options.open_files_max / RESERVE_OPENS_SHARE) return true;
+    if (!disks->is_freeing_descriptors) {
+        budget_reached(
+            env_budgets(disks->env), BUDGET_OPEN_FILES,
+            "few file descriptors are left, so appends wait until all logs are flushed. Raise the limit of open files (ulimit -n)");
+        for (size_t i = 0; i < disks->dir_count; i++)
+            LIST_FOR_EACH (&disks->dirs[i]->attached, node) {
+                struct disk_log *log = disk_log_in_dir(node);
+                if (plog_flushed_end(log->log) < plog_end(log->log)) disk_log_flush(log);
+            }
+    }
+    disks->is_freeing_descriptors = is_any_flush_pending(disks);
+    if (!disks->is_freeing_descriptors) disks->logs.reserve_opens = 0;
+    return !disks->is_freeing_descriptors;
+}
+
+/* ---- truncation ---- */
+
+static void on_log_truncated(struct plog_op *op, enum err err, int64_t now_us)
+{
+    struct disk_log *log = CONTAINER_OF(op, struct disk_log, truncation);
+    struct log_dir *dir = log->dir;
+    log->is_truncating = false;
+    dir->operations--;
+    /* The checkpoint could not take the start of a log that was starting over. */
+    if (err == ERR_OK && has_listener(log) && plog_start(log->log) > log->writing_start) disk_log_want_durable_start(log);
+    if (err != ERR_OK)
+        log_dir_fail(dir, "truncating a log", err);
+    else if (has_listener(log))
+        dir->disks->options.events->on_durable(log->owner, plog_flushed_end(log->log), log->truncations, now_us);
+    disk_log_free_when_over(log);
+}
+
+static struct plog_op *begin_disk_truncation(struct disk_log *log, struct removal_cause cause)
+{
+    ASSERT(!log->is_truncating);
+    log->is_truncating = true;
+    log->truncations++;
+    log->truncation.done = on_log_truncated;
+    log->truncation.cause = cause;
+    log->dir->operations++;
+    disk_log_hurry_write_back(log);
+    return &log->truncation;
+}
+
+void disk_log_truncate(struct disk_log *log, int64_t offset, struct removal_cause cause)
+{
+    plog_truncate_to(log->log, offset, begin_disk_truncation(log, cause));
+}
+
+void disk_log_restart(struct disk_log *log, int64_t offset, struct removal_cause cause)
+{
+    plog_truncate_fully(log->log, offset, begin_disk_truncation(log, cause));
+}
+
+bool disk_log_is_truncating(const struct disk_log *log) { return log->is_truncating; }
+
+/* ---- deletion ---- */
+
+static void on_log_deleted(struct plog_op *op, enum err err, int64_t now_us)
+{
+    (void)now_us;
+    struct disk_log *log = CONTAINER_OF(op, struct disk_log, deletion);
+    struct log_dir *dir = log->dir;
+    log->is_deleting = false;
+    dir->operations--;
+    disk_log_free_when_over(log);
+    if (err != ERR_OK) log_dir_fail(dir, "deleting a log", err);
+}
+
+/* A truncation may still be under way; on_log_truncated() comes in any case. */
+void disk_log_delete(struct disk_log *log, struct removal_cause cause)
+{
+    struct log_dir *dir = log->dir;
+    ASSERT(!log->owner);
+    disk_log_end_keeping(log);
+    disk_log_end_move(log);
+    list_remove(&log->in_dir);
+    list_push_back(&dir->deleted, &log->in_dir);
+    dir->log_count--;
+    dir->operations++;
+    log->is_deleting = true;
+    log->deletion.done = on_log_deleted;
+    log->deletion.cause = cause;
+    disk_log_hurry_write_back(log); /* its open file keeps space on the disk */
+    log_dir_note_departure(dir, log);
+    plog_delete(log->log, &log->deletion);
+}

@@ -1,0 +1,29 @@
+/* Shared by store_s3.c and s3_put.c. */
+#ifndef SKIFF_COMMON_IO_S3_STORE_INTERNAL_H
+#define SKIFF_COMMON_IO_S3_STORE_INTERNAL_H
+
+#include "common/store/aws_internal.h"
+
+struct s3_store {
+    struct store_backend backend;
+    struct arena arena; /* of the texts */
+    struct s3_place place;
+    const char *encryption, *kms_key_id, *storage_class; /* or NULL */
+    struct aws_keyring *keyring;
+    _Atomic bool ignores_crc;      /* it has confirmed an object without its checksum */
+    _Atomic bool lacks_conditions; /* it has refused a conditional PUT that it should have taken */
+};
+
+/* ---- store_s3.c ---- */
+
+/* Prepares a GET of the task's key. */
+void begin_s3_request(struct s3_request *request, struct s3_store *store, struct store_task *task, void **session);
+void end_s3_request(struct s3_request *request);
+enum err fail_odd_answer(const struct s3_request *request, const char *what);
+
+/* ---- s3_put.c ---- */
+
+NODISCARD enum err take_upload_options(struct s3_store *store, const struct store_options *options, char reason[static STORE_REASON_MAX]);
+NODISCARD enum err put_s3_object(struct s3_store *store, struct store_task *task, void **session);
+
+#endif

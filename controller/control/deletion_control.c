@@ -1,0 +1,115 @@
+#include "controller/control/deletion_control.h"
+
+#include "common/checked.h"
+#include "common/str.h"
+#include "controller/metadata/deleted_records.h"
+#include "controller/control/feature_control.h"
+#include "controller/control/note_control.h"
+#include "controller/control/partition_edit.h"
+#include "controller/control/topic_defaults.h"
+#include "proto/pb.h"
+
+#define NEW_CLUSTER_DELAY_MS INT64_C(3600000)
+
+/* ---- deleting ---- */
+
+void deletion_bootstrap(struct control *control) { note_put_broker(control, NO_BROKER, NOTE_KEEPS_DELETED, NOTE_SET); }
+
+/* The state in the coordinators' topics must not come back after clients have gone on without it. */
+static bool can_be_kept(const struct image *image, const struct image_topic *topic)
+{
+    return image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION && strcmp(topic->name, "__consumer_offsets") != 0 &&
+           strcmp(topic->name, "__transaction_state") != 0 && strcmp(topic->name, "__share_group_state") != 0;
+}
+
+static int64_t deletion_delay_ms(const struct control *control, const struct image_topic *topic)
+{
+    const char *own = image_configs_get(&topic->configs, topic_config_table[TOPIC_CONFIG_FILE_DELETE_DELAY_MS].name);
+    struct topic_default set = topic_default_find(control, TOPIC_CONFIG_FILE_DELETE_DELAY_MS);
+    int64_t delay_ms = 0;
+    if (own && str_parse_i64(str_trim(slice_str(own)), &delay_ms)) return delay_ms;
+    if (set.source != CONFIG_SOURCE_DEFAULT && str_parse_i64(str_trim(set.text), &delay_ms)) return delay_ms;
+    return note_of_broker(control->image, NO_BROKER, NOTE_KEEPS_DELETED) ? NEW_CLUSTER_DELAY_MS : 0;
+}
+
+/* A partition keeps all its replicas, the added ones too, if too few complete ones would be left without these. */
+static void cancel_reassignments(struct control *control, const struct image_topic *topic)
+{
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        struct partition_edit edit;
+        if (!image_reassignment_get(control->image, topic->id, i)) continue;
+        partition_edit_begin(&edit, control, topic, i);
+        if (partition_edit_revert(&edit)) partition_edit_commit(&edit, control->records);
+        records_cut(control->records);
+    }
+    for (uint32_t i = 0; i < topic->configs.count; i++) {
+        int32_t moved = note_moved_partition(topic->configs.items[i].name);
+        if (moved >= 0) note_put_move(control, topic, moved, NULL);
+    }
+}
+
+void deletion_begin(struct control *control, const struct image_topic *topic)
+{
+    int64_t delay_ms = can_be_kept(control->image, topic) ? deletion_delay_ms(control, topic) : 0;
+    if (delay_ms <= 0) {
+        records_add_remove_topic(control->records, topic->id);
+        records_cut(control->records);
+        return;
+    }
+    struct image_deleted_topic deleted = {.deleted_ms = control->wall_ms,
+                                          .delay_ms = delay_ms,
+                                          .left_ms = saturating_add_i64(delay_ms, control->uncounted_ms),
+                                          .next_producer_id = control->image->next_producer_id};
+    cancel_reassignments(control, topic);
+    records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_KEEP, topic->id, &deleted);
+}
+
+void deletion_count_time(struct control *control)
+{
+    if (map_count(&control->image->deleted) == 0) return;
+    records_add_deletion_clock(control->records, control->uncounted_ms);
+    MAP_FOR_EACH (&control->image->deleted, const struct image_deleted_topic, deleted)
+        if (deleted->left_ms <= control->uncounted_ms)
+            records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_PURGE, deleted->topic->id, NULL);
+}
+
+/* ---- reports of brokers ---- */
+
+static void take_topic_report(struct control *control, int32_t broker_id, const Skiff__DeletedTopicReport *report)
+{
+    struct uuid id;
+    const struct image_deleted_topic *now = pb_uuid(report->topic_id, &id) ? image_deleted_get(control->image, id) : NULL;
+    if (!now) return;
+    bool is_dropped = report->wants_drop && !node_ids_contain(image_dropped_by(now), broker_id) && now->dropped_count < BROKERS_MAX;
+    if (!is_dropped && report->delay_ms <= now->delay_ms) return;
+    struct image_deleted_topic next = *now;
+    next.name = NULL;
+    next.delay_ms = max_i64(now->delay_ms, report->delay_ms);
+    next.left_ms = saturating_add_i64(now->left_ms, next.delay_ms - now->delay_ms);
+    next.dropped_by = arena_calloc(control->arena, now->dropped_count + 1, sizeof *next.dropped_by);
+    memcpy(next.dropped_by, now->dropped_by, now->dropped_count * sizeof *next.dropped_by);
+    if (is_dropped) next.dropped_by[next.dropped_count++] = broker_id;
+    records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_UPDATE, id, &next);
+}
+
+static bool is_marker_of_this_deletion(const struct image *image, const struct image_marker_key *key)
+{
+    const struct image_deleted_topic *deleted = image_deleted_get(image, key->topic_id);
+    return deleted && key->partition < deleted->topic->partition_count &&
+           deleted->topic->partitions[key->partition].leader_epoch == key->leader_epoch;
+}
+
+static void take_marker_report(struct control *control, const Skiff__PendingMarkerRecord *report)
+{
+    struct image_marker marker;
+    if (!marker_from_record(report, &marker)) return;
+    bool is_pending = image_marker_get(control->image, &marker.key) != NULL;
+    if (report->removed ? is_pending : !is_pending && is_marker_of_this_deletion(control->image, &marker.key))
+        records_add_pending_marker(control->records, marker, report->removed);
+}
+
+void deletion_take_report(struct control *control, const Skiff__ReportDeletedRequest *request)
+{
+    for (size_t i = 0; i < request->n_topics; i++) take_topic_report(control, request->broker_id, request->topics[i]);
+    for (size_t i = 0; i < request->n_markers; i++) take_marker_report(control, request->markers[i]);
+}

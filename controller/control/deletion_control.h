@@ -1,0 +1,17 @@
+/* Decisions about the deletion of a topic: whether it is kept (image_deleted.h), and what happens to it until it is purged. */
+#ifndef SKIFF_CONTROLLER_METADATA_DELETION_CONTROL_H
+#define SKIFF_CONTROLLER_METADATA_DELETION_CONTROL_H
+
+#include "controller/control/control.h"
+#include "gen/controller_rpc.pb-c.h"
+
+/* For the first batch of a new cluster. */
+void deletion_bootstrap(struct control *control);
+/* Deletes the topic. It is kept unless its delay is 0. */
+void deletion_begin(struct control *control, const struct image_topic *topic);
+/* Counts control->uncounted_ms, and purges the topics whose time is over. */
+void deletion_count_time(struct control *control);
+/* Ignores what is out of date: brokers repeat a report until the metadata shows its effect. */
+void deletion_take_report(struct control *control, const Skiff__ReportDeletedRequest *request);
+
+#endif

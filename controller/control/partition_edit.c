@@ -1,0 +1,444 @@
+#include "controller/control/partition_edit.h"
+
+#include "common/assert.h"
+#include "common/config/config.h"
+#include "common/mutant.h"
+#include "controller/control/feature_control.h"
+#include "controller/metadata/image_deleted.h"
+#include "controller/metadata/offline_notes.h"
+#include "controller/control/told_replicas.h"
+#include "controller/metadata/topic_rules.h"
+
+#include <stdio.h>
+
+#define REFUSAL_WAIT_US 1000000 /* all running followers learn at about the same time that the leader lacks records */
+
+void partition_edit_begin(struct partition_edit *edit, const struct control *control, const struct image_topic *topic, int32_t partition)
+{
+    const struct image *image = control->image;
+    ASSERT(partition >= 0 && partition < topic->partition_count);
+    *edit = (struct partition_edit){.image = image,
+                                    .offline = control->offline,
+                                    .logs = log_reports_get(control->logs, topic, partition),
+                                    .unclean_recovery_us = control->settings->unclean_recovery_ms * 1000,
+                                    .refusals = &control->refusals,
+                                    .topic = topic,
+                                    .partition = partition,
+                                    .before = &topic->partitions[partition],
+                                    .leaving = NO_BROKER,
+                                    .arriving = NO_BROKER,
+                                    .dropped = NO_BROKER,
+                                    .is_unclean_allowed = topic_allows_unclean(image, topic, control->settings->file)};
+    partition_state_of(image, topic, partition, &edit->after);
+    edit->min_isr = image_min_isr_configured(image, topic);
+    if (image_deleted_get(image, topic->id)) edit->barred = image_replicas(edit->before);
+}
+
+static struct node_ids state_isr(const struct partition_state *state) { return (struct node_ids){state->isr, state->isr_count}; }
+static struct node_ids state_replicas(const struct partition_state *state)
+{
+    return (struct node_ids){state->replicas, state->replica_count};
+}
+static struct node_ids state_elr(const struct partition_state *state) { return (struct node_ids){state->elr, state->elr_count}; }
+
+static void remove_id(int32_t *ids, uint32_t *count, int32_t id)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < *count; i++)
+        if (ids[i] != id) ids[kept++] = ids[i];
+    *count = kept;
+}
+
+void partition_edit_leave(struct partition_edit *edit, int32_t broker_id)
+{
+    edit->leaving = broker_id;
+    remove_id(edit->after.isr, &edit->after.isr_count, broker_id);
+}
+
+void partition_edit_drop(struct partition_edit *edit, int32_t broker_id)
+{
+    edit->dropped = edit->leaving = broker_id;
+    remove_id(edit->after.isr, &edit->after.isr_count, broker_id);
+    remove_id(edit->after.elr, &edit->after.elr_count, broker_id);
+}
+
+void partition_edit_set_isr(struct partition_edit *edit, struct node_ids isr)
+{
+    ASSERT(isr.count > 0 && isr.count <= edit->before->replica_count);
+    memcpy(edit->after.isr, isr.ids, isr.count * sizeof *isr.ids);
+    edit->after.isr_count = isr.count;
+}
+
+static bool is_offline(const struct partition_edit *edit, int32_t broker_id)
+{
+    return told_replicas_has(edit->offline, broker_id, edit->topic->id, edit->partition) ||
+           offline_note_is_away(edit->topic, edit->partition, broker_id);
+}
+
+static bool may_lead(const struct partition_edit *edit, int32_t broker_id)
+{
+    if (broker_id == edit->leaving || broker_id == NO_BROKER) return false;
+    if (is_offline(edit, broker_id) || node_ids_contain(edit->barred, broker_id)) return false;
+    return broker_id == edit->arriving || image_is_active(edit->image, broker_id);
+}
+
+static int32_t effective_edit_minimum(const struct partition_edit *edit)
+{
+    return edit->min_isr < (int32_t)edit->after.replica_count ? edit->min_isr : (int32_t)edit->after.replica_count;
+}
+
+/* E7, with any change of the partition. If this change brings such a replica into the ISR (after a late fetch), the next one removes it. */
+static void leave_offline(struct partition_edit *edit)
+{
+    struct node_ids before = image_isr(edit->before);
+    for (uint32_t i = 0; i < before.count; i++)
+        if (is_offline(edit, before.ids[i])) remove_id(edit->after.isr, &edit->after.isr_count, before.ids[i]);
+}
+
+/* E1. */
+static void derive_elr(struct partition_edit *edit)
+{
+    struct partition_state *after = &edit->after;
+    after->elr_count = 0;
+    if ((int32_t)after->isr_count >= effective_edit_minimum(edit)) return;
+    struct node_ids replicas = state_replicas(&edit->after);
+    for (uint32_t i = 0; i < replicas.count; i++) {
+        int32_t id = replicas.ids[i];
+        bool was_in_sync = node_ids_contain(image_isr(edit->before), id) && !edit->is_isr_dropped;
+        bool held_all = was_in_sync || node_ids_contain(image_elr(edit->before), id);
+        if (held_all && (id != edit->dropped || MUTANT("elr_keeps_dropped")) && !node_ids_contain(state_isr(after), id))
+            after->elr[after->elr_count++] = id;
+    }
+}
+
+/* The first replica that may lead and is among `candidates`. */
+static int32_t first_of(const struct partition_edit *edit, struct node_ids candidates)
+{
+    struct node_ids replicas = state_replicas(&edit->after);
+    for (uint32_t i = 0; i < replicas.count; i++)
+        if (may_lead(edit, replicas.ids[i]) && node_ids_contain(candidates, replicas.ids[i])) return replicas.ids[i];
+    return NO_LEADER;
+}
+
+static void become_whole_isr(struct partition_edit *edit, int32_t leader, bool is_unclean)
+{
+    edit->after.leader = leader;
+    edit->after.isr[0] = leader;
+    edit->after.isr_count = 1;
+    if (is_unclean) {
+        edit->after.elr_count = 0;
+        edit->after.recovering = edit->is_unclean = true;
+        return;
+    }
+    remove_id(edit->after.elr, &edit->after.elr_count, leader);
+    if (effective_edit_minimum(edit) <= 1) edit->after.elr_count = 0;
+}
+
+static bool has_log_reports(const struct partition_edit *edit)
+{
+    return image_feature_level(edit->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
+}
+
+/* NULL unless the replica has reported its log, and may lead. */
+static const struct log_report *candidate_log(const struct partition_edit *edit, int32_t broker_id)
+{
+    return may_lead(edit, broker_id) ? log_report_of(edit->logs, edit->image, broker_id) : NULL;
+}
+
+/* Of equal logs, the first in the order of preference. Sets *count to the number of candidates. */
+static const struct log_report *longest_log(const struct partition_edit *edit, struct node_ids replicas, uint32_t *count)
+{
+    const struct log_report *longest = NULL;
+    *count = 0;
+    for (uint32_t i = 0; i < replicas.count; i++) {
+        const struct log_report *log = candidate_log(edit, replicas.ids[i]);
+        if (!log) continue;
+        ++*count;
+        if (!longest || (log_report_is_ahead(log, longest) && !MUTANT("first_log_wins_election"))) longest = log;
+    }
+    return longest;
+}
+
+/* E4, with log.flush.policy=os. */
+static int32_t longest_after_crashes(const struct partition_edit *edit)
+{
+    uint32_t count = 0;
+    int32_t last = edit->before->last_known_leader;
+    const struct log_report *longest = longest_log(edit, state_replicas(&edit->after), &count);
+    if (!longest || image_broker_get(edit->image, longest->broker_id)->is_flushing) return NO_LEADER;
+    if (count == edit->after.replica_count) return longest->broker_id;
+    /* The wait begins anew with each change, so that a replica whose return has just emptied the ELR has the time to report. */
+    bool has_waited = edit->before->elr_count == 0 && edit->logs->partition_epoch == edit->before->partition_epoch &&
+                      edit->logs->waited_us >= edit->unclean_recovery_us;
+    bool lacks_last_leader = node_ids_contain(state_replicas(&edit->after), last) && !candidate_log(edit, last);
+    return has_waited && !lacks_last_leader && longest->last_epoch >= 0 ? longest->broker_id : NO_LEADER;
+}
+
+/* E4. */
+static int32_t unclean_candidate(const struct partition_edit *edit)
+{
+    if (edit->is_unclean_allowed) {
+        uint32_t count = 0;
+        const struct log_report *longest = longest_log(edit, state_replicas(&edit->after), &count);
+        return longest ? longest->broker_id : first_of(edit, state_replicas(&edit->after));
+    }
+    if (edit->after.isr_count || edit->after.elr_count) return NO_LEADER;
+    if (has_log_reports(edit) && edit->after.replica_count > 1) return longest_after_crashes(edit);
+    int32_t last = edit->before->last_known_leader;
+    const struct image_broker *broker = image_broker_get(edit->image, last);
+    return broker && !broker->is_flushing && may_lead(edit, last) ? last : NO_LEADER;
+}
+
+/* E3, E4. */
+static void elect(struct partition_edit *edit)
+{
+    struct partition_state *after = &edit->after;
+    int32_t preferred = after->replicas[0];
+    bool can_keep = may_lead(edit, after->leader) && node_ids_contain(state_isr(after), after->leader);
+    if (edit->wants_preferred && may_lead(edit, preferred) && node_ids_contain(state_isr(after), preferred)) {
+        after->leader = preferred;
+        return;
+    }
+    if (can_keep) return;
+    after->leader = first_of(edit, state_isr(after));
+    if (after->leader != NO_LEADER) return;
+    int32_t eligible = first_of(edit, state_elr(after));
+    if (eligible != NO_LEADER) {
+        become_whole_isr(edit, eligible, false);
+        return;
+    }
+    int32_t unclean = unclean_candidate(edit);
+    if (unclean != NO_LEADER) become_whole_isr(edit, unclean, true);
+}
+
+/* ---- E8 ---- */
+
+static int32_t first_refusing(const struct partition_edit *edit, struct node_ids replicas)
+{
+    for (uint32_t i = 0; i < replicas.count; i++) {
+        const struct log_report *log = candidate_log(edit, replicas.ids[i]);
+        bool is_complete =
+            node_ids_contain(state_isr(&edit->after), replicas.ids[i]) || node_ids_contain(state_elr(&edit->after), replicas.ids[i]);
+        if (log && log->refuses_truncation && (is_complete || !log->lacks_only_oldest)) return log->broker_id;
+    }
+    return NO_BROKER;
+}
+
+static bool awaits_more_refusals(const struct partition_edit *edit)
+{
+    struct node_ids replicas = state_replicas(&edit->after);
+    for (uint32_t i = 0; i < replicas.count && edit->logs->waited_us < REFUSAL_WAIT_US; i++) {
+        int32_t id = replicas.ids[i];
+        if (id != edit->before->leader && may_lead(edit, id) && !candidate_log(edit, id)) return true;
+    }
+    return false;
+}
+
+int32_t partition_edit_obey_refusal(struct partition_edit *edit)
+{
+    struct partition_state *after = &edit->after;
+    int32_t refusing = first_refusing(edit, state_replicas(after));
+    if (after->leader == NO_LEADER || refusing == NO_BROKER) return NO_BROKER;
+    int32_t complete = first_refusing(edit, state_isr(after));
+    if (complete == NO_BROKER) complete = first_refusing(edit, state_elr(after));
+    if (complete == NO_BROKER && after->elr_count == 0 && awaits_more_refusals(edit)) return NO_BROKER;
+    edit->is_isr_dropped = true;
+    if (complete != NO_BROKER) {
+        become_whole_isr(edit, complete, false);
+        return complete;
+    }
+    after->isr_count = 0;
+    if (after->elr_count > 0) return refusing;
+    uint32_t count = 0;
+    refusing = longest_log(edit, state_replicas(after), &count)->broker_id;
+    become_whole_isr(edit, refusing, true);
+    return refusing;
+}
+
+static const char *why_not_elected(const struct partition_edit *edit, int32_t broker_id)
+{
+    const struct image_broker *broker = image_broker_get(edit->image, broker_id);
+    if (!broker) return "is not registered";
+    if (is_offline(edit, broker_id)) return "has it in a log directory that failed";
+    if (may_lead(edit, broker_id))
+        return edit->after.leader == NO_LEADER ? "may lack acknowledged records, and unclean election is off" : "is not in sync";
+    if (broker->fenced) return "is fenced";
+    return broker->in_controlled_shutdown ? "is shutting down" : "is leaving";
+}
+
+void partition_edit_explain(const struct partition_edit *edit)
+{
+    const struct partition_state *after = &edit->after;
+    bool has_leader = after->leader != NO_LEADER;
+    char reasons[600] = "";
+    size_t used = 0;
+    for (uint32_t i = 0; i < (has_leader ? 1 : after->replica_count) && used < sizeof reasons; i++)
+        used += (size_t)snprintf(reasons + used, sizeof reasons - used, "%sbroker %d %s", i ? "; " : "", after->replicas[i],
+                                 why_not_elected(edit, after->replicas[i]));
+    refusal_log_write(edit->refusals, REFUSAL_ELECTION, "%s-%d %s: %s", edit->topic->name, edit->partition,
+                      has_leader ? "does not get its preferred leader" : "gets no leader", reasons);
+}
+
+/* Whether a running broker has a replica. If none has, the line about offline partitions (controller_news.c) says enough. */
+static bool has_running_replica(const struct partition_edit *edit)
+{
+    for (uint32_t i = 0; i < edit->after.replica_count; i++)
+        if (may_lead(edit, edit->after.replicas[i]) || is_offline(edit, edit->after.replicas[i])) return true;
+    return false;
+}
+
+/* ---- reassignment ---------------------------------------------------------------------------------------------------- */
+
+static void remove_all(int32_t *ids, uint32_t *count, struct node_ids gone)
+{
+    for (uint32_t i = 0; i < gone.count; i++) remove_id(ids, count, gone.ids[i]);
+}
+
+static uint32_t without(int32_t *out, struct node_ids ids, struct node_ids excluded)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < ids.count; i++)
+        if (!node_ids_contain(excluded, ids.ids[i])) out[count++] = ids.ids[i];
+    return count;
+}
+
+/* A replica that left ISR or ELR held committed records. Then as many must stay as an acknowledgement promises (E1, E6). */
+static bool keeps_enough(const struct partition_edit *edit)
+{
+    const struct partition_state *after = &edit->after;
+    bool has_lost = after->isr_count < edit->before->isr_count || after->elr_count < edit->before->elr_count;
+    return !has_lost || (int32_t)after->isr_count >= effective_edit_minimum(edit);
+}
+
+bool partition_edit_reassign(struct partition_edit *edit, struct node_ids target)
+{
+    struct partition_state *after = &edit->after;
+    int32_t first[REPLICAS_MAX], leaving[REPLICAS_MAX];
+    struct node_ids adding_now = {after->adding, after->adding_count};
+    ASSERT(target.count > 0 && target.count <= REPLICAS_MAX);
+    /* Replicas that an earlier reassignment was adding, and this one does not want, leave at once. */
+    uint32_t leaving_count = without(leaving, adding_now, target);
+    struct node_ids began_with = {first, without(first, state_replicas(after), adding_now)};
+    after->adding_count = without(after->adding, target, began_with);
+    after->removing_count = without(after->removing, began_with, target);
+    ASSERT(target.count + after->removing_count <= REPLICAS_MAX);
+    memcpy(after->replicas, target.ids, target.count * sizeof *target.ids);
+    memcpy(after->replicas + target.count, after->removing, after->removing_count * sizeof *after->removing);
+    after->replica_count = target.count + after->removing_count;
+    remove_all(after->isr, &after->isr_count, (struct node_ids){leaving, leaving_count});
+    remove_all(after->elr, &after->elr_count, (struct node_ids){leaving, leaving_count});
+    return keeps_enough(edit);
+}
+
+bool partition_edit_revert(struct partition_edit *edit)
+{
+    struct partition_state *after = &edit->after;
+    struct node_ids adding = {after->adding, after->adding_count};
+    remove_all(after->replicas, &after->replica_count, adding);
+    remove_all(after->isr, &after->isr_count, adding);
+    remove_all(after->elr, &after->elr_count, adding);
+    after->adding_count = after->removing_count = 0;
+    ASSERT(after->replica_count > 0);
+    return keeps_enough(edit);
+}
+
+/* E6. */
+static void complete_reassignment(struct partition_edit *edit)
+{
+    struct partition_state *after = &edit->after;
+    struct node_ids removing = {after->removing, after->removing_count};
+    int32_t staying[REPLICAS_MAX];
+    if (after->adding_count + after->removing_count == 0) return;
+    for (uint32_t i = 0; i < after->adding_count; i++)
+        if (!node_ids_contain(state_isr(after), after->adding[i])) return;
+    uint32_t staying_count = without(staying, state_isr(after), removing), replica_count = after->replica_count - removing.count;
+    /* A late fetch may have brought in a replica whose directory is offline. It holds nothing that could replace the others. */
+    for (uint32_t i = 0; i < staying_count; i++)
+        if (is_offline(edit, staying[i])) return;
+    uint32_t minimum = (uint32_t)edit->min_isr < replica_count ? (uint32_t)edit->min_isr : replica_count;
+    if (staying_count < minimum) return;
+    remove_all(after->replicas, &after->replica_count, removing);
+    remove_all(after->isr, &after->isr_count, removing);
+    remove_all(after->elr, &after->elr_count, removing);
+    after->adding_count = after->removing_count = 0;
+}
+
+static bool is_reassignment_changed(const struct partition_edit *edit)
+{
+    const struct image_reassignment *before = image_reassignment_get(edit->image, edit->topic->id, edit->partition);
+    const struct partition_state *after = &edit->after;
+    return !node_ids_equal(state_replicas(after), image_replicas(edit->before)) ||
+           !node_ids_equal((struct node_ids){after->adding, after->adding_count}, image_adding(before)) ||
+           !node_ids_equal((struct node_ids){after->removing, after->removing_count}, image_removing(before));
+}
+
+/* ---- the end --------------------------------------------------------------------------------------------------------- */
+
+static bool is_changed(const struct partition_edit *edit)
+{
+    const struct image_partition *before = edit->before;
+    const struct partition_state *after = &edit->after;
+    return edit->moves_on || after->leader != before->leader || after->recovering != before->recovering ||
+           after->last_known_leader != before->last_known_leader || !node_ids_equal(state_isr(after), image_isr(before)) ||
+           !node_ids_equal(state_elr(after), image_elr(before)) || is_reassignment_changed(edit);
+}
+
+static bool loses_replica(const struct partition_edit *edit)
+{
+    if (MUTANT("removal_without_leader_epoch")) return false;
+    struct node_ids before = image_replicas(edit->before);
+    for (uint32_t i = 0; i < before.count; i++)
+        if (!node_ids_contain(state_replicas(&edit->after), before.ids[i])) return true;
+    return false;
+}
+
+/* E5. */
+static int32_t next_leader_epoch(const struct partition_edit *edit)
+{
+    bool is_new = edit->after.leader != edit->before->leader || loses_replica(edit);
+    return edit->before->leader_epoch + is_new;
+}
+
+bool partition_edit_finish(struct partition_edit *edit)
+{
+    const struct image_partition *before = edit->before;
+    struct partition_state *after = &edit->after;
+    leave_offline(edit);
+    complete_reassignment(edit);
+    derive_elr(edit);
+    elect(edit);
+    if (after->leader == NO_LEADER && has_running_replica(edit)) partition_edit_explain(edit);
+    if (after->leader == NO_LEADER && after->isr_count > 0) { /* late fetches brought in only replicas whose directory is offline */
+        after->isr_count = 0;
+        derive_elr(edit);
+    }
+    after->has_new_replicas = !node_ids_equal(state_replicas(after), image_replicas(before));
+    if (after->leader != NO_LEADER)
+        after->last_known_leader = NO_BROKER;
+    else if (before->leader != NO_LEADER)
+        after->last_known_leader = before->leader;
+    if (edit->is_isr_dropped || (edit->is_dropped_empty && after->last_known_leader == edit->dropped)) after->last_known_leader = NO_BROKER;
+    if (!is_changed(edit)) return false;
+    after->leader_epoch = next_leader_epoch(edit);
+    after->partition_epoch = before->partition_epoch + 1;
+    if (edit->is_unclean && has_log_reports(edit)) after->unclean_epoch = after->leader_epoch;
+    if (node_ids_contain(image_elr(before), after->leader) && has_log_reports(edit)) after->elr_epoch = after->leader_epoch;
+    ASSERT_IMPLIES(after->leader != NO_LEADER, node_ids_contain(state_isr(after), after->leader));
+    ASSERT_IMPLIES((int32_t)after->isr_count >= effective_edit_minimum(edit), after->elr_count == 0);
+    return true;
+}
+
+/* Whether the leadership moves away from a live broker. What the new leader may do then depends on when the old one knows. */
+static bool is_edit_handed_over(const struct partition_edit *edit)
+{
+    int32_t from = edit->before->leader, to = edit->after.leader;
+    return from != to && from != NO_LEADER && to != NO_LEADER && image_is_active(edit->image, from);
+}
+
+bool partition_edit_commit(struct partition_edit *edit, struct records *records)
+{
+    if (!partition_edit_finish(edit)) return false;
+    records->announce |= is_edit_handed_over(edit);
+    records_add_partition_change(records, edit->topic->id, edit->partition, &edit->after);
+    return true;
+}

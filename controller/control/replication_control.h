@@ -1,0 +1,39 @@
+/* ISR, ELR and leadership of partitions as brokers come and go: AlterPartition, fencing, unfencing, preferred leaders.
+ * The rules of a single change are in partition_edit.h. */
+#ifndef SKIFF_CONTROLLER_METADATA_REPLICATION_CONTROL_H
+#define SKIFF_CONTROLLER_METADATA_REPLICATION_CONTROL_H
+
+#include "controller/control/control.h"
+#include "gen/controller_rpc.pb-c.h"
+
+/* KIP-497 with KIP-841 and KIP-903: compare-and-set of ISRs on (leader epoch, partition epoch). The response lives in the arena;
+ * its states hold once the records are committed. */
+void replication_alter_partition(struct control *control, const Skiff__AlterPartitionRequest *request,
+                                 Skiff__AlterPartitionResponse *response);
+
+enum broker_leaves {
+    BROKER_LEAVES_NOTHING,
+    BROKER_LEAVES_ISR,         /* fenced, or shutting down: it may be in the ELR afterwards */
+    BROKER_LEAVES_ISR_AND_ELR, /* what it held may be lost */
+};
+/* Takes the broker out of the ISRs of all partitions, and moves its leaderships. The replicas in `lost` are damaged (unknown ones are
+ * skipped): they leave ISR and ELR in any case. The records must be committed before the broker's own record, or with it. */
+void replication_broker_leaves(struct control *control, int32_t broker_id, enum broker_leaves how, Skiff__PartitionList *const *lost,
+                               size_t lost_count);
+/* The log directory of these replicas is offline (unknown ones are skipped). control->offline must have them already. */
+void replication_directory_fails(struct control *control, int32_t broker_id, Skiff__PartitionList *const *lists, size_t list_count);
+/* Elects leaders for partitions without one. The records must be committed with the record that unfences the broker, or after it. */
+void replication_broker_arrives(struct control *control, int32_t broker_id);
+/* Some replicas cannot take records now, because their log directory is full (control->full) or their broker is cut off (control->reach).
+ * They leave the ISR, and lose their leadership, if another in-sync replica can take records. Otherwise all stay: clients can go on
+ * reading, and could not write to another leader either. */
+void replication_set_aside(struct control *control);
+/* Elects leaders where that has become possible, and with `preferred_too` gives leaderships back to the preferred replicas. Changes at most
+ * `count_max` partitions, and returns how many. */
+uint32_t replication_balance(struct control *control, bool preferred_too, uint32_t count_max);
+/* Adapts the partitions of `topic` (NULL: of all topics) to a change of min.insync.replicas that is in the same batch (P-ISR). */
+void replication_min_isr_changes(struct control *control, const struct image_topic *topic, int32_t min_isr);
+/* Holds the elections that control->logs allows now, for the partitions of the request. */
+void replication_elect_reported(struct control *control, const Skiff__ReportLogsRequest *request);
+
+#endif

@@ -1,0 +1,193 @@
+#include "controller/control/undelete_control.h"
+
+#include "common/checked.h"
+#include "controller/metadata/deleted_records.h"
+#include "controller/control/feature_control.h"
+#include "controller/metadata/offline_notes.h"
+#include "controller/control/partition_edit.h"
+#include "controller/control/topic_control.h"
+#include "controller/metadata/topic_rules.h"
+#include "proto/deleted_action.h"
+
+/* ---- the list ---- */
+
+static bool has_running_member(const struct image *image, const struct image_topic *topic, int32_t partition, struct node_ids members)
+{
+    for (uint32_t i = 0; i < members.count; i++)
+        if (image_is_active(image, members.ids[i]) && !offline_note_is_away(topic, partition, members.ids[i])) return true;
+    return false;
+}
+
+static struct delete_topics_response_skiff_topics describe_deleted(const struct control *control, const struct image_deleted_topic *deleted)
+{
+    const struct image_topic *topic = deleted->topic;
+    struct delete_topics_response_skiff_topics row = {.name = arena_copy(control->arena, slice_str(deleted->name)),
+                                                      .topic_id = topic->id,
+                                                      .partitions = topic->partition_count,
+                                                      .deleted_ms = deleted->deleted_ms,
+                                                      .left_ms = max_i64(deleted->left_ms - control->uncounted_ms, 0)};
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        struct node_ids complete = image_elr(&topic->partitions[i]);
+        row.incomplete_partitions += complete.count == 0;
+        row.offline_partitions += complete.count > 0 && !has_running_member(control->image, topic, i, complete);
+    }
+    return row;
+}
+
+/* As for DeleteTopics. */
+static bool may_know_of_topic(const struct control *control, const char *name)
+{
+    return access_would_allow_cluster(control->access, ACL_DELETE) ||
+           access_would_allow(control->access, ACL_DESCRIBE, ACL_TOPIC, slice_str(name));
+}
+
+static void list_deleted_topics(const struct control *control, struct delete_topics_response *response)
+{
+    response->skiff_topics = arena_calloc(control->arena, map_count(&control->image->deleted), sizeof *response->skiff_topics);
+    MAP_FOR_EACH (&control->image->deleted, const struct image_deleted_topic, deleted)
+        if (may_know_of_topic(control, deleted->name))
+            response->skiff_topics[response->skiff_topics_count++] = describe_deleted(control, deleted);
+}
+
+/* ---- elections ---- */
+
+static bool has_kept_replica(const struct image_deleted_topic *deleted, int32_t partition)
+{
+    struct node_ids replicas = image_replicas(&deleted->topic->partitions[partition]);
+    for (uint32_t i = 0; i < replicas.count; i++)
+        if (!node_ids_contain(image_dropped_by(deleted), replicas.ids[i])) return true;
+    return false;
+}
+
+/* A broker that has dropped its log leads only if all have. Returns whether the partition gets a leader. */
+static bool elect_undeleted(struct partition_edit *edit, const struct control *control, const struct image_deleted_topic *deleted,
+                            int32_t partition, bool is_unclean)
+{
+    partition_edit_begin(edit, control, deleted->topic, partition);
+    edit->refusals = &(struct refusal_log){0};
+    edit->barred = has_kept_replica(deleted, partition) ? image_dropped_by(deleted) : (struct node_ids){0};
+    edit->is_unclean_allowed = is_unclean;
+    bool has_leader = partition_edit_finish(edit) && edit->after.leader != NO_LEADER;
+    edit->refusals = NULL;
+    return has_leader;
+}
+
+/* Without a complete replica the first try finds the last leader, if log.flush.policy=os lets that one lead (E4). */
+static bool find_undeleted_leader(struct partition_edit *edit, const struct control *control, const struct image_deleted_topic *deleted,
+                                  int32_t partition)
+{
+    if (elect_undeleted(edit, control, deleted, partition, false)) return true;
+    return deleted->topic->partitions[partition].elr_count == 0 && elect_undeleted(edit, control, deleted, partition, true);
+}
+
+static struct slice list_brokers_in_words(struct control *control, struct node_ids ids)
+{
+    struct slice text = slice_str(ids.count == 1 ? "broker" : "brokers");
+    for (uint32_t i = 0; i < ids.count; i++) text = arena_printf(control->arena, "%.*s%s %d", SLICE_ARG(text), i ? "," : "", ids.ids[i]);
+    return text;
+}
+
+/* A partition may come back without a leader, and wait for a complete replica. But if the topic allows unclean elections, any other
+ * replica would lead meanwhile, also an empty one. */
+static struct refusal check_undeleted_leader(struct control *control, const struct image_deleted_topic *deleted, int32_t partition)
+{
+    const struct image_partition *state = &deleted->topic->partitions[partition];
+    struct partition_edit edit;
+    if (find_undeleted_leader(&edit, control, deleted, partition)) return NOT_REFUSED;
+    if (state->elr_count > 0 && !topic_allows_unclean(control->image, deleted->topic, control->settings->file)) return NOT_REFUSED;
+    struct slice brokers = list_brokers_in_words(control, state->elr_count > 0 ? image_elr(state) : image_replicas(state));
+    return REFUSE(control, ELIGIBLE_LEADERS_NOT_AVAILABLE,
+                  "No broker that has the records of partition %d is running. Start %.*s, and try again.", partition, SLICE_ARG(brokers));
+}
+
+static struct refusal check_completeness(struct control *control, const struct image_deleted_topic *deleted)
+{
+    int32_t count = describe_deleted(control, deleted).incomplete_partitions;
+    int32_t first = 0;
+    if (count == 0) return NOT_REFUSED;
+    while (deleted->topic->partitions[first].elr_count > 0) first++;
+    struct slice why = SLICE_LITERAL("its brokers have lost the logs, or cannot prove that they have all records");
+    if (!has_kept_replica(deleted, first))
+        why = SLICE_LITERAL("its brokers have dropped the logs, for lack of disk space or by their own log.segment.delete.delay.ms");
+    return REFUSE(control, POLICY_VIOLATION,
+                  "No complete replica is left of %d of its %d partitions. The first is partition %d: %.*s. With --unclean the topic comes "
+                  "back with the records that are left.",
+                  count, deleted->topic->partition_count, first, SLICE_ARG(why));
+}
+
+/* ---- undelete and purge ---- */
+
+static struct refusal check_undelete(struct control *control, const struct image_deleted_topic *deleted, bool is_unclean)
+{
+    if (!access_allows_topic_or_cluster(control->access, ACL_CREATE, slice_str(deleted->name)))
+        return REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "An undelete needs the rights Create and Delete on the topic.");
+    struct refusal refusal = topic_check_name_is_free(control, slice_str(deleted->name));
+    if (is_refused(refusal))
+        refusal.message = arena_printf(control->arena,
+                                       "%.*s An undelete never replaces a newer topic. Stop the clients that would create it again, delete "
+                                       "it, and undelete the older one by its id.",
+                                       SLICE_ARG(refusal.message));
+    if (!is_refused(refusal) && !is_unclean) refusal = check_completeness(control, deleted);
+    for (int32_t i = 0; !is_refused(refusal) && i < deleted->topic->partition_count; i++)
+        refusal = check_undeleted_leader(control, deleted, i);
+    return refusal;
+}
+
+static void undelete_kept_topic(struct control *control, const struct image_deleted_topic *deleted)
+{
+    records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_UNDELETE, deleted->topic->id, NULL);
+    for (int32_t i = 0; i < deleted->topic->partition_count; i++) {
+        struct partition_edit edit;
+        if (!find_undeleted_leader(&edit, control, deleted, i)) continue;
+        records_add_partition_change(control->records, deleted->topic->id, i, &edit.after);
+        records_cut(control->records);
+    }
+}
+
+/* An undelete of a topic that exists has been sent again, because its answer was lost. */
+static struct refusal refuse_unknown_deleted(struct control *control, const struct delete_topics_request *request)
+{
+    const struct image_topic *topic = image_topic_by_id(control->image, request->skiff_topic_id);
+    if (topic && request->skiff_action != DELETED_PURGE && may_know_of_topic(control, topic->name)) return NOT_REFUSED;
+    return REFUSE(control, UNKNOWN_TOPIC_ID, "No deleted topic with this id is kept.");
+}
+
+static struct refusal change_deleted_topic(struct control *control, const struct delete_topics_request *request,
+                                           struct delete_topics_response *response, struct slice *change)
+{
+    const struct image_deleted_topic *deleted = image_deleted_get(control->image, request->skiff_topic_id);
+    if (!deleted || !may_know_of_topic(control, deleted->name)) return refuse_unknown_deleted(control, request);
+    if (!access_allows_topic_or_cluster(control->access, ACL_DELETE, slice_str(deleted->name)))
+        return REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "This needs the right Delete on the topic.");
+    if (request->skiff_action == DELETED_PURGE) {
+        if (!control->settings->is_topic_deletion_enabled) return REFUSE(control, TOPIC_DELETION_DISABLED, "Topic deletion is disabled.");
+        records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_PURGE, deleted->topic->id, NULL);
+        *change = arena_printf(control->arena, "purged deleted topic %s", deleted->name);
+        return NOT_REFUSED;
+    }
+    struct refusal refusal = check_undelete(control, deleted, request->skiff_action == DELETED_UNDELETE_UNCLEAN);
+    if (is_refused(refusal)) return refusal;
+    undelete_kept_topic(control, deleted);
+    response->skiff_topics = arena_alloc(control->arena, sizeof *response->skiff_topics);
+    response->skiff_topics[response->skiff_topics_count++] = describe_deleted(control, deleted);
+    *change = arena_printf(control->arena, "undeleted topic %s", deleted->name);
+    return NOT_REFUSED;
+}
+
+struct slice undelete_answer(struct control *control, const struct delete_topics_request *request, struct delete_topics_response *response)
+{
+    struct slice change = SLICE_NULL;
+    struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_SAFE_DELETION, "Deleted topics that are kept");
+    if (request->skiff_action < DELETED_LIST || request->skiff_action > DELETED_PURGE || request->topics_count > 0)
+        refusal = REFUSE(control, INVALID_REQUEST, "Action %d on deleted topics is unknown, or comes with topics to delete.",
+                         request->skiff_action);
+    response->skiff_topics_count = 0;
+    if (!is_refused(refusal) && request->skiff_action == DELETED_LIST)
+        list_deleted_topics(control, response);
+    else if (!is_refused(refusal))
+        refusal = change_deleted_topic(control, request, response, &change);
+    response->skiff_action = request->skiff_action;
+    response->skiff_error_code = (int16_t)refusal.error;
+    response->skiff_error_message = refusal.message;
+    return change;
+}
