@@ -1,8 +1,8 @@
 /* `skiff completion`: completion for bash and zsh. The scripts only pass on the words typed so far; the candidates come from each
  * command's own table of options, and the names of topics and groups from the cluster. */
+#include "broker/cli/admin/names.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
-#include "broker/cli/admin/names.h"
 
 #include <stdio.h>
 #include <sys/wait.h>

@@ -1,7 +1,7 @@
 /* Tables for the docs, as Markdown, from the lists in the code; and the worker that a node starts for an HTTP request. */
 #include "broker/cli/command/cli.h"
-#include "broker/http/page_order.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/http/page_order.h"
 #include "common/budget.h"
 #include "common/config/client_metrics_config.h"
 #include "common/config/group_config.h"

@@ -1,8 +1,8 @@
 /* `skiff server-start`, Kafka's kafka-server-start.sh. Old init scripts look for "kafka.Kafka" in the list of processes, so the program
  * starts itself again as `skiff server-start kafka.Kafka CONFIG ...`, which is the node. */
 #include "broker/cli/command/cli.h"
-#include "broker/cli/kafka_tree.h"
 #include "broker/cli/command/options.h"
+#include "broker/cli/kafka_tree.h"
 #include "broker/process/advertised_names.h"
 #include "broker/process/data_place.h"
 #include "broker/process/node_status.h"

@@ -1,7 +1,7 @@
 /* `skiff server-stop`, Kafka's kafka-server-stop.sh: finds running nodes by their status, ends them in order, and waits for that. */
 #include "broker/cli/command/cli.h"
-#include "broker/cli/kafka_tree.h"
 #include "broker/cli/command/options.h"
+#include "broker/cli/kafka_tree.h"
 #include "broker/process/node_status.h"
 #include "common/str.h"
 

@@ -3,8 +3,8 @@
  * While a coordinator moves or loads, or the leader of a partition changes, a question is repeated until the client's timeout. The
  * functions return Kafka errors. If no node answered, that is KAFKA_COORDINATOR_NOT_AVAILABLE or KAFKA_REQUEST_TIMED_OUT, and
  * client_reason() says more. */
-#ifndef SKIFF_BROKER_SURVEY_GROUP_QUESTIONS_H
-#define SKIFF_BROKER_SURVEY_GROUP_QUESTIONS_H
+#ifndef SKIFF_BROKER_CLIENT_GROUP_QUESTIONS_H
+#define SKIFF_BROKER_CLIENT_GROUP_QUESTIONS_H
 
 #include "broker/client/client.h"
 #include "broker/client/group_rows.h"

@@ -1,6 +1,6 @@
 /* The partitions that `skiff consumer-groups` asks about, and what it has learned of each. Slices live in the client's arena. */
-#ifndef SKIFF_BROKER_SURVEY_GROUP_ROWS_H
-#define SKIFF_BROKER_SURVEY_GROUP_ROWS_H
+#ifndef SKIFF_BROKER_CLIENT_GROUP_ROWS_H
+#define SKIFF_BROKER_CLIENT_GROUP_ROWS_H
 
 #include "common/arena.h"
 #include "gen/kmsg.h"

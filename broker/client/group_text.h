@@ -1,6 +1,6 @@
 /* Reads what people write for `skiff consumer-groups`, on the command line and in files: times, durations, partitions, plans. Pure. */
-#ifndef SKIFF_BROKER_SURVEY_GROUP_TEXT_H
-#define SKIFF_BROKER_SURVEY_GROUP_TEXT_H
+#ifndef SKIFF_BROKER_CLIENT_GROUP_TEXT_H
+#define SKIFF_BROKER_CLIENT_GROUP_TEXT_H
 
 #include "common/arena.h"
 

@@ -1,6 +1,6 @@
 /* The settings log.cleaner.* that are about the node, not about a topic. Pure. */
-#ifndef SKIFF_BROKER_SETTINGS_CLEANER_SETTINGS_H
-#define SKIFF_BROKER_SETTINGS_CLEANER_SETTINGS_H
+#ifndef SKIFF_BROKER_CLUSTER_CLEANER_SETTINGS_H
+#define SKIFF_BROKER_CLUSTER_CLEANER_SETTINGS_H
 
 #include "common/config/config.h"
 #include "controller/metadata/image.h"

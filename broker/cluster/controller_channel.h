@@ -8,8 +8,8 @@
  * another one becomes active, they are sent to it again; each gets one answer. An ISR proposal is repeated until the controller says what
  * became of it: the controller takes it only for the epochs that it names, so a second copy is harmless. Heartbeats leave every 2 s, and at
  * once when there is news. One owner thread: the env's. */
-#ifndef SKIFF_BROKER_CONTROL_CONTROLLER_CHANNEL_H
-#define SKIFF_BROKER_CONTROL_CONTROLLER_CHANNEL_H
+#ifndef SKIFF_BROKER_CLUSTER_CONTROLLER_CHANNEL_H
+#define SKIFF_BROKER_CLUSTER_CONTROLLER_CHANNEL_H
 
 #include "broker/cluster/lease.h"
 #include "broker/storage/disks/disks.h"

@@ -1,7 +1,7 @@
 /* What controller_channel.c (connection, registration, heartbeats), controller_calls.c (requests for other parts of the broker) and
  * controller_shards.c (the channels of other shards) share. */
-#ifndef SKIFF_BROKER_CONTROL_CONTROLLER_INTERNAL_H
-#define SKIFF_BROKER_CONTROL_CONTROLLER_INTERNAL_H
+#ifndef SKIFF_BROKER_CLUSTER_CONTROLLER_INTERNAL_H
+#define SKIFF_BROKER_CLUSTER_CONTROLLER_INTERNAL_H
 
 #include "broker/cluster/controller_channel.h"
 #include "gen/controller_rpc.pb-c.h"

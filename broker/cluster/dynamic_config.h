@@ -1,7 +1,7 @@
 /* Broker settings that can change while the broker runs. They are set for one broker or for all, are kept in the cluster's metadata, and
  * override server.properties. controller/metadata/dynamic_rules.h says which ones. No state. */
-#ifndef SKIFF_BROKER_SETTINGS_DYNAMIC_CONFIG_H
-#define SKIFF_BROKER_SETTINGS_DYNAMIC_CONFIG_H
+#ifndef SKIFF_BROKER_CLUSTER_DYNAMIC_CONFIG_H
+#define SKIFF_BROKER_CLUSTER_DYNAMIC_CONFIG_H
 
 #include "common/config/config.h"
 #include "common/logger.h"

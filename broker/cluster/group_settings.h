@@ -1,6 +1,6 @@
 /* The settings of a group as its coordinator uses them. No state. */
-#ifndef SKIFF_BROKER_SETTINGS_GROUP_SETTINGS_H
-#define SKIFF_BROKER_SETTINGS_GROUP_SETTINGS_H
+#ifndef SKIFF_BROKER_CLUSTER_GROUP_SETTINGS_H
+#define SKIFF_BROKER_CLUSTER_GROUP_SETTINGS_H
 
 #include "common/config/group_config.h"
 #include "controller/metadata/image.h"

@@ -41,8 +41,8 @@
  * The controller fences on that evidence at once, without waiting for T.
  *
  * Pure; one owner thread: the broker's. */
-#ifndef SKIFF_BROKER_CONTROL_LEASE_H
-#define SKIFF_BROKER_CONTROL_LEASE_H
+#ifndef SKIFF_BROKER_CLUSTER_LEASE_H
+#define SKIFF_BROKER_CLUSTER_LEASE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* The settings of a topic as the broker uses them: values from the metadata image override those of the node's server.properties. Pure. */
-#ifndef SKIFF_BROKER_SETTINGS_TOPIC_SETTINGS_H
-#define SKIFF_BROKER_SETTINGS_TOPIC_SETTINGS_H
+#ifndef SKIFF_BROKER_CLUSTER_TOPIC_SETTINGS_H
+#define SKIFF_BROKER_CLUSTER_TOPIC_SETTINGS_H
 
 #include "broker/storage/log/log_clean.h"
 #include "common/config/topic_config.h"

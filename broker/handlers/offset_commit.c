@@ -3,8 +3,8 @@
  * will send a marker to the group's partition (broker/replication/replica_txn.h). */
 #include "broker/handlers/group_call.h"
 
-#include "broker/coordinators/transactions/txn_verify.h"
 #include "broker/cluster/dynamic_config.h"
+#include "broker/coordinators/transactions/txn_verify.h"
 #include "common/assert.h"
 #include "common/mutant.h"
 #include "controller/metadata/features.h"

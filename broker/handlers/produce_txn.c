@@ -1,8 +1,8 @@
 /* See produce_txn.h. */
 #include "broker/handlers/produce_txn.h"
 
-#include "broker/replication/replica_txn.h"
 #include "broker/cluster/dynamic_config.h"
+#include "broker/replication/replica_txn.h"
 #include "common/mutant.h"
 #include "proto/records/record_batch.h"
 

@@ -1,9 +1,9 @@
 /* Which shards a request needs, and how their answers become one. See shards.h. Requests that are not named here need only the image or the
  * controller, which every shard has. */
-#include "broker/coordinators/transactions/txn_coordinator.h"
-#include "broker/handlers/shards.h"
 #include "broker/coordinators/share/state_call.h"
 #include "broker/coordinators/share/state_wire.h"
+#include "broker/coordinators/transactions/txn_coordinator.h"
+#include "broker/handlers/shards.h"
 #include "common/checked.h"
 #include "proto/answer_merge.h"
 #include "proto/api.h"

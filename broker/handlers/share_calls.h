@@ -2,8 +2,8 @@
 #ifndef SKIFF_BROKER_HANDLERS_SHARE_CALLS_H
 #define SKIFF_BROKER_HANDLERS_SHARE_CALLS_H
 
-#include "broker/handlers/group_call.h"
 #include "broker/coordinators/share/queues.h"
+#include "broker/handlers/group_call.h"
 
 #define SHARE_MEMBER_ID_MAX 36 /* bytes, as in Kafka */
 

@@ -1,5 +1,5 @@
-/* ShareFetch and ShareAcknowledge. Both become one struct share_call (broker/coordinators/share/queues.h), with a part for each partition that is
- * acknowledged or fetched. */
+/* ShareFetch and ShareAcknowledge. Both become one struct share_call (broker/coordinators/share/queues.h), with a part for each partition
+ * that is acknowledged or fetched. */
 #include "broker/handlers/share_calls.h"
 
 #include "broker/cluster/group_settings.h"

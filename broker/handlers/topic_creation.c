@@ -1,7 +1,7 @@
 #include "broker/handlers/topic_creation.h"
 
-#include "broker/coordinators/transactions/txn_coordinator.h"
 #include "broker/coordinators/share/state_coordinator.h"
+#include "broker/coordinators/transactions/txn_coordinator.h"
 #include "common/checked.h"
 #include "common/config/topic_config.h"
 #include "controller/metadata/cordon.h"

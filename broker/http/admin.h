@@ -12,8 +12,8 @@
  * in a network of operators.
  *
  * Owned by the thread that starts the node; close it before the loops are destroyed. */
-#ifndef SKIFF_BROKER_ADMIN_ADMIN_H
-#define SKIFF_BROKER_ADMIN_ADMIN_H
+#ifndef SKIFF_BROKER_HTTP_ADMIN_H
+#define SKIFF_BROKER_HTTP_ADMIN_H
 
 #include "broker/http/question.h"
 #include "common/config/listeners.h"

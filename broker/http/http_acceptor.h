@@ -1,7 +1,7 @@
 /* Accepts HTTP connections on further listening sockets, because a libmicrohttpd daemon has only one. Has a thread of its own. Owned by the
  * thread that starts the node. */
-#ifndef SKIFF_BROKER_ADMIN_HTTP_ACCEPTOR_H
-#define SKIFF_BROKER_ADMIN_HTTP_ACCEPTOR_H
+#ifndef SKIFF_BROKER_HTTP_HTTP_ACCEPTOR_H
+#define SKIFF_BROKER_HTTP_HTTP_ACCEPTOR_H
 
 #include "broker/http/http_library.h"
 

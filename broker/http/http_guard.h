@@ -7,8 +7,8 @@
  *
  * 3. A site can load a URL as an image or a script, without Origin. It cannot read the answer, but it would cause work. So Sec-Fetch-Site
  *    must not name another site, unless a person follows a link. */
-#ifndef SKIFF_BROKER_ADMIN_HTTP_GUARD_H
-#define SKIFF_BROKER_ADMIN_HTTP_GUARD_H
+#ifndef SKIFF_BROKER_HTTP_HTTP_GUARD_H
+#define SKIFF_BROKER_HTTP_HTTP_GUARD_H
 
 #include <stdbool.h>
 

@@ -1,7 +1,7 @@
 /* libmicrohttpd, loaded only if HTTP is configured: it brings GnuTLS, which other nodes should not have to map. No state but the library,
  * which stays in the process. Any thread. */
-#ifndef SKIFF_BROKER_ADMIN_HTTP_LIBRARY_H
-#define SKIFF_BROKER_ADMIN_HTTP_LIBRARY_H
+#ifndef SKIFF_BROKER_HTTP_HTTP_LIBRARY_H
+#define SKIFF_BROKER_HTTP_HTTP_LIBRARY_H
 
 #include <microhttpd.h>
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 /* The sockets of the HTTP listener. */
-#ifndef SKIFF_BROKER_ADMIN_HTTP_LISTEN_H
-#define SKIFF_BROKER_ADMIN_HTTP_LISTEN_H
+#ifndef SKIFF_BROKER_HTTP_HTTP_LISTEN_H
+#define SKIFF_BROKER_HTTP_HTTP_LISTEN_H
 
 #include "common/config/config.h"
 #include "common/io/listen_sockets.h"

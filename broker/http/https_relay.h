@@ -1,7 +1,7 @@
 /* TLS for an HTTP port. A loop ends the TLS of each connection and passes the bytes on through a socket pair, so HTTPS has the key stores,
  * reloading and messages of every other listener. Owned by the thread that starts the node. */
-#ifndef SKIFF_BROKER_ADMIN_HTTPS_RELAY_H
-#define SKIFF_BROKER_ADMIN_HTTPS_RELAY_H
+#ifndef SKIFF_BROKER_HTTP_HTTPS_RELAY_H
+#define SKIFF_BROKER_HTTP_HTTPS_RELAY_H
 
 #include "common/config/config.h"
 #include "common/config/review.h"

@@ -1,6 +1,6 @@
 /* What a worker is told about the cluster before it asks anybody. On the controller's loop, which every node has. */
-#ifndef SKIFF_BROKER_ADMIN_OUTLOOK_H
-#define SKIFF_BROKER_ADMIN_OUTLOOK_H
+#ifndef SKIFF_BROKER_HTTP_OUTLOOK_H
+#define SKIFF_BROKER_HTTP_OUTLOOK_H
 
 #include "broker/http/page_order.h"
 

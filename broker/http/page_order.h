@@ -8,8 +8,8 @@
  *   PAGE_STATUS_FD   a pipe for the HTTP status, an unsigned, once the answer is whole
  *
  * A parameter is a name and a value, each an int32 size followed by the bytes. */
-#ifndef SKIFF_BROKER_DASHBOARD_PAGE_ORDER_H
-#define SKIFF_BROKER_DASHBOARD_PAGE_ORDER_H
+#ifndef SKIFF_BROKER_HTTP_PAGE_ORDER_H
+#define SKIFF_BROKER_HTTP_PAGE_ORDER_H
 
 #include "common/limits.h"
 

@@ -1,6 +1,6 @@
 /* Finds the process that listens on a port of this machine, for "port in use" messages.  Reads /proc, as far as this user may. */
-#ifndef SKIFF_BROKER_ADMIN_PORT_OWNER_H
-#define SKIFF_BROKER_ADMIN_PORT_OWNER_H
+#ifndef SKIFF_BROKER_HTTP_PORT_OWNER_H
+#define SKIFF_BROKER_HTTP_PORT_OWNER_H
 
 #include <stdbool.h>
 #include <stdint.h>

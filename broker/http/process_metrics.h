@@ -1,6 +1,6 @@
 /* Metrics that the system has about this process: processor time, memory, descriptors. Any thread. */
-#ifndef SKIFF_BROKER_ADMIN_PROCESS_METRICS_H
-#define SKIFF_BROKER_ADMIN_PROCESS_METRICS_H
+#ifndef SKIFF_BROKER_HTTP_PROCESS_METRICS_H
+#define SKIFF_BROKER_HTTP_PROCESS_METRICS_H
 
 #include "common/metrics.h"
 

@@ -4,8 +4,8 @@
  *
  * A report belongs to the loop until it is answered, and then to the thread that asked. If that thread gives up, the loop frees the report.
  * Both share only the gate: a lock around a few flags. It has a count of references, because a loop may answer late. */
-#ifndef SKIFF_BROKER_ADMIN_QUESTION_H
-#define SKIFF_BROKER_ADMIN_QUESTION_H
+#ifndef SKIFF_BROKER_HTTP_QUESTION_H
+#define SKIFF_BROKER_HTTP_QUESTION_H
 
 #include "broker/http/page_order.h"
 #include "common/env.h"

@@ -1,6 +1,6 @@
 /* What /ready says of the controllers.  On the controller's loop. */
-#ifndef SKIFF_BROKER_ADMIN_QUORUM_JSON_H
-#define SKIFF_BROKER_ADMIN_QUORUM_JSON_H
+#ifndef SKIFF_BROKER_HTTP_QUORUM_JSON_H
+#define SKIFF_BROKER_HTTP_QUORUM_JSON_H
 
 #include "common/writer.h"
 

@@ -2,8 +2,8 @@
  *
  * libmicrohttpd's thread checks a request and serves files, but never waits. A request for JSON becomes a visit: its connection is put
  * aside while a thread of its own waits for a worker. Bodies and answers lie in memory files, so the node's heap does not grow. */
-#ifndef SKIFF_BROKER_ADMIN_SITE_H
-#define SKIFF_BROKER_ADMIN_SITE_H
+#ifndef SKIFF_BROKER_HTTP_SITE_H
+#define SKIFF_BROKER_HTTP_SITE_H
 
 #include "broker/http/http_library.h"
 #include "broker/http/page_order.h"

@@ -1,6 +1,6 @@
 /* The files of broker/http/web, which are a part of the binary. They take no memory until they are served. Any thread. */
-#ifndef SKIFF_BROKER_ADMIN_WEB_FILES_H
-#define SKIFF_BROKER_ADMIN_WEB_FILES_H
+#ifndef SKIFF_BROKER_HTTP_WEB_FILES_H
+#define SKIFF_BROKER_HTTP_WEB_FILES_H
 
 struct web_file {
     const char *path, *type;

@@ -1,7 +1,7 @@
 #include "broker/http/workers.h"
 
-#include "broker/http/question.h"
 #include "broker/http/page_order.h"
+#include "broker/http/question.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* Runs the processes that answer requests about the cluster (broker/http/page_order.h), a few at a time. Any thread. */
-#ifndef SKIFF_BROKER_ADMIN_WORKERS_H
-#define SKIFF_BROKER_ADMIN_WORKERS_H
+#ifndef SKIFF_BROKER_HTTP_WORKERS_H
+#define SKIFF_BROKER_HTTP_WORKERS_H
 
 #include <stdbool.h>
 

@@ -1,8 +1,8 @@
 #include "broker/process/node_dirs.h"
 
-#include "broker/storage/log/checkpoint.h"
-#include "broker/storage/disks/log_dir.h"
 #include "broker/process/refuse.h"
+#include "broker/storage/disks/log_dir.h"
+#include "broker/storage/log/checkpoint.h"
 #include "common/str.h"
 
 #include <errno.h>

@@ -11,11 +11,11 @@
  * SIGTERM, SIGINT or SIGHUP: leaderships move away, logs are flushed and marked clean, another controller takes over the leadership of
  * Raft, and the process ends. A second signal ends it at once. */
 #include "broker/process/process.h"
+#include "broker/client/local_brokers.h"
 #include "broker/http/admin.h"
 #include "broker/http/outlook.h"
 #include "broker/http/process_metrics.h"
 #include "broker/http/quorum_json.h"
-#include "broker/client/local_brokers.h"
 #include "broker/process/advertised_names.h"
 #include "broker/process/audit_file.h"
 #include "broker/process/busy_port.h"

@@ -8,8 +8,8 @@
  * other loop of the process for anything, and no other loop waits for it: a slow schema delays only other requests to the registry.
  *
  * Owned by the thread that starts the node. */
-#ifndef SKIFF_BROKER_REST_REST_H
-#define SKIFF_BROKER_REST_REST_H
+#ifndef SKIFF_BROKER_REGISTRY_REST_H
+#define SKIFF_BROKER_REGISTRY_REST_H
 
 #include "common/config/listeners.h"
 #include "common/metrics.h"

@@ -4,8 +4,8 @@
  *   rest_http.c    libmicrohttpd's thread: reads a visit, hands it to the loop, and sends its answer
  *   rest_login.c   on the loop: who the visitor is
  *   rest_queue.c   on the loop: waits for a round, serves the visit, and stores its change */
-#ifndef SKIFF_BROKER_REST_REST_INTERNAL_H
-#define SKIFF_BROKER_REST_REST_INTERNAL_H
+#ifndef SKIFF_BROKER_REGISTRY_REST_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_REST_INTERNAL_H
 
 #include "broker/http/http_connections.h"
 #include "broker/http/http_library.h"

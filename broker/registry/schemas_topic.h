@@ -14,8 +14,8 @@
  *  4. Sending a change again after a lost answer is safe: the offset is free only once.
  *
  * Rounds and appends are repeated until they succeed. One owner thread. */
-#ifndef SKIFF_BROKER_REST_SCHEMAS_TOPIC_H
-#define SKIFF_BROKER_REST_SCHEMAS_TOPIC_H
+#ifndef SKIFF_BROKER_REGISTRY_SCHEMAS_TOPIC_H
+#define SKIFF_BROKER_REGISTRY_SCHEMAS_TOPIC_H
 
 #include "broker/registry/core/catalog.h"
 #include "common/config/config.h"

@@ -7,8 +7,8 @@
  *   batch_checker_submit() ---- on another thread, together with other waiting batches ----> done()
  *
  * The other thread uses only the fields under "In" and "Out", and the bytes of the batch. */
-#ifndef SKIFF_BROKER_PARTITIONS_BATCH_CHECK_H
-#define SKIFF_BROKER_PARTITIONS_BATCH_CHECK_H
+#ifndef SKIFF_BROKER_REPLICATION_BATCH_CHECK_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_BATCH_CHECK_INTERNAL_H
 
 #include "common/env.h"
 #include "common/list.h"

@@ -1,9 +1,9 @@
 /* Q-ASIDE. A replica that is told to give up records which may have been acknowledged first copies them to a directory beside its log. Its
  * leader may lack them only because it has lost them, and then this may be the last copy. */
-#include "broker/storage/log/log_aside.h"
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/replica_internal.h"
 #include "broker/replication/replica_tier_internal.h"
+#include "broker/storage/log/log_aside.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"

@@ -1,6 +1,6 @@
 /* Compaction of the replicas of a node. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_CLEANER_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_CLEANER_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_CLEANER_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_CLEANER_INTERNAL_H
 
 #include "broker/replication/replica_peers_internal.h"
 

@@ -1,9 +1,10 @@
-/* Damage in the logs of a running node (broker/storage/log/damage.h, docs/DAMAGE.md). replica_scrub.c looks for it, replica_repair.c repairs it. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_DAMAGE_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_DAMAGE_H
+/* Damage in the logs of a running node (broker/storage/log/damage.h, docs/DAMAGE.md). replica_scrub.c looks for it, replica_repair.c
+ * repairs it. */
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_DAMAGE_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_DAMAGE_INTERNAL_H
 
-#include "broker/storage/log/damage.h"
 #include "broker/replication/replica_internal.h"
+#include "broker/storage/log/damage.h"
 
 /* ---- replica_repair.c ---- */
 

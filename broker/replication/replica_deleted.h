@@ -1,6 +1,6 @@
 /* What a broker does for deleted topics that are kept (controller/metadata/image_deleted.h). One owner thread: the manager's. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_DELETED_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_DELETED_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_DELETED_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_DELETED_H
 
 #include "broker/replication/replica_internal.h"
 

@@ -1,8 +1,8 @@
 /* Fetch, for followers and consumers: sessions, long polls, and which records a client may get.
  *
- * A request looks only at the dirty entries of its session (broker/replication/core/fetch_session.h). It is answered when they have min_bytes, an
- * error or a divergence, or when its time is up. Otherwise it is parked. A change of one of its partitions wakes it, and it looks again at
- * the end of that turn.
+ * A request looks only at the dirty entries of its session (broker/replication/core/fetch_session.h). It is answered when they have
+ * min_bytes, an error or a divergence, or when its time is up. Otherwise it is parked. A change of one of its partitions wakes it, and it
+ * looks again at the end of that turn.
  *
  * Q-REPEAT: a consumer gets nothing at or above the high watermark, nor with read_committed the last stable offset. Only bytes below the
  * high watermark are sent as file ranges, which never change. */

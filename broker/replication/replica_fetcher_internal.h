@@ -13,8 +13,8 @@
  *
  * An answer counts only if the replica is still in the leader epoch and at the offset with which the fetch left.
  * Owner: the replica manager's thread. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_FETCHER_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_FETCHER_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_FETCHER_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_FETCHER_INTERNAL_H
 
 #include "broker/replication/replica_internal.h"
 

@@ -2,8 +2,8 @@
  *
  * The replicas of all full directories take turns. Each moves its log start, waits until that is durable, and copies what stays of the
  * segment into the reserved space. A directory that no longer fills is passed over. One owner thread: the manager's. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_FRONT_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_FRONT_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_FRONT_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_FRONT_H
 
 #include "broker/replication/replica_internal.h"
 

@@ -25,13 +25,13 @@
  *   disks.h               log directories, and the logs in them            struct disks
  *   replica_disk.c        between replicas and disks                       timers of flush.ms
  *   replica_metrics.c     counters */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_INTERNAL_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_INTERNAL_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_INTERNAL_H
 
 #include "broker/cluster/controller_channel.h"
-#include "broker/storage/disks/disks.h"
 #include "broker/replication/replica_manager.h"
 #include "broker/replication/replica_metrics_internal.h"
+#include "broker/storage/disks/disks.h"
 
 struct replica_fetchers;
 struct replica_set;

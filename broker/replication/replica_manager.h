@@ -1,4 +1,5 @@
-/* All partitions of one broker: their logs, their state machines (broker/replication/core/partition.h), and the requests that wait for them.
+/* All partitions of one broker: their logs, their state machines (broker/replication/core/partition.h), and the requests that wait for
+ * them.
  *
  *   handlers ----> replica_manager <---- metadata deltas
  *                   |    |     |
@@ -10,18 +11,18 @@
  *
  * A request is a struct of the caller. It also holds the answer, and must live until done(). done() comes exactly once, and never from
  * inside the call that began the request. One owner thread: the env's. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_MANAGER_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_MANAGER_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_MANAGER_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_MANAGER_H
 
+#include "broker/cluster/cleaner_settings.h"
 #include "broker/cluster/controller_channel.h"
-#include "broker/storage/log/log.h"
-#include "broker/storage/log/producer_state.h"
-#include "broker/replication/replica_throttle.h"
-#include "broker/storage/disks/shard_layout.h"
+#include "broker/cluster/topic_settings.h"
 #include "broker/replication/core/fetch_session.h"
 #include "broker/replication/core/partition.h"
-#include "broker/cluster/cleaner_settings.h"
-#include "broker/cluster/topic_settings.h"
+#include "broker/replication/replica_throttle.h"
+#include "broker/storage/disks/shard_layout.h"
+#include "broker/storage/log/log.h"
+#include "broker/storage/log/producer_state.h"
 #include "common/store.h"
 #include "controller/metadata/delta.h"
 #include "proto/store_access.h"

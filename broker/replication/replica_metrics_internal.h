@@ -1,7 +1,7 @@
 /* The counters of the replica manager, and its part of /metrics. Counters only grow. Those of a topic are dropped when its last partition
  * has left this broker. One owner thread: the env's. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_METRICS_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_METRICS_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_METRICS_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_METRICS_INTERNAL_H
 
 #include "common/map.h"
 #include "common/uuid.h"

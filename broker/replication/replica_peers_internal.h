@@ -1,7 +1,7 @@
 /* Questions to other replicas of a partition, and the answers to theirs (proto/replica_rpc.proto). They are rare, so a connection to
  * another broker exists only while a question to it is under way. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_PEERS_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_PEERS_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_PEERS_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_PEERS_INTERNAL_H
 
 #include "broker/replication/replica_internal.h"
 #include "gen/replica_rpc.pb-c.h"

@@ -1,11 +1,11 @@
 /* Produce. Batches are checked when they come, appended together at the end of the loop turn, and answered when the condition of their
- * `acks` holds. If a check takes long, another thread does it (batch_check_internal.h). Later batches for the same partition wait meanwhile, so that
- * the batches of a producer keep their order. */
+ * `acks` holds. If a check takes long, another thread does it (batch_check_internal.h). Later batches for the same partition wait
+ * meanwhile, so that the batches of a producer keep their order. */
 #include "broker/replication/batch_check_internal.h"
+#include "broker/replication/core/producer_gaps.h"
 #include "broker/replication/replica_deleted.h"
 #include "broker/replication/replica_internal.h"
 #include "broker/replication/replica_tier_internal.h"
-#include "broker/replication/core/producer_gaps.h"
 #include "common/arena.h"
 #include "common/checked.h"
 #include "common/mem.h"

@@ -12,8 +12,8 @@
  * resigns, but only if an in-sync replica has just sent the records: one that is silent may be dead. */
 #include "broker/replication/replica_damage_internal.h"
 
-#include "broker/storage/log/log_clean.h"
 #include "broker/replication/replica_peers_internal.h"
+#include "broker/storage/log/log_clean.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"

@@ -1,8 +1,8 @@
 /* Deletes old records: by age and size, and below log starts that were moved up. Also forgets old producers. */
-#include "broker/storage/log/damage.h"
-#include "broker/storage/log/log_export.h"
 #include "broker/replication/replica_front.h"
 #include "broker/replication/replica_tier_internal.h"
+#include "broker/storage/log/damage.h"
+#include "broker/storage/log/log_export.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"

@@ -4,8 +4,8 @@
  * All bytes of a throttled replica count. But only followers that are not in sync have to wait, so that a throttle never pushes a replica
  * out of the ISR. kafka-reassign-partitions sets rates and lists with --throttle, and removes them with --verify. Without a rate, or
  * without a list, nothing is counted. One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_THROTTLE_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_THROTTLE_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_THROTTLE_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_THROTTLE_H
 
 #include "common/token_bucket.h"
 #include "controller/metadata/image.h"

@@ -11,8 +11,8 @@
  *
  * partition.log_start is where the log on this node's disk starts. Clients see replica_first_offset(). A replica of a topic that was never
  * tiered has nothing of all this but a null pointer. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_TIER_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_TIER_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_TIER_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_TIER_INTERNAL_H
 
 #include "broker/replication/replica_internal.h"
 

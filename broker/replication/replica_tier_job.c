@@ -1,6 +1,6 @@
 /* The jobs of a keeper (tier_internal.h). A job is a chain of calls to the store. One that writes a manifest ends with a proposal. */
-#include "broker/storage/log/damage.h"
 #include "broker/replication/tier_job_internal.h"
+#include "broker/storage/log/damage.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
 #include "common/mem.h"

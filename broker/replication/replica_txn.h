@@ -13,8 +13,8 @@
  * A marker of v2 ends only epochs below its own, so a batch may wait in step 2 for the marker of the transaction before it.
  *
  * A guard is a plain value: nothing is kept for it. One owner thread: the manager's. */
-#ifndef SKIFF_BROKER_PARTITIONS_REPLICA_TXN_H
-#define SKIFF_BROKER_PARTITIONS_REPLICA_TXN_H
+#ifndef SKIFF_BROKER_REPLICATION_REPLICA_TXN_H
+#define SKIFF_BROKER_REPLICATION_REPLICA_TXN_H
 
 #include "broker/replication/replica_manager.h"
 

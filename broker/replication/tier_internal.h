@@ -1,9 +1,9 @@
 /* Shared by the files behind replica_tier_internal.h. */
-#ifndef SKIFF_BROKER_PARTITIONS_TIER_INTERNAL_H
-#define SKIFF_BROKER_PARTITIONS_TIER_INTERNAL_H
+#ifndef SKIFF_BROKER_REPLICATION_TIER_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_TIER_INTERNAL_H
 
-#include "broker/storage/log/log_export.h"
 #include "broker/replication/replica_tier_internal.h"
+#include "broker/storage/log/log_export.h"
 #include "broker/storage/tier/tier_manifest.h"
 #include "broker/storage/tier/tier_read.h"
 #include "common/log_limit.h"

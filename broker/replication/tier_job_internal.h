@@ -1,6 +1,6 @@
 /* A job of a keeper, for replica_tier_job.c and replica_tier_resume.c. A function that ends the job frees it. */
-#ifndef SKIFF_BROKER_PARTITIONS_TIER_JOB_INTERNAL_H
-#define SKIFF_BROKER_PARTITIONS_TIER_JOB_INTERNAL_H
+#ifndef SKIFF_BROKER_REPLICATION_TIER_JOB_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_TIER_JOB_INTERNAL_H
 
 #include "broker/replication/tier_internal.h"
 #include "broker/storage/tier/tier_rebuild.h"

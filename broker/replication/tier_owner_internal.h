@@ -9,8 +9,8 @@
  *   replica_tier_claim.c  decides what follows from a read. Pure
  *
  * Each shard has all of this. The first one also reads once in a period, and tells the operator. */
-#ifndef SKIFF_BROKER_PARTITIONS_TIER_OWNER_INTERNAL_H
-#define SKIFF_BROKER_PARTITIONS_TIER_OWNER_INTERNAL_H
+#ifndef SKIFF_BROKER_REPLICATION_TIER_OWNER_INTERNAL_H
+#define SKIFF_BROKER_REPLICATION_TIER_OWNER_INTERNAL_H
 
 #include "common/list.h"
 #include "common/store.h"

@@ -18,8 +18,8 @@
  *  3. A restore ignores a topic that has neither.
  *
  * One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_GROUPS_CATALOG_H
-#define SKIFF_BROKER_GROUPS_CATALOG_H
+#ifndef SKIFF_BROKER_SERVER_CATALOG_H
+#define SKIFF_BROKER_SERVER_CATALOG_H
 
 #include "broker/coordinators/groups/group_coordinator.h"
 #include "common/store.h"

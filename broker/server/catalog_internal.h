@@ -1,6 +1,6 @@
 /* The contents of the catalog's objects (catalog_content.c), for catalog.c. */
-#ifndef SKIFF_BROKER_GROUPS_CATALOG_INTERNAL_H
-#define SKIFF_BROKER_GROUPS_CATALOG_INTERNAL_H
+#ifndef SKIFF_BROKER_SERVER_CATALOG_INTERNAL_H
+#define SKIFF_BROKER_SERVER_CATALOG_INTERNAL_H
 
 #include "broker/server/catalog.h"
 

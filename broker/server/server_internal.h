@@ -7,11 +7,11 @@
 #define SKIFF_BROKER_SERVER_SERVER_INTERNAL_H
 
 #include "broker/handlers/dispatch.h"
-#include "broker/storage/disks/recovery_progress.h"
-#include "broker/storage/disks/shard_layout.h"
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
 #include "broker/server/fence_check.h"
+#include "broker/storage/disks/recovery_progress.h"
+#include "broker/storage/disks/shard_layout.h"
 #include "common/errand.h"
 #include "controller/metadata/update.h"
 

@@ -1,6 +1,6 @@
 /* env_download(), with libcurl, in a lane of its own. */
-#include "common/store/curl_library.h"
 #include "common/io/tls_internal.h"
+#include "common/store/curl_library.h"
 #include "common/writer.h"
 
 #include <strings.h>

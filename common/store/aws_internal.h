@@ -1,8 +1,8 @@
 /* The parts of the S3 store. All of it runs on the store's threads and may wait, but for the reading of the options.
  *
  * The texts of one call live in its arena. Each text from outside is bounded where it comes in, so the arena cannot fill up. */
-#ifndef SKIFF_COMMON_IO_AWS_INTERNAL_H
-#define SKIFF_COMMON_IO_AWS_INTERNAL_H
+#ifndef SKIFF_COMMON_STORE_AWS_INTERNAL_H
+#define SKIFF_COMMON_STORE_AWS_INTERNAL_H
 
 #include "common/arena.h"
 #include "common/store/backend.h"

@@ -1,8 +1,8 @@
 /* Keeps a store's credentials fresh. The first call that finds them due asks their source again. The others go on with the old ones
  * meanwhile, and so do all if the source fails. They wait only if there are none that are valid. */
 #include "common/checked.h"
-#include "common/store/aws_internal.h"
 #include "common/mem.h"
+#include "common/store/aws_internal.h"
 
 #include <uv.h>
 

@@ -1,8 +1,8 @@
 /* The places where Amazon's tools find credentials. Each returns ERR_NOT_FOUND if it is not set up, and then the next one is asked. One
  * that is set up and fails ends the search: the node shall not act as somebody else. */
 #include "common/crypto/crypto.h"
-#include "common/store/aws_internal.h"
 #include "common/jansson_library.h"
+#include "common/store/aws_internal.h"
 #include "common/str.h"
 
 #include <arpa/inet.h>

@@ -1,6 +1,6 @@
 /* What the parts of the real object stores share. store_pool.c has the threads; a backend does one call at a time on each, and may wait. */
-#ifndef SKIFF_COMMON_IO_STORE_INTERNAL_H
-#define SKIFF_COMMON_IO_STORE_INTERNAL_H
+#ifndef SKIFF_COMMON_STORE_BACKEND_H
+#define SKIFF_COMMON_STORE_BACKEND_H
 
 #include "common/store.h"
 

@@ -1,6 +1,6 @@
 /* libcurl, loaded at its first use. Any thread. */
-#ifndef SKIFF_COMMON_IO_CURL_LIBRARY_H
-#define SKIFF_COMMON_IO_CURL_LIBRARY_H
+#ifndef SKIFF_COMMON_STORE_CURL_LIBRARY_H
+#define SKIFF_COMMON_STORE_CURL_LIBRARY_H
 
 #include "common/library.h"
 

@@ -1,6 +1,6 @@
 /* Shared by store_s3.c and s3_put.c. */
-#ifndef SKIFF_COMMON_IO_S3_STORE_INTERNAL_H
-#define SKIFF_COMMON_IO_S3_STORE_INTERNAL_H
+#ifndef SKIFF_COMMON_STORE_S3_STORE_INTERNAL_H
+#define SKIFF_COMMON_STORE_S3_STORE_INTERNAL_H
 
 #include "common/store/aws_internal.h"
 

@@ -5,10 +5,10 @@
  * The root is never made here, and each call opens it anew. If it is missing, its file system is probably not mounted: the call fails, and
  * says nothing about which objects exist. */
 #include "common/checked.h"
-#include "common/store/backend.h"
 #include "common/limits.h"
 #include "common/map.h"
 #include "common/mem.h"
+#include "common/store/backend.h"
 #include "common/str.h"
 #include "common/writer.h"
 

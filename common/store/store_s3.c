@@ -3,8 +3,8 @@
  * Callers delete and restore by what they hear here. So "no such object", "too short" and "no more keys" are said only if S3 has said
  * exactly that. Any other answer, such as a proxy's 404 or a body that was cut, is an error of another kind. */
 #include "common/checked.h"
-#include "common/store/s3_store_internal.h"
 #include "common/mem.h"
+#include "common/store/s3_store_internal.h"
 
 #include <inttypes.h>
 

@@ -1,6 +1,6 @@
 /* CreateAcls and DeleteAcls. The caller has checked the client's right. */
-#ifndef SKIFF_CONTROLLER_METADATA_ACL_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_ACL_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_ACL_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_ACL_CONTROL_H
 
 #include "controller/control/control.h"
 #include "gen/kmsg.h"

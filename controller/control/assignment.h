@@ -1,6 +1,6 @@
 /* Replicas of new partitions: checks whether they can be placed as the request wants, and gives the first state of a partition. */
-#ifndef SKIFF_CONTROLLER_METADATA_ASSIGNMENT_H
-#define SKIFF_CONTROLLER_METADATA_ASSIGNMENT_H
+#ifndef SKIFF_CONTROLLER_CONTROL_ASSIGNMENT_H
+#define SKIFF_CONTROLLER_CONTROL_ASSIGNMENT_H
 
 #include "controller/control/control.h"
 

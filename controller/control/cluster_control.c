@@ -6,9 +6,9 @@
 #include "controller/control/feature_control.h"
 #include "controller/control/move_control.h"
 #include "controller/control/note_control.h"
-#include "controller/metadata/offline_notes.h"
 #include "controller/control/replica_claims.h"
 #include "controller/control/replication_control.h"
+#include "controller/metadata/offline_notes.h"
 #include "proto/pb.h"
 
 #include <stdio.h>

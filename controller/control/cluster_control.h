@@ -10,8 +10,8 @@
  *
  * A broker that is not ACTIVE is in no ISR and leads nothing (P-ISR). So the records that change its state are committed with the records
  * that take it out of the ISRs, or after them. A registration gets a greater epoch than any before (B-EPOCH). */
-#ifndef SKIFF_CONTROLLER_METADATA_CLUSTER_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_CLUSTER_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_CLUSTER_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_CLUSTER_CONTROL_H
 
 #include "controller/control/control.h"
 #include "gen/controller_rpc.pb-c.h"

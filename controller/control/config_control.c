@@ -9,13 +9,13 @@
 #include "common/limits.h"
 #include "common/mutant.h"
 #include "common/str.h"
-#include "controller/metadata/cordon.h"
-#include "controller/metadata/dynamic_rules.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/group_settings_usage.h"
-#include "controller/metadata/notes.h"
 #include "controller/control/replication_control.h"
 #include "controller/control/topic_control.h"
+#include "controller/metadata/cordon.h"
+#include "controller/metadata/dynamic_rules.h"
+#include "controller/metadata/notes.h"
 #include "controller/metadata/topic_rules.h"
 
 #include <stdio.h>

@@ -2,8 +2,8 @@
  *
  * Configs are checked here, with the tables of common/config. Those of brokers must also pass dynamic_rules.h: on the broker that forwards
  * the request, or here if there is none. */
-#ifndef SKIFF_CONTROLLER_METADATA_CONFIG_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_CONFIG_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_CONFIG_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_CONFIG_CONTROL_H
 
 #include "controller/control/topic_defaults.h"
 #include "gen/kmsg.h"

@@ -2,16 +2,16 @@
  * answer. It changes nothing else, so a decision may be repeated or dropped at any time. It takes effect when its records are committed and
  * replayed. Until then the caller holds locks on the keys that the decision reads and writes (controller/node/controller_locks.h), so that
  * the image still says the same when the records are applied. One owner thread: the controller's. */
-#ifndef SKIFF_CONTROLLER_METADATA_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_CONTROL_H
 
 #include "common/arena.h"
 #include "common/config/config.h"
 #include "common/prng.h"
+#include "controller/control/refusal_log.h"
 #include "controller/metadata/access.h"
 #include "controller/metadata/image.h"
 #include "controller/metadata/records.h"
-#include "controller/control/refusal_log.h"
 #include "proto/errors.h"
 
 /* From the static configuration of the controller that decides. Settings that must be alike on all nodes are in the metadata instead. */

@@ -2,11 +2,11 @@
 
 #include "common/checked.h"
 #include "common/str.h"
-#include "controller/metadata/deleted_records.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/note_control.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/topic_defaults.h"
+#include "controller/metadata/deleted_records.h"
 #include "proto/pb.h"
 
 #define NEW_CLUSTER_DELAY_MS INT64_C(3600000)

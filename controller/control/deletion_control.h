@@ -1,6 +1,6 @@
 /* Decisions about the deletion of a topic: whether it is kept (image_deleted.h), and what happens to it until it is purged. */
-#ifndef SKIFF_CONTROLLER_METADATA_DELETION_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_DELETION_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_DELETION_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_DELETION_CONTROL_H
 
 #include "controller/control/control.h"
 #include "gen/controller_rpc.pb-c.h"

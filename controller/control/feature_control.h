@@ -1,6 +1,6 @@
 /* Decisions about feature levels (controller/metadata/features.h). */
-#ifndef SKIFF_CONTROLLER_METADATA_FEATURE_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_FEATURE_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_FEATURE_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_FEATURE_CONTROL_H
 
 #include "controller/control/control.h"
 #include "controller/metadata/features.h"

@@ -1,7 +1,7 @@
 /* Settings of groups stay in the memory of every node until somebody removes them, so they have a budget. The metadata does not say who
  * has set them. A user's share is therefore that of all groups that the user may alter. */
-#ifndef SKIFF_CONTROLLER_METADATA_GROUP_SETTINGS_USAGE_H
-#define SKIFF_CONTROLLER_METADATA_GROUP_SETTINGS_USAGE_H
+#ifndef SKIFF_CONTROLLER_CONTROL_GROUP_SETTINGS_USAGE_H
+#define SKIFF_CONTROLLER_CONTROL_GROUP_SETTINGS_USAGE_H
 
 #include "common/config/group_config.h"
 #include "controller/control/control.h"

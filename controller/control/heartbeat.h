@@ -13,11 +13,11 @@
  * before its listener. So the dial is repeated, less and less often, while the connection is missing.
  *
  * Pure: the caller dials, fences and tells the time. One owner thread: the controller's. */
-#ifndef SKIFF_CONTROLLER_METADATA_HEARTBEAT_H
-#define SKIFF_CONTROLLER_METADATA_HEARTBEAT_H
+#ifndef SKIFF_CONTROLLER_CONTROL_HEARTBEAT_H
+#define SKIFF_CONTROLLER_CONTROL_HEARTBEAT_H
 
-#include "controller/metadata/image.h"
 #include "controller/control/refusal_log.h"
+#include "controller/metadata/image.h"
 
 #define NO_CONNECTION 0
 #define NO_DIAL       0

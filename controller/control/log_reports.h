@@ -1,8 +1,8 @@
 /* Where the logs of a partition end, as brokers report it while the partition has no leader, or while they refuse to follow its leader
  * (Q-REFUSE). Elections use this (rules E4 and E8 of partition_edit.h). Brokers repeat their reports, so they are kept only in the memory
  * of the active controller. Pure; one owner thread: the controller's. */
-#ifndef SKIFF_CONTROLLER_METADATA_LOG_REPORTS_H
-#define SKIFF_CONTROLLER_METADATA_LOG_REPORTS_H
+#ifndef SKIFF_CONTROLLER_CONTROL_LOG_REPORTS_H
+#define SKIFF_CONTROLLER_CONTROL_LOG_REPORTS_H
 
 #include "controller/metadata/image.h"
 #include "gen/controller_rpc.pb-c.h"

@@ -4,9 +4,9 @@
 #include "common/checked.h"
 #include "common/config/drain_order.h"
 #include "common/str.h"
-#include "controller/metadata/cordon.h"
 #include "controller/control/note_control.h"
 #include "controller/control/partition_edit.h"
+#include "controller/metadata/cordon.h"
 
 /* The moves to a broker share its throttle, and each must outrun the producers of its partition. So only a few run at a time. */
 #define BACKLOG_SECONDS   5 /* no more moves start while so much is left to copy */

@@ -4,8 +4,8 @@
  * A *move* is an ordinary reassignment with a NOTE_MOVE beside it (notes.h). So rule E6 of partition_edit.h keeps its records safe, and a
  * reassignment without the note is an operator's, which is never touched. All state is in the image: the next controller goes on where this
  * one stopped. */
-#ifndef SKIFF_CONTROLLER_METADATA_MOVE_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_MOVE_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_MOVE_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_MOVE_CONTROL_H
 
 #include "controller/control/control.h"
 #include "controller/control/move_survey.h"

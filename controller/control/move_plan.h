@@ -14,8 +14,8 @@
  *  M4  A partition without a leader, or one that somebody else is moving, stays as it is.
  *
  * No allocation and no state but the plan: the same description always gives the same changes. */
-#ifndef SKIFF_CONTROLLER_METADATA_MOVE_PLAN_H
-#define SKIFF_CONTROLLER_METADATA_MOVE_PLAN_H
+#ifndef SKIFF_CONTROLLER_CONTROL_MOVE_PLAN_H
+#define SKIFF_CONTROLLER_CONTROL_MOVE_PLAN_H
 
 #include "common/arena.h"
 #include "controller/metadata/image.h"

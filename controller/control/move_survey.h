@@ -1,6 +1,6 @@
 /* Describes the cluster to the planner (move_plan.h), from the image and from what the brokers have said about their logs. */
-#ifndef SKIFF_CONTROLLER_METADATA_MOVE_SURVEY_H
-#define SKIFF_CONTROLLER_METADATA_MOVE_SURVEY_H
+#ifndef SKIFF_CONTROLLER_CONTROL_MOVE_SURVEY_H
+#define SKIFF_CONTROLLER_CONTROL_MOVE_SURVEY_H
 
 #include "controller/control/move_plan.h"
 

@@ -1,7 +1,7 @@
 #include "controller/control/note_control.h"
 
-#include "controller/metadata/offline_notes.h"
 #include "controller/control/told_replicas.h"
+#include "controller/metadata/offline_notes.h"
 
 #include <stdio.h>
 

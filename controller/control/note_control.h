@@ -1,6 +1,6 @@
 /* Writes notes (controller/metadata/notes.h). */
-#ifndef SKIFF_CONTROLLER_METADATA_NOTE_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_NOTE_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_NOTE_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_NOTE_CONTROL_H
 
 #include "controller/control/control.h"
 #include "controller/metadata/notes.h"

@@ -4,9 +4,9 @@
 #include "common/config/config.h"
 #include "common/mutant.h"
 #include "controller/control/feature_control.h"
+#include "controller/control/told_replicas.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/offline_notes.h"
-#include "controller/control/told_replicas.h"
 #include "controller/metadata/topic_rules.h"
 
 #include <stdio.h>

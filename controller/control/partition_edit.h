@@ -32,8 +32,8 @@
  *      all its members leave it. If the follower is in ISR or ELR, it leads. Otherwise the ELR has them, unless it is empty. In that case
  *      the follower with the longest log leads, after a short wait for the others, and the election counts as unclean. A follower whose
  *      leader lacks only its oldest segments counts only if it is in ISR or ELR. */
-#ifndef SKIFF_CONTROLLER_METADATA_PARTITION_EDIT_H
-#define SKIFF_CONTROLLER_METADATA_PARTITION_EDIT_H
+#ifndef SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
+#define SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 
 #include "controller/control/control.h"
 #include "controller/control/log_reports.h"

@@ -10,8 +10,8 @@
  *    if that makes the numbers more even.
  *
  * "So far" means in this request, and in the topic if it exists. If brokers are still equal, a random starting point decides. */
-#ifndef SKIFF_CONTROLLER_METADATA_PLACEMENT_H
-#define SKIFF_CONTROLLER_METADATA_PLACEMENT_H
+#ifndef SKIFF_CONTROLLER_CONTROL_PLACEMENT_H
+#define SKIFF_CONTROLLER_CONTROL_PLACEMENT_H
 
 #include "common/prng.h"
 #include "controller/metadata/image.h"

@@ -1,7 +1,7 @@
 /* Client quotas: AlterClientQuotas, with Kafka's codes and texts. controller/metadata/quota.h says what quotas do.
  * Answers live in the arena. */
-#ifndef SKIFF_CONTROLLER_METADATA_QUOTA_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_QUOTA_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_QUOTA_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_QUOTA_CONTROL_H
 
 #include "controller/control/control.h"
 #include "gen/kmsg.h"

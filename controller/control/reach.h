@@ -48,8 +48,8 @@
  *  9. Only a node that has kept a watch can fall silent. Brokers of versions without watches keep the whole session timeout.
  *
  * Pure: the caller probes, asks and tells the time. One owner thread: the controller's. */
-#ifndef SKIFF_CONTROLLER_METADATA_REACH_H
-#define SKIFF_CONTROLLER_METADATA_REACH_H
+#ifndef SKIFF_CONTROLLER_CONTROL_REACH_H
+#define SKIFF_CONTROLLER_CONTROL_REACH_H
 
 #include "common/map.h"
 

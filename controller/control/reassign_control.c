@@ -3,10 +3,10 @@
 #include "common/assert.h"
 #include "common/map.h"
 #include "controller/control/assignment.h"
-#include "controller/metadata/cordon.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/note_control.h"
 #include "controller/control/partition_edit.h"
+#include "controller/metadata/cordon.h"
 
 /* ---- AlterPartitionReassignments ------------------------------------------------------------------------------------- */
 

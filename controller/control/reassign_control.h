@@ -1,7 +1,7 @@
 /* Operators move replicas and leaders with AlterPartitionReassignments and ElectLeaders, which have Kafka's
  * codes and texts. The controller itself gives internal topics more replicas when brokers join. Answers live in the arena. */
-#ifndef SKIFF_CONTROLLER_METADATA_REASSIGN_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_REASSIGN_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_REASSIGN_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_REASSIGN_CONTROL_H
 
 #include "controller/control/control.h"
 #include "gen/kmsg.h"

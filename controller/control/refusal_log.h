@@ -3,8 +3,8 @@
  * Such decisions are taken again and again, with each heartbeat and for each partition. So the same line is written once a minute, and
  * each kind of line has a limit of its own (common/log_limit.h). Lines are compared by their text, which must not contain a number that
  * changes all the time. No decision depends on this log. One owner thread: the controller's. */
-#ifndef SKIFF_CONTROLLER_METADATA_REFUSAL_LOG_H
-#define SKIFF_CONTROLLER_METADATA_REFUSAL_LOG_H
+#ifndef SKIFF_CONTROLLER_CONTROL_REFUSAL_LOG_H
+#define SKIFF_CONTROLLER_CONTROL_REFUSAL_LOG_H
 
 #include "common/logger.h"
 

@@ -1,10 +1,10 @@
 #include "controller/control/replica_claims.h"
 
 #include "common/mutant.h"
-#include "controller/metadata/image_deleted.h"
-#include "controller/metadata/offline_notes.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/told_replicas.h"
+#include "controller/metadata/image_deleted.h"
+#include "controller/metadata/offline_notes.h"
 #include "proto/pb.h"
 
 #define LIST_OF_DAMAGED LOG_DIRS_MAX

@@ -9,8 +9,8 @@
  *      registration. That includes one whose files are reported gone, because it may just have moved there.
  *
  *   4. Otherwise it is lost. Its empty replacement leads only after it has caught up, or by an unclean election. */
-#ifndef SKIFF_CONTROLLER_METADATA_REPLICA_CLAIMS_H
-#define SKIFF_CONTROLLER_METADATA_REPLICA_CLAIMS_H
+#ifndef SKIFF_CONTROLLER_CONTROL_REPLICA_CLAIMS_H
+#define SKIFF_CONTROLLER_CONTROL_REPLICA_CLAIMS_H
 
 #include "controller/control/control.h"
 #include "gen/controller_rpc.pb-c.h"

@@ -2,10 +2,10 @@
 
 #include "common/assert.h"
 #include "common/mutant.h"
-#include "controller/metadata/image_deleted.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/reach.h"
 #include "controller/control/told_replicas.h"
+#include "controller/metadata/image_deleted.h"
 #include "proto/pb.h"
 
 /* ---- brokers come and go --------------------------------------------------------------------------------------------- */

@@ -1,7 +1,7 @@
 /* ISR, ELR and leadership of partitions as brokers come and go: AlterPartition, fencing, unfencing, preferred leaders.
  * The rules of a single change are in partition_edit.h. */
-#ifndef SKIFF_CONTROLLER_METADATA_REPLICATION_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_REPLICATION_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_REPLICATION_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_REPLICATION_CONTROL_H
 
 #include "controller/control/control.h"
 #include "gen/controller_rpc.pb-c.h"

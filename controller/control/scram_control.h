@@ -1,6 +1,6 @@
 /* The users of SCRAM. The caller has checked the client's right. */
-#ifndef SKIFF_CONTROLLER_METADATA_SCRAM_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_SCRAM_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_SCRAM_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_SCRAM_CONTROL_H
 
 #include "controller/control/control.h"
 #include "gen/kmsg.h"

@@ -1,6 +1,6 @@
 /* What leaders tell the controller of the object store (broker/storage/tier/README.md). Control functions: see control.h. */
-#ifndef SKIFF_CONTROLLER_METADATA_TIER_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_TIER_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_TIER_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_TIER_CONTROL_H
 
 #include "controller/control/control.h"
 #include "gen/controller_rpc.pb-c.h"

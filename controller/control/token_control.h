@@ -1,6 +1,6 @@
 /* Creates, renews and expires delegation tokens (controller/metadata/tokens.h). */
-#ifndef SKIFF_CONTROLLER_METADATA_TOKEN_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_TOKEN_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_TOKEN_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_TOKEN_CONTROL_H
 
 #include "controller/control/control.h"
 #include "controller/metadata/tokens.h"

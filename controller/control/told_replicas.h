@@ -1,8 +1,8 @@
 /* Replicas that cannot serve now: those without disk space, and those in a log directory that is offline. Brokers report them in
  * heartbeats. A new controller learns them from the next heartbeats, or from offline_notes.h.
  * Pure; one owner thread: the controller's. */
-#ifndef SKIFF_CONTROLLER_METADATA_TOLD_REPLICAS_H
-#define SKIFF_CONTROLLER_METADATA_TOLD_REPLICAS_H
+#ifndef SKIFF_CONTROLLER_CONTROL_TOLD_REPLICAS_H
+#define SKIFF_CONTROLLER_CONTROL_TOLD_REPLICAS_H
 
 #include "common/map.h"
 #include "common/uuid.h"

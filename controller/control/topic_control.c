@@ -6,10 +6,10 @@
 #include "controller/control/assignment.h"
 #include "controller/control/config_control.h"
 #include "controller/control/deletion_control.h"
-#include "controller/metadata/image_deleted.h"
 #include "controller/control/note_control.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/placement.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/quota.h"
 #include "controller/metadata/topic_rules.h"
 

@@ -1,7 +1,7 @@
 /* CreateTopics, DeleteTopics and CreatePartitions, with Kafka's codes and texts. A topic that is refused does not affect the others of the
  * request. The records of each topic are one atomic batch. Answers live in the arena. */
-#ifndef SKIFF_CONTROLLER_METADATA_TOPIC_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_TOPIC_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_TOPIC_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_TOPIC_CONTROL_H
 
 #include "controller/control/control.h"
 #include "gen/kmsg.h"

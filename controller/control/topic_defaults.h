@@ -1,11 +1,11 @@
 /* The settings of a topic that has none of its own: the dynamic ones of the brokers, else those in the file of the controller that decides,
  * else Kafka's defaults. No state. */
-#ifndef SKIFF_CONTROLLER_METADATA_TOPIC_DEFAULTS_H
-#define SKIFF_CONTROLLER_METADATA_TOPIC_DEFAULTS_H
+#ifndef SKIFF_CONTROLLER_CONTROL_TOPIC_DEFAULTS_H
+#define SKIFF_CONTROLLER_CONTROL_TOPIC_DEFAULTS_H
 
 #include "common/config/topic_config.h"
-#include "controller/metadata/config_resource.h"
 #include "controller/control/control.h"
+#include "controller/metadata/config_resource.h"
 
 struct topic_default {
     struct slice text;

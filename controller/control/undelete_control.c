@@ -1,11 +1,11 @@
 #include "controller/control/undelete_control.h"
 
 #include "common/checked.h"
-#include "controller/metadata/deleted_records.h"
 #include "controller/control/feature_control.h"
-#include "controller/metadata/offline_notes.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/topic_control.h"
+#include "controller/metadata/deleted_records.h"
+#include "controller/metadata/offline_notes.h"
 #include "controller/metadata/topic_rules.h"
 #include "proto/deleted_action.h"
 

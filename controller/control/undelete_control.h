@@ -1,6 +1,6 @@
 /* What `skiff topic` asks about deleted topics that are kept (image_deleted.h): the list, an undelete, a purge. */
-#ifndef SKIFF_CONTROLLER_METADATA_UNDELETE_CONTROL_H
-#define SKIFF_CONTROLLER_METADATA_UNDELETE_CONTROL_H
+#ifndef SKIFF_CONTROLLER_CONTROL_UNDELETE_CONTROL_H
+#define SKIFF_CONTROLLER_CONTROL_UNDELETE_CONTROL_H
 
 #include "controller/control/control.h"
 #include "gen/kmsg.h"

@@ -19,12 +19,12 @@
 #ifndef SKIFF_CONTROLLER_NODE_CONTROLLER_INTERNAL_H
 #define SKIFF_CONTROLLER_NODE_CONTROLLER_INTERNAL_H
 
-#include "controller/metadata/delta.h"
 #include "controller/control/heartbeat.h"
 #include "controller/control/log_reports.h"
-#include "controller/metadata/quota.h"
 #include "controller/control/reach.h"
 #include "controller/control/told_replicas.h"
+#include "controller/metadata/delta.h"
+#include "controller/metadata/quota.h"
 #include "controller/node/change_text.h"
 #include "controller/node/controller_locks.h"
 #include "controller/node/controller_node.h"

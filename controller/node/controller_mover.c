@@ -4,9 +4,9 @@
  *
  * Without work no timer runs, and no broker is asked. */
 #include "common/mem.h"
-#include "controller/metadata/cordon.h"
 #include "controller/control/move_control.h"
 #include "controller/control/note_control.h"
+#include "controller/metadata/cordon.h"
 #include "controller/node/controller_internal.h"
 #include "controller/node/log_survey.h"
 

@@ -12,8 +12,8 @@
  * A card belongs to a member, not to a node id. So a second node that was given the id of a voter by mistake gets none of its messages.
  * Only when the voter has been silent for two seconds while the other one followed, the leader turns to that one: its host was replaced.
  * Pure; one owner thread. */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_ADDRESSES_H
-#define SKIFF_CONTROLLER_NODE_RAFT_ADDRESSES_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_ADDRESSES_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_ADDRESSES_H
 
 #include "controller/quorum/raft_node.h"
 

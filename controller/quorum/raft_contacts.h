@@ -5,8 +5,8 @@
  * raft_node_quorum_view() gives the same facts.
  *
  * One owner thread. */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_CONTACTS_H
-#define SKIFF_CONTROLLER_NODE_RAFT_CONTACTS_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_CONTACTS_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_CONTACTS_H
 
 #include "controller/quorum/raft_addresses.h"
 

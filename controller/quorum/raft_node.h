@@ -3,8 +3,8 @@
  *
  * One owner thread: the env's. Callbacks come from inside the env's callbacks, never from inside a call of this header except
  * where it says so; they may call raft_node_propose(). */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_NODE_H
-#define SKIFF_CONTROLLER_NODE_RAFT_NODE_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_NODE_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_NODE_H
 
 #include "common/env.h"
 #include "controller/raft/raft.h"

@@ -3,8 +3,8 @@
  *   raft_node.c    the loop around raft_step(), messages from the network, what the owner is told
  *   raft_meeting.c how nodes that share only a zookeeper.connect become one cluster
  *   raft_voters.c  changes of the voters: those that the owner asks for, and those that the leader makes by itself */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_NODE_INTERNAL_H
-#define SKIFF_CONTROLLER_NODE_RAFT_NODE_INTERNAL_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_NODE_INTERNAL_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_NODE_INTERNAL_H
 
 #include "common/log_limit.h"
 #include "controller/quorum/raft_addresses.h"

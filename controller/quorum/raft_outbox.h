@@ -2,8 +2,8 @@
  * of a snapshot when it has been read.
  *
  * One owner thread. The functions may close connections. Their only callback is `failed`. */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_OUTBOX_H
-#define SKIFF_CONTROLLER_NODE_RAFT_OUTBOX_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_OUTBOX_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_OUTBOX_H
 
 #include "controller/quorum/raft_peers.h"
 #include "controller/quorum/raft_store.h"

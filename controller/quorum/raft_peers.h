@@ -5,8 +5,8 @@
  * it happens.
  *
  * One owner thread. Handlers are never called from inside a call of this header. */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_PEERS_H
-#define SKIFF_CONTROLLER_NODE_RAFT_PEERS_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_PEERS_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_PEERS_H
 
 #include "common/env.h"
 #include "controller/quorum/raft_addresses.h"

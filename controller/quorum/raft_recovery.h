@@ -6,8 +6,8 @@
  *
  * The generation is stored first. After a crash before the snapshot is stored, too, the node has no quorum, as before, and the recovery
  * can be repeated. All calls wait for the disk. One owner thread. */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_RECOVERY_H
-#define SKIFF_CONTROLLER_NODE_RAFT_RECOVERY_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_RECOVERY_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_RECOVERY_H
 
 #include "controller/metadata/replay.h"
 #include "controller/quorum/raft_addresses.h"

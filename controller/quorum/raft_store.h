@@ -15,8 +15,8 @@
  * queued, and tries again by itself, at growing intervals. Nothing becomes durable meanwhile, and snapshots wait.
  *
  * One owner thread. */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_STORE_H
-#define SKIFF_CONTROLLER_NODE_RAFT_STORE_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_STORE_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_STORE_H
 
 #include "common/env.h"
 #include "controller/raft/raft.h"

@@ -3,8 +3,8 @@
  *   raft_store.c           opening, queueing, committing, and a full volume
  *   raft_store_transfer.c  snapshots: the own ones, the leader's, and parts that are read for a peer
  *   raft_recovery.c        the first snapshot and hard state of a new generation */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_STORE_INTERNAL_H
-#define SKIFF_CONTROLLER_NODE_RAFT_STORE_INTERNAL_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_STORE_INTERNAL_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_STORE_INTERNAL_H
 
 #include "controller/quorum/raft_store.h"
 #include "controller/quorum/raft_store_log.h"

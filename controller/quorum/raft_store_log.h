@@ -18,8 +18,8 @@
  * The log may end in frames that were never durable. A damaged frame counts as such a torn end, and is cut off. But a later frame may say
  * that it was written when that place was already durable ("durable index"). Then something acknowledged is lost, and the store refuses to
  * open. */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_STORE_LOG_H
-#define SKIFF_CONTROLLER_NODE_RAFT_STORE_LOG_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_STORE_LOG_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_STORE_LOG_H
 
 #include "common/env.h"
 #include "common/writer.h"

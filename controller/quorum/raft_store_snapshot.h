@@ -5,8 +5,8 @@
  *
  * A snapshot is written under a temporary name and committed. Then it is renamed to INDEX-TERM.snapshot, and the directory is committed.
  * Only then does it exist, and the one before is removed. */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_STORE_SNAPSHOT_H
-#define SKIFF_CONTROLLER_NODE_RAFT_STORE_SNAPSHOT_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_STORE_SNAPSHOT_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_STORE_SNAPSHOT_H
 
 #include "controller/quorum/raft_store.h"
 

@@ -3,8 +3,8 @@
  * It has two slots, 4 KiB apart, which are written in turn, each with a sequence number and a CRC-32C. If a crash tears a write, the other
  * slot is as it was. So one commit of one file is enough, without a temporary file or a rename. A slot is written only after the one before
  * is durable. */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_STORE_STATE_H
-#define SKIFF_CONTROLLER_NODE_RAFT_STORE_STATE_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_STORE_STATE_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_STORE_STATE_H
 
 #include "controller/quorum/raft_store.h"
 

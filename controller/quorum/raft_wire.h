@@ -1,6 +1,6 @@
 /* Raft's messages as bytes (proto/raft.proto). Pure; any thread. */
-#ifndef SKIFF_CONTROLLER_NODE_RAFT_WIRE_H
-#define SKIFF_CONTROLLER_NODE_RAFT_WIRE_H
+#ifndef SKIFF_CONTROLLER_QUORUM_RAFT_WIRE_H
+#define SKIFF_CONTROLLER_QUORUM_RAFT_WIRE_H
 
 #include "common/arena.h"
 #include "controller/quorum/raft_node.h"

@@ -1,6 +1,6 @@
 /* The requests with which a channel logs in. Only for channel.c. */
-#ifndef SKIFF_PROTO_NET_LOGIN_H
-#define SKIFF_PROTO_NET_LOGIN_H
+#ifndef SKIFF_PROTO_NET_LOGIN_INTERNAL_H
+#define SKIFF_PROTO_NET_LOGIN_INTERNAL_H
 
 #include "proto/net/channel.h"
 #include "proto/net/dialer.h"

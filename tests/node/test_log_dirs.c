@@ -1,9 +1,9 @@
 /* Whole nodes with two log directories: what a failed or lost one costs (D-CLAIM), and AlterReplicaLogDirs. */
 #include "tests/node/fixture/nodes.h"
 
+#include "broker/replication/replica_internal.h"
 #include "broker/storage/log/checkpoint.h"
 #include "broker/storage/log/log_clean.h"
-#include "broker/replication/replica_internal.h"
 #include "tests/unit/suite.h"
 
 #define TWO_DIRS        "log.dirs=/data,/other\n"

@@ -2,8 +2,8 @@
 #include "tests/node/fixture/log.h"
 #include "tests/node/fixture/nodes.h"
 
-#include "broker/storage/log/checkpoint.h"
 #include "broker/replication/replica_manager.h"
+#include "broker/storage/log/checkpoint.h"
 #include "tests/unit/suite.h"
 
 static void produce(struct fixture *f, const char *topic, int records) { fixture_fill(f, topic, -1, records, fixture_batch("value")); }

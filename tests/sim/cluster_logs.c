@@ -1,8 +1,8 @@
 /* The bytes of the partitions' logs: those of a replica that counts hold what was acknowledged, and in the end all are equal. */
 #include "tests/sim/cluster.h"
 
-#include "broker/storage/log/checkpoint.h"
 #include "broker/server/broker_node.h"
+#include "broker/storage/log/checkpoint.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "proto/records/record_batch.h"

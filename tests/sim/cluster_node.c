@@ -1,9 +1,9 @@
 /* One node of a simulated cluster: the same assembly as the real process (broker/cli), with two loops over the simulator. */
 #include "tests/sim/cluster.h"
 
-#include "broker/storage/log/checkpoint.h"
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
+#include "broker/storage/log/checkpoint.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "controller/node/controller_node.h"

@@ -5,10 +5,10 @@
 
 #include "common/mem.h"
 #include "controller/control/cluster_control.h"
-#include "controller/metadata/replay.h"
 #include "controller/control/replication_control.h"
-#include "controller/metadata/snapshot.h"
 #include "controller/control/topic_control.h"
+#include "controller/metadata/replay.h"
+#include "controller/metadata/snapshot.h"
 #include "proto/pb.h"
 
 #include <check.h>

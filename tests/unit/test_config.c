@@ -1,10 +1,10 @@
 /* server.properties as people paste it from tutorials, errors with their place, listeners. */
 #include "common/config/config.h"
+#include "common/config/listener_settings.h"
 #include "common/config/listeners.h"
 #include "common/config/topic_config.h"
 #include "common/mem.h"
 #include "tests/unit/suite.h"
-#include "common/config/listener_settings.h"
 
 #include <stdio.h>
 

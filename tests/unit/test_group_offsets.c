@@ -1,4 +1,5 @@
-/* broker/coordinators/groups/core: committed offsets: commit, fetch, delete, expiry, deleted topics, deleted groups, and who waits for whom. */
+/* broker/coordinators/groups/core: committed offsets: commit, fetch, delete, expiry, deleted topics, deleted groups, and who waits for
+ * whom. */
 #include "tests/unit/group_fixture.h"
 #include "tests/unit/suite.h"
 

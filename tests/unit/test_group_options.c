@@ -1,4 +1,5 @@
-/* The options of `skiff consumer-groups` (broker/cli/groups/group_options.h): what goes together, and what is refused before anything is done. */
+/* The options of `skiff consumer-groups` (broker/cli/groups/group_options.h): what goes together, and what is refused before anything is
+ * done. */
 #include "broker/cli/groups/group_options.h"
 #include "broker/client/group_text.h"
 #include "tests/unit/suite.h"

@@ -1,8 +1,8 @@
 /* Settings of groups and of client metrics: what is refused, what is stored, and what a coordinator gets. */
 #include "broker/cluster/group_settings.h"
 #include "controller/control/config_control.h"
-#include "controller/metadata/config_describe.h"
 #include "controller/control/feature_control.h"
+#include "controller/metadata/config_describe.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

@@ -1,8 +1,8 @@
 /* What large logs and many logs cost, counted in bytes and file operations on the real file system. */
-#include "broker/storage/log/checkpoint.h"
-#include "broker/storage/log/segment.h"
 #include "broker/storage/disks/disks_internal.h"
 #include "broker/storage/disks/recovery_progress.h"
+#include "broker/storage/log/checkpoint.h"
+#include "broker/storage/log/segment.h"
 #include "common/assert.h"
 #include "common/io/io.h"
 #include "common/mem.h"

@@ -2,10 +2,10 @@
 #include "tests/unit/metadata_fixture.h"
 
 #include "controller/control/config_control.h"
-#include "controller/metadata/cordon.h"
 #include "controller/control/move_control.h"
 #include "controller/control/note_control.h"
 #include "controller/control/reassign_control.h"
+#include "controller/metadata/cordon.h"
 #include "tests/unit/suite.h"
 
 #define BROKERS    5

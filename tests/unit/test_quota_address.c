@@ -1,8 +1,8 @@
 /* Quotas of addresses: what is an address, and in which form it is kept. */
 #include "common/ip_text.h"
+#include "controller/control/quota_control.h"
 #include "controller/metadata/describe.h"
 #include "controller/metadata/quota.h"
-#include "controller/control/quota_control.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

@@ -2,11 +2,11 @@
 #include "controller/control/config_control.h"
 #include "tests/unit/metadata_fixture.h"
 
-#include "controller/metadata/describe.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/quota_control.h"
 #include "controller/control/reassign_control.h"
 #include "controller/control/told_replicas.h"
+#include "controller/metadata/describe.h"
 #include "tests/unit/suite.h"
 
 static struct meta meta;

@@ -3,9 +3,9 @@
 #include "common/checked.h"
 #include "controller/control/deletion_control.h"
 #include "controller/control/feature_control.h"
+#include "controller/control/tier_control.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/salvage.h"
-#include "controller/control/tier_control.h"
 #include "tests/unit/metadata_fixture.h"
 #include "tests/unit/suite.h"
 

@@ -1,6 +1,6 @@
 /* Reads and changes the settings of a topic, a broker or another resource. */
-#ifndef SKIFF_BROKER_TOOLS_CONFIG_EDIT_H
-#define SKIFF_BROKER_TOOLS_CONFIG_EDIT_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_CONFIG_EDIT_H
+#define SKIFF_BROKER_CLI_ADMIN_CONFIG_EDIT_H
 
 #include "broker/cli/admin/tool.h"
 

@@ -1,6 +1,6 @@
 /* The part of `skiff configs` for users, clients and addresses, whose settings are quotas. */
-#ifndef SKIFF_BROKER_TOOLS_CONFIG_QUOTAS_H
-#define SKIFF_BROKER_TOOLS_CONFIG_QUOTAS_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_CONFIG_QUOTAS_H
+#define SKIFF_BROKER_CLI_ADMIN_CONFIG_QUOTAS_H
 
 #include "broker/cli/admin/config_edit.h"
 

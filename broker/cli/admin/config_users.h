@@ -1,6 +1,6 @@
 /* The part of `skiff configs` for the SCRAM passwords of users. */
-#ifndef SKIFF_BROKER_TOOLS_CONFIG_USERS_H
-#define SKIFF_BROKER_TOOLS_CONFIG_USERS_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_CONFIG_USERS_H
+#define SKIFF_BROKER_CLI_ADMIN_CONFIG_USERS_H
 
 #include "broker/cli/admin/config_quotas.h"
 

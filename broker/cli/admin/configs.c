@@ -1,11 +1,11 @@
 /* `skiff configs`: Kafka's kafka-configs. An entity is what has settings: a topic, a broker, a user. The name "" stands for the default
  * of its type. */
-#include "broker/client/terminal.h"
-#include "broker/cli/command/table.h"
-#include "broker/client/group_questions.h"
 #include "broker/cli/admin/config_quotas.h"
 #include "broker/cli/admin/config_users.h"
 #include "broker/cli/admin/tools.h"
+#include "broker/cli/command/table.h"
+#include "broker/client/group_questions.h"
+#include "broker/client/terminal.h"
 
 #define LIST_CONFIG_RESOURCES_VERSION 1
 #define ENTITY_TYPE_NAMES             "topics|clients|users|brokers|broker-loggers|ips|client-metrics|groups"

@@ -1,8 +1,8 @@
 /* `skiff delete-records`: Kafka's kafka-delete-records. */
-#include "broker/cli/command/progress.h"
-#include "broker/client/group_questions.h"
 #include "broker/cli/admin/partition_file.h"
 #include "broker/cli/admin/tools.h"
+#include "broker/cli/command/progress.h"
+#include "broker/client/group_questions.h"
 
 #define DELETE_RECORDS_VERSION 2
 

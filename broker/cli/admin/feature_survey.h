@@ -1,7 +1,7 @@
 /* What `skiff features` does unless levels are named: shows the feature levels of a cluster, and raises them after an upgrade (KIP-584,
  * docs/UPGRADE.md). */
-#ifndef SKIFF_BROKER_TOOLS_FEATURE_SURVEY_H
-#define SKIFF_BROKER_TOOLS_FEATURE_SURVEY_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_FEATURE_SURVEY_H
+#define SKIFF_BROKER_CLI_ADMIN_FEATURE_SURVEY_H
 
 #include "broker/cli/admin/tool.h"
 

@@ -1,8 +1,8 @@
 /* `skiff get-offsets`: Kafka's kafka-get-offsets. */
-#include "broker/cli/command/progress.h"
-#include "broker/client/group_questions.h"
 #include "broker/cli/admin/tools.h"
 #include "broker/cli/admin/topic_lookup.h"
+#include "broker/cli/command/progress.h"
+#include "broker/client/group_questions.h"
 #include "common/str.h"
 
 #include <stdlib.h>

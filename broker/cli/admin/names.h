@@ -1,6 +1,6 @@
 /* Lists of short texts, as tools collect, sort and print them. Everything lives in the arena. Begin with `{.arena = arena}`. */
-#ifndef SKIFF_BROKER_TOOLS_NAMES_H
-#define SKIFF_BROKER_TOOLS_NAMES_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_NAMES_H
+#define SKIFF_BROKER_CLI_ADMIN_NAMES_H
 
 #include "common/arena.h"
 #include "common/attr.h"

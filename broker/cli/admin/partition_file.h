@@ -1,7 +1,7 @@
 /* The JSON files in which Kafka's tools are given topics or partitions: {"version":1,"partitions":[{"topic":"t","partition":0,...}]}.
  * jansson reads them, and is loaded only for that. */
-#ifndef SKIFF_BROKER_TOOLS_PARTITION_FILE_H
-#define SKIFF_BROKER_TOOLS_PARTITION_FILE_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_PARTITION_FILE_H
+#define SKIFF_BROKER_CLI_ADMIN_PARTITION_FILE_H
 
 #include "broker/cli/admin/tool.h"
 

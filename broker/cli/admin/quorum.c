@@ -1,10 +1,10 @@
 /* `skiff quorum`: shows the voters, adds and removes them, with Kafka's own requests (docs/QUORUM.md). */
-#include "broker/cli/command/cli.h"
-#include "broker/client/client.h"
 #include "broker/cli/command/bootstrap.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/json.h"
 #include "broker/cli/command/options.h"
 #include "broker/cli/command/table.h"
+#include "broker/client/client.h"
 #include "common/checked.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"

@@ -1,6 +1,6 @@
 /* The parts of `skiff reassign-partitions`. A plan lists partitions with the replicas that they are to have. */
-#ifndef SKIFF_BROKER_TOOLS_REASSIGN_INTERNAL_H
-#define SKIFF_BROKER_TOOLS_REASSIGN_INTERNAL_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_REASSIGN_INTERNAL_H
+#define SKIFF_BROKER_CLI_ADMIN_REASSIGN_INTERNAL_H
 
 #include "broker/cli/admin/partition_file.h"
 #include "broker/cli/admin/topic_lookup.h"

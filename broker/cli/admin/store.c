@@ -1,7 +1,7 @@
 /* `skiff store take-over`: makes this cluster the owner of its object store (docs/TIERED.md). The brokers do the work when they find
  * remote.log.storage.take.over set to their generation. That rises with the takeover, so an order counts once. */
-#include "broker/cli/command/cli.h"
 #include "broker/cli/command/bootstrap.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
 #include "common/config/config.h"
 #include "common/str.h"

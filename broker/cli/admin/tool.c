@@ -1,7 +1,7 @@
 #include "broker/cli/admin/tool.h"
 
-#include "broker/client/terminal.h"
 #include "broker/cli/command/progress.h"
+#include "broker/client/terminal.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 

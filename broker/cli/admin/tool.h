@@ -1,12 +1,12 @@
 /* One run of an admin tool: its options, its way to the cluster, its output.
  *
  * Throughout this room, a function that returns false or NULL has already said why. The tool then fails. */
-#ifndef SKIFF_BROKER_TOOLS_TOOL_H
-#define SKIFF_BROKER_TOOLS_TOOL_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_TOOL_H
+#define SKIFF_BROKER_CLI_ADMIN_TOOL_H
 
+#include "broker/cli/admin/names.h"
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/json.h"
-#include "broker/cli/admin/names.h"
 #include "gen/kmsg.h"
 #include "proto/errors.h"
 

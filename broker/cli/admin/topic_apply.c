@@ -1,9 +1,9 @@
 /* `skiff topic apply`: makes a topic what the command line says, and prints a line for each change. For configuration management. */
-#include "broker/cli/command/cli.h"
 #include "broker/cli/admin/topic_deleted.h"
-#include "broker/client/client.h"
 #include "broker/cli/command/bootstrap.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
+#include "broker/client/client.h"
 #include "controller/metadata/config_resource.h"
 #include "proto/api.h"
 #include "proto/codec.h"

@@ -1,8 +1,8 @@
 /* See topic_deleted.h. A change names its topic by the id from the list, so a request that is repeated cannot hit another one. */
 #include "broker/cli/admin/topic_deleted.h"
 
-#include "broker/client/client.h"
 #include "broker/cli/command/table.h"
+#include "broker/client/client.h"
 #include "common/checked.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"

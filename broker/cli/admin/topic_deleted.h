@@ -1,6 +1,6 @@
 /* The verbs of `skiff topic` for deleted topics that are kept (docs/UNDELETE.md). */
-#ifndef SKIFF_BROKER_CLI_TOPIC_DELETED_H
-#define SKIFF_BROKER_CLI_TOPIC_DELETED_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_TOPIC_DELETED_H
+#define SKIFF_BROKER_CLI_ADMIN_TOPIC_DELETED_H
 
 #include "broker/cli/command/options.h"
 

@@ -1,8 +1,8 @@
 #include "broker/cli/admin/topic_describe.h"
 
-#include "broker/client/terminal.h"
 #include "broker/cli/admin/config_edit.h"
 #include "broker/cli/admin/topic_lookup.h"
+#include "broker/client/terminal.h"
 #include "common/str.h"
 
 struct topic_description {

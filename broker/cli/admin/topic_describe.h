@@ -1,6 +1,6 @@
 /* `skiff topics --describe`. */
-#ifndef SKIFF_BROKER_TOOLS_TOPIC_DESCRIBE_H
-#define SKIFF_BROKER_TOOLS_TOPIC_DESCRIBE_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_TOPIC_DESCRIBE_H
+#define SKIFF_BROKER_CLI_ADMIN_TOPIC_DESCRIBE_H
 
 #include "broker/cli/admin/tool.h"
 

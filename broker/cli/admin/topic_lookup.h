@@ -1,6 +1,6 @@
 /* The topics of the cluster, chosen by name or by pattern. */
-#ifndef SKIFF_BROKER_TOOLS_TOPIC_LOOKUP_H
-#define SKIFF_BROKER_TOOLS_TOPIC_LOOKUP_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_TOPIC_LOOKUP_H
+#define SKIFF_BROKER_CLI_ADMIN_TOPIC_LOOKUP_H
 
 #include "broker/cli/admin/tool.h"
 

@@ -1,8 +1,8 @@
 /* What the verbs of `skiff transactions` share.
  *
  * An attempt is one run of a verb. It only collects rows, so that it can be repeated while a coordinator loads or a leader changes. */
-#ifndef SKIFF_BROKER_TOOLS_TRANSACTIONS_INTERNAL_H
-#define SKIFF_BROKER_TOOLS_TRANSACTIONS_INTERNAL_H
+#ifndef SKIFF_BROKER_CLI_ADMIN_TRANSACTIONS_INTERNAL_H
+#define SKIFF_BROKER_CLI_ADMIN_TRANSACTIONS_INTERNAL_H
 
 #include "broker/cli/admin/tool.h"
 

@@ -1,8 +1,8 @@
 /* The verbs of `skiff transactions` that ask partitions (KIP-664). A transaction hangs if it is open in a partition, and no coordinator has
  * that partition in the producer's transaction. */
-#include "broker/cli/command/table.h"
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/admin/transactions_internal.h"
+#include "broker/cli/command/table.h"
 #include "common/checked.h"
 
 #define WRITE_MARKERS_VERSION 1

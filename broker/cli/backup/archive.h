@@ -5,8 +5,8 @@
  *
  * The manifest gets its name last, when every other byte and name is durable. So a backup that has a manifest was finished.
  * A function that returns false or NULL has set the job's reason. */
-#ifndef SKIFF_BROKER_BACKUP_ARCHIVE_H
-#define SKIFF_BROKER_BACKUP_ARCHIVE_H
+#ifndef SKIFF_BROKER_CLI_BACKUP_ARCHIVE_H
+#define SKIFF_BROKER_CLI_BACKUP_ARCHIVE_H
 
 #include "broker/cli/backup/manifest.h"
 #include "proto/records/record_batch.h"

@@ -1,7 +1,7 @@
 /* `skiff backup` and `skiff restore`: the command lines (docs/BACKUP.md). */
 #include "broker/cli/backup/backup.h"
-#include "broker/cli/command/cli.h"
 #include "broker/cli/command/bootstrap.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
 #include "common/mem.h"
 #include "common/str.h"

@@ -1,6 +1,6 @@
 /* The parts that save.c and restore.c put in order. A function that returns false has set the job's reason. */
-#ifndef SKIFF_BROKER_BACKUP_BACKUP_INTERNAL_H
-#define SKIFF_BROKER_BACKUP_BACKUP_INTERNAL_H
+#ifndef SKIFF_BROKER_CLI_BACKUP_BACKUP_INTERNAL_H
+#define SKIFF_BROKER_CLI_BACKUP_BACKUP_INTERNAL_H
 
 #include "broker/cli/backup/bucket.h"
 

@@ -2,8 +2,8 @@
  * a backup, and batches to go with that, as archive.h does for a backup's files. Main thread.
  *
  * A function that returns false or NULL has set the job's reason. */
-#ifndef SKIFF_BROKER_BACKUP_BUCKET_H
-#define SKIFF_BROKER_BACKUP_BUCKET_H
+#ifndef SKIFF_BROKER_CLI_BACKUP_BUCKET_H
+#define SKIFF_BROKER_CLI_BACKUP_BUCKET_H
 
 #include "broker/cli/backup/archive.h"
 #include "broker/cli/backup/store_reader.h"

@@ -2,8 +2,8 @@
  *
  * A step is a function that asks the cluster something and uses the answer. job_run() repeats it while leaders change, so a step must be
  * safe to repeat. Answers and job_scratch() are freed after each attempt: memory does not grow with the records. */
-#ifndef SKIFF_BROKER_BACKUP_JOB_H
-#define SKIFF_BROKER_BACKUP_JOB_H
+#ifndef SKIFF_BROKER_CLI_BACKUP_JOB_H
+#define SKIFF_BROKER_CLI_BACKUP_JOB_H
 
 #include "broker/cli/backup/backup.h"
 #include "broker/client/client.h"

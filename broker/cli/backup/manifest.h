@@ -1,6 +1,6 @@
 /* The manifest of a backup in memory (proto/backup.proto), in the arena of a job. Main thread. */
-#ifndef SKIFF_BROKER_BACKUP_MANIFEST_H
-#define SKIFF_BROKER_BACKUP_MANIFEST_H
+#ifndef SKIFF_BROKER_CLI_BACKUP_MANIFEST_H
+#define SKIFF_BROKER_CLI_BACKUP_MANIFEST_H
 
 #include "broker/cli/backup/job.h"
 #include "gen/backup.pb-c.h"

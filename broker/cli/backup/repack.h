@@ -1,7 +1,7 @@
 /* Makes one batch from the records of consecutive batches, or several from a compacted one. Offsets, timestamps and their type, keys,
  * values and headers stay. A zeroed struct is empty. One owner thread. */
-#ifndef SKIFF_BROKER_BACKUP_REPACK_H
-#define SKIFF_BROKER_BACKUP_REPACK_H
+#ifndef SKIFF_BROKER_CLI_BACKUP_REPACK_H
+#define SKIFF_BROKER_CLI_BACKUP_REPACK_H
 
 #include "broker/cli/backup/archive.h"
 

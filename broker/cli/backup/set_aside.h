@@ -1,6 +1,6 @@
 /* A directory of records that a replica has set aside (broker/storage/log/log_aside.h), and their way back into a topic. Main thread. */
-#ifndef SKIFF_BROKER_BACKUP_SET_ASIDE_H
-#define SKIFF_BROKER_BACKUP_SET_ASIDE_H
+#ifndef SKIFF_BROKER_CLI_BACKUP_SET_ASIDE_H
+#define SKIFF_BROKER_CLI_BACKUP_SET_ASIDE_H
 
 #include "broker/cli/backup/backup.h"
 

@@ -1,7 +1,7 @@
 /* `skiff set-aside`: the command line (docs/DAMAGE.md). */
 #include "broker/cli/backup/set_aside.h"
-#include "broker/cli/command/cli.h"
 #include "broker/cli/command/bootstrap.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
 #include "common/mem.h"
 

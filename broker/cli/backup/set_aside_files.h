@@ -1,7 +1,7 @@
 /* Reads a directory of records that were set aside: the one in the job's options. A function that returns false has set the job's reason.
  */
-#ifndef SKIFF_BROKER_BACKUP_SET_ASIDE_FILES_H
-#define SKIFF_BROKER_BACKUP_SET_ASIDE_FILES_H
+#ifndef SKIFF_BROKER_CLI_BACKUP_SET_ASIDE_FILES_H
+#define SKIFF_BROKER_CLI_BACKUP_SET_ASIDE_FILES_H
 
 #include "broker/cli/backup/archive.h"
 

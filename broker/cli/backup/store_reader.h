@@ -1,8 +1,8 @@
 /* Reads an object store for a command, and waits for the answers. It cannot write. Main thread.
  *
  * A read that fails, or brings damaged bytes, is repeated. A function that returns false or NULL has set the job's reason. */
-#ifndef SKIFF_BROKER_BACKUP_STORE_READER_H
-#define SKIFF_BROKER_BACKUP_STORE_READER_H
+#ifndef SKIFF_BROKER_CLI_BACKUP_STORE_READER_H
+#define SKIFF_BROKER_CLI_BACKUP_STORE_READER_H
 
 #include "broker/cli/backup/job.h"
 #include "common/store.h"

@@ -1,8 +1,8 @@
 #include "broker/cli/command/bootstrap.h"
 
+#include "broker/cli/command/progress.h"
 #include "broker/client/credentials.h"
 #include "broker/client/local_brokers.h"
-#include "broker/cli/command/progress.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/str.h"

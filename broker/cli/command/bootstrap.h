@@ -1,9 +1,9 @@
 /* The way from a tool's options to its cluster, in the spellings of every Kafka version. */
-#ifndef SKIFF_BROKER_COMMAND_BOOTSTRAP_H
-#define SKIFF_BROKER_COMMAND_BOOTSTRAP_H
+#ifndef SKIFF_BROKER_CLI_COMMAND_BOOTSTRAP_H
+#define SKIFF_BROKER_CLI_COMMAND_BOOTSTRAP_H
 
-#include "broker/client/client.h"
 #include "broker/cli/command/client_config.h"
+#include "broker/client/client.h"
 
 #define BOOTSTRAP_NO_WAIT (-1)
 

@@ -1,6 +1,6 @@
 /* The command line: `skiff COMMAND ...`.  Each command is one function; commands.def lists them.  Runs on the main thread. */
-#ifndef SKIFF_BROKER_CLI_CLI_H
-#define SKIFF_BROKER_CLI_CLI_H
+#ifndef SKIFF_BROKER_CLI_COMMAND_CLI_H
+#define SKIFF_BROKER_CLI_COMMAND_CLI_H
 
 /* Exit status. argv[0] is the command's own name. */
 #define COMMAND(name, function, summary) int function(int argc, char **argv);

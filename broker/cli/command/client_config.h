@@ -1,6 +1,6 @@
 /* The file of --command-config: the settings of a Java client. */
-#ifndef SKIFF_BROKER_COMMAND_CLIENT_CONFIG_H
-#define SKIFF_BROKER_COMMAND_CLIENT_CONFIG_H
+#ifndef SKIFF_BROKER_CLI_COMMAND_CLIENT_CONFIG_H
+#define SKIFF_BROKER_CLI_COMMAND_CLIENT_CONFIG_H
 
 #include "broker/cli/command/text_file.h"
 

@@ -1,6 +1,6 @@
 /* A node in the words that `skiff node list` and the dashboard share. */
-#ifndef SKIFF_BROKER_SURVEY_NODE_JSON_H
-#define SKIFF_BROKER_SURVEY_NODE_JSON_H
+#ifndef SKIFF_BROKER_CLI_COMMAND_NODE_JSON_H
+#define SKIFF_BROKER_CLI_COMMAND_NODE_JSON_H
 
 #include "broker/cli/command/json.h"
 #include "broker/client/cluster_view.h"

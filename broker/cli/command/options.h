@@ -1,7 +1,7 @@
 /* The command line of a command: `--name VALUE`, `--name=VALUE`, flags and plain words, in any order. A command lists its options once;
  * help and shell completion are made from that list. So cli_parse() must come before anything else that the command does. */
-#ifndef SKIFF_BROKER_COMMAND_OPTIONS_H
-#define SKIFF_BROKER_COMMAND_OPTIONS_H
+#ifndef SKIFF_BROKER_CLI_COMMAND_OPTIONS_H
+#define SKIFF_BROKER_CLI_COMMAND_OPTIONS_H
 
 #include "common/attr.h"
 

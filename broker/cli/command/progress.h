@@ -1,7 +1,7 @@
 /* Says on stderr what a command is busy with, once that has taken a second. A terminal gets one line that is redrawn and erased at the
  * end; a file or pipe gets a line every ten seconds. A thread draws it, so the command may block. End it before printing to a terminal. */
-#ifndef SKIFF_BROKER_COMMAND_PROGRESS_H
-#define SKIFF_BROKER_COMMAND_PROGRESS_H
+#ifndef SKIFF_BROKER_CLI_COMMAND_PROGRESS_H
+#define SKIFF_BROKER_CLI_COMMAND_PROGRESS_H
 
 #include "common/attr.h"
 

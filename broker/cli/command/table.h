@@ -1,6 +1,6 @@
 /* A table on a terminal. Cells are given row after row; columns are as wide as they have to be. Cells live in the arena. */
-#ifndef SKIFF_BROKER_COMMAND_TABLE_H
-#define SKIFF_BROKER_COMMAND_TABLE_H
+#ifndef SKIFF_BROKER_CLI_COMMAND_TABLE_H
+#define SKIFF_BROKER_CLI_COMMAND_TABLE_H
 
 #include "common/arena.h"
 

@@ -1,6 +1,6 @@
 /* Reads the files that options name, as editors save them (common/charset.h). On failure these print why and return false. */
-#ifndef SKIFF_BROKER_COMMAND_TEXT_FILE_H
-#define SKIFF_BROKER_COMMAND_TEXT_FILE_H
+#ifndef SKIFF_BROKER_CLI_COMMAND_TEXT_FILE_H
+#define SKIFF_BROKER_CLI_COMMAND_TEXT_FILE_H
 
 #include "broker/cli/command/options.h"
 #include "common/config/properties.h"

@@ -1,9 +1,9 @@
 #include "broker/cli/console/console.h"
 
-#include "broker/client/credentials.h"
-#include "broker/client/secret_sources.h"
 #include "broker/cli/console/java_login.h"
 #include "broker/cli/console/java_settings.h"
+#include "broker/client/credentials.h"
+#include "broker/client/secret_sources.h"
 #include "common/checked.h"
 #include "common/prng.h"
 

@@ -1,8 +1,8 @@
 /* What the commands that produce and consume share: options, client settings, the way to the cluster, signals. Main thread.
  *
  * In this folder a function that returns false or NULL for a failure has printed why. */
-#ifndef SKIFF_BROKER_CONSOLE_CONSOLE_H
-#define SKIFF_BROKER_CONSOLE_CONSOLE_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_CONSOLE_H
+#define SKIFF_BROKER_CLI_CONSOLE_CONSOLE_H
 
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/console/pairs.h"

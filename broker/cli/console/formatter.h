@@ -1,6 +1,6 @@
 /* How console-consumer prints a record: as one of Kafka's message formatters, or as JSON. */
-#ifndef SKIFF_BROKER_CONSOLE_FORMATTER_H
-#define SKIFF_BROKER_CONSOLE_FORMATTER_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_FORMATTER_H
+#define SKIFF_BROKER_CLI_CONSOLE_FORMATTER_H
 
 #include "broker/cli/console/console.h"
 #include "broker/cli/offline/value_type.h"

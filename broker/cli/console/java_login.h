@@ -1,9 +1,9 @@
 /* Gives librdkafka the credentials of this process, and makes it judge brokers' certificates as the other tools do. */
-#ifndef SKIFF_BROKER_CONSOLE_JAVA_LOGIN_H
-#define SKIFF_BROKER_CONSOLE_JAVA_LOGIN_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_JAVA_LOGIN_H
+#define SKIFF_BROKER_CLI_CONSOLE_JAVA_LOGIN_H
 
-#include "broker/client/credentials.h"
 #include "broker/cli/console/console.h"
+#include "broker/client/credentials.h"
 
 /* Returns false after it has printed why, without a secret. */
 NODISCARD bool java_login_apply(struct console *console, rd_kafka_conf_t *conf, const struct credentials *credentials);

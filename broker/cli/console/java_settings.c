@@ -1,8 +1,8 @@
 #include "broker/cli/console/java_settings.h"
 
-#include "broker/client/credentials.h"
 #include "broker/cli/console/java_login.h"
 #include "broker/cli/offline/value_type.h"
+#include "broker/client/credentials.h"
 #include "common/checked.h"
 #include "common/str.h"
 

@@ -1,6 +1,6 @@
 /* Gives librdkafka the settings of Kafka's Java client. Most have the same name; librdkafka's own names work, too. */
-#ifndef SKIFF_BROKER_CONSOLE_JAVA_SETTINGS_H
-#define SKIFF_BROKER_CONSOLE_JAVA_SETTINGS_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_JAVA_SETTINGS_H
+#define SKIFF_BROKER_CLI_CONSOLE_JAVA_SETTINGS_H
 
 #include "broker/cli/console/console.h"
 

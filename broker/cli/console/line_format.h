@@ -1,6 +1,6 @@
 /* How console-producer cuts a line into headers, key and value. */
-#ifndef SKIFF_BROKER_CONSOLE_LINE_FORMAT_H
-#define SKIFF_BROKER_CONSOLE_LINE_FORMAT_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_LINE_FORMAT_H
+#define SKIFF_BROKER_CLI_CONSOLE_LINE_FORMAT_H
 
 #include "broker/cli/console/sender.h"
 

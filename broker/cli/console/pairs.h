@@ -1,6 +1,6 @@
 /* KEY=VALUE settings from a file and from options. Each key is there once, with its last value. */
-#ifndef SKIFF_BROKER_CONSOLE_PAIRS_H
-#define SKIFF_BROKER_CONSOLE_PAIRS_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_PAIRS_H
+#define SKIFF_BROKER_CLI_CONSOLE_PAIRS_H
 
 #include "broker/cli/command/options.h"
 #include "common/arena.h"

@@ -1,6 +1,6 @@
 /* librdkafka, loaded only by the commands that produce or consume: a broker never maps it. The library stays in the process. */
-#ifndef SKIFF_BROKER_CONSOLE_RDKAFKA_H
-#define SKIFF_BROKER_CONSOLE_RDKAFKA_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_RDKAFKA_H
+#define SKIFF_BROKER_CLI_CONSOLE_RDKAFKA_H
 
 #include <librdkafka/rdkafka.h>
 

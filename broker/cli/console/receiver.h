@@ -4,8 +4,8 @@
  *
  * With a group of the user's, the member reads. Without one the scout reads, so no coordinator and no rebalance delay the first record.
  * The member then joins a group of its own a second later and reads nothing: tutorials look for that group with kafka-consumer-groups. */
-#ifndef SKIFF_BROKER_CONSOLE_RECEIVER_H
-#define SKIFF_BROKER_CONSOLE_RECEIVER_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_RECEIVER_H
+#define SKIFF_BROKER_CLI_CONSOLE_RECEIVER_H
 
 #include "broker/cli/console/console.h"
 

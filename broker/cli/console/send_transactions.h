@@ -1,6 +1,6 @@
 /* Puts the records of a sender into transactions of a given length. */
-#ifndef SKIFF_BROKER_CONSOLE_SEND_TRANSACTIONS_H
-#define SKIFF_BROKER_CONSOLE_SEND_TRANSACTIONS_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_SEND_TRANSACTIONS_H
+#define SKIFF_BROKER_CLI_CONSOLE_SEND_TRANSACTIONS_H
 
 #include "broker/cli/console/sender.h"
 

@@ -1,6 +1,6 @@
 /* Sends records to one topic, into the partitions that the Java client would choose, and counts what became of them. */
-#ifndef SKIFF_BROKER_CONSOLE_SENDER_H
-#define SKIFF_BROKER_CONSOLE_SENDER_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_SENDER_H
+#define SKIFF_BROKER_CLI_CONSOLE_SENDER_H
 
 #include "broker/cli/command/progress.h"
 #include "broker/cli/console/console.h"

@@ -1,8 +1,8 @@
 /* How a worker reaches the cluster. The page matters most when nodes are down, so a silent broker costs one timeout and is then left out.
  */
-#include "broker/client/credentials.h"
 #include "broker/cli/command/client_config.h"
 #include "broker/cli/dashboard/page_internal.h"
+#include "broker/client/credentials.h"
 #include "proto/api.h"
 
 #define HURRY_AFTER_MS 3000 /* a node that is cut off from many brokers must still answer in time */

@@ -1,6 +1,6 @@
 /* A record as JSON. Bytes that are text stay text; others become {"base64": ...}. */
-#ifndef SKIFF_BROKER_DASHBOARD_RECORD_JSON_H
-#define SKIFF_BROKER_DASHBOARD_RECORD_JSON_H
+#ifndef SKIFF_BROKER_CLI_DASHBOARD_RECORD_JSON_H
+#define SKIFF_BROKER_CLI_DASHBOARD_RECORD_JSON_H
 
 #include "broker/cli/command/json.h"
 #include "broker/cli/dashboard/record_scan.h"

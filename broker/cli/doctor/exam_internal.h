@@ -1,7 +1,7 @@
 /* An examination of a cluster. Each check adds a finding: what it saw and, unless that is fine, the cure. Texts live in the client's arena.
  */
-#ifndef SKIFF_BROKER_DOCTOR_EXAM_INTERNAL_H
-#define SKIFF_BROKER_DOCTOR_EXAM_INTERNAL_H
+#ifndef SKIFF_BROKER_CLI_DOCTOR_EXAM_INTERNAL_H
+#define SKIFF_BROKER_CLI_DOCTOR_EXAM_INTERNAL_H
 
 #include "broker/client/client.h"
 #include "proto/store_access.h"

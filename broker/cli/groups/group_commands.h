@@ -1,7 +1,7 @@
 /* The actions of `skiff consumer-groups`, one function each. They return the exit status: 0, or 1 if something was refused or failed. Then
  * they have already said what. */
-#ifndef SKIFF_BROKER_CLI_GROUP_COMMANDS_H
-#define SKIFF_BROKER_CLI_GROUP_COMMANDS_H
+#ifndef SKIFF_BROKER_CLI_GROUPS_GROUP_COMMANDS_H
+#define SKIFF_BROKER_CLI_GROUPS_GROUP_COMMANDS_H
 
 #include "broker/cli/groups/group_options.h"
 #include "broker/client/client.h"

@@ -1,7 +1,7 @@
 /* `skiff consumer-groups --describe`: the offsets and the lag of a group, its members, its state. */
+#include "broker/cli/command/progress.h"
 #include "broker/cli/groups/group_commands.h"
 #include "broker/cli/groups/group_report.h"
-#include "broker/cli/command/progress.h"
 #include "broker/client/group_questions.h"
 #include "common/assert.h"
 #include "proto/errors.h"

@@ -1,9 +1,9 @@
 /* Reads the options of `skiff consumer-groups`, and checks them against each other before the cluster is asked. */
-#ifndef SKIFF_BROKER_CLI_GROUP_OPTIONS_H
-#define SKIFF_BROKER_CLI_GROUP_OPTIONS_H
+#ifndef SKIFF_BROKER_CLI_GROUPS_GROUP_OPTIONS_H
+#define SKIFF_BROKER_CLI_GROUPS_GROUP_OPTIONS_H
 
-#include "broker/cli/groups/group_table.h"
 #include "broker/cli/command/bootstrap.h"
+#include "broker/cli/groups/group_table.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 #include "broker/cli/groups/group_report.h"
 
-#include "broker/client/terminal.h"
 #include "broker/cli/command/table.h"
+#include "broker/client/terminal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* What `skiff consumer-groups` knows of a group, and the tables that show it. Slices live in the client's arena. */
-#ifndef SKIFF_BROKER_CLI_GROUP_REPORT_H
-#define SKIFF_BROKER_CLI_GROUP_REPORT_H
+#ifndef SKIFF_BROKER_CLI_GROUPS_GROUP_REPORT_H
+#define SKIFF_BROKER_CLI_GROUPS_GROUP_REPORT_H
 
 #include "broker/cli/groups/group_table.h"
 #include "broker/client/client.h"

@@ -1,11 +1,11 @@
 /* `skiff consumer-groups --reset-offsets`: makes a plan for each group and shows it. With --execute it also commits the plan. It does not
  * change a group that has members, or one for which a part of the plan cannot be found out. */
-#include "broker/cli/groups/group_commands.h"
-#include "broker/client/terminal.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
+#include "broker/cli/groups/group_commands.h"
 #include "broker/client/group_questions.h"
 #include "broker/client/group_text.h"
+#include "broker/client/terminal.h"
 #include "common/charset.h"
 #include "common/checked.h"
 #include "common/str.h"

@@ -1,6 +1,6 @@
 /* The tables of `skiff consumer-groups` in their three styles: Skiff's, Kafka's to the blank, and JSON. */
-#ifndef SKIFF_BROKER_CLI_GROUP_TABLE_H
-#define SKIFF_BROKER_CLI_GROUP_TABLE_H
+#ifndef SKIFF_BROKER_CLI_GROUPS_GROUP_TABLE_H
+#define SKIFF_BROKER_CLI_GROUPS_GROUP_TABLE_H
 
 #include "broker/cli/command/table.h"
 

@@ -1,9 +1,9 @@
 /* From Skiff to Kafka. */
-#include "broker/storage/log/abort_index.h"
-#include "broker/storage/log/log.h"
 #include "broker/cli/migrate/migration.h"
 #include "broker/cli/migrate/migration_internal.h"
 #include "broker/cli/migrate/translate.h"
+#include "broker/storage/log/abort_index.h"
+#include "broker/storage/log/log.h"
 #include "common/str.h"
 #include "controller/quorum/raft_recovery.h"
 

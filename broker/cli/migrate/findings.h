@@ -1,6 +1,6 @@
 /* What a migration has found, for its report. A *refusal* stops it; a *remark* does not. */
-#ifndef SKIFF_BROKER_MIGRATE_FINDINGS_H
-#define SKIFF_BROKER_MIGRATE_FINDINGS_H
+#ifndef SKIFF_BROKER_CLI_MIGRATE_FINDINGS_H
+#define SKIFF_BROKER_CLI_MIGRATE_FINDINGS_H
 
 #include "common/attr.h"
 #include "common/writer.h"

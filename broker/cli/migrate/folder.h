@@ -1,6 +1,6 @@
 /* Files and folders of a stopped node. All calls wait for the disk. */
-#ifndef SKIFF_BROKER_MIGRATE_FOLDER_H
-#define SKIFF_BROKER_MIGRATE_FOLDER_H
+#ifndef SKIFF_BROKER_CLI_MIGRATE_FOLDER_H
+#define SKIFF_BROKER_CLI_MIGRATE_FOLDER_H
 
 #include "common/arena.h"
 #include "common/env.h"

@@ -3,8 +3,8 @@
  * The logs of the controllers end at different places. Among those of a majority, the newest has all that was committed: Raft elects by
  * the same rule. So each controller saves a *handover* file, and every node gets the same files and takes the newest. The controllers that
  * gave one are the voters of the new quorum. Pure. */
-#ifndef SKIFF_BROKER_MIGRATE_HANDOVER_H
-#define SKIFF_BROKER_MIGRATE_HANDOVER_H
+#ifndef SKIFF_BROKER_CLI_MIGRATE_HANDOVER_H
+#define SKIFF_BROKER_CLI_MIGRATE_HANDOVER_H
 
 #include "broker/cli/migrate/findings.h"
 #include "common/arena.h"

@@ -2,8 +2,8 @@
  *
  * Both are record batches. A metadata record is three unsigned varints (1, its type, its version) and the message. Control records are
  * Raft's: the head and the foot of a snapshot, and the voters of a dynamic quorum. */
-#ifndef SKIFF_BROKER_MIGRATE_KRAFT_LOG_H
-#define SKIFF_BROKER_MIGRATE_KRAFT_LOG_H
+#ifndef SKIFF_BROKER_CLI_MIGRATE_KRAFT_LOG_H
+#define SKIFF_BROKER_CLI_MIGRATE_KRAFT_LOG_H
 
 #include "broker/cli/migrate/findings.h"
 #include "common/env.h"

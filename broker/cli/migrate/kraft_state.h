@@ -1,6 +1,6 @@
 /* What Kafka's metadata records add up to: the last record of each thing that still exists, with later changes applied to it. */
-#ifndef SKIFF_BROKER_MIGRATE_KRAFT_STATE_H
-#define SKIFF_BROKER_MIGRATE_KRAFT_STATE_H
+#ifndef SKIFF_BROKER_CLI_MIGRATE_KRAFT_STATE_H
+#define SKIFF_BROKER_CLI_MIGRATE_KRAFT_STATE_H
 
 #include "broker/cli/migrate/kraft_log.h"
 #include "common/map.h"

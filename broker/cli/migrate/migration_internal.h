@@ -8,13 +8,13 @@
  *  3. The old metadata moves into its marker. From now on a second run has only step 4 to do.
  *
  *  4. The markers go, that of the metadata last. */
-#ifndef SKIFF_BROKER_MIGRATE_MIGRATION_INTERNAL_H
-#define SKIFF_BROKER_MIGRATE_MIGRATION_INTERNAL_H
+#ifndef SKIFF_BROKER_CLI_MIGRATE_MIGRATION_INTERNAL_H
+#define SKIFF_BROKER_CLI_MIGRATE_MIGRATION_INTERNAL_H
 
-#include "broker/storage/log/checkpoint.h"
 #include "broker/cli/migrate/folder.h"
 #include "broker/cli/migrate/handover.h"
 #include "broker/process/quorum_config.h"
+#include "broker/storage/log/checkpoint.h"
 #include "controller/metadata/image.h"
 
 /* Keeps Kafka's metadata, and keeps Kafka from starting without it. */

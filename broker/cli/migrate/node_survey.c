@@ -1,7 +1,7 @@
 /* The directories of a stopped node, of Kafka or of Skiff: whether they are ready to change hands. */
-#include "broker/storage/log/log.h"
 #include "broker/cli/migrate/kraft_log.h"
 #include "broker/cli/migrate/migration_internal.h"
+#include "broker/storage/log/log.h"
 #include "common/checked.h"
 #include "common/str.h"
 

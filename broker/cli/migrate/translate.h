@@ -2,8 +2,8 @@
  *
  * Either way the result is a cluster whose nodes have all stopped: each broker is fenced and keeps its epoch, and no partition has a
  * leader. The replicas that hold all committed records, ISR and ELR, may lead when their brokers are back with the same directories. */
-#ifndef SKIFF_BROKER_MIGRATE_TRANSLATE_H
-#define SKIFF_BROKER_MIGRATE_TRANSLATE_H
+#ifndef SKIFF_BROKER_CLI_MIGRATE_TRANSLATE_H
+#define SKIFF_BROKER_CLI_MIGRATE_TRANSLATE_H
 
 #include "broker/cli/migrate/kraft_log.h"
 #include "controller/metadata/image.h"

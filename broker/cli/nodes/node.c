@@ -1,8 +1,8 @@
 /* `skiff node`: the command line (docs/NODES.md). */
+#include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/nodes/node_job.h"
 #include "broker/cli/nodes/node_list.h"
-#include "broker/cli/command/bootstrap.h"
 
 static const char USAGE[] = "usage: skiff node list             the nodes, their states, versions and loads\n"
                             "       skiff node drain ID         move all replicas off a broker, and give it no new ones\n"

@@ -1,6 +1,6 @@
 /* Whether a job of `skiff node` can be done, and how much of it is left. Texts live in the arena of the view's client. */
-#ifndef SKIFF_BROKER_CLI_NODE_CHECKS_H
-#define SKIFF_BROKER_CLI_NODE_CHECKS_H
+#ifndef SKIFF_BROKER_CLI_NODES_NODE_CHECKS_H
+#define SKIFF_BROKER_CLI_NODES_NODE_CHECKS_H
 
 #include "broker/cli/nodes/node_job.h"
 #include "broker/client/cluster_view.h"

@@ -2,8 +2,8 @@
  * this view asks for. */
 #include "broker/cli/nodes/node_job.h"
 
-#include "broker/cli/nodes/node_progress.h"
 #include "broker/cli/command/table.h"
+#include "broker/cli/nodes/node_progress.h"
 #include "common/checked.h"
 #include "common/config/config.h"
 #include "common/config/drain_order.h"

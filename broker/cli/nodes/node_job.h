@@ -1,8 +1,8 @@
 /* The commands of `skiff node` that change a cluster. The controller does the work (controller/control/move_control.h). A command checks
  * that it can be done, gives the order, and watches. It keeps nothing that it could not find out again, so it may be interrupted and
  * repeated at any point. */
-#ifndef SKIFF_BROKER_CLI_NODE_JOB_H
-#define SKIFF_BROKER_CLI_NODE_JOB_H
+#ifndef SKIFF_BROKER_CLI_NODES_NODE_JOB_H
+#define SKIFF_BROKER_CLI_NODES_NODE_JOB_H
 
 #include "broker/cli/command/options.h"
 

@@ -1,9 +1,9 @@
 #include "broker/cli/nodes/node_list.h"
 
 #include "broker/cli/command/json.h"
+#include "broker/cli/command/node_json.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/diagnosis.h"
-#include "broker/cli/command/node_json.h"
 
 static const char *listed_roles(const struct view_node *node)
 {

@@ -1,6 +1,6 @@
 /* What `skiff node list` prints. */
-#ifndef SKIFF_BROKER_CLI_NODE_LIST_H
-#define SKIFF_BROKER_CLI_NODE_LIST_H
+#ifndef SKIFF_BROKER_CLI_NODES_NODE_LIST_H
+#define SKIFF_BROKER_CLI_NODES_NODE_LIST_H
 
 #include "broker/client/cluster_view.h"
 

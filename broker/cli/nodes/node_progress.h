@@ -1,6 +1,6 @@
 /* What a job of `skiff node` prints to stdout: lines for people, or one JSON object for each (docs/NODES.md). */
-#ifndef SKIFF_BROKER_CLI_NODE_PROGRESS_H
-#define SKIFF_BROKER_CLI_NODE_PROGRESS_H
+#ifndef SKIFF_BROKER_CLI_NODES_NODE_PROGRESS_H
+#define SKIFF_BROKER_CLI_NODES_NODE_PROGRESS_H
 
 #include "broker/cli/nodes/node_checks.h"
 

@@ -8,8 +8,8 @@
  *              below the recovery point: above it a batch may be torn, the journal may have what a file lacks, and indexes may be missing.
  *
  *   finding    One line of the report. */
-#ifndef SKIFF_BROKER_DUMP_AUDIT_INTERNAL_H
-#define SKIFF_BROKER_DUMP_AUDIT_INTERNAL_H
+#ifndef SKIFF_BROKER_CLI_OFFLINE_AUDIT_INTERNAL_H
+#define SKIFF_BROKER_CLI_OFFLINE_AUDIT_INTERNAL_H
 
 #include "broker/cli/command/options.h"
 #include "broker/cli/command/progress.h"

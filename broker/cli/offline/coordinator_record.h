@@ -1,6 +1,6 @@
 /* The records of the coordinators' topics as the JSON that Kafka's tools print. */
-#ifndef SKIFF_BROKER_DUMP_COORDINATOR_RECORD_H
-#define SKIFF_BROKER_DUMP_COORDINATOR_RECORD_H
+#ifndef SKIFF_BROKER_CLI_OFFLINE_COORDINATOR_RECORD_H
+#define SKIFF_BROKER_CLI_OFFLINE_COORDINATOR_RECORD_H
 
 #include "broker/cli/command/json.h"
 #include "proto/codec.h"

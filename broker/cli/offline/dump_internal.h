@@ -1,8 +1,8 @@
 /* What the parts of `skiff dump-log` share. A row is one line of output: "name: value" pairs, or a JSON object with the same names.
  *
  * Functions that return false have printed why. Damage that leaves the rest of a file readable is reported, and is no failure. */
-#ifndef SKIFF_BROKER_DUMP_DUMP_INTERNAL_H
-#define SKIFF_BROKER_DUMP_DUMP_INTERNAL_H
+#ifndef SKIFF_BROKER_CLI_OFFLINE_DUMP_INTERNAL_H
+#define SKIFF_BROKER_CLI_OFFLINE_DUMP_INTERNAL_H
 
 #include "broker/cli/command/progress.h"
 #include "broker/cli/offline/value_type.h"

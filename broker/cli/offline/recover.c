@@ -1,9 +1,9 @@
 /* `skiff recover`: shows what the disk of this stopped node has, asks, and makes a new quorum from it (docs/QUORUM.md). */
 #include "broker/cli/command/cli.h"
-#include "broker/cli/offline/recover_report.h"
-#include "broker/client/client.h"
 #include "broker/cli/command/client_config.h"
 #include "broker/cli/command/options.h"
+#include "broker/cli/offline/recover_report.h"
+#include "broker/client/client.h"
 #include "broker/process/config_file.h"
 #include "broker/process/quorum_config.h"
 #include "common/io/io.h"

@@ -1,6 +1,6 @@
 /* What `skiff recover` says of the records: which partitions keep all of them, and which do not. */
-#ifndef SKIFF_BROKER_CLI_RECOVER_REPORT_H
-#define SKIFF_BROKER_CLI_RECOVER_REPORT_H
+#ifndef SKIFF_BROKER_CLI_OFFLINE_RECOVER_REPORT_H
+#define SKIFF_BROKER_CLI_OFFLINE_RECOVER_REPORT_H
 
 #include "common/config/config.h"
 #include "controller/metadata/image.h"

@@ -1,6 +1,6 @@
 /* Shows keys and values as the deserializer and decoder classes that come with Kafka do. */
-#ifndef SKIFF_BROKER_DUMP_VALUE_TYPE_H
-#define SKIFF_BROKER_DUMP_VALUE_TYPE_H
+#ifndef SKIFF_BROKER_CLI_OFFLINE_VALUE_TYPE_H
+#define SKIFF_BROKER_CLI_OFFLINE_VALUE_TYPE_H
 
 #include "broker/cli/command/json.h"
 #include "broker/cli/command/options.h"

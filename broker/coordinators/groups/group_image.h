@@ -1,7 +1,7 @@
 /* Answers what shards ask about the cluster (broker/coordinators/groups/core/group_cluster.h) from the broker's image and settings.
  * One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_GROUPS_GROUP_IMAGE_H
-#define SKIFF_BROKER_GROUPS_GROUP_IMAGE_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_IMAGE_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_IMAGE_H
 
 #include "broker/coordinators/groups/core/group_shard.h"
 #include "common/config/config.h"

@@ -2,8 +2,8 @@
  * time when the log has grown by more than offsets.topic.snapshot.min.bytes and by four times its state. A log that the cleaner looks after
  * gets a snapshot only if the cleaner falls far behind. There is one for each partition of
  * __consumer_offsets that the broker leads. No I/O. One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_GROUPS_GROUP_LOG_H
-#define SKIFF_BROKER_GROUPS_GROUP_LOG_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_LOG_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_LOG_H
 
 #include "broker/coordinators/groups/core/group_shard.h"
 

@@ -21,8 +21,8 @@
  * hears nothing of a doubt until the high watermark has passed the append, so a core needs a timeout of its own for its clients.
  *
  * One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_GROUPS_COORDINATOR_SHELL_H
-#define SKIFF_BROKER_GROUPS_COORDINATOR_SHELL_H
+#ifndef SKIFF_BROKER_COORDINATORS_RUNTIME_COORDINATOR_SHELL_H
+#define SKIFF_BROKER_COORDINATORS_RUNTIME_COORDINATOR_SHELL_H
 
 #include "broker/cluster/controller_channel.h"
 #include "broker/replication/replica_txn.h"

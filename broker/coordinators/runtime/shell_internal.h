@@ -1,6 +1,6 @@
 /* What the files of the shell share. See coordinator_shell.h. */
-#ifndef SKIFF_BROKER_GROUPS_SHELL_INTERNAL_H
-#define SKIFF_BROKER_GROUPS_SHELL_INTERNAL_H
+#ifndef SKIFF_BROKER_COORDINATORS_RUNTIME_SHELL_INTERNAL_H
+#define SKIFF_BROKER_COORDINATORS_RUNTIME_SHELL_INTERNAL_H
 
 #include "broker/coordinators/runtime/coordinator_shell.h"
 

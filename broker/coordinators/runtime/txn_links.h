@@ -4,8 +4,8 @@
  * connection of its own, up to TXN_LINKS_PER_BROKER. Kinds of requests that wait for each other must use different struct txn_links.
  *
  * One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_GROUPS_TXN_LINKS_H
-#define SKIFF_BROKER_GROUPS_TXN_LINKS_H
+#ifndef SKIFF_BROKER_COORDINATORS_RUNTIME_TXN_LINKS_H
+#define SKIFF_BROKER_COORDINATORS_RUNTIME_TXN_LINKS_H
 
 #include "broker/replication/replica_manager.h"
 #include "proto/net/channel.h"

@@ -1,10 +1,10 @@
 /* Share groups at the leaders of their partitions (README.md). A *queue* is one group's view of one partition. One owner thread: the
  * broker's. On a broker with several shards, one of them has all sessions and queues of a group. */
-#ifndef SKIFF_BROKER_QUEUES_QUEUES_H
-#define SKIFF_BROKER_QUEUES_QUEUES_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_QUEUES_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_QUEUES_H
 
-#include "broker/coordinators/share/state_call.h"
 #include "broker/coordinators/share/core/share_window.h"
+#include "broker/coordinators/share/state_call.h"
 #include "common/config/config.h"
 
 struct queues;

@@ -2,8 +2,8 @@
  *
  * An event only changes a queue and wakes it. All that follows from that is done at the end of the loop's turn (queue.c: work_on_queue()).
  */
-#ifndef SKIFF_BROKER_QUEUES_QUEUES_INTERNAL_H
-#define SKIFF_BROKER_QUEUES_QUEUES_INTERNAL_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_QUEUES_INTERNAL_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_QUEUES_INTERNAL_H
 
 #include "broker/coordinators/share/queues.h"
 #include "common/log_limit.h"

@@ -1,7 +1,7 @@
-/* Carries out what the coordinator of a share group orders (broker/coordinators/groups/core/group_request.h), and reports to it. One owner thread: the
- * broker's. */
-#ifndef SKIFF_BROKER_QUEUES_SHARE_ORDER_H
-#define SKIFF_BROKER_QUEUES_SHARE_ORDER_H
+/* Carries out what the coordinator of a share group orders (broker/coordinators/groups/core/group_request.h), and reports to it. One owner
+ * thread: the broker's. */
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_SHARE_ORDER_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_SHARE_ORDER_H
 
 #include "broker/coordinators/groups/group_coordinator.h"
 #include "broker/coordinators/share/state_call.h"

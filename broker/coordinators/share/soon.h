@@ -1,7 +1,7 @@
 /* Runs a function at the end of this turn of the loop. Work that keeps causing more of itself goes on in the next turn, so that the loop
  * gets to its sockets. One owner thread: the env's. */
-#ifndef SKIFF_BROKER_QUEUES_SOON_H
-#define SKIFF_BROKER_QUEUES_SOON_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_SOON_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_SOON_H
 
 #include "common/env.h"
 

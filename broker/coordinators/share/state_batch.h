@@ -1,6 +1,6 @@
 /* Many state calls, a limited number at a time. One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_QUEUES_STATE_BATCH_H
-#define SKIFF_BROKER_QUEUES_STATE_BATCH_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_STATE_BATCH_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_STATE_BATCH_H
 
 #include "broker/coordinators/share/state_call.h"
 

@@ -1,7 +1,7 @@
 /* A request to the coordinator of a state, on this broker or on another one. It is tried again until it has an answer or its time is up:
  * each of them may be repeated. One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_QUEUES_STATE_CALL_H
-#define SKIFF_BROKER_QUEUES_STATE_CALL_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_STATE_CALL_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_STATE_CALL_H
 
 #include "broker/coordinators/runtime/txn_links.h"
 #include "broker/coordinators/share/soon.h"

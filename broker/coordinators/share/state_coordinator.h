@@ -1,7 +1,7 @@
 /* The share coordinators of this broker: one struct state_table for each partition of __share_group_state that it leads, bound to the shell
  * (broker/coordinators/runtime/coordinator_shell.h). One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_QUEUES_STATE_COORDINATOR_H
-#define SKIFF_BROKER_QUEUES_STATE_COORDINATOR_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_STATE_COORDINATOR_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_STATE_COORDINATOR_H
 
 #include "broker/coordinators/runtime/coordinator_shell.h"
 #include "broker/coordinators/share/core/state_table.h"

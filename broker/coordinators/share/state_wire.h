@@ -1,6 +1,6 @@
 /* Between struct state_request and Kafka's five requests about states, at both of their ends. No state: any thread. */
-#ifndef SKIFF_BROKER_QUEUES_STATE_WIRE_H
-#define SKIFF_BROKER_QUEUES_STATE_WIRE_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_STATE_WIRE_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_STATE_WIRE_H
 
 #include "broker/coordinators/runtime/txn_links.h"
 #include "broker/coordinators/share/core/state_table.h"

@@ -16,8 +16,8 @@
  * A transaction without this proof is *late* when it is older than any timeout allows. It is only reported.
  *
  * One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_GROUPS_HANGING_WATCH_H
-#define SKIFF_BROKER_GROUPS_HANGING_WATCH_H
+#ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_HANGING_WATCH_H
+#define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_HANGING_WATCH_H
 
 #include "broker/coordinators/groups/group_coordinator.h"
 

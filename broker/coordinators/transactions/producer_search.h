@@ -6,8 +6,8 @@
  * the topic, each in the leader epoch that this broker knows when the search ends.
  *
  * One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_GROUPS_PRODUCER_SEARCH_H
-#define SKIFF_BROKER_GROUPS_PRODUCER_SEARCH_H
+#ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_PRODUCER_SEARCH_H
+#define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_PRODUCER_SEARCH_H
 
 #include "broker/coordinators/runtime/coordinator_shell.h"
 #include "broker/coordinators/runtime/txn_links.h"

@@ -1,7 +1,8 @@
-/* The transaction coordinators of this broker: one struct txn_shard (broker/coordinators/transactions/core/txn_shard.h) for each partition of
+/* The transaction coordinators of this broker: one struct txn_shard (broker/coordinators/transactions/core/txn_shard.h) for each partition
+ * of
  * __transaction_state that it leads, bound to the shell (coordinator_shell.h). One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_GROUPS_TXN_COORDINATOR_H
-#define SKIFF_BROKER_GROUPS_TXN_COORDINATOR_H
+#ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_TXN_COORDINATOR_H
+#define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_TXN_COORDINATOR_H
 
 #include "broker/coordinators/groups/group_coordinator.h"
 #include "broker/coordinators/transactions/core/txn_shard.h"

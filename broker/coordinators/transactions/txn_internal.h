@@ -1,6 +1,6 @@
 /* What txn_coordinator.c, txn_markers.c and txn_verify.c share. */
-#ifndef SKIFF_BROKER_GROUPS_TXN_INTERNAL_H
-#define SKIFF_BROKER_GROUPS_TXN_INTERNAL_H
+#ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_TXN_INTERNAL_H
+#define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_TXN_INTERNAL_H
 
 #include "broker/coordinators/transactions/txn_coordinator.h"
 #include "broker/coordinators/transactions/txn_markers.h"

@@ -1,8 +1,8 @@
 /* See txn_markers.h. */
 #include "broker/coordinators/transactions/txn_markers.h"
 
-#include "broker/coordinators/transactions/txn_internal.h"
 #include "broker/coordinators/runtime/txn_links.h"
+#include "broker/coordinators/transactions/txn_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"

@@ -11,8 +11,8 @@
  *  3. If another coordinator sent it, the partition itself refuses the older coordinator epoch.
  *
  * One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_GROUPS_TXN_MARKERS_H
-#define SKIFF_BROKER_GROUPS_TXN_MARKERS_H
+#ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_TXN_MARKERS_H
+#define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_TXN_MARKERS_H
 
 #include "broker/coordinators/groups/group_coordinator.h"
 #include "broker/coordinators/transactions/core/txn_shard.h"

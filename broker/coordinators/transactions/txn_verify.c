@@ -1,8 +1,8 @@
 /* See txn_verify.h. */
 #include "broker/coordinators/transactions/txn_verify.h"
 
-#include "broker/coordinators/transactions/txn_internal.h"
 #include "broker/coordinators/runtime/txn_links.h"
+#include "broker/coordinators/transactions/txn_internal.h"
 #include "common/mem.h"
 
 #define VERIFY_VERSION    5

@@ -2,8 +2,8 @@
  * (KIP-890). With transactions v2 the same question adds them. The coordinator may be this broker or another one.
  *
  * One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_GROUPS_TXN_VERIFY_H
-#define SKIFF_BROKER_GROUPS_TXN_VERIFY_H
+#ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_TXN_VERIFY_H
+#define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_TXN_VERIFY_H
 
 #include "common/slice.h"
 #include "proto/errors.h"

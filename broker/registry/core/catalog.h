@@ -1,7 +1,7 @@
 /* What the records of `_schemas` say, up to some offset. Only catalog_apply() changes it (records.h), so all nodes that have read to the
  * same offset agree. Pointers into it are valid until the next batch is applied. Needs jansson. One owner thread. */
-#ifndef SKIFF_BROKER_REGISTRY_CATALOG_H
-#define SKIFF_BROKER_REGISTRY_CATALOG_H
+#ifndef SKIFF_BROKER_REGISTRY_CORE_CATALOG_H
+#define SKIFF_BROKER_REGISTRY_CORE_CATALOG_H
 
 #include "broker/registry/core/shapes.h"
 #include "common/list.h"

@@ -1,7 +1,7 @@
 /* The registry's JSON, on top of jansson, which must be loaded. A member whose value is null counts as absent. Every function that reads
  * takes NULL and values of the wrong type, and then finds nothing. No text holds a NUL. One owner thread. */
-#ifndef SKIFF_BROKER_REGISTRY_DOCUMENT_H
-#define SKIFF_BROKER_REGISTRY_DOCUMENT_H
+#ifndef SKIFF_BROKER_REGISTRY_CORE_DOCUMENT_H
+#define SKIFF_BROKER_REGISTRY_CORE_DOCUMENT_H
 
 #include "common/arena.h"
 #include "common/jansson_library.h"

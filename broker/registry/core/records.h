@@ -11,8 +11,8 @@
  *
  * One record is Skiff's own: a NOOP whose key also has "highestIdOf". It keeps a context's highest id when compaction has removed the
  * schemas that were deleted for good. Without it, a node that starts later would give their ids to other schemas. */
-#ifndef SKIFF_BROKER_REGISTRY_RECORDS_H
-#define SKIFF_BROKER_REGISTRY_RECORDS_H
+#ifndef SKIFF_BROKER_REGISTRY_CORE_RECORDS_H
+#define SKIFF_BROKER_REGISTRY_CORE_RECORDS_H
 
 #include "broker/registry/core/catalog.h"
 #include "proto/records/record_batch.h"

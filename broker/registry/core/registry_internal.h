@@ -11,8 +11,8 @@
  *   tagging.c        requests that change tags
  *
  * A function that returns bool or a pointer has refused the request when it returns false or NULL, unless its comment says otherwise. */
-#ifndef SKIFF_BROKER_REGISTRY_REGISTRY_INTERNAL_H
-#define SKIFF_BROKER_REGISTRY_REGISTRY_INTERNAL_H
+#ifndef SKIFF_BROKER_REGISTRY_CORE_REGISTRY_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_CORE_REGISTRY_INTERNAL_H
 
 #include "broker/registry/core/records.h"
 #include "broker/registry/core/registry.h"

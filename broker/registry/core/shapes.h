@@ -5,8 +5,8 @@
  *
  *   tidy     In the one form in which equal things have equal texts: known members only, in the table's order, sets and maps sorted, and
  *            nothing empty. */
-#ifndef SKIFF_BROKER_REGISTRY_SHAPES_H
-#define SKIFF_BROKER_REGISTRY_SHAPES_H
+#ifndef SKIFF_BROKER_REGISTRY_CORE_SHAPES_H
+#define SKIFF_BROKER_REGISTRY_CORE_SHAPES_H
 
 #include "broker/registry/core/document.h"
 

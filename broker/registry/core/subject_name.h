@@ -1,7 +1,7 @@
 /* Names of subjects. A context is a registry within the registry, with ids of its own. It is written in front of a subject's name:
  * ":.staging:orders-value". The default context is written as nothing. A context alone names its config and its mode. No state. */
-#ifndef SKIFF_BROKER_REGISTRY_SUBJECT_NAME_H
-#define SKIFF_BROKER_REGISTRY_SUBJECT_NAME_H
+#ifndef SKIFF_BROKER_REGISTRY_CORE_SUBJECT_NAME_H
+#define SKIFF_BROKER_REGISTRY_CORE_SUBJECT_NAME_H
 
 #include "common/arena.h"
 

@@ -1,6 +1,6 @@
 /* Avro schemas, as Apache Avro's Java library 1.12 reads, prints and compares them. */
-#ifndef SKIFF_BROKER_SCHEMAS_AVRO_INTERNAL_H
-#define SKIFF_BROKER_SCHEMAS_AVRO_INTERNAL_H
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_AVRO_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_AVRO_INTERNAL_H
 
 #include "broker/registry/formats/tree_internal.h"
 

@@ -1,7 +1,7 @@
 /* JSON Schema, drafts 4 to 2020-12. Confluent's registry sorts the keywords of a schema into nodes of one kind each, and compares nodes. So
  * do these files: {"type": "string", "enum": [...]} is "all of" a string node and an enum node. */
-#ifndef SKIFF_BROKER_SCHEMAS_JSON_SCHEMA_INTERNAL_H
-#define SKIFF_BROKER_SCHEMAS_JSON_SCHEMA_INTERNAL_H
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_JSON_SCHEMA_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_JSON_SCHEMA_INTERNAL_H
 
 #include "broker/registry/formats/tree_internal.h"
 

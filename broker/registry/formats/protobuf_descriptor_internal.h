@@ -1,6 +1,6 @@
 /* The numbers of the fields in descriptor.proto. Every declaration has its name in field 1. */
-#ifndef SKIFF_BROKER_SCHEMAS_PROTOBUF_DESCRIPTOR_INTERNAL_H
-#define SKIFF_BROKER_SCHEMAS_PROTOBUF_DESCRIPTOR_INTERNAL_H
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_PROTOBUF_DESCRIPTOR_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_PROTOBUF_DESCRIPTOR_INTERNAL_H
 
 /* clang-format off */
 enum {

@@ -3,8 +3,8 @@
  *
  *     descriptor --protobuf_decode.c--> text --protobuf_parse.c--> tree --protobuf_link.c--> tree with resolved names
  *     protobuf_print.c, protobuf_encode.c and protobuf_compare.c read the last. */
-#ifndef SKIFF_BROKER_SCHEMAS_PROTOBUF_INTERNAL_H
-#define SKIFF_BROKER_SCHEMAS_PROTOBUF_INTERNAL_H
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_PROTOBUF_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_PROTOBUF_INTERNAL_H
 
 #include "broker/registry/formats/work_internal.h"
 

@@ -5,8 +5,8 @@
  * schema, as reader, reads the old one; FORWARD asks the reverse.
  *
  * Every call is bounded in depth, memory and steps, and gives a message when it meets a bound. It needs 1 MiB of stack. */
-#ifndef SKIFF_BROKER_SCHEMAS_SCHEMA_H
-#define SKIFF_BROKER_SCHEMAS_SCHEMA_H
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_SCHEMA_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_SCHEMA_H
 
 #include "common/arena.h"
 #include "common/attr.h"

@@ -1,7 +1,7 @@
 /* JSON as a tree in a work's arena. It reads and writes like Jackson, the library of Confluent's registry, because the registry's texts are
  * compared byte for byte. README.md says why this is not jansson. */
-#ifndef SKIFF_BROKER_SCHEMAS_TREE_INTERNAL_H
-#define SKIFF_BROKER_SCHEMAS_TREE_INTERNAL_H
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_TREE_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_TREE_INTERNAL_H
 
 #include "broker/registry/formats/work_internal.h"
 

@@ -3,8 +3,8 @@
  * Failure is sticky, as in common/reader.h. After the first work_fail() every ITEMS_FOR_EACH ends, work_descend() refuses, texts stop
  * growing and the parsers see the end of their input. So a work runs out quickly, and only its starter checks the outcome. Allocation still
  * succeeds then, and everything is in one arena: there is nothing to undo. */
-#ifndef SKIFF_BROKER_SCHEMAS_WORK_INTERNAL_H
-#define SKIFF_BROKER_SCHEMAS_WORK_INTERNAL_H
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_WORK_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_WORK_INTERNAL_H
 
 #include "broker/registry/formats/schema.h"
 #include "common/map.h"

@@ -16,8 +16,8 @@
  * A fetch outside any session (epoch -1, as librdkafka sends it) gets a session of its own, which is not in the cache.
  *
  * Knows no log, network or clock. One owner thread. */
-#ifndef SKIFF_BROKER_REPLICA_FETCH_SESSION_H
-#define SKIFF_BROKER_REPLICA_FETCH_SESSION_H
+#ifndef SKIFF_BROKER_REPLICATION_CORE_FETCH_SESSION_H
+#define SKIFF_BROKER_REPLICATION_CORE_FETCH_SESSION_H
 
 #include "common/budget.h"
 #include "common/limits.h"

@@ -1,8 +1,8 @@
 /* In-sync replica sets as bit masks over a partition's replica list, and the high watermark as pure arithmetic.
  *
  * Bit i stands for replicas[i]; REPLICAS_MAX is 64, so a set is one word. Knows no clock, no network and no log. */
-#ifndef SKIFF_BROKER_REPLICA_ISR_H
-#define SKIFF_BROKER_REPLICA_ISR_H
+#ifndef SKIFF_BROKER_REPLICATION_CORE_ISR_H
+#define SKIFF_BROKER_REPLICATION_CORE_ISR_H
 
 #include "common/limits.h"
 #include "proto/partition_ids.h"

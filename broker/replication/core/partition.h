@@ -39,8 +39,8 @@
  *                    watermark may be lower than an earlier leader's until it reaches epoch_start: ask partition_is_end_known().
  *
  *   OFFLINE          Only topic_id and index. The log directory has failed, and events change nothing any more. */
-#ifndef SKIFF_BROKER_REPLICA_PARTITION_H
-#define SKIFF_BROKER_REPLICA_PARTITION_H
+#ifndef SKIFF_BROKER_REPLICATION_CORE_PARTITION_H
+#define SKIFF_BROKER_REPLICATION_CORE_PARTITION_H
 
 #include "broker/replication/core/isr.h"
 #include "broker/replication/core/purgatory.h"

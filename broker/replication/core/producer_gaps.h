@@ -11,8 +11,8 @@
  *
  * There is one table for all partitions, because a refusal can be older than the replica. When it is full, the oldest refusal is forgotten.
  * Time comes with each call. Pure; one owner thread. */
-#ifndef SKIFF_BROKER_REPLICA_PRODUCER_GAPS_H
-#define SKIFF_BROKER_REPLICA_PRODUCER_GAPS_H
+#ifndef SKIFF_BROKER_REPLICATION_CORE_PRODUCER_GAPS_H
+#define SKIFF_BROKER_REPLICATION_CORE_PRODUCER_GAPS_H
 
 #include "common/list.h"
 #include "common/map.h"

@@ -3,8 +3,8 @@
  * The waiter is a part of the request, which owns it. Adding is O(1), because offsets grow and a new waiter belongs at the end; only the
  * retry of an older batch has to look for its place. Completing takes waiters from the front. The purgatory knows no deadlines: the request
  * has a timer of its own, which calls purgatory_cancel(). One owner thread. */
-#ifndef SKIFF_BROKER_REPLICA_PURGATORY_H
-#define SKIFF_BROKER_REPLICA_PURGATORY_H
+#ifndef SKIFF_BROKER_REPLICATION_CORE_PURGATORY_H
+#define SKIFF_BROKER_REPLICATION_CORE_PURGATORY_H
 
 #include "common/list.h"
 #include "proto/errors.h"

@@ -4,8 +4,8 @@
  *                clean                dirty          left for the next cleaning
  *
  * The caller shows the batches in passes, as compaction_pass() asks for them, and calls compaction_end_pass() after each. */
-#ifndef SKIFF_BROKER_COMPACTION_COMPACTION_H
-#define SKIFF_BROKER_COMPACTION_COMPACTION_H
+#ifndef SKIFF_BROKER_STORAGE_COMPACTION_COMPACTION_H
+#define SKIFF_BROKER_STORAGE_COMPACTION_COMPACTION_H
 
 #include "proto/records/record_batch.h"
 

@@ -3,8 +3,8 @@
  * A key is known by 96 bits of a seeded hash, so it takes 16 bytes whatever its length, and clients cannot choose keys that collide. With
  * 5 million keys in the map and a billion others looked up, the chance of one collision is below 1 in 10^13. Each offset of the range has
  * a bit, which is set while its record is the newest of its key. So records of the range need not be hashed a second time. */
-#ifndef SKIFF_BROKER_COMPACTION_KEY_MAP_H
-#define SKIFF_BROKER_COMPACTION_KEY_MAP_H
+#ifndef SKIFF_BROKER_STORAGE_COMPACTION_KEY_MAP_H
+#define SKIFF_BROKER_STORAGE_COMPACTION_KEY_MAP_H
 
 #include "common/attr.h"
 #include "common/slice.h"

@@ -1,6 +1,6 @@
 /* Finds out which transactions in a range of a log were aborted, from the markers in it. Pure. One thread at a time. */
-#ifndef SKIFF_BROKER_COMPACTION_TXN_OUTCOMES_H
-#define SKIFF_BROKER_COMPACTION_TXN_OUTCOMES_H
+#ifndef SKIFF_BROKER_STORAGE_COMPACTION_TXN_OUTCOMES_H
+#define SKIFF_BROKER_STORAGE_COMPACTION_TXN_OUTCOMES_H
 
 #include "common/map.h"
 #include "proto/records/record_batch.h"

@@ -1,6 +1,6 @@
 /* Remembers where records were set aside (broker/storage/log/log_aside.h), until those directories are removed. See disks.h. */
-#include "broker/storage/log/log_aside.h"
 #include "broker/storage/disks/disks_internal.h"
+#include "broker/storage/log/log_aside.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "common/str.h"

@@ -10,9 +10,9 @@
  *   COMMIT   Its directory has the new name. The next inventory commits that, and then the old name leaves the checkpoints.
  *
  * So after a crash the log has its offsets under whichever name it has. No other log of the directory may have either name meanwhile. */
+#include "broker/storage/disks/disks_internal.h"
 #include "broker/storage/log/log_clean.h"
 #include "broker/storage/log/log_mirror.h"
-#include "broker/storage/disks/disks_internal.h"
 #include "common/checked.h"
 #include "common/hidden_name.h"
 #include "common/mem.h"

@@ -20,9 +20,9 @@
  *
  *   3. If either directory fails in between, the move is STUCK: the log stays frozen, and its replica goes offline. Otherwise the failed
  *      directory could come back with an outdated log that nothing tells from the right one. */
+#include "broker/storage/disks/disks_internal.h"
 #include "broker/storage/log/log_clean.h"
 #include "broker/storage/log/log_mirror.h"
-#include "broker/storage/disks/disks_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"

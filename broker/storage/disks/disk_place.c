@@ -1,9 +1,9 @@
 /* Which log directory a log belongs in. See disks.h.
  *
  * A wish names the directory for a log that cannot move there now: it is not attached yet, or is just finishing another move. */
+#include "broker/storage/disks/disks_internal.h"
 #include "broker/storage/log/damage.h"
 #include "broker/storage/log/log_mirror.h"
-#include "broker/storage/disks/disks_internal.h"
 #include "common/mem.h"
 #include "controller/metadata/cordon.h"
 

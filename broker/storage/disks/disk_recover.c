@@ -1,7 +1,7 @@
 /* The start: opens the log directories and recovers the logs. Only metadata can tell which logs belong to replicas of this node. Until then
  * they are unclaimed. Logs that metadata does not know are set aside and never attached (D-STRAY, D-RESURRECT). See disks.h. */
-#include "broker/storage/log/log_aside.h"
 #include "broker/storage/disks/disks_internal.h"
+#include "broker/storage/log/log_aside.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"

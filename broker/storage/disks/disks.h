@@ -23,8 +23,8 @@
  *
  * This module knows nothing of replicas, metadata or the network. It reports through struct disk_events. on_failed(), on_moved(),
  * on_space() and on_scarcity() may come from inside a call to this module, the other events come later. One owner thread: the env's. */
-#ifndef SKIFF_BROKER_PARTITIONS_DISKS_H
-#define SKIFF_BROKER_PARTITIONS_DISKS_H
+#ifndef SKIFF_BROKER_STORAGE_DISKS_DISKS_H
+#define SKIFF_BROKER_STORAGE_DISKS_DISKS_H
 
 #include "broker/storage/log/log.h"
 #include "common/limits.h"

@@ -1,10 +1,10 @@
 /* Shared by disks.c (life, logs, failure), log_dir.c (opening a directory) and the disk_*.c files. No other file includes it. */
-#ifndef SKIFF_BROKER_PARTITIONS_DISKS_INTERNAL_H
-#define SKIFF_BROKER_PARTITIONS_DISKS_INTERNAL_H
+#ifndef SKIFF_BROKER_STORAGE_DISKS_DISKS_INTERNAL_H
+#define SKIFF_BROKER_STORAGE_DISKS_DISKS_INTERNAL_H
 
-#include "broker/storage/log/checkpoint.h"
 #include "broker/storage/disks/disks.h"
 #include "broker/storage/disks/fill_forecast_internal.h"
+#include "broker/storage/log/checkpoint.h"
 #include "common/histogram.h"
 #include "common/map.h"
 #include "common/patience.h"

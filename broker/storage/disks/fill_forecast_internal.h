@@ -15,8 +15,8 @@
  *
  * Retention makes a saw-tooth. Teeth that are shorter than a window do not move its low. The flank of a longer tooth looks like filling, so
  * a fall does not count if the room has twice come back from such a level. */
-#ifndef SKIFF_BROKER_PARTITIONS_FILL_FORECAST_H
-#define SKIFF_BROKER_PARTITIONS_FILL_FORECAST_H
+#ifndef SKIFF_BROKER_STORAGE_DISKS_FILL_FORECAST_INTERNAL_H
+#define SKIFF_BROKER_STORAGE_DISKS_FILL_FORECAST_INTERNAL_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -12,8 +12,8 @@
  *   .lock                              locked by the process that uses the directory
  *
  * One owner thread: the env's. */
-#ifndef SKIFF_BROKER_PARTITIONS_LOG_DIR_H
-#define SKIFF_BROKER_PARTITIONS_LOG_DIR_H
+#ifndef SKIFF_BROKER_STORAGE_DISKS_LOG_DIR_H
+#define SKIFF_BROKER_STORAGE_DISKS_LOG_DIR_H
 
 #include "common/env.h"
 #include "common/uuid.h"

@@ -1,6 +1,6 @@
 /* How far the start of a node has come with its logs. Any thread may read it, because the broker's loop stands still meanwhile. */
-#ifndef SKIFF_BROKER_PARTITIONS_RECOVERY_PROGRESS_H
-#define SKIFF_BROKER_PARTITIONS_RECOVERY_PROGRESS_H
+#ifndef SKIFF_BROKER_STORAGE_DISKS_RECOVERY_PROGRESS_H
+#define SKIFF_BROKER_STORAGE_DISKS_RECOVERY_PROGRESS_H
 
 #include <stdint.h>
 

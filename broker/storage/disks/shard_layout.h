@@ -16,8 +16,8 @@
  * fails. Should a file system lose the log, the inventory tells, and the replica gives up its claim.
  *
  * For start-up only: all of this waits for the disk. */
-#ifndef SKIFF_BROKER_PARTITIONS_SHARD_LAYOUT_H
-#define SKIFF_BROKER_PARTITIONS_SHARD_LAYOUT_H
+#ifndef SKIFF_BROKER_STORAGE_DISKS_SHARD_LAYOUT_H
+#define SKIFF_BROKER_STORAGE_DISKS_SHARD_LAYOUT_H
 
 #include "common/env.h"
 #include "common/limits.h"

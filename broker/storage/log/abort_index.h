@@ -4,8 +4,8 @@
  *             misses an entry reads aborted records. A segment without aborted transactions has neither file.
  *
  *   doubted   One of the two files is missing, or they do not fit. The index is not used until it is made again from the batches. */
-#ifndef SKIFF_BROKER_LOG_ABORT_INDEX_H
-#define SKIFF_BROKER_LOG_ABORT_INDEX_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_ABORT_INDEX_H
+#define SKIFF_BROKER_STORAGE_LOG_ABORT_INDEX_H
 
 #include "broker/storage/log/segment.h"
 

@@ -2,8 +2,8 @@
  *
  * The CRC covers neither the base offset nor the leader epoch. The neighbours and the index tell whether the first is right, and the log's
  * list of epochs whether the second is. */
-#ifndef SKIFF_BROKER_LOG_BATCH_WALK_H
-#define SKIFF_BROKER_LOG_BATCH_WALK_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_BATCH_WALK_H
+#define SKIFF_BROKER_STORAGE_LOG_BATCH_WALK_H
 
 #include "broker/storage/log/epoch_cache.h"
 #include "broker/storage/log/segment_index.h"

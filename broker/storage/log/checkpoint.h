@@ -3,8 +3,8 @@
  *
  * Offsets (recovery-point-offset-checkpoint, log-start-offset-checkpoint, replication-offset-checkpoint):
  *     0 NEWLINE count NEWLINE, then a line "topic partition offset" each */
-#ifndef SKIFF_BROKER_LOG_CHECKPOINT_H
-#define SKIFF_BROKER_LOG_CHECKPOINT_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_CHECKPOINT_H
+#define SKIFF_BROKER_STORAGE_LOG_CHECKPOINT_H
 
 #include "common/env.h"
 #include "common/limits.h"

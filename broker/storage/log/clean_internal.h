@@ -5,8 +5,8 @@
  *   log_clean.c      the steps of a cleaning, on the loop
  *   segment_pass.c   reads old segments and writes a new one, in a chore
  *   log_swap.c       puts the new segment in their place, also after a crash */
-#ifndef SKIFF_BROKER_LOG_CLEAN_INTERNAL_H
-#define SKIFF_BROKER_LOG_CLEAN_INTERNAL_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_CLEAN_INTERNAL_H
+#define SKIFF_BROKER_STORAGE_LOG_CLEAN_INTERNAL_H
 
 #include "broker/storage/compaction/compaction.h"
 #include "broker/storage/log/log_internal.h"

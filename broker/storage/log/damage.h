@@ -11,8 +11,8 @@
  *   patch        Batches of another replica that take the place of a flaw. No other byte changes, so no good copy is ever destroyed.
  *
  * Flaws are known only in memory. After a restart every read checks its batches, and finds them again. */
-#ifndef SKIFF_BROKER_LOG_DAMAGE_H
-#define SKIFF_BROKER_LOG_DAMAGE_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_DAMAGE_H
+#define SKIFF_BROKER_STORAGE_LOG_DAMAGE_H
 
 #include "broker/storage/log/log.h"
 

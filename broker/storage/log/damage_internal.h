@@ -1,6 +1,6 @@
 /* Shared by the files behind damage.h, and by log_read.c. */
-#ifndef SKIFF_BROKER_LOG_DAMAGE_INTERNAL_H
-#define SKIFF_BROKER_LOG_DAMAGE_INTERNAL_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_DAMAGE_INTERNAL_H
+#define SKIFF_BROKER_STORAGE_LOG_DAMAGE_INTERNAL_H
 
 #include "broker/storage/log/batch_walk.h"
 #include "broker/storage/log/damage.h"

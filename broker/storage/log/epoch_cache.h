@@ -3,8 +3,8 @@
  *
  * Epochs and offsets strictly increase. A log whose records were all deleted keeps the epoch of the last one, in an entry that starts at
  * the log end. The next record replaces that entry. */
-#ifndef SKIFF_BROKER_LOG_EPOCH_CACHE_H
-#define SKIFF_BROKER_LOG_EPOCH_CACHE_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_EPOCH_CACHE_H
+#define SKIFF_BROKER_STORAGE_LOG_EPOCH_CACHE_H
 
 #include "common/attr.h"
 #include "common/slice.h"

@@ -1,7 +1,7 @@
 /* Limits the open descriptors and loaded indexes of a node's segments. Above a limit, the segment that was not used for the longest time
  * gives back both. One owner thread. */
-#ifndef SKIFF_BROKER_LOG_FILE_CACHE_H
-#define SKIFF_BROKER_LOG_FILE_CACHE_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_FILE_CACHE_H
+#define SKIFF_BROKER_STORAGE_LOG_FILE_CACHE_H
 
 #include "common/env.h"
 

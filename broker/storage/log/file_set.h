@@ -1,7 +1,7 @@
 /* Files and directories that one env_commit() makes durable together.
  * Holds references to the files and copies of the paths until file_set_clear(). */
-#ifndef SKIFF_BROKER_LOG_FILE_SET_H
-#define SKIFF_BROKER_LOG_FILE_SET_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_FILE_SET_H
+#define SKIFF_BROKER_STORAGE_LOG_FILE_SET_H
 
 #include "common/env.h"
 

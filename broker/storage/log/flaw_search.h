@@ -1,6 +1,6 @@
 /* The part of an inspection (damage.h) that runs in chores. It has its own copies of what it needs from the log. */
-#ifndef SKIFF_BROKER_LOG_FLAW_SEARCH_H
-#define SKIFF_BROKER_LOG_FLAW_SEARCH_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_FLAW_SEARCH_H
+#define SKIFF_BROKER_STORAGE_LOG_FLAW_SEARCH_H
 
 #include "broker/storage/log/batch_walk.h"
 #include "broker/storage/log/damage.h"

@@ -5,8 +5,8 @@
  * free for that frame.
  *
  * Knows nothing of logs. One owner thread: the env's. */
-#ifndef SKIFF_BROKER_LOG_JOURNAL_H
-#define SKIFF_BROKER_LOG_JOURNAL_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_JOURNAL_H
+#define SKIFF_BROKER_STORAGE_LOG_JOURNAL_H
 
 #include "broker/storage/log/journal_frame.h"
 

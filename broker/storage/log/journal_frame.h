@@ -9,8 +9,8 @@
  *   position    Where a frame lies, counted as if the file had no end. The file is a ring: the frame begins at position % ring_bytes.
  *
  *   released    A position. The entries of all frames below it are durable in their segment files. */
-#ifndef SKIFF_BROKER_LOG_JOURNAL_FRAME_H
-#define SKIFF_BROKER_LOG_JOURNAL_FRAME_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_JOURNAL_FRAME_H
+#define SKIFF_BROKER_STORAGE_LOG_JOURNAL_FRAME_H
 
 #include "common/env.h"
 #include "common/uuid.h"

@@ -13,8 +13,8 @@
  *
  * Errors. ERR_NO_SPACE: the log was cut back to its last good batch and stays usable. ERR_IO: the log is unusable from now on,
  * and the caller takes its whole log directory offline. Owner: one thread, the env's. */
-#ifndef SKIFF_BROKER_LOG_LOG_H
-#define SKIFF_BROKER_LOG_LOG_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_LOG_H
+#define SKIFF_BROKER_STORAGE_LOG_LOG_H
 
 #include "broker/storage/log/file_cache.h"
 #include "broker/storage/log/file_set.h"

@@ -1,8 +1,8 @@
 /* Copies the end of a log to a directory beside it, TOPIC-PARTITION.UNIQUE-stray, before it is cut off. The directory has segment files
  * without indexes, and a note for the operator. Until it is complete its name ends in -delete, so the next start removes what a crash has
  * left. The copy does not depend on the log, which may change or go meanwhile. Owner: the log's thread. */
-#ifndef SKIFF_BROKER_LOG_LOG_ASIDE_H
-#define SKIFF_BROKER_LOG_LOG_ASIDE_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_LOG_ASIDE_H
+#define SKIFF_BROKER_STORAGE_LOG_LOG_ASIDE_H
 
 #include "broker/storage/log/log.h"
 

@@ -2,8 +2,8 @@
  *
  * A compacted log has gaps only before batches: each segment ends with a batch, perhaps an empty one, where the next segment begins. So
  * recovery still notices a segment that has lost its end. Owner: the log's thread. */
-#ifndef SKIFF_BROKER_LOG_LOG_CLEAN_H
-#define SKIFF_BROKER_LOG_LOG_CLEAN_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_LOG_CLEAN_H
+#define SKIFF_BROKER_STORAGE_LOG_LOG_CLEAN_H
 
 #include "broker/storage/log/log.h"
 

@@ -1,7 +1,7 @@
 /* What tiered storage needs of a log: its closed segments, checked and described, and a start in the middle of a history.
  * Owner: the log's thread. */
-#ifndef SKIFF_BROKER_LOG_LOG_EXPORT_H
-#define SKIFF_BROKER_LOG_LOG_EXPORT_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_LOG_EXPORT_H
+#define SKIFF_BROKER_STORAGE_LOG_LOG_EXPORT_H
 
 #include "broker/storage/log/epoch_cache.h"
 #include "broker/storage/log/log.h"

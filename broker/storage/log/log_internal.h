@@ -8,8 +8,8 @@
  *
  * Segment files are removed one segment at a time, and the directory is committed before the next one is removed. Retention removes from
  * the front, truncation from the back. So a crash between two steps leaves no gap between segments. */
-#ifndef SKIFF_BROKER_LOG_LOG_INTERNAL_H
-#define SKIFF_BROKER_LOG_LOG_INTERNAL_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_LOG_INTERNAL_H
+#define SKIFF_BROKER_STORAGE_LOG_LOG_INTERNAL_H
 
 #include "broker/storage/log/abort_index.h"
 #include "broker/storage/log/checkpoint.h"

@@ -7,8 +7,8 @@
  *   frozen   The log is busy (plog_is_busy()): nobody may append to it or change its files. It can be read and flushed.
  *
  * After a pass over a log that is frozen and at rest, the copy is a whole log. One owner thread: the env's. */
-#ifndef SKIFF_BROKER_LOG_LOG_MIRROR_H
-#define SKIFF_BROKER_LOG_LOG_MIRROR_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_LOG_MIRROR_H
+#define SKIFF_BROKER_STORAGE_LOG_LOG_MIRROR_H
 
 #include "broker/storage/log/log.h"
 

@@ -5,8 +5,8 @@
  * Only the expiry depends on a clock. It counts the time since this process last saw the producer, by the monotonic clock. It does not use
  * record timestamps, because clients choose them, nor the wall clock: after a jump by a day, the log would forget a producer and append its
  * retry again. */
-#ifndef SKIFF_BROKER_LOG_PRODUCER_STATE_H
-#define SKIFF_BROKER_LOG_PRODUCER_STATE_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_PRODUCER_STATE_H
+#define SKIFF_BROKER_STORAGE_LOG_PRODUCER_STATE_H
 
 #include "common/attr.h"
 #include "common/limits.h"

@@ -1,7 +1,7 @@
 /* The state of a recovery. log_recovery.c opens the log and repairs it, log_scan.c reads the files, and log_torn.c decides whether damage
  * comes from a power cut. */
-#ifndef SKIFF_BROKER_LOG_RECOVERY_INTERNAL_H
-#define SKIFF_BROKER_LOG_RECOVERY_INTERNAL_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_RECOVERY_INTERNAL_H
+#define SKIFF_BROKER_STORAGE_LOG_RECOVERY_INTERNAL_H
 
 #include "broker/storage/log/log_internal.h"
 

@@ -8,8 +8,8 @@
  *   permit        What removal_permit() gives for a cause. One permit covers all files of a removal, which may take many loop turns.
  *
  * Owner: the thread of the logs. */
-#ifndef SKIFF_BROKER_LOG_REMOVAL_H
-#define SKIFF_BROKER_LOG_REMOVAL_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_REMOVAL_H
+#define SKIFF_BROKER_STORAGE_LOG_REMOVAL_H
 
 #include "common/env.h"
 

@@ -3,8 +3,8 @@
  * commit has covered. Owner: the log.
  *
  * [0, size) of the file contains whole batches. After that there may be reserved space, or the rest of a failed write. */
-#ifndef SKIFF_BROKER_LOG_SEGMENT_H
-#define SKIFF_BROKER_LOG_SEGMENT_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_SEGMENT_H
+#define SKIFF_BROKER_STORAGE_LOG_SEGMENT_H
 
 #include "broker/storage/log/file_set.h"
 #include "broker/storage/log/log.h"

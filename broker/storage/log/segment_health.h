@@ -1,6 +1,6 @@
 /* What this process knows about the bytes of one segment. damage.h defines the terms. Zeros mean that it knows nothing. */
-#ifndef SKIFF_BROKER_LOG_SEGMENT_HEALTH_H
-#define SKIFF_BROKER_LOG_SEGMENT_HEALTH_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_SEGMENT_HEALTH_H
+#define SKIFF_BROKER_STORAGE_LOG_SEGMENT_HEALTH_H
 
 #include <stdbool.h>
 #include <stdint.h>

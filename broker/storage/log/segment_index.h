@@ -6,8 +6,8 @@
  *
  * The files are written when the segment is closed, and at a clean shutdown. Before that they have the entries of the last save
  * (log_save.c), and after a crash recovery makes the others again from the batches. Pure. Owner: the segment. */
-#ifndef SKIFF_BROKER_LOG_SEGMENT_INDEX_H
-#define SKIFF_BROKER_LOG_SEGMENT_INDEX_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_SEGMENT_INDEX_H
+#define SKIFF_BROKER_STORAGE_LOG_SEGMENT_INDEX_H
 
 #include "common/attr.h"
 #include "common/slice.h"

@@ -1,8 +1,8 @@
 /* Keeps the newest batches of a node's logs in memory, in the buffers of the requests that brought them. Followers, and consumers near the
  * log end, read them without touching a file. Each log has a list of its own, in offset order. All logs share one limit; above it the
  * oldest batch is dropped. One owner thread. */
-#ifndef SKIFF_BROKER_LOG_TAIL_CACHE_H
-#define SKIFF_BROKER_LOG_TAIL_CACHE_H
+#ifndef SKIFF_BROKER_STORAGE_LOG_TAIL_CACHE_H
+#define SKIFF_BROKER_STORAGE_LOG_TAIL_CACHE_H
 
 #include "common/buf.h"
 #include "common/list.h"

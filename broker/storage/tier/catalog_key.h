@@ -3,8 +3,8 @@
  *   CLUSTER/topics/TOPIC-ID/topic
  *   CLUSTER/topics/TOPIC-ID/alive    empty: the sign of life (broker/server/catalog.h)
  *   CLUSTER/offsets/N */
-#ifndef SKIFF_BROKER_TIER_CATALOG_KEY_H
-#define SKIFF_BROKER_TIER_CATALOG_KEY_H
+#ifndef SKIFF_BROKER_STORAGE_TIER_CATALOG_KEY_H
+#define SKIFF_BROKER_STORAGE_TIER_CATALOG_KEY_H
 
 #include "broker/storage/tier/tier_key.h"
 

@@ -2,8 +2,8 @@
  *
  * A reader asks for an item. If that is not here, it is loaded, and the reader asks again after on_change(). An item is dropped for another
  * only when it was read to its end, or not for a while. So if there are more readers than fit, some wait, and nothing is loaded in vain. */
-#ifndef SKIFF_BROKER_TIER_TIER_CACHE_H
-#define SKIFF_BROKER_TIER_TIER_CACHE_H
+#ifndef SKIFF_BROKER_STORAGE_TIER_TIER_CACHE_H
+#define SKIFF_BROKER_STORAGE_TIER_TIER_CACHE_H
 
 #include "broker/storage/tier/tier_format.h"
 

@@ -1,6 +1,6 @@
 /* The messages of proto/tier.proto as bytes, and back. Pure. */
-#ifndef SKIFF_BROKER_TIER_TIER_FORMAT_H
-#define SKIFF_BROKER_TIER_TIER_FORMAT_H
+#ifndef SKIFF_BROKER_STORAGE_TIER_TIER_FORMAT_H
+#define SKIFF_BROKER_STORAGE_TIER_TIER_FORMAT_H
 
 #include "broker/storage/tier/tier_key.h"
 #include "gen/tier.pb-c.h"

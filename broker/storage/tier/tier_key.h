@@ -3,8 +3,8 @@
  *   CLUSTER/topics/TOPIC-ID/PARTITION/NUMBER-EPOCH-TOKEN.manifest, .log, .index, .snapshot
  *
  * No such key is used twice. So an object never changes, and a write that arrives late harms nothing. */
-#ifndef SKIFF_BROKER_TIER_TIER_KEY_H
-#define SKIFF_BROKER_TIER_TIER_KEY_H
+#ifndef SKIFF_BROKER_STORAGE_TIER_TIER_KEY_H
+#define SKIFF_BROKER_STORAGE_TIER_TIER_KEY_H
 
 #include "common/store.h"
 #include "common/uuid.h"

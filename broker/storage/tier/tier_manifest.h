@@ -1,6 +1,6 @@
 /* Questions to a partition's manifest, and the manifest that follows it. Pure. */
-#ifndef SKIFF_BROKER_TIER_TIER_MANIFEST_H
-#define SKIFF_BROKER_TIER_TIER_MANIFEST_H
+#ifndef SKIFF_BROKER_STORAGE_TIER_TIER_MANIFEST_H
+#define SKIFF_BROKER_STORAGE_TIER_TIER_MANIFEST_H
 
 #include "broker/storage/log/epoch_cache.h"
 #include "broker/storage/tier/tier_format.h"

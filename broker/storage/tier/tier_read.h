@@ -1,8 +1,8 @@
 /* Reads a partition's records from the store, through the cache. Never waits.
  *
  * ERR_AGAIN: something is being loaded (tier_cache.h). ERR_NOT_FOUND: the store has no such record. Owner: the cache's thread. */
-#ifndef SKIFF_BROKER_TIER_TIER_READ_H
-#define SKIFF_BROKER_TIER_TIER_READ_H
+#ifndef SKIFF_BROKER_STORAGE_TIER_TIER_READ_H
+#define SKIFF_BROKER_STORAGE_TIER_TIER_READ_H
 
 #include "broker/storage/log/log.h"
 #include "broker/storage/tier/tier_cache.h"

@@ -2,8 +2,8 @@
  *
  * The new manifest has no leader epochs. The store may have several objects for one offset, as after an upload that was not committed. That
  * of the latest leader counts, since a leader begins where the committed manifest ends. */
-#ifndef SKIFF_BROKER_TIER_TIER_REBUILD_H
-#define SKIFF_BROKER_TIER_TIER_REBUILD_H
+#ifndef SKIFF_BROKER_STORAGE_TIER_TIER_REBUILD_H
+#define SKIFF_BROKER_STORAGE_TIER_TIER_REBUILD_H
 
 #include "broker/storage/tier/tier_manifest.h"
 

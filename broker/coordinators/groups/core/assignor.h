@@ -2,8 +2,8 @@
  *
  * Members and topics are indexes into the arrays of the spec. A partition is local to a member if it has a replica in the member's rack.
  * The same spec gives the same result. No state: any thread. */
-#ifndef SKIFF_BROKER_COORDINATOR_ASSIGNOR_H
-#define SKIFF_BROKER_COORDINATOR_ASSIGNOR_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_ASSIGNOR_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_ASSIGNOR_H
 
 #include "common/slice.h"
 

@@ -2,8 +2,8 @@
  *
  * A pool is a set of topics with the same subscribers. Most groups have a single one.
  * A stake is one member's part in one pool. */
-#ifndef SKIFF_BROKER_COORDINATOR_ASSIGNOR_INTERNAL_H
-#define SKIFF_BROKER_COORDINATOR_ASSIGNOR_INTERNAL_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_ASSIGNOR_INTERNAL_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_ASSIGNOR_INTERNAL_H
 
 #include "broker/coordinators/groups/core/assignor.h"
 #include "common/arena.h"

@@ -24,8 +24,8 @@
  *   classic member    One that speaks JoinGroup, SyncGroup and Heartbeat while the group migrates. Its generation is its member epoch.
  *
  * Memory is ahead of the log: a change is a record that takes effect at once, and answers wait until it is committed (consumer_log.c). */
-#ifndef SKIFF_BROKER_COORDINATOR_CONSUMER_GROUP_H
-#define SKIFF_BROKER_COORDINATOR_CONSUMER_GROUP_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_GROUP_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_GROUP_H
 
 #include "broker/coordinators/groups/core/consumer_sets.h"
 #include "broker/coordinators/groups/core/group.h"

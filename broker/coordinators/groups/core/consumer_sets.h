@@ -1,6 +1,6 @@
 /* The sets of a consumer group: of partitions, of names, and of keys that are counted. A zeroed set is empty. One owner thread. */
-#ifndef SKIFF_BROKER_COORDINATOR_CONSUMER_SETS_H
-#define SKIFF_BROKER_COORDINATOR_CONSUMER_SETS_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_SETS_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_SETS_H
 
 #include "common/arena.h"
 #include "common/map.h"

@@ -35,8 +35,8 @@
  *   STABLE                 Everything. All of it is committed, except for a static member whose replacement is on its way to the log.
  *
  *   DEAD                   No group in memory has this state. Clients are told it of groups that do not exist. */
-#ifndef SKIFF_BROKER_COORDINATOR_GROUP_H
-#define SKIFF_BROKER_COORDINATOR_GROUP_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_H
 
 #include "broker/coordinators/groups/core/group_offsets.h"
 #include "broker/coordinators/groups/core/group_reasons.h"

@@ -1,7 +1,7 @@
 /* What a shard may ask about the cluster: its topics, and the settings of a group. The answers do not change during a step, and their
  * slices are valid until it ends. One owner thread: the shard's. */
-#ifndef SKIFF_BROKER_COORDINATOR_GROUP_CLUSTER_H
-#define SKIFF_BROKER_COORDINATOR_GROUP_CLUSTER_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_CLUSTER_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_CLUSTER_H
 
 #include "common/uuid.h"
 

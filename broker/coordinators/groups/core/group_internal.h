@@ -1,6 +1,6 @@
 /* What the files of this folder share: effects of the shard, and the steps in the life of a group. Only they include it. */
-#ifndef SKIFF_BROKER_COORDINATOR_GROUP_INTERNAL_H
-#define SKIFF_BROKER_COORDINATOR_GROUP_INTERNAL_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_INTERNAL_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_INTERNAL_H
 
 #include "broker/coordinators/groups/core/group_shard.h"
 #include "broker/coordinators/groups/core/group_staged.h"

@@ -2,8 +2,8 @@
  *
  * A coordinator often has a million of them. So they are packed (offset_rows.h), and all groups of a shard share the topic names (struct
  * topic_names). Only offsets whose records are committed are here. One owner thread. */
-#ifndef SKIFF_BROKER_COORDINATOR_GROUP_OFFSETS_H
-#define SKIFF_BROKER_COORDINATOR_GROUP_OFFSETS_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_OFFSETS_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_OFFSETS_H
 
 #include "broker/coordinators/groups/core/offset_rows.h"
 

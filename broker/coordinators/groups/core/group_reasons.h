@@ -1,6 +1,6 @@
 /* Why a group rebalanced: the last few reasons, for a person who asks why consumption paused. One owner thread. */
-#ifndef SKIFF_BROKER_COORDINATOR_GROUP_REASONS_H
-#define SKIFF_BROKER_COORDINATOR_GROUP_REASONS_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_REASONS_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_REASONS_H
 
 #include "common/limits.h"
 #include "common/slice.h"

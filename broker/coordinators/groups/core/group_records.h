@@ -5,8 +5,8 @@
  *
  * Each kind of group has types of its own for enum consumer_record. A type that is not known is GROUP_RECORD_OTHER: a replay counts and
  * skips it, and it stays in the log. Parsed slices point into the input. No state: any thread. */
-#ifndef SKIFF_BROKER_COORDINATOR_GROUP_RECORDS_H
-#define SKIFF_BROKER_COORDINATOR_GROUP_RECORDS_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_RECORDS_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_RECORDS_H
 
 #include "broker/coordinators/groups/core/group_cluster.h"
 #include "proto/codec.h"

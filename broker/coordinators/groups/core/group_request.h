@@ -3,8 +3,8 @@
  * The caller owns the request, and keeps it alive from GROUP_EVENT_REQUEST until it comes back in actions.completed. The answer lives in
  * the request's own arena. The input is needed while is_input_needed is true. A parked JoinGroup or SyncGroup, which may wait for minutes,
  * no longer needs it, so the frame that the client sent can be freed. */
-#ifndef SKIFF_BROKER_COORDINATOR_GROUP_REQUEST_H
-#define SKIFF_BROKER_COORDINATOR_GROUP_REQUEST_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_REQUEST_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_REQUEST_H
 
 #include "common/list.h"
 #include "proto/codec.h"

@@ -1,7 +1,7 @@
 /* The group coordinator of one partition of __consumer_offsets, as a state machine: groups of both protocols, their members, their offsets.
  *
- * It knows the log as records that it asks to append and that come back as committed. The caller (broker/coordinators/groups/group_coordinator.h) turns
- * what happens into events, and carries out the actions of each step, in this order:
+ * It knows the log as records that it asks to append and that come back as committed. The caller
+ * (broker/coordinators/groups/group_coordinator.h) turns what happens into events, and carries out the actions of each step, in this order:
  *     1. append each batch of actions.appends: all batches of a loop turn in one log append, in the order given;
  *     2. encode and send the answers of actions.completed, in order;
  *     3. call again with GROUP_EVENT_TICK at actions.deadline_ms, or any event before.
@@ -26,8 +26,8 @@
  *
  * Time and randomness come inside each event. One owner thread. Invariants stand at the top of group_shard.c, those of a group, with
  * its states, at the top of group.c. */
-#ifndef SKIFF_BROKER_COORDINATOR_GROUP_SHARD_H
-#define SKIFF_BROKER_COORDINATOR_GROUP_SHARD_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_SHARD_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_SHARD_H
 
 #include "broker/coordinators/groups/core/assignor.h"
 #include "broker/coordinators/groups/core/consumer_group.h"

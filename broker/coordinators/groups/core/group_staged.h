@@ -9,8 +9,8 @@
  *  - For the same reason a tombstone also deletes the staged offsets of its key.
  *
  * Only this folder uses it. One owner thread. */
-#ifndef SKIFF_BROKER_COORDINATOR_GROUP_STAGED_H
-#define SKIFF_BROKER_COORDINATOR_GROUP_STAGED_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_STAGED_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_STAGED_H
 
 #include "broker/coordinators/groups/core/group_shard.h"
 

@@ -3,8 +3,8 @@
  * in which all values are the usual one takes no room. So an ordinary offset is a row of ten to thirteen bytes, not a struct of 64.
  *
  * A column widens when a value does not fit, and stays wide. Reading gives a struct. One owner thread. */
-#ifndef SKIFF_BROKER_COORDINATOR_OFFSET_ROWS_H
-#define SKIFF_BROKER_COORDINATOR_OFFSET_ROWS_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_OFFSET_ROWS_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_OFFSET_ROWS_H
 
 #include "common/uuid.h"
 

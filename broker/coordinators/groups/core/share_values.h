@@ -1,6 +1,6 @@
 /* Converts between the values of a share group's records and those of a consumer group, which have more fields. No state: any thread. */
-#ifndef SKIFF_BROKER_COORDINATOR_SHARE_VALUES_H
-#define SKIFF_BROKER_COORDINATOR_SHARE_VALUES_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_SHARE_VALUES_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_SHARE_VALUES_H
 
 #include "broker/coordinators/groups/core/group_records.h"
 

@@ -11,8 +11,8 @@
  *   2. Any other time was written before. common/clock_trust.h judges it, and waits until both clocks have agreed for an hour.
  *
  * So nothing needs a second time stamp: a million offsets stay as small as they are. Pure; one owner thread. */
-#ifndef SKIFF_BROKER_COORDINATOR_STAMP_AGE_H
-#define SKIFF_BROKER_COORDINATOR_STAMP_AGE_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_STAMP_AGE_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_STAMP_AGE_H
 
 #include "common/clock_trust.h"
 

@@ -12,8 +12,8 @@
  *  4. A standby stays with a member that had the task, unless that has more than its share of all tasks.
  *
  *  5. The other tasks go to the member with the fewest, and among those to the process with the fewest for each of its members. */
-#ifndef SKIFF_BROKER_COORDINATOR_STREAMS_ASSIGNOR_H
-#define SKIFF_BROKER_COORDINATOR_STREAMS_ASSIGNOR_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_STREAMS_ASSIGNOR_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_STREAMS_ASSIGNOR_H
 
 #include "common/arena.h"
 

@@ -1,6 +1,6 @@
 /* What the files of this folder know about streams groups (consumer_group.h, streams_topology.h). Only they include it. */
-#ifndef SKIFF_BROKER_COORDINATOR_STREAMS_INTERNAL_H
-#define SKIFF_BROKER_COORDINATOR_STREAMS_INTERNAL_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_STREAMS_INTERNAL_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_STREAMS_INTERNAL_H
 
 #include "broker/coordinators/groups/core/consumer_internal.h"
 #include "broker/coordinators/groups/core/streams_topology.h"

@@ -10,8 +10,8 @@
  *   topics        coordinator decides how many partitions they have.
  *
  *   task key      Stands for a subtopology and a role where a held_partition has a topic's id. So tasks are kept like partitions. */
-#ifndef SKIFF_BROKER_COORDINATOR_STREAMS_TOPOLOGY_H
-#define SKIFF_BROKER_COORDINATOR_STREAMS_TOPOLOGY_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_STREAMS_TOPOLOGY_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_STREAMS_TOPOLOGY_H
 
 #include "broker/coordinators/groups/core/group_cluster.h"
 

@@ -3,8 +3,8 @@
  * Only one question needs this: may the offsets of a topic be deleted while its group runs? For everything else these bytes are opaque, and
  * Connect and others send their own. They come from clients, so nothing in them is trusted and nothing is allocated (G-PROTO). All versions
  * begin with version 0, which is all that is read. */
-#ifndef SKIFF_BROKER_COORDINATOR_SUBSCRIPTION_H
-#define SKIFF_BROKER_COORDINATOR_SUBSCRIPTION_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_SUBSCRIPTION_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_SUBSCRIPTION_H
 
 #include "common/attr.h"
 #include "common/map.h"

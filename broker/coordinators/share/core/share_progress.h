@@ -1,7 +1,7 @@
 /* How far a share group has come in one partition: what is stored of it, and what a write adds. A zeroed struct is empty. One owner
  * thread. */
-#ifndef SKIFF_BROKER_SHARE_SHARE_PROGRESS_H
-#define SKIFF_BROKER_SHARE_SHARE_PROGRESS_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_CORE_SHARE_PROGRESS_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_CORE_SHARE_PROGRESS_H
 
 #include "common/arena.h"
 

@@ -1,6 +1,6 @@
 /* Reads record batches as a share group sees them: which offsets have something to deliver, and when. No state: any thread. */
-#ifndef SKIFF_BROKER_SHARE_SHARE_RUNS_H
-#define SKIFF_BROKER_SHARE_SHARE_RUNS_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_CORE_SHARE_RUNS_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_CORE_SHARE_RUNS_H
 
 #include "broker/coordinators/share/core/share_window.h"
 #include "common/slice.h"

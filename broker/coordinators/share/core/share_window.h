@@ -9,8 +9,8 @@
  * collected for the next save. That a record is acquired is never saved: the next leader hands it out again.
  *
  * Time comes with each call. One owner thread. */
-#ifndef SKIFF_BROKER_SHARE_SHARE_WINDOW_H
-#define SKIFF_BROKER_SHARE_SHARE_WINDOW_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_CORE_SHARE_WINDOW_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_CORE_SHARE_WINDOW_H
 
 #include "broker/coordinators/share/core/share_progress.h"
 #include "proto/errors.h"

@@ -1,7 +1,7 @@
 /* The list of spans of a window (share_window.h), for the files that change it. A change is: cut the spans where it begins and ends,
  * alter them, and tidy. */
-#ifndef SKIFF_BROKER_SHARE_SPANS_INTERNAL_H
-#define SKIFF_BROKER_SHARE_SPANS_INTERNAL_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_CORE_SPANS_INTERNAL_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_CORE_SPANS_INTERNAL_H
 
 #include "broker/coordinators/share/core/share_window.h"
 

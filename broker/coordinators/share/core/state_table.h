@@ -6,8 +6,8 @@
  * leaders before it. And a coordinator that was replaced cannot commit it, so it gives no old answer.
  *
  * One owner thread. */
-#ifndef SKIFF_BROKER_SHARE_STATE_TABLE_H
-#define SKIFF_BROKER_SHARE_STATE_TABLE_H
+#ifndef SKIFF_BROKER_COORDINATORS_SHARE_CORE_STATE_TABLE_H
+#define SKIFF_BROKER_COORDINATORS_SHARE_CORE_STATE_TABLE_H
 
 #include "broker/coordinators/share/core/share_progress.h"
 #include "common/list.h"

@@ -1,6 +1,6 @@
 /* What the files of the transaction coordinator share. */
-#ifndef SKIFF_BROKER_TRANSACTIONS_TXN_INTERNAL_H
-#define SKIFF_BROKER_TRANSACTIONS_TXN_INTERNAL_H
+#ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_CORE_TXN_INTERNAL_H
+#define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_CORE_TXN_INTERNAL_H
 
 #include "broker/coordinators/transactions/core/txn_shard.h"
 

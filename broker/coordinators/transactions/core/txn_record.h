@@ -1,7 +1,7 @@
 /* The records of __transaction_state, with Kafka's own keys and values. A record holds the whole state of one transactional id, so the
  * newest one is all that counts. No state: any thread. */
-#ifndef SKIFF_BROKER_TRANSACTIONS_TXN_RECORD_H
-#define SKIFF_BROKER_TRANSACTIONS_TXN_RECORD_H
+#ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_CORE_TXN_RECORD_H
+#define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_CORE_TXN_RECORD_H
 
 #include "common/arena.h"
 #include "common/attr.h"

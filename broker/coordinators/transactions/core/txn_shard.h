@@ -2,8 +2,8 @@
  *
  * The state of an id changes only when its record is committed, and by the function that also loads the log. An id has one append under
  * way at a time. Its requests wait for their turn, in the order in which they came. Pure; one owner thread. */
-#ifndef SKIFF_BROKER_TRANSACTIONS_TXN_SHARD_H
-#define SKIFF_BROKER_TRANSACTIONS_TXN_SHARD_H
+#ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_CORE_TXN_SHARD_H
+#define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_CORE_TXN_SHARD_H
 
 #include "broker/coordinators/transactions/core/txn_record.h"
 #include "common/clock_trust.h"

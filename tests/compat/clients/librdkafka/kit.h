@@ -1,8 +1,8 @@
 /* What the cases of librdkafka in the client matrix share: clients, topics, records, the group's members.
  *
  * Each case runs in a child process with one thread of its own: kit_fail() ends it, and what it has open ends with it. */
-#ifndef SKIFF_TESTS_COMPAT_LIBRDKAFKA_KIT_H
-#define SKIFF_TESTS_COMPAT_LIBRDKAFKA_KIT_H
+#ifndef SKIFF_TESTS_COMPAT_CLIENTS_LIBRDKAFKA_KIT_H
+#define SKIFF_TESTS_COMPAT_CLIENTS_LIBRDKAFKA_KIT_H
 
 #include "common/attr.h"
 
