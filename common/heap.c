@@ -1,5 +1,6 @@
 #include "common/heap.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
 
@@ -49,10 +50,7 @@ static void sift_down(struct heap *heap, uint32_t index)
 void heap_insert(struct heap *heap, struct heap_node *node, int64_t key)
 {
     ASSERT(!heap_is_linked(node));
-    if (heap->count == heap->capacity) {
-        heap->capacity = heap->capacity ? heap->capacity * 2 : 16;
-        heap->nodes = mem_realloc(heap->nodes, heap->capacity, sizeof *heap->nodes);
-    }
+    ARRAY_GROW(heap->nodes, heap->count, heap->capacity, 16);
     node->key = key;
     node->order = heap->next_order++;
     put_at(heap, heap->count++, node);

@@ -1,5 +1,6 @@
 #include "common/logger.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
 #include "common/limits.h"
@@ -10,7 +11,7 @@
 const char *log_level_name(enum log_level level)
 {
     static const char *const names[] = {"DEBUG", "INFO", "WARN", "ERROR"};
-    ASSERT((unsigned)level < sizeof names / sizeof *names);
+    ASSERT((unsigned)level < ARRAY_COUNT(names));
     return names[level];
 }
 

@@ -1,5 +1,6 @@
 #include "common/metrics.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
 #include "common/map.h"
@@ -25,7 +26,7 @@ const struct metric metric_table[METRIC_COUNT] = {
 const char *metric_type_name(enum metric_type type)
 {
     static const char *const names[] = {"counter", "gauge", "histogram"};
-    ASSERT((size_t)type < sizeof names / sizeof *names);
+    ASSERT((size_t)type < ARRAY_COUNT(names));
     return names[type];
 }
 
@@ -246,7 +247,7 @@ static void put_quantiles(struct writer *out, struct line line, const struct met
     struct line quantile = line, sum = line, count = line;
     quantile.extra_name = "quantile";
     sum.suffix = "_sum", count.suffix = "_count";
-    for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
         quantile.extra = quantiles[i];
         put_line(out, quantile, sample, histogram_quantile_us(h, values[i], now_us) / 1e3);
     }

@@ -1,6 +1,7 @@
 /* The parts of an expression that stand for one character: escapes and classes. */
 #include "common/pattern_internal.h"
 
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -111,12 +112,6 @@ int32_t pattern_take_literal(struct pattern_parser *parser)
 
 /* ---- classes --------------------------------------------------------------------------------------------------------- */
 
-/* An array doubles whenever its count has reached a power of two. */
-static void *with_room_for_one(void *items, uint32_t count, size_t size)
-{
-    return count & (count - 1) ? items : mem_realloc(items, max_size(2 * (size_t)count, 1), size);
-}
-
 static void add_characters(struct pattern_parser *parser, struct pattern_class *set, int32_t low, int32_t high)
 {
     struct pattern *pattern = parser->pattern;
@@ -125,7 +120,7 @@ static void add_characters(struct pattern_parser *parser, struct pattern_class *
         if ((parser->flags & PATTERN_ANY_CASE) && pattern_is_letter(c)) set->ascii[c / 64] |= UINT64_C(1) << (c ^ 0x20) % 64;
     }
     if (high < ASCII_COUNT) return;
-    pattern->ranges = with_room_for_one(pattern->ranges, pattern->range_count, sizeof *pattern->ranges);
+    ARRAY_GROW_BY_COUNT(pattern->ranges, pattern->range_count);
     pattern->ranges[pattern->range_count++] = (struct pattern_range){low, high};
     set->range_count++;
 }
@@ -219,7 +214,7 @@ bool pattern_take_class(struct pattern_parser *parser)
     } else if (!take_escaped_class(parser, &set)) {
         return false;
     }
-    pattern->classes = with_room_for_one(pattern->classes, pattern->class_count, sizeof *pattern->classes);
+    ARRAY_GROW_BY_COUNT(pattern->classes, pattern->class_count);
     pattern->classes[pattern->class_count++] = set;
     return true;
 }

@@ -2,8 +2,8 @@
  * Only "does it match" is asked, so groups capture nothing, and a lazy repetition is the same as a greedy one. */
 #include "common/pattern_internal.h"
 
+#include "common/array.h"
 #include "common/checked.h"
-#include "common/mem.h"
 
 #define REPEAT_MAX  1000 /* RE2's */
 #define NESTING_MAX 100
@@ -51,10 +51,7 @@ static void insert_instruction(struct pattern_parser *parser, int32_t at, enum p
         pattern_fail(parser,
                      "expression too large: with its repetitions written out it has more than " LIMIT_TEXT(PATTERN_SIZE_MAX) " parts");
     if (parser->error) return;
-    if (pattern->size == parser->capacity) {
-        parser->capacity = 2 * parser->capacity + 16;
-        pattern->program = mem_realloc(pattern->program, parser->capacity, sizeof *pattern->program);
-    }
+    ARRAY_GROW(pattern->program, pattern->size, parser->capacity, 16);
     memmove(pattern->program + at + 1, pattern->program + at, (size_t)(program_end(parser) - at) * sizeof *pattern->program);
     pattern->program[at] = (struct pattern_instruction){op, argument};
     pattern->size++;

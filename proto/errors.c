@@ -1,5 +1,6 @@
 #include "proto/errors.h"
 
+#include "common/array.h"
 #include "gen/kmsg.h"
 
 #include <stddef.h>
@@ -16,7 +17,7 @@ static const struct error_text texts[] = {
 #include "proto/errors.def"
 #undef KAFKA_ERROR
 };
-#define TEXT_COUNT ((int)(sizeof texts / sizeof texts[0]))
+#define TEXT_COUNT ((int)ARRAY_COUNT(texts))
 
 /* Kafka's codes have no gaps. This checks that no line is missing in errors.def. */
 enum {
@@ -25,7 +26,7 @@ enum {
 #undef KAFKA_ERROR
     LINE_COUNT
 };
-_Static_assert(sizeof texts / sizeof texts[0] == LINE_COUNT, "error codes without gaps or doubles");
+_Static_assert(ARRAY_COUNT(texts) == LINE_COUNT, "error codes without gaps or doubles");
 
 static const struct error_text *error_text_of(int16_t code)
 {
@@ -53,7 +54,7 @@ static const struct {
 
 int16_t kafka_error_for(int16_t api_key, int16_t api_version, int16_t code)
 {
-    for (size_t i = 0; i < sizeof younger / sizeof *younger; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(younger); i++) {
         if (younger[i].code != code || (younger[i].api_key != api_key && younger[i].api_key != API_ANY)) continue;
         if (api_version < younger[i].version_first) return younger[i].older;
         break; /* the line of an API comes before the one for all others, and decides */

@@ -1,5 +1,6 @@
 #include "proto/frame.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/limits.h"
 #include "proto/api.h"
@@ -15,7 +16,7 @@ enum err frame_check_size(int32_t size, int32_t size_max)
 const char *frame_foreign_protocol(const uint8_t first[static 4])
 {
     static const char *const methods[] = {"GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "};
-    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(methods); i++) {
         if (memcmp(first, methods[i], 4) == 0) return "an HTTP request";
     }
     bool is_tls = first[0] == 0x16 && first[1] == 0x03 && first[2] <= 0x04;

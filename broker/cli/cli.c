@@ -1,6 +1,7 @@
 #include "broker/cli/command/cli.h"
 
 #include "broker/process/process.h"
+#include "common/array.h"
 #include "common/version.h"
 
 #include <stdio.h>
@@ -22,14 +23,13 @@ int command_server(int argc, char **argv) { return process_run_server(argc, argv
 static void print_commands(FILE *out)
 {
     (void)fprintf(out, "Skiff %s, a Kafka-compatible broker.\n\nusage: skiff COMMAND ...\n\n", SKIFF_VERSION);
-    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
-        (void)fprintf(out, "  %-20s %s\n", commands[i].name, commands[i].summary);
+    for (size_t i = 0; i < ARRAY_COUNT(commands); i++) (void)fprintf(out, "  %-20s %s\n", commands[i].name, commands[i].summary);
     (void)fprintf(out, "\nskiff server alone starts one broker on localhost:9092.\n");
 }
 
 static int run_named_command(const char *name, int argc, char **argv)
 {
-    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
         if (strcmp(name, commands[i].name) == 0) return commands[i].run(argc, argv);
     (void)fprintf(stderr, "skiff: there is no command %s; skiff --help lists them\n", name);
     return 1;

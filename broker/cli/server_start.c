@@ -8,6 +8,7 @@
 #include "broker/process/node_status.h"
 #include "broker/process/process.h"
 #include "broker/process/service_manager.h"
+#include "common/array.h"
 #include "common/logger.h"
 
 #include <errno.h>
@@ -166,7 +167,7 @@ static int launch_as_asked(struct launch *launch, int argc, char **argv)
     struct cli_command command = {.name = "server-start",
                                   .usage = USAGE,
                                   .options = options,
-                                  .option_count = sizeof options / sizeof *options,
+                                  .option_count = ARRAY_COUNT(options),
                                   .dialect = CLI_KAFKA,
                                   .takes_words = true,
                                   .example = "-daemon config/server.properties"};

@@ -3,6 +3,7 @@
 #include "broker/cli/command/options.h"
 #include "broker/cli/kafka_tree.h"
 #include "broker/process/node_status.h"
+#include "common/array.h"
 #include "common/str.h"
 
 #include <dirent.h>
@@ -176,7 +177,7 @@ int command_server_stop(int argc, char **argv)
     struct cli_command command = {.name = "server-stop",
                                   .usage = USAGE,
                                   .options = options,
-                                  .option_count = sizeof options / sizeof *options,
+                                  .option_count = ARRAY_COUNT(options),
                                   .dialect = CLI_KAFKA,
                                   .takes_words = true,
                                   .example = "config/server-1.properties"};

@@ -1,6 +1,7 @@
 #include "broker/cluster/cleaner_settings.h"
 
 #include "broker/cluster/dynamic_config.h"
+#include "common/array.h"
 #include "common/checked.h"
 
 #include <math.h>
@@ -37,7 +38,7 @@ struct cleaner_settings cleaner_settings_resolve(const struct cleaner_settings *
         {CONFIG_LOG_CLEANER_IO_BUFFER_LOAD_FACTOR, NULL, &out.load_factor},
         {CONFIG_LOG_CLEANER_IO_MAX_BYTES_PER_SECOND, NULL, &out.bytes_per_second},
     };
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
         const char *text = dynamic_config_value(image, broker_id, numbers[i].key); /* only a valid number */
         if (text && numbers[i].whole) *numbers[i].whole = strtoll(text, NULL, 10);
         if (text && numbers[i].fraction) *numbers[i].fraction = strtod(text, NULL);

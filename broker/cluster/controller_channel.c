@@ -1,5 +1,7 @@
 /* The link to the active controller, registration, heartbeats, leaving. See controller_channel.h. */
 #include "broker/cluster/controller_internal.h"
+#include "common/array.h"
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "controller/metadata/cordon.h"
@@ -7,22 +9,18 @@
 
 #include <stdio.h>
 
-#define BACKOFF_FIRST_US   10000
-#define BACKOFF_LAST_US    500000
+#define BACKOFF_US         ((struct backoff){10000, 500000})
 #define CONNECT_TIMEOUT_US 3000000
 #define LEASE_AGAIN_US     20000       /* the controller gave no lease, for instance because it has just become active: ask again soon */
 #define QUORUM_PATIENCE_US 1000000     /* a broker that shuts down waits for a controller for so long */
 #define FRAME_BYTES_MAX    (256 << 20) /* forwarded answers may be large: DescribeConfigs of everything */
 /* A process with this node id may have crashed, and counts as alive until its session times out. Until then our registration is refused.
- * After so many refusals in a row the other process must be alive, and this one gives up. Nearly all of them are BACKOFF_LAST_US apart,
+ * After so many refusals in a row the other process must be alive, and this one gives up. Nearly all of them are BACKOFF_US.max apart,
  * which makes Kafka's initial.broker.registration.timeout.ms of 60 s. Refusals are counted, and no time is measured: time before a
  * controller was found, or in which this process stood still, says nothing about the other process. */
 #define DUPLICATE_REFUSALS_MAX 120
 
-static int64_t controller_backoff_us(uint32_t failures)
-{
-    return failures > 16 ? BACKOFF_LAST_US : min_i64((int64_t)BACKOFF_FIRST_US << failures, BACKOFF_LAST_US);
-}
+static int64_t controller_backoff_us(uint32_t failures) { return backoff_after(BACKOFF_US, failures); }
 
 /* ---- requests ---- */
 
@@ -406,7 +404,7 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
 static void forget_calls(struct controller_channel *cc)
 {
     struct controller_rpc *all[] = ALL_RPCS(cc);
-    for (size_t i = 0; i < sizeof all / sizeof *all; i++) all[i]->is_out = false;
+    for (size_t i = 0; i < ARRAY_COUNT(all); i++) all[i]->is_out = false;
     cc->is_heartbeat_due = true;
     controller_calls_disconnected(cc);
 }
@@ -449,7 +447,7 @@ void controller_channel_on_leader(struct controller_channel *cc, int32_t leader_
 {
     (void)term;
     struct controller_rpc *all[] = ALL_RPCS(cc);
-    for (size_t i = 0; i < sizeof all / sizeof *all; i++) all[i]->not_before_us = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(all); i++) all[i]->not_before_us = 0;
     bool is_same = cc->leader_id == leader_id && cc->port == port && leader_id >= 0 && strcmp(cc->host, host) == 0;
     cc->is_heartbeat_due = true;
     cc->reconnect_at_us = 0;
@@ -630,7 +628,7 @@ struct controller_channel *controller_channel_create(struct env *env, const stru
     cc->silence_us = INT64_MIN;
     (void)snprintf(cc->cluster_id, sizeof cc->cluster_id, "%s", disks->claims(disks->user).cluster_id);
     struct controller_rpc *all[] = ALL_RPCS(cc);
-    for (size_t i = 0; i < sizeof all / sizeof *all; i++) all[i]->owner = cc;
+    for (size_t i = 0; i < ARRAY_COUNT(all); i++) all[i]->owner = cc;
     cc->pump.run = on_controller_pump;
     env_timer_init(&cc->timer, on_controller_timer);
     list_init(&cc->proposals);

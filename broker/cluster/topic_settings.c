@@ -1,6 +1,7 @@
 #include "broker/cluster/topic_settings.h"
 
 #include "broker/cluster/dynamic_config.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/config/topic_config.h"
 #include "common/str.h"
@@ -134,7 +135,7 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
         {TOPIC_CONFIG_COMPRESSION_LZ4_LEVEL, CONFIG_COMPRESSION_LZ4_LEVEL, &out->lz4_level},
         {TOPIC_CONFIG_COMPRESSION_ZSTD_LEVEL, CONFIG_COMPRESSION_ZSTD_LEVEL, &out->zstd_level},
     };
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
         *numbers[i].value = number_of(topic_text_of(image, broker_id, topic, numbers[i].key, numbers[i].broker_key), *numbers[i].value);
     int64_t internal_bytes = topic_own_number(topic, TOPIC_CONFIG_INTERNAL_SEGMENT_BYTES);
     if (internal_bytes > 0) out->log.segment_bytes = max_i64(internal_bytes, SEGMENT_BYTES_LEAST);

@@ -1,6 +1,7 @@
 #include "broker/handlers/handler.h"
 #include "broker/handlers/shards.h"
 #include "broker/handlers/share_calls.h"
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/metrics.h"
 #include "common/reader.h"
@@ -29,7 +30,7 @@ const struct handler handlers[] = {
 #include "broker/handlers/handlers.def"
 #undef HANDLER
 };
-const size_t handler_count = sizeof handlers / sizeof *handlers;
+const size_t handler_count = ARRAY_COUNT(handlers);
 
 int16_t handler_version_max(const struct dispatch *dispatch, const struct handler *handler)
 {

@@ -1,5 +1,6 @@
 /* ListOffsets, where each partition may wait for the disk, and OffsetForLeaderEpoch, which is answered at once. */
 #include "broker/handlers/handler.h"
+#include "common/array.h"
 
 #define LEADER_EPOCH_FROM 4 /* answers of earlier versions have no field for the leader epoch, and cannot be encoded with one */
 
@@ -43,7 +44,7 @@ static const int16_t special_times_from[] = {1, 1, 7, 8, 9, 11};
 
 static bool is_known_time(const struct call *call, int64_t timestamp)
 {
-    const int64_t count = sizeof special_times_from / sizeof *special_times_from;
+    const int64_t count = ARRAY_COUNT(special_times_from);
     return timestamp >= 0 || (timestamp >= -count && call->api_version >= special_times_from[-timestamp - 1]);
 }
 

@@ -2,6 +2,7 @@
 #include "broker/coordinators/transactions/producer_search.h"
 #include "broker/coordinators/transactions/txn_coordinator.h"
 #include "broker/handlers/handler.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/pattern.h"
 
@@ -107,10 +108,7 @@ static bool passes_txn_filters(const struct txn_listing *listing, const struct t
 static void list_transaction(struct txn_listing *listing, const struct txn_entry *entry)
 {
     struct list_transactions_response *response = &listing->response;
-    if ((size_t)response->transaction_states_count == listing->capacity) {
-        listing->capacity = max_size(2 * listing->capacity, 16);
-        response->transaction_states = mem_realloc(response->transaction_states, listing->capacity, sizeof *response->transaction_states);
-    }
+    ARRAY_GROW(response->transaction_states, response->transaction_states_count, listing->capacity, 16);
     response->transaction_states[response->transaction_states_count++] = (struct list_transactions_response_transaction_states){
         entry->id, entry->value.producer.id, slice_str(txn_state_name(entry->value.state))};
 }

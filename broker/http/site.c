@@ -5,6 +5,7 @@
 #include "broker/http/question.h"
 #include "broker/http/web_files.h"
 #include "broker/http/workers.h"
+#include "common/array.h"
 #include "common/config/review.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -40,7 +41,7 @@ static const struct site_route {
 #include "broker/http/routes.def"
 #undef ROUTE
 };
-#define ROUTE_COUNT (sizeof site_routes / sizeof *site_routes)
+#define ROUTE_COUNT ARRAY_COUNT(site_routes)
 
 struct site {
     struct site_options options;

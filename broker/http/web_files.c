@@ -1,5 +1,7 @@
 #include "broker/http/web_files.h"
 
+#include "common/array.h"
+
 #include <string.h>
 
 /* X(symbol, path, file, type) */
@@ -24,7 +26,7 @@ static const struct web_file web_files[] = {WEB_FILES(LIST)};
 
 const struct web_file *web_file_find(const char *path)
 {
-    for (size_t i = 0; i < sizeof web_files / sizeof *web_files; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(web_files); i++)
         if (strcmp(path, web_files[i].path) == 0) return &web_files[i];
     return NULL;
 }

@@ -2,6 +2,7 @@
 
 #include "broker/client/secret_sources.h"
 #include "broker/process/refuse.h"
+#include "common/array.h"
 #include "common/charset.h"
 #include "common/config/properties.h"
 #include "common/limits.h"
@@ -269,7 +270,7 @@ static bool override(struct config *config, const char *assignment)
         return !is_slip(name) || refuse_start("--override %.*s: there is no such setting; did you mean %s?", SLICE_ARG(name),
                                               setting_nearest(config_table, CONFIG_COUNT, name)->name);
     enum config_key key = (enum config_key)(setting - config_table);
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (names[i].name == key) forget_config(config, names[i].stronger);
     return check_old_name(config, key);
 }

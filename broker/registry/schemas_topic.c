@@ -1,6 +1,7 @@
 #include "broker/registry/schemas_topic.h"
 
 #include "broker/registry/core/records.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/features.h"
@@ -259,7 +260,7 @@ static void create_schemas_topic(struct schemas_topic *topic)
         .num_partitions = 1,
         .replication_factor = (int16_t)min_i64(config_number(topic->config, CONFIG_OFFSETS_TOPIC_REPLICATION_FACTOR), max_i64(brokers, 1)),
         .configs = configs,
-        .configs_count = sizeof configs / sizeof *configs};
+        .configs_count = ARRAY_COUNT(configs)};
     struct create_topics_request request = {.topics = &wanted, .topics_count = 1, .timeout_ms = BROKER_WAIT_MS};
     note_topic_trouble(topic, "it is being created");
     send_topic_request(&topic->reader, config_node_id(topic->config), API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &request,

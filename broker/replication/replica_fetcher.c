@@ -3,6 +3,8 @@
 
 #include "broker/replication/replica_cleaner_internal.h"
 #include "broker/replication/replica_tier_internal.h"
+#include "common/array.h"
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "common/log_limit.h"
 #include "common/mem.h"
@@ -91,7 +93,7 @@ static void schedule(struct replica_fetcher *f) { env_at_turn_end(f->manager->en
 static int64_t fetcher_backoff_us(const struct replica_manager *m, uint32_t failures)
 {
     int64_t first = BACKOFF_FIRST_US, last = max_i64(m->options.fetch_backoff_ms * 1000, first);
-    return failures > 16 ? last : min_i64(first << failures, last);
+    return backoff_after((struct backoff){first, last}, failures);
 }
 
 /* ---- states of a replica ---- */
@@ -167,10 +169,7 @@ static void wake_delayed(struct replica_fetcher *f, int64_t now_us)
 static void remember_forgotten(struct replica_fetcher *f, const struct replica *replica)
 {
     if (f->session_epoch == FETCH_EPOCH_INITIAL && !f->is_beginning) return;
-    if (f->forgotten_count == f->forgotten_capacity) {
-        f->forgotten_capacity = f->forgotten_capacity ? 2 * f->forgotten_capacity : 16;
-        f->forgotten = mem_realloc(f->forgotten, f->forgotten_capacity, sizeof *f->forgotten);
-    }
+    ARRAY_GROW(f->forgotten, f->forgotten_count, f->forgotten_capacity, 16);
     f->forgotten[f->forgotten_count++] = replica->target;
 }
 

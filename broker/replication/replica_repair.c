@@ -14,6 +14,7 @@
 
 #include "broker/replication/replica_peers_internal.h"
 #include "broker/storage/log/log_clean.h"
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
@@ -27,8 +28,7 @@
 #define REPAIR_FETCH_BYTES   (4 << 20)
 #define REPAIR_FRAME_BYTES   (1 << 30) /* the first batch comes whole */
 #define REPAIR_TIMEOUT_US    5000000
-#define ROUND_PAUSE_US       ((int64_t)50000)
-#define ROUND_DOUBLINGS_MAX  9 /* 25 s */
+#define ROUND_PAUSE_US       ((struct backoff){50000, 25600000})
 #define FAILED_ROUNDS_MAX    5 /* then the operator is told, and a leader resigns */
 #define RESIGN_US            ((int64_t)10 * 1000000)
 #define RESIGN_AGAIN_US      ((int64_t)60 * 1000000)
@@ -101,7 +101,7 @@ static void on_log_suspect(void *repairs, struct uuid topic_id, int32_t partitio
         *ticket = (struct repair_ticket){.target = target, .due_us = now_us, .resigned_us = now_us - RESIGN_AGAIN_US};
         map_put(&r->tickets, MAP_KEY(&ticket->target), ticket);
     }
-    ticket->due_us = min_i64(ticket->due_us, now_us + ROUND_PAUSE_US);
+    ticket->due_us = min_i64(ticket->due_us, now_us + ROUND_PAUSE_US.first);
     ticket->has_news = true;
     schedule_next_round(r);
 }
@@ -146,8 +146,8 @@ static void end_repair_round(struct repairs *r, const struct replica *replica, i
     if (replica) disk_log_flush(replica->disk); /* a damaged segment may have been closed */
     if (has_failed && ticket->failed_rounds == FAILED_ROUNDS_MAX) tell_unrepaired(replica, &flaw);
     update_resignation(r, ticket, replica, now_us);
-    ticket->due_us = now_us + (ROUND_PAUSE_US << (ticket->has_news ? 0 : ticket->rounds));
-    if (ticket->rounds < ROUND_DOUBLINGS_MAX) ticket->rounds++;
+    ticket->due_us = now_us + backoff_after(ROUND_PAUSE_US, ticket->has_news ? 0 : ticket->rounds);
+    ticket->rounds++;
     r->ticket = NULL;
     if (!replica || !needs_repair(replica->log)) {
         map_remove(&r->tickets, MAP_KEY(&ticket->target));

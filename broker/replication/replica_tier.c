@@ -2,6 +2,7 @@
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/tier_internal.h"
 #include "broker/replication/tier_owner_internal.h"
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
@@ -9,7 +10,7 @@
 
 #include <stdio.h>
 
-#define BACKOFF_STEPS_MAX 7         /* 13 s */
+#define BACKOFF_US        ((struct backoff){TIER_AGAIN_US, 12800000})
 #define DAMAGED_LOADS_MAX 8         /* if a manifest is damaged so many times, then it is so in the store */
 #define CALM_US           120000000 /* without an error for so long, the store counts as working */
 
@@ -41,7 +42,7 @@ void tiers_report(struct tiers *tiers, const char *subject, const char *reason)
                      reason);
 }
 
-int64_t tier_backoff_us(uint32_t failures) { return (int64_t)TIER_AGAIN_US << min_i64(failures, BACKOFF_STEPS_MAX); }
+int64_t tier_backoff_us(uint32_t failures) { return backoff_after(BACKOFF_US, failures); }
 
 static void wake_readers(const struct replica *replica)
 {
@@ -102,7 +103,7 @@ static void load_current_manifest(struct replica_tier *tier)
     if (!tier->tiers->store) {
         tiers_report(tier->tiers, REPLICA_NAME(tier->replica),
                      "it has records in the object store, but this node has no remote.log.storage.url");
-        tier->load_again_us = now_us + tier_backoff_us(BACKOFF_STEPS_MAX);
+        tier->load_again_us = now_us + BACKOFF_US.max;
         return;
     }
     struct manifest_load *load = tier->load = mem_alloc(sizeof *load);

@@ -1,5 +1,6 @@
 #include "common/config/config.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/config/config_rules.h"
@@ -109,7 +110,7 @@ void config_deinit(struct config *config) { arena_deinit(&config->arena); }
 /* Returns whether the setting belongs to such a family. Warns if its absence changes what the node promises. */
 static bool note_family(struct config *config, const char *where, struct slice key)
 {
-    for (size_t i = 0; i < sizeof families / sizeof *families; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(families); i++) {
         if (!str_begins_with(key, families[i].prefix)) continue;
         if (families[i].explanation) warn_config(config, "%s: %.*s has no effect: %s", where, SLICE_ARG(key), families[i].explanation);
         config->has_zookeeper |= str_begins_with(key, "zookeeper.");
@@ -195,7 +196,7 @@ static size_t size_before_secret(struct slice text, const char *sign)
     static const char *const endings[] = {".password",          ".passphrase",   ".jaas.config",      ".secret.key",
                                           ".secret.access.key", ".keystore.key", ".scram.credentials"};
     for (size_t at = 0; at < text.n; at++)
-        for (size_t i = 0; text.p[at] == '.' && i < sizeof endings / sizeof *endings; i++) {
+        for (size_t i = 0; text.p[at] == '.' && i < ARRAY_COUNT(endings); i++) {
             size_t end = at + strlen(endings[i]);
             if (end < text.n && str_begins_with(slice_make(text.p + at, text.n - at), endings[i]) &&
                 str_begins_with(str_trim(slice_make(text.p + end, text.n - end)), sign))
@@ -434,7 +435,7 @@ static struct slice without_here(struct slice path)
 void config_resolve_paths(struct config *config, const char *directory)
 {
     static const enum config_key keys[] = {CONFIG_LOG_DIRS, CONFIG_LOG_DIR, CONFIG_METADATA_LOG_DIR};
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
         struct config_value *value = &config->values[keys[i]];
         struct slice rest = value->text, path, resolved = SLICE_NULL;
         while (rest.n > 0 && str_split(&rest, ',', &path)) {

@@ -1,5 +1,6 @@
 #include "common/config/config_rules.h"
 
+#include "common/array.h"
 #include "common/str.h"
 
 #include <stdio.h>
@@ -127,9 +128,9 @@ static const struct rule {
 
 bool config_rules_check(const struct config *config, const bool *changed, char reason[static CONFIG_LINE_MAX])
 {
-    for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(orders); i++)
         if ((!changed || changed[orders[i].small] || changed[orders[i].large]) && !check_order(config, &orders[i], reason)) return false;
-    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(rules); i++) {
         bool counts = !changed;
         for (size_t k = 0; !counts && k < RULE_KEYS_MAX; k++) counts = changed[rules[i].keys[k]];
         if (counts && !rules[i].check(config, reason)) return false;
@@ -180,7 +181,7 @@ bool topic_flag_is_on(struct slice value)
 
 bool topic_rules_check(const struct slice values[static TOPIC_CONFIG_COUNT], char reason[static CONFIG_LINE_MAX])
 {
-    for (size_t i = 0; i < sizeof topic_orders / sizeof *topic_orders; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(topic_orders); i++) {
         enum topic_config small = topic_orders[i].small, large = topic_orders[i].large;
         int64_t numbers[2] = {0};
         bool is_known = str_parse_i64(str_trim(values[small]), &numbers[0]) && str_parse_i64(str_trim(values[large]), &numbers[1]);

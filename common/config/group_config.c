@@ -1,5 +1,6 @@
 #include "common/config/group_config.h"
 
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/str.h"
 
@@ -61,7 +62,7 @@ bool group_config_check(const struct config *file, const struct slice own[static
                        config_table[number < bound ? node_keys[key].least : node_keys[key].greatest].name, bound, number);
         return false;
     }
-    for (size_t i = 0; i < sizeof sessions / sizeof *sessions; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(sessions); i++) {
         long long heartbeat = own_or_node_number(file, own, sessions[i].heartbeat),
                   session = own_or_node_number(file, own, sessions[i].session);
         if (heartbeat < session) continue;

@@ -1,5 +1,6 @@
 #include "common/config/listener_settings.h"
 
+#include "common/array.h"
 #include "common/config/listeners.h"
 
 #define LISTENER_PREFIX "listener.name."
@@ -18,7 +19,7 @@ bool listener_key_parse(struct slice name, struct listener_key *out)
     if (name.n <= prefix || memcmp(name.p, LISTENER_PREFIX, prefix) != 0) return false;
     struct slice rest = slice_make(name.p + prefix, name.n - prefix), *parts[] = {&out->listener, &out->mechanism};
     out->mechanism = SLICE_LITERAL("");
-    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
         const uint8_t *dot = memchr(rest.p, '.', rest.n);
         if (!dot) return false;
         *parts[i] = slice_make(rest.p, (size_t)(dot - rest.p));

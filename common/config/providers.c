@@ -1,6 +1,7 @@
 /* See providers.h. */
 #include "common/config/providers.h"
 
+#include "common/array.h"
 #include "common/config/properties.h"
 #include "common/pattern.h"
 #include "common/str.h"
@@ -116,7 +117,7 @@ static const struct provider_class {
 
 static const struct provider_class *find_provider_class(const struct provider_call *call)
 {
-    for (size_t i = 0; i < sizeof PROVIDER_CLASSES / sizeof *PROVIDER_CLASSES; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(PROVIDER_CLASSES); i++)
         if (slice_equal_str(provider_setting(call, "class"), PROVIDER_CLASSES[i].name)) return &PROVIDER_CLASSES[i];
     return NULL;
 }

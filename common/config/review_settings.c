@@ -1,4 +1,5 @@
 /* Settings that bear on access, safety or results, and that a node cannot obey. See review.h and docs/UPGRADE.md. */
+#include "common/array.h"
 #include "common/config/listener_settings.h"
 #include "common/config/review.h"
 #include "common/str.h"
@@ -59,7 +60,7 @@ static bool is_harmless(const struct unobeyed_setting *rule, struct slice values
 
 static void review_value(struct config *config, enum config_key key, struct slice name, const struct config_value *value)
 {
-    for (const struct unobeyed_setting *rule = UNOBEYED; rule < UNOBEYED + sizeof UNOBEYED / sizeof *UNOBEYED; rule++) {
+    for (const struct unobeyed_setting *rule = UNOBEYED; rule < UNOBEYED + ARRAY_COUNT(UNOBEYED); rule++) {
         if (rule->key != key || is_harmless(rule, value->text)) continue;
         const char *shown = value->is_provided ? "(hidden)" : (const char *)value->text.p;
         config_add_finding(config, CONFIG_IGNORED, ARENA_TEXT(&config->arena, "%.*s=%.200s: %s", SLICE_ARG(name), shown, rule->consequence),

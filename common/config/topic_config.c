@@ -1,5 +1,7 @@
 #include "common/config/topic_config.h"
 
+#include "common/array.h"
+
 const struct setting topic_config_table[TOPIC_CONFIG_COUNT] = {
 #define TOPIC_CONFIG(id, name_, type_, default_, range_, use_, broker_name_, doc_)                                                         \
     {.name = (name_),                                                                                                                      \
@@ -37,7 +39,7 @@ static const struct synonyms {
 
 static struct slice duration_of_file(const struct config *file, const struct synonyms *of, struct arena *arena, const char **name)
 {
-    for (size_t i = 0; i < sizeof of->items / sizeof *of->items && of->items[i].unit_ms > 0; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(of->items) && of->items[i].unit_ms > 0; i++) {
         if (!config_is_set(file, of->items[i].key)) continue;
         int64_t number = config_number(file, of->items[i].key);
         *name = config_table[of->items[i].key].name;
@@ -49,7 +51,7 @@ static struct slice duration_of_file(const struct config *file, const struct syn
 
 struct slice topic_config_of_file(const struct config *file, enum topic_config key, struct arena *arena, const char **name)
 {
-    for (size_t i = 0; i < sizeof synonyms / sizeof *synonyms; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(synonyms); i++)
         if (synonyms[i].key == key) return duration_of_file(file, &synonyms[i], arena, name);
     enum config_key broker_key = topic_config_broker_key(key);
     if (broker_key == CONFIG_COUNT || !config_is_set(file, broker_key)) return SLICE_NULL;

@@ -1,4 +1,5 @@
 /* The loop: turns, timers, messages, signals, life and death. */
+#include "common/array.h"
 #include "common/io/io_internal.h"
 
 #include <pthread.h>
@@ -191,7 +192,7 @@ static uint64_t random64(struct env *env)
     if (io->random_left == 0) {
         ssize_t got = getrandom(io->random, sizeof io->random, 0);
         ASSERT(got == (ssize_t)sizeof io->random); /* up to 256 bytes are never interrupted */
-        io->random_left = sizeof io->random / sizeof *io->random;
+        io->random_left = ARRAY_COUNT(io->random);
     }
     uint64_t bits = io->random[--io->random_left];
     uv_mutex_unlock(&io->mailbox);
@@ -299,7 +300,7 @@ struct io *io_create(const struct logger *logger)
     io->deadline_us = io->armed_us = INT64_MAX;
     struct list *lists[] = {&io->messages, &io->finished_jobs, &io->streams,        &io->listeners, &io->unsent,
                             &io->dead,     &io->locks,         &io->durable_writes, &io->stores};
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) list_init(lists[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_init(lists[i]);
     lane_init(&io->commit_lane, io, "commit", COMMIT_THREADS);
     lane_init(&io->durable_lane, io, "journal", COMMIT_THREADS);
     lane_init(&io->read_lane, io, "read", READ_THREADS);
@@ -352,7 +353,7 @@ static void each_lane(struct io *io, void (*fn)(struct lane *lane))
 {
     struct lane *lanes[] = {&io->commit_lane, &io->durable_lane, &io->read_lane,      &io->work_lane,
                             &io->chore_lane,  &io->resolve_lane, &io->handshake_lane, &io->download_lane};
-    for (size_t i = 0; i < sizeof lanes / sizeof *lanes; i++) fn(lanes[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(lanes); i++) fn(lanes[i]);
 }
 
 void io_drop_operations(struct io *io)

@@ -1,4 +1,5 @@
 /* Threads that wait for the system so that the loop need not. The mutex guards the queue. */
+#include "common/array.h"
 #include "common/io/io_internal.h"
 
 #include <pthread.h>
@@ -34,7 +35,7 @@ static void lane_thread(void *arg)
 void lane_init(struct lane *lane, struct io *io, const char *name, unsigned thread_max)
 {
     *lane = (struct lane){.io = io, .name = name, .thread_max = thread_max};
-    ASSERT(thread_max <= sizeof lane->threads / sizeof *lane->threads);
+    ASSERT(thread_max <= ARRAY_COUNT(lane->threads));
     int failed = uv_mutex_init(&lane->mutex) || uv_cond_init(&lane->wake);
     ASSERT(!failed);
     list_init(&lane->jobs);

@@ -1,5 +1,6 @@
 /* OpenSSL's context for a set of options. A new one replaces it when the options or their files change; connections keep the one with
  * which they began. A new context has new keys for session tickets, so nobody resumes a session under trust that was taken away. */
+#include "common/array.h"
 #include "common/io/tls_internal.h"
 #include "common/map.h"
 #include "common/str.h"
@@ -203,7 +204,7 @@ static uint64_t stamp_tls_files(const struct tls_options *options)
 {
     const char *paths[] = {options->texts[TLS_KEYSTORE_LOCATION], options->texts[TLS_TRUSTSTORE_LOCATION]};
     uint64_t stamp = 0;
-    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
         struct stat status;
         if (!paths[i] || stat(paths[i], &status) != 0) continue;
         int64_t facts[] = {(int64_t)status.st_ino, status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec};

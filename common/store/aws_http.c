@@ -1,4 +1,5 @@
 /* One HTTP request with libcurl, on a connection that the thread keeps. */
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/store/aws_internal.h"
 #include "common/store/curl_library.h"
@@ -202,7 +203,7 @@ static enum err fail_aws_transfer(const struct aws_exchange *exchange, CURLcode 
     };
     enum err err = ERR_IO;
     const char *advice = "";
-    for (size_t i = 0; i < sizeof KNOWN / sizeof *KNOWN; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(KNOWN); i++)
         if (KNOWN[i].result == result) err = KNOWN[i].err, advice = KNOWN[i].advice;
     return store_fail(exchange->reason, err, "%.*s: %s%s", SLICE_ARG(aws_url_host(exchange->url)),
                       *words ? words : libcurl()->curl_easy_strerror(result), advice);

@@ -1,5 +1,6 @@
 /* The places where Amazon's tools find credentials. Each returns ERR_NOT_FOUND if it is not set up, and then the next one is asked. One
  * that is set up and fails ends the search: the node shall not act as somebody else. */
+#include "common/array.h"
 #include "common/crypto/crypto.h"
 #include "common/jansson_library.h"
 #include "common/store/aws_internal.h"
@@ -141,7 +142,7 @@ static bool is_container_agent(struct arena *arena, struct slice host)
     static const char *const AGENTS[] = {"localhost", "[::1]", CONTAINER_HOST, "169.254.170.23", "[fd00:ec2::23]"};
     const uint8_t *colon = host.n > 0 && host.p[host.n - 1] != ']' ? memrchr(host.p, ':', host.n) : NULL;
     if (colon) host.n = (size_t)(colon - host.p);
-    for (size_t i = 0; i < sizeof AGENTS / sizeof *AGENTS; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(AGENTS); i++)
         if (slice_equal_str(host, AGENTS[i])) return true;
     uint8_t address[4];
     return inet_pton(AF_INET, AWS_FORMAT(arena, "%.*s", SLICE_ARG(host)), address) == 1 && address[0] == IN_LOOPBACKNET;
@@ -202,7 +203,7 @@ static enum err take_profile_keys(struct aws_search *search, const struct aws_pr
                                              .secret = aws_profile_value(arena, profile, "aws_secret_access_key"),
                                              .token = aws_profile_value(arena, profile, "aws_session_token")};
     if (search->found.key_id || search->found.secret) return ERR_OK;
-    for (size_t i = 0; i < sizeof UNSUPPORTED / sizeof *UNSUPPORTED; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(UNSUPPORTED); i++)
         if (aws_profile_value(arena, profile, UNSUPPORTED[i]))
             return store_fail(search->reason, ERR_LOGIN, "the profile '%s' has %s, which Skiff cannot use. Give it keys or a role",
                               profile->name, UNSUPPORTED[i]);
@@ -285,7 +286,7 @@ enum err aws_search_credentials(struct aws_search *search)
     enum err err = ERR_NOT_FOUND;
     search->reason[0] = 0;
     if (search->source >= 0) return search_source(search, search->source);
-    for (int i = 0; err == ERR_NOT_FOUND && i < (int)(sizeof SOURCES / sizeof *SOURCES); i++) err = search_source(search, i);
+    for (int i = 0; err == ERR_NOT_FOUND && i < (int)ARRAY_COUNT(SOURCES); i++) err = search_source(search, i);
     if (err != ERR_NOT_FOUND) return err;
     return store_fail(search->reason, ERR_LOGIN,
                       "no credentials for S3. Set remote.log.storage.s3.access.key.id and its secret, or AWS_ACCESS_KEY_ID and "

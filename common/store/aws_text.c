@@ -1,4 +1,5 @@
 /* The texts of Amazon's protocols. Its XML has no CDATA and no attributes where we read, so an element is found by its tags. */
+#include "common/array.h"
 #include "common/store/aws_internal.h"
 
 #include <stdio.h>
@@ -60,7 +61,7 @@ static char take_xml_character(struct slice *text)
     } ENTITIES[] = {{"&amp;", '&'}, {"&lt;", '<'}, {"&gt;", '>'}, {"&quot;", '"'}, {"&#34;", '"'}, {"&apos;", '\''}, {"&#39;", '\''}};
     char character = (char)text->p[0];
     size_t size = 1;
-    for (size_t i = 0; text->p[0] == '&' && i < sizeof ENTITIES / sizeof *ENTITIES; i++) {
+    for (size_t i = 0; text->p[0] == '&' && i < ARRAY_COUNT(ENTITIES); i++) {
         size_t length = strlen(ENTITIES[i].name);
         if (length <= text->n && memcmp(text->p, ENTITIES[i].name, length) == 0) character = ENTITIES[i].character, size = length;
     }

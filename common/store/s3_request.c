@@ -1,4 +1,5 @@
 /* A request to S3, and what to tell an operator if it is refused. */
+#include "common/array.h"
 #include "common/crypto/crypto.h"
 #include "common/store/aws_internal.h"
 #include "common/str.h"
@@ -30,7 +31,7 @@ static bool is_about_credentials(const char *code)
 {
     static const char *const CODES[] = {"InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken",
                                         "TokenRefreshRequired"};
-    for (size_t i = 0; i < sizeof CODES / sizeof *CODES; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(CODES); i++)
         if (strcmp(code, CODES[i]) == 0) return true;
     return false;
 }
@@ -55,7 +56,7 @@ static const char *advise_on_refusal(struct s3_request *request, const char *fro
     const char *region =
         *exchange->bucket_region ? exchange->bucket_region : aws_xml_text(arena, writer_slice(&exchange->answer), "Region");
     int64_t ahead_s = exchange->date_s < 0 ? 0 : time(NULL) - exchange->date_s;
-    for (size_t i = 0; i < sizeof S3_ADVICE / sizeof *S3_ADVICE; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(S3_ADVICE); i++)
         if (str_begins_with(slice_str(request->code), S3_ADVICE[i].code_prefix)) return S3_ADVICE[i].advice;
     if (exchange->status >= 500) return "";
     if (*region && strcmp(region, request->place->region) != 0)

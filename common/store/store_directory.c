@@ -4,6 +4,7 @@
  *
  * The root is never made here, and each call opens it anew. If it is missing, its file system is probably not mounted: the call fails, and
  * says nothing about which objects exist. */
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/map.h"
@@ -335,10 +336,7 @@ struct path_stack {
 
 static void push_path(struct path_stack *stack, const char *path)
 {
-    if (stack->count == stack->capacity) {
-        stack->capacity = max_size(64, stack->capacity * 2);
-        stack->paths = (char **)mem_realloc((void *)stack->paths, stack->capacity, sizeof *stack->paths);
-    }
+    ARRAY_GROW(stack->paths, stack->count, stack->capacity, 64);
     stack->paths[stack->count++] = mem_strdup(path);
 }
 

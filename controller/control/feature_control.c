@@ -1,5 +1,6 @@
 #include "controller/control/feature_control.h"
 
+#include "common/array.h"
 #include "common/mutant.h"
 #include "common/str.h"
 #include "controller/control/deletion_control.h"
@@ -66,7 +67,7 @@ static const struct image_broker *find_broker_without(const struct control *cont
 static struct refusal check_metadata_downgrade(struct control *control, uint32_t now, uint32_t wanted, enum upgrade_type type)
 {
     static const uint32_t changed_records[] = {8, 11, 13, 14, 15, 17, 23, 30};
-    for (size_t i = 0; i < sizeof changed_records / sizeof *changed_records; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(changed_records); i++)
         if (wanted < changed_records[i] && changed_records[i] <= now)
             return REFUSE(control, INVALID_UPDATE_VERSION, "Unsupported metadata.version downgrade from %u to %u. %s", now, wanted,
                           type == UNSAFE_DOWNGRADE

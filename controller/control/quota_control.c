@@ -1,5 +1,6 @@
 #include "controller/control/quota_control.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/ip_text.h"
 #include "controller/control/feature_control.h"
@@ -62,7 +63,7 @@ static struct refusal read_address(struct control *control, const struct alter_c
 
 static const struct quota_key *find_key(const struct quota_entity *entity, struct slice name)
 {
-    for (size_t i = 0; i < sizeof KEYS / sizeof *KEYS; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(KEYS); i++)
         if (slice_equal_str(name, KEYS[i].name) && KEYS[i].is_of_ip == entity->has[QUOTA_IP]) return &KEYS[i];
     return NULL;
 }

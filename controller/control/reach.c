@@ -1,13 +1,13 @@
 #include "controller/control/reach.h"
 
 #include "common/assert.h"
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "common/mem.h"
 
 #define NOBODY         (-1)
 #define NEVER          INT64_MIN
-#define PAUSE_FIRST_US 250000 /* between two probes of a node that is silent and whose kernel answers */
-#define PAUSE_MAX_US   2000000
+#define PAUSE_US       ((struct backoff){250000, 2000000}) /* between two probes of a node that is silent and whose kernel answers */
 #define ANSWER_US      1000000 /* the other nodes have answered by then, or will not */
 #define WATCHING_US    1000000
 
@@ -118,7 +118,7 @@ int32_t reach_next_probe(struct reach *reach, uint64_t *serial, int64_t now_us)
 static void rest(struct reach_node *node, int64_t now_us)
 {
     node->state = REACH_HEARD;
-    node->pause_us = node->pause_us ? min_i64(node->pause_us * 2, PAUSE_MAX_US) : PAUSE_FIRST_US;
+    node->pause_us = backoff_next(PAUSE_US, node->pause_us);
     node->next_us = now_us + node->pause_us;
 }
 

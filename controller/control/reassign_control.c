@@ -1,5 +1,6 @@
 #include "controller/control/reassign_control.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/map.h"
 #include "controller/control/assignment.h"
@@ -205,7 +206,7 @@ uint32_t reassign_grow_internal_topics(struct control *control, uint32_t factor,
     ASSERT(factor <= REPLICAS_MAX);
     if (image_feature_level(control->image, "skiff.version") < 2) return 0;
     bool has_registry = image_feature_level(control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_QUEUES;
-    for (size_t n = 0; n < sizeof NAMES / sizeof *NAMES; n++) {
+    for (size_t n = 0; n < ARRAY_COUNT(NAMES); n++) {
         const struct image_topic *topic = image_topic_by_name(control->image, slice_str(NAMES[n]));
         if (!topic || (!has_registry && strcmp(topic->name, "_schemas") == 0)) continue;
         struct hosts hosts = active_hosts(control, topic);

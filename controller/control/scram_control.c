@@ -1,5 +1,6 @@
 #include "controller/control/scram_control.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "controller/control/feature_control.h"
@@ -14,7 +15,7 @@
 Skiff__ScramRecord *scram_record_of(struct control *control, struct scram_user *user)
 {
     uint64_t random[SCRAM_RANDOM_BYTES / 8] = {0};
-    for (size_t i = 0; user->salt.n == 0 && i < sizeof random / sizeof *random; i++) random[i] = prng_next(control->prng);
+    for (size_t i = 0; user->salt.n == 0 && i < ARRAY_COUNT(random); i++) random[i] = prng_next(control->prng);
     scram_salt_user(user, (const uint8_t *)random, control->arena);
     struct scram_keys keys = scram_derive_keys(user->mechanism, user->salted_password);
     Skiff__ScramRecord *record = arena_alloc(control->arena, sizeof *record);

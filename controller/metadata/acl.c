@@ -1,5 +1,6 @@
 #include "controller/metadata/acl.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -102,7 +103,7 @@ static struct acl_entry *acl_entry_create(const struct acl *acl)
     entry->acl = *acl;
     memcpy(entry->key, numbers, sizeof numbers);
     entry->key_size = sizeof numbers;
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
         if (texts[i]->n) memcpy(entry->key + entry->key_size, texts[i]->p, texts[i]->n);
         texts[i]->p = entry->key + entry->key_size;
         entry->key_size += texts[i]->n + 1;
@@ -339,7 +340,7 @@ static void add_pattern_rights(const struct map *patterns, struct slice name, co
     const struct acl_holders *holders = map_get(patterns, name);
     const char *principals[] = {question->principal, ACL_EVERYBODY};
     rights->is_covered |= holders != NULL;
-    for (size_t i = 0; holders && i < sizeof principals / sizeof *principals; i++) {
+    for (size_t i = 0; holders && i < ARRAY_COUNT(principals); i++) {
         const struct acl_holder *holder = map_get(&holders->by_principal, slice_str(principals[i]));
         if (!holder) continue;
         const struct acl_host *host = holder->by_address ? map_get(holder->by_address, slice_str(question->address)) : NULL;

@@ -1,5 +1,6 @@
 #include "controller/metadata/delta.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "controller/metadata/image_edit.h"
@@ -58,10 +59,7 @@ void image_delta_touch(struct image_delta *delta, struct image_topic *topic, int
     struct image_partition *now = &topic->partitions[partition];
     if (now->touched == delta->serial) return;
     now->touched = delta->serial;
-    if (delta->partition_count == delta->partition_capacity) {
-        delta->partition_capacity = delta->partition_capacity ? delta->partition_capacity * 2 : 16;
-        delta->partitions = mem_realloc(delta->partitions, delta->partition_capacity, sizeof *delta->partitions);
-    }
+    ARRAY_GROW(delta->partitions, delta->partition_count, delta->partition_capacity, 16);
     struct partition_change *row = &delta->partitions[delta->partition_count++];
     *row = (struct partition_change){.topic = topic,
                                      .partition = partition,
@@ -77,10 +75,7 @@ void image_delta_touch(struct image_delta *delta, struct image_topic *topic, int
 
 void topic_list_add(struct topic_list *list, struct image_topic *topic)
 {
-    if (list->count == list->capacity) {
-        list->capacity = list->capacity ? list->capacity * 2 : 4;
-        list->items = mem_realloc(list->items, list->capacity, sizeof(void *));
-    }
+    ARRAY_GROW(list->items, list->count, list->capacity, 4);
     list->items[list->count++] = topic;
 }
 
@@ -105,10 +100,7 @@ void broker_list_add_once(struct broker_list *list, int32_t id)
 {
     for (uint32_t i = 0; i < list->count; i++)
         if (list->ids[i] == id) return;
-    if (list->count == list->capacity) {
-        list->capacity = list->capacity ? list->capacity * 2 : 4;
-        list->ids = mem_realloc(list->ids, list->capacity, sizeof *list->ids);
-    }
+    ARRAY_GROW(list->ids, list->count, list->capacity, 4);
     list->ids[list->count++] = id;
 }
 

@@ -1,5 +1,6 @@
 #include "controller/metadata/dynamic_rules.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/config/config_rules.h"
@@ -69,9 +70,9 @@ enum dynamic_config_mode dynamic_config_mode(const struct setting *setting)
 {
     ASSERT(setting >= config_table && setting < config_table + CONFIG_COUNT);
     enum config_key key = (enum config_key)(setting - config_table);
-    for (size_t i = 0; i < sizeof cluster_keys / sizeof *cluster_keys; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(cluster_keys); i++)
         if (cluster_keys[i] == key) return DYNAMIC_CONFIG_CLUSTER;
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
         if (keys[i] == key) return DYNAMIC_CONFIG_BROKER;
     return is_default_of_topics(setting) ? DYNAMIC_CONFIG_BROKER : DYNAMIC_CONFIG_NEVER;
 }

@@ -1,5 +1,6 @@
 #include "controller/metadata/features.h"
 
+#include "common/array.h"
 #include "common/str.h"
 
 #include <stdio.h>
@@ -15,7 +16,7 @@ const struct feature FEATURES[] = {
     {FEATURE_SHARE, 0, 2, 2, SKIFF_LEVEL_QUEUES},
     {FEATURE_STREAMS, 0, 1, 1, SKIFF_LEVEL_QUEUES},
 };
-const size_t FEATURE_COUNT = sizeof FEATURES / sizeof *FEATURES;
+const size_t FEATURE_COUNT = ARRAY_COUNT(FEATURES);
 
 const struct feature *feature_find(struct slice name)
 {

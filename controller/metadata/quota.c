@@ -1,5 +1,6 @@
 #include "controller/metadata/quota.h"
 
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/writer.h"
 
@@ -65,7 +66,7 @@ static const struct image_quota_value *find_quota(const struct image *image, enu
 {
     const struct image_quota_value *value = NULL;
     char *user_text = mem_strndup((const char *)user.p, user.n), *client_text = mem_strndup((const char *)client_id.p, client_id.n);
-    for (size_t i = 0; !value && i < sizeof ORDER / sizeof *ORDER; i++) {
+    for (size_t i = 0; !value && i < ARRAY_COUNT(ORDER); i++) {
         struct quota_entity entity = {0};
         *found = ORDER[i];
         name_part(&entity, QUOTA_USER, found->user, user_text);

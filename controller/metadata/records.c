@@ -1,5 +1,6 @@
 #include "controller/metadata/records.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "proto/pb.h"
@@ -23,10 +24,7 @@ static void close_batch(struct records *records)
         writer_u8(&records->open, TAG_ANNOUNCE);
         writer_u8(&records->open, 1);
     }
-    if (records->batch_count == records->batch_capacity) {
-        records->batch_capacity = records->batch_capacity ? records->batch_capacity * 2 : 1;
-        records->batches = mem_realloc(records->batches, records->batch_capacity, sizeof(struct buf *));
-    }
+    ARRAY_GROW(records->batches, records->batch_count, records->batch_capacity, 1);
     records->batches[records->batch_count++] = writer_take(&records->open);
     records->open_count = records->cut_count = 0;
     records->cut_size = 0;

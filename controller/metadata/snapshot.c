@@ -1,5 +1,6 @@
 #include "controller/metadata/snapshot.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/reader.h"
@@ -124,7 +125,7 @@ static void write_security(const struct image *image, struct records *records)
         records_add_acl(records, &entry->acl, false);
         records_cut(records);
     }
-    for (size_t i = 0; i < sizeof image->scram_users / sizeof *image->scram_users; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(image->scram_users); i++)
         MAP_FOR_EACH (&image->scram_users[i], Skiff__ScramRecord, user) {
             records_add_scram(records, user);
             records_cut(records);

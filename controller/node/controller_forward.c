@@ -1,5 +1,6 @@
 /* Clients' admin requests: a Kafka request body comes in, a Kafka response body goes out. Most are forwarded by the clients' brokers; some
  * tools ask the controller itself (controller_tools.c). */
+#include "common/array.h"
 #include "common/assert.h"
 #include "controller/control/config_control.h"
 #include "controller/control/feature_control.h"
@@ -431,7 +432,7 @@ static const struct forward_api APIS[] = {
 
 static const struct forward_api *find_forward(const Skiff__ForwardRequest *request)
 {
-    for (size_t i = 0; i < sizeof APIS / sizeof *APIS; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(APIS); i++)
         if (APIS[i].key == request->api_key) return &APIS[i];
     return NULL;
 }

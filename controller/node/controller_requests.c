@@ -1,4 +1,5 @@
 /* Requests of brokers to the active controller. */
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -371,7 +372,7 @@ static void start(struct controller_node *node, const struct rpc *rpc, struct re
 
 static void dispatch_private(struct controller_node *node, struct request *request)
 {
-    for (size_t i = 0; i < sizeof RPCS / sizeof *RPCS; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(RPCS); i++) {
         if (RPCS[i].key != request->api_key) continue;
         bool is_elected = node->leader.id == node->config.raft.node_id;
         if (controller_is_active(node))

@@ -2,6 +2,7 @@
  * DescribeCluster (of controllers), which names the active one, and describes settings and quotas. Only the active one answers the rest.
  * The others answer DescribeQuorum with NOT_LEADER_OR_FOLLOWER, as Kafka's do, and requests that change something with NOT_CONTROLLER.
  * Changes are operations, like those that brokers forward (controller_forward.c). */
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/version.h"
 #include "controller/control/acl_control.h"
@@ -77,7 +78,7 @@ static const struct tool_api APIS[] = {
     {API_REMOVE_RAFT_VOTER, 0, 0, UNCHECKED, NULL},
     {API_UPDATE_RAFT_VOTER, 0, 0, UNCHECKED, NULL},
 };
-static const size_t API_COUNT = sizeof APIS / sizeof *APIS;
+static const size_t API_COUNT = ARRAY_COUNT(APIS);
 
 struct buf *controller_encode_answer(int16_t api_key, int16_t api_version, const void *response)
 {

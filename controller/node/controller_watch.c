@@ -9,6 +9,7 @@
  * term.
  *
  * A node that misses the others may be the one that is cut off, so it warns its own broker. */
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "controller/node/controller_internal.h"
@@ -23,7 +24,7 @@
 #define REQUEST_TIMEOUT_US 5000000
 #define RETRY_US           50000
 #define REFUSALS_MAX       3 /* connections closed without an answer: the controller does not know the request */
-#define PATIENCE_MAX_US    4000000
+#define PATIENCE_US        ((struct backoff){REACH_SILENCE_US, 4000000})
 #define REPORTS_MAX        16 /* brokers that a node probes at a time */
 #define FRAME_BYTES_MAX    65536
 
@@ -324,8 +325,8 @@ static void on_leader_probe(void *user, enum kernel_sign sign, int64_t began_us,
     watch->leader_probe = NULL;
     bool is_silent = sign == KERNEL_SILENT && watch->heard_us < began_us;
     watch->heard_us = max_i64(watch->heard_us, now_us);
-    watch->patience_us =
-        min_i64(watch->patience_us * 2, PATIENCE_MAX_US); /* each probe leaves it a connection that it must accept some day */
+    /* Each probe leaves it a connection that it must accept some day. */
+    watch->patience_us = backoff_next(PATIENCE_US, watch->patience_us);
     watch_schedule(node);
     if (!is_silent) return;
     log_line(env_logger(node->env), LOG_WARN, "controller", "the machine of controller %d does not answer", watch->leader->id);

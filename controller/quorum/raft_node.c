@@ -9,6 +9,7 @@
 #include "controller/quorum/raft_node.h"
 
 #include "common/assert.h"
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "controller/quorum/raft_contacts.h"
@@ -29,8 +30,7 @@
 #define TRAILING_ENTRIES    1000      /* a follower that was away for a moment needs no snapshot */
 #define UNCOMMITTED_MAX     10000     /* entries: beyond that the majority is not keeping up, and the proposer must wait */
 /* After a snapshot that could not be written the next try waits so long, then twice that: making one takes time on a full volume, too. */
-#define SNAPSHOT_RETRY_LEAST_US 1000000
-#define SNAPSHOT_RETRY_MOST_US  300000000
+#define SNAPSHOT_RETRY_US       ((struct backoff){1000000, 300000000})
 #define SNAPSHOT_FACTOR         2 /* the log may grow to this many snapshots before the next one */
 
 struct raft_event raft_node_event(struct raft_node *node, enum raft_event_type type)
@@ -116,7 +116,7 @@ static void take_raft_snapshot(struct raft_node *node)
     bool is_taken = raft_store_take_snapshot(node->store, &snapshot, bytes);
     buf_unref(bytes);
     if (is_taken) node->bytes_since_snapshot = 0;
-    node->snapshot_delay_us = is_taken ? SNAPSHOT_RETRY_LEAST_US : min_i64(2 * node->snapshot_delay_us, SNAPSHOT_RETRY_MOST_US);
+    node->snapshot_delay_us = backoff_next(SNAPSHOT_RETRY_US, is_taken ? 0 : node->snapshot_delay_us);
     node->snapshot_at_us = is_taken ? 0 : now_us + node->snapshot_delay_us;
 }
 
@@ -512,7 +512,7 @@ static struct raft_node *allocate(struct env *env, const struct raft_node_config
     node->callbacks = *callbacks;
     fill_defaults(&node->config);
     node->told_leader.id = RAFT_NOBODY;
-    node->snapshot_delay_us = SNAPSHOT_RETRY_LEAST_US;
+    node->snapshot_delay_us = SNAPSHOT_RETRY_US.first;
     env_timer_init(&node->timer, on_raft_timer);
     env_timer_init(&node->meeting.timer, raft_meeting_on_timer);
     node->turn_end.run = on_raft_turn_end;

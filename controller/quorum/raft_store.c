@@ -1,4 +1,6 @@
+#include "common/array.h"
 #include "common/assert.h"
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -7,8 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define RETRY_LEAST_US 100000
-#define RETRY_MOST_US  5000000  /* how long a volume may have space again before the log uses it */
+#define RETRY_US       ((struct backoff){100000, 5000000}) /* how long a volume may have space again before the log uses it */
 #define RESERVE_US     10000000 /* before another attempt to reserve space */
 
 struct operation *store_operation_create(struct raft_store *store)
@@ -127,7 +128,7 @@ static void wait_and_retry(struct raft_store *store, enum err err, int64_t now_u
 {
     store->is_waiting = true;
     env_timer_set(store->env, &store->retry, now_us + store->retry_us);
-    store->retry_us = min_i64(2 * store->retry_us, RETRY_MOST_US);
+    store->retry_us = backoff_next(RETRY_US, store->retry_us);
     if (store->is_full) return;
     store->is_full = store->has_told_full = true;
     tell_waiting(store, err);
@@ -232,7 +233,7 @@ enum err raft_store_open(struct env *env, const char *directory, int32_t node_id
     *out = NULL;
     store->env = env;
     store->callbacks = *callbacks;
-    store->retry_us = RETRY_LEAST_US;
+    store->retry_us = RETRY_US.first;
     store_log_init(&store->log);
     env_timer_init(&store->retry, on_retry);
     store->commit = store_operation_create(store);
@@ -271,10 +272,7 @@ static void queue_truncation(struct raft_store *store, int64_t from)
 static void queue_entry(struct pending *pending, int64_t index, const struct raft_entry *entry)
 {
     ASSERT(pending->count == 0 || pending->entries[pending->count - 1].index + 1 == index);
-    if (pending->count == pending->capacity) {
-        pending->capacity = pending->capacity ? 2 * pending->capacity : 64;
-        pending->entries = mem_realloc(pending->entries, pending->capacity, sizeof *pending->entries);
-    }
+    ARRAY_GROW(pending->entries, pending->count, pending->capacity, 64);
     pending->entries[pending->count++] = (struct log_entry){index, entry->term, entry->type, buf_ref(entry->bytes)};
 }
 
@@ -371,7 +369,7 @@ void raft_store_flush(struct raft_store *store)
     begin_commit(store);
     bool was_full = store->is_full;
     store->is_full = false;
-    store->retry_us = RETRY_LEAST_US;
+    store->retry_us = RETRY_US.first;
     tell_space(store);
     if (was_full) store->callbacks.full(store->callbacks.user, false, now_us);
 }

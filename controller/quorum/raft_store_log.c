@@ -1,5 +1,6 @@
 #include "controller/quorum/raft_store_log.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
@@ -36,10 +37,7 @@ struct log_segment *store_log_add_segment(struct store_log *log, const char *nam
 
 void store_log_add_frame(struct log_segment *segment, int64_t position, uint32_t previous_crc)
 {
-    if (segment->count == segment->capacity) {
-        segment->capacity = segment->capacity ? 2 * segment->capacity : 64;
-        segment->frames = mem_realloc(segment->frames, (size_t)segment->capacity, sizeof *segment->frames);
-    }
+    ARRAY_GROW(segment->frames, segment->count, segment->capacity, 64);
     segment->frames[segment->count++] = (struct log_frame){position, previous_crc};
 }
 

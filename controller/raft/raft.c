@@ -43,6 +43,7 @@
  *     R8  For each peer of a leader 0 <= match < next, and match is not beyond the leader's log.
  *     R9  At most one membership entry is not committed (R-CONF).
  *     R10 Terms in the log never decrease, and none is above the node's own term. */
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "controller/raft/raft_state.h"
@@ -110,10 +111,7 @@ void raft_commit_to(struct raft *raft, int64_t index)
 
 static void push_raft(struct raft_messages *messages, const struct raft_message *message)
 {
-    if (messages->count == messages->capacity) {
-        messages->capacity = messages->capacity ? 2 * messages->capacity : 8;
-        messages->items = mem_realloc(messages->items, messages->capacity, sizeof *messages->items);
-    }
+    ARRAY_GROW(messages->items, messages->count, messages->capacity, 8);
     messages->items[messages->count++] = *message;
 }
 
@@ -697,7 +695,7 @@ const struct raft_entry *raft_entry_at(const struct raft *raft, int64_t index) {
 const char *raft_role_name(enum raft_role role)
 {
     static const char *const names[] = {"unborn", "learner", "follower", "pre-candidate", "candidate", "leader"};
-    ASSERT((size_t)role < sizeof names / sizeof *names);
+    ASSERT((size_t)role < ARRAY_COUNT(names));
     return names[role];
 }
 
@@ -707,7 +705,7 @@ const char *raft_message_name(enum raft_message_type type)
         "PROBE",    "PROBE_ANSWER",    "VOTE",        "VOTE_ANSWER",        "APPEND", "APPEND_ANSWER", "HEARTBEAT", "HEARTBEAT_ANSWER",
         "SNAPSHOT", "SNAPSHOT_ANSWER", "TIMEOUT_NOW", "TIMEOUT_NOW_ANSWER", "FOLLOW",
     };
-    _Static_assert(sizeof names / sizeof *names == RAFT_MESSAGE_TYPES, "a name for each");
+    _Static_assert(ARRAY_COUNT(names) == RAFT_MESSAGE_TYPES, "a name for each");
     ASSERT((size_t)type < RAFT_MESSAGE_TYPES);
     return names[type];
 }

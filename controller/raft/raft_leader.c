@@ -2,6 +2,7 @@
  *
  * The leader sends to voters by itself, and to learners only as an answer to their FOLLOW. One function, send_to(), decides what a peer
  * gets next. It is called whenever something about the peer or the log has changed. */
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "controller/raft/raft_state.h"
@@ -19,11 +20,7 @@ struct raft_progress *raft_leader_peer(struct raft *raft, struct raft_member mem
 static struct raft_progress *add_peer(struct raft *raft, struct raft_member member, bool is_voter)
 {
     if (raft->state.leader.peer_count == RAFT_PEERS_MAX) return NULL;
-    if (raft->state.leader.peer_count == raft->state.leader.peer_capacity) {
-        raft->state.leader.peer_capacity = raft->state.leader.peer_capacity ? 2 * raft->state.leader.peer_capacity : 8;
-        raft->state.leader.peers =
-            mem_realloc(raft->state.leader.peers, raft->state.leader.peer_capacity, sizeof *raft->state.leader.peers);
-    }
+    ARRAY_GROW(raft->state.leader.peers, raft->state.leader.peer_count, raft->state.leader.peer_capacity, 8);
     struct raft_progress *peer = &raft->state.leader.peers[raft->state.leader.peer_count++];
     raft_progress_init(peer, member, is_voter, raft_log_last_index(&raft->log) + 1);
     return peer;

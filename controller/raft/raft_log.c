@@ -1,5 +1,6 @@
 #include "controller/raft/raft_log.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -62,10 +63,7 @@ void raft_log_append(struct raft_log *log, const struct raft_entry *entry)
 {
     ASSERT(entry->term >= raft_log_last_term(log));
     ASSERT(entry->write > 0);
-    if (log->count == log->capacity) {
-        log->capacity = log->capacity ? 2 * log->capacity : 64;
-        log->entries = mem_realloc(log->entries, (size_t)log->capacity, sizeof *log->entries);
-    }
+    ARRAY_GROW(log->entries, log->count, log->capacity, 64);
     log->entries[log->count] = *entry;
     buf_ref(entry->bytes);
     log->count++;

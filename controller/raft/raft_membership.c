@@ -1,5 +1,6 @@
 #include "controller/raft/raft_membership.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/reader.h"
@@ -161,10 +162,7 @@ void raft_history_deinit(struct raft_history *history) { mem_free(history->items
 void raft_history_append(struct raft_history *history, int64_t index, const struct raft_membership *membership)
 {
     ASSERT(history->count == 0 || raft_history_last(history)->index < index);
-    if (history->count == history->capacity) {
-        history->capacity = history->capacity ? 2 * history->capacity : 2;
-        history->items = mem_realloc(history->items, history->capacity, sizeof *history->items);
-    }
+    ARRAY_GROW(history->items, history->count, history->capacity, 2);
     history->items[history->count++] = (struct raft_history_item){index, *membership};
 }
 

@@ -1,5 +1,6 @@
 #include "controller/security/issuer_keys.h"
 
+#include "common/backoff.h"
 #include "common/checked.h"
 
 #define JWKS_BYTES_MAX (256 << 10)
@@ -31,7 +32,8 @@ static void on_issuer_keys(struct env_download *download, struct slice body, con
         keys->rules->keys = fresh;
     }
     keys->is_fetching = false;
-    keys->pause_ms = fresh ? 0 : max_i64(min_i64(max_i64(2 * keys->pause_ms, keys->backoff_ms), keys->backoff_max_ms), PAUSE_MS_MIN);
+    keys->pause_ms =
+        fresh ? 0 : max_i64(backoff_next((struct backoff){keys->backoff_ms, keys->backoff_max_ms}, keys->pause_ms), PAUSE_MS_MIN);
     env_timer_set(keys->env, &keys->timer, now_us + 1000 * max_i64(fresh ? keys->refresh_ms : keys->pause_ms, PAUSE_MS_MIN));
 }
 

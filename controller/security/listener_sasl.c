@@ -1,4 +1,5 @@
 /* The SASL of a listener, and of the logins at it: which mechanisms it has, and where their users come from. */
+#include "common/array.h"
 #include "common/config/listener_settings.h"
 #include "common/jansson_library.h"
 #include "common/str.h"
@@ -79,7 +80,7 @@ static bool check_bearer_settings(struct guarded_listener *listener)
     static const enum config_key needed[] = {CONFIG_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL, CONFIG_SASL_OAUTHBEARER_EXPECTED_ISSUER,
                                              CONFIG_SASL_OAUTHBEARER_EXPECTED_AUDIENCE};
     struct node_security *security = listener->security;
-    for (size_t i = 0; i < sizeof needed / sizeof *needed; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(needed); i++)
         if (bearer_setting(listener, needed[i])->text.n == 0)
             return security_refuse(security, listener->name, "OAUTHBEARER needs %s: tokens are never taken unchecked%s",
                                    config_table[needed[i]].name, needed[i] == CONFIG_SASL_OAUTHBEARER_EXPECTED_AUDIENCE ? WITHOUT_AUD : "");

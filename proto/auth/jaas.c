@@ -1,5 +1,6 @@
 #include "proto/auth/jaas.h"
 
+#include "common/array.h"
 #include "common/charset.h"
 #include "common/config/listeners.h"
 #include "common/str.h"
@@ -79,7 +80,7 @@ static void next_jaas_token(struct jaas_reader *r)
 static bool is_jaas_flag(struct slice word)
 {
     static const char *const flags[] = {"required", "requisite", "sufficient", "optional"};
-    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(flags); i++)
         if (listener_names_equal(word, slice_str(flags[i]))) return true;
     return false;
 }

@@ -1,5 +1,6 @@
 #include "proto/auth/jwt.h"
 
+#include "common/array.h"
 #include "common/base64.h"
 #include "common/crypto/crypto.h"
 #include "common/jansson_library.h"
@@ -108,7 +109,7 @@ static struct jwt_verdict check_jwt_signature(const struct jwt_keys *keys, const
     const char *id = json_text_member(header, "kid");
     const struct jwt_algorithm *algorithm = NULL;
     size_t tried = 0;
-    for (size_t i = 0; i < sizeof JWT_ALGORITHMS / sizeof *JWT_ALGORITHMS; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(JWT_ALGORITHMS); i++)
         if (strcmp(JWT_ALGORITHMS[i].name, json_text_member(header, "alg")) == 0) algorithm = &JWT_ALGORITHMS[i];
     if (!algorithm && MUTANT("jwt_takes_unsigned")) return (struct jwt_verdict){0};
     if (!algorithm) return (struct jwt_verdict){.wrong = "the token is not signed with RSA or ECDSA"};

@@ -1,5 +1,6 @@
 #include "proto/auth/principal_rules.h"
 
+#include "common/array.h"
 #include "common/charset.h"
 #include "common/library.h"
 #include "common/mem.h"
@@ -212,7 +213,7 @@ static bool apply_principal_rule(const struct libpcre2 *lib, const struct princi
     (void)lib->pcre2_set_match_limit_8(limits, MATCH_STEPS_MAX);
     int result = lib->pcre2_match_8(rule->code, subject.p, subject.n, 0, PCRE2_ANCHORED | PCRE2_ENDANCHORED, match, limits);
     if (result > 0 && !replace_all(lib, rule, subject, match, limits, out)) writer_deinit(out);
-    for (size_t i = 0; writer_size(out) > 0 && i < sizeof CASE_STEPS / sizeof *CASE_STEPS; i++)
+    for (size_t i = 0; writer_size(out) > 0 && i < ARRAY_COUNT(CASE_STEPS); i++)
         if (CASE_STEPS[i].letter_case == rule->letter_case) change_case(lib, &CASE_STEPS[i], out);
     lib->pcre2_match_data_free_8(match);
     lib->pcre2_match_context_free_8(limits);

@@ -1,10 +1,10 @@
 #include "proto/net/assembler.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/big_endian.h"
 #include "common/checked.h"
 #include "common/limits.h"
-#include "common/mem.h"
 
 /* The buffer of a frame above FRAME_CHARGE_MIN has at most this many times the bytes that came. So a client cannot make the node hold much
  * memory by announcing a large frame. A larger factor means less copying while the buffer grows. */
@@ -79,7 +79,7 @@ size_t assembler_room(const struct assembler *assembler, uint8_t **room)
 const char *assembler_guess(const uint8_t length[static 4])
 {
     static const char *const http[] = {"GET ", "POST", "HEAD", "PUT ", "DELE", "OPTI", "PATC", "CONN", "HTTP"};
-    for (size_t i = 0; i < sizeof http / sizeof *http; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(http); i++)
         if (memcmp(length, http[i], 4) == 0) return "an HTTP request";
     if (length[0] == 0x16 && length[1] == 0x03) return "a TLS hello";
     if (memcmp(length, "SSH-", 4) == 0) return "an SSH client";

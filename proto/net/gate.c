@@ -7,6 +7,7 @@
  *   renewal    A connection that is through authenticates again, because its session ends (KIP-368). */
 #include "proto/net/gate.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -323,7 +324,7 @@ static void begin_sasl_exchange(struct passage *passage, enum sasl_mechanism mec
 {
     struct env *env = passage_env(passage);
     uint64_t random[SCRAM_RANDOM_BYTES / 8];
-    for (size_t i = 0; i < sizeof random / sizeof *random; i++) random[i] = env_random64(env);
+    for (size_t i = 0; i < ARRAY_COUNT(random); i++) random[i] = env_random64(env);
     if (passage->has_logged_in) {
         connection_mute(passage->connection, passage->renewed_us > 0 ? passage->renewed_us + RENEWAL_PAUSE_US : 0);
         passage->renewed_us = env_now_us(env);

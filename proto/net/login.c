@@ -1,5 +1,6 @@
 #include "proto/net/login_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "proto/api.h"
@@ -42,7 +43,7 @@ struct login *login_create(struct dialer *dialer)
 {
     struct login *login = mem_alloc(sizeof *login);
     uint64_t random[SCRAM_RANDOM_BYTES / 8];
-    for (size_t i = 0; i < sizeof random / sizeof *random; i++) random[i] = env_random64(dialer->env);
+    for (size_t i = 0; i < ARRAY_COUNT(random); i++) random[i] = env_random64(dialer->env);
     login->dialer = dialer;
     login->message = sasl_client_init(&login->client, &dialer->login, (const uint8_t *)random);
     return login;

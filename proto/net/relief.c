@@ -12,6 +12,7 @@
  * the node has seen the bytes that came meanwhile. So the time of standing still does not count against any connection. */
 #include "proto/net/connection_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/limits.h"
@@ -40,7 +41,7 @@ void look_begins(struct server *server, const struct look *look, int64_t now_us)
         struct connection *connection = CONTAINER_OF(node, struct connection, node);
         int64_t *const since[] = {&connection->last_active_us, &connection->frame_started_us, &connection->waiting_since_us,
                                   &connection->answers_stalled_us};
-        for (size_t i = 0; i < sizeof since / sizeof *since; i++)
+        for (size_t i = 0; i < ARRAY_COUNT(since); i++)
             if (*since[i] > 0) *since[i] = min_i64(now_us, *since[i] + late_us);
     }
 }

@@ -1,6 +1,7 @@
 /* Names of the codecs, and compression. For the other direction see decompression.c. */
 #include "proto/records/compression.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "proto/records/snappy.h"
@@ -12,7 +13,7 @@
 #include <zstd.h>
 
 static const char *const names[] = {"none", "gzip", "snappy", "lz4", "zstd"};
-#define COUNT (sizeof names / sizeof names[0])
+#define COUNT ARRAY_COUNT(names)
 
 bool compression_is_known(enum compression type) { return (size_t)type < COUNT; }
 const char *compression_name(enum compression type) { return compression_is_known(type) ? names[type] : "unknown"; }

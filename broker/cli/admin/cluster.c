@@ -1,6 +1,7 @@
 /* `skiff cluster` and `skiff broker-api-versions`: Kafka's tools that list the nodes. */
 #include "broker/cli/admin/tool.h"
 #include "broker/cli/admin/tools.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "proto/api.h"
 
@@ -135,7 +136,7 @@ static bool is_expected_of_brokers(int16_t key)
                                              API_CONTROLLER_REGISTRATION,
                                              API_ASSIGN_REPLICAS_TO_DIRS,
                                              API_UPDATE_RAFT_VOTER};
-    for (size_t i = 0; i < sizeof OF_CONTROLLERS / sizeof *OF_CONTROLLERS; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(OF_CONTROLLERS); i++)
         if (key == OF_CONTROLLERS[i]) return false;
     return api_is_known(key) && key <= API_DELETE_SHARE_GROUP_OFFSETS;
 }

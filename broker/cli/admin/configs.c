@@ -6,6 +6,7 @@
 #include "broker/cli/command/table.h"
 #include "broker/client/group_questions.h"
 #include "broker/client/terminal.h"
+#include "common/array.h"
 
 #define LIST_CONFIG_RESOURCES_VERSION 1
 #define ENTITY_TYPE_NAMES             "topics|clients|users|brokers|broker-loggers|ips|client-metrics|groups"
@@ -29,7 +30,7 @@ static const struct entity_type ENTITY_TYPES[] = {
     {"client-metrics", "--client-metrics", .owner = OWNER_CLIENT_METRICS, .origin = ORIGIN_CLIENT_METRICS},
     {"groups", "--group", .owner = OWNER_GROUP, .origin = ORIGIN_GROUP},
 };
-#define ENTITY_TYPE_COUNT (sizeof ENTITY_TYPES / sizeof *ENTITY_TYPES)
+#define ENTITY_TYPE_COUNT ARRAY_COUNT(ENTITY_TYPES)
 
 struct configs_options {
     struct cli_texts types, names; /* a name of NULL is --entity-default */

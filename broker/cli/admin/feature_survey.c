@@ -5,6 +5,7 @@
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/cluster_view.h"
+#include "common/array.h"
 #include "controller/metadata/features.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
@@ -148,7 +149,7 @@ static void print_features(const struct feature_survey *survey)
     static const char *const titles[] = {"FEATURE", "LEVEL", "NEWEST", "NODES-TOO-OLD"};
     struct slice silent = list_nodes_in_the_way(survey, NULL);
     struct table table;
-    table_begin(&table, client_arena(survey->view.client), titles, sizeof titles / sizeof *titles);
+    table_begin(&table, client_arena(survey->view.client), titles, ARRAY_COUNT(titles));
     for (size_t i = 0; i < survey->row_count; i++) {
         struct slice too_old = list_nodes_in_the_way(survey, &survey->rows[i]);
         table_put(&table, survey->rows[i].name);

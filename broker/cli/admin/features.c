@@ -1,6 +1,7 @@
 /* `skiff features`: Kafka's kafka-features. */
 #include "broker/cli/admin/feature_survey.h"
 #include "broker/cli/admin/tools.h"
+#include "common/array.h"
 #include "common/str.h"
 #include "proto/codec.h"
 
@@ -14,7 +15,7 @@ static const char *const RELEASES[] = {"3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1
                                        "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0",
                                        "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0"};
 #define RELEASE_FIRST 7
-#define RELEASE_LAST  (RELEASE_FIRST + (int)(sizeof RELEASES / sizeof *RELEASES) - 1)
+#define RELEASE_LAST  (RELEASE_FIRST + (int)ARRAY_COUNT(RELEASES) - 1)
 
 /* Kafka's other features. */
 static const struct kafka_feature {
@@ -26,7 +27,7 @@ static const struct kafka_feature {
     {"group.version", 1, 22, 0}, {"eligible.leader.replicas.version", 1, 26, 23},
     {"share.version", 1, 28, 0}, {"streams.version", 1, 29, 0},
 };
-#define KAFKA_FEATURE_COUNT (sizeof KAFKA_FEATURES / sizeof *KAFKA_FEATURES)
+#define KAFKA_FEATURE_COUNT ARRAY_COUNT(KAFKA_FEATURES)
 
 enum feature_direction { DIRECTION_UP = 1, DIRECTION_DOWN, DIRECTION_DOWN_UNSAFE };
 

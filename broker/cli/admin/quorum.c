@@ -5,6 +5,7 @@
 #include "broker/cli/command/options.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/client.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
@@ -133,7 +134,7 @@ static void print_quorum_table(const struct quorum *quorum)
     static const char *const titles[] = {"ID", "ROLE", "ADDRESS", "DIRECTORY", "LAG", "SILENT-MS"};
     struct table table;
     int32_t voters = quorum->log->current_voters_count;
-    table_begin(&table, client_arena(quorum->client), titles, sizeof titles / sizeof *titles);
+    table_begin(&table, client_arena(quorum->client), titles, ARRAY_COUNT(titles));
     for (int32_t i = 0; i < voters + quorum->log->observers_count; i++) {
         struct quorum_row row = make_quorum_row(quorum, i);
         table_put_number(&table, row.id);
@@ -205,11 +206,8 @@ int command_quorum(int argc, char **argv)
     const char *client_config = NULL;
     const struct cli_option options[] = {CLI_OPTION_BOOTSTRAP(&bootstrap), CLI_OPTION_CLIENT_CONFIG(&client_config),
                                          CLI_OPTION_JSON(&is_json)};
-    struct cli_command command = {.name = "quorum",
-                                  .usage = USAGE,
-                                  .verbs = "status add remove",
-                                  .options = options,
-                                  .option_count = sizeof options / sizeof *options};
+    struct cli_command command = {
+        .name = "quorum", .usage = USAGE, .verbs = "status add remove", .options = options, .option_count = ARRAY_COUNT(options)};
     int32_t ids[CLI_WORDS_MAX] = {0};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;

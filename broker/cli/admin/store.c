@@ -3,6 +3,7 @@
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
+#include "common/array.h"
 #include "common/config/config.h"
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
@@ -129,7 +130,7 @@ int command_store(int argc, char **argv)
         {"--yes", NULL, "do not ask", .flag = &is_confirmed},
     };
     struct cli_command command = {
-        .name = "store", .usage = USAGE, .verbs = "take-over", .options = options, .option_count = sizeof options / sizeof *options};
+        .name = "store", .usage = USAGE, .verbs = "take-over", .options = options, .option_count = ARRAY_COUNT(options)};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (command.word_count != 1 || strcmp(command.words[0], "take-over") != 0) return cli_misused(&command, "say what to do: take-over");

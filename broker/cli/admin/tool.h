@@ -7,6 +7,7 @@
 #include "broker/cli/admin/names.h"
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/json.h"
+#include "common/array.h"
 #include "gen/kmsg.h"
 #include "proto/errors.h"
 
@@ -26,7 +27,7 @@ struct tool {
 #define TOOL_OPTIONS(tool) BOOTSTRAP_OPTIONS(&(tool).bootstrap), CLI_OPTION_JSON(&(tool).is_json)
 #define TOOL_OLD_CONFIG_OPTION(name)                                                                                                       \
     "Option " name " has been deprecated and will be removed in a future version. Use --command-config instead.\n"
-#define TOOL_OPTION_TABLE(table) .options = (table), .option_count = sizeof(table) / sizeof *(table)
+#define TOOL_OPTION_TABLE(table) .options = (table), .option_count = ARRAY_COUNT(table)
 
 /* Parses the arguments, calls `act` and returns the exit status. */
 int tool_run(struct tool *tool, int argc, char **argv, bool (*act)(struct tool *tool));

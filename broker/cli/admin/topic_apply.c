@@ -4,6 +4,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
 #include "broker/client/client.h"
+#include "common/array.h"
 #include "controller/metadata/config_resource.h"
 #include "proto/api.h"
 #include "proto/codec.h"
@@ -193,11 +194,8 @@ int command_topic(int argc, char **argv)
         {"--dry-run", NULL, "check and print the changes, but do not make them", .flag = &topic.is_dry_run, .only_with = "apply"},
         {"--id", "ID", "which one, if several deleted topics have the name", .only_with = "undelete purge"},
         {"--unclean", NULL, "undelete it even if records may be missing", .only_with = "undelete"}};
-    struct cli_command command = {.name = "topic",
-                                  .usage = USAGE,
-                                  .verbs = "apply " TOPIC_DELETED_VERBS,
-                                  .options = options,
-                                  .option_count = sizeof options / sizeof *options};
+    struct cli_command command = {
+        .name = "topic", .usage = USAGE, .verbs = "apply " TOPIC_DELETED_VERBS, .options = options, .option_count = ARRAY_COUNT(options)};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!bootstrap_resolve(&command, client_config, &bootstrap)) return CLI_FAILED;

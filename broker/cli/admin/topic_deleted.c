@@ -3,6 +3,7 @@
 
 #include "broker/cli/command/table.h"
 #include "broker/client/client.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
@@ -69,7 +70,7 @@ static void print_deleted_topics(struct client *client, const struct delete_topi
         (void)printf("No deleted topic is kept.\n");
         return;
     }
-    table_begin(&table, arena, titles, sizeof titles / sizeof *titles);
+    table_begin(&table, arena, titles, ARRAY_COUNT(titles));
     for (int32_t i = 0; i < list->skiff_topics_count; i++) {
         const struct delete_topics_response_skiff_topics *topic = &list->skiff_topics[i];
         table_put(&table, topic->name);

@@ -2,6 +2,7 @@
 #include "broker/cli/admin/tools.h"
 #include "broker/cli/admin/transactions_internal.h"
 #include "broker/cli/command/table.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/str.h"
 
@@ -224,7 +225,7 @@ static const struct txn_verb {
 static bool run_txn_verb(struct txn_tool *t, const struct txn_verb *verb)
 {
     size_t count = 0;
-    for (size_t i = 0; i < sizeof verb->needs / sizeof *verb->needs; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(verb->needs); i++)
         if (verb->needs[i] && !tool_needs_one_of(&t->tool, verb->needs[i])) return false;
     if (!tool_connect(&t->tool)) return false;
     t->began_us = client_now_us(t->tool.client);
@@ -249,7 +250,7 @@ static bool run_transactions_tool(struct tool *tool)
     if (t->partition >= 0 && !t->topic) return TOOL_MISUSED(tool, "--partition needs --topic");
     if (cli_count(&tool->command, "--producer-id --producer-epoch --coordinator-epoch") % 3)
         return TOOL_MISUSED(tool, "give all of --producer-id, --producer-epoch and --coordinator-epoch, or --start-offset");
-    for (size_t i = 0; i < sizeof TXN_VERBS / sizeof *TXN_VERBS; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(TXN_VERBS); i++)
         if (tool_has(tool, TXN_VERBS[i].name)) return run_txn_verb(t, &TXN_VERBS[i]);
     return TOOL_MISUSED(tool, "say what to do, one of: %s", tool->command.verbs);
 }

@@ -3,6 +3,7 @@
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/str.h"
 
@@ -84,7 +85,7 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
     struct cli_command command = {.name = argv[0],
                                   .usage = is_restore ? RESTORE_USAGE : BACKUP_USAGE,
                                   .options = options,
-                                  .option_count = is_restore ? sizeof options / sizeof *options : SHARED_OPTIONS};
+                                  .option_count = is_restore ? ARRAY_COUNT(options) : SHARED_OPTIONS};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!bootstrap_resolve(&command, client_config, &line->options.bootstrap)) return CLI_FAILED;

@@ -1,5 +1,6 @@
 /* The committed offsets of groups, into a manifest and out of it. */
 #include "broker/cli/backup/backup_internal.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/reader.h"
 
@@ -153,7 +154,7 @@ static enum attempt check_no_new_members(struct job *job, struct slice name)
 {
     struct slice states[] = {SLICE_LITERAL("Assigning"), SLICE_LITERAL("Reconciling"), SLICE_LITERAL("Stable"), SLICE_LITERAL("NotReady"),
                              SLICE_LITERAL("not_ready")};
-    struct list_groups_request request = {.states_filter = states, .states_filter_count = sizeof states / sizeof *states};
+    struct list_groups_request request = {.states_filter = states, .states_filter_count = ARRAY_COUNT(states)};
     const struct list_groups_response *answer = job_ask_coordinator(job, name, API_LIST_GROUPS, &request);
     if (!answer) return ATTEMPT_AGAIN;
     for (int32_t i = 0; i < answer->groups_count; i++)

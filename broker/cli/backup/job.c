@@ -1,8 +1,8 @@
 #include "broker/cli/backup/job.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
-#include "common/mem.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -130,7 +130,7 @@ const void *job_ask(struct job *job, int32_t broker, int16_t api_key, const void
 {
     size_t count = 0;
     const struct client_node *nodes = client_nodes(job->client, &count);
-    ASSERT((size_t)api_key < sizeof job_versions / sizeof *job_versions);
+    ASSERT((size_t)api_key < ARRAY_COUNT(job_versions));
     for (size_t i = 0; i < count; i++) {
         size_t at = (job->connects + i) % count;
         if (job->is_silent[at] || (broker != JOB_ANY_BROKER && nodes[at].id != broker)) continue;

@@ -2,6 +2,7 @@
  * unless both are fit. Then each topic in turn is created and filled, its groups get their offsets, and the topic gets its own settings. */
 #include "broker/cli/backup/backup_internal.h"
 #include "broker/client/terminal.h"
+#include "common/array.h"
 #include "common/str.h"
 #include "proto/private_api.h"
 
@@ -19,7 +20,7 @@ static const char *const filling_settings[][2] = {
     {"retention.ms", "-1"},
     {"unclean.leader.election.enable", "false"},
 };
-#define FILLING_COUNT      (sizeof filling_settings / sizeof *filling_settings)
+#define FILLING_COUNT      ARRAY_COUNT(filling_settings)
 #define TIERED_SETTING     "remote.storage.enable"
 #define TIER_FILLING_COUNT 3 /* further ones of a tiered topic */
 

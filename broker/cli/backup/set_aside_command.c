@@ -3,6 +3,7 @@
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
+#include "common/array.h"
 #include "common/mem.h"
 
 static const char SET_ASIDE_USAGE[] =
@@ -33,11 +34,8 @@ int command_set_aside(int argc, char **argv)
         {"--topic", "TOPIC", "restore into the same partition of this topic instead", .text = &topic, .only_with = "restore"},
         {"--timeout", "SECONDS", "give up after this long without progress (60)", .number = &timeout_s},
     };
-    struct cli_command command = {.name = argv[0],
-                                  .usage = SET_ASIDE_USAGE,
-                                  .options = known,
-                                  .option_count = sizeof known / sizeof *known,
-                                  .verbs = "print restore"};
+    struct cli_command command = {
+        .name = argv[0], .usage = SET_ASIDE_USAGE, .options = known, .option_count = ARRAY_COUNT(known), .verbs = "print restore"};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     bool prints = cli_has(&command, "print");

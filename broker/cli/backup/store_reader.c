@@ -1,6 +1,7 @@
 /* See store_reader.h. The store works on threads of its own, so its loop only runs while the command waits for an answer. */
 #include "broker/cli/backup/store_reader.h"
 
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
 #include "common/io/io.h"
@@ -10,9 +11,8 @@
 
 #include <stdio.h>
 
-#define PAUSE_US_MIN   50000
-#define PAUSE_US_NOTED (INT64_C(16) * PAUSE_US_MIN) /* before this pause the user hears why nothing happens */
-#define PAUSE_US_MAX   2000000
+#define PAUSE_US       ((struct backoff){50000, 2000000})
+#define PAUSE_US_NOTED (INT64_C(16) * PAUSE_US.first) /* before this pause the user hears why nothing happens */
 /* Bytes can be damaged on their way. If that happens again and again, the object is. */
 #define DAMAGED_READS_MAX 5
 
@@ -147,7 +147,7 @@ struct slice store_read_await(struct store_read *read)
     int64_t deadline_us = reader_now_us(reader) + job->options->timeout_ms * 1000;
     int damaged_count = 0;
     job_fail(job, "%s does not answer", job->options->store_url);
-    for (int64_t pause_us = PAUSE_US_MIN;; pause_us = min_i64(2 * pause_us, PAUSE_US_MAX)) {
+    for (int64_t pause_us = PAUSE_US.first;; pause_us = backoff_next(PAUSE_US, pause_us)) {
         run_reader_loop(reader, read, deadline_us);
         if (read->call.internal) break;
         if (!read->err) return buf_slice(read->call.bytes);

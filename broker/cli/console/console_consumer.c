@@ -3,6 +3,7 @@
 #include "broker/cli/console/commands.h"
 #include "broker/cli/console/formatter.h"
 #include "broker/cli/console/receiver.h"
+#include "common/array.h"
 #include "common/str.h"
 
 #include <errno.h>
@@ -151,7 +152,7 @@ int command_console_consumer(int argc, char **argv)
         .example = "--bootstrap-server localhost:9092 --topic events --from-beginning\n"
                    "--topic counts --formatter-property print.key=true --value-deserializer LongDeserializer",
         .options = options,
-        .option_count = sizeof options / sizeof *options,
+        .option_count = ARRAY_COUNT(options),
         .dialect = CLI_KAFKA};
     return console_run(console, &command, argc, argv, run_console_consumer);
 }

@@ -2,6 +2,7 @@
 #include "broker/cli/console/commands.h"
 #include "broker/cli/console/line_format.h"
 #include "broker/cli/offline/value_type.h"
+#include "common/array.h"
 #include "common/writer.h"
 
 #include <errno.h>
@@ -165,7 +166,7 @@ int command_console_producer(int argc, char **argv)
         .example = "--bootstrap-server localhost:9092 --topic events\n"
                    "--topic users --reader-property parse.key=true --reader-property key.separator=: <users.txt",
         .options = options,
-        .option_count = sizeof options / sizeof *options,
+        .option_count = ARRAY_COUNT(options),
         .dialect = CLI_KAFKA};
     return console_run(&console, &command, argc, argv, run_console_producer);
 }

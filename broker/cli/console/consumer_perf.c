@@ -3,6 +3,7 @@
 #include "broker/cli/command/progress.h"
 #include "broker/cli/console/commands.h"
 #include "broker/cli/console/receiver.h"
+#include "common/array.h"
 #include "common/checked.h"
 
 #include <ctype.h>
@@ -47,7 +48,7 @@ static void print_date_column(const char *format, int64_t wall_ms)
         int width = (int)strspn(format, letter);
         if (*format == '\'')
             is_quoted ^= width % 2 == 1;
-        else if (is_quoted || field >= sizeof fields / sizeof *fields)
+        else if (is_quoted || field >= ARRAY_COUNT(fields))
             (void)printf("%.*s", width, format);
         else
             (void)printf("%0*d", width, *format == 'y' && width == 2 ? fields[field] % 100 : fields[field]);
@@ -82,7 +83,7 @@ static void print_read_report(const struct read_test *test, struct read_mark fro
                    {"fetch_ms", 0, (double)fetch_us / 1000},
                    {"fetch_mb_per_second", 4, per_second_of(mb, fetch_us)},
                    {"fetch_records_per_second", 4, per_second_of(count, fetch_us)}};
-    size_t column_count = sizeof columns / sizeof *columns;
+    size_t column_count = ARRAY_COUNT(columns);
     if (test->console.is_json) {
         struct json json = {.out = stdout};
         json_begin_object(&json, NULL);
@@ -197,7 +198,7 @@ int command_consumer_perf_test(int argc, char **argv)
                                            "a group, and reports the throughput.\n",
                                   .example = "--bootstrap-server localhost:9092 --topic test --num-records 100000",
                                   .options = options,
-                                  .option_count = sizeof options / sizeof *options,
+                                  .option_count = ARRAY_COUNT(options),
                                   .dialect = CLI_KAFKA};
     return console_run(&test.console, &command, argc, argv, run_consumer_perf_test);
 }

@@ -1,6 +1,7 @@
 /* See java_login.h. */
 #include "broker/cli/console/java_login.h"
 
+#include "common/array.h"
 #include "common/base64.h"
 #include "common/io/io.h"
 
@@ -85,7 +86,7 @@ bool java_login_apply(struct console *console, rd_kafka_conf_t *conf, const stru
                                  {"sasl.mechanism", login->user ? sasl_mechanism_name(login->mechanism) : NULL},
                                  {"sasl.username", login->user},
                                  {"sasl.password", login->password}};
-    for (size_t i = 0; is_good && i < sizeof settings / sizeof *settings; i++)
+    for (size_t i = 0; is_good && i < ARRAY_COUNT(settings); i++)
         is_good = !settings[i][1] || console->rd.conf_set(conf, settings[i][0], settings[i][1], why, sizeof why) == RD_KAFKA_CONF_OK;
     tls_pem_deinit(&pem);
     if (!is_good) cli_note(console->command, "%s", why);

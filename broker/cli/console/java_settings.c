@@ -3,6 +3,7 @@
 #include "broker/cli/console/java_login.h"
 #include "broker/cli/offline/value_type.h"
 #include "broker/client/credentials.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/str.h"
 
@@ -82,7 +83,7 @@ static struct pair translate_setting(struct console *console, struct pair pair)
     const char *ending = strrchr(pair.key, '.');
     if (!ending || !str_list_has(SLICE_LITERAL(".ms,.bytes,.size,.memory,.connection"), slice_str(ending))) return pair;
     bool is_number = str_parse_i64(slice_str(pair.value + (*pair.value == '+')), &number);
-    for (size_t i = 0; i < sizeof RENAMED_SETTINGS / sizeof *RENAMED_SETTINGS; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(RENAMED_SETTINGS); i++) {
         if (strcmp(pair.key, RENAMED_SETTINGS[i].java) != 0) continue;
         pair.key = RENAMED_SETTINGS[i].name;
         if (number > 0) number /= RENAMED_SETTINGS[i].unit;
@@ -119,7 +120,7 @@ static int64_t number_in_effect(const struct console *console, const rd_kafka_co
 static void order_settings(struct console *console, rd_kafka_conf_t *conf)
 {
     char why[CONSOLE_ERROR_MAX];
-    for (size_t i = 0; i < sizeof ORDERED_SETTINGS / sizeof *ORDERED_SETTINGS; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(ORDERED_SETTINGS); i++) {
         const struct ordered_settings *pair = &ORDERED_SETTINGS[i];
         int64_t greater = number_in_effect(console, conf, pair->greater), less = number_in_effect(console, conf, pair->less);
         bool is_endless = pair->gap > 0 && greater == 0;
@@ -136,7 +137,7 @@ static void note_unused_setting(const struct console *console, const char *key, 
 static bool apply_java_setting(struct console *console, rd_kafka_conf_t *conf, const struct pair *given)
 {
     char why[CONSOLE_ERROR_MAX] = "";
-    for (size_t i = 0; i < sizeof UNUSED_SETTINGS / sizeof *UNUSED_SETTINGS; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(UNUSED_SETTINGS); i++) {
         if (fnmatch(UNUSED_SETTINGS[i].pattern, given->key, 0) != 0) continue;
         bool is_credential = credentials_get() && (fnmatch("ssl.*", given->key, 0) == 0 || fnmatch("sasl.*", given->key, 0) == 0);
         if (!is_credential) note_unused_setting(console, given->key, UNUSED_SETTINGS[i].why);

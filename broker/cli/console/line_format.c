@@ -1,6 +1,7 @@
 #include "broker/cli/console/line_format.h"
 
 #include "broker/cli/command/table.h"
+#include "common/array.h"
 #include "common/checked.h"
 
 #define QUOTED_BYTES_MAX 200
@@ -8,7 +9,7 @@
 static bool are_separators_distinct(const struct line_format *format)
 {
     const char *marks[] = {format->headers_end, format->header_end, format->header_key_end, format->null_marker};
-    for (size_t i = 1; i < sizeof marks / sizeof *marks; i++)
+    for (size_t i = 1; i < ARRAY_COUNT(marks); i++)
         for (size_t k = 0; k < i; k++)
             if (slice_equal_str(slice_str(marks[i]), marks[k])) return false;
     return !slice_equal_str(slice_str(format->null_marker), format->key_end);

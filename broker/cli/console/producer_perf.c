@@ -3,6 +3,7 @@
 #include "broker/cli/console/commands.h"
 #include "broker/cli/console/line_format.h"
 #include "broker/cli/console/send_transactions.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/prng.h"
 #include "proto/records/compression.h"
@@ -67,7 +68,7 @@ static void print_tally_json(const struct tally *tally, const char *span, struct
     json_put_real(&json, "mb_per_second", figures.mb_per_second);
     json_put_real(&json, "mean_ms", figures.mean_ms);
     json_put_real(&json, "max_ms", figures.max_ms);
-    for (size_t i = 0; tally->by_latency_ms && i < sizeof PERCENTILES / sizeof *PERCENTILES; i++)
+    for (size_t i = 0; tally->by_latency_ms && i < ARRAY_COUNT(PERCENTILES); i++)
         json_put_number(&json, PERCENTILES[i].key, latency_percentile_ms(tally, &PERCENTILES[i]));
     json_end(&json);
 }
@@ -88,7 +89,7 @@ static void print_tally(const struct load_test *test, const struct tally *tally)
                              : "%lld%s records sent, %f records/sec (%.2f MB/sec), %.2f ms avg latency, %.2f ms max latency",
                  (long long)tally->count, is_steady ? " steady state" : "", figures.per_second, figures.mb_per_second, figures.mean_ms,
                  figures.max_ms);
-    for (size_t i = 0; !is_interval && i < sizeof PERCENTILES / sizeof *PERCENTILES; i++)
+    for (size_t i = 0; !is_interval && i < ARRAY_COUNT(PERCENTILES); i++)
         (void)printf(", %d ms %s", latency_percentile_ms(tally, &PERCENTILES[i]), PERCENTILES[i].label);
     (void)puts(".");
     (void)fflush(stdout);
@@ -280,7 +281,7 @@ int command_producer_perf_test(int argc, char **argv)
                  "Sends records, and reports throughput and the time until each is acknowledged.\n",
         .example = "--topic test --num-records 100000 --record-size 1000 --throughput -1 --command-property acks=1 linger.ms=10",
         .options = options,
-        .option_count = sizeof options / sizeof *options,
+        .option_count = ARRAY_COUNT(options),
         .dialect = CLI_KAFKA_ARGPARSE,
         .takes_words = true};
     return console_run(&test.console, &command, argc, argv, run_producer_perf_test);

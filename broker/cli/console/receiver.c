@@ -2,6 +2,7 @@
 
 #include "broker/cli/command/progress.h"
 #include "broker/cli/console/java_settings.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/config/setting.h"
 #include "common/str.h"
@@ -288,7 +289,7 @@ static bool is_lasting_receive_error(rd_kafka_resp_err_t err)
                                                   RD_KAFKA_RESP_ERR_GROUP_MAX_SIZE_REACHED,
                                                   RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED,
                                                   RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED};
-    for (size_t i = 0; i < sizeof LASTING / sizeof *LASTING; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(LASTING); i++)
         if (LASTING[i] == err) return true;
     return false;
 }

@@ -1,6 +1,7 @@
 #include "broker/cli/console/sender.h"
 
 #include "broker/cli/offline/value_type.h"
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/str.h"
 #include "gen/kmsg.h"
@@ -73,7 +74,7 @@ static void tell_send_failure(struct sender *sender, int64_t number, rd_kafka_re
     if (err == RD_KAFKA_RESP_ERR__FATAL)
         err = sender->console->rd.fatal_error(sender->handle, (char[CONSOLE_ERROR_MAX]){0}, CONSOLE_ERROR_MAX);
     struct send_failure failure = {.cure = "skiff doctor looks for the cause"};
-    for (size_t i = 0; i < sizeof SEND_FAILURES / sizeof *SEND_FAILURES; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(SEND_FAILURES); i++)
         if (SEND_FAILURES[i].err == err) failure = SEND_FAILURES[i];
     sender->is_hopeless |= failure.is_hopeless;
     if (++sender->failed > FAILURES_TOLD_MAX) return;

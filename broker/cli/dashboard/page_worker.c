@@ -1,5 +1,6 @@
 /* A worker from its start to its end: limits itself, reads the order, runs the route, reports the status (page_order.h). */
 #include "broker/cli/dashboard/page_internal.h"
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/reader.h"
 #include "common/str.h"
@@ -103,7 +104,7 @@ static bool read_page_order(struct page_job *job)
     const uint8_t *bytes = mmap(NULL, (size_t)size, PROT_READ, MAP_PRIVATE, STDIN_FILENO, 0);
     if (bytes == MAP_FAILED) return false;
     memcpy(&job->order, bytes, sizeof job->order);
-    if (job->order.route >= sizeof worker_routes / sizeof *worker_routes || job->order.parameter_count > PAGE_PARAMETERS_MAX) return false;
+    if (job->order.route >= ARRAY_COUNT(worker_routes) || job->order.parameter_count > PAGE_PARAMETERS_MAX) return false;
     struct reader r = reader_make(slice_make(bytes + sizeof job->order, (size_t)size - sizeof job->order));
     for (size_t i = 0; i < job->order.parameter_count; i++) {
         job->parameters[i].name = reader_bytes(&r, reader_u32(&r));

@@ -6,6 +6,7 @@
 #include "broker/cli/command/table.h"
 #include "broker/cli/doctor/exam_internal.h"
 #include "broker/client/terminal.h"
+#include "common/array.h"
 
 #define TIMEOUT_MS      5000
 #define STATUS_DEGRADED 3
@@ -125,7 +126,7 @@ static int run_examination(struct cli_command command, int argc, char **argv, bo
         CLI_OPTION_JSON(&is_json),
     };
     command.options = options;
-    command.option_count = sizeof options / sizeof *options;
+    command.option_count = ARRAY_COUNT(options);
     command.example = "--bootstrap-server kafka1:9092,kafka2:9092";
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (command.word_count)

@@ -2,6 +2,7 @@
 #include "broker/cli/doctor/exam_internal.h"
 #include "broker/client/diagnosis.h"
 #include "broker/client/group_questions.h"
+#include "common/array.h"
 #include "proto/errors.h"
 
 #define GROUPS_US 3000000
@@ -27,7 +28,7 @@ static const struct partition_ailment {
     {view_is_under_replicated, FINDING_DEGRADED, "under-replicated", "lack an in-sync replica",
      "start the missing brokers, or let them catch up: skiff topics --describe --under-replicated-partitions"},
 };
-#define AILMENT_COUNT (sizeof AILMENTS / sizeof *AILMENTS)
+#define AILMENT_COUNT ARRAY_COUNT(AILMENTS)
 
 /* Those that have the ailment for this cause. A full disk is a finding of its own, which says all. */
 static size_t examine_ailment(struct exam *exam, const struct cluster_view *view, const struct partition_ailment *ailment,

@@ -1,6 +1,7 @@
 #include "broker/cli/groups/group_options.h"
 
 #include "broker/client/group_text.h"
+#include "common/array.h"
 #include "common/str.h"
 
 #include <strings.h>
@@ -67,10 +68,9 @@ static const char *check_list(const struct group_options *options)
     static const char *const states[] = {"PreparingRebalance", "CompletingRebalance", "Stable",  "Dead", "Empty",
                                          "Assigning",          "Reconciling",         "NotReady"};
     static const char *const types[] = {"classic", "consumer", "streams"};
-    if (!are_names(options->value[GROUP_OPTION_STATE], states, sizeof states / sizeof *states))
+    if (!are_names(options->value[GROUP_OPTION_STATE], states, ARRAY_COUNT(states)))
         return "--state takes of PreparingRebalance, CompletingRebalance, Stable, Dead, Empty, Assigning, Reconciling and NotReady";
-    if (!are_names(options->value[GROUP_OPTION_TYPE], types, sizeof types / sizeof *types))
-        return "--type takes of classic, consumer and streams";
+    if (!are_names(options->value[GROUP_OPTION_TYPE], types, ARRAY_COUNT(types))) return "--type takes of classic, consumer and streams";
     return NULL;
 }
 
@@ -160,7 +160,7 @@ bool group_options_parse(int argc, char **argv, struct arena *arena, struct grou
                    "--bootstrap-server localhost:9092 --reset-offsets --group billing --topic orders --to-earliest --execute",
         .dialect = CLI_KAFKA,
         .options = rows,
-        .option_count = sizeof rows / sizeof *rows};
+        .option_count = ARRAY_COUNT(rows)};
     struct parsing p = {.rows = rows, .arena = arena, .options = options};
     p.groups.at = arena_calloc(arena, (size_t)argc, sizeof *p.groups.at);
     p.topics.at = arena_calloc(arena, (size_t)argc, sizeof *p.topics.at);

@@ -2,6 +2,7 @@
 
 #include "broker/cli/command/table.h"
 #include "broker/client/terminal.h"
+#include "common/array.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,7 +53,7 @@ static void print_offsets(const struct group_report *report, bool is_verbose)
                                 is_json ? "LAG-MS" : "LAG-SECONDS"};
     struct table table;
     if (is_wide)
-        table_begin(&table, report->arena, wide, sizeof wide / sizeof *wide);
+        table_begin(&table, report->arena, wide, ARRAY_COUNT(wide));
     else
         table_begin(&table, report->arena, is_verbose ? verbose : plain, is_verbose ? 10 : 9);
     for (size_t i = 0; i < report->rows.count; i++) {

@@ -1,6 +1,7 @@
 #include "broker/cli/migrate/kraft_log.h"
 
 #include "broker/cli/migrate/folder.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -68,8 +69,7 @@ static void keep_kraft_record(struct kraft_log *log, struct kraft_record record)
         log->is_in_transaction = false;
         log->read_count = log->count;
     } else {
-        if (log->read_count == log->capacity)
-            log->records = mem_realloc(log->records, log->capacity = 2 * log->capacity + 64, sizeof record);
+        ARRAY_GROW(log->records, log->read_count, log->capacity, 64);
         log->records[log->read_count++] = record;
     }
     if (!log->is_in_transaction) log->count = log->read_count;

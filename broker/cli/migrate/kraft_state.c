@@ -1,5 +1,6 @@
 #include "broker/cli/migrate/kraft_state.h"
 
+#include "common/array.h"
 #include "controller/metadata/config_resource.h"
 
 #define NO_LEADER_CHANGE (-2)
@@ -215,7 +216,7 @@ static void each_kraft_map(struct kraft_state *state, void (*visit)(struct map *
 {
     struct map *maps[] = {&state->topics, &state->topics_by_name, &state->features, &state->brokers, &state->quotas,
                           &state->acls,   &state->scram_users,    &state->tokens,   &state->configs};
-    for (size_t i = 0; i < sizeof maps / sizeof(struct map *); i++) visit(maps[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(maps); i++) visit(maps[i]);
 }
 
 static void init_kraft_map(struct map *map) { map_init(map, 0); }

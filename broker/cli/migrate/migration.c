@@ -2,6 +2,7 @@
 #include "broker/cli/command/options.h"
 #include "broker/cli/migrate/migration_internal.h"
 #include "broker/process/config_file.h"
+#include "common/array.h"
 #include "common/io/io.h"
 #include "common/mem.h"
 #include "controller/metadata/snapshot.h"
@@ -256,7 +257,7 @@ int migration_run(const struct direction *direction, int argc, char **argv)
         {"--save", "FILE", "only write what this controller knows to FILE", .text = &saved, .not_with = "--dry-run"},
     };
     struct cli_command command = {
-        .name = direction->name, .usage = direction->usage, .options = options, .option_count = sizeof options / sizeof *options};
+        .name = direction->name, .usage = direction->usage, .options = options, .option_count = ARRAY_COUNT(options)};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!file) return cli_misused(&command, "name the config of this node with --config FILE");

@@ -1,5 +1,6 @@
 /* See translate.h. Records have the versions of METADATA_VERSION_WITH_DIRECTORIES, which every later Kafka reads. */
 #include "broker/cli/migrate/translate.h"
+#include "common/array.h"
 #include "common/config/config_rules.h"
 #include "common/config/group_config.h"
 #include "common/config/topic_config.h"
@@ -198,7 +199,7 @@ static void export_security(const struct exporting *out)
 {
     const struct image *image = out->image;
     MAP_FOR_EACH (&image->acls.entries, const struct acl_entry, entry) export_acl(out, entry);
-    for (size_t i = 0; i < sizeof image->scram_users / sizeof *image->scram_users; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(image->scram_users); i++)
         MAP_FOR_EACH (&image->scram_users[i], const Skiff__ScramRecord, user) export_scram_user(out, user);
     if (map_count(&image->tokens) > 0)
         findings_refuse(out->findings, "there are %u delegation tokens: expire them, and issue new ones afterwards",

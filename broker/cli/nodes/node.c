@@ -3,6 +3,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/nodes/node_job.h"
 #include "broker/cli/nodes/node_list.h"
+#include "common/array.h"
 
 static const char USAGE[] = "usage: skiff node list             the nodes, their states, versions and loads\n"
                             "       skiff node drain ID         move all replicas off a broker, and give it no new ones\n"
@@ -61,12 +62,12 @@ int command_node(int argc, char **argv)
                                   .usage = USAGE,
                                   .verbs = "list drain undrain remove replace",
                                   .options = options,
-                                  .option_count = sizeof options / sizeof *options};
+                                  .option_count = ARRAY_COUNT(options)};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!bootstrap_resolve(&command, client_config, &job.bootstrap)) return CLI_FAILED;
     const char *verb = command.word_count ? command.words[0] : "";
-    for (size_t i = 0; i < sizeof VERBS / sizeof *VERBS; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(VERBS); i++) {
         job.action = VERBS[i].action;
         if (strcmp(verb, VERBS[i].word) == 0) return run_node_verb(&command, &job, VERBS[i].ids_max);
     }

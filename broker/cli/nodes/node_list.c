@@ -4,6 +4,7 @@
 #include "broker/cli/command/node_json.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/diagnosis.h"
+#include "common/array.h"
 
 static const char *listed_roles(const struct view_node *node)
 {
@@ -31,7 +32,7 @@ void node_list_print(const struct cluster_view *view)
 {
     static const char *const TITLES[] = {"ID", "ROLES", "STATE", "QUORUM", "ADDRESS", "RACK", "VERSION", "REPLICAS", "LEADERS", "SIZE"};
     struct table table;
-    table_begin(&table, client_arena(view->client), TITLES, sizeof TITLES / sizeof *TITLES);
+    table_begin(&table, client_arena(view->client), TITLES, ARRAY_COUNT(TITLES));
     for (size_t i = 0; i < view->node_count; i++) put_node_row(&table, view, &view->nodes[i]);
     table_print(&table);
     (void)printf("\nPartitions: %zu, under-replicated: %lld, offline: %lld.\n", view->partition_count, (long long)view->under_replicated,

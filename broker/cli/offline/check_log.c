@@ -3,6 +3,7 @@
 
 #include "broker/cli/offline/audit_internal.h"
 #include "broker/storage/log/log.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/map.h"
 
@@ -268,7 +269,7 @@ int command_check_log(int argc, char **argv)
                  "Exit status: 0 all is sound; 1 faults remain; 2 misuse; 3 no fault so far, but the node runs or must recover.\n",
         .example = "/tmp/kafka-logs\n/tmp/kafka-logs/events-0 --rebuild-indexes",
         .options = options,
-        .option_count = sizeof options / sizeof *options,
+        .option_count = ARRAY_COUNT(options),
         .takes_words = true};
     int status = CLI_OK;
     audit.command = &command;

@@ -1,5 +1,6 @@
 #include "broker/cli/offline/coordinator_record.h"
 
+#include "common/array.h"
 #include "proto/codec_visit.h"
 
 #include <ctype.h>
@@ -68,7 +69,7 @@ enum err coordinator_record_init(struct coordinator_record *record, enum coordin
     struct reader r = reader_make(key);
     *record = (struct coordinator_record){.type = reader_i16(&r)};
     arena_init(&record->arena, codec_decode_budget(key.n + value.n));
-    for (size_t i = 0; i < sizeof STORED_TYPES / sizeof *STORED_TYPES; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(STORED_TYPES); i++) {
         const struct stored_type *known = &STORED_TYPES[i];
         if (known->topic != topic || known->type != record->type) continue;
         record->key.kmsg = known->key;

@@ -2,6 +2,7 @@
 
 #include "broker/cli/offline/dump_internal.h"
 #include "broker/storage/log/checkpoint.h"
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/str.h"
 
@@ -46,7 +47,7 @@ static bool dump_named_file(struct dump *dump, const char *path)
     dump->name = slash ? slash + 1 : path;
     const char *suffix = strrchr(dump->name, '.');
     if (!dump->is_json) dump_remark(dump, "Dumping %s", path);
-    for (size_t i = 0; i < sizeof DUMPED_KINDS / sizeof *DUMPED_KINDS; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(DUMPED_KINDS); i++)
         if (strcmp(suffix ? suffix : dump->name, DUMPED_KINDS[i].suffix) == 0) return dump_file_of_kind(dump, &DUMPED_KINDS[i]);
     cli_note(dump->command, "Ignoring unknown file %s: this tool reads " DUMPED_FILES, path);
     /* The marks in a partition's directory have no suffix, and come along when a shell names all files. */
@@ -116,7 +117,7 @@ int command_dump_log(int argc, char **argv)
                                            "finds damage in them. The broker may run.\n",
                                   .example = "--files /tmp/kafka-logs/events-0/00000000000000000000.log --print-data-log",
                                   .options = options,
-                                  .option_count = sizeof options / sizeof *options,
+                                  .option_count = ARRAY_COUNT(options),
                                   .dialect = CLI_KAFKA,
                                   .takes_words = true};
     int status = CLI_OK;

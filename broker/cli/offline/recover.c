@@ -6,6 +6,7 @@
 #include "broker/client/client.h"
 #include "broker/process/config_file.h"
 #include "broker/process/quorum_config.h"
+#include "common/array.h"
 #include "common/io/io.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -231,7 +232,7 @@ int command_recover(int argc, char **argv)
         {"--yes", NULL, "do not ask", .flag = &is_confirmed},
         CLI_OPTION_CLIENT_CONFIG(&client_config),
     };
-    struct cli_command command = {.name = "recover", .usage = USAGE, .options = options, .option_count = sizeof options / sizeof *options};
+    struct cli_command command = {.name = "recover", .usage = USAGE, .options = options, .option_count = ARRAY_COUNT(options)};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!client_config_use(&command, client_config)) return CLI_FAILED;

@@ -1,6 +1,7 @@
 #include "broker/cli/offline/recover_report.h"
 
 #include "broker/cli/command/table.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/str.h"
@@ -122,7 +123,7 @@ void recover_report_partitions(const struct image *image, const struct config *c
     struct table table;
     int64_t whole = 0, too_few = 0;
     arena_init(&arena, SIZE_MAX);
-    table_begin(&table, &arena, titles, sizeof titles / sizeof *titles);
+    table_begin(&table, &arena, titles, ARRAY_COUNT(titles));
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) {
         if (topic_allows_unclean(image, topic, config))
             (void)printf("%s gets unclean.leader.election.enable=false: undo that when all survivors run.\n", topic->name);

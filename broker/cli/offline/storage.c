@@ -5,6 +5,7 @@
 #include "broker/process/config_file.h"
 #include "broker/process/node_dirs.h"
 #include "broker/process/secrets.h"
+#include "common/array.h"
 #include "common/base64.h"
 #include "common/io/io.h"
 #include "common/mem.h"
@@ -40,7 +41,7 @@ static int visit_storage(const struct storage_run *run, int (*visit)(const struc
     struct slice lists[] = {config_log_dirs(run->config), run->config->values[CONFIG_METADATA_LOG_DIR].text}, dir;
     char path[PATH_BYTES_MAX];
     int status = CLI_OK;
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
         while (status == CLI_OK && str_split(&lists[i], ',', &dir)) {
             (void)snprintf(path, sizeof path, "%.*s", SLICE_ARG(str_trim(dir)));
             if (*path) status = visit(run, path);
@@ -219,7 +220,7 @@ int command_storage(int argc, char **argv)
     struct cli_command command = {.name = "storage",
                                   .usage = USAGE,
                                   .options = options,
-                                  .option_count = sizeof options / sizeof *options,
+                                  .option_count = ARRAY_COUNT(options),
                                   .dialect = CLI_KAFKA_ARGPARSE,
                                   .verbs = "random-uuid format info",
                                   .example = "format -t \"$(kafka-storage.sh random-uuid)\" -c config/server.properties"};

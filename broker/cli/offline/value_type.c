@@ -1,5 +1,6 @@
 #include "broker/cli/offline/value_type.h"
 
+#include "common/array.h"
 #include "common/charset.h"
 #include "common/checked.h"
 #include "common/reader.h"
@@ -33,7 +34,7 @@ const char *java_simple_name(const char *class_name)
 const struct value_type *value_type_find(const struct cli_command *command, const char *class_name)
 {
     const char *name = java_simple_name(class_name);
-    for (size_t i = 0; i < sizeof VALUE_TYPES / sizeof *VALUE_TYPES; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(VALUE_TYPES); i++) {
         size_t size = strlen(VALUE_TYPES[i].name);
         if (strncmp(name, VALUE_TYPES[i].name, size) != 0) continue;
         if (strcmp(name + size, "Deserializer") == 0 || strcmp(name + size, "Decoder") == 0) return &VALUE_TYPES[i];

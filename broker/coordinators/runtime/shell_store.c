@@ -1,6 +1,7 @@
 /* Writes the appends of an office to its log, and tells the binding their outcomes in the order of the log. See coordinator_shell.h. */
 #include "broker/coordinators/runtime/shell_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -145,10 +146,7 @@ static struct shell_store *store_create(struct office *office)
 
 static void store_add_token(struct shell_store *store, uint64_t token)
 {
-    if (store->count == store->capacity) {
-        store->capacity = max_size(2 * store->capacity, 4);
-        store->tokens = mem_realloc(store->tokens, store->capacity, sizeof *store->tokens);
-    }
+    ARRAY_GROW(store->tokens, store->count, store->capacity, 4);
     store->tokens[store->count++] = token;
 }
 

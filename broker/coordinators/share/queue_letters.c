@@ -5,6 +5,7 @@
 
 #include "broker/cluster/group_settings.h"
 #include "broker/coordinators/share/core/share_runs.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mutant.h"
 #include "proto/api.h"
@@ -66,7 +67,7 @@ static void add_letter(const struct queue *queue, struct record_batch_builder *b
          slice_str(is_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.")},
     };
     record_batch_builder_add(builder, env_wall_ms(queue->queues->env), original ? original->key : SLICE_NULL,
-                             original ? original->value : SLICE_NULL, headers, sizeof headers / sizeof *headers);
+                             original ? original->value : SLICE_NULL, headers, ARRAY_COUNT(headers));
     arena_deinit(&arena);
 }
 

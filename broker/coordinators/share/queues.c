@@ -1,6 +1,7 @@
 /* See queues.h. */
 #include "broker/coordinators/share/queues_internal.h"
 
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "common/mutant.h"
@@ -116,7 +117,7 @@ void queues_measure(const struct queues *queues, struct metrics *metrics)
                   {"dead_letter_lost", queues->lost_letter_count}};
     metrics_put(metrics, METRIC_SHARE_SESSIONS, map_count(&queues->sessions));
     metrics_put(metrics, METRIC_SHARE_QUEUES, map_count(&queues->all));
-    for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(counts); i++) {
         struct slice label = slice_str(counts[i].event);
         metrics_put_labelled(metrics, METRIC_SHARE_RECORDS, &label, (double)counts[i].count);
     }

@@ -3,12 +3,12 @@
 
 #include "broker/coordinators/share/state_wire.h"
 #include "common/assert.h"
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 
-#define PAUSE_FIRST_US  2000
-#define PAUSE_MAX_US    200000
+#define PAUSE_US        ((struct backoff){2000, 200000})
 #define LINK_TIMEOUT_MS 7000 /* longer than the default of share.coordinator.write.timeout.ms */
 
 static struct state_call *state_call_of(struct list_node *node) { return CONTAINER_OF(node, struct state_call, node); }
@@ -73,7 +73,7 @@ static void on_state_try_over(struct state_call *call, enum kafka_error error)
         return;
     }
     env_timer_set(shell->env, &call->timer, min_i64(env_now_us(shell->env) + call->pause_us, call->deadline_us));
-    call->pause_us = min_i64(2 * call->pause_us, PAUSE_MAX_US);
+    call->pause_us = backoff_next(PAUSE_US, call->pause_us);
 }
 
 static void on_state_answered_here(struct state_visit *visit)
@@ -136,7 +136,7 @@ void state_call_start(struct state_caller *caller, struct state_call *call)
     call->here = (struct state_visit){.request = &call->request, .done = on_state_answered_here};
     call->elsewhere = (struct txn_link_call){.timeout_ms = LINK_TIMEOUT_MS, .done = on_state_answered_elsewhere};
     call->deadline_us = env_now_us(shell_of_call(call)->env) + call->timeout_ms * 1000;
-    call->pause_us = PAUSE_FIRST_US;
+    call->pause_us = PAUSE_US.first;
     env_timer_init(&call->timer, on_state_call_timer);
     list_push_back(&caller->running, &call->node);
     try_state_call(call);
@@ -149,7 +149,7 @@ void state_caller_reroute(struct state_caller *caller)
     LIST_FOR_EACH (&caller->running, node) {
         struct state_call *call = state_call_of(node);
         if (call->is_relayed || topic->partitions[state_partition_of(topic, &call->request.key)].leader == call->broker_id) continue;
-        call->pause_us = PAUSE_FIRST_US;
+        call->pause_us = PAUSE_US.first;
         try_state_call(call);
     }
 }

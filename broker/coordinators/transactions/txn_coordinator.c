@@ -1,6 +1,7 @@
 /* See txn_coordinator.h. */
 #include "broker/coordinators/transactions/txn_internal.h"
 
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
@@ -321,7 +322,7 @@ void txn_coordinator_measure(const struct txn_coordinator *c, struct metrics *me
         for (const struct txn_shard *shard; (shard = txn_coordinator_next(c, &position));) count += shard->counts[state];
         metrics_put_one(metrics, METRIC_TRANSACTIONAL_IDS, txn_state_name(state), count);
     }
-    for (size_t i = 0; i < sizeof causes / sizeof *causes; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(causes); i++)
         metrics_put_one(metrics, METRIC_TRANSACTIONS_ENDED, causes[i], (double)c->ended_counts[i]);
     metrics_put(metrics, METRIC_TXN_MARKERS_PENDING, (double)c->markers.pending_count);
     metrics_put(metrics, METRIC_TXN_MARKER_RETRIES, (double)c->markers.retry_count);

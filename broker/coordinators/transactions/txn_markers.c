@@ -3,6 +3,7 @@
 
 #include "broker/coordinators/runtime/txn_links.h"
 #include "broker/coordinators/transactions/txn_internal.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -417,7 +418,7 @@ void txn_markers_forget(struct txn_markers *m, const struct office *office)
 void txn_markers_init(struct txn_markers *m)
 {
     struct list *lists[] = {&m->jobs, &m->finished, &m->ready, &m->delayed, &m->local, &m->remote};
-    for (size_t i = 0; i < sizeof lists / sizeof(struct list *); i++) list_init(lists[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_init(lists[i]);
     m->links = txn_links_create(m->shell->env, m->shell->replicas, m->shell->node_id, "txn-markers");
     m->round = ((int64_t)replica_manager_share(m->shell->replicas).index << ROUND_SHARD_SHIFT) + 1;
     m->turn_end.run = on_markers_turn_end;

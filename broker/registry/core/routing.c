@@ -1,5 +1,6 @@
 /* See registry_internal.h. */
 #include "broker/registry/core/registry_internal.h"
+#include "common/array.h"
 #include "common/charset.h"
 #include "common/str.h"
 
@@ -230,7 +231,7 @@ static bool check_parameters_are_served(struct rest_call *call)
                                              {"resourceType", "associations"},
                                              {"associationType", "associations"},
                                              {"lifecycle", "associations"}};
-    for (size_t i = 0; i < sizeof LACKING / sizeof *LACKING; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(LACKING); i++)
         if (slice_str(rest_parameter(call, LACKING[i][0])).n > 0)
             return rest_refuse(call, REGISTRY_NOT_PERMITTED, "This registry has no %s: leave %s out.", LACKING[i][1], LACKING[i][0]);
     const char *format = rest_parameter(call, "format");
@@ -285,7 +286,7 @@ static const struct rest_route *find_rest_route(struct rest_call *call, const st
 {
     const char *method = strcmp(call->request->method, "HEAD") == 0 ? "GET" : call->request->method;
     bool has_path = false;
-    for (size_t i = 0; i < sizeof REST_ROUTES / sizeof *REST_ROUTES; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(REST_ROUTES); i++) {
         if (!path_fits_pattern(path, REST_ROUTES[i].path)) continue;
         if (strcmp(method, REST_ROUTES[i].method) == 0) return &REST_ROUTES[i];
         has_path = true;
@@ -350,7 +351,7 @@ static bool is_media_type_of_json(const char *header)
     static const char *const TYPES[] = {REGISTRY_MEDIA_TYPE, "application/vnd.schemaregistry+json", "application/json",
                                         "application/octet-stream"};
     struct slice type = str_trim(slice_make(header, strcspn(header, ";,")));
-    for (size_t i = 0; i < sizeof TYPES / sizeof *TYPES; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(TYPES); i++)
         if (slice_equal_str(type, TYPES[i])) return true;
     return false;
 }

@@ -1,5 +1,6 @@
 #include "broker/registry/core/shapes.h"
 
+#include "common/array.h"
 #include "common/crypto/crypto.h"
 #include "common/str.h"
 
@@ -29,10 +30,7 @@ struct shape {
     const struct member *members;
     size_t count;
 };
-#define SHAPE_OF(members)                                                                                                                  \
-    {                                                                                                                                      \
-        (members), sizeof(members) / sizeof *(members)                                                                                     \
-    }
+#define SHAPE_OF(members) {(members), ARRAY_COUNT(members)}
 
 static const struct member REFERENCE_MEMBERS[] = {{"name", .kind = MEMBER_TEXT, .is_needed = true},
                                                   {"subject", .kind = MEMBER_TEXT, .is_needed = true},
@@ -70,7 +68,7 @@ static const struct member BODY_MEMBERS[] = {{"schemaType", "AVRO JSON PROTOBUF"
                                              {"metadata", .shape = &METADATA_SHAPE, .kind = MEMBER_OBJECT},
                                              {"ruleSet", .shape = &RULE_SET_SHAPE, .kind = MEMBER_OBJECT}};
 const struct shape BODY_SHAPE = SHAPE_OF(BODY_MEMBERS);
-static const struct shape BODY_WITHOUT_TYPE = {BODY_MEMBERS + 1, sizeof BODY_MEMBERS / sizeof *BODY_MEMBERS - 1};
+static const struct shape BODY_WITHOUT_TYPE = {BODY_MEMBERS + 1, ARRAY_COUNT(BODY_MEMBERS) - 1};
 
 static const struct member CONFIG_MEMBERS[] = {
     {"alias", .kind = MEMBER_TEXT},
@@ -211,7 +209,7 @@ const char *shape_advice(const char *misfit)
         {"references,sensitive,migrationRules,domainRules,encodingRules", " It must be an array."},
         {"normalize,validateFields,validateNewSchemas,validateRules,disabled", " It must be true or false."},
     };
-    for (size_t i = 0; i < sizeof ADVICE / sizeof *ADVICE; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(ADVICE); i++)
         if (str_list_has(slice_str(ADVICE[i][0]), slice_str(misfit))) return ADVICE[i][1];
     return "";
 }

@@ -1,5 +1,6 @@
 /* Registrations that add tags to a schema's records and fields, or remove them. See registry_internal.h. */
 #include "broker/registry/core/registry_internal.h"
+#include "common/array.h"
 
 #define TAGS_TO_ADD    "schemaTagsToAdd"
 #define TAGS_TO_REMOVE "schemaTagsToRemove"
@@ -53,7 +54,7 @@ void serve_tagging(struct rest_call *call)
     json_t *registration = rest_keep(call, doc_copy(version->body));
     doc_put(registration, "ruleSet", NULL); /* that of the latest version is inherited */
     doc_put(registration, "version", doc_integer(VERSION_LATEST));
-    for (size_t i = 0; i < sizeof MEMBERS / sizeof *MEMBERS; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(MEMBERS); i++) {
         json_t *value = doc_get(call->body, MEMBERS[i][0]);
         if (value) doc_put(registration, MEMBERS[i][1], json_incref(value));
     }

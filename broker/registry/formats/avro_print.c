@@ -2,6 +2,7 @@
  * The identity also sorts aliases, properties and the members of values. The normalized form does that, drops empty docs, and writes
  * the defaults of real numbers as such. */
 #include "broker/registry/formats/avro_internal.h"
+#include "common/array.h"
 
 struct avro_printer {
     struct work *work;
@@ -76,7 +77,7 @@ static size_t avro_leading_properties(struct work *work, const struct avro_type 
     if (!type || !name) return 0;
     int64_t scale = 0;
     if (slice_equal_str(name->text, "decimal")) return !avro_is_decimal(work, type, properties, &scale) ? 0 : scale ? 3 : 2;
-    for (size_t i = 0; i < sizeof logical / sizeof logical[0]; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(logical); i++) {
         if (slice_equal_str(name->text, logical[i].name) && type->kind == logical[i].kind && type->size == logical[i].size) return 1;
     }
     return 0;

@@ -1,6 +1,7 @@
 /* From JSON to nodes. In a new schema a keyword with a wrong value is an error; in a stored one it is ignored. The target of a "$ref" is
  * loaded later, from a list, so a long chain of them needs no stack. */
 #include "broker/registry/formats/json_schema_internal.h"
+#include "common/array.h"
 
 const char *const js_kind_names[] = {"array", "object", "number", "string", "boolean", "null",  "integer", "true", "false",
                                      "enum",  "const",  "if",     "not",    "allOf",   "anyOf", "oneOf",   "$ref", NULL};
@@ -210,7 +211,7 @@ static bool js_speaks_of(const struct js_loader *l, const struct tree *json, enu
         {"then", JS_CONDITION, JS_DRAFT_7, JS_DRAFT_7},
         {"else", JS_CONDITION, JS_DRAFT_7, JS_DRAFT_7},
     };
-    for (size_t i = 0; i < sizeof keywords / sizeof keywords[0]; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(keywords); i++) {
         bool applies = keywords[i].kind == kind && l->draft >= keywords[i].first && l->draft <= keywords[i].last;
         if (applies && tree_get(l->work, json, keywords[i].keyword)) return true;
     }

@@ -1,6 +1,7 @@
 /* The rules of Confluent's registry for Protobuf. Messages are paired by name, fields by number. Enums, options and services do not count.
  * A message of a reference is compared when a field uses it, and each such pair once. */
 #include "broker/registry/formats/protobuf_internal.h"
+#include "common/array.h"
 
 struct pb_comparison {
     struct work *work;
@@ -21,7 +22,7 @@ static enum pb_family pb_family_of(const struct pb_type *type)
                    {"fixed32", PB_FIXED32}, {"sfixed32", PB_FIXED32}, {"fixed64", PB_FIXED64}, {"sfixed64", PB_FIXED64},
                    {"float", PB_FLOAT},     {"double", PB_DOUBLE}};
     if (!type->scalar) return type->target && type->target->kind == PB_ENUM ? PB_VARINT : PB_NESTED;
-    for (size_t i = 0; i < sizeof scalars / sizeof scalars[0]; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(scalars); i++) {
         if (slice_equal_str(type->name, scalars[i].name)) return scalars[i].family;
     }
     return PB_VARINT;

@@ -1,6 +1,7 @@
 /* From the text of a .proto file to its tree. Like the parser of Confluent's registry, this knows words, strings and single signs; a word
  * may have dots and dashes. */
 #include "broker/registry/formats/protobuf_internal.h"
+#include "common/array.h"
 
 #include <stdlib.h>
 
@@ -387,7 +388,7 @@ static bool pb_read_nested(struct pb_parser *p, struct pb_node *parent)
                   {"extend", PB_EXTEND, true, true},
                   {"service", PB_SERVICE, true, false},
                   {"oneof", PB_ONEOF, false, true}};
-    for (size_t i = 0; i < sizeof blocks / sizeof blocks[0]; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(blocks); i++) {
         bool allowed = parent->kind == PB_FILE ? blocks[i].in_file : parent->kind == PB_MESSAGE && blocks[i].in_message;
         if (!allowed || !pb_take_word(p, blocks[i].word)) continue;
         struct pb_node *node = pb_add_node(p->work, parent, blocks[i].kind, pb_read_word(p));

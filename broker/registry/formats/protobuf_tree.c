@@ -1,5 +1,6 @@
 /* The tree of declarations, and what is known without being declared: scalar types, standard options and built-in files. */
 #include "broker/registry/formats/protobuf_internal.h"
+#include "common/array.h"
 
 const char *const pb_label_names[] = {"", "optional", "required", "repeated", NULL};
 const char *const pb_scalar_names[] = {"", "double", "float", "int64",  "uint64", "int32",    "fixed64",  "fixed32", "bool",   "string",
@@ -138,7 +139,7 @@ struct items pb_built_in_files(struct work *work)
         "extend google.protobuf.EnumValueOptions{Meta enum_value_meta = 1088;}",
     };
     struct items files = {0};
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
         struct pb_node *file = pb_parse_text(work, slice_str(texts[i]));
         file->is_built_in = true;
         items_add(work, &files, file);

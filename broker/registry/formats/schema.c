@@ -4,6 +4,7 @@
 #include "broker/registry/formats/avro_internal.h"
 #include "broker/registry/formats/json_schema_internal.h"
 #include "broker/registry/formats/protobuf_internal.h"
+#include "common/array.h"
 #include "common/mem.h"
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf" /* scripts copy it from a file into the request */
@@ -27,7 +28,7 @@ const char *schema_type_name(enum schema_type type) { return schema_formats[type
 
 bool schema_type_parse(struct slice name, enum schema_type *type)
 {
-    for (size_t i = 0; i < sizeof schema_formats / sizeof schema_formats[0]; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(schema_formats); i++) {
         if (!slice_equal_str(name, schema_formats[i].name)) continue;
         *type = (enum schema_type)i;
         return true;

@@ -40,6 +40,7 @@
  * In OFFLINE every event is ignored. */
 #include "broker/replication/core/partition.h"
 
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -49,7 +50,7 @@
 const char *partition_role_name(enum partition_role role)
 {
     static const char *const names[] = {"idle", "leader", "follower", "offline"};
-    ASSERT((size_t)role < sizeof names / sizeof *names);
+    ASSERT((size_t)role < ARRAY_COUNT(names));
     return names[role];
 }
 

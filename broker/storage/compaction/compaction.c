@@ -2,6 +2,7 @@
 
 #include "broker/storage/compaction/key_map.h"
 #include "broker/storage/compaction/txn_outcomes.h"
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -81,10 +82,7 @@ void compaction_destroy(struct compaction *c)
 
 void compaction_keep_batch(struct compaction *c, int64_t producer_id, int64_t last_offset)
 {
-    if (c->anchor_count == c->anchor_capacity) {
-        c->anchor_capacity = max_size(2 * c->anchor_capacity, 8);
-        c->anchors = mem_realloc(c->anchors, c->anchor_capacity, sizeof *c->anchors);
-    }
+    ARRAY_GROW(c->anchors, c->anchor_count, c->anchor_capacity, 8);
     c->anchors[c->anchor_count++] = (struct anchor){producer_id, last_offset};
 }
 

@@ -1,5 +1,6 @@
 #include "broker/storage/compaction/txn_outcomes.h"
 
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 
@@ -37,8 +38,7 @@ static void close_txn_span(struct txn_outcomes *outcomes, const struct record_ba
     struct txn_span *span = map_remove(&outcomes->open, MAP_KEY(&batch->producer_id));
     size_t count = outcomes->aborted_count;
     if (span && is_abort) {
-        bool is_full = (count & (count - 1)) == 0; /* the capacity is a power of two */
-        if (is_full) outcomes->aborted = mem_realloc(outcomes->aborted, max_size(2 * count, 1), sizeof *span);
+        ARRAY_GROW_BY_COUNT(outcomes->aborted, count);
         span->marker_offset = batch->base_offset;
         outcomes->aborted[outcomes->aborted_count++] = *span;
     }

@@ -1,6 +1,7 @@
 /* Remembers where records were set aside (broker/storage/log/log_aside.h), until those directories are removed. See disks.h. */
 #include "broker/storage/disks/disks_internal.h"
 #include "broker/storage/log/log_aside.h"
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "common/str.h"
@@ -35,7 +36,7 @@ static bool parse_refill(struct slice text, struct aside_refill *refill)
     struct slice word;
     int64_t numbers[5];
     if (!str_split(&text, ' ', &word) || !uuid_parse(word, &refill->topic_id)) return false;
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
         if (!str_split(&text, i < 4 ? ' ' : '\n', &word) || !str_parse_i64(word, &numbers[i]) || slice_is_null(text)) return false;
     refill->partition = (int32_t)numbers[0];
     refill->last_epoch = (int32_t)numbers[1];

@@ -13,6 +13,7 @@
  *
  *   4. A release that keeps no inventory drops skiff.inventory from meta.properties. The file is then outdated, and is removed. */
 #include "broker/storage/disks/disks_internal.h"
+#include "common/array.h"
 #include "common/mem.h"
 
 #include <stdio.h>
@@ -158,7 +159,7 @@ void log_dir_write_inventory(const struct log_dir *dir, struct writer *w)
     const struct list *lists[] = {&dir->attached, &dir->unused, &dir->unclaimed};
     struct inventory_lines lines = {0};
     writer_init(&lines.text, 1024);
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
         LIST_FOR_EACH (lists[i], node) write_inventory_line(&lines, disk_log_in_dir(node)->target, listing_of(disk_log_in_dir(node)));
     MAP_FOR_EACH (&dir->absent, struct absent_log, absent) write_inventory_line(&lines, absent->target, absent->listed);
     checkpoint_write_head(w, lines.count);
@@ -217,7 +218,7 @@ static void report_lost_log(struct log_dir *dir, struct topic_id_partition targe
              "%s had records of partition %d of the topic with id %s, whose directory is gone. Unless that replica was being deleted or "
              "moved, it leaves the in-sync replicas, and its leader refills it",
              dir->path, target.partition, id);
-    disks->lost = mem_realloc(disks->lost, disks->lost_count + 1, sizeof *disks->lost);
+    ARRAY_GROW_BY_COUNT(disks->lost, disks->lost_count);
     disks->lost[disks->lost_count++] = target;
 }
 
@@ -257,7 +258,7 @@ static size_t list_held(struct log_dir *dir)
     const struct list *lists[] = {&dir->attached, &dir->unused, &dir->unclaimed};
     size_t count = 0;
     dir->held = mem_realloc(dir->held, dir->log_count + 1, sizeof *dir->held);
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
         LIST_FOR_EACH (lists[i], node) dir->held[count++] = disk_log_in_dir(node)->target;
     MAP_FOR_EACH (&dir->absent, struct absent_log, absent)
         if (absent->listed == LISTED_UNUSED) dir->held[count++] = absent->target;

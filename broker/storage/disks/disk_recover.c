@@ -2,6 +2,7 @@
  * they are unclaimed. Logs that metadata does not know are set aside and never attached (D-STRAY, D-RESURRECT). See disks.h. */
 #include "broker/storage/disks/disks_internal.h"
 #include "broker/storage/log/log_aside.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -23,10 +24,7 @@ static void collect_directory(void *context, const char *name, bool is_directory
     list->has_kafka_checkpoint |= strcmp(name, CHECKPOINT_KAFKA_CLEANER) == 0;
     /* `kafka-storage.sh format` creates __cluster_metadata-0 for Kafka's own controllers. It is not one of our logs. */
     if (!is_directory || strcmp(name, "__cluster_metadata-0") == 0) return;
-    if (list->count == list->capacity) {
-        list->capacity = list->capacity ? 2 * list->capacity : 64;
-        list->names = mem_realloc(list->names, list->capacity, sizeof *list->names);
-    }
+    ARRAY_GROW(list->names, list->count, list->capacity, 64);
     list->names[list->count++] = mem_strdup(name);
 }
 
@@ -137,7 +135,7 @@ static void note_damaged(struct disks *disks, const struct log_dir *dir, const c
 {
     struct topic_id_partition target = {log_dir_read_topic_id(dir, name), partition};
     if (uuid_is_zero(target.topic_id)) return;
-    disks->damaged = mem_realloc(disks->damaged, disks->damaged_count + 1, sizeof *disks->damaged);
+    ARRAY_GROW_BY_COUNT(disks->damaged, disks->damaged_count);
     disks->damaged[disks->damaged_count++] = target;
 }
 

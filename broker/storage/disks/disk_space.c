@@ -15,6 +15,7 @@
  * A broker must write meta.properties before it can register, and it must register before anybody can delete topics on it. So each
  * directory has a file that only keeps some space. It is deleted if another program has filled the file system. */
 #include "broker/storage/disks/disks_internal.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/metrics.h"
 
@@ -242,7 +243,7 @@ static int64_t end_segment_delays(struct log_dir *dir)
 {
     struct list *lists[] = {&dir->attached, &dir->unclaimed};
     int64_t bytes = 0;
-    for (size_t i = 0; dir->disks->logs.delaying_logs > 0 && i < sizeof lists / sizeof(struct list *); i++)
+    for (size_t i = 0; dir->disks->logs.delaying_logs > 0 && i < ARRAY_COUNT(lists); i++)
         LIST_FOR_EACH (lists[i], node) {
             bytes += plog_delayed_bytes(disk_log_in_dir(node)->log);
             plog_end_delays(disk_log_in_dir(node)->log);

@@ -1,5 +1,6 @@
 /* All log directories of a node, and how logs come, go and fail. See disks.h. */
 #include "broker/storage/disks/disks_internal.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
@@ -367,7 +368,7 @@ static void abandon_dir(struct log_dir *dir)
     struct list *lists[] = {&dir->attached, &dir->unused, &dir->unclaimed, &dir->deleted};
     patience_end(&dir->stall);
     patience_end(&dir->journal.stall);
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
         LIST_FOR_EACH (lists[i], node) {
             struct disk_log *log = disk_log_in_dir(node);
             if (log->log) plog_abandon(log->log);

@@ -2,6 +2,7 @@
 #include "broker/storage/disks/log_dir.h"
 
 #include "broker/storage/disks/disks_internal.h"
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/str.h"
 
@@ -242,7 +243,7 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
                             &dir->journal.due,     &dir->journal.writing_back,
                             &dir->moves,           &dir->arriving,
                             &dir->unused};
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) list_init(lists[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_init(lists[i]);
     list_init(&dir->saves.waiting);
     enum err err = open_steps(dir, disks->options.node_id, reason, reason_size);
     if (err != ERR_OK && !reason[0]) (void)snprintf(reason, reason_size, "log directory %s: %s; log.dirs names it", path, err_text(err));

@@ -3,6 +3,7 @@
 
 #include "broker/storage/disks/disks_internal.h"
 #include "broker/storage/disks/log_dir.h"
+#include "common/array.h"
 #include "common/big_endian.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -18,7 +19,7 @@
 _Static_assert(LOG_DIRS_MAX <= 64, "locked_dirs has a bit for each");
 
 static const char *const OFFSET_FILES[] = {CHECKPOINT_RECOVERY_POINT, CHECKPOINT_LOG_START, CHECKPOINT_HIGH_WATERMARK};
-#define OFFSET_FILE_COUNT (sizeof OFFSET_FILES / sizeof *OFFSET_FILES)
+#define OFFSET_FILE_COUNT ARRAY_COUNT(OFFSET_FILES)
 
 /* One entry of log.dirs. */
 struct layout_dir {

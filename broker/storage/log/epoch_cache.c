@@ -1,6 +1,7 @@
 #include "broker/storage/log/epoch_cache.h"
 
 #include "broker/storage/log/checkpoint.h"
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -16,10 +17,7 @@ void epoch_cache_deinit(struct epoch_cache *cache)
 
 static void push_epoch(struct epoch_cache *cache, int32_t epoch, int64_t start)
 {
-    if (cache->count == cache->capacity) {
-        cache->capacity = cache->capacity ? 2 * cache->capacity : 2;
-        cache->entries = mem_realloc(cache->entries, cache->capacity, sizeof *cache->entries);
-    }
+    ARRAY_GROW(cache->entries, cache->count, cache->capacity, 2);
     cache->entries[cache->count++] = (struct epoch_entry){epoch, start};
 }
 

@@ -1,5 +1,6 @@
 #include "broker/storage/log/file_set.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -18,10 +19,7 @@ void file_set_add_file(struct file_set *set, struct env_file *file)
 {
     ASSERT(file != NULL);
     if (set->file_count > 0 && set->files[set->file_count - 1] == file) return;
-    if (set->file_count == set->file_capacity) {
-        set->file_capacity = set->file_capacity ? 2 * set->file_capacity : 8;
-        set->files = mem_realloc(set->files, set->file_capacity, sizeof(struct env_file *));
-    }
+    ARRAY_GROW(set->files, set->file_count, set->file_capacity, 8);
     set->files[set->file_count++] = env_file_ref(file);
 }
 
@@ -31,10 +29,7 @@ void file_set_add_directory(struct file_set *set, const char *path)
      * commit of a directory without changes. */
     for (uint32_t i = set->directory_count; i > 0 && i + 2 > set->directory_count; i--)
         if (strcmp(set->directories[i - 1], path) == 0) return;
-    if (set->directory_count == set->directory_capacity) {
-        set->directory_capacity = set->directory_capacity ? 2 * set->directory_capacity : 8;
-        set->directories = mem_realloc(set->directories, set->directory_capacity, sizeof(char *));
-    }
+    ARRAY_GROW(set->directories, set->directory_count, set->directory_capacity, 8);
     set->directories[set->directory_count++] = mem_strdup(path);
 }
 

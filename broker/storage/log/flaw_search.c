@@ -2,7 +2,7 @@
 #include "broker/storage/log/flaw_search.h"
 
 #include "broker/storage/log/damage_internal.h"
-#include "common/mem.h"
+#include "common/array.h"
 
 static const char *const verdict_texts[] = {
     [BATCH_NO_HEADER] = "no batch header",    [BATCH_WRONG_CRC] = "a wrong checksum",       [BATCH_WRONG_OFFSET] = "a wrong base offset",
@@ -22,7 +22,7 @@ static const struct time_entry *pass_time_entry(struct flaw_search *search)
 
 void flaw_search_add(struct flaw_search *search, struct plog_flaw flaw)
 {
-    search->found = mem_realloc(search->found, search->found_count + 1, sizeof *search->found);
+    ARRAY_GROW_BY_COUNT(search->found, search->found_count);
     search->found[search->found_count++] = (struct found_flaw){flaw, search->reason};
 }
 

@@ -1,5 +1,6 @@
 #include "broker/storage/log/journal_frame.h"
 
+#include "common/array.h"
 #include "common/big_endian.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
@@ -134,10 +135,7 @@ static bool collect_entries(struct journal_contents *contents, size_t *capacity,
     for (struct reader r = reader_make(bytes); r.left > 0;) {
         struct journal_entry entry;
         if (!parse_journal_entry(&r, &entry)) return false;
-        if (contents->count == *capacity) {
-            *capacity = max_size(2 * *capacity, 64);
-            contents->entries = mem_realloc(contents->entries, *capacity, sizeof entry);
-        }
+        ARRAY_GROW(contents->entries, contents->count, *capacity, 64);
         contents->entries[contents->count++] = entry;
         contents->batch_bytes += (int64_t)entry.batches.n;
     }

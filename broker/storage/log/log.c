@@ -2,6 +2,7 @@
 #include "broker/storage/log/log_internal.h"
 
 #include "broker/storage/log/journal.h"
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -261,10 +262,7 @@ enum err plog_ensure_directory(struct plog *log)
 struct segment *plog_push_segment(struct plog *log, int64_t base_offset)
 {
     ASSERT_IMPLIES(log->segment_count > 0, plog_active(log)->base_offset < base_offset);
-    if (log->segment_count == log->segment_capacity) {
-        log->segment_capacity = log->segment_capacity ? 2 * log->segment_capacity : 1;
-        log->segments = mem_realloc(log->segments, log->segment_capacity, sizeof(struct segment *));
-    }
+    ARRAY_GROW(log->segments, log->segment_count, log->segment_capacity, 1);
     if (log->segment_count > 0) log->closed_bytes += plog_active(log)->size;
     struct segment *segment = segment_create(log->shared, log->directory, base_offset);
     int64_t jitter_ms = min_i64(log->config.segment_jitter_ms, log->config.segment_ms);

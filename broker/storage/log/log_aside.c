@@ -2,6 +2,7 @@
 #include "broker/storage/log/log_aside.h"
 
 #include "broker/storage/log/log_internal.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -180,7 +181,7 @@ static enum err write_aside_note(struct plog_aside *aside, const char *note)
     (void)snprintf(path, sizeof path, "%s/" PLOG_ASIDE_NOTE, aside->path);
     enum err err = env_mkdir(aside->env, aside->path);
     if (!err) err = env_open(aside->env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &aside->to);
-    return err ? err : env_pwritev(aside->env, aside->to, lines, sizeof lines / sizeof *lines, 0);
+    return err ? err : env_pwritev(aside->env, aside->to, lines, ARRAY_COUNT(lines), 0);
 }
 
 struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, int64_t end, const char *note, int64_t bytes_max, int64_t *bytes,

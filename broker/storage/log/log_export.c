@@ -2,6 +2,7 @@
 #include "broker/storage/log/log_export.h"
 
 #include "broker/storage/log/damage_internal.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
@@ -95,10 +96,7 @@ static struct plog_export_chunk *export_chunk_for(struct export_job *job, int64_
     struct plog_export *export = &job->export;
     if (export->chunk_count > 0 && export->chunks[export->chunk_count - 1].bytes + batch_bytes <= job->chunk_bytes)
         return &export->chunks[export->chunk_count - 1];
-    if (export->chunk_count == job->chunk_capacity) {
-        job->chunk_capacity = max_size(2 * job->chunk_capacity, 4);
-        export->chunks = mem_realloc(export->chunks, job->chunk_capacity, sizeof *export->chunks);
-    }
+    ARRAY_GROW(export->chunks, export->chunk_count, job->chunk_capacity, 4);
     export->chunks[export->chunk_count] = (struct plog_export_chunk){.max_timestamp_ms = -1};
     return &export->chunks[export->chunk_count++];
 }

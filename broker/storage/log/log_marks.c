@@ -2,6 +2,7 @@
  * full disk, and a start need not read anything. Kafka ignores the file. */
 #include "broker/storage/log/clean_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -60,7 +61,7 @@ static bool parse_marks(const char *file_name, struct compaction_marks *out)
     char name[MARKS_NAME_MAX];
     if (strncmp(file_name, MARKS_PREFIX, sizeof MARKS_PREFIX - 1) != 0) return false;
     struct slice rest = slice_str(file_name + sizeof MARKS_PREFIX - 1), part;
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
         if (!str_split(&rest, '-', &part) || !str_parse_i64(part, numbers[i])) return false;
     name_marks(marks, name);
     *out = marks;

@@ -1,6 +1,7 @@
 /* The state of a log's producers: takes it from batch headers, and writes its snapshot files. log_replay.c reads both after a start. */
 #include "broker/storage/log/damage_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -39,10 +40,7 @@ bool plog_producer_event(const struct record_batch *batch, struct producer_event
 
 void plog_note_snapshot(struct plog *log, int64_t offset)
 {
-    if (log->snapshot_count == log->snapshot_capacity) {
-        log->snapshot_capacity = log->snapshot_capacity ? 2 * log->snapshot_capacity : 2;
-        log->snapshots = mem_realloc(log->snapshots, log->snapshot_capacity, sizeof *log->snapshots);
-    }
+    ARRAY_GROW(log->snapshots, log->snapshot_count, log->snapshot_capacity, 2);
     uint32_t i = log->snapshot_count++;
     for (; i > 0 && log->snapshots[i - 1] > offset; i--) log->snapshots[i] = log->snapshots[i - 1];
     ASSERT_IMPLIES(i > 0, log->snapshots[i - 1] < offset);

@@ -17,6 +17,7 @@
 #include "broker/storage/log/log_aside.h"
 #include "broker/storage/log/recovery_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -39,7 +40,7 @@ static bool ends_with(const char *name, const char *suffix)
 
 static void add_junk(struct recovery *recovery, const char *name)
 {
-    recovery->junk = mem_realloc(recovery->junk, recovery->junk_count + 1, sizeof *recovery->junk);
+    ARRAY_GROW_BY_COUNT(recovery->junk, recovery->junk_count);
     recovery->junk[recovery->junk_count++] = mem_strdup(name);
 }
 
@@ -69,7 +70,7 @@ static void on_file(void *context, const char *name, bool is_directory)
     plog_note_marks(log, name);
     if (ends_with(name, ".deleted") && parse_file_name(name, &offset, &suffix))
         recovery->has_expired |= offset >= recovery->claims->log_start;
-    for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(leftovers); i++)
         if (ends_with(name, leftovers[i])) {
             add_junk(recovery, name);
             return;

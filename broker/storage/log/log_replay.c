@@ -3,6 +3,7 @@
  * only parses. */
 #include "broker/storage/log/damage_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -127,8 +128,7 @@ static void note_replayed_txn(struct producer_replay *replay, const struct recor
     if (replay->is_unsure) return;
     txns->sure_end = record_batch_next_offset(head);
     if (ended.first_offset < 0) return;
-    bool is_full = (txns->count & (txns->count - 1)) == 0; /* the capacity is a power of two */
-    if (is_full) txns->ended = mem_realloc(txns->ended, max_size(2 * txns->count, 1), sizeof ended);
+    ARRAY_GROW_BY_COUNT(txns->ended, txns->count);
     txns->ended[txns->count++] = ended;
 }
 

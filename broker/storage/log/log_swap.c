@@ -8,6 +8,7 @@
  *             that order. Readers keep the old files open. */
 #include "broker/storage/log/clean_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -20,7 +21,7 @@ static const struct swapped_index {
     void (*write)(const struct segment_index *index, struct writer *w);
 } swapped_indexes[] = {{".index.cleaned", ".index", segment_index_write_offsets},
                        {".timeindex.cleaned", ".timeindex", segment_index_write_times}};
-#define SWAPPED_INDEXES (sizeof swapped_indexes / sizeof *swapped_indexes)
+#define SWAPPED_INDEXES ARRAY_COUNT(swapped_indexes)
 
 static enum err open_swap_file(struct plog *log, int64_t base_offset, const char *suffix, unsigned flags, struct env_file **file)
 {

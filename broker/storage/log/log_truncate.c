@@ -22,6 +22,7 @@
  * disk only to read an index and a few batch headers around the cut. */
 #include "broker/storage/log/damage_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/limits.h"
@@ -34,7 +35,7 @@
 #define FULL_DISK_AGAIN_US ((int64_t)500 * 1000)
 
 static const char *const segment_suffixes[] = {".log", ".index", ".timeindex", ABORTS_SUFFIX, SEAL_SUFFIX};
-#define SUFFIX_COUNT (sizeof segment_suffixes / sizeof segment_suffixes[0])
+#define SUFFIX_COUNT ARRAY_COUNT(segment_suffixes)
 
 /* ---- removal of segments ------------------------------------------------------------------------------------------- */
 

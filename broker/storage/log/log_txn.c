@@ -16,6 +16,7 @@
  *   4. A cut removes a seal that reaches above it, before anything is appended. */
 #include "broker/storage/log/damage_internal.h"
 
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -55,10 +56,7 @@ void plog_hold_stable(struct plog *log, int64_t first_offset, int64_t end)
     if (end <= txns->watermark || MUTANT("stable_before_marker_commits")) return;
     while (txns->count > 0 && txns->spans[txns->count - 1].first_offset >= first_offset) txns->count--;
     if (txns->count == UNSTABLE_SPANS_MAX) first_offset = txns->spans[--txns->count].first_offset;
-    if (txns->count == txns->capacity) {
-        txns->capacity = txns->capacity ? 2 * txns->capacity : 2;
-        txns->spans = mem_realloc(txns->spans, txns->capacity, sizeof *txns->spans);
-    }
+    ARRAY_GROW(txns->spans, txns->count, txns->capacity, 2);
     txns->spans[txns->count++] = (struct unstable_span){first_offset, end};
 }
 
@@ -147,8 +145,7 @@ static bool collect_aborted(struct slice entries, int64_t from, int64_t end, str
     for (size_t i = abort_entries_below(entries, from); i < abort_entries_count(entries); i++) {
         struct ended_txn ended = abort_entries_get(entries, i);
         if (ended.first_offset < end) {
-            bool is_full = (*count & (*count - 1)) == 0; /* the capacity is a power of two */
-            if (is_full) *txns = mem_realloc(*txns, max_size(2 * *count, 1), sizeof **txns);
+            ARRAY_GROW_BY_COUNT(*txns, *count);
             (*txns)[(*count)++] = ended;
         }
         if (ended.stable_offset >= end) return true;

@@ -1,5 +1,6 @@
 #include "broker/storage/log/producer_state.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/clock_trust.h"
@@ -61,10 +62,7 @@ void producer_state_set_txn(struct producer_state *state, struct producer *produ
     }
     producer->txn_first_offset = max_i64(first_offset, -1);
     if (first_offset < 0) return;
-    if (state->open_transactions == state->open_capacity) {
-        state->open_capacity = 2 * state->open_capacity + 2;
-        state->open = mem_realloc(state->open, state->open_capacity, sizeof(struct producer *));
-    }
+    ARRAY_GROW(state->open, state->open_transactions, state->open_capacity, 2);
     uint32_t at = count_open_below(state, first_offset);
     memmove(state->open + at + 1, state->open + at, (state->open_transactions++ - at) * sizeof(struct producer *));
     state->open[at] = producer;

@@ -1,6 +1,7 @@
 /* See tier_cache.h. */
 #include "broker/storage/tier/tier_cache.h"
 
+#include "common/backoff.h"
 #include "common/checked.h"
 #include "common/map.h"
 #include "common/mem.h"
@@ -12,8 +13,7 @@
 #define CACHE_TICK_US    100000   /* while there are items */
 #define UNUSED_US        2000000  /* an item that nobody has asked for so long makes room for another */
 #define FORGOTTEN_US     20000000 /* and after this time it goes anyway */
-#define LOAD_AGAIN_US    100000   /* after an error; doubles with each one in a row */
-#define LOAD_AGAIN_STEPS 5
+#define LOAD_AGAIN_US    ((struct backoff){100000, 3200000})
 
 /* Each state has a list. READY and SPENT are in the order of their last use. */
 enum cached_state { CACHED_WANTED, CACHED_AHEAD, CACHED_LOADING, CACHED_FAILED, CACHED_READY, CACHED_SPENT, CACHED_STATES };
@@ -127,7 +127,7 @@ static void on_cached_loaded(struct store_call *call, enum err err, int64_t now_
     list_cached(cached, reason ? CACHED_FAILED : CACHED_READY);
     env_at_turn_end(cache->env, &cache->pump);
     if (reason) {
-        cached->used_us = now_us + ((int64_t)LOAD_AGAIN_US << min_i64(cache->failures++, LOAD_AGAIN_STEPS));
+        cached->used_us = now_us + backoff_after(LOAD_AGAIN_US, cache->failures++);
         cache->options.on_error(cache->options.user, call->key, reason);
         return;
     }

@@ -1,6 +1,7 @@
 /* See tier_manifest.h. */
 #include "broker/storage/tier/tier_manifest.h"
 
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -109,10 +110,7 @@ struct buf *tier_edit_manifest(const Skiff__TierManifest *manifest, const struct
 
 void tier_objects_add(struct tier_objects *objects, struct tier_object object)
 {
-    if (objects->count == objects->capacity) {
-        objects->capacity = max_size(2 * objects->capacity, 8);
-        objects->items = mem_realloc(objects->items, objects->capacity, sizeof *objects->items);
-    }
+    ARRAY_GROW(objects->items, objects->count, objects->capacity, 8);
     objects->items[objects->count++] = object;
 }
 

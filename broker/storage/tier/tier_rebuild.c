@@ -1,6 +1,7 @@
 /* See tier_rebuild.h. */
 #include "broker/storage/tier/tier_rebuild.h"
 
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 
@@ -8,10 +9,7 @@
 
 static Skiff__TierSegment *add_named_segment(struct tier_found *found, struct tier_name name)
 {
-    if (found->count == found->capacity) {
-        found->capacity = max_size(2 * found->capacity, 8);
-        found->segments = mem_realloc(found->segments, found->capacity, sizeof *found->segments);
-    }
+    ARRAY_GROW(found->segments, found->count, found->capacity, 8);
     Skiff__TierSegment *segment = &found->segments[found->count++];
     skiff__tier_segment__init(segment);
     segment->base_offset = segment->from = name.number;

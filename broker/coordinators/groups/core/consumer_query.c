@@ -1,6 +1,7 @@
 /* Questions to a consumer group that change nothing: its state, ConsumerGroupDescribe, and who may commit or fetch offsets. */
 #include "broker/coordinators/groups/core/streams_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mutant.h"
 
@@ -21,7 +22,7 @@ enum consumer_group_state consumer_group_state(const struct consumer_group *cons
 const char *consumer_group_state_name(enum consumer_group_state state)
 {
     static const char *const names[] = {"Empty", "Assigning", "Reconciling", "Stable", "NotReady"};
-    ASSERT((size_t)state < sizeof names / sizeof *names);
+    ASSERT((size_t)state < ARRAY_COUNT(names));
     return names[state];
 }
 

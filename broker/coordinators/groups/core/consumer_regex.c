@@ -4,6 +4,7 @@
  * first one gets a share of work in each period. In a small cluster a scan ends within the heartbeat that began it. */
 #include "broker/coordinators/groups/core/consumer_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/pattern.h"
@@ -61,10 +62,7 @@ static void begin_regex_scan(struct group_shard *shard, const struct consumer_re
 
 static void keep_matched_name(struct regex_scan *scan, struct slice name)
 {
-    if (scan->count == scan->capacity) {
-        scan->capacity = scan->capacity * 2 + 16;
-        scan->names = mem_realloc(scan->names, (size_t)scan->capacity, sizeof *scan->names);
-    }
+    ARRAY_GROW(scan->names, scan->count, scan->capacity, 16);
     scan->names[scan->count++] = arena_copy(&scan->arena, name);
 }
 

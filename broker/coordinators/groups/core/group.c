@@ -40,6 +40,7 @@
 #include "broker/coordinators/groups/core/consumer_internal.h"
 #include "broker/coordinators/groups/core/subscription.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -47,7 +48,7 @@
 const char *group_state_name(enum group_state state)
 {
     static const char *const names[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead"};
-    ASSERT((size_t)state < sizeof names / sizeof *names);
+    ASSERT((size_t)state < ARRAY_COUNT(names));
     return names[state];
 }
 

@@ -1,6 +1,7 @@
 /* Records on their way to the log, and what happens when they are committed or refused. See group_internal.h, group_shard.h. */
 #include "broker/coordinators/groups/core/consumer_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -36,10 +37,7 @@ void batch_destroy(struct group_batch *batch)
 
 static struct record_span *new_span(struct group_batch *batch)
 {
-    if (batch->append.count == batch->capacity) {
-        batch->capacity = batch->capacity ? batch->capacity * 2 : 4;
-        batch->spans = mem_realloc(batch->spans, batch->capacity, sizeof *batch->spans);
-    }
+    ARRAY_GROW(batch->spans, batch->append.count, batch->capacity, 4);
     struct record_span *span = &batch->spans[batch->append.count++];
     *span = (struct record_span){.key_at = writer_size(&batch->bytes)};
     return span;
@@ -294,7 +292,7 @@ enum kafka_error append_error_to_client(enum kafka_error error)
         {KAFKA_RECORD_LIST_TOO_LARGE, KAFKA_UNKNOWN_SERVER_ERROR},
         {KAFKA_INVALID_FETCH_SIZE, KAFKA_UNKNOWN_SERVER_ERROR},
     };
-    for (size_t i = 0; i < sizeof table / sizeof *table; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(table); i++)
         if ((int16_t)error == table[i].from) return (enum kafka_error)table[i].to;
     return error;
 }

@@ -1,6 +1,7 @@
 /* See group_reasons.h. */
 #include "broker/coordinators/groups/core/group_reasons.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -24,7 +25,7 @@ const char *rebalance_cause_text(enum rebalance_cause cause)
         [REBALANCE_NOT_REVOKED] = "a member did not give up partitions within the rebalance timeout",
         [REBALANCE_TOPOLOGY_REFITTED] = "the topics of the topology, or the number of standbys changed",
     };
-    ASSERT((size_t)cause < sizeof texts / sizeof *texts);
+    ASSERT((size_t)cause < ARRAY_COUNT(texts));
     return texts[cause];
 }
 

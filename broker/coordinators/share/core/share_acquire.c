@@ -4,9 +4,9 @@
  * records of their lot as the one before, and nothing else; the last delivery has one record. The numbers are Kafka's. */
 #include "broker/coordinators/share/core/spans_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
-#include "common/mem.h"
 #include "common/mutant.h"
 
 /* How many more records the window may take in. */
@@ -80,10 +80,7 @@ static bool grant_batch(struct handout *out, const struct share_run *run, const 
         last->size += run->size;
         return true;
     }
-    if (grant->bytes_count == grant->bytes_capacity) {
-        grant->bytes_capacity = 2 * grant->bytes_capacity + 1;
-        grant->bytes = mem_realloc(grant->bytes, grant->bytes_capacity, sizeof *grant->bytes);
-    }
+    ARRAY_GROW(grant->bytes, grant->bytes_count, grant->bytes_capacity, 1);
     ASSERT(grant->bytes != NULL);
     grant->bytes[grant->bytes_count++] = (struct share_bytes){run->at, run->size};
     return true;

@@ -1,10 +1,10 @@
 /* See share_runs.h. */
 #include "broker/coordinators/share/core/share_runs.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/map.h"
-#include "common/mem.h"
 #include "common/mutant.h"
 #include "common/str.h"
 #include "proto/records/record_batch.h"
@@ -33,10 +33,7 @@ static void add_share_run(struct run_list *list, struct share_run run)
         last->last = run.last;
         return;
     }
-    if (list->count == list->capacity) {
-        list->capacity = 2 * list->capacity + 8;
-        list->runs = mem_realloc(list->runs, list->capacity, sizeof run);
-    }
+    ARRAY_GROW(list->runs, list->count, list->capacity, 8);
     ASSERT(list->runs != NULL);
     list->runs[list->count++] = run;
 }

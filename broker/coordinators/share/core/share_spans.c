@@ -1,6 +1,7 @@
 /* See spans_internal.h. */
 #include "broker/coordinators/share/core/spans_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -21,10 +22,7 @@ uint32_t spans_find(const struct share_window *window, int64_t offset)
 
 static void insert_span(struct share_window *window, uint32_t at, struct share_span span)
 {
-    if (window->count == window->capacity) {
-        window->capacity = 2 * window->capacity;
-        window->spans = mem_realloc(window->spans, window->capacity, sizeof span);
-    }
+    ARRAY_GROW(window->spans, window->count, window->capacity, 4);
     memmove(&window->spans[at + 1], &window->spans[at], (window->count++ - at) * sizeof span);
     window->spans[at] = span;
 }

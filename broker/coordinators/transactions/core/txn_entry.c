@@ -1,6 +1,7 @@
 /* One transactional id: whose turn it is, what is written, and what follows when that is committed. See txn_internal.h. */
 #include "broker/coordinators/transactions/core/txn_internal.h"
 
+#include "common/array.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 
@@ -123,7 +124,7 @@ static bool draft_txn_value(struct txn_shard *shard, struct txn_draft *draft, st
     }
     if (value.producer.id == shard->spare_producer_id || value.next_producer_id == shard->spare_producer_id) shard->spare_producer_id = -1;
     value.updated_ms = shard->event->wall_ms;
-    ASSERT(draft->count < sizeof draft->values / sizeof *draft->values);
+    ASSERT(draft->count < ARRAY_COUNT(draft->values));
     draft->values[draft->count++] = value;
     return true;
 }

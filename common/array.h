@@ -1,0 +1,27 @@
+/* Arrays of a fixed size, and growable ones. A growable array is a pointer, a count and a capacity, which all begin as zero. */
+#ifndef SKIFF_COMMON_ARRAY_H
+#define SKIFF_COMMON_ARRAY_H
+
+#include "common/assert.h"
+#include "common/mem.h"
+
+#define ARRAY_COUNT(array) (sizeof(array) / sizeof(__typeof__((array)[0])))
+
+/* Makes room for items[count], which is not zeroed. The capacity begins at `first` and doubles. Arguments are evaluated more than once. */
+#define ARRAY_GROW(items, count, capacity, first)                                                                                          \
+    do {                                                                                                                                   \
+        if ((size_t)(count) < (size_t)(capacity)) break;                                                                                   \
+        (capacity) = (capacity) ? 2 * (capacity) : (first);                                                                                \
+        ASSERT((size_t)(count) < (size_t)(capacity));                                                                                      \
+        (items) = (__typeof__(items))mem_realloc((void *)(items), (size_t)(capacity), sizeof(__typeof__((items)[0])));                     \
+    } while (0)
+
+/* Like ARRAY_GROW() for an array that stores no capacity: it doubles whenever its count is a power of two. */
+#define ARRAY_GROW_BY_COUNT(items, count)                                                                                                  \
+    ((items) = (__typeof__(items))array_grow_by_count((void *)(items), count, sizeof(__typeof__((items)[0]))))
+static inline void *array_grow_by_count(void *items, size_t count, size_t size)
+{
+    return count & (count - 1) ? items : mem_realloc(items, count ? 2 * count : 1, size);
+}
+
+#endif
