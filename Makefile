@@ -221,7 +221,7 @@ $(GEN)/gen/version_text.h:
 	@mkdir -p $(@D)
 	@echo '#define SKIFF_VERSION_TEXT "$(FULL_VERSION)"' >$@
 $(B)/common/version.o: $(GEN)/gen/version_text.h
-version: ## print the version that a build gets
+version:
 	@echo $(FULL_VERSION)
 .PHONY: version
 
@@ -253,53 +253,29 @@ $(B)/%.a:
 	$(Q)$(AR) rcs $@ $^
 ARCHIVES := $(call archives,broker/cli)
 PURE_ARCHIVES := $(PURE:%=$(B)/%.a)
-GROUP = -Wl,--start-group $(1) -Wl,--end-group
 
-$(B)/skiff: $(B)/broker/main.o $(ARCHIVES)
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $< $(call GROUP,$(ARCHIVES)) $(LIBS)
+# ---- programs --------------------------------------------------------------------------------------------------------
+# $(call program, NAME, SOURCES, ARCHIVES, LINKER FLAGS) links $(B)/NAME.
+define PROGRAM
+PROGRAMS += $1
+$1: $(call objects,$2) $3
+$1: private LINK := $4
+endef
+program = $(eval $(call PROGRAM,$(B)/$(strip $1),$2,$3,$4))
+$(call program, skiff, broker/main.c, $(ARCHIVES))
 
-# ---- tests -----------------------------------------------------------------------------------------------------------
-$(B)/tests/%.o: tests/%.c $(GEN_H) | build/inc/.done
+# Tests and the demo's client may include everything.
+$(B)/%.o: %.c $(GEN_H) | build/inc/.done
 	$(BEGIN_CC)
 	$(Q)$(CC) $(CFLAGS_ALL) -D_GNU_SOURCE -Ibuild/inc/tests -I$(GEN) -MMD -MP -c -o $@ $<
-SIM_OBJ := $(patsubst %.c,$(B)/%.o,$(filter-out tests/sim/main.c,$(sort $(wildcard tests/sim/*.c))))
-$(B)/libsim.a: $(SIM_OBJ)
-$(B)/libfixture.a: $(patsubst %.c,$(B)/%.o,$(sort $(wildcard tests/node/fixture/*.c)))
-$(B)/libsim.a $(B)/libfixture.a:
-	@mkdir -p $(@D)
-	@rm -f $@
-	$(Q)$(AR) rcs $@ $^
-# tests/unit needs the code alone, tests/node the simulator, whose virtual hosts have a disk and a network.
-UNIT := $(foreach d,unit node,$(patsubst %.c,$(B)/%,$(sort $(wildcard tests/$(d)/test_*.c))))
-CHECK_LIBS := $(shell pkg-config --libs check 2>/dev/null || echo -lcheck -lsubunit -lrt -lm)
-# These try every crash point or every field, which takes eight times as long with sanitizers. `make check` runs them in the release
-# build, and `make long-sim` with sanitizers.
-UNIT_SLOW := $(addprefix $(B)/tests/node/test_,disk_move journal_crash log_clean log_recovery log_torn log_txn request_limits) \
-             $(B)/tests/unit/test_group_snapshot
-# The other tests of a folder are links to one program (tests/unit/suite_main.h), except those that the linker wraps functions for.
-UNIT_APART := $(UNIT_SLOW) $(B)/tests/unit/test_io_system $(B)/tests/node/test_raft_store
-UNIT_SHARING = $(filter $(B)/tests/$1/%,$(filter-out $(UNIT_APART),$(UNIT)))
-# Optimizing their files would take longer than it saves.
-$(UNIT:=.o): private CFLAGS_ALL += -O0 -U_FORTIFY_SOURCE $(BY_CALLS) -DSUITE_SHARES_PROGRAM
-$(UNIT_APART): %: %.o
-$(B)/tests/unit/all: $(addsuffix .o,$(call UNIT_SHARING,unit))
-$(B)/tests/node/all: $(addsuffix .o,$(call UNIT_SHARING,node))
-$(B)/tests/node/all $(filter $(B)/tests/node/%,$(UNIT_APART)): $(B)/libsim.a $(B)/libfixture.a
-$(B)/tests/unit/all $(B)/tests/node/all $(UNIT_APART): $(B)/tests/unit/suite_main.o $(ARCHIVES)
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $(filter %.o,$^) $(call GROUP,$(filter %.a,$^)) $(LIBS) $(CHECK_LIBS)
-$(call UNIT_SHARING,unit): $(B)/tests/unit/all
-$(call UNIT_SHARING,node): $(B)/tests/node/all
-$(filter-out $(UNIT_APART),$(UNIT)):
-	$(Q)ln -sf all $@
-unit: $(UNIT) ## build the unit tests
-check-unit: $(UNIT) ## run the unit tests (MODE=asan|tsan for sanitizers)
-	tests/run.py $(UNIT)
 
-# Pieces by folder: tests/*/*.mk and deploy/*.mk add to the lists that tests/targets.mk runs.
--include $(sort $(wildcard tests/*/*.mk deploy/*.mk))
+# These add programs, and fill the lists that tests/targets.mk runs.
+include tests/support/support.mk $(filter-out %/support.mk,$(sort $(wildcard deploy/*.mk tests/*/*.mk tests/support/*/*.mk)))
 include tests/targets.mk
+
+$(PROGRAMS):
+	$(BEGIN_CC)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(LINK) $(LIBS)
 
 demo: ## install what is missing, build, run three nodes and kill the leader
 	@deploy/deps.sh demo
@@ -309,20 +285,13 @@ demo-run: all $(DEMO_NEEDS)
 deps: ## install the Debian packages that build and tests need
 	@deploy/deps.sh tests
 
-# ---- checks ----------------------------------------------------------------------------------------------------------
-check-purity: $(PURE_ARCHIVES) ## no I/O, clock, randomness or thread symbol below the purity line
-	tests/tidy/purity.sh '$(filter-out $(PURE),$(FOLDERS))' $(PURE_ARCHIVES)
-check-headers: $(GEN_H) build/inc/.done ## every header compiles alone
-	tests/tidy/headers.sh "$(CC)" "$(BASE) $(WARN)"
-format-check: ## clang-format would change nothing
-	clang-format --dry-run -Werror $(shell git ls-files '*.c' '*.h')
-
 # deploy/local-cluster.sh asks the nodes through the probe.
 all: $(B)/skiff $(B)/probe ## build the skiff binary (MODE=release|debug|asan|tsan|cov)
 clean: ## remove build/
 	rm -rf build
-help: ## list the targets
+help:
 	@grep -hE '^[a-z][a-z-]*:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1\t\2/' | expand -t 18
-.PHONY: all clean help unit demo demo-run check-unit check-purity check-headers deps format-check
+	@echo 'docs/TESTING.md has the targets for single kinds of tests.'
+.PHONY: all clean help demo demo-run deps
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

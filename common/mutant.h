@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #ifdef SKIFF_MUTANTS
-/* Whether MUTANT=name is in the environment. tests/mutants/table.txt must have a row for each name. */
+/* Whether MUTANT=name is in the environment. tests/support/mutants/table.txt must have a row for each name. */
 bool mutant_is_on(const char *name);
 #define MUTANT(name) mutant_is_on(name)
 #else

@@ -14,7 +14,7 @@ optional_long=(valgrind jq lintian ansible-core cpio qemu-system-x86 qemu-user c
 command -v npm >/dev/null || optional_tests+=(npm)
 command -v javac >/dev/null || optional_long+=(default-jdk-headless)
 command -v mvn >/dev/null || optional_long+=(maven)
-# For tests/tidy/new_files.py. Debian 12 and 13 lack these, or have versions that disagree.
+# For tests/lint/new_files.py. Debian 12 and 13 lack these, or have versions that disagree.
 linters=${XDG_CACHE_HOME:-~/.cache}/skiff/linters
 python_linters=(ruff==0.14.14 mypy==1.19.1)
 node_linters=(eslint@9.39.2 @eslint/js@9.39.2 globals@16.5.0 typescript@5.9.3 @types/node@18.19.130)

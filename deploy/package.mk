@@ -16,7 +16,7 @@ build/kafka/bin/skiff: $(B)/skiff deploy/package/tree.sh $(shell find deploy/pac
 
 install: $(B)/skiff ## install the program, its config and its service files (PREFIX=/usr/local DESTDIR=)
 	$(Q)$(INSTALL_ENV) deploy/package/install.sh $<
-uninstall: ## remove what install has put there, except the config
+uninstall:
 	$(Q)$(INSTALL_ENV) deploy/package/install.sh --remove
 dist: $(B)/skiff ## archives of the program and of the source, in build/dist
 	$(Q)$(PACKAGE_ENV) deploy/package/dist.sh $< build/dist

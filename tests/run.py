@@ -17,10 +17,10 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
-from runner.program import Program  # noqa: E402
-from runner.report import Report, read_allowed_skips  # noqa: E402
-from runner.schedule import Slots, run_all  # noqa: E402
-from runner.times import read_times, write_times  # noqa: E402
+from support.runner.program import Program  # noqa: E402
+from support.runner.report import Report, read_allowed_skips  # noqa: E402
+from support.runner.schedule import Slots, run_all  # noqa: E402
+from support.runner.times import read_times, write_times  # noqa: E402
 
 TESTS = Path(__file__).resolve().parent
 SCRIPTS_PER_CORE = 4

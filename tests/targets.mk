@@ -32,7 +32,8 @@ check: ## install what is missing, build, run the tests: ten minutes on two core
 	  --after '$(BUILD) MODE=asan check-build' $(call IN_ASAN,$(UNIT_QUICK) $(CHECK_C)) $(SIM_RUN_ASAN)
 
 test: ## run the tests of the folders with changes, or of DIR=broker/storage/log
-	@SCRIPTS="$(CHECK_RUN) $(RELEASED_RUN)" ASAN_SCRIPTS="$(CHECK_RUN_ASAN)" SLOW_PROGRAMS="$(UNIT_SLOW)" tests/folder.sh $(DIR)
+	@SCRIPTS="$(CHECK_RUN) $(RELEASED_RUN)" ASAN_SCRIPTS="$(CHECK_RUN_ASAN)" C_PROGRAMS="$(UNIT_QUICK) $(CHECK_C)" \
+	  SLOW_PROGRAMS="$(UNIT_SLOW)" tests/support/folder.sh $(DIR)
 
 # The simulator has one thread, so the thread sanitizer can find nothing in tests/node.
 THREADED := $(patsubst $(B)/%,build/tsan/%,$(filter $(B)/tests/unit/%,$(UNIT)))
@@ -41,7 +42,7 @@ long-analysis: ## long: lint, the thread sanitizer, counts of instructions, fuzz
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 1800 $(LINT_RUN) \
 	  --after '$(BUILD) MODE=asan asan-servers' $(ANALYSIS_RUN_ASAN) \
-	  --after '$(BUILD) MODE=tsan threads-build' $(THREADED) 'SHARDS_BUILD=tsan tests/integration/shards.sh' \
+	  --after '$(BUILD) MODE=tsan threads-build' $(THREADED) 'SHARDS_BUILD=tsan tests/system/server/shards.sh' \
 	  --after '$(BUILD) MODE=release lint' tests/bench/instructions.sh \
 	  $(FUZZ_RUN)
 
@@ -63,9 +64,9 @@ compat-suites: ## long: the own test-suites of six clients (SUITES='NAME ...': o
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 3600 --scripts-per-core 1 $(foreach suite,$(SUITES),'tests/compat/suites/run.sh $(suite)')
 compat-all:
-	@MAKE='$(MAKE_COMMAND)' CLIENTS='$(ALL_CLIENTS)' tests/nightly.sh compat compat-clients
+	@MAKE='$(MAKE_COMMAND)' CLIENTS='$(ALL_CLIENTS)' tests/support/nightly.sh compat compat-clients
 
 nightly: ## all long targets, one after the other
-	@MAKE='$(MAKE_COMMAND)' tests/nightly.sh $(LONG_TARGETS) $(if $(LIBRDKAFKA),check-librdkafka)
+	@MAKE='$(MAKE_COMMAND)' tests/support/nightly.sh $(LONG_TARGETS) $(if $(LIBRDKAFKA),check-librdkafka)
 
 .PHONY: test release-build release-tests asan-servers check-build threads-build $(INSTALLING_GOALS)

@@ -2,7 +2,7 @@
  *
  * Every record that is sent gets a number, which travels with it in a header; what was acknowledged and what each reader
  * saw is noted under that number.  Nothing here knows Kafka's client, so the checker is itself tested with planted faults
- * (tests/integration/test_verdict.c).  Not thread-safe: the caller locks. */
+ * (tests/unit/deploy/demo/test_verdict.c).  Not thread-safe: the caller locks. */
 #ifndef SKIFF_DEPLOY_DEMO_VERDICT_H
 #define SKIFF_DEPLOY_DEMO_VERDICT_H
 

@@ -5,8 +5,8 @@
 #
 #   tests/bench/instructions.sh [FOLDER]     keeps the profile of each case there, for callgrind_annotate
 profiles=${1:+$(realpath -m "$1")}
-. "$(dirname "${BASH_SOURCE[0]}")/../security/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/rig.sh"
 command -v valgrind >/dev/null || skip_all "valgrind is not installed"
 [[ $(uname -m) == x86_64 ]] && grep -qaE 'GCC: \(Debian 12\.' "$skiff" && ! grep -qa 'clang version' "$skiff" ||
   skip_all "the bounds are for Debian's gcc 12 on x86-64"
-PYTHONPATH=$root/tests/compat:$root/tests/security python3 -B "$root/tests/bench/instructions.py" "$work" "$skiff" "$tools/skiff" ${profiles:+"$profiles"} || failures=1
+python3 -B "$root/tests/bench/instructions.py" "$work" "$skiff" "$tools/skiff" ${profiles:+"$profiles"} || failures=1

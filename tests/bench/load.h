@@ -2,7 +2,7 @@
 #ifndef SKIFF_TESTS_BENCH_LOAD_H
 #define SKIFF_TESTS_BENCH_LOAD_H
 
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 enum { PATIENCE_US = 120000000, RETRY_US = 1000 };
 

@@ -3,7 +3,7 @@
 #ifndef SKIFF_TESTS_BENCH_MEMBERS_H
 #define SKIFF_TESTS_BENCH_MEMBERS_H
 
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 struct member {
     struct wire wire;

@@ -3,7 +3,7 @@
 #ifndef SKIFF_TESTS_BENCH_OPEN_LOOP_H
 #define SKIFF_TESTS_BENCH_OPEN_LOOP_H
 
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 enum { OPEN_LOOP_LANES = 16 };
 

@@ -3,7 +3,7 @@
 #ifndef SKIFF_TESTS_BENCH_RAW_H
 #define SKIFF_TESTS_BENCH_RAW_H
 
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 enum { RAW_TIMEOUT_MS = 30000, RAW_ADDRESS_MAX = 96, RAW_NO_ANSWER = -1000 };
 enum raw_key_type { RAW_GROUP, RAW_TRANSACTION };

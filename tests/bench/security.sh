@@ -2,8 +2,8 @@
 # What TLS and ACLs cost, beside Apache Kafka. docs/PERFORMANCE.md explains the method.
 #
 #   tests/bench/security.sh [ROUNDS [MEGABYTES]]
-. "$(dirname "${BASH_SOURCE[0]}")/../security/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/rig.sh"
 . "$root/tests/compat/kafka-env.sh"
 kafka=$root/tests/compat/kafka-node.sh
 [[ -z $(kafka_missing) ]] || kafka=
-PYTHONPATH=$root/tests/compat:$root/tests/security python3 -B "$root/tests/bench/security.py" "$work" "$skiff" "$tools/skiff" "${1:-3}" "${2:-1000}" $kafka
+python3 -B "$root/tests/bench/security.py" "$work" "$skiff" "$tools/skiff" "${1:-3}" "${2:-1000}" $kafka

@@ -74,7 +74,7 @@ measure_tiered() {
   measure_one_store tier
   [[ $system == skiff* ]] && command -v python3 >/dev/null || return 0
   mkdir -p "$tier_store"
-  read -r endpoint < <(exec python3 "$root/tests/tier/faulty_s3.py" "$tier_store" --no-crc)
+  read -r endpoint < <(exec python3 "$root/tests/system/store/faulty_s3.py" "$tier_store" --no-crc)
   helper_pid=$!
   settings+=(remote.log.storage.url=s3://skiff "remote.log.storage.s3.endpoint=$endpoint" remote.log.storage.s3.access.key.id=test
     remote.log.storage.s3.secret.access.key=test)

@@ -2,13 +2,13 @@
 # Apache Kafka judges Skiff's cleaner: it leaves the same records of the same input, its DumpLogSegments finds no fault in Skiff's files, and
 # its broker serves copies of them. The log with markers is written by Kafka, so that both clean the same bytes.
 . "$(dirname "${BASH_SOURCE[0]}")/beside_kafka.sh"
-. "$root/tests/compaction/keyed.sh"
+. "$root/tests/system/compaction/keyed.sh"
 
 topics=(table holes txn) ours=$work/cluster/0/data theirs=$work/kafka/0/data
 on_kafka() { bootstrap=$kafka_bootstrap "$@"; }
 on_both() { "$@" && on_kafka "$@"; }
 close_segment() { admin alter "$1" segment.ms=1 && await_slowly shows '^segment.ms=1$' admin configs "$1" && send_keyed "$1" <<<end:end; }
-make_holes() { python3 -B "$root/tests/compaction/shapes.py" "$bootstrap" holes holes kafka; }
+make_holes() { python3 -B "$root/tests/system/compaction/shapes.py" "$bootstrap" holes holes kafka; }
 replace_files() { find "$1" -type f ! -name partition.metadata ! -name 'journal-*' -delete && cp -n "${@:2}" "$1"; } # DIRECTORY FILE...
 uncommitted=(-X isolation.level=read_uncommitted)
 

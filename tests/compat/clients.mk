@@ -1,9 +1,5 @@
 # The client matrix (tests/compat/clients/matrix.sh). Its fast part belongs to `make check`.
-CLIENT_LIBRDKAFKA_OBJ := $(patsubst %.c,$(B)/%.o,$(sort $(wildcard tests/compat/clients/librdkafka/*.c)))
-$(B)/client-librdkafka: $(CLIENT_LIBRDKAFKA_OBJ) $(B)/common.a
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ -lrdkafka -pthread
-
+$(call program, client-librdkafka, tests/compat/clients/librdkafka/*.c, $(B)/common.a, -lrdkafka)
 CHECK_NEEDS += $(B)/client-librdkafka
 CHECK_RUN += tests/compat/clients/test_run_limited.sh tests/compat/clients/fast_kcat.sh tests/compat/clients/fast_librdkafka.sh
 

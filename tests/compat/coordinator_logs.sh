@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Apache Kafka's DumpLogSegments decodes what our coordinators store for Kafka's Java clients: transactions of version 2, their offsets,
 # a group of the consumer protocol, and a streams group. `skiff dump-log` prints the same.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"
@@ -22,7 +22,7 @@ must "a topic" "$tools/skiff" topics --bootstrap-server "$bootstrap" --create --
 must "a member commits offsets in transactions" kafka_java -XX:TieredStopAtLevel=1 "$root/tests/compat/CoordinatorLogs.java" "$bootstrap"
 must "the last one is complete" await 30 shows CompleteCommit "$tools/skiff" transactions --bootstrap-server "$bootstrap" list
 must "a streams group has its inputs" eval '"$tools/admin" "$bootstrap" create words 4 1 && "$tools/admin" "$bootstrap" create names 2 1'
-must "and its members get tasks" python3 "$root/tests/integration/streams_member.py" "$bootstrap" settle a b
+must "and its members get tasks" python3 "$root/tests/support/streams_member.py" "$bootstrap" settle a b
 must "the node stops" cluster stop
 
 decode __transaction_state --transaction-log-decoder

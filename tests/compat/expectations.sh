@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs expectations.py on Skiff, or with the argument `kafka` on Apache Kafka.
-# shellcheck source=tests/integration/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 command -v python3 >/dev/null || skip_all "python3 is not installed"
 
 server=$skiff
@@ -12,4 +12,4 @@ if [[ ${1-} == kafka ]]; then
   [[ -z $missing ]] || skip_all "$missing"
   server=$root/tests/compat/kafka-node.sh
 fi
-PYTHONPATH=$root/tests/security python3 -B "$root/tests/compat/expectations.py" "$work" "$server" "$skiff" "$@" || failures=1
+python3 -B "$root/tests/compat/expectations.py" "$work" "$server" "$skiff" "$@" || failures=1

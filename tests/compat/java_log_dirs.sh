@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Apache Kafka's kafka-reassign-partitions and kafka-log-dirs move a replica between directories. Skiff's tools must print the same.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # kafka-metadata-quorum adds and removes controllers. It takes the directory id from meta.properties. Nodes 0 and 1 are only controllers,
 # node 2 is a broker, too.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
-. "$root/tests/integration/voters.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
+. "$root/tests/support/voters.sh"
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Apache Kafka's own tools against controllers and brokers in nodes of their own: they find the brokers, and see the controllers as voters
 # and the brokers as observers of the quorum.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The first steps of Kafka's quickstart, with Kafka's own tool and the lines of its server.properties: the directory that
 # `kafka-storage.sh format` leaves is taken, and the cluster has the id that was given there.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "it is about Skiff's first start"
 missing=$(kafka_missing)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Apache Kafka's own tools, unmodified, against a cluster of three: they work, and print what they print on Kafka (the
 # expectations were checked there: SKIFF_SERVER=tests/compat/kafka-node.sh tests/compat/java_tools.sh).
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

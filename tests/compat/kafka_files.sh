@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # `skiff dump-log` and `skiff check-log` on files that Apache Kafka has written and compacted, while it runs and after its stop.
 SKIFF_SERVER=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/kafka-node.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

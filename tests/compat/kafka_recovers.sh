@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Apache Kafka recovers a partition that a killed node of ours has left, with index files that end in the middle of the open segment.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
-. "$root/tests/released/saved.sh"
+. "$root/tests/system/released/saved.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"
 command -v kcat >/dev/null || skip_all "kcat is not installed"

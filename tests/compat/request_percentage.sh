@@ -2,7 +2,7 @@
 # request_percentage (KIP-124) on a node of Skiff and of Apache Kafka: the same program under the same limit. Requests cost either what they
 # cost; what the limit leaves of the pace at which the client is served without one is the same share.
 . "$(dirname "${BASH_SOURCE[0]}")/beside_kafka.sh"
-. "$root/tests/integration/crowd.sh"
+. "$root/tests/system/net/crowd.sh"
 limits() { "$tools/limits" "$address" "$@"; }
 set_quota() { must "$1: request_percentage=${2:-none}" limits quota client-id "" request_percentage="$2"; } # SYSTEM PERCENT
 is_throttled() { (($(told throttled "$(limits ask 50)") > 0)); }

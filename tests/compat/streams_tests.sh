@@ -3,7 +3,7 @@
 # that are processes of their own. SKIFF_SERVER=tests/compat/kafka-node.sh runs them on Apache Kafka.
 #
 #   streams_tests.sh [CLASS-REGEX [METHOD-REGEX]]
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/java/fetch.sh"
 
 here=$root/tests/compat/streams-tests

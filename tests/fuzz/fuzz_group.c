@@ -10,8 +10,8 @@
 #include "common/mem.h"
 #include "common/reader.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/unit/topics_fixture.h"
-#include "tests/unit/topology_text.h"
+#include "tests/unit/coordinators/groups/topics_fixture.h"
+#include "tests/unit/coordinators/groups/topology_text.h"
 
 #define RECORDS_MAX  200
 #define REQUESTS_MAX 200

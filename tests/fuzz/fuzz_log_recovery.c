@@ -8,7 +8,7 @@
 #include "common/mem.h"
 #include "proto/records/record_batch.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/kernel/sim.h"
 
 #include <stdio.h>
 

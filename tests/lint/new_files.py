@@ -68,7 +68,7 @@ def language_of(path: str) -> str | None:
 
 
 def needs_types(path: str) -> bool:
-    return not path.startswith("tests/") or path.startswith(("tests/run.py", "tests/runner/"))
+    return not path.startswith("tests/") or path.startswith(("tests/run.py", "tests/support/runner/"))
 
 
 def findings_of(*command: str, **variables: str) -> str:
@@ -123,7 +123,7 @@ def run_mypy(tool: str, files: list[str]) -> str:
 
 
 def run_eslint(tool: str, files: list[str]) -> str:
-    return findings_of(tool, "--config", "tests/tidy/eslint.config.cjs", "--max-warnings=0", *files, NODE_PATH=str(NODE_MODULES))
+    return findings_of(tool, "--config", "tests/lint/eslint.config.cjs", "--max-warnings=0", *files, NODE_PATH=str(NODE_MODULES))
 
 
 def run_tsc(tool: str, files: list[str]) -> str:

@@ -11,7 +11,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-CHECK = "tests/tidy/new_files.py"
+CHECK = "tests/lint/new_files.py"
 REDUNDANT = "int same(int a) { return a == a; }\n"
 UNQUOTED = "#!/bin/sh\necho $1\n"
 UNTYPED_PYTHON = "def same(a):\n    return a\n"
@@ -26,7 +26,7 @@ FAULTS = [
     ("ruff", "tests/unused.py", "import os\n", "F401"),
     ("ruff", "tests/python-script", "#!/usr/bin/env python3\nimport os\n", "F401"),
     ("mypy", "deploy/untyped.py", UNTYPED_PYTHON, "no-untyped-def"),
-    ("mypy", "tests/runner/untyped.py", UNTYPED_PYTHON, "no-untyped-def"),
+    ("mypy", "tests/support/runner/untyped.py", UNTYPED_PYTHON, "no-untyped-def"),
     ("eslint", "tests/undefined.js", "nowhere();\n", "no-undef"),
     ("eslint", "tests/node-script", "#!/usr/bin/env node\nlet unused;\n", "no-unused-vars"),
     ("tsc", "broker/untyped.js", UNTYPED_JS, "TS7006"),
@@ -82,7 +82,7 @@ def lint(**variables):
 
 
 def make_base():
-    for path in (CHECK, "tests/tidy/eslint.config.cjs", ".clang-format", ".clang-tidy", ".shellcheckrc", ".ruff.toml", ".gitignore"):
+    for path in (CHECK, "tests/lint/eslint.config.cjs", ".clang-format", ".clang-tidy", ".shellcheckrc", ".ruff.toml", ".gitignore"):
         write(path, (ROOT / path).read_text())
     for path, text in OLD.items():
         write(path, text)

@@ -1,15 +1,25 @@
 # Docs that agree with the code.
-CHECK_RUN += tests/tidy/docs.sh tests/tidy/invariants.sh
+CHECK_RUN += tests/lint/docs.sh tests/lint/invariants.sh
 docs: all ## make the tables in docs/ from the code again
-	tests/tidy/docs.sh $(B)/skiff --write
+	tests/lint/docs.sh $(B)/skiff --write
 .PHONY: docs
 
 # Records are removed in one place only.
-CHECK_RUN += tests/tidy/removal.sh
+CHECK_RUN += tests/lint/removal.sh
 
 # Linters for the files that af3dc46a did not have (docs/STYLE.md).
-CHECK_RUN += tests/tidy/new_files.py
-LINT_RUN += tests/tidy/test_new_files.py
-lint-new: $(GEN_H) $(GEN)/gen/version_text.h ## the linters of make check, on new files, committed or not
-	@tests/run.py tests/tidy/new_files.py
+CHECK_RUN += tests/lint/new_files.py
+LINT_RUN += tests/lint/test_new_files.py
+lint-new: $(GEN_H) $(GEN)/gen/version_text.h
+	@tests/run.py tests/lint/new_files.py
 .PHONY: lint-new
+
+# The structure of the code. `make check` has the objects of the release build.
+CHECK_RUN += tests/lint/circles.py tests/lint/readmes.sh
+check-purity: $(PURE_ARCHIVES)
+	@tests/lint/purity.sh '$(filter-out $(PURE),$(FOLDERS))' $(PURE_ARCHIVES)
+check-headers: $(GEN_H) build/inc/.done
+	tests/lint/headers.sh "$(CC)" "$(BASE) $(WARN)"
+format-check:
+	clang-format --dry-run -Werror $(shell git ls-files '*.c' '*.h')
+.PHONY: check-purity check-headers format-check

@@ -1,14 +1,9 @@
-# Simulated clusters.  The linker gives every allocation to the simulated node that makes it (tests/sim/memory.c).
-SIM_WRAP := $(foreach f,alloc calloc realloc free strndup strdup,-Wl,--wrap=mem_$(f))
+# Simulated clusters.
 SIM_PROGRAMS := sim $(addprefix tests/sim/programs/,raft_sim group_sim txn_sim share_sim tier_sim mistake_sim undelete_sim)
-$(B)/sim: $(B)/tests/sim/main.o
-$(addprefix $(B)/,$(filter-out sim,$(SIM_PROGRAMS))): %: %.o
-$(B)/tests/sim/programs/tier_sim: $(patsubst %.c,$(B)/%.o,$(sort $(wildcard tests/sim/tier_scenario/*.c))) $(B)/libfixture.a
-$(SIM_PROGRAMS:%=$(B)/%): $(B)/libsim.a $(PURE_ARCHIVES)
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) $(SIM_WRAP) -o $@ $(filter %.o,$^) $(call GROUP,$(filter %.a,$^)) $(LIBS)
-# Its crashes take the process's memory, too.
-$(B)/tests/node/test_raft_store: private LDFLAGS_MODE := $(LDFLAGS_MODE) $(SIM_WRAP)
+simulator = $(call program, $1, $2 tests/sim/programs/seed_runner.c, $(SIM_ARCHIVES) $(PURE_ARCHIVES), $(SIM_WRAP))
+$(call simulator, sim, tests/sim/programs/main.c)
+$(foreach name,$(filter-out sim,$(SIM_PROGRAMS)),$(call simulator, $(name), $(name).c))
+$(B)/tests/sim/programs/tier_sim: $(call objects,tests/sim/tier_scenario/*.c)
 
 # `make check` runs each simulator's default seeds in the release build, and a few of them with sanitizers.
 SIM_RUN_RELEASE := $(SIM_PROGRAMS:%=build/release/%)
@@ -16,8 +11,8 @@ SIM_RUN_ASAN := 'build/asan/sim --runs 6' 'build/asan/tests/sim/programs/raft_si
                 'build/asan/tests/sim/programs/group_sim --runs 2' 'build/asan/tests/sim/programs/txn_sim --runs 2' \
                 'build/asan/tests/sim/programs/share_sim --runs 2' 'build/asan/tests/sim/programs/tier_sim --runs 2' \
                 'build/asan/tests/sim/programs/mistake_sim --runs 6' 'build/asan/tests/sim/programs/undelete_sim --runs 2'
-sim: $(SIM_PROGRAMS:%=$(B)/%) ## build the simulators
-check-sim: sim ## run each simulator's default seeds
+sim: $(SIM_PROGRAMS:%=$(B)/%)
+check-sim: sim
 	tests/run.py $(SIM_PROGRAMS:%=$(B)/%)
 .PHONY: sim check-sim
 
@@ -29,9 +24,10 @@ LONG_SIM_FAST := sim:800 raft_sim:2000 group_sim:400 txn_sim:400 share_sim:300 t
 # $(call LONG_SIM_RUNS,MODE,FIRST-SEED,LIST)
 LONG_SIM_RUNS = $(foreach run,$3,"build/$1/$(filter $(firstword $(subst :, ,$(run))) %/$(firstword $(subst :, ,$(run))),$(SIM_PROGRAMS)) \
                 --seed $2 --runs $$(($(lastword $(subst :, ,$(run))) * $(LONG_SIM_TIMES)))")
-LONG_SIM_TESTS := $(patsubst %.c,build/mutants/%,$(sort $(wildcard tests/node/test_*.c)))
+LONG_SIM_TESTS = $(patsubst $(B)/%,build/mutants/%,$(filter $(B)/tests/node/%,$(UNIT)))
+SHARDED_PROGRAMS = $(call IN_ASAN,$(UNIT_SHARDED))
 LONG_SIM_MARKS := build/long-sim/marks
-long-sim: ## many seeds of each simulator; each mark must be reached (LONG_SIM_TIMES=N: N times the seeds)
+long-sim: ## long: many seeds of each simulator (LONG_SIM_TIMES=N: N times as many)
 	@deploy/deps.sh tests
 	@$(BUILD) MODE=asan sim $(call IN_ASAN,$(UNIT_SLOW)) $(SHARDED_PROGRAMS)
 	@$(MAKE_MUTANTS) sim $(LONG_SIM_TESTS)

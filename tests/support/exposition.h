@@ -1,7 +1,7 @@
 /* A reader of Prometheus text (format 0.0.4) for tests, stricter than Prometheus. Each family must have HELP and TYPE once, followed by all
  * its samples. No series may come twice, and histograms must add up. */
-#ifndef SKIFF_TESTS_INTEGRATION_EXPOSITION_H
-#define SKIFF_TESTS_INTEGRATION_EXPOSITION_H
+#ifndef SKIFF_TESTS_SUPPORT_EXPOSITION_H
+#define SKIFF_TESTS_SUPPORT_EXPOSITION_H
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -3,8 +3,8 @@
  *
  *     struct extreme x = {.kmsg = kmsg, .version = v, .frame_bytes = 1 << 20, .shape = shape};
  *     for (x.target = 0; extreme_build(&x, &w); x.target++) ... writer_slice(&w) is the body, x.field names the target */
-#ifndef SKIFF_TESTS_UNIT_EXTREME_REQUEST_H
-#define SKIFF_TESTS_UNIT_EXTREME_REQUEST_H
+#ifndef SKIFF_TESTS_SUPPORT_EXTREME_REQUEST_H
+#define SKIFF_TESTS_SUPPORT_EXTREME_REQUEST_H
 
 #include "common/checked.h"
 #include "common/limits.h"

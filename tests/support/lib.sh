@@ -1,4 +1,4 @@
-# Sourced by the scenarios in this folder: TAP, a cluster of its own for each, waiting on conditions, cleaning up.
+# Sourced by the tests with real processes: TAP, a cluster of its own for each, waiting on conditions, cleaning up.
 #
 # The cluster is Skiff's release build; SKIFF_SERVER=tests/compat/kafka-node.sh runs the same scenario on Apache Kafka.
 # What a scenario leaves (configs, logs, data) stays in build/integration/NAME when it fails; tests/run.py adds a suffix for each run.
@@ -13,7 +13,8 @@ skiff=${SKIFF_SERVER:-$tools/skiff}
 client_program=$tools/failover-client
 . "$root/deploy/demo/steer.sh"
 . "$root/deploy/free-ports.sh"
-. "$root/tests/silence.sh"
+. "$root/tests/support/silence.sh"
+export PYTHONPATH=$root/tests/support:$root/tests/compat PYTHONDONTWRITEBYTECODE=1
 
 cluster() { SKIFF_SERVER=$skiff "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs long targets one after the other, and prints a line for each. A failed target stops nothing; the exit status is then 1.
 #
-#   tests/nightly.sh TARGET...
+#   tests/support/nightly.sh TARGET...
 set -uo pipefail
 out=build/nightly status=0
 mkdir -p "$out"

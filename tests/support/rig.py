@@ -1,4 +1,4 @@
-"""Nodes, certificates and TAP for the tests of this folder. Their arguments are a work directory, the server and the tools' program."""
+"""Nodes, certificates and TAP for tests in Python. Their arguments are a work directory, the server and the tools' program."""
 import atexit
 import glob
 import json

@@ -1,11 +1,8 @@
 """Members of the streams group `counting`, one heartbeat at a time: streams_member.py BOOTSTRAP FUNCTION ARGUMENT...
 
 The topology reads `words` and `names`, and counts what it has sent through a repartition topic. Each member is a process of its own."""
-import os
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 from wire_peer import Peer, ask_any, until
 
 API = "StreamsGroupHeartbeat"

@@ -1,8 +1,8 @@
 /* The main() of every test program: a table of its tests, and check_main().
  *
  * CK_RUN_CASE=NAME runs one test, MUTANT=NAME switches a planted bug on. CK_VERBOSITY, CK_FORK and CK_DEFAULT_TIMEOUT work as libcheck says. */
-#ifndef SKIFF_TESTS_UNIT_SUITE_H
-#define SKIFF_TESTS_UNIT_SUITE_H
+#ifndef SKIFF_TESTS_SUPPORT_SUITE_H
+#define SKIFF_TESTS_SUPPORT_SUITE_H
 
 #include "common/mutant.h"
 #include "common/slice.h"
@@ -15,7 +15,7 @@
 
 /* The file's main() becomes an entry of its folder's program. */
 #ifdef SUITE_SHARES_PROGRAM
-#include "tests/unit/suite_main.h"
+#include "tests/support/suite_main.h"
 #define main run_suite_file
 static int main(void);
 __attribute__((constructor)) static void register_suite_file(void)

@@ -1,5 +1,5 @@
 /* The main() of a program that holds all test files of a folder. It runs the one whose name it was started under. */
-#include "tests/unit/suite_main.h"
+#include "tests/support/suite_main.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -26,6 +26,6 @@ int main(int argc, char **argv)
         const char *name = without_folder(file->path);
         if (strncmp(name, wanted, length) == 0 && strcmp(name + length, ".c") == 0) return file->run();
     }
-    (void)fprintf(stderr, "%s: start it through one of the links test_NAME beside it\n", wanted);
+    (void)fprintf(stderr, "%s: start it through one of the links test_NAME in the folders beside it\n", wanted);
     return 2;
 }

@@ -1,6 +1,6 @@
 /* The test files of a folder share one program, because linking one for each takes longer than running them. */
-#ifndef SKIFF_TESTS_UNIT_SUITE_MAIN_H
-#define SKIFF_TESTS_UNIT_SUITE_MAIN_H
+#ifndef SKIFF_TESTS_SUPPORT_SUITE_MAIN_H
+#define SKIFF_TESTS_SUPPORT_SUITE_MAIN_H
 
 struct suite_file {
     const char *path;

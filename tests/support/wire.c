@@ -1,4 +1,4 @@
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 #include "common/crc32c.h"
 #include "common/str.h"

@@ -1,8 +1,8 @@
 /* A raw connection to a broker, for probes and for tests that say what no client library would.
  * Deliberately written by hand against Kafka's protocol description and not with proto/: a mistake there must not hide
  * here.  Blocking, with one time limit for each call.  One owner thread. */
-#ifndef SKIFF_TESTS_INTEGRATION_WIRE_H
-#define SKIFF_TESTS_INTEGRATION_WIRE_H
+#ifndef SKIFF_TESTS_SUPPORT_WIRE_H
+#define SKIFF_TESTS_SUPPORT_WIRE_H
 
 #include "common/buf.h"
 #include "common/reader.h"

@@ -1,55 +1,65 @@
-# Programs for tests with real processes, and the scenarios (every script here but the library).
-WIRE_OBJ := $(B)/tests/integration/wire.o $(B)/common.a
-$(B)/probe: $(B)/tests/integration/probe.o $(WIRE_OBJ)
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/admin: $(B)/tests/integration/admin.o $(B)/common.a
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ -lrdkafka -pthread
-$(B)/txn-client: $(B)/tests/integration/txn_client.o
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^ -lrdkafka -pthread
-$(B)/tear: $(B)/tests/integration/tear.o $(B)/common.a
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/bad-input: $(B)/tests/integration/bad_input.o $(WIRE_OBJ)
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
+# Tests with real processes. Every executable script in a folder here is a test of `make check`, unless a list below names it.
+system = $(foreach name,$1,$(or $(sort $(wildcard tests/system/$(name).sh)),$(error tests/system/$(name).sh is not there)))
+stores = $(patsubst %,tests/system/store/%.py,$1)
+NO_TESTS := $(call system,ansible/hosts disks/faulty_node released/build released/make_data runbook/installed tier/any_s3)
+SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxdepth 2 -name '*.sh' -perm -u+x))) \
+                $(call stores,stores store_credentials stores_long other_stores)
 
-$(B)/group-watch: $(B)/tests/integration/group_watch.o $(WIRE_OBJ)
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/limits: $(B)/tests/integration/limits.o $(WIRE_OBJ)
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/scrape: $(B)/tests/integration/scrape.o
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $^
-$(B)/hostile: $(B)/tests/integration/hostile.o $(B)/tests/integration/wire.o $(ARCHIVES)
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $(filter %.o,$^) $(call GROUP,$(ARCHIVES)) $(LIBS)
-$(B)/request-limits: $(B)/tests/integration/request_limits.o $(B)/tests/integration/wire.o $(ARCHIVES)
-	$(if $(V),,@echo "  CC $@")
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_MODE) -o $@ $(filter %.o,$^) $(call GROUP,$(ARCHIVES)) $(LIBS)
-INTEGRATION_NEEDS := $(B)/limits $(B)/hostile $(B)/request-limits $(B)/scrape $(B)/group-watch $(B)/probe $(B)/admin $(B)/tear $(B)/bad-input $(B)/failover-client $(B)/disk-fault.so $(B)/write-log $(B)/txn-client $(B)/load
-INTEGRATION := $(filter-out %/lib.sh %/crowd.sh %/cgroup.sh %/voters.sh %/machines.sh %/bank.sh %/transactions_cut_off.sh,$(sort $(wildcard tests/integration/*.sh)))
-INTEGRATION += tests/integration/nodes/add_and_drain.sh
-CHECK_NEEDS += $(INTEGRATION_NEEDS)
-INTEGRATION_ASAN := tests/integration/sanitized_nodes.sh tests/integration/shards.sh
-CHECK_RUN += $(filter-out $(INTEGRATION_ASAN),$(INTEGRATION))
-CHECK_RUN_ASAN += $(INTEGRATION_ASAN)
-COMPAT_RUN += 'tests/integration/tool_inputs.sh --kafka'
+CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins)) $(call stores,stores store_credentials) \
+                  $(call system,$(addprefix security/,tls sasl issuers acls rights passwords ports))
+RELEASED_RUN += $(call system,$(addprefix released/,mixed_versions journal moved_log saved_index first_cleaning old_controller))
+DEPLOY_RUN += $(call system,ansible/roles ansible/secure backup/disturbed backup/compacted examples/examples nodes/remove_voters \
+                nodes/replace security/kernel_tls tier/owner tier/restore_s3 tier/live_copy \
+                $(addprefix install/,package gcc_11 testcontainers fresh_clone arm64)) $(call stores,stores_long other_stores)
+DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mixed_roles released/mixed_af3dc46a runbook/jobs \
+                         runbook/alerts tier/released_store)
+COMPAT_RUN += $(call system,registry/confluent security/keycloak security/clients security/rights_beside_kafka \
+                $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
+LISTED := $(CHECK_RUN_ASAN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN)
+CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
-check-integration: all $(INTEGRATION_NEEDS) ## run the tests with real processes
-	tests/run.py $(INTEGRATION)
-NODES_TESTS := $(filter-out %/lib.sh,$(sort $(wildcard tests/integration/nodes/*.sh)))
-check-nodes: all $(INTEGRATION_NEEDS) ## brokers are added, drained, replaced and removed under load
-	tests/run.py -t 900 $(NODES_TESTS)
-.PHONY: check-integration check-nodes
+# With arguments, at their full length, or as root.
+CHECK_RUN += 'tests/system/security/costs.sh Metadata OffsetFetch InitProducerId ShareFetch RenewDelegationToken DeleteTopics'
+DEPLOY_RUN += 'tests/system/security/costs.sh --all' 'AMNESIA_ROUNDS=50 tests/system/replication/amnesia.sh' \
+              'LIMITS_FRAME_BYTES=1000000 tests/system/handlers/request_limits.sh' 'BUDGET_ROUNDS=10 tests/system/net/request_budget.sh' \
+              'CUT_OFF_ROUNDS=10 tests/system/replication/cut_off.sh' tests/system/disks/file_systems.sh \
+              'CUT_OFF_ROUNDS=10 tests/system/transactions/transactions_cut_off.sh'
+COMPAT_RUN += 'tests/system/cli/tool_inputs.sh --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
+ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh'
 
-DEPLOY_RUN_RELEASED += tests/integration/nodes/upgraded.sh
-DEPLOY_RUN += $(filter-out $(INTEGRATION) %/upgraded.sh,$(NODES_TESTS))
-# At their full length.
-DEPLOY_RUN += 'AMNESIA_ROUNDS=50 tests/integration/amnesia.sh' 'LIMITS_FRAME_BYTES=1000000 tests/integration/request_limits.sh' \
-              'BUDGET_ROUNDS=10 tests/integration/request_budget.sh' 'CUT_OFF_ROUNDS=10 tests/integration/cut_off.sh' \
-              'CUT_OFF_ROUNDS=10 tests/integration/transactions_cut_off.sh'
+$(foreach name,disks/produce_once net/bad_input,$(call tool, tests/system/$(name).c, $(WIRE)))
+$(foreach name,handlers/request_limits net/hostile,$(call tool, tests/system/$(name).c, $(WIRE) $(ARCHIVES)))
+$(foreach name,contract call,$(call program, store-$(name), tests/system/store/store_$(name).c, $(call archives,common/io), $(CHECK_LIBS)))
+STORE_PROGRAMS := $(B)/store-contract $(B)/store-call
+ASAN_NEEDS += $(STORE_PROGRAMS)
+DEPLOY_NEEDS += $(STORE_PROGRAMS)
+# Preloaded into nodes whose disks fail on demand.
+CHECK_NEEDS += $(B)/disk-fault.so
+$(B)/disk-fault.so: tests/system/disks/disk_fault.c
+	$(BEGIN_CC)
+	$(Q)$(CC) -std=c17 -O2 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -fvisibility=hidden -o $@ $< -ldl
+released-build:
+	@tests/system/released/build.sh
+
+# `make check-backup` runs all tests of that folder, the long ones too.
+SYSTEM_TARGETS := $(patsubst tests/system/%/,check-%,$(sort $(dir $(SYSTEM_TESTS))))
+check-store: $(STORE_PROGRAMS)
+check-released: released-build
+check-install test-packages: deb dist image
+$(SYSTEM_TARGETS): check-%: release-build
+	STORE_TOOLS=$(B) tests/run.py -t 3600 $(filter tests/system/$*/%,$(SYSTEM_TESTS))
+
+# Other names, and parts of folders.
+check-fault: check-disks
+check-migration: check-migrate
+check-stores: check-store
+check-tiered check-restore: check-tier
+test-runbook: check-runbook
+check-integration: $(filter $(SYSTEM_TESTS),$(CHECK_RUN))
+check-kernel-tls: $(call system,security/kernel_tls)
+test-cross: $(call system,install/arm64)
+test-packages: $(call system,install/testcontainers install/fresh_clone)
+check-integration check-kernel-tls test-cross test-packages: release-build
+	tests/run.py -t 3600 $(filter %.sh,$^)
+.PHONY: released-build $(SYSTEM_TARGETS) check-fault check-migration check-stores check-tiered check-restore test-runbook \
+        check-integration check-kernel-tls test-cross test-packages

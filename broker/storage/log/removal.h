@@ -1,5 +1,5 @@
 /* D-REMOVAL. All code of the broker that unlinks, truncates or overwrites a file with records, or deletes them in the object store, does it
- * here. tests/tidy/removal.sh checks that.
+ * here. tests/lint/removal.sh checks that.
  *
  *   record file   BASE.log, BASE.log.swap, BASE.log.deleted or BASE.damaged.
  *

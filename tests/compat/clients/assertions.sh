@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Sourced by the drivers of the client matrix. A case is a process: it ends at its first failure, and what it prints is the reason.
-. "$(dirname "${BASH_SOURCE[0]}")/../../silence.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/silence.sh"
 
 fail() {
   echo "$*"

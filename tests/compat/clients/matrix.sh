@@ -15,7 +15,7 @@
 # Clients named registry-* find the URLs of the schema registry in REGISTRY. They run on Skiff only: Apache Kafka has no registry.
 # What it prints goes to $COMPAT_RESULTS/SYSTEM.CLIENT.tap (build/compat/results), from which report.py makes the document. A failure
 # that differences.txt explains is reported as skipped, with that reason.
-. "$(dirname "${BASH_SOURCE[0]}")/../../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 
 here=$root/tests/compat/clients
@@ -128,7 +128,7 @@ run_system() { # SYSTEM
   reason=$([[ $1 != kafka ]] || kafka_missing)
   [[ -z $reason ]] || { skip "$1" "$reason"; return; }
   start_system "$1"
-  must "$1: a topic is compacted" python3 -B "$root/tests/compaction/shapes.py" "$bootstrap" holes compacted "$1"
+  must "$1: a topic is compacted" python3 -B "$root/tests/system/compaction/shapes.py" "$bootstrap" holes compacted "$1"
   COMPACTED_RECORDS=$(<"$work/output")
   export COMPACTED_RECORDS
   for client in "${clients[@]}"; do

@@ -6,8 +6,8 @@
 # FILTER goes to `go test -run` or `pytest -k`, or is jest's pattern for paths.
 suite=${1:?name a suite}
 TEST_SUFFIX=-$suite${TEST_SUFFIX-}
-# shellcheck source=tests/integration/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../integration/lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 scenario=$suite
 here=$root/tests/compat/suites
 source_dir=$root/build/compat/suites/$suite
@@ -65,5 +65,5 @@ isolated=(unshare --net --pid --fork --kill-child --mount-proc)
 "${isolated[@]}" true 2>/dev/null || skip_all "this user cannot make namespaces"
 set_up_once >"$work/set-up.log" 2>&1 </dev/null || skip_all "it cannot be fetched and built: $(tail -n 1 "$work/set-up.log")"
 
-PYTHONPATH=$root/tests/security:$root/tests/compat "${isolated[@]}" \
+"${isolated[@]}" \
   python3 -B "$here/suites.py" "$work" "$(realpath "$skiff")" "$tools/skiff" "$source_dir" "${2-}" || failures=1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Skiff's admin tools beside Apache Kafka's, on one cluster of three: the calls are in calls.txt.
-. "$(dirname "${BASH_SOURCE[0]}")/../../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

@@ -117,12 +117,12 @@ def why_missing(need):
         setup.check_returncode()
         return ""
     if need == "released":
-        script = 'root=$0 && . "$root/tests/released/lib.sh" && build_released e05a83b || echo "$why_not"'
+        script = 'root=$0 && . "$root/tests/system/released/lib.sh" && build_released e05a83b || echo "$why_not"'
         return subprocess.check_output(["bash", "-c", script, ROOT], text=True).strip()
     if need == "root":
         return "it needs root" if os.geteuid() else ""
     if need == "cgroup":
-        tried = subprocess.run(["bash", "-c", '. "$0" && make_group 1048576 && remove_group', ROOT / "tests/integration/cgroup.sh"])
+        tried = subprocess.run(["bash", "-c", '. "$0" && make_group 1048576 && remove_group', ROOT / "tests/support/cgroup.sh"])
         return "no memory cgroup can be made here" if tried.returncode else ""
     if need == "namespaces":
         tried = subprocess.run([*UNSHARE, "true"], capture_output=True, text=True)

@@ -1,6 +1,6 @@
 /* A broker's channel to a scripted controller: what its heartbeats report, and how the answers change its lease. */
 #include "tests/node/fixture/partitions.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define SESSION_US (9 * SIM_SECOND)
 

@@ -1,7 +1,7 @@
 /* What clients are told of settings, and which of them new topics get. */
 #include "common/config/topic_config.h"
 #include "tests/node/fixture/nodes.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 enum { TOPIC = 2, BROKER = 4, LOGGER = 8 };
 enum { SOURCE_TOPIC = 1, SOURCE_OWN = 2, SOURCE_ALL = 3, SOURCE_FILE = 4, SOURCE_DEFAULT = 5, SOURCE_LOGGER = 6 };

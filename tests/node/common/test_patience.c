@@ -1,7 +1,7 @@
 /* common/patience: deadlines that a standstill of the process does not use up. */
 #include "common/patience.h"
 #include "tests/node/fixture/host.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 struct waiter {
     struct sim *sim;

@@ -4,7 +4,7 @@
 
 #include "broker/replication/replica_manager.h"
 #include "proto/errors.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static void produce(struct fixture *f, const char *topic, int records) { fixture_fill(f, topic, -1, records, fixture_batch("value")); }
 

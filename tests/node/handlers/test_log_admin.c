@@ -3,7 +3,7 @@
 
 #include "broker/replication/replica_manager.h"
 #include "proto/errors.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static void connect_to_leader(struct fixture *f, const char *topic)
 {

@@ -2,7 +2,7 @@
 #include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define OLD INT64_C(1700000000000)
 

@@ -2,7 +2,7 @@
 #include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static const struct produce_response_partition_responses *produce(struct fixture *f, int16_t version, const struct buf *batch)
 {

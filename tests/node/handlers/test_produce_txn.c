@@ -1,6 +1,6 @@
 /* Transactional Produce and read_committed on whole nodes, when no coordinator answers or none is asked. */
 #include "tests/node/fixture/nodes.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdlib.h>
 

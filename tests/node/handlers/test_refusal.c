@@ -4,7 +4,7 @@
 #include "broker/handlers/handler.h"
 #include "common/prng.h"
 #include "proto/refusal.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 /* ---- the answer ------------------------------------------------------------------------------------------------------ */
 

@@ -1,10 +1,10 @@
 /* Every string, array and bytes of every request that is served, at its limit: the node lives, and each request gets an answer that can be
  * read, or costs its connection. */
 #include "tests/node/fixture/nodes.h"
-#include "tests/unit/extreme_request.h"
+#include "tests/support/extreme_request.h"
 
 #include "broker/handlers/handler.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define FRAME_BYTES (128 << 10)
 

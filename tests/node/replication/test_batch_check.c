@@ -3,7 +3,7 @@
 #include "common/mem.h"
 #include "proto/records/record_walk.h"
 #include "tests/node/fixture/host.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define RECORDS 200
 

@@ -3,7 +3,7 @@
 
 #include "broker/replication/replica_damage_internal.h"
 #include "common/metrics.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdlib.h>
 

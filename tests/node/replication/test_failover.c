@@ -4,7 +4,7 @@
 #include "broker/handlers/leader_hold.h"
 #include "broker/replication/replica_manager.h"
 #include "proto/errors.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static const struct image_partition *seen_by(const struct fixture *f, int32_t node)
 {

@@ -1,5 +1,5 @@
 /* Whole nodes: flush.messages, flush.ms and the brokers' defaults for them. */
-#include "tests/node/one_partition.h"
+#include "tests/node/fixture/one_partition.h"
 
 static const char *const policies[] = {"log.flush.policy=fsync", "log.flush.policy=os"};
 

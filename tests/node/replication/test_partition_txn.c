@@ -1,7 +1,7 @@
 /* Guards, markers and read_committed at one replica manager. The test plays the coordinator and the follower. */
 #include "broker/replication/replica_txn.h"
 #include "tests/node/fixture/partitions.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* Disks that fail, fill up or stall under a replica manager: who is told, and what goes on. */
 #include "broker/replication/replica_internal.h"
 #include "tests/node/fixture/partitions.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 /* ---- reads that fail ---- */
 

@@ -1,7 +1,7 @@
 /* broker/replication/replica_manager on a virtual host: the answers to requests, and what is durable when they are given. */
 #include "broker/replication/replica_internal.h"
 #include "tests/node/fixture/partitions.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 /* ---- produce ---- */
 

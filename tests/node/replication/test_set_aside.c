@@ -1,5 +1,5 @@
 /* Whole nodes, when files are gone or old: no replica that has acknowledged records gives them up for one that lacks them. */
-#include "tests/node/one_partition.h"
+#include "tests/node/fixture/one_partition.h"
 
 #include "broker/storage/log/checkpoint.h"
 #include "broker/storage/log/log_aside.h"

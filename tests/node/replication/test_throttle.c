@@ -5,7 +5,7 @@
 #include "broker/replication/replica_manager.h"
 #include "broker/replication/replica_throttle.h"
 #include "proto/errors.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define RATE        100000 /* bytes a second */
 #define VALUE_BYTES 10000

@@ -1,5 +1,5 @@
 /* Deleted topics and segments that are kept for file.delete.delay.ms, on whole nodes (D-UNDELETE). */
-#include "tests/node/txn_offsets_client.h"
+#include "tests/node/fixture/txn_offsets_client.h"
 
 #include "broker/replication/replica_internal.h"
 #include "broker/server/server_internal.h"
@@ -7,8 +7,8 @@
 #include "broker/storage/tier/tier_key.h"
 #include "controller/metadata/image_deleted.h"
 #include "proto/deleted_action.h"
-#include "tests/sim/sim_internal.h"
-#include "tests/sim/sim_store.h"
+#include "tests/sim/kernel/sim_internal.h"
+#include "tests/sim/kernel/sim_store.h"
 
 #define RESOURCE_TOPIC  2
 #define RESOURCE_BROKER 4

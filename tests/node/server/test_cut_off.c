@@ -2,7 +2,7 @@
 #include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static const struct image_partition *partition_seen_by(const struct fixture *f, int32_t node)
 {

@@ -1,10 +1,10 @@
-/* Whole nodes with several shards (docs/SHARDS.md): what spans them, and the change of their number. tests/node/shards.mk also runs other
+/* Whole nodes with several shards (docs/SHARDS.md): what spans them, and the change of their number. tests/unit/unit.mk also runs other
  * programs of this folder on such nodes. */
 #include "tests/node/fixture/nodes.h"
 
 #include "broker/storage/log/checkpoint.h"
 #include "common/metrics.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

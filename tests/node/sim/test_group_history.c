@@ -1,6 +1,6 @@
 /* The checker of simulated groups must accept legal histories and reject illegal ones. */
-#include "tests/sim/member.h"
-#include "tests/unit/suite.h"
+#include "tests/sim/workloads/member.h"
+#include "tests/support/suite.h"
 
 #include <stdlib.h>
 

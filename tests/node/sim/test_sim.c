@@ -1,7 +1,7 @@
 /* The simulator's kernel: its disk loses what was not committed, its network cuts, its runs repeat. */
 #include "common/assert.h"
-#include "tests/sim/sim.h"
-#include "tests/unit/suite.h"
+#include "tests/sim/kernel/sim.h"
+#include "tests/support/suite.h"
 
 /* ---- disk ---------------------------------------------------------------------------------------------------------- */
 

@@ -1,6 +1,6 @@
-/* The checker of whole clusters (tests/sim/checker.h) is itself checked: what must be found, and what must not. */
-#include "tests/sim/checker.h"
-#include "tests/unit/suite.h"
+/* The checker of whole clusters (tests/sim/checkers/checker.h) is itself checked: what must be found, and what must not. */
+#include "tests/sim/checkers/checker.h"
+#include "tests/support/suite.h"
 
 struct checker_test {
     struct verdict verdict;

@@ -1,5 +1,5 @@
 /* See checker.h. The controllers' part; partitions are in checker_partition.c. */
-#include "tests/sim/checker_internal.h"
+#include "tests/sim/checkers/checker_internal.h"
 
 #include "common/checked.h"
 

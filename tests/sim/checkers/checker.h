@@ -23,13 +23,13 @@
  *
  * A node whose disk was wiped is not checked until it has registered again. Until then late heartbeats and fetches from before may
  * bring it back into an ISR or ELR. */
-#ifndef SKIFF_TESTS_SIM_CHECKER_H
-#define SKIFF_TESTS_SIM_CHECKER_H
+#ifndef SKIFF_TESTS_SIM_CHECKERS_CHECKER_H
+#define SKIFF_TESTS_SIM_CHECKERS_CHECKER_H
 
 #include "broker/replication/replica_manager.h"
 #include "controller/metadata/image.h"
 #include "controller/raft/raft.h"
-#include "tests/sim/workload.h"
+#include "tests/sim/workloads/workload.h"
 
 /* What the checker looks at; NULL where the process does not run (yet). */
 struct checker_view {

@@ -1,5 +1,5 @@
 /* K-KEPT and K-LOG (mistakes.h), by the bytes on all disks. */
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 
 #include "broker/storage/log/journal.h"
 

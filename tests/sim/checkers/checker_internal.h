@@ -1,8 +1,8 @@
-#ifndef SKIFF_TESTS_SIM_CHECKER_INTERNAL_H
-#define SKIFF_TESTS_SIM_CHECKER_INTERNAL_H
+#ifndef SKIFF_TESTS_SIM_CHECKERS_CHECKER_INTERNAL_H
+#define SKIFF_TESTS_SIM_CHECKERS_CHECKER_INTERNAL_H
 
-#include "tests/sim/checker.h"
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/checkers/checker.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 /* The place of `index` in an array that grows; new places hold -1. */
 int32_t *checker_slot(int32_t **array, int64_t *count, int64_t index);

@@ -1,11 +1,11 @@
 /* The partitions' part of the checker. */
-#include "tests/sim/checker_internal.h"
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/checkers/checker_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include "common/checked.h"
 #include "controller/metadata/image_deleted.h"
-#include "tests/sim/client.h"
-#include "tests/sim/undeletes.h"
+#include "tests/sim/cluster/undeletes.h"
+#include "tests/sim/workloads/client.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /* The invariants of the object store. See cluster_tiers.h. */
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 
 #include "broker/server/broker_node.h"
 #include "broker/storage/tier/tier_manifest.h"
 #include "common/checked.h"
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

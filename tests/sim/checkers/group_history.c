@@ -1,5 +1,5 @@
 #include "common/assert.h"
-#include "tests/sim/member.h"
+#include "tests/sim/workloads/member.h"
 
 void group_history_init(struct group_history *history, struct verdict *verdict, enum member_protocols protocols)
 {

@@ -1,6 +1,6 @@
 /* What clients were told, and whether it fits together. */
-#include "tests/sim/sim_internal.h"
-#include "tests/sim/workload.h"
+#include "tests/sim/kernel/sim_internal.h"
+#include "tests/sim/workloads/workload.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "tests/sim/raft_checker.h"
+#include "tests/sim/checkers/raft_checker.h"
 
 #include "common/crc32c.h"
 #include "common/mem.h"

@@ -15,8 +15,8 @@
  *     R-SAFE     what is applied is what was committed, in order, without gaps
  *     R-SNAP     a snapshot's state is the state of the log up to there; a leader never loads one
  *     R-DUR      what a replica said to be durable is there after a crash */
-#ifndef SKIFF_TESTS_SIM_RAFT_CHECKER_H
-#define SKIFF_TESTS_SIM_RAFT_CHECKER_H
+#ifndef SKIFF_TESTS_SIM_CHECKERS_RAFT_CHECKER_H
+#define SKIFF_TESTS_SIM_CHECKERS_RAFT_CHECKER_H
 
 #include "controller/raft/raft.h"
 

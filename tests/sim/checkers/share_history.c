@@ -1,11 +1,11 @@
 /* See share_history.h. */
-#include "tests/sim/share_history.h"
+#include "tests/sim/checkers/share_history.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/str.h"
-#include "tests/sim/client.h"
-#include "tests/sim/txn_history.h"
+#include "tests/sim/checkers/txn_history.h"
+#include "tests/sim/workloads/client.h"
 
 #define CLOCKS_APART_MS 101 /* of two nodes */
 #define LOCK_ROUNDED_US (2 * SIM_MS)

@@ -14,10 +14,10 @@
  *   S-HANG    when the faults are over, every partition is assigned, and each group gets to its end
  *
  * With read_committed, a record that is handed out counts as committed for T-ATOM and T-G1A (txn_history.h). */
-#ifndef SKIFF_TESTS_SIM_SHARE_HISTORY_H
-#define SKIFF_TESTS_SIM_SHARE_HISTORY_H
+#ifndef SKIFF_TESTS_SIM_CHECKERS_SHARE_HISTORY_H
+#define SKIFF_TESTS_SIM_CHECKERS_SHARE_HISTORY_H
 
-#include "tests/sim/workload.h"
+#include "tests/sim/workloads/workload.h"
 
 #define SHARE_GROUPS       2
 #define SHARE_PARTITIONS   4 /* at most, of all topics */

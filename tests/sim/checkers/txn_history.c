@@ -1,5 +1,5 @@
 /* See txn_history.h. */
-#include "tests/sim/txn_history.h"
+#include "tests/sim/checkers/txn_history.h"
 
 #include "common/checked.h"
 

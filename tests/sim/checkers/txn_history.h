@@ -15,10 +15,10 @@
  *   T-HANG   when the faults are over, all partitions and offsets become stable, and every id can be used
  *
  * L-OFF1, I-DUP, I-GAP and Q-LOST (workload.h) hold for these records, too. */
-#ifndef SKIFF_TESTS_SIM_TXN_HISTORY_H
-#define SKIFF_TESTS_SIM_TXN_HISTORY_H
+#ifndef SKIFF_TESTS_SIM_CHECKERS_TXN_HISTORY_H
+#define SKIFF_TESTS_SIM_CHECKERS_TXN_HISTORY_H
 
-#include "tests/sim/workload.h"
+#include "tests/sim/workloads/workload.h"
 
 #define TXN_IDS         3
 #define TXN_GROUPS      2

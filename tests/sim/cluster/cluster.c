@@ -1,10 +1,10 @@
 /* The phases of a run. */
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 
 #include "broker/server/broker_node.h"
 #include "common/assert.h"
 #include "common/checked.h"
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include <stdio.h>
 

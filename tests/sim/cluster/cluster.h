@@ -2,17 +2,17 @@
  *
  * A run has four phases: birth (the topics are created), faults, heal (all faults end; the cluster must converge in a bound of
  * virtual time), and the final read of everything. It ends early with the first invariant that breaks. The seed decides all. */
-#ifndef SKIFF_TESTS_SIM_CLUSTER_H
-#define SKIFF_TESTS_SIM_CLUSTER_H
+#ifndef SKIFF_TESTS_SIM_CLUSTER_CLUSTER_H
+#define SKIFF_TESTS_SIM_CLUSTER_CLUSTER_H
 
-#include "tests/sim/checker.h"
-#include "tests/sim/cluster_tiers.h"
-#include "tests/sim/member.h"
-#include "tests/sim/mistakes.h"
-#include "tests/sim/share_history.h"
-#include "tests/sim/txn_history.h"
-#include "tests/sim/undeletes.h"
-#include "tests/sim/workload.h"
+#include "tests/sim/checkers/checker.h"
+#include "tests/sim/checkers/share_history.h"
+#include "tests/sim/checkers/txn_history.h"
+#include "tests/sim/cluster/cluster_tiers.h"
+#include "tests/sim/cluster/mistakes.h"
+#include "tests/sim/cluster/undeletes.h"
+#include "tests/sim/workloads/member.h"
+#include "tests/sim/workloads/workload.h"
 
 struct controller_node;
 struct broker_node;

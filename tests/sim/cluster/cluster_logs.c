@@ -1,12 +1,12 @@
 /* The bytes of the partitions' logs: those of a replica that counts hold what was acknowledged, and in the end all are equal. */
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 
 #include "broker/server/broker_node.h"
 #include "broker/storage/log/checkpoint.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "proto/records/record_batch.h"
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include <stdio.h>
 

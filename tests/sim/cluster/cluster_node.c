@@ -1,5 +1,5 @@
 /* One node of a simulated cluster: the same assembly as the real process (broker/cli), with two loops over the simulator. */
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
@@ -7,7 +7,7 @@
 #include "common/assert.h"
 #include "common/mem.h"
 #include "controller/node/controller_node.h"
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include <stdio.h>
 

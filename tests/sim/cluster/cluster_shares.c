@@ -1,13 +1,13 @@
 /* A run with share groups: what its seed draws, and its end. See share_history.h.
  *
  * In the end the logs are read from the leaders' disks: they say which records a group had to get, and which letters were written. */
-#include "tests/sim/faults_internal.h"
-#include "tests/sim/share_client.h"
+#include "tests/sim/cluster/faults_internal.h"
+#include "tests/sim/workloads/share_client.h"
 
 #include "broker/server/broker_node.h"
 #include "common/checked.h"
 #include "common/str.h"
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include <stdio.h>
 

@@ -9,12 +9,12 @@
  *   O-MAP        the store of a compacted partition gives the same map as the full history, and in the end has no value that the
  *                leader has removed
  *   O-TIDY       in the end every closed segment is copied, no other object is left, and nothing of a deleted topic */
-#ifndef SKIFF_TESTS_SIM_CLUSTER_TIERS_H
-#define SKIFF_TESTS_SIM_CLUSTER_TIERS_H
+#ifndef SKIFF_TESTS_SIM_CLUSTER_CLUSTER_TIERS_H
+#define SKIFF_TESTS_SIM_CLUSTER_CLUSTER_TIERS_H
 
 #include "common/config/config.h"
-#include "tests/sim/checker.h"
-#include "tests/sim/sim_store.h"
+#include "tests/sim/checkers/checker.h"
+#include "tests/sim/kernel/sim_store.h"
 
 struct cluster;
 

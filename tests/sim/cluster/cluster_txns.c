@@ -1,6 +1,6 @@
 /* A run with transactions: what its seed draws, and its end. See txn_history.h. */
-#include "tests/sim/faults_internal.h"
-#include "tests/sim/txn_client.h"
+#include "tests/sim/cluster/faults_internal.h"
+#include "tests/sim/workloads/txn_client.h"
 
 #define STAGE_US (60 * (int64_t)SIM_SECOND)
 

@@ -3,7 +3,7 @@
 #include "broker/server/broker_node.h"
 #include "common/checked.h"
 #include "controller/metadata/image_deleted.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 
 #define KEPT_MS 3600000
 

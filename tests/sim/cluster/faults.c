@@ -1,5 +1,5 @@
 /* What goes wrong, and when: kinds, frequency and targets are drawn from the seed, a different mixture for each (swarm). */
-#include "tests/sim/faults_internal.h"
+#include "tests/sim/cluster/faults_internal.h"
 
 #include "broker/server/broker_node.h"
 #include "common/assert.h"

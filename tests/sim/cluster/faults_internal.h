@@ -1,8 +1,8 @@
 /* What single faults and plots share. */
-#ifndef SKIFF_TESTS_SIM_FAULTS_INTERNAL_H
-#define SKIFF_TESTS_SIM_FAULTS_INTERNAL_H
+#ifndef SKIFF_TESTS_SIM_CLUSTER_FAULTS_INTERNAL_H
+#define SKIFF_TESTS_SIM_CLUSTER_FAULTS_INTERNAL_H
 
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 
 /* Some time from now, in virtual microseconds. */
 int64_t faults_later(struct cluster *cluster, int64_t least_ms, int64_t most_ms);

@@ -14,7 +14,7 @@
  *
  *   ambush   a node fails within milliseconds of a transactional request: before or after the coordinator stores a state, between
  *            verification and append, among the markers, or before their answers arrive */
-#include "tests/sim/faults_internal.h"
+#include "tests/sim/cluster/faults_internal.h"
 
 #include "broker/server/broker_node.h"
 #include "common/assert.h"

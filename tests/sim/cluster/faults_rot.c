@@ -2,12 +2,12 @@
  *
  * The node is killed at that moment. A process that had the good bytes in its page cache would not see the flip, and the next one must
  * check what it sends. So clients may never get a wrong byte, and in the end each flip must be gone. */
-#include "tests/sim/faults_internal.h"
+#include "tests/sim/cluster/faults_internal.h"
 
 #include "broker/server/broker_node.h"
 #include "common/checked.h"
 #include "proto/records/record_batch.h"
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* What the seed of a tiered run draws: settings, and the faults of the store. See cluster_tiers.h. */
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 
 #include "common/checked.h"
 

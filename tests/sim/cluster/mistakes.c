@@ -1,5 +1,5 @@
 /* The operator of mistakes.h: stops nodes, changes their files, starts them again, and does what their logs ask for. */
-#include "tests/sim/faults_internal.h"
+#include "tests/sim/cluster/faults_internal.h"
 
 #include "broker/server/broker_node.h"
 

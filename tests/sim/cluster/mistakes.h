@@ -5,10 +5,10 @@
  *   K-LOG   It is in the log if all replicas were in sync and knew the high watermark, and nobody wrote until they were back.
  *
  * A journal counts as a copy of the records that no segment had before the fault. */
-#ifndef SKIFF_TESTS_SIM_MISTAKES_H
-#define SKIFF_TESTS_SIM_MISTAKES_H
+#ifndef SKIFF_TESTS_SIM_CLUSTER_MISTAKES_H
+#define SKIFF_TESTS_SIM_CLUSTER_MISTAKES_H
 
-#include "tests/sim/workload.h"
+#include "tests/sim/workloads/workload.h"
 
 #define MISTAKE_RECORDS_MAX 512 /* of one producer in one partition */
 #define MISTAKE_SCRUB_MS    3000

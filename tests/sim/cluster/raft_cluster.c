@@ -1,4 +1,4 @@
-#include "tests/sim/raft_cluster.h"
+#include "tests/sim/cluster/raft_cluster.h"
 
 #include "common/checked.h"
 #include "common/mem.h"
@@ -6,7 +6,7 @@
 #include "common/writer.h"
 #include "controller/raft/raft_membership.h"
 #include "proto/private_api.h"
-#include "tests/sim/raft_cluster_internal.h"
+#include "tests/sim/cluster/raft_cluster_internal.h"
 
 #include <inttypes.h>
 #include <stdio.h>

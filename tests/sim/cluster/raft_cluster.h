@@ -1,7 +1,7 @@
 /* A cluster of Raft nodes in the simulator: production's raft_node, store, peers and connections; a state machine that hashes what it is
  * given; a client that proposes; faults from the seed; raft_checker.h after every event. */
-#ifndef SKIFF_TESTS_SIM_RAFT_CLUSTER_H
-#define SKIFF_TESTS_SIM_RAFT_CLUSTER_H
+#ifndef SKIFF_TESTS_SIM_CLUSTER_RAFT_CLUSTER_H
+#define SKIFF_TESTS_SIM_CLUSTER_RAFT_CLUSTER_H
 
 #include <stdbool.h>
 #include <stdint.h>

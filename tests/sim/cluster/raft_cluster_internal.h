@@ -1,11 +1,11 @@
 /* Shared by raft_cluster.c (nodes, client, faults, verdict) and raft_operator.c (changes of the voters). */
-#ifndef SKIFF_TESTS_SIM_RAFT_CLUSTER_INTERNAL_H
-#define SKIFF_TESTS_SIM_RAFT_CLUSTER_INTERNAL_H
+#ifndef SKIFF_TESTS_SIM_CLUSTER_RAFT_CLUSTER_INTERNAL_H
+#define SKIFF_TESTS_SIM_CLUSTER_RAFT_CLUSTER_INTERNAL_H
 
 #include "controller/quorum/raft_node.h"
-#include "tests/sim/raft_checker.h"
-#include "tests/sim/raft_cluster.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/checkers/raft_checker.h"
+#include "tests/sim/cluster/raft_cluster.h"
+#include "tests/sim/kernel/sim.h"
 
 #define NODES_MAX     8
 #define PORT          9093

@@ -2,7 +2,7 @@
  * follow within the few milliseconds that the steps of a change take. Some controllers join by themselves. The last one comes back at
  * another port now and then. */
 #include "controller/raft/raft_membership.h"
-#include "tests/sim/raft_cluster_internal.h"
+#include "tests/sim/cluster/raft_cluster_internal.h"
 
 #include <stdio.h>
 

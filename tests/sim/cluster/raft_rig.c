@@ -1,4 +1,4 @@
-#include "tests/sim/raft_rig.h"
+#include "tests/sim/cluster/raft_rig.h"
 
 #include "common/mem.h"
 #include "common/writer.h"

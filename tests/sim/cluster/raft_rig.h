@@ -1,10 +1,10 @@
 /* A few Raft nodes of production code in the simulator, for tests that say what happens to whom: each has a config of its own, its log
  * lines are kept, its state machine counts. raft_cluster.h draws faults from a seed instead. */
-#ifndef SKIFF_TESTS_SIM_RAFT_RIG_H
-#define SKIFF_TESTS_SIM_RAFT_RIG_H
+#ifndef SKIFF_TESTS_SIM_CLUSTER_RAFT_RIG_H
+#define SKIFF_TESTS_SIM_CLUSTER_RAFT_RIG_H
 
 #include "controller/quorum/raft_node.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/kernel/sim.h"
 
 #define RIG_NODES_MAX  6
 #define RIG_PORT       9093

@@ -3,10 +3,10 @@
  *
  *   D-UNDELETE  a log that is kept counts as a replica, so Q-LOST sees it go while the metadata counts on it;
  *               an undelete is refused for good only if a broker has dropped its logs */
-#ifndef SKIFF_TESTS_SIM_UNDELETES_H
-#define SKIFF_TESTS_SIM_UNDELETES_H
+#ifndef SKIFF_TESTS_SIM_CLUSTER_UNDELETES_H
+#define SKIFF_TESTS_SIM_CLUSTER_UNDELETES_H
 
-#include "tests/sim/client.h"
+#include "tests/sim/workloads/client.h"
 
 struct checker_view;
 struct cluster;

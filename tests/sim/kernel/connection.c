@@ -1,5 +1,5 @@
 /* Connections: the handshake, the two pipes, what happens to bytes on their way, and the faults of the network. */
-#include "tests/sim/net.h"
+#include "tests/sim/kernel/net.h"
 
 #include "common/crc32c.h"
 

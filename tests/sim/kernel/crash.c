@@ -3,7 +3,7 @@
  * A file: a first part of its changes is taken as the target (all of them for most outcomes); then target and durable version
  * are mixed page by page or sector by sector, in one outcome with all versions between. A directory: a first part of its changes, as a
  * journal keeps it. So a renamed file may be there with none of its bytes, and a file with all its bytes may have lost its name. */
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #define PAGE   4096u
 #define SECTOR 512u

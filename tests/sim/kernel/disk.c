@@ -1,7 +1,7 @@
 /* The two versions of every inode and the changes between them. */
-#include "tests/sim/disk.h"
+#include "tests/sim/kernel/disk.h"
 
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 /* ---- bytes --------------------------------------------------------------------------------------------------------- */
 

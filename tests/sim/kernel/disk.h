@@ -3,10 +3,10 @@
  * Every file and directory is an inode with two versions: `live` is what the process sees, `durable` what the medium holds for
  * sure. Between them lies the ordered list of uncommitted changes. A commit applies the changes up to its call to the durable
  * version; a power cut chooses a mixture of the two versions and makes it both. */
-#ifndef SKIFF_TESTS_SIM_DISK_H
-#define SKIFF_TESTS_SIM_DISK_H
+#ifndef SKIFF_TESTS_SIM_KERNEL_DISK_H
+#define SKIFF_TESTS_SIM_KERNEL_DISK_H
 
-#include "tests/sim/sim.h"
+#include "tests/sim/kernel/sim.h"
 
 #define DISK_PAGE 4096u
 

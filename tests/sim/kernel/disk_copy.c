@@ -1,5 +1,5 @@
 /* A copy of a whole disk, as a person or a backup makes one, and its way back. */
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

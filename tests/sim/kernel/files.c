@@ -1,5 +1,5 @@
 /* The file calls of struct env on the simulated disk, and its faults. */
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include "common/crc32c.h"
 

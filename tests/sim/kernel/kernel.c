@@ -1,5 +1,5 @@
 /* Virtual time: a heap of events. Also memory, hash and marks. */
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include <inttypes.h>
 #include <stdio.h>

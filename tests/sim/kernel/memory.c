@@ -3,7 +3,7 @@
  *
  * Without --wrap nothing is tracked, and the nodes' destroy callbacks have to free everything. */
 #include "common/mem.h"
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 /* In front of each allocation; keeps malloc's alignment. */
 struct block {

@@ -3,10 +3,10 @@
  * A connection has two ends (streams; NULL when gone) and two pipes, pipe i carrying what end i sends. A pipe is a queue of
  * chunks, each with its time of arrival, never overtaking. What was handed to a pipe is on its way whatever becomes of the
  * sender; what still waits in the sender's stream dies with it. */
-#ifndef SKIFF_TESTS_SIM_NET_H
-#define SKIFF_TESTS_SIM_NET_H
+#ifndef SKIFF_TESTS_SIM_KERNEL_NET_H
+#define SKIFF_TESTS_SIM_KERNEL_NET_H
 
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 enum chunk_type { CHUNK_DATA, CHUNK_FIN, CHUNK_RESET };
 struct chunk {

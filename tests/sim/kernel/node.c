@@ -1,5 +1,5 @@
 /* Nodes and their loops: turns, timers, completions, messages, death. */
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -14,8 +14,8 @@
  *     sim_node_start(node);
  *
  * A test may also call env functions itself, outside any callback; completions then come during sim_run_...(). */
-#ifndef SKIFF_TESTS_SIM_SIM_H
-#define SKIFF_TESTS_SIM_SIM_H
+#ifndef SKIFF_TESTS_SIM_KERNEL_SIM_H
+#define SKIFF_TESTS_SIM_KERNEL_SIM_H
 
 #include "common/env.h"
 #include "common/prng.h"

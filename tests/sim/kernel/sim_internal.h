@@ -1,12 +1,12 @@
 /* What the parts of the simulator's kernel share. The kernel allocates with sim_alloc(), never with mem_alloc(): memory from
  * mem_alloc() belongs to the simulated programs. */
-#ifndef SKIFF_TESTS_SIM_SIM_INTERNAL_H
-#define SKIFF_TESTS_SIM_SIM_INTERNAL_H
+#ifndef SKIFF_TESTS_SIM_KERNEL_SIM_INTERNAL_H
+#define SKIFF_TESTS_SIM_KERNEL_SIM_INTERNAL_H
 
 #include "common/assert.h"
 #include "common/limits.h"
-#include "tests/sim/disk.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/kernel/disk.h"
+#include "tests/sim/kernel/sim.h"
 
 void *sim_alloc(size_t size); /* zeroed */
 void *sim_realloc(void *pointer, size_t size);

@@ -1,11 +1,11 @@
 /* See sim_store.h. A call has two moments: the store acts, and some time later the caller is told. */
-#include "tests/sim/sim_store.h"
+#include "tests/sim/kernel/sim_store.h"
 
 #include "common/checked.h"
 #include "common/crc32c.h"
 #include "common/map.h"
 #include "common/mem.h"
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/kernel/sim_internal.h"
 
 #include <stdio.h>
 

@@ -3,11 +3,11 @@
  *
  * It does all that the interface allows: calls overtake each other, pages of keys are short, and a write or a deletion may take effect
  * after it has failed, was cancelled, or its process has died. */
-#ifndef SKIFF_TESTS_SIM_SIM_STORE_H
-#define SKIFF_TESTS_SIM_SIM_STORE_H
+#ifndef SKIFF_TESTS_SIM_KERNEL_SIM_STORE_H
+#define SKIFF_TESTS_SIM_KERNEL_SIM_STORE_H
 
 #include "common/store.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/kernel/sim.h"
 
 #define SIM_STORE_EVERYBODY UINT64_MAX
 

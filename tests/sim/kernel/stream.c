@@ -1,5 +1,5 @@
 /* The stream and listener calls of struct env: one end of a connection each. */
-#include "tests/sim/net.h"
+#include "tests/sim/kernel/net.h"
 
 #include "common/checked.h"
 

@@ -1,5 +1,5 @@
 /* Consumer groups in whole clusters under faults. member.h has the invariants, seed_runner.h the arguments. */
-#include "tests/sim/seed_runner.h"
+#include "tests/sim/programs/seed_runner.h"
 
 static struct cluster_options options_of(uint64_t seed)
 {

@@ -3,7 +3,7 @@
  * Without --nodes every third run has five nodes, and in every fourth some are only controllers or only brokers.
  *
  * To look into a failure: SIM_LOG=INFO SIM_TRACE=PARTITION sim --seed N --runs 1 */
-#include "tests/sim/seed_runner.h"
+#include "tests/sim/programs/seed_runner.h"
 
 #define RUNS 100
 

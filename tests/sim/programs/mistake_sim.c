@@ -1,5 +1,5 @@
 /* Whole clusters whose brokers come back with fewer records than they had. mistakes.h has the invariants, seed_runner.h the arguments. */
-#include "tests/sim/seed_runner.h"
+#include "tests/sim/programs/seed_runner.h"
 
 #define RUNS 60
 

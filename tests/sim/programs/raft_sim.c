@@ -1,6 +1,6 @@
 /* Raft clusters under faults. raft_checker.h has the invariants, seed_runner.h the common arguments. */
-#include "tests/sim/raft_cluster.h"
-#include "tests/sim/seed_runner.h"
+#include "tests/sim/cluster/raft_cluster.h"
+#include "tests/sim/programs/seed_runner.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* See seed_runner.h. */
-#include "tests/sim/seed_runner.h"
+#include "tests/sim/programs/seed_runner.h"
 
 #include <inttypes.h>
 #include <sched.h>

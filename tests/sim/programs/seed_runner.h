@@ -4,10 +4,10 @@
  *
  * A failing seed prints the command that runs it alone. One seed in 50 runs twice, and must give the same hash. The run also fails if its
  * seeds did too little. A run with too few seeds to expect some rare event says that it does not check that one. */
-#ifndef SKIFF_TESTS_SIM_SEED_RUNNER_H
-#define SKIFF_TESTS_SIM_SEED_RUNNER_H
+#ifndef SKIFF_TESTS_SIM_PROGRAMS_SEED_RUNNER_H
+#define SKIFF_TESTS_SIM_PROGRAMS_SEED_RUNNER_H
 
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 
 #define SEED_COUNTS_MAX 48
 

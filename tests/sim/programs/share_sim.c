@@ -1,7 +1,7 @@
 /* Share groups in whole clusters under faults. share_history.h has the invariants, seed_runner.h the arguments.
  *
  * With SIM_LOG=INFO members tell what they get and acknowledge. */
-#include "tests/sim/seed_runner.h"
+#include "tests/sim/programs/seed_runner.h"
 
 #define BIT(name) FAULT_BIT(FAULT_##name)
 

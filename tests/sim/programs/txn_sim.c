@@ -1,7 +1,7 @@
 /* Transactions in whole clusters under faults. txn_history.h has the invariants, seed_runner.h the arguments.
  *
  * With SIM_LOG=INFO producers and consumers tell the answers that they get. */
-#include "tests/sim/seed_runner.h"
+#include "tests/sim/programs/seed_runner.h"
 
 #define BIT(name) FAULT_BIT(FAULT_##name)
 

@@ -1,5 +1,5 @@
 /* Topics that are deleted and brought back, in whole clusters under faults. undeletes.h has the invariants, seed_runner.h the arguments. */
-#include "tests/sim/seed_runner.h"
+#include "tests/sim/programs/seed_runner.h"
 
 #define BIT(name) FAULT_BIT(FAULT_##name)
 

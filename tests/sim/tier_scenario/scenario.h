@@ -11,8 +11,8 @@
 #define SKIFF_TESTS_SIM_TIER_SCENARIO_SCENARIO_H
 
 #include "tests/node/fixture/nodes.h"
-#include "tests/sim/seed_runner.h"
-#include "tests/sim/sim_store.h"
+#include "tests/sim/kernel/sim_store.h"
+#include "tests/sim/programs/seed_runner.h"
 
 #define SCENARIO_TOPIC       "cold"
 #define SCENARIO_RECORDS_MAX 4096

@@ -1,11 +1,11 @@
 /* The model admin: creates topics, deletes them, creates them again, deletes records, and moves replicas: whatever it asks for there,
  * nothing is lost. Every request is repeated until its answer says that what it asks for is so; a deletion names the id, so that one that
  * comes late cannot hit the next topic of that name. */
-#include "tests/sim/client.h"
+#include "tests/sim/workloads/client.h"
 
 #include "common/checked.h"
-#include "tests/sim/txn_history.h"
-#include "tests/sim/undeletes.h"
+#include "tests/sim/checkers/txn_history.h"
+#include "tests/sim/cluster/undeletes.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* What an admin changes while everybody works: settings of topics, and registrations of brokers that live. Each is asked for once: it may
  * happen at any time, or never. */
-#include "tests/sim/client.h"
+#include "tests/sim/workloads/client.h"
 
 #include "common/checked.h"
 

@@ -1,6 +1,6 @@
 /* The model admin moves replicas between the log directories of a broker. It asks blindly: for replicas that are elsewhere, that are
  * there already, or that are on their way to a third directory. */
-#include "tests/sim/client.h"
+#include "tests/sim/workloads/client.h"
 
 #define REQUEST_TIMEOUT_US (2 * (int64_t)SIM_SECOND)
 #define DIR_MOVE_PAUSE_US  (200 * (int64_t)SIM_MS)

@@ -1,7 +1,7 @@
 /* The model admin deletes a topic that is in use, and brings it back. A deletion that had no answer may come late, so the admin undeletes
  * whatever the committed metadata shows as deleted. See undeletes.h. */
 #include "proto/deleted_action.h"
-#include "tests/sim/undeletes.h"
+#include "tests/sim/cluster/undeletes.h"
 
 #define REQUEST_TIMEOUT_US (3L * SIM_SECOND)
 #define DELETE_PAUSE_US    (1500L * SIM_MS)

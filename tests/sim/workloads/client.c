@@ -1,5 +1,5 @@
 /* A client's connections, its view of the cluster, and its start: create the topics, get a producer id. */
-#include "tests/sim/client.h"
+#include "tests/sim/workloads/client.h"
 
 #include "common/writer.h"
 #include "proto/api.h"

@@ -1,12 +1,12 @@
 /* One model client: connections, metadata, calls. Internal to the workload. */
-#ifndef SKIFF_TESTS_SIM_CLIENT_H
-#define SKIFF_TESTS_SIM_CLIENT_H
+#ifndef SKIFF_TESTS_SIM_WORKLOADS_CLIENT_H
+#define SKIFF_TESTS_SIM_WORKLOADS_CLIENT_H
 
 #include "common/assert.h"
 #include "common/mem.h"
 #include "proto/codec.h"
-#include "tests/sim/member.h"
-#include "tests/sim/workload.h"
+#include "tests/sim/workloads/member.h"
+#include "tests/sim/workloads/workload.h"
 
 struct client_broker {
     struct client *client;

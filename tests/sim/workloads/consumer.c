@@ -1,5 +1,5 @@
 /* The consumer side of a model client: one fetch under way for each partition; what it reads goes into the history. */
-#include "tests/sim/client.h"
+#include "tests/sim/workloads/client.h"
 
 #include "proto/records/record_batch.h"
 

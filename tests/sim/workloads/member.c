@@ -1,8 +1,8 @@
 /* The life of one model member. See member.h. */
-#include "tests/sim/client.h"
+#include "tests/sim/workloads/client.h"
 
 #include "proto/api.h"
-#include "tests/sim/undeletes.h"
+#include "tests/sim/cluster/undeletes.h"
 
 #include <stdio.h>
 

@@ -12,11 +12,11 @@
  *
  * A commit whose answer did not come may count at any time, or never.
  * Members read offsets from any node now and then: one that was coordinator, is cut off and does not know it yet must not answer. */
-#ifndef SKIFF_TESTS_SIM_MEMBER_H
-#define SKIFF_TESTS_SIM_MEMBER_H
+#ifndef SKIFF_TESTS_SIM_WORKLOADS_MEMBER_H
+#define SKIFF_TESTS_SIM_WORKLOADS_MEMBER_H
 
 #include "common/env.h"
-#include "tests/sim/workload.h"
+#include "tests/sim/workloads/workload.h"
 
 #define GROUP_COMMITS_MAX     4096 /* of a partition and run; then no more */
 #define GROUP_GENERATIONS_MAX 4096

@@ -2,7 +2,7 @@
  *
  * It takes new partitions at once, and gives partitions up a few heartbeats later. It loses some answers, so the coordinator gets those
  * heartbeats twice. Like the Java client it sends all fields after a failure, and otherwise only what has changed. */
-#include "tests/sim/client.h"
+#include "tests/sim/workloads/client.h"
 
 #include <stdio.h>
 

@@ -1,9 +1,9 @@
 /* The producer side of a model client: for each partition a queue of batches that are not acknowledged. They are sent in order of
  * their sequences; after a failure the failed one and what follows is sent again, as Kafka's idempotent producer does. */
-#include "tests/sim/client.h"
+#include "tests/sim/workloads/client.h"
 
 #include "proto/records/record_batch.h"
-#include "tests/sim/share_history.h"
+#include "tests/sim/checkers/share_history.h"
 
 #include <stdio.h>
 

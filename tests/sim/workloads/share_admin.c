@@ -1,6 +1,6 @@
 /* The admin of the share groups: it makes the dead-letter topic and the settings before the first member joins, and in the end it watches
  * and resets the groups' offsets. See share_client.h. */
-#include "tests/sim/share_client.h"
+#include "tests/sim/workloads/share_client.h"
 
 #include "proto/api.h"
 

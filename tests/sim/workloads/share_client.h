@@ -1,11 +1,11 @@
 /* The share consumers of a model client: one member of each group. Internal to the workload.
  *
  * A member has a connection and a session of its own at each broker, a *link*. When it dies, it comes back under another id. */
-#ifndef SKIFF_TESTS_SIM_SHARE_CLIENT_H
-#define SKIFF_TESTS_SIM_SHARE_CLIENT_H
+#ifndef SKIFF_TESTS_SIM_WORKLOADS_SHARE_CLIENT_H
+#define SKIFF_TESTS_SIM_WORKLOADS_SHARE_CLIENT_H
 
-#include "tests/sim/client.h"
-#include "tests/sim/share_history.h"
+#include "tests/sim/checkers/share_history.h"
+#include "tests/sim/workloads/client.h"
 
 #define SHARE_HELD_MAX 64 /* of a link; a member forgets further records, and their locks run out */
 

@@ -2,7 +2,7 @@
  *
  * Unlike the Java client it keeps its records when a session ends, and may acknowledge one twice. So the broker gets late acknowledgements,
  * which it must refuse. */
-#include "tests/sim/share_client.h"
+#include "tests/sim/workloads/share_client.h"
 
 #include "proto/api.h"
 

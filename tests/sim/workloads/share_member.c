@@ -1,5 +1,5 @@
 /* The lives and heartbeats of a member of a share group. See share_client.h. */
-#include "tests/sim/share_client.h"
+#include "tests/sim/workloads/share_client.h"
 
 #include "proto/api.h"
 

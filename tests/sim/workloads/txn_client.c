@@ -2,7 +2,7 @@
  *
  * A mishap is what a proxy or a broken connection can do to one request: its answer is lost, or it arrives late on another connection, with
  * or without a copy that came in time. */
-#include "tests/sim/txn_client.h"
+#include "tests/sim/workloads/txn_client.h"
 
 #include "proto/api.h"
 

@@ -2,11 +2,11 @@
  *
  * Each client has a producer for every transactional id, a read_committed reader for every partition, and a reader of every group's
  * offsets. A session of a producer lasts from its InitProducerId until it is fenced or plays dead. */
-#ifndef SKIFF_TESTS_SIM_TXN_CLIENT_H
-#define SKIFF_TESTS_SIM_TXN_CLIENT_H
+#ifndef SKIFF_TESTS_SIM_WORKLOADS_TXN_CLIENT_H
+#define SKIFF_TESTS_SIM_WORKLOADS_TXN_CLIENT_H
 
-#include "tests/sim/client.h"
-#include "tests/sim/txn_history.h"
+#include "tests/sim/checkers/txn_history.h"
+#include "tests/sim/workloads/client.h"
 
 /* A key names a coordinator: first those of the ids, then those of the groups. */
 #define TXN_KEYS (TXN_IDS + TXN_GROUPS)

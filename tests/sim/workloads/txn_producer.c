@@ -3,7 +3,7 @@
  * It asks and retries as the Java client does, with one difference. In version 1 of the protocol a late request can hit the next
  * transaction (KAFKA-17754), and no broker can prevent that. So a producer of that version gets a new epoch before the next transaction
  * if a request may still be on its way. */
-#include "tests/sim/txn_client.h"
+#include "tests/sim/workloads/txn_client.h"
 
 #include "common/assert.h"
 #include "proto/api.h"

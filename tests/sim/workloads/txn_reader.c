@@ -1,9 +1,9 @@
 /* The read_committed consumers of a model client, and its readers of offsets. A consumer jumps to any offset now and then, also asks
  * followers, and drops aborted records as the Java client does: by the list in each answer. */
-#include "tests/sim/txn_client.h"
+#include "tests/sim/workloads/txn_client.h"
 
 #include "common/checked.h"
-#include "tests/sim/undeletes.h"
+#include "tests/sim/cluster/undeletes.h"
 
 #define READ_COMMITTED   1
 #define LATEST_TIMESTAMP (-1)

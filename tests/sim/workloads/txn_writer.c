@@ -1,6 +1,6 @@
 /* One write of a transaction. All writes of a transaction are under way at the same time. In version 1 of the protocol each first adds its
  * partition or group at the coordinator. */
-#include "tests/sim/txn_client.h"
+#include "tests/sim/workloads/txn_client.h"
 
 #define PADDING_MAX 120
 

@@ -15,14 +15,14 @@
  *   C-LATEST a compacted partition gives the same map as its full history, from its leader and in the files of each replica
  *
  * Memory: a client's belongs to its node; the history is the test program's. */
-#ifndef SKIFF_TESTS_SIM_WORKLOAD_H
-#define SKIFF_TESTS_SIM_WORKLOAD_H
+#ifndef SKIFF_TESTS_SIM_WORKLOADS_WORKLOAD_H
+#define SKIFF_TESTS_SIM_WORKLOADS_WORKLOAD_H
 
 #include "common/uuid.h"
 #include "proto/errors.h"
 #include "proto/net/channel.h"
 #include "proto/records/record_batch.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/kernel/sim.h"
 
 #define WORKLOAD_NODES_MAX      9
 #define WORKLOAD_TOPICS_MAX     8

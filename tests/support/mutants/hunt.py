@@ -173,7 +173,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     rows = [row for row in read_rows() if options.mutant in (None, row.mutant) and options.hunter in (None, row.hunter.split()[0])]
     if not rows:
-        parser.error("tests/mutants/table.txt has no such row")
+        parser.error("tests/support/mutants/table.txt has no such row")
     if options.list:
         print(*sorted({row.hunter.split()[0] if options.list == "hunters" else hunter_of(row).target() for row in rows}))
         return 0

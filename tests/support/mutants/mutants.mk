@@ -1,16 +1,16 @@
 # Planted bugs (common/mutant.h). table.txt says where each is hunted.
-CHECK_RUN += tests/mutants/table.py
+CHECK_RUN += tests/support/mutants/table.py
 # Builds with the mutants and all invariants, at -O1 and without sanitizers.
 MAKE_MUTANTS = $(MAKE) --no-print-directory MODE=mutants CFLAGS='-DSKIFF_MUTANTS -g1'
-HUNT = tests/mutants/hunt.py$(if $(MUTANT), --mutant $(MUTANT))
+HUNT = tests/support/mutants/hunt.py$(if $(MUTANT), --mutant $(MUTANT))
 
 # The scripts among the hunters use the tools of the release build.
-mutants: ## hunt each planted bug (MUTANT=NAME: only that one)
-mutants-hints: ## hunt each planted bug, and write the seed or test that caught it into tests/mutants/table.txt
+mutants: ## long: hunt each planted bug (MUTANT=NAME: only that one)
+# mutants-hints also writes the seed or test that caught each into table.txt.
 mutants mutants-hints:
 	@deploy/deps.sh tests
 	@targets=$$($(HUNT) --list targets) && $(MAKE_MUTANTS) $$targets && \
 	  if [[ $$targets == */skiff* ]]; then $(MAKE) --no-print-directory MODE=release all; fi
 	@programs=(); for hunter in $$($(HUNT) --list hunters); do programs+=("$(HUNT)$(if $(filter %-hints,$@), --renew) $$hunter"); done; \
-	  tests/run.py --name mutants -t 7200 -o build/mutants-output $(if $(MUTANT),,tests/mutants/table.py) "$${programs[@]}"
+	  tests/run.py --name mutants -t 7200 -o build/mutants-output $(if $(MUTANT),,tests/support/mutants/table.py) "$${programs[@]}"
 .PHONY: mutants mutants-hints

@@ -8,8 +8,8 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
-ROOT = Path(__file__).resolve().parents[2]
-TABLE = ROOT / "tests/mutants/table.txt"
+ROOT = Path(__file__).resolve().parents[3]
+TABLE = ROOT / "tests/support/mutants/table.txt"
 PRODUCT = ("common", "proto", "controller", "broker")
 
 
@@ -63,8 +63,8 @@ def read_source_mutants() -> dict[str, str]:
 
 def main() -> int:
     source, listed = read_source_mutants(), {row.mutant for row in read_rows()}
-    faults = [f"mutant {name} ({place}) is not in tests/mutants/table.txt" for name, place in source.items() if name not in listed]
-    faults += [f"mutant {name} of tests/mutants/table.txt is not in the source" for name in sorted(listed - source.keys())]
+    faults = [f"mutant {name} ({place}) is not in tests/support/mutants/table.txt" for name, place in source.items() if name not in listed]
+    faults += [f"mutant {name} of tests/support/mutants/table.txt is not in the source" for name in sorted(listed - source.keys())]
     for fault in faults:
         print(f"not ok - {fault}")
     if not faults:

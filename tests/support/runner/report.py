@@ -6,9 +6,9 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import NamedTuple
 
-from runner.program import Kind, Program
-from runner.supervise import Outcome
-from runner.times import Seconds
+from support.runner.program import Kind, Program
+from support.runner.supervise import Outcome
+from support.runner.times import Seconds
 
 RESULT = re.compile(r"(not )?ok\b")
 PLAN = re.compile(r"1\.\.(\d+)")

@@ -9,9 +9,9 @@ from multiprocessing.process import BaseProcess
 from pathlib import Path
 from typing import NamedTuple, cast
 
-from runner.program import Kind, Program
-from runner.supervise import Outcome, supervise
-from runner.times import Seconds
+from support.runner.program import Kind, Program
+from support.runner.supervise import Outcome, supervise
+from support.runner.times import Seconds
 
 
 class Slots(NamedTuple):

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from multiprocessing.connection import Connection
 from pathlib import Path
 
-from runner.program import Kind, Program
-from runner.times import Seconds
+from support.runner.program import Kind, Program
+from support.runner.times import Seconds
 
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 SECONDS_TO_CLEAN_UP = 20

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # tests/run.py and the assertions of the scripts fail on each kind of planted fault.
 # shellcheck disable=SC2016 # the programs' variables are for their own shells
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
 cd "$work" || exit 1
 
 program() { printf '%s\n' '#!/usr/bin/env bash' "${@:2}" >"$1" && chmod +x "$1"; } # NAME LINE...
@@ -75,7 +75,7 @@ same "and fails with it" "0 passed, 2 failed, 0 skipped, status 1" "$(verdict --
 # ---- cleaning up -----------------------------------------------------------------------------------------------------
 tail -f /dev/null &
 bystander=$! background+=($!)
-program cleaning ". '$root/tests/integration/lib.sh'" 'mkfifo "$work/never" && exec 3<>"$work/never"' \
+program cleaning ". '$root/tests/support/lib.sh'" 'mkfifo "$work/never" && exec 3<>"$work/never"' \
   'read -r -u 3 & background+=($! "$1")' 'echo $! >own'
 must "a script ends that lists a pid which another process has got meanwhile" ./cleaning "$bystander"
 check "it has ended its own process" await 60 test ! -e "/proc/$(<own)"

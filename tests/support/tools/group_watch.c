@@ -6,7 +6,7 @@
  *                                               back or was forgotten, whoever answered; prints how often it asked
  *
  * Any node of BOOTSTRAP that answers will do; it tries for 20 s. */
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 #include "common/assert.h"
 #include "common/mem.h"

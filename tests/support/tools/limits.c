@@ -8,7 +8,7 @@
  *   limits ADDRESS create VERSION TOPIC PARTITIONS       "error=CODE throttle_ms=N"
  *
  * Status 0 on success; connect and ask print how many were answered, and how many milliseconds that took. */
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 #include "common/assert.h"
 #include "common/checked.h"

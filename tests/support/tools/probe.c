@@ -7,7 +7,7 @@
  *   probe versions ADDRESS        one line per API key: "3 0 13"
  *
  * Exit status 1 when a node gives no usable answer within --timeout-ms (first argument, default 1000). */
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 #include "common/str.h"
 

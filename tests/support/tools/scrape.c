@@ -1,6 +1,6 @@
 /* scrape HOST:PORT PATH: one GET. Prints "status N" and the body; a page of metrics is checked by the strict reader first, and printed
  * as "SERIES VALUE" lines without comments. Exit status 1: no answer, or text that Prometheus would refuse. */
-#include "tests/integration/exposition.h"
+#include "tests/support/exposition.h"
 
 #include <netdb.h>
 #include <sys/socket.h>

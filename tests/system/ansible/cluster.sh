@@ -4,7 +4,7 @@
 # shellcheck disable=SC2154,SC2317 # variables of the libraries; steps are called by name
 [[ ${HOSTS:-} ]] || exec "$(dirname "$0")/hosts.sh" run 3 "$0" "$@"
 . "$(dirname "$0")/playbooks.sh"
-. "$root/tests/released/lib.sh"
+. "$root/tests/system/released/lib.sh"
 bootstrap=$HOSTS_NET.1:9092,$HOSTS_NET.2:9092,$HOSTS_NET.3:9092
 
 versions() { listed "' '.join(node[i]['version'] for i in ($first, $second, $active))"; }

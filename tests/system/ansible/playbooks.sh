@@ -1,7 +1,7 @@
-# shellcheck shell=bash disable=SC2154 # tests/integration/lib.sh sets root, work and tools
+# shellcheck shell=bash disable=SC2154 # tests/support/lib.sh sets root, work and tools
 # Sourced by the scenarios that run deploy/ansible, inside hosts.sh: an inventory, playbooks, clients, and questions to the hosts.
 # Host N runs node N. The output of each playbook stays in build/test-output/SCENARIO-playbooks.log.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v ansible-playbook >/dev/null || skip_all "ansible-playbook is missing (Debian package ansible-core)"
 command -v kcat >/dev/null || skip_all "kcat is missing"
 
@@ -10,7 +10,7 @@ playbook_log=$root/build/test-output/$scenario-playbooks.log
 mkdir -p "${playbook_log%/*}" && : >"$playbook_log"
 export ANSIBLE_SSH_ARGS="-F $HOSTS/ssh" ANSIBLE_HOME=$HOSTS/ansible ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3 LC_ALL=C.UTF-8
 
-hosts() { "$root/tests/deploy/hosts.sh" "$@" </dev/null; }
+hosts() { "$root/tests/system/ansible/hosts.sh" "$@" </dev/null; }
 on() { hosts on "$@"; }
 fails() { ! "$@"; }
 newest_package() { find "$root/build/dist" -maxdepth 1 -name "skiff_*_$(dpkg --print-architecture).deb" -printf '%T@ %p\n' | sort -n | sed -n '$s/^[^ ]* //p'; }

@@ -1,9 +1,6 @@
 """Requests that kcat cannot send: ask.py BOOTSTRAP FUNCTION ARGUMENT..."""
-import os
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 from wire_cases import batch, record
 from wire_peer import Peer, ask_any
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Compacted topics keep their offsets in a backup, and their map, even if the cleaner overtakes the copy.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-. "$root/tests/compaction/keyed.sh"
+. "$root/tests/system/compaction/keyed.sh"
 
 compact() { admin alter "$1" cleanup.policy=compact "${eagerly[@]}" "${@:2}"; }
 clean_to() { records_of "$2" | "$1" >"$work/$2" && compact "${@:2}" && await_slowly serves "$2" "$work/$2"; } # FILTER TOPIC [SETTING...]
@@ -11,7 +11,7 @@ new_cluster 1 --set log.cleaner.backoff.ms=50
 must "a topic with tombstones, in all codecs" eval 'admin create table 1 1 && fill_keyed table 20000 && clean_to newest_of_keys table'
 must "one with log append times that ends in a gap" eval 'admin create stamped 1 1 message.timestamp.type=LogAppendTime &&
   fill_keyed stamped && send_keyed stamped <<<k0: && clean_to live_records stamped delete.retention.ms=0'
-must "one with empty batches" python3 -B "$root/tests/compaction/shapes.py" "$bootstrap" holes holes
+must "one with empty batches" python3 -B "$root/tests/system/compaction/shapes.py" "$bootstrap" holes holes
 must "which starts inside a thinned batch" eval 'admin alter holes cleanup.policy=delete && raw trim holes 22'
 contents table stamped holes >"$work/before"
 must "they are saved" backup "$work/saved"

@@ -1,12 +1,12 @@
 # Sourced by the tests of backups. SKIFF_COMMAND=build/asan/skiff runs the two commands with sanitizers.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 for tool in kcat python3; do command -v "$tool" >/dev/null || skip_all "$tool is not installed"; done
 program=${SKIFF_COMMAND:-$tools/skiff}
 
 backup() { "$program" backup --bootstrap-server "$bootstrap" "$@"; }
 restore() { "$program" restore --bootstrap-server "$bootstrap" "$@"; }
 admin() { "$tools/admin" "$bootstrap" "$@"; }
-raw() { python3 "$root/tests/backup/ask.py" "$bootstrap" "$@"; }
+raw() { python3 "$root/tests/system/backup/ask.py" "$bootstrap" "$@"; }
 send() { kcat -q -b "$bootstrap" -P -X enable.idempotence=true -t "$@"; }                                             # TOPIC [OPTION...]
 read_all() { timeout 120 kcat -q -b "$bootstrap" -C -e -X check.crcs=true -X fetch.wait.max.ms=10 -o beginning -t "$@"; } # TOPIC [OPTION...]
 topics() { kcat -b "$bootstrap" -L | sed -n 's/^  topic "\([^_][^"]*\)".*/\1/p' | LC_ALL=C sort; }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Settings and quotas through --bootstrap-controller, those of groups and client metrics among them, in a cluster founded at lower levels.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 broker() { "$tools/skiff" "$1" --bootstrap-server "$bootstrap" "${@:2}"; }
 controller() { "$tools/skiff" "$1" --bootstrap-controller "$controllers" "${@:2}"; }

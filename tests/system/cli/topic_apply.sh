@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `skiff topic apply` changes what differs, says so, and changes nothing when a part of the request is refused.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 apply() { "$tools/skiff" topic apply --bootstrap-server "$bootstrap" "$@" 2>&1; echo "status $?"; }
 says() { matches "$1" "$2" "$(apply "${@:3}" | paste -sd' ')"; } # NAME REGEX ARGUMENT...

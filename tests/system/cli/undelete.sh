@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `skiff topic deleted`, `undelete` and `purge` on real nodes: records, offsets and settings come back.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 run() { "$tools/skiff" "$1" --bootstrap-server "$bootstrap" "${@:2}"; }
 topic() { run topic "$@" 2>&1; echo "status $?"; }

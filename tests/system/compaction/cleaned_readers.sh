@@ -17,10 +17,10 @@ rewind() { tool consumer-groups --group readers --reset-offsets --execute --topi
 lag_seconds() { page 0 /groups/readers | grep -o '"lag_seconds":[0-9]*' | cut -d: -f2 | tail -n 1; }
 
 start_cleaning_cluster 1 --set admin.http.records=read
-must "a topic is cleaned" python3 -B "$root/tests/compaction/shapes.py" "$bootstrap" holes holes
+must "a topic is cleaned" python3 -B "$root/tests/system/compaction/shapes.py" "$bootstrap" holes holes
 records_of holes -f '%o\n' >"$work/offsets"
 
-same "a fetch at any offset brings records, as kafkajs needs" 0 "$(python3 -B "$root/tests/compaction/shapes.py" "$bootstrap" answers_without_records holes)"
+same "a fetch at any offset brings records, as kafkajs needs" 0 "$(python3 -B "$root/tests/system/compaction/shapes.py" "$bootstrap" answers_without_records holes)"
 same "the dashboard reads from the start" "$(<"$work/offsets")" "$(browse partition=0 | offsets_in)"
 same "and through a segment without records" 40 "$(browse partition=1 | offsets_in)"
 same "it finds the newest N records, not those of the last N offsets" "$(tac "$work/offsets" | xargs -n 7)" "$(pages_backwards)"

@@ -20,7 +20,7 @@ policies() {
   for topic in delete both; do check "topic $topic becomes empty" await_slowly serves $topic /dev/null; done
   check "compact ignores retention" serves compact "$work/compact.newest"
   check "the empty policy removes nothing" serves none "$work/none"
-  same "each record without a key is named, with INVALID_RECORD" "87 1 3" "$(python3 -B "$root/tests/compaction/shapes.py" "$bootstrap" keyless compact)"
+  same "each record without a key is named, with INVALID_RECORD" "87 1 3" "$(python3 -B "$root/tests/system/compaction/shapes.py" "$bootstrap" keyless compact)"
   check "and nothing of their batch is stored" serves compact "$work/compact.newest"
 }
 

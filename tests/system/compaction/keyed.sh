@@ -1,5 +1,5 @@
-# shellcheck shell=bash disable=SC2154 # what tests/integration/lib.sh has
-# Sourced after tests/integration/lib.sh: keyed records in partition 0 of a topic at `bootstrap`, and what compaction leaves of them.
+# shellcheck shell=bash disable=SC2154 # what tests/support/lib.sh has
+# Sourced after tests/support/lib.sh: keyed records in partition 0 of a topic at `bootstrap`, and what compaction leaves of them.
 for needed in kcat python3; do command -v "$needed" >/dev/null || skip_all "$needed is not installed"; done
 
 admin() { "$tools/admin" "$bootstrap" "$@"; }

@@ -1,9 +1,7 @@
 """Batches that kcat cannot make, for Skiff and for Apache Kafka: shapes.py BOOTSTRAP FUNCTION ARGUMENT..."""
-import os
 import struct
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 from wire_cases import START_MS, batch, fetch, produce, record
 from wire_peer import Peer, ask_any, until
 

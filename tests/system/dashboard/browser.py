@@ -12,7 +12,7 @@ import threading
 from urllib.parse import quote
 
 from chromium import Chromium
-from rig import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, PEERS, address, append, ask, cluster, commit, create, run_cases, same, until
+from cluster import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, PEERS, address, append, ask, cluster, commit, create, run_cases, same, until
 from wire_transact import transact
 
 SCREENS = {"phone": (360, 740, "dark"), "desktop": (1280, 800, "light")}

@@ -1,5 +1,5 @@
 # Sourced by the tests in this folder: a cluster for the cases of a Python file.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own listener"
 for tool in python3 kcat; do command -v $tool >/dev/null || skip_all "$tool is not installed"; done
 
@@ -10,5 +10,5 @@ run_cases() { # FILE
   printf '%s\n' admin.http.records=write 'admin.http.hosts=one.example, Two.example' >>"$work/cluster/0/server.properties"
   echo admin.http.records=read >>"$work/cluster/1/server.properties"
   must "they start" eval 'cluster restart 0 && cluster restart 1 && cluster restart 2 --wait'
-  PYTHONPATH=$root/tests/compat python3 -B -u "$root/tests/dashboard/$1" "$work/cluster"
+  python3 -B -u "$root/tests/system/dashboard/$1" "$work/cluster"
 }

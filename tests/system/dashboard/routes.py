@@ -15,7 +15,7 @@ import sys
 import time
 from urllib.parse import quote, urlencode
 
-from rig import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, PEERS, ROOT, address, append, ask, begin, cluster, commit, create, kcat, problems, run, run_cases, same, tell, until
+from cluster import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, PEERS, ROOT, address, append, ask, begin, cluster, commit, create, kcat, problems, run, run_cases, same, tell, until
 from wire_transact import transact
 
 

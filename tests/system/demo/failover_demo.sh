@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The demo that users run is a test too: its exit status is its verdict.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 start_cluster 3
 output=$("$root/deploy/failover-demo.sh" --dir "$work/cluster" 2>&1)

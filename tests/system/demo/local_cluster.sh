@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # deploy/local-cluster.sh itself: every command, the files it keeps, what it says to mistakes.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 field() { cluster status --json | grep "\"id\": $1," | sed "s/.*\"$2\": \"\{0,1\}\([^\",}]*\).*/\1/"; } # NODE KEY
 role_is() { [[ $(field "$1" role) == "$2" ]]; }

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # One of a node's two log directories fails, and the node goes on with the other: its partitions have other leaders, and the producer, which
 # is idempotent, doubles nothing.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the fault is planted in Skiff"
-skiff=$root/tests/fault/faulty_node.sh
+skiff=$root/tests/system/disks/faulty_node.sh
 
 must "three nodes are configured" cluster configure --nodes 3 --port 0 --set default.replication.factor=3 --set min.insync.replicas=2
 for i in 0 1 2; do sed -i "s|^log.dirs=\\(.*\\)|log.dirs=\\1,\\1-second|" "$work/cluster/$i/server.properties"; done

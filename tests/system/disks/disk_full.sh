@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # The disk is full: produce is refused with an error, what was acknowledged stays readable, the node stays up and takes
 # records again as soon as there is room.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the fault is planted in Skiff"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
-skiff=$root/tests/fault/faulty_node.sh
+skiff=$root/tests/system/disks/faulty_node.sh
 
 numbers() { kcat -q -b "$bootstrap" -C -e -t full -p 0 -f '%s\n'; }
 produce() { kcat -b "$bootstrap" -P -t full -p 0 -X acks=all -X message.timeout.ms="$1" 2>&1; } # MILLISECONDS

@@ -4,8 +4,8 @@ if [[ ${1:-} != inside ]]; then
   reason=$(unshare --mount true 2>&1) || { echo "1..0 # SKIP file_systems: needs root: $reason"; exit 0; }
   exec unshare --mount "$0" inside
 fi
-# shellcheck source=tests/integration/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 for needed in kcat fincore; do command -v "$needed" >/dev/null || skip_all "$needed is not installed"; done
 disk=$work/disk
 segment=$disk/data/numbers-0/00000000000000000000.log

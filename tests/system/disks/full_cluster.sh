@@ -3,7 +3,7 @@
 # record, everybody reads, topics can be deleted, old records go, the nodes start again, also without a single free byte, and then records
 # are taken as before.
 . "$(dirname "${BASH_SOURCE[0]}")/volumes.sh"
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "it is about Skiff's disks"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 

@@ -2,7 +2,7 @@
 # One node with two log directories on small volumes. Another program fills the first: the node warns, trims, refuses low topics and then all
 # there, while the second directory serves and gets the new replicas, also after a crash.
 . "$(dirname "${BASH_SOURCE[0]}")/volumes.sh"
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "it is about Skiff's disks"
 for program in kcat curl; do command -v "$program" >/dev/null || skip_all "$program is not installed"; done
 

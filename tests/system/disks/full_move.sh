@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A replica moves away from a volume that has no free byte, and not to one that is too small for it.
 . "$(dirname "${BASH_SOURCE[0]}")/volumes.sh"
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "it is about Skiff's disks"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 

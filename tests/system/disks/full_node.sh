@@ -2,7 +2,7 @@
 # The volume of one node of three is full: the others lead and take records within moments, nothing is lost or doubled, and the node is back
 # in sync when it has space.
 . "$(dirname "${BASH_SOURCE[0]}")/volumes.sh"
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "it is about Skiff's disks"
 
 must "three nodes are configured" cluster configure --nodes 3 --port 0 --set default.replication.factor=3 --set min.insync.replicas=2

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # One node with one copy of each record. Its segment file loses what only the journal had made durable: by a power cut, made by hand, and
 # by flushes that fail.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the journal is Skiff's"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
-skiff=$root/tests/fault/faulty_node.sh
+skiff=$root/tests/system/disks/faulty_node.sh
 data=$work/cluster/0/data
 segment=$data/kept-0/00000000000000000000.log
 count=0

@@ -1,7 +1,7 @@
 /* Sends one record to a partition's leader and prints the answer: the number of the error, and what the broker says about it.
  *
  *   produce-once ADDRESS TOPIC PARTITION */
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 #include "common/str.h"
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # The disk fails while records are on their way from a file to a consumer. The consumer only sees a connection that breaks, so the log must
 # say why.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the fault is planted in Skiff"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
-skiff=$root/tests/fault/faulty_node.sh
+skiff=$root/tests/system/disks/faulty_node.sh
 
 has_said() { [[ $(node_log 0) == *"/large-0/"*"cannot be read"* ]]; }
 consume() { kcat -q -E -b "$bootstrap" -C -e -t large -p 0 -o beginning -f '%s\n'; }

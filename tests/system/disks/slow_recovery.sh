@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # A start after kill -9 tells its progress, and one log whose disk hangs does not hold up the others.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the fault is planted in Skiff"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
-skiff=$root/tests/fault/faulty_node.sh
+skiff=$root/tests/system/disks/faulty_node.sh
 
 metrics() { "$tools/scrape" "$(http_of 0)" /metrics; }
 # The hanging flush ends after more than the time between two lines of progress.

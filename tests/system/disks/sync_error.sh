@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # fdatasync fails on one node of three: pages may be lost though the next call succeeds, so the node must not go on with
 # that disk. The others do, and nothing is lost.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the fault is planted in Skiff"
-skiff=$root/tests/fault/faulty_node.sh
+skiff=$root/tests/system/disks/faulty_node.sh
 
 ended() { [[ $(cluster status) == *"node $1  down"* ]]; }
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Three nodes start while their clocks are 30 days behind, the clocks are put right, and retention looks every second: with a retention of a
 # week no record goes. Nor does one when the clocks jump 30 days ahead.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the fault is planted in Skiff"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
-skiff=$root/tests/fault/faulty_node.sh
+skiff=$root/tests/system/disks/faulty_node.sh
 
 set_clocks() { local i; for i in 0 1 2; do printf '%s' "$1" >"$work/cluster/$i/clock"; done; } # SECONDS-AHEAD
 numbers() { kcat -q -b "$bootstrap" -C -e -t kept -o beginning -f '%s\n' | cut -d' ' -f1 | sort -n; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs a copy of each example in deploy/examples: its test passes, and its broker leaves nothing behind.
 #   examples.sh [NAME...]
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 declare -A needs=([junit]=mvn [pytest]=python3 [go]=go [jest]=npm)
 declare -A fetch=([junit]="mvn -B dependency:resolve" [pytest]="python3 -m venv venv && venv/bin/pip install -r requirements.txt"

@@ -1,9 +1,6 @@
 """Members of the consumer protocol, one heartbeat at a time: consumer_member.py BOOTSTRAP FUNCTION ARGUMENT..."""
-import os
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 from wire_peer import Peer, ask_any, until
 
 PEERS = [Peer(address) for address in sys.argv[1].split(",")]

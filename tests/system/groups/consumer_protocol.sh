@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # A group of the consumer protocol on three nodes: kcat's classic group migrates there and back, the coordinator is killed in between, and
 # Skiff's tools show and handle the group.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own features and tools"
 for program in kcat python3 curl; do command -v $program >/dev/null || skip_all "$program is not installed"; done
 
 run() { "$tools/skiff" "$1" --bootstrap-server "$bootstrap" "${@:2}" 2>&1; }
 groups() { run consumer-groups "$@"; }
 describe() { groups --describe --group readers "$@"; }
-member() { python3 "$root/tests/integration/consumer_member.py" "$bootstrap" "$@"; }
+member() { python3 "$root/tests/system/groups/consumer_member.py" "$bootstrap" "$@"; }
 settle() { read -r epoch interval < <(member settle "$@"); } # EPOCH PARTITIONS
 coordinator() { describe --state | sed -n 's/.*(\([0-9]\)).*/\1/p'; }
 page() { curl -fsS --noproxy '*' "http://$(http_of "$(coordinator)")/$1"; }

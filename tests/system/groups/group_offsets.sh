@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # `skiff consumer-groups` on a cluster of three: every way to reset offsets, plans as CSV, deletion; a group with members is left alone.
 # What is committed is read by a program of its own (group-watch). On Apache Kafka: SKIFF_SERVER=tests/compat/kafka-node.sh.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 tool() { "$tools/skiff" consumer-groups "$@"; }

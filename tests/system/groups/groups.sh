@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Consumers in a group of three on three nodes, with the clients that everybody has (kcat, librdkafka): the coordinator is killed in
 # mid-consumption, and every record is handled at least once while no committed offset ever goes back. Eager, cooperative, static.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 records=20000 # of each phase, in two halves
 

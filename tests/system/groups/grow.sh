@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A cluster that begins with one node: the group's offsets have one replica. Two brokers join, and __consumer_offsets grows to three replicas
 # (offsets.topic.replication.factor) by itself. The offsets stay what they are, whichever node is asked, and commits go on.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 ready() { "$probe" ready "$1" $(cluster bootstrap | cut -d, -f"1-$1" | tr , ' '); } # BROKERS: the first ones

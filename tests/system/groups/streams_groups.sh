@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # A streams group on three nodes with two shards each: its internal topics are created, its coordinator is killed, and Skiff's tools show
 # and handle it.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own features and tools"
 for program in python3 curl; do command -v $program >/dev/null || skip_all "$program is not installed"; done
 
 run() { "$tools/skiff" "$1" --bootstrap-server "$bootstrap" "${@:2}" 2>&1; }
 groups() { run consumer-groups "$@"; }
 describe() { groups --describe --group counting "$@"; }
-member() { python3 "$root/tests/integration/streams_member.py" "$bootstrap" "$@"; }
+member() { python3 "$root/tests/support/streams_member.py" "$bootstrap" "$@"; }
 coordinator() { describe --state | sed -n 's/.*(\([0-9]\)).*/\1/p'; }
 page() { curl -fsS --noproxy '*' "http://$(http_of "$(coordinator)")/$1"; }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What unmodified clients do every day: kcat and librdkafka's producer, consumer and admin on one node and on three.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 consume() { kcat -q -b "$bootstrap" -C -e -f '%s\n' "$@"; } # to the end of each partition

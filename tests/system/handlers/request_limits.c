@@ -4,8 +4,8 @@
  *
  * Each request gets an answer that can be read, or costs its connection, within the time limit, and the broker's memory stays within a
  * multiple of the frame. TAP on stdout, one line for each API, with the numbers. */
-#include "tests/integration/wire.h"
-#include "tests/unit/extreme_request.h"
+#include "tests/support/extreme_request.h"
+#include "tests/support/wire.h"
 
 #include "common/str.h"
 #include "proto/api.h"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Every string, array and bytes of every request at its limit (LIMITS_FRAME_BYTES, 200 KB): an answer or a close, in bounded memory.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the bounds are Skiff's"
 
 start_cluster 1 --set auto.create.topics.enable=false

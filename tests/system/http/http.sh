@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # /metrics, /health and /ready of three nodes (admin.http.listener): every page passes a strict reader while records stream and a node is
 # killed, counters only grow, and the numbers that people are woken for move as they should.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own listener"
 scrape=$tools/scrape
 

@@ -9,7 +9,7 @@ cd "$root" || exit 1
 deploy/package/sysroot.sh arm64 || skip_all "apt cannot fetch the libraries for arm64"
 qemu=(qemu-aarch64 -L "$root/build/sysroot-arm64")
 programs=()
-for source in tests/unit/test_*.c; do programs+=("build/release-arm64/${source%.c}"); done
+for source in $(find tests/unit -name 'test_*.c' ! -name test_verdict.c); do programs+=("build/release-arm64/${source%.c}"); done
 
 must "it builds without a warning" quiet_make CROSS=arm64 WERROR=1 deb dist "${programs[@]}"
 for program in "${programs[@]}"; do

@@ -1,11 +1,11 @@
 # shellcheck shell=bash disable=SC2034
 # Sourced by the tests of this folder, which try what `make install`, `dist`, `deb` and `image` make.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 arch=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
 
 built() { find "$root/build/dist" -name "$1"; }
-host() { "$root/tests/deploy/hosts.sh" on 1 "$@"; }
+host() { "$root/tests/system/ansible/hosts.sh" on 1 "$@"; }
 quiet_make() { MAKEFLAGS='' make --silent --no-print-directory MODE=release "$@"; }
 
 # ADDRESS [host]: with kcat on this machine, or on the host. The node loads snappy on first use, so a missing library shows here.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `make` on a machine where something is not installed: one line that names all of it and what installs it, before anything is compiled.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "it is about building Skiff"
 
 mkdir -p "$work/empty"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The Debian package, the unit, the archive and the SysV script, on a host of tests/deploy/hosts.sh.
-hosts=$(dirname "$0")/../deploy/hosts.sh
+# The Debian package, the unit, the archive and the SysV script, on a host of tests/system/ansible/hosts.sh.
+hosts=$(dirname "$0")/../ansible/hosts.sh
 [[ ${HOSTS:-} ]] || exec "$hosts" run 1 "$0"
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Unmodified testcontainers for Java and Python start the image with podman, on a host of tests/deploy/hosts.sh.
+# Unmodified testcontainers for Java and Python start the image with podman, on a host of tests/system/ansible/hosts.sh.
 # Where that host cannot start containers this is skipped; image.sh runs the image's scripts in a chroot in any case.
 here=$(cd "$(dirname "$0")" && pwd)
-hosts=$here/../deploy/hosts.sh clients=$here/../../build/testcontainers
+hosts=$here/../ansible/hosts.sh clients=$here/../../../build/testcontainers
 
 fetch_clients() { # prints why they cannot be had
-  . "$here/../compat/java/fetch.sh"
+  . "$here/../../compat/java/fetch.sh"
   needs podman crun iptables /usr/lib/cni/bridge java javac mvn pip3 /usr/bin/python3
   fetch "$here/testcontainers" "$clients"
   cmp -s {"$here/testcontainers","$clients"}/requirements.txt ||

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Bits flip in closed segments. Reads and the scrubber find them, the replicas repair each other, and a consumer notices nothing. With one
 # replica the records around the damage are served, and the log says what to do.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 for program in kcat curl; do command -v "$program" >/dev/null || skip_all "$program is not installed"; done
 
 lines() { seq -f "%0100g" "$1" "$2"; }

@@ -2,7 +2,7 @@
 # All nodes lose power at once: kill -9, then by hand what a power cut leaves of writes that no flush had covered, a hole with a
 # good batch behind it, in every replica. The cluster comes back by itself with every acknowledged record. When bits have rotted
 # in all replicas instead, nothing is cut until an operator says so.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 numbers() { kcat -q -b "$bootstrap" -C -e -t cut -p 0 -f '%s\n'; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # What a topic keeps, and how: retention, segments, sizes, codecs and times, changed while clients work; and how the offsets topic stays
 # small without the cleaner. kcat and librdkafka's admin client against one node, or three.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 admin() { "$tools/admin" "$bootstrap" "$@"; }

@@ -2,7 +2,7 @@
 # What a crash leaves at the end of a segment: garbage, zeros, half a batch. The node starts, keeps every acknowledged
 # record, drops the torn tail and takes new ones. With three nodes, a replica whose file lost acknowledged records is
 # filled again from the leader.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 numbers() { kcat -q -b "$bootstrap" -C -e -t torn -p 0 -f '%s\n'; }

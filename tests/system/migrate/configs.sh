@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `skiff adopt` refuses a config with which Skiff would not start, or which it would not obey. Kafka's files come from an export.
-# shellcheck source=tests/migration/lib.sh
+# shellcheck source=tests/system/migrate/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 command -v openssl >/dev/null || skip_all "openssl is not installed"
 

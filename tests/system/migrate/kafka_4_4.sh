@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # One node of Kafka 4.4 becomes Skiff and Kafka again, with what that release has brought: ACLs for subnets, and dead-letter topics.
 export KAFKA_RELEASE=4.4.0
-SKIFF_SERVER=$(cd "$(dirname "${BASH_SOURCE[0]}")/../compat" && pwd)/kafka-node.sh
-# shellcheck source=tests/migration/lib.sh
+SKIFF_SERVER=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../compat" && pwd)/kafka-node.sh
+# shellcheck source=tests/system/migrate/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

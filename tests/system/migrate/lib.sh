@@ -1,5 +1,5 @@
 # Sourced by the scenarios in this folder: a cluster that changes between Apache Kafka and Skiff, and what must stay the same meanwhile.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 export KAFKA_NODE_OPTS=${KAFKA_NODE_OPTS:--XX:TieredStopAtLevel=1}

@@ -4,7 +4,7 @@
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"
 
-member() { python3 "$root/tests/integration/streams_member.py" "$bootstrap" "$@"; }
+member() { python3 "$root/tests/support/streams_member.py" "$bootstrap" "$@"; }
 change_to() { # COMMAND PROGRAM
   must "the node stops" stop_nodes 0
   hand_over "$1" 0

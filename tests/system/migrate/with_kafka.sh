@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Three nodes of Apache Kafka become Skiff, and Kafka again. Each time something is added, and everything is compared.
-SKIFF_SERVER=$(cd "$(dirname "${BASH_SOURCE[0]}")/../compat" && pwd)/kafka-node.sh
+SKIFF_SERVER=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../compat" && pwd)/kafka-node.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

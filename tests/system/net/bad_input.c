@@ -3,7 +3,7 @@
  *   bad-input ADDRESS TOPIC [CASE]      TOPIC has a partition 0 that the broker leads; one CASE by name, or all
  *
  * TAP on stdout. */
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 #include "common/prng.h"
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Hostile and broken input: each connection is closed or answered with the right error, costs one line in the log (a flood fewer) and no
 # memory, and does no harm to a client that works beside it.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 start_cluster 1 --set offsets.topic.replication.factor=1
 address=$(address_of 0)

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # max.connections, max.connections.per.ip with its overrides, and connections.max.idle.ms: those beyond are turned away, those within are served,
 # idle ones end. How fast new ones may come: max.connection.creation.rate makes them wait, connection_creation_rate turns away.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-. "$root/tests/integration/crowd.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$root/tests/system/net/crowd.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the log lines are Skiff's"
 
 set_to() { sed -i '/^max\.connections\|^connections\.max/d' "$work/cluster/0/server.properties"; printf '%s\n' "$@" >>"$work/cluster/0/server.properties"; }

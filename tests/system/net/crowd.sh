@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # what lib.sh and the scenarios have
-# Sourced after lib.sh by the scenarios with many connections: tests/integration/hostile.c in the background.
+# Sourced after lib.sh by the scenarios with many connections: tests/system/net/hostile.c in the background.
 #
 # crowd_start NAME BEHAVIOUR COUNT [OPTION...]   returns when all of them have got as far as they go
 # crowd_end NAME                                 sets `crowd`: what became of them

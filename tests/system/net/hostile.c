@@ -5,7 +5,7 @@
  * Prints "ready" when all of them have got as far as they go by themselves, and goes on until SIGTERM, until S seconds are over, or
  * until each has N answers; then what became of them: how many the broker closed, answers, errors in answers, the longest that one of them
  * waited for an answer. */
-#include "tests/integration/wire.h"
+#include "tests/support/wire.h"
 
 #include "common/assert.h"
 #include "common/checked.h"

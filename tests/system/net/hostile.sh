@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Crowds of connections that idle, send a byte now and then, stop in the middle, hoard request memory or do not read: what they cost is
 # bounded, and a client beside them is served.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-. "$root/tests/integration/crowd.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$root/tests/system/net/crowd.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the bounds are Skiff's"
 (($(ulimit -n) >= 4096)) || skip_all "needs 4096 open files (ulimit -n is $(ulimit -n))"
 

@@ -4,7 +4,7 @@
   reason=$(unshare --net --mount true 2>&1) || { echo "1..0 # SKIP localhost: no namespaces here: $reason"; exit 0; }
   LOCALHOST_INSIDE=1 exec unshare --net --mount "$0" "$@"
 }
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own listeners"
 
 # A copy of /etc, because a bare chroot has no hosts file to mount over. "multi on" makes glibc return all lines of a name.

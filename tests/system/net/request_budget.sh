@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # 200 producers with acks=all against a node that may have 64 MB of memory (a cgroup): with small batches and with large ones nobody waits
 # for ever, no error, and the node lives. BUDGET_ROUNDS=N: N times as much.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-. "$root/tests/integration/crowd.sh"
-. "$root/tests/integration/cgroup.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$root/tests/system/net/crowd.sh"
+. "$root/tests/support/cgroup.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "64 MB are too few for a JVM"
 limit=$((64 << 20)) rounds=${BUDGET_ROUNDS:-1}
 

@@ -4,11 +4,8 @@
     ask.py ADDRESS set BROKER|all NAME=VALUE
     ask.py ADDRESS reassign TOPIC PARTITION BROKER...
 """
-import os
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "compat"))
 from wire_peer import Peer, error_codes
 
 BROKER_RESOURCE, SET = 4, 0

@@ -1,11 +1,11 @@
 # Sourced by the scenarios of `skiff node` and the balancer.
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} || $SKIFF_SERVER == */skiff ]] || skip_all "only Skiff has drains and a balancer"
 for tool in kcat python3; do command -v $tool >/dev/null || skip_all "$tool is not installed"; done
 
 program=$skiff
 node() { timeout 120 "$program" node "$@" --bootstrap-server "$bootstrap"; }
-ask_node() { python3 "$root/tests/integration/nodes/ask.py" "$(address_of "$1")" "${@:2}"; }
+ask_node() { python3 "$root/tests/system/nodes/ask.py" "$(address_of "$1")" "${@:2}"; }
 admin() { "$tools/admin" "$bootstrap" "$@"; }
 configure_node() { printf '%s\n' "${@:2}" >>"$work/cluster/$1/server.properties"; } # NODE KEY=VALUE...
 start_nodes() { # NODE...

@@ -2,7 +2,7 @@
 # A cluster that release 0.1.0 founded is not balanced until the operator says so, and that release can still replay all that drains and the
 # balancer have written.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-. "$root/tests/released/lib.sh"
+. "$root/tests/system/released/lib.sh"
 build_released e05a83b || skip_all "$why_not"
 
 swap_to() { # PROGRAM NODE...

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `skiff check-log` on the files of a node that runs, has crashed and has stopped, and on copies with one fault each.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "it is about Skiff's files"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # skiff server --check-config: refuses what a start would refuse, and touches neither the disk nor a running node.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own option"
 
 verdict() { # SETTING...: behind the config of node 0; prints what the check says, and its status

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What is wrong with a config or with the machine is said in one line that names it; exit status 1.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own messages"
 
 write_config() { # KEY=VALUE...: instead of the default for that key, or after the defaults

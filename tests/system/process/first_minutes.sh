@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # What somebody meets who starts a node without a config: where its data is, the line that says that it takes clients, a second node beside
 # it, a terminal that is closed, a directory that Kafka's own tool has formatted.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "only Skiff starts without a config"
 getent hosts localhost >/dev/null || skip_all "this machine cannot resolve localhost"
 

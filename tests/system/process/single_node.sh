@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # `skiff server` with no arguments: a broker on localhost:9092 with its data in the user's home, in a directory that it prints. Then one
 # with a config file, stopped in order and by force.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "only Skiff starts without a config"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 getent hosts localhost >/dev/null || skip_all "this machine cannot resolve localhost"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # An older copy of a controller's metadata log is put back while the leader that it had confirmed more to lives: the controller says so, gives up its
 # vote, and gets a new one. Its broker goes on.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the metadata log is Skiff's"
 
 create() { "$tools/admin" "$bootstrap" create "$1" 1 3; }

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # The active controller cannot write its metadata log any more: the office goes to another node, none ends, and the node goes on by itself when
 # there is space again, also when it was killed and started in between.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the fault is planted in Skiff"
-skiff=$root/tests/fault/faulty_node.sh
+skiff=$root/tests/system/disks/faulty_node.sh
 
 fault() { printf '%s' "$2" >"$work/cluster/$1/fault"; }
 lines() { node_log "$1" | grep -cF "$2"; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # One controller becomes three by itself. While records stream a fourth is added, the active one removed, and a disk replaced.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-. "$root/tests/integration/voters.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$root/tests/support/voters.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own commands"
 
 configure_roles 5 4 0

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Two of three controllers are lost while records stream. `skiff recover` makes a new quorum from the third. First the two come back with
 # their disks after all, then they are destroyed and replaced. Node 3 is only a broker.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-. "$root/tests/integration/voters.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$root/tests/support/voters.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own commands"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Kafka 4's own configs for a controller and a broker apart: neither names the voters, the broker has only the address of a controller.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own start"
 
 host=$(loopback_host) controller_port=$(free_port) client_port=$(free_port)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Controllers and brokers in processes of their own (process.roles): the active controller is killed, then a partition's leader, then all
 # controllers, while records stream. In the end every acknowledged record is there once, in order.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 start_nodes() { local i; for i; do must "node $i starts" cluster restart "$i"; done; }
 ready() { "$probe" ready "$1" ${bootstrap//,/ }; } # BROKERS

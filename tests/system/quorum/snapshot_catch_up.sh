@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A voter that was away while the others took snapshots and cut their logs comes back through a snapshot, and can then
 # replace the ones it learned from.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 topics_known_by() { # NODE
   local i n=0

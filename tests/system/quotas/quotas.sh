@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Client quotas that are not of bytes, on three nodes: partitions that a client creates (controller_mutation_rate, KIP-599), and the time of the
 # broker's thread that its requests take (request_percentage, KIP-124).
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-. "$root/tests/integration/crowd.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$root/tests/system/net/crowd.sh"
 limits() { "$tools/limits" "$address" "$@"; }
 # Whoever asks: brokers hear of a quota one after the other.
 is_refused() { [[ $(limits create 7 "$1" 4) =~ ^error=89\ throttle_ms=[1-9] ]]; }

@@ -1,4 +1,4 @@
 #!/usr/bin/env bash
 # TLS, logins and ACLs at the registry's port.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-run_registry_test
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
+run_python_test

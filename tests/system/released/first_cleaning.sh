@@ -2,7 +2,7 @@
 # A released node cannot read a compacted log. So nothing is cleaned before `skiff features upgrade`, and the coordinator keeps the offsets
 # topic small as the release does. Afterwards the cleaner takes over, also for what the release wrote.
 . "$(dirname "${BASH_SOURCE[0]}")/upgrade.sh"
-. "$root/tests/compaction/keyed.sh"
+. "$root/tests/system/compaction/keyed.sh"
 
 become() { cluster "$1" 0 && start_as 0 "$2" && await 60 "$probe" ready 1 "$bootstrap"; } # stop|kill old|new
 snapshots() { node_log 0 | grep -c '__consumer_offsets-0 is written again'; }

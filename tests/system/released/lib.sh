@@ -1,7 +1,7 @@
-# Sourced by the scripts in this folder, after tests/integration/lib.sh or instead of it (then `root` and `tools` are set).
+# Sourced by the scripts in this folder, after tests/support/lib.sh or instead of it (then `root` and `tools` are set).
 
 # What releases stored: COMMIT.tar.gz or COMMIT-NAME.tar.gz, and beside each a .txt with what the clients of that release saw.
-golden=$root/tests/golden/released
+golden=$root/tests/system/released/data
 
 # Builds a released commit from this checkout's own history, once, and sets `released` to its program.
 # The status is 1, with the reason in `why_not`, where the history does not have it. A build that fails ends the script.

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Makes the data that old_data.sh opens, with the program of a released commit:
 #
-#   tests/released/make_data.sh COMMIT      writes tests/golden/released/COMMIT.tar.gz and COMMIT.txt, what clients saw of it
+#   tests/system/released/make_data.sh COMMIT      writes tests/system/released/data/COMMIT.tar.gz and COMMIT.txt, what clients saw of it
 #
 # Three nodes hold every codec, headers, nulls, several segments, deleted records, a topic that was created again, changed settings,
 # committed offsets. Node 0 is stopped in order, the others are killed. Needs kcat and Python with confluent-kafka.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
-here=$root/tests/released
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+here=$root/tests/system/released
 . "$here/lib.sh"
 
 commit=${1:?a released commit}

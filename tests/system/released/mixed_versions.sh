@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # An upgrade, the way back and the upgrade again, on three nodes that are both broker and controller.
 . "$(dirname "${BASH_SOURCE[0]}")/upgrade.sh"
-raw() { python3 "$root/tests/backup/ask.py" "$bootstrap" "$@"; }
+raw() { python3 "$root/tests/system/backup/ask.py" "$bootstrap" "$@"; }
 kept() { kcat -q -b "$bootstrap" -C -e -X fetch.wait.max.ms=10 -t kept -f '%o:%s\n' | xargs; }
 save_kept() {
   "$tools/admin" "$bootstrap" create kept 1 3 && seq 5 | kcat -b "$bootstrap" -P -X enable.idempotence=true -t kept && raw trim kept 3 &&

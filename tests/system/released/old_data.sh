@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # What a released version stored opens, whole: the same offsets, times, keys, values, headers and committed offsets, and the cluster
 # takes new records. make_data.sh makes such data.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
-. "$root/tests/released/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$root/tests/system/released/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the data is Skiff's"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 

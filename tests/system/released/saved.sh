@@ -1,4 +1,4 @@
-# Sourced after tests/integration/lib.sh: a node that is killed with saves in the middle of its open segment.
+# Sourced after tests/support/lib.sh: a node that is killed with saves in the middle of its open segment.
 data=$work/cluster/0/data
 
 numbered() { seq -f '%01000g' "$1" "$2"; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # After kill -9 today's node reads only the end of its open segment. A released node recovers the same directory.
 . "$(dirname "${BASH_SOURCE[0]}")/upgrade.sh"
-. "$root/tests/released/saved.sh"
+. "$root/tests/system/released/saved.sh"
 
 read_bytes() { node_log 0 | sed -n 's/.* and read \([0-9]*\) bytes of their batches/\1/p' | tail -n 1; }
 

@@ -1,7 +1,7 @@
 # Sourced by the tests of docs/UPGRADE.md: nodes of the last release are replaced by today's one after the other, then the other way round,
 # then once more, and the feature levels are raised. A verified producer and a group of two work all the time.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
-. "$root/tests/released/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$root/tests/system/released/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the other version is Skiff's"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 build_released "${RELEASED_COMMIT:-e05a83b}" || skip_all "$why_not"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A build tells its release and its commit, also when it is made from a source archive.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the version is Skiff's"
 plain_make() { env -u MAKEFLAGS -u MFLAGS make --no-print-directory MODE=release -C "$@"; }
 compiled() { plain_make "$root" -n all "$@" | sed -n 's/.* -c -o [^ ]* //p' | grep -vx common/version.c; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A node loses its directories, comes back empty, and the leader dies within 10 ms: the empty node must not help to elect
 # anybody who lacks what was committed. AMNESIA_ROUNDS rounds (5; the full test is 50), one topic made in each.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 rounds=${AMNESIA_ROUNDS:-5}

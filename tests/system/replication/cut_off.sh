@@ -2,7 +2,7 @@
 # Three machines of their own (network namespaces on a bridge that this script makes). One is cut off without a sign: its link stays up and
 # nothing passes any more. Others take its partitions over long before its session ends, also when it was the active controller. Machines whose
 # process stands still keep theirs.
-. "$(dirname "${BASH_SOURCE[0]}")/machines.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/machines.sh"
 
 # One record with acks=all to each partition, by clients that know nothing yet.
 takes_records() { # NODE-TO-LEAVE-OUT

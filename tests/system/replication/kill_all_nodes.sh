@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # kill -9 of all nodes at once under load, twice: after the restart the stream goes on and nothing acknowledged is missing.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 start_cluster 3
 client_start "$bootstrap" kill-all --rate 4000 --lines 20000

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # kill -9 of each node in turn while records stream: each time the others go on, the node comes back into sync, and in the
 # end every acknowledged record is there once, in order.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 start_cluster 3
 client_start "$bootstrap" kill-each --rate 4000 --lines 20000

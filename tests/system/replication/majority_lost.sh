@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # With two of three nodes dead nothing can be acknowledged under acks=all and min.insync.replicas=2; when they return, the
 # stream goes on and nothing is missing.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 no_acks() { ! ask await-acks 3000; }
 

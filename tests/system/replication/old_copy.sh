@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A leader is started from an old copy of its disk. First its follower takes over. Then it has acknowledged more than it lost by the time
 # the follower is back, so the follower sets its records aside, and `skiff set-aside` brings them back.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 produce() { seq -f "$1-%g" "$2" | kcat -b "$bootstrap" -P -t kept -p 0 -X acks=all "${@:3}"; } # PREFIX COUNT [OPTION...]

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The Raft leader, which leads a partition too, is stopped (SIGSTOP) for longer than its session and then goes on: others
 # have taken over, and its late answers do no harm.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 start_cluster 3 --set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500
 client_start "$bootstrap" pause-leader --rate 4000 --lines 20000 --request-timeout 3000

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Each node is stopped with SIGTERM and started again, as an upgrade does, while records stream: leadership moves before a
 # node leaves, so the stream hardly notices.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 start_cluster 3
 client_start "$bootstrap" rolling --rate 4000 --lines 20000

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # For each alert: causes the trouble, sees the alert fire in a real Prometheus, runs the steps of its page, and sees all alerts end.
 #
-#   tests/runbook/alerts.sh [ALERT]...
-. "$(dirname "${BASH_SOURCE[0]}")/../fault/volumes.sh"
+#   tests/system/runbook/alerts.sh [ALERT]...
+. "$(dirname "${BASH_SOURCE[0]}")/../disks/volumes.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 need python3 curl jq kcat prlimit ss
 
@@ -51,7 +51,7 @@ after_page() {
 }
 
 # ---- troubles --------------------------------------------------------------------------------------------------------
-fault() { printf '%s' "$2" >"$work/cluster/$1/fault"; } # NODE PLAN (tests/fault/disk_fault.c)
+fault() { printf '%s' "$2" >"$work/cluster/$1/fault"; } # NODE PLAN (tests/system/disks/disk_fault.c)
 free_mb() { df -m --output=avail "$TEST_VOLUMES/$1" | tail -n 1; } # NODE
 leave_free() { given fallocate -l "$(($(free_mb "$1") - $2))M" "$TEST_VOLUMES/$1/somebody-elses"; } # NODE MEGABYTES
 produce_megabytes() { head -c "$2M" /dev/zero | tr '\0' x | fold -w 10000 | kcat -b "$bootstrap" -P -t "$1"; } # TOPIC COUNT

@@ -1,6 +1,6 @@
 # Stands in front of each step of the runbook. A node of a local cluster has no service manager and no package manager, so these functions
 # play their part for node $NODE. They refuse every other use.
-not_played() { echo "tests/runbook/host.sh does not know: $*" >&2; exit 1; }
+not_played() { echo "tests/system/runbook/host.sh does not know: $*" >&2; exit 1; }
 node_pid() { local-cluster.sh status --json | jq ".[$NODE].pid // 0"; }
 
 systemctl() {

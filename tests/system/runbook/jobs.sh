@@ -2,7 +2,7 @@
 # For each job of the runbook: starts a cluster with records, runs the steps of the page, and checks the result. Where clients are to notice
 # nothing, a verified producer and its readers run meanwhile.
 #
-#   tests/runbook/jobs.sh [JOB]...       for example 'Add a node'
+#   tests/system/runbook/jobs.sh [JOB]...       for example 'Add a node'
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 need curl jq kcat
 

@@ -2,11 +2,11 @@
 #
 # Page: a section of the runbook with a heading of level 3. Step: a numbered item of a page that has a block of commands.
 # The test of the page "Add a node" is the function page_add_a_node. It must run every step of the page.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the runbook is about Skiff"
 runbook=$root/docs/RUNBOOK.md
 monitoring=$root/deploy/monitoring
-here=$root/tests/runbook
+here=$root/tests/system/runbook
 skiff=$here/installed.sh
 export no_proxy=127.0.0.1
 
@@ -105,7 +105,7 @@ lose_the_complete_replica() { # TOPIC
 
 # Sets `released` to the program of the previous release, or else `why_skipped`.
 find_previous_release() {
-  . "$root/tests/released/lib.sh"
+  . "$root/tests/system/released/lib.sh"
   build_released e05a83b || { why_skipped=$why_not; return 1; }
 }
 install_on() { ln -sf "$2" "$work/cluster/$1/program"; } # NODE PROGRAM

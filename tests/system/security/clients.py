@@ -7,7 +7,7 @@ from issuer import SigningKey, bearer_settings, key_set
 from rig import AUTHORIZER, SERVER, Node, certificate, check, finish, jaas, properties, tool, write
 from wire_peer import ROOT
 
-BUILT, HERE = os.path.join(ROOT, "build/compat"), os.path.join(ROOT, "tests/security/clients")
+BUILT, HERE = os.path.join(ROOT, "build/compat"), os.path.join(ROOT, "tests/system/security/clients")
 PROGRAMS = {
     "java-4": ["java", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f".:{BUILT}/java-4/libs/*", "Login"],
     "confluent-kafka": [f"{BUILT}/confluent-kafka/bin/python", f"{HERE}/login_librdkafka.py"],

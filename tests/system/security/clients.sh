@@ -2,7 +2,7 @@
 # Clients of the matrix (tests/compat/clients) log in with each mechanism, with and without TLS, and with a certificate. Each writes a
 # record and reads it in a group, as a user who has only the ACLs for that; on Skiff, and on Apache Kafka with the same settings.
 # The results are the rows CLIENT-logins of the matrix.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
 . "$root/tests/compat/kafka-env.sh"
 kafka=$root/tests/compat/kafka-node.sh
 reason=$(kafka_missing)
@@ -16,4 +16,4 @@ for client in java-4 confluent-kafka kafka-python kafkajs franz-go; do
     *) not_ok "$client: its setup" && echo "$reason" ;;
   esac
 done
-run_security_test "$kafka" "${usable[@]}"
+run_python_test "$kafka" "${usable[@]}"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
 # OAUTHBEARER with issuers that behave as real ones do: firewalls, redirects, unusual claims.
-# shellcheck source=tests/security/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-run_security_test "$@"
+# shellcheck source=tests/support/rig.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
+run_python_test "$@"

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # TLS that the kernel encrypts. Where the running kernel cannot, the test runs on Debian's own in QEMU, which emulates a machine without a
 # network and shows it this file system read-only.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
 if [[ -e /proc/net/tls_stat ]]; then
-  scenario=tls run_security_test kernel
+  scenario=tls run_python_test kernel
   exit "$failures"
 fi
 [[ $(uname -m) == x86_64 ]] || skip_all "this kernel has no TLS (modprobe tls)"
@@ -31,8 +31,8 @@ ln -s /bin/busybox /sbin/modprobe && depmod && modprobe -a virtio_pci 9pnet_virt
 mount -t 9p -o trans=virtio,ro,cache=loose,msize=512000 host /host
 mount -t proc proc /host/proc && mount -t devtmpfs dev /host/dev && mount -t tmpfs work /host$work
 ip link set lo up
-chroot /host /usr/bin/env PATH='$PATH' PYTHONPATH=$root/tests/compat $(python3 -c 'import sys; print(sys.executable)') -B \
-  $root/tests/security/tls.py $work $skiff $tools/skiff kernel
+chroot /host /usr/bin/env PATH='$PATH' PYTHONPATH=$PYTHONPATH $(python3 -c 'import sys; print(sys.executable)') -B \
+  $root/tests/system/security/tls.py $work $skiff $tools/skiff kernel
 echo "# status \$?"
 poweroff -f
 END

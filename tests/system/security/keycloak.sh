@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # OAUTHBEARER with a real Keycloak, from Maven. It runs in a network of its own, and with an empty /run, where it would look for D-Bus.
-# shellcheck source=tests/security/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+# shellcheck source=tests/support/rig.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
 version=26.7.3
 archive=$root/build/keycloak/keycloak-quarkus-dist-$version.tar.gz
 apart=(unshare --map-root-user --net --mount sh -c 'ip link set lo up && mount -t tmpfs none /run && exec "$@"' sh)
@@ -12,4 +12,4 @@ reason=$("${apart[@]}" true 2>&1) || skip_all "no namespaces can be made here: $
   "-DoutputDirectory=${archive%/*}") || skip_all "Maven could not fetch Keycloak $version"
 mkdir "$work/keycloak"
 must "Keycloak is unpacked" tar -xzf "$archive" -C "$work/keycloak" --strip-components 1 --no-same-owner
-PYTHONPATH=$root/tests/compat:$root/tests/integration "${apart[@]}" python3 -B "$root/tests/security/keycloak.py" "$work" "$skiff" "$skiff"
+"${apart[@]}" python3 -B "$root/tests/system/security/keycloak.py" "$work" "$skiff" "$skiff"

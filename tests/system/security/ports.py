@@ -11,7 +11,7 @@ import urllib.request
 from caller import Caller, tls_context
 from rig import AUTHORIZER, Node, certificate, check, eventually, finish, jaas, matches, openssl, read, reserve_port, same, tool, write
 
-PRINT_CONFIG = os.path.join(os.path.dirname(__file__), "../../deploy/container/root/etc/kafka/docker/print-config")
+PRINT_CONFIG = os.path.join(os.path.dirname(__file__), "../../../deploy/container/root/etc/kafka/docker/print-config")
 HTTP, REGISTRY = reserve_port(), reserve_port()
 
 for authority in ("ca", "old-ca", "imported-ca"):

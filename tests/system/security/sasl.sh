@@ -1,4 +1,4 @@
 #!/usr/bin/env bash
 # Every SASL mechanism on a real node, with the attacks of Kafka's CVEs.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-run_security_test
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
+run_python_test

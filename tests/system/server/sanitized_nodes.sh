@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Three nodes with the address and undefined-behaviour sanitizers, leak detection on: topics are created and metrics asked for without a
 # pause while each node in turn is told to end, so that commits, requests and messages are under way when it does. None of them may be left behind.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "only Skiff has a build with sanitizers"
 skiff=$root/build/asan/skiff
 [[ -x $skiff ]] || skip_all "build/asan/skiff is not built (make MODE=asan)"

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # What an admin does to a share group reaches the leader of its partition.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own promises"
 command -v python3 >/dev/null || skip_all "python3 is not installed"
 
-member() { python3 "$root/tests/integration/share_member.py" "$bootstrap" "$@"; }
+member() { python3 "$root/tests/system/share/share_member.py" "$bootstrap" "$@"; }
 
 start_cluster 1 --set log.retention.ms=-1 --set offsets.topic.num.partitions=1 --set share.coordinator.state.topic.num.partitions=1
 same "a group that was deleted and made again begins at its new offset" "0 1 2 3 4 5" "$(member made_anew 0)"

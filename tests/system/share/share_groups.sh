@@ -2,7 +2,7 @@
 # Twelve members of a share group work on three partitions without a pause (tests/bench/load_share.c). The leader of a partition is killed,
 # the group's coordinator, the coordinator of its states, then all nodes at once. Every record is accepted, and none is confirmed twice or
 # delivered after its confirmation. No member loses its place in the group.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 
 delivery_limit=10
 

@@ -4,8 +4,6 @@ Each run has a topic with six records, and a group of the same name."""
 import os
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 import wire_cases as w
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
 from wire_peer import SCHEMA, Peer, kmsg

@@ -104,7 +104,7 @@ def check_cluster(kit, relay):
     """The records of any_s3.sh are mostly zeros, so the damage hits segments."""
     relay.text, relay.left = b"0" * 150, 2
     environment = kit.environment(PATH=os.environ["PATH"], AWS_ENDPOINT_URL=relay.endpoint, **KEYS)
-    command = [f"{ROOT}/tests/tier/any_s3.sh", "s3://skiff/cluster"]
+    command = [f"{ROOT}/tests/system/tier/any_s3.sh", "s3://skiff/cluster"]
     run = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment)
     assert run.returncode == 0 and re.search(r"(?m)^ok - ", run.stdout), run.stdout
     assert relay.left == 0

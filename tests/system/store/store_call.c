@@ -12,7 +12,7 @@
 #include "common/checked.h"
 #include "common/store/aws_internal.h"
 #include "common/str.h"
-#include "tests/tier/store_rig.h"
+#include "tests/system/store/store_rig.h"
 
 #include <stdlib.h>
 

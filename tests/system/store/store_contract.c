@@ -1,7 +1,7 @@
 /* What common/store.h promises, for any store. STORE_URL names it, and each test works below a prefix of its own. */
 #include "common/str.h"
-#include "tests/tier/store_rig.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/system/store/store_rig.h"
 
 #include <glob.h>
 #include <unistd.h>

@@ -15,7 +15,7 @@ import traceback
 
 import faulty_s3
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 TOOLS = os.path.join(ROOT, os.environ.get("STORE_TOOLS", "build/release"))
 KEY_ID, SECRET = "KEYID", "very/secret+1"
 

@@ -1,6 +1,6 @@
 /* A real store on a real loop, with calls that wait for their answers. */
-#ifndef SKIFF_TESTS_TIER_STORE_RIG_H
-#define SKIFF_TESTS_TIER_STORE_RIG_H
+#ifndef SKIFF_TESTS_SYSTEM_STORE_STORE_RIG_H
+#define SKIFF_TESTS_SYSTEM_STORE_STORE_RIG_H
 
 #include "common/assert.h"
 #include "common/crc32c.h"

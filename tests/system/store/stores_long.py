@@ -53,7 +53,7 @@ def test_moto_keeps_the_contract_and_the_records_of_a_cluster(kit):
     kit.store_at(endpoint, f"key={key_id}", f"secret={secret}", url="s3://other").expect("get k", "IO Create the bucket")
     variables = {"AWS_ENDPOINT_URL": endpoint, "AWS_ACCESS_KEY_ID": key_id, "AWS_SECRET_ACCESS_KEY": secret}
     kit.check_contract("s3://skiff/p", **variables)
-    run = subprocess.run([f"{ROOT}/tests/tier/any_s3.sh", "s3://skiff/cluster"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+    run = subprocess.run([f"{ROOT}/tests/system/tier/any_s3.sh", "s3://skiff/cluster"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                          text=True, env=kit.environment(PATH=os.environ["PATH"], **variables))
     assert run.returncode == 0 and re.search(r"(?m)^ok - ", run.stdout), run.stdout
 

@@ -6,8 +6,6 @@ import os
 import struct
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 from wire_cases import batch, crc32c
 
 CLUSTER = os.path.join(sys.argv[1], "forged")

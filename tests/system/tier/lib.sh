@@ -1,6 +1,6 @@
 # Sourced by the cluster tests in this folder.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
-. "$root/tests/compaction/keyed.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$root/tests/system/compaction/keyed.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own tiered storage"
 command -v curl >/dev/null || skip_all "curl is not installed"
 

@@ -13,7 +13,7 @@ is_tidy() {
   (($(objects_of "$id") == 3 * segments + 1))
 }
 
-read -r endpoint < <(exec python3 "$root/tests/tier/faulty_s3.py" "$objects" --key test:secret)
+read -r endpoint < <(exec python3 "$root/tests/system/store/faulty_s3.py" "$objects" --key test:secret)
 background+=($!)
 export AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=secret AWS_EC2_METADATA_DISABLED=true AWS_ENDPOINT_URL=$endpoint no_proxy=127.0.0.1
 start_tiered_cluster 3 s3://skiff/cluster

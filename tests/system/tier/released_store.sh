@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A cluster of release af3dc46a with a tiered topic is upgraded node by node. Its store gets an owner only with skiff.version 8.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-. "$root/tests/released/lib.sh"
+. "$root/tests/system/released/lib.sh"
 build_released af3dc46a || skip_all "$why_not"
 today=$skiff
 

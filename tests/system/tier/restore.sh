@@ -2,7 +2,7 @@
 # Three nodes and their disks are lost, and a new cluster is made from the object store alone.
 # restore_s3.sh sources this file with another store, and its own versions of the three functions.
 . "$(dirname "${BASH_SOURCE[0]}")/../backup/lib.sh"
-. "$root/tests/compaction/keyed.sh"
+. "$root/tests/system/compaction/keyed.sh"
 
 if ! declare -F open_store >/dev/null; then
   open_store() { mkdir "$work/store" && url=file://$work/store store_settings=() store_options=(); }

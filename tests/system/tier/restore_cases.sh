@@ -12,7 +12,7 @@ damaged() { # NAME REGULAR-EXPRESSION FILES COMMAND...: the command gets the las
 }
 fingerprint() { find "$store" -printf '%p %s %T@\n' | sort; }
 
-must "a store is forged" python3 "$root/tests/tier/forge_store.py" "$store"
+must "a store is forged" python3 "$root/tests/system/tier/forge_store.py" "$store"
 mkdir -p "$store/unrelated/files" "$work/void" && touch "$store/unrelated/files/a" "$store/README"
 check "it is checked without a cluster" "$program" restore --verify "$url"
 matches "committed records are counted" "checked txns: partitions 1, records 3," "$(<"$work/output")"

@@ -11,7 +11,7 @@ disturb_s3() {
 open_store() {
   command -v curl >/dev/null || skip_all "curl is not installed"
   mkdir "$work/store"
-  read -r endpoint < <(exec python3 "$root/tests/tier/faulty_s3.py" "$work/store" --key test:secret)
+  read -r endpoint < <(exec python3 "$root/tests/system/store/faulty_s3.py" "$work/store" --key test:secret)
   background+=("$!")
   [[ $endpoint == http://127.0.0.1:* ]] || { not_ok "the S3 server starts"; exit 1; }
   unset AWS_SESSION_TOKEN AWS_PROFILE

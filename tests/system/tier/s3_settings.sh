@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The settings of the S3 client get from a node's config to its store, which refuses these before it sends anything.
-# shellcheck source=tests/integration/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 export AWS_EC2_METADATA_DISABLED=true
 
 refused() { # REGEX SETTING...

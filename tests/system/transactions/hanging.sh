@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A producer dies in a transaction, and the coordinators lose their state. The leader finds the hanging transaction, names it and aborts
 # it. A transaction that is merely slow stays open meanwhile, and commits.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 command -v curl >/dev/null || skip_all "curl is not installed"
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `skiff transactions`, and what the console tools and dump-log do with transactions.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v python3 >/dev/null || skip_all "python3 is not installed"
 
 tool() { "$tools/skiff" "$1" --bootstrap-server "$bootstrap" "${@:2}"; }
@@ -41,7 +41,7 @@ check "dump-log decodes the transaction log" shows '"transactionalId":"busy".*"t
   "$tools/skiff" dump-log --transaction-log-decoder --files "$(find "$work/cluster" -path '*/__transaction_state-*.log' | paste -sd,)"
 matches "so does the console consumer" '^\{"key":\{"type":0,"data":\{"transactionalId":' \
   "$(first 1 --topic __transaction_state --formatter TransactionLogMessageFormatter)"
-must "a member of the consumer protocol" env PYTHONPATH="$root/tests/compat" python3 -B - "$bootstrap" <<'END'
+must "a member of the consumer protocol" python3 -B - "$bootstrap" <<'END'
 import sys
 from wire_peer import Peer, ask_any
 peers = [Peer(address) for address in sys.argv[1].split(",")]

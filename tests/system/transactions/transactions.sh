@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Exactly once with librdkafka (txn_client.c): bank transfers, and a copy of them by consume-transform-produce. The clients are killed in
 # each phase of a transaction and replaced while they run; each node is killed, then all at once. In the end everything is counted.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is missing"
-. "$root/tests/integration/bank.sh"
+. "$root/tests/system/transactions/bank.sh"
 
 dies_when() { launch "$1" "$2" "$2" && ends_with 137 "${pid[$1]}"; } # ROLE PHASE
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The bank and the copy of transactions.sh while the network fails. Each node is cut off, then the clients' machine twice: first they come
 # back and go on, then they come back after others have taken their place. In the end everything is counted.
-. "$(dirname "${BASH_SOURCE[0]}")/machines.sh"
-. "$root/tests/integration/bank.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/machines.sh"
+. "$root/tests/system/transactions/bank.sh"
 
 bootstrap=$(brokers)
 clients=3

@@ -1,6 +1,6 @@
 /* What people write for `skiff consumer-groups` (broker/client/group_text.h): what is read, and what is refused. */
 #include "broker/client/group_text.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 START_TEST(times_are_read_as_kafka_reads_them)
 {

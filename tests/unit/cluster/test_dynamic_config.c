@@ -3,8 +3,8 @@
 #include "broker/cluster/dynamic_config.h"
 #include "broker/cluster/topic_settings.h"
 #include "controller/metadata/dynamic_rules.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 static struct meta meta;
 static struct config config;

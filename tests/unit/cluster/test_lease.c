@@ -1,6 +1,6 @@
 /* What a heartbeat's answer allows, in logical time. The whole of it, with cut networks and clocks that drift, is for group_sim. */
 #include "broker/cluster/lease.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define SECOND  ((int64_t)1000000)
 #define TIMEOUT (8 * SECOND)

@@ -1,6 +1,6 @@
 /* When an age may be believed: clocks that are wrong at the start, jump, or run apart. */
 #include "common/clock_trust.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define SECOND_US INT64_C(1000000)
 #define HOUR_US   (3600 * SECOND_US)

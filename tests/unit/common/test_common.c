@@ -11,7 +11,7 @@
 #include "common/str.h"
 #include "common/uuid.h"
 #include "common/writer.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* The CRC of two adjacent pieces, combined from the CRC of each. */
 #include "common/crc32c.h"
 #include "common/prng.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 START_TEST(the_value_of_two_pieces_is_that_of_the_whole)
 {

@@ -1,7 +1,7 @@
 /* /metrics as text: what a strict reader takes, names for both dashboards, labels that need an escape, bounds. */
 #include "common/metrics.h"
-#include "tests/integration/exposition.h"
-#include "tests/unit/suite.h"
+#include "tests/support/exposition.h"
+#include "tests/support/suite.h"
 
 static char *text_of(const struct metrics *const *pages, size_t count)
 {

@@ -2,7 +2,7 @@
 #include "common/pattern.h"
 #include "common/prng.h"
 #include "common/writer.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <regex.h>
 

@@ -2,7 +2,7 @@
  * at all, or touched by two threads. */
 #include "broker/http/question.h"
 #include "common/io/io.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define LONG_MS  10000
 #define SHORT_MS 20

@@ -3,7 +3,7 @@
 #include "broker/process/server_options.h"
 #include "common/config/listeners.h"
 #include "common/mem.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* The memory limit of a process, from trees of control groups as both versions of the kernel's interface show them. */
 #include "broker/process/memory_limit.h"
 #include "broker/server/broker_options.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 #include <stdlib.h>

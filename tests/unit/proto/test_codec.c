@@ -4,7 +4,7 @@
 #include "proto/codec.h"
 #include "proto/codec_fields.h"
 #include "proto/schema.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define ARENA_CAP (64u << 20)
 

@@ -1,6 +1,6 @@
 /* Kafka's error codes. */
 #include "proto/errors.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <string.h>
 

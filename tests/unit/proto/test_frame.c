@@ -2,7 +2,7 @@
 #include "common/limits.h"
 #include "proto/api.h"
 #include "proto/frame.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 /* The frame behind its size, which is checked. */
 static struct slice frame_of(const struct writer *w)

@@ -1,7 +1,7 @@
 /* The schema compiler, run as the build runs it: what it refuses, where it says the fault is, and what it makes. */
 #include "common/mem.h"
 
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 #include <stdlib.h>

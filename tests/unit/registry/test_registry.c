@@ -2,7 +2,7 @@
  * that starts later would, and must give the same answers (REG-REPLAY). */
 #include "broker/registry/core/records.h"
 #include "broker/registry/core/registry.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 #include <sys/resource.h>

@@ -1,6 +1,6 @@
 /* broker/replication/core/fetch_session: KIP-227's rules, dirty lists, slots. */
 #include "broker/replication/core/fetch_session.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static struct fetch_session_cache cache;
 static int ended;

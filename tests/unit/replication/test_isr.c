@@ -1,6 +1,6 @@
 /* broker/replication/core/isr: in-sync sets and the high watermark as arithmetic. */
 #include "broker/replication/core/isr.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define U ISR_OFFSET_UNKNOWN
 

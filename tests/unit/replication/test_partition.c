@@ -1,9 +1,9 @@
-/* broker/replication/core/partition: plays the transcripts tests/scenario/partition_*.txt. A line without indent is an event; the indented
+/* broker/replication/core/partition: plays the transcripts tests/unit/replication/partition_*.txt. A line without indent is an event; the indented
  * lines below it are what the partition must say, all of it and nothing more. The files explain the rules better than code. */
 #include "broker/replication/core/partition.h"
 #include "common/mem.h"
 #include "common/str.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <glob.h>
 #include <stdarg.h>
@@ -356,8 +356,8 @@ END_TEST
 
 int main(void)
 {
-    if (glob("tests/scenario/partition_*.txt", 0, NULL, &files) != 0) {
-        (void)fprintf(stderr, "run me from the top of the tree: tests/scenario/partition_*.txt\n");
+    if (glob("tests/unit/replication/partition_*.txt", 0, NULL, &files) != 0) {
+        (void)fprintf(stderr, "run me from the top of the tree: tests/unit/replication/partition_*.txt\n");
         return EXIT_FAILURE;
     }
     const struct test tests[] = {

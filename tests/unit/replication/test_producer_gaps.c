@@ -1,6 +1,6 @@
 /* broker/replication/core/producer_gaps: a producer's beginning that was refused is waited for. */
 #include "broker/replication/core/producer_gaps.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define PRODUCER(id)           (&(struct producer_gap_key){.producer_id = (id)})
 #define BATCH(epoch, sequence) ((struct producer_attempt){epoch, sequence, 0, 0})

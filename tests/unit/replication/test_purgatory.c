@@ -1,6 +1,6 @@
 /* broker/replication/core/purgatory: waiters leave in offset order, each once. */
 #include "broker/replication/core/purgatory.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static struct purgatory purgatory;
 static struct list completed;

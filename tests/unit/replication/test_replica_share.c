@@ -3,8 +3,8 @@
 #include "broker/replication/replica_manager.h"
 #include "common/io/io.h"
 #include "proto/records/record_batch.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 #include <ftw.h>
 #include <stdlib.h>

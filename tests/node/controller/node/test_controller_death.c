@@ -2,7 +2,7 @@
 #include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static int32_t active_controller(const struct fixture *f)
 {

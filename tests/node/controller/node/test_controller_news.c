@@ -3,7 +3,7 @@
 #include "common/log_limit.h"
 #include "controller/node/change_text.h"
 #include "tests/node/fixture/controllers.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static char lines[1 << 20];
 static size_t lines_size;

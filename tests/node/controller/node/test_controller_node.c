@@ -1,7 +1,7 @@
 /* Whole controllers in the simulator, with model brokers (fixture/controllers.h): birth, registration, admin requests, failover by
  * evidence. */
 #include "tests/node/fixture/controllers.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 /* ---- tests ----------------------------------------------------------------------------------------------------------- */
 

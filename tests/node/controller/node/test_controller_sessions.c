@@ -1,6 +1,6 @@
 /* What the active controller does about brokers that live but cannot lead: full disks, cut networks. */
 #include "tests/node/fixture/controllers.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static const struct image_topic *topic_seen_by(const struct controllers *cluster, int32_t id)
 {

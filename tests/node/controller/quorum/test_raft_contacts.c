@@ -1,8 +1,8 @@
 /* A quorum that does not form: each controller is named with what is wrong there, in the log and in raft_node_quorum_view(). */
 #include "common/mem.h"
 #include "common/writer.h"
-#include "tests/sim/raft_rig.h"
-#include "tests/unit/suite.h"
+#include "tests/sim/cluster/raft_rig.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

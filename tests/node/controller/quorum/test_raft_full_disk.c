@@ -1,7 +1,7 @@
 /* Controllers on volumes that fill up: none of them ends, the office goes to one that has space, and all goes on when there is space again.
  */
-#include "tests/sim/raft_rig.h"
-#include "tests/unit/suite.h"
+#include "tests/sim/cluster/raft_rig.h"
+#include "tests/support/suite.h"
 
 #define RETRY_US (6 * SIM_SECOND) /* a full node looks for space every 5 s */
 

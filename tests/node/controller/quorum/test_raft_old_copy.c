@@ -1,7 +1,7 @@
 /* An older copy of a controller's own directory is put back: it has forgotten entries and votes. The leader knows what was confirmed. */
 #include "common/mem.h"
-#include "tests/sim/raft_rig.h"
-#include "tests/unit/suite.h"
+#include "tests/sim/cluster/raft_rig.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

@@ -7,8 +7,8 @@
 #include "common/writer.h"
 #include "controller/quorum/raft_store.h"
 #include "controller/raft/raft_state.h"
-#include "tests/sim/sim.h"
-#include "tests/unit/suite.h"
+#include "tests/sim/kernel/sim.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
-/* Voters come and go, and a lost quorum is made anew: one story for each guard. tests/sim/raft_operator.c draws changes among faults. */
+/* Voters come and go, and a lost quorum is made anew: one story for each guard. tests/sim/cluster/raft_operator.c draws changes among faults. */
 #include "controller/quorum/raft_recovery.h"
 #include "controller/raft/raft_membership.h"
-#include "tests/sim/raft_rig.h"
-#include "tests/unit/suite.h"
+#include "tests/sim/cluster/raft_rig.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

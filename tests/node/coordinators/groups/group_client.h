@@ -1,13 +1,13 @@
 /* A consumer of the classic protocol in GROUP, which commits the offset of partition 0 of TOPIC. A function that returns an int16_t returns
  * Kafka's error code. */
-#ifndef SKIFF_TESTS_NODE_GROUP_CLIENT_H
-#define SKIFF_TESTS_NODE_GROUP_CLIENT_H
+#ifndef SKIFF_TESTS_NODE_COORDINATORS_GROUPS_GROUP_CLIENT_H
+#define SKIFF_TESTS_NODE_COORDINATORS_GROUPS_GROUP_CLIENT_H
 
 #include "tests/node/fixture/nodes.h"
 
 #include "broker/coordinators/groups/group_coordinator.h"
 #include "proto/errors.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define GROUP "readers"
 #define TOPIC "events"

@@ -1,6 +1,6 @@
 /* The group coordinators of whole nodes: which node has a group, which state survives a failover, and how waiting requests are answered
  * then. test_group.c and test_group_offsets.c test a coordinator by itself. */
-#include "tests/node/group_client.h"
+#include "tests/node/coordinators/groups/group_client.h"
 
 #include "common/metrics.h"
 

@@ -1,6 +1,6 @@
 /* Hanging transactions on whole nodes: which are aborted, and above all which are not. Without verification a producer that no coordinator
- * knows can open one. tests/integration/hanging.sh has one in an ordinary topic, with real clients. */
-#include "tests/node/txn_offsets_client.h"
+ * knows can open one. tests/system/transactions/hanging.sh has one in an ordinary topic, with real clients. */
+#include "tests/node/fixture/txn_offsets_client.h"
 
 #include "common/metrics.h"
 

@@ -1,10 +1,10 @@
 /* The transaction coordinators of whole nodes: requests, verification, and markers that reach their partitions whatever fails.
- * tests/unit/test_transactions.c tests a coordinator by itself. */
+ * tests/unit/coordinators/transactions/test_transactions.c tests a coordinator by itself. */
 #include "tests/node/fixture/nodes.h"
 
 #include "broker/coordinators/transactions/txn_coordinator.h"
 #include "common/metrics.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define ID    SLICE_LITERAL("shop")
 #define TOPIC "orders"

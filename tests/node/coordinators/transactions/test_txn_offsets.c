@@ -1,5 +1,5 @@
 /* TxnOffsetCommit on whole nodes: verification, markers, failovers, compaction. test_group_staged.c tests the rules in one shard. */
-#include "tests/node/txn_offsets_client.h"
+#include "tests/node/fixture/txn_offsets_client.h"
 
 static void add_offsets(struct fixture *f, struct txn_writer writer)
 {

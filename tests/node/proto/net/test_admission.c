@@ -2,7 +2,7 @@
 #include "common/mem.h"
 #include "proto/net/connection.h"
 #include "tests/node/fixture/host.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define PEERS_MAX 64
 #define CLIENTS   2

@@ -5,7 +5,7 @@
 #include "proto/net/channel.h"
 #include "proto/net/connection.h"
 #include "tests/node/fixture/host.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* Compaction of one log. tests/node/fixture/keyed.h explains the letters. */
 #include "broker/storage/log/damage.h"
 #include "tests/node/fixture/keyed.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* D-MOVE, D-HOME: a log moves between two directories and back while it is written, and something fails at each step of that. */
 #include "tests/node/fixture/directory.h"
 
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static const char *const BOTH[] = {BENCH_DIR, "/other"};
 

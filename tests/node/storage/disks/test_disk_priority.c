@@ -1,6 +1,6 @@
 /* D-TRIM. Topics with a disk.priority on disks that fill: which are refused, which are trimmed, and by how much. */
 #include "tests/node/fixture/nodes.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define MIB ((int64_t)1 << 20)
 /* Trimmed below 9 MiB, scarce below 5 MiB, full below 1 MiB. */

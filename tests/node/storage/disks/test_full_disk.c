@@ -1,6 +1,6 @@
 /* A cluster some of whose disks are full: who leads, who is in sync, what producers are told, and how it ends. */
 #include "tests/node/fixture/nodes.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define VOLUME ((int64_t)16 << 20)
 

@@ -1,7 +1,7 @@
 /* The journal of a log directory, one story each: what it saves, whose entries count, the way back, disks that fail or are full. */
 #include "broker/storage/log/checkpoint.h"
 #include "tests/node/fixture/directory.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define SWEEP_US (6 * SIM_SECOND)
 

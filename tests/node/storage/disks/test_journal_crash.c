@@ -1,7 +1,7 @@
 /* The journal and the segment files under power cuts: at every operation of a script, and with every subset of the sectors that were under
  * way. Whatever an owner was told is durable must be there (J-ACK, J-GAP, J-REUSE), and nothing that was cut off may come back (J-LIFE). */
 #include "tests/node/fixture/directory.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define SECTOR ((size_t)512)
 

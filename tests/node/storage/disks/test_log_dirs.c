@@ -4,7 +4,7 @@
 #include "broker/replication/replica_internal.h"
 #include "broker/storage/log/checkpoint.h"
 #include "broker/storage/log/log_clean.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define TWO_DIRS        "log.dirs=/data,/other\n"
 #define RESOURCE_TOPIC  2

@@ -1,7 +1,7 @@
 /* The partition log against a list model, and its promises one by one. */
 #include "broker/storage/log/log_internal.h"
 #include "tests/node/fixture/log.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static struct batch_wish plain(int32_t epoch, int32_t records, size_t value_bytes)
 {

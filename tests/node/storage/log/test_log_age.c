@@ -3,7 +3,7 @@
 
 #include "broker/storage/log/log_internal.h"
 #include "common/crc32c.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define HOUR_MS INT64_C(3600000)
 #define DAY_MS  (24 * HOUR_MS)

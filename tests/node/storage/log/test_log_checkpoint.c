@@ -1,7 +1,7 @@
 /* The text files of a log directory: Kafka's formats, and replacement that a crash cannot tear. */
 #include "broker/storage/log/checkpoint.h"
 #include "tests/node/fixture/host.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 /* ---- formats ------------------------------------------------------------------------------------------------------- */
 

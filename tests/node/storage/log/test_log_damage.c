@@ -1,7 +1,7 @@
 /* Damage in the closed segments of one log: reads, inspections and patches. The model plays the healthy replica. */
 #include "tests/node/fixture/keyed.h"
 #include "tests/node/fixture/ward.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 START_TEST(a_flip_in_any_byte_is_found_withheld_and_repaired)
 {

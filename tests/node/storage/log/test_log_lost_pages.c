@@ -1,6 +1,6 @@
 /* A flush fails, the process ends, and the next one finds in the page cache what the medium does not have. */
 #include "tests/node/fixture/log.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static void append(struct bench *bench, int batches, size_t value_bytes)
 {

@@ -2,7 +2,7 @@
  * outcome that the simulated disk knows; then what comes back is held against the list of what was appended and flushed. */
 #include "broker/storage/log/checkpoint.h"
 #include "tests/node/fixture/log.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 /* ---- the script ---------------------------------------------------------------------------------------------------- */
 

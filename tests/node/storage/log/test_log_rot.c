@@ -2,7 +2,7 @@
 #include "tests/node/fixture/ward.h"
 
 #include "broker/storage/log/log_internal.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define LATER_FILE(name) BENCH_DIR "/" BENCH_NAME "/000000000000000000" name
 

@@ -1,7 +1,7 @@
 /* D-SAVE. Saves of the open segment that recovery must not believe, and look-ups in index files. test_log_recovery.c cuts the power in
  * saves. */
 #include "tests/node/fixture/directory.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define FIRST_SEGMENT BENCH_DIR "/" BENCH_NAME "/00000000000000000000"
 #define NOTES         BENCH_DIR "/" BENCH_NAME "/saved-index"

@@ -2,7 +2,7 @@
  * Damage in flushed data must never be cut off. */
 #include "common/prng.h"
 #include "tests/node/fixture/log.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define SECTOR         512
 #define FILE_BYTES_MAX ((size_t)16 * 1024)

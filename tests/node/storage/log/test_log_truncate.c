@@ -1,6 +1,6 @@
 /* A follower that truncates a large segment must not block the broker's loop while it reads that segment. */
 #include "tests/node/fixture/log.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define BATCHES    250
 #define BYTES      3900

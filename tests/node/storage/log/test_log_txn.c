@@ -1,7 +1,7 @@
 /* Transactions in one log: its last stable offset and its aborted transactions, against the full history. */
 #include "broker/storage/log/damage_internal.h"
 #include "tests/node/fixture/keyed.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdlib.h>
 

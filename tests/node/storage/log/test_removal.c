@@ -1,6 +1,6 @@
 /* D-REMOVAL: the lines and counts of broker/storage/log/removal.h, its refusals, and the reasons that whole nodes give it. */
 #include "tests/node/fixture/log.h"
-#include "tests/node/one_partition.h"
+#include "tests/node/fixture/one_partition.h"
 
 #include "common/metrics.h"
 

@@ -1,5 +1,5 @@
 /* Whole nodes with a tiered topic, when the store is not what the metadata says: it has lost objects, forbids calls, or is ahead. */
-#include "tests/node/tier_client.h"
+#include "tests/node/storage/tier/tier_client.h"
 
 static size_t count_objects(const char *ending, bool deletes)
 {

@@ -1,6 +1,6 @@
 /* Whole nodes with a tiered topic, and who may write and delete in their store. The scenarios of tier_sim draw clones, and nodes that see
  * another store. */
-#include "tests/node/tier_client.h"
+#include "tests/node/storage/tier/tier_client.h"
 
 static const char *owner_key(void)
 {

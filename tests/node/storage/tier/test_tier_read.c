@@ -6,8 +6,8 @@
 #include "broker/storage/tier/tier_read.h"
 #include "common/crc32c.h"
 #include "tests/node/fixture/log.h"
-#include "tests/sim/sim_store.h"
-#include "tests/unit/suite.h"
+#include "tests/sim/kernel/sim_store.h"
+#include "tests/support/suite.h"
 
 #define CHUNK_BATCHES  4
 #define CHUNKS         25 /* of a segment */

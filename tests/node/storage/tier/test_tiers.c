@@ -1,6 +1,6 @@
 /* Whole nodes with a tiered topic and the simulator's store: the stories that tests/sim/programs/tier_sim.c does not tell, or too rarely.
  */
-#include "tests/node/tier_client.h"
+#include "tests/node/storage/tier/tier_client.h"
 
 /* ---- a store that is down ---- */
 

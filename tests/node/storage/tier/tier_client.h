@@ -1,6 +1,6 @@
 /* A client of one tiered partition on whole nodes, and views of its replicas and of the simulator's store. */
-#ifndef SKIFF_TESTS_NODE_TIER_CLIENT_H
-#define SKIFF_TESTS_NODE_TIER_CLIENT_H
+#ifndef SKIFF_TESTS_NODE_STORAGE_TIER_TIER_CLIENT_H
+#define SKIFF_TESTS_NODE_STORAGE_TIER_TIER_CLIENT_H
 
 #include "tests/node/fixture/await.h"
 #include "tests/node/fixture/nodes.h"
@@ -8,8 +8,8 @@
 #include "broker/storage/log/checkpoint.h"
 #include "broker/storage/tier/tier_manifest.h"
 #include "proto/errors.h"
-#include "tests/sim/sim_store.h"
-#include "tests/unit/suite.h"
+#include "tests/sim/kernel/sim_store.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

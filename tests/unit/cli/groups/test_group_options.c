@@ -2,7 +2,7 @@
  * done. */
 #include "broker/cli/groups/group_options.h"
 #include "broker/client/group_text.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define WORDS_MAX 16
 

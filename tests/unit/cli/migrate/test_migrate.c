@@ -7,7 +7,7 @@
 #include "controller/metadata/image_edit.h"
 #include "proto/pb.h"
 #include "proto/schema.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define S          SLICE_LITERAL
 #define TOPIC_ID   ((struct uuid){{7}})

@@ -1,7 +1,7 @@
 /* What `skiff node` reads and prints: options, JSON, and the time that is left. */
 #include "broker/cli/command/json.h"
 #include "broker/cli/nodes/node_progress.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 /* -1: the value is refused. */
 static int64_t throttle_of(const char *value)

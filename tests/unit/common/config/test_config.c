@@ -4,7 +4,7 @@
 #include "common/config/listeners.h"
 #include "common/config/topic_config.h"
 #include "common/mem.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* What Apache Kafka 4.3.1 says of a server.properties with these lines: tests/compat/ConfigValues.java asks it. */
 #include "common/config/config.h"
 #include "common/mem.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 #include "common/charset.h"
 #include "common/config/properties.h"
 #include "common/mem.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

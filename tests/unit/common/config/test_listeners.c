@@ -1,7 +1,7 @@
 /* Listeners as people write them: capitals or not, said twice, with a template's placeholders left in (common/config/listeners.h). */
 #include "common/config/listeners.h"
 #include "common/mem.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
-/* common/io over system calls that answer what they may, and rarely do. The linker puts these in their place (io.mk). */
+/* common/io over system calls that answer what they may, and rarely do. The linker puts these in their place (unit.mk). */
 #include "common/io/io.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <errno.h>
 #include <fcntl.h>

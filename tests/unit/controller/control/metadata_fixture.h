@@ -1,7 +1,7 @@
 /* A metadata log in memory for the tests of controller/metadata: what a control function decides is committed at once, replayed,
  * and checked (P-ISR and the image's own consistency) after each batch. */
-#ifndef SKIFF_TESTS_UNIT_METADATA_FIXTURE_H
-#define SKIFF_TESTS_UNIT_METADATA_FIXTURE_H
+#ifndef SKIFF_TESTS_UNIT_CONTROLLER_CONTROL_METADATA_FIXTURE_H
+#define SKIFF_TESTS_UNIT_CONTROLLER_CONTROL_METADATA_FIXTURE_H
 
 #include "common/mem.h"
 #include "controller/control/cluster_control.h"

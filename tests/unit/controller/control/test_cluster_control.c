@@ -1,8 +1,8 @@
 /* Brokers as members: registration with what a restarting broker may claim, fencing, controlled shutdown. */
 #include "controller/control/config_control.h"
 #include "controller/control/told_replicas.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 static struct meta meta;
 

@@ -1,7 +1,7 @@
 /* Dynamic configs: Kafka's operations, codes and texts. */
 #include "controller/control/config_control.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 static struct meta meta;
 

@@ -1,7 +1,7 @@
 /* Features that depend on skiff.version, the lowering of metadata.version, and the levels of a new cluster. */
 #include "controller/control/feature_control.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 enum { UP = 1, DOWN };
 #define LEVEL(name, level, type)                                                                                                           \

@@ -3,8 +3,8 @@
 #include "controller/control/config_control.h"
 #include "controller/control/feature_control.h"
 #include "controller/metadata/config_describe.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 #include <stdio.h>
 

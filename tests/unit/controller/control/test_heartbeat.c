@@ -1,7 +1,7 @@
 /* Sessions: evidence and timeouts in logical time. */
 #include "controller/control/heartbeat.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 #define SECOND  1000000
 #define TIMEOUT (9 * SECOND)

@@ -1,12 +1,12 @@
 /* Drains and the balancer, decided on an image. move_step() keeps nothing between two calls, so each step might be another controller's. */
-#include "tests/unit/metadata_fixture.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 #include "controller/control/config_control.h"
 #include "controller/control/move_control.h"
 #include "controller/control/note_control.h"
 #include "controller/control/reassign_control.h"
 #include "controller/metadata/cordon.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define BROKERS    5
 #define PARTITIONS 12 /* of the topic "t" */

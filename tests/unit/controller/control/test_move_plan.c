@@ -2,7 +2,7 @@
 #include "controller/control/move_plan.h"
 
 #include "common/prng.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define BROKERS    12
 #define PARTITIONS 240

@@ -1,7 +1,7 @@
 /* Where replicas go, in many shapes of clusters: how far apart the brokers with the most and the least are. */
 #include "controller/control/placement.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 #define BROKERS 28
 

@@ -1,6 +1,6 @@
 /* Who is cut off: evidence in logical time. Whole clusters are in test_controller_sessions.c. */
 #include "controller/control/reach.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define SECOND 1000000
 #define SELF   0

@@ -1,13 +1,13 @@
 /* Reassignments (KIP-455), elections, removal of brokers, feature levels and quotas, decided on an image. */
 #include "controller/control/config_control.h"
-#include "tests/unit/metadata_fixture.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 #include "controller/control/feature_control.h"
 #include "controller/control/quota_control.h"
 #include "controller/control/reassign_control.h"
 #include "controller/control/told_replicas.h"
 #include "controller/metadata/describe.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static struct meta meta;
 

@@ -1,8 +1,8 @@
 /* ISR, ELR and leaders: the rules of partition_edit.h and KIP-497/841/903/966. */
 #include "common/config/config.h"
 #include "controller/control/told_replicas.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 static struct meta meta;
 

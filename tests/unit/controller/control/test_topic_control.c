@@ -1,8 +1,8 @@
 /* CreateTopics, DeleteTopics, CreatePartitions: Kafka's semantics, codes and texts; placement. */
 #include "controller/control/placement.h"
 #include "controller/metadata/quota.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 static struct meta meta;
 static char message[512];

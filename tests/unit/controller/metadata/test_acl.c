@@ -1,7 +1,7 @@
 /* The set of ACLs against a list that is searched from end to end, while ACLs come and go in random order (CVE-2024-27309). */
 #include "common/prng.h"
 #include "controller/metadata/acl.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define LISTED_MAX 24
 

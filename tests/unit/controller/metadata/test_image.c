@@ -2,7 +2,7 @@
 #include "common/mem.h"
 #include "controller/metadata/records.h"
 #include "controller/metadata/snapshot.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static struct image image;
 static struct image_delta delta;

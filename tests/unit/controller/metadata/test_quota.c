@@ -1,7 +1,7 @@
 /* Client quotas on an image, in logical time: which quota applies to a client, and how long a client above it must wait. */
 #include "controller/metadata/quota.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 #define SECOND 1000000
 #define RATE   1000

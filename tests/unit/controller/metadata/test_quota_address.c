@@ -3,8 +3,8 @@
 #include "controller/control/quota_control.h"
 #include "controller/metadata/describe.h"
 #include "controller/metadata/quota.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 #include <arpa/inet.h>
 

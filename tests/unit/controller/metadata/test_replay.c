@@ -1,8 +1,8 @@
 /* Replay under random operations from a seed: P-ISR, P-PE, B-EPOCH and Q-LEADER after each batch; A-REPLAY: the live image, one
  * that replays the log from its begin, and one that starts from a snapshot are equal. */
 #include "controller/control/config_control.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 #define BROKERS 5
 #define STEPS   600

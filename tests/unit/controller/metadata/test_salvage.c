@@ -1,8 +1,8 @@
 /* controller/metadata/salvage: who leads after `skiff recover`. One partition has three replicas, and only its last one survives. */
 #include "controller/control/partition_edit.h"
 #include "controller/metadata/salvage.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 static struct meta meta;
 static const struct image_partition *partition;

@@ -1,4 +1,4 @@
-#include "tests/scenario/raft_stage.h"
+#include "tests/unit/controller/raft/raft_stage.h"
 
 #include "common/mem.h"
 

@@ -1,7 +1,7 @@
 /* A stage for Raft cores: pure nodes, a disk that answers when told to, messages that arrive when told to, and a transcript of what
  * happens. scenario_raft.c reads the commands. */
-#ifndef SKIFF_TESTS_SCENARIO_RAFT_STAGE_H
-#define SKIFF_TESTS_SCENARIO_RAFT_STAGE_H
+#ifndef SKIFF_TESTS_UNIT_CONTROLLER_RAFT_RAFT_STAGE_H
+#define SKIFF_TESTS_UNIT_CONTROLLER_RAFT_RAFT_STAGE_H
 
 #include "common/list.h"
 #include "controller/raft/raft_state.h"

@@ -1,4 +1,4 @@
-/* Plays the transcripts tests/scenario/raft_*.txt: TAP, one test a file.
+/* Plays the transcripts tests/unit/controller/raft/raft_*.txt: TAP, one test a file.
  *
  *     scenario_raft [--rewrite] FILE...
  *
@@ -19,7 +19,7 @@
  *     propose N TEXT | transfer N [TO] | snapshot N
  *     show N*                       state; `?` marks entries that are not durable */
 #include "common/mem.h"
-#include "tests/scenario/raft_stage.h"
+#include "tests/unit/controller/raft/raft_stage.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -215,8 +215,8 @@ int main(int argc, char **argv)
 {
     bool is_rewrite = argc > 1 && strcmp(argv[1], "--rewrite") == 0;
     static const char *const all[] = {
-        "tests/scenario/raft_birth.txt",    "tests/scenario/raft_election.txt", "tests/scenario/raft_replication.txt",
-        "tests/scenario/raft_snapshot.txt", "tests/scenario/raft_amnesia.txt",  "tests/scenario/raft_learner.txt",
+        "tests/unit/controller/raft/raft_birth.txt",    "tests/unit/controller/raft/raft_election.txt", "tests/unit/controller/raft/raft_replication.txt",
+        "tests/unit/controller/raft/raft_snapshot.txt", "tests/unit/controller/raft/raft_amnesia.txt",  "tests/unit/controller/raft/raft_learner.txt",
     };
     int failed = 0;
     for (int i = is_rewrite ? 2 : 1; i < argc; i++) failed += !run_file(argv[i], is_rewrite);

@@ -1,7 +1,7 @@
 /* One raft_step() at a time: what may leave before the disk has answered, whom a node listens to, what it never does.
- * What several nodes do together is told in tests/scenario/. */
+ * What several nodes do together is told in tests/unit/controller/raft/. */
 #include "controller/raft/raft_state.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define MS 1000
 

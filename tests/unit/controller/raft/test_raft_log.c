@@ -1,7 +1,7 @@
 /* The log in memory, and a leader's picture of a peer. */
 #include "controller/raft/raft_log.h"
 #include "controller/raft/raft_progress.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static void append(struct raft_log *log, int64_t term, uint64_t write)
 {

@@ -1,6 +1,6 @@
 /* What Raft makes of messages that are late, or that no member of its protocol would send. */
 #include "controller/raft/raft.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define CLUSTER      ((struct uuid){{9}})
 #define LISTED_COUNT 3

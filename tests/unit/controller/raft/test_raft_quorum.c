@@ -1,7 +1,7 @@
 /* Majorities and voter sets: tables. */
 #include "controller/raft/raft_membership.h"
 #include "controller/raft/raft_quorum.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

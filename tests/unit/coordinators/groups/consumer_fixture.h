@@ -1,12 +1,12 @@
 /* Requests of both protocols to the consumer group "g" of a shard (group_fixture.h), and failovers.
  *
  * A set of partitions is a mask: bits 0 to 15 are those of topic t0, bits 16 to 31 those of t1. */
-#ifndef SKIFF_TESTS_UNIT_CONSUMER_FIXTURE_H
-#define SKIFF_TESTS_UNIT_CONSUMER_FIXTURE_H
+#ifndef SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_CONSUMER_FIXTURE_H
+#define SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_CONSUMER_FIXTURE_H
 
 #include "broker/coordinators/groups/core/streams_topology.h"
-#include "tests/unit/group_fixture.h"
-#include "tests/unit/topics_fixture.h"
+#include "tests/unit/coordinators/groups/group_fixture.h"
+#include "tests/unit/coordinators/groups/topics_fixture.h"
 
 #define OWNS(mask) .says_owned = true, .owned = (mask)
 #define NOT_TOLD   UINT32_MAX /* the answer has no assignment */

@@ -3,8 +3,8 @@
  * step() feeds one event and takes the actions apart: batches wait in `flight` until commit_all(), commit_one() or refuse_one(); with
  * `is_auto` they are committed at once. What was committed stands in `log`, from which check_replay() loads a second shard and compares:
  * a successor must know what this one knows. */
-#ifndef SKIFF_TESTS_UNIT_GROUP_FIXTURE_H
-#define SKIFF_TESTS_UNIT_GROUP_FIXTURE_H
+#ifndef SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_GROUP_FIXTURE_H
+#define SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_GROUP_FIXTURE_H
 
 #include "broker/coordinators/groups/core/group_shard.h"
 #include "common/assert.h"

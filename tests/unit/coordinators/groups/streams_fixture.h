@@ -1,11 +1,11 @@
 /* Heartbeats to the streams group "g" of a shard (consumer_fixture.h).
  *
  * A set of tasks is a mask: bits 0 to 7 are the active tasks of subtopology "0", 8 to 15 those of "1". STANDBY() moves them to 16 to 31. */
-#ifndef SKIFF_TESTS_UNIT_STREAMS_FIXTURE_H
-#define SKIFF_TESTS_UNIT_STREAMS_FIXTURE_H
+#ifndef SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_STREAMS_FIXTURE_H
+#define SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_STREAMS_FIXTURE_H
 
-#include "tests/unit/consumer_fixture.h"
-#include "tests/unit/topology_text.h"
+#include "tests/unit/coordinators/groups/consumer_fixture.h"
+#include "tests/unit/coordinators/groups/topology_text.h"
 
 #define STANDBY(mask) ((uint32_t)(mask) << 16)
 

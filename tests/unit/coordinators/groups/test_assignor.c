@@ -2,7 +2,7 @@
 #include "broker/coordinators/groups/core/assignor.h"
 #include "common/checked.h"
 #include "common/prng.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define MEMBERS    1001
 #define TOPICS     2000

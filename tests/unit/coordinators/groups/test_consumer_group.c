@@ -1,6 +1,6 @@
 /* Groups of the consumer protocol, scenario by scenario. After each one another coordinator loads the log, and must know the same. */
-#include "tests/unit/consumer_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/coordinators/groups/consumer_fixture.h"
 
 static struct fixture f;
 

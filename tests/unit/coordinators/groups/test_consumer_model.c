@@ -3,8 +3,8 @@
  *
  * At all times no two clients read a partition (G-OWN), and no running client of the consumer protocol is fenced. When the faults have
  * ended, each partition with a subscriber is read. */
-#include "tests/unit/consumer_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/coordinators/groups/consumer_fixture.h"
 
 #define CLIENTS    5
 #define STEPS      1500

@@ -1,6 +1,6 @@
 /* broker/coordinators/groups/core: membership of a classic group: join, sync, heartbeat, leave, rebalance. */
-#include "tests/unit/group_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/coordinators/groups/group_fixture.h"
 
 static struct fixture f;
 

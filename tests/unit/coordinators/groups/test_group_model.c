@@ -7,10 +7,10 @@
  *   G-GEN     a generation that was answered to a SyncGroup never comes back lower, across failovers
  *   A-REPLAY  a successor knows what this coordinator knows
  *   and each request is answered once (the fixture checks that), the shard's invariants hold after each step. */
-#include "tests/unit/group_fixture.h"
+#include "tests/unit/coordinators/groups/group_fixture.h"
 
 #include "common/prng.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* broker/coordinators/groups/core: committed offsets: commit, fetch, delete, expiry, deleted topics, deleted groups, and who waits for
  * whom. */
-#include "tests/unit/group_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/coordinators/groups/group_fixture.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
  * (GroupCoordinatorRecordHelpers with GroupCoordinatorRecordSerde, and GroupMetadataValue at every version); subscriptions. */
 #include "broker/coordinators/groups/core/group_records.h"
 #include "broker/coordinators/groups/core/subscription.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /* A coordinator writes its whole state to the log again. A successor must load the same state, whichever requests were under way and
  * wherever the log then begins. */
 #include "broker/coordinators/groups/group_log.h"
-#include "tests/unit/group_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/coordinators/groups/group_fixture.h"
 
 #include <stdlib.h>
 

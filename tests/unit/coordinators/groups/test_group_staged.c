@@ -1,7 +1,7 @@
 /* Offsets in transactions (T-OFF), in one shard. The test keeps its own log, with producers and markers. What that log means is worked out
  * here without the coordinator's code, and compared with the shard and with successors that load the log whole, compacted or cut. */
-#include "tests/unit/group_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/coordinators/groups/group_fixture.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #include "broker/coordinators/groups/core/offset_rows.h"
 
 #include "common/prng.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define MODEL_MAX 64
 

@@ -1,7 +1,7 @@
 /* The coordinator of a share group: its members, and its ledger of partitions that have a state. After each test another coordinator loads
  * the log, and must know the same. consumer_fixture.h explains the masks. */
-#include "tests/unit/consumer_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/coordinators/groups/consumer_fixture.h"
 
 static struct fixture f;
 

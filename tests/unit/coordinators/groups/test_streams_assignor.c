@@ -1,7 +1,7 @@
 /* The promises of broker/coordinators/groups/core/streams_assignor.h, for groups that change at random. */
 #include "broker/coordinators/groups/core/streams_assignor.h"
 #include "common/prng.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define MEMBERS_MAX 1000
 

@@ -3,8 +3,8 @@
  *
  * At all times no task is active in two threads, no process has a task twice (G-OWN), and no running thread is fenced. When the faults have
  * ended, each task is active, and each stateful one has its standbys. */
-#include "tests/unit/streams_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/coordinators/groups/streams_fixture.h"
 
 #define THREADS  6
 #define STEPS    1500

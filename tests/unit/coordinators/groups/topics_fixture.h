@@ -1,7 +1,7 @@
 /* A cluster for a shard of the group coordinator (broker/coordinators/groups/core/group_cluster.h): topics in an array, and the settings.
  */
-#ifndef SKIFF_TESTS_UNIT_TOPICS_FIXTURE_H
-#define SKIFF_TESTS_UNIT_TOPICS_FIXTURE_H
+#ifndef SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_TOPICS_FIXTURE_H
+#define SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_TOPICS_FIXTURE_H
 
 #include "broker/coordinators/groups/core/group_shard.h"
 

@@ -4,8 +4,8 @@
  *   r2     reads the repartition topic t2       c3   has the changelog t3
  *   =4     the last r or c has four partitions  j    its inputs are joined; j5: the join names input 5
  *   ;      begins the next subtopology. Their ids are "0", "1" and so on. */
-#ifndef SKIFF_TESTS_UNIT_TOPOLOGY_TEXT_H
-#define SKIFF_TESTS_UNIT_TOPOLOGY_TEXT_H
+#ifndef SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_TOPOLOGY_TEXT_H
+#define SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_TOPOLOGY_TEXT_H
 
 #include "proto/codec.h"
 

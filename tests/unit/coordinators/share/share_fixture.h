@@ -2,8 +2,8 @@
  *
  * A range is "FIRST-LAST", a letter for its state, and its count of deliveries: "3-5a1". The letters are a for available, h for held
  * (acquired), y for accepted, d for on its way to the dead letters, and x for archived. */
-#ifndef SKIFF_TESTS_UNIT_SHARE_FIXTURE_H
-#define SKIFF_TESTS_UNIT_SHARE_FIXTURE_H
+#ifndef SKIFF_TESTS_UNIT_COORDINATORS_SHARE_SHARE_FIXTURE_H
+#define SKIFF_TESTS_UNIT_COORDINATORS_SHARE_SHARE_FIXTURE_H
 
 #include "broker/coordinators/share/core/share_progress.h"
 #include "common/assert.h"

@@ -4,7 +4,7 @@
 #include "broker/coordinators/share/core/share_runs.h"
 #include "common/mem.h"
 #include "proto/records/record_batch.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

@@ -2,8 +2,8 @@
  * coordinator loads the log, and must know the same. share_fixture.h explains the texts. */
 #include "broker/coordinators/share/core/share_window.h"
 #include "broker/coordinators/share/core/state_table.h"
-#include "tests/unit/share_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/coordinators/share/share_fixture.h"
 
 #define LOG_MAX 32
 

@@ -2,8 +2,8 @@
  * the texts. */
 #include "broker/coordinators/share/core/share_window.h"
 #include "common/mem.h"
-#include "tests/unit/share_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/coordinators/share/share_fixture.h"
 
 #define LOCK_MS    1000
 #define BATCH      10  /* records, in the default log */

@@ -1,5 +1,5 @@
-/* The transaction coordinator by itself. tests/node/test_txn_coordinator.c has it on whole nodes. */
-#include "tests/unit/txn_fixture.h"
+/* The transaction coordinator by itself. tests/node/coordinators/transactions/test_txn_coordinator.c has it on whole nodes. */
+#include "tests/unit/coordinators/transactions/txn_fixture.h"
 
 enum { V1, V2 };
 #define LAST_EPOCH (INT16_MAX - 1)

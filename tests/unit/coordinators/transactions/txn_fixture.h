@@ -1,9 +1,9 @@
 /* One transaction coordinator with its log in memory. After every step another one loads that log, and must have the same state. */
-#ifndef SKIFF_TESTS_UNIT_TXN_FIXTURE_H
-#define SKIFF_TESTS_UNIT_TXN_FIXTURE_H
+#ifndef SKIFF_TESTS_UNIT_COORDINATORS_TRANSACTIONS_TXN_FIXTURE_H
+#define SKIFF_TESTS_UNIT_COORDINATORS_TRANSACTIONS_TXN_FIXTURE_H
 
 #include "broker/coordinators/transactions/core/txn_shard.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define ID            SLICE_LITERAL("shop")
 #define FIRST_ID      100

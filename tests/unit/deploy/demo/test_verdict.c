@@ -1,6 +1,6 @@
 /* The checker is checked: each fault that the failover demo looks for is planted, and must be found under its own name. */
 #include "deploy/demo/verdict.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* ssl.principal.mapping.rules give the names that Java's replaceAll(), toLowerCase() and toUpperCase() give. */
 #include "common/mem.h"
 #include "proto/auth/principal_rules.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static const struct {
     const char *rules, *subject, *name;

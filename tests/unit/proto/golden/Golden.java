@@ -1,4 +1,4 @@
-/* Writes tests/golden/messages.gz: for every message class of Apache Kafka on the class path, at every version, the bytes
+/* Writes tests/unit/proto/golden/messages.gz: for every message class of Apache Kafka on the class path, at every version, the bytes
  * that Kafka's own code writes for its defaults and for seeded random values, then record batches of every codec.
  * The same jars give the same file.   java -cp 'KAFKA/libs/*' Golden.java OUT
  *

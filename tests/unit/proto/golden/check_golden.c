@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#define PATH         "tests/golden/messages.gz"
+#define PATH         "tests/unit/proto/golden/messages.gz"
 #define PLAIN_MAX    (64u << 20)
 #define VERSIONS_MAX 64
 

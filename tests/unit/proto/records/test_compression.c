@@ -1,7 +1,7 @@
 /* Codecs: round trips, bounded output, damage. */
 #include "common/prng.h"
 #include "proto/records/compression.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <zlib.h>
 #include <zstd.h>

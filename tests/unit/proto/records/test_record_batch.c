@@ -1,6 +1,6 @@
 /* Record batches: building, walking, stamping, and every rule of validation. */
 #include "proto/records/record_walk.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* The quick walk over records accepts what the iterator accepts, and nothing else: consumers read as the iterator does. */
 #include "common/prng.h"
 #include "proto/records/record_walk.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define OPENED_MAX ((size_t)16 << 20)
 

@@ -1,10 +1,10 @@
 /* The tables of test_schema_*.c. In a row, ` stands for a double quote. */
-#ifndef SKIFF_TESTS_UNIT_SCHEMA_ROWS_H
-#define SKIFF_TESTS_UNIT_SCHEMA_ROWS_H
+#ifndef SKIFF_TESTS_UNIT_REGISTRY_FORMATS_SCHEMA_ROWS_H
+#define SKIFF_TESTS_UNIT_REGISTRY_FORMATS_SCHEMA_ROWS_H
 
 #include "broker/registry/formats/schema.h"
 #include "common/writer.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* Avro schemas, and the JSON that they are written in. tests/compat/schemas asks Apache Avro about many more. */
-#include "tests/unit/schema_rows.h"
+#include "tests/unit/registry/formats/schema_rows.h"
 
 #define RECORD(fields)       "{`type`:`record`,`name`:`R`,`fields`:[" fields "]}"
 #define FIELD(name, type)    "{`name`:`" name "`,`type`:" type "}"

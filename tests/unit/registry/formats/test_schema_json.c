@@ -1,5 +1,5 @@
 /* JSON Schema. test_schema_avro.c has the cases of JSON itself. */
-#include "tests/unit/schema_rows.h"
+#include "tests/unit/registry/formats/schema_rows.h"
 
 #define MODERN             "`$schema`:`https://json-schema.org/draft/2020-12/schema`,"
 #define STRING             "{`type`:`string`}"

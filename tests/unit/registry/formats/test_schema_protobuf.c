@@ -1,5 +1,5 @@
 /* Protobuf schemas, as text and as descriptors. tests/compat/schemas asks protoc about many more. */
-#include "tests/unit/schema_rows.h"
+#include "tests/unit/registry/formats/schema_rows.h"
 
 #define PROTO3       "syntax = `proto3`;\n"
 #define M3(fields)   PROTO3 "message M {" fields "}"

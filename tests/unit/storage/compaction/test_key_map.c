@@ -1,6 +1,6 @@
 #include "broker/storage/compaction/key_map.h"
 #include "common/map.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static const uint64_t seeds[2] = {1, 2};
 

@@ -1,7 +1,7 @@
 /* The forecast of a full disk, for courses of the room over days. */
 #include "broker/storage/disks/fill_forecast_internal.h"
 #include "common/checked.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define MINUTE  INT64_C(60)
 #define HOUR    (60 * MINUTE)

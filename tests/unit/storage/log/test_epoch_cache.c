@@ -2,7 +2,7 @@
 #include "broker/storage/log/epoch_cache.h"
 #include "common/checked.h"
 #include "common/prng.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define OFFSETS_MAX 150
 

@@ -6,7 +6,7 @@
 #include "common/assert.h"
 #include "common/io/io.h"
 #include "common/mem.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #include <ftw.h>
 #include <pthread.h>

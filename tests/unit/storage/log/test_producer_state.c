@@ -1,7 +1,7 @@
 /* The rules for idempotent producers (I-DUP and others in docs/INVARIANTS.md), against a small model and one by one; saved state. */
 #include "broker/storage/log/producer_state.h"
 #include "common/prng.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 static struct producer_event data(int64_t id, int16_t epoch, int32_t first_sequence, int32_t count, int64_t base_offset)
 {

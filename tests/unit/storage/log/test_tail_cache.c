@@ -1,6 +1,6 @@
 /* broker/storage/log/tail_cache: the limit counts all memory that the cache keeps alive. */
 #include "broker/storage/log/tail_cache.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
 
 #define BUFFER_BYTES 10000
 

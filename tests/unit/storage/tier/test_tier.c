@@ -6,8 +6,8 @@
 #include "controller/control/tier_control.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/salvage.h"
-#include "tests/unit/metadata_fixture.h"
-#include "tests/unit/suite.h"
+#include "tests/support/suite.h"
+#include "tests/unit/controller/control/metadata_fixture.h"
 
 /* ---- keys ---- */
 

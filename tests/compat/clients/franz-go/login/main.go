@@ -1,4 +1,4 @@
-// See tests/security/clients.py.
+// See tests/system/security/clients.py.
 package main
 
 import (

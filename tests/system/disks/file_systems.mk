@@ -1,2 +1,0 @@
-# It needs root, to mount.
-DEPLOY_RUN += tests/integration/file_systems.sh

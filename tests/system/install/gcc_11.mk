@@ -1,1 +1,0 @@
-DEPLOY_RUN += tests/install/gcc_11.sh
