@@ -1,4 +1,4 @@
-/* Tiered storage of the replicas of a node. broker/storage/tier/README.md has the design, and why it loses nothing.
+/* Tiered storage of the replicas of a node. broker/storage/tier/DESIGN.md has the design, and why it loses nothing.
  *
  *   replica_tier.c        what every replica knows of the store, and reads from it
  *   replica_tier_seed.c   a replica that begins where the store ends

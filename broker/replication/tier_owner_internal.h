@@ -1,4 +1,4 @@
-/* O-OWNER. Only one cluster writes and deletes in an object store. broker/storage/tier/README.md says why this holds.
+/* O-OWNER. Only one cluster writes and deletes in an object store. broker/storage/tier/DESIGN.md says why this holds.
  *
  * Owner object: CLUSTER/owner in the store. It has an owner id, a generation and a random token. The metadata has what it should say.
  *

@@ -1,4 +1,4 @@
-/* What leaders tell the controller of the object store (broker/storage/tier/README.md). Control functions: see control.h. */
+/* What leaders tell the controller of the object store (broker/storage/tier/DESIGN.md). Control functions: see control.h. */
 #ifndef SKIFF_CONTROLLER_CONTROL_TIER_CONTROL_H
 #define SKIFF_CONTROLLER_CONTROL_TIER_CONTROL_H
 

@@ -79,7 +79,7 @@ static inline struct node_ids image_removing(const struct image_reassignment *r)
     return (struct node_ids){r ? r->ids + r->adding_count : NULL, r ? r->removing_count : 0};
 }
 
-/* What the object store has of a partition (broker/storage/tier/README.md). */
+/* What the object store has of a partition (broker/storage/tier/DESIGN.md). */
 struct image_tier {
     struct image_partition_key key;
     bool is_on;

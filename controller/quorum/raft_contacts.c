@@ -126,7 +126,7 @@ static void note_probe_answer(struct contact *contact, const struct raft_message
     if (answer->probe.is_born && answer->probe.leader.id != RAFT_NOBODY) return;
     if (answer->probe.is_born) {
         /* If that stays so, a majority of its cluster's disks is lost, and nobody can tell what was committed on them
-         * (controller/raft/README.md). */
+         * (controller/raft/DESIGN.md). */
         (void)snprintf(
             contact->text, sizeof contact->text, "%s",
             is_unborn ? "its cluster has no leader, and counts another directory in this node's place: start the other controllers, with "
