@@ -2,7 +2,7 @@
  *
  * A classic member waits for no other one, and never leads. A Heartbeat tells it to join again when it can move towards its target. Its
  * JoinGroup says which partitions it still has, and its SyncGroup fetches those that are assigned to it. */
-#include "broker/coordinators/groups/core/consumer_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/assert.h"
 #include "common/mem.h"

@@ -10,7 +10,7 @@
  *     change went to a double.
  *
  *  3. A static member that joins again under its own member id does not find its instance id taken. */
-#include "broker/coordinators/groups/core/consumer_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/assert.h"
 #include "common/mutant.h"

@@ -1,4 +1,4 @@
-/* The way of a consumer group's records to the log. See consumer_internal.h.
+/* The way of a consumer group's records to the log. See consumer_steps.h.
  *
  * A record takes effect when it is queued, so the next heartbeat need not wait for the log. A unit is a run of records that only make
  * sense together. No member acts on a state that the next coordinator will not know:
@@ -10,7 +10,7 @@
  *  3. A batch ends where a unit does. So the log always has a state in which the group has been.
  *
  *  4. If the log refuses a batch, each key in the queue gets its committed value back, and each answer there becomes an error. */
-#include "broker/coordinators/groups/core/consumer_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/assert.h"
 #include "common/mem.h"

@@ -2,7 +2,7 @@
  *
  * Upgrade: a classic group becomes a consumer group when the first member of the consumer protocol joins. Downgrade: it becomes classic
  * again when the last one has gone. Generation and group epoch continue each other (G-GEN), and the offsets stay. */
-#include "broker/coordinators/groups/core/consumer_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/assert.h"
 #include "common/checked.h"

@@ -1,4 +1,4 @@
-/* Writes the state of a consumer group as Kafka 4.3's records. See consumer_internal.h; consumer_state.c reads them. */
+/* Writes the state of a consumer group as Kafka 4.3's records. See consumer_steps.h; consumer_state.c reads them. */
 #include "broker/coordinators/groups/core/streams_internal.h"
 
 #include "common/assert.h"

@@ -1,8 +1,8 @@
-/* Finds the topics that match the regular expressions of consumer groups. See consumer_internal.h.
+/* Finds the topics that match the regular expressions of consumer groups. See consumer_steps.h.
  *
  * A scan tries one expression on every topic of the cluster. That can take seconds, so the expressions of a shard stand in line, and the
  * first one gets a share of work in each period. In a small cluster a scan ends within the heartbeat that began it. */
-#include "broker/coordinators/groups/core/consumer_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/array.h"
 #include "common/assert.h"

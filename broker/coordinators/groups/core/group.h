@@ -1,7 +1,7 @@
 /* One group of the classic protocol: its members, and where it stands in a rebalance.
  *
  * The group is a part of its shard (group_shard.h), which has the clock, the timers and the log. Code outside this folder only reads it.
- * Invariants, states and the table of transitions stand at the top of group.c.
+ * Invariants, states and the table of transitions stand at the top of classic_group.c.
  *
  * A group of the consumer protocol is an EMPTY one of these, which keeps its offsets, with a struct consumer_group (consumer_group.h).
  *

@@ -1,5 +1,5 @@
 /* Records on their way to the log, and what happens when they are committed or refused. See group_internal.h, group_shard.h. */
-#include "broker/coordinators/groups/core/consumer_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/array.h"
 #include "common/assert.h"

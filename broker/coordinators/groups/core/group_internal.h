@@ -118,7 +118,7 @@ void group_resume(struct group_shard *shard, struct group *group);
 /* Makes the group what its committed classic record says, as the next coordinator would. */
 void group_reload_classic(struct group_shard *shard, struct group *group);
 
-/* ---- group.c ---- */
+/* ---- classic_group.c ---- */
 
 struct group *group_create(struct group_shard *shard, struct slice id);
 /* Asserts that no request waits and no batch is on its way. */

@@ -1,4 +1,4 @@
-/* JoinGroup, all versions. See group.h, the table in group.c. The order of the checks is Kafka's: clients see which one failed. */
+/* JoinGroup, all versions. See group.h, the table in classic_group.c. The order of the checks is Kafka's: clients see which one failed. */
 #include "broker/coordinators/groups/core/group_internal.h"
 
 #include "common/assert.h"

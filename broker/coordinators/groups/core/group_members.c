@@ -1,4 +1,4 @@
-/* SyncGroup, Heartbeat, LeaveGroup, all versions. See group.h, the table in group.c. */
+/* SyncGroup, Heartbeat, LeaveGroup, all versions. See group.h, the table in classic_group.c. */
 #include "broker/coordinators/groups/core/group_internal.h"
 
 #include "common/assert.h"

@@ -1,4 +1,4 @@
-/* How a group comes to a new generation: prepare, join, assign, store. See group.h, the table in group.c. */
+/* How a group comes to a new generation: prepare, join, assign, store. See group.h, the table in classic_group.c. */
 #include "broker/coordinators/groups/core/group_internal.h"
 
 #include "common/assert.h"

@@ -1,6 +1,6 @@
 /* Turns committed records into state: all of them while the log is loaded, later those of offsets and deletions. Since the same code does
  * both, a coordinator knows exactly what the next one will read (A-REPLAY). See group_internal.h. */
-#include "broker/coordinators/groups/core/consumer_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/assert.h"
 #include "common/checked.h"

@@ -1,4 +1,4 @@
-/* The group coordinator of one partition. See group_shard.h; the states of a group are in group.c.
+/* The group coordinator of one partition. See group_shard.h; the states of a group are in classic_group.c.
  *
  * Invariants (group_shard_invariants() checks them after every step)
  *  S1  A request is in exactly one place: parked at a member, waiting for a group's deletion, waiting for a batch, or completed. It is

@@ -25,7 +25,7 @@
  *                offsets.commit.timeout.ms. If the batch is committed later, it takes effect then.
  *
  * Time and randomness come inside each event. One owner thread. Invariants stand at the top of group_shard.c, those of a group, with
- * its states, at the top of group.c. */
+ * its states, at the top of classic_group.c. */
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_SHARD_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_SHARD_H
 

@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_SHARE_INTERNAL_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_SHARE_INTERNAL_H
 
-#include "broker/coordinators/groups/core/consumer_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 /* ---- members (share_members.c) ---- */
 

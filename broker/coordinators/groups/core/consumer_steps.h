@@ -1,6 +1,6 @@
 /* What the files of this folder know about groups of the consumer protocol (consumer_group.h). Only they include it. */
-#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_INTERNAL_H
-#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_INTERNAL_H
+#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_STEPS_H
+#define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_STEPS_H
 
 #include "broker/coordinators/groups/core/group_internal.h"
 

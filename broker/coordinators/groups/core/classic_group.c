@@ -37,7 +37,7 @@
  *   tombstone committed      destroy           -                   -                      -                    apply_record
  *
  * Clients that ask for a group which does not exist are told that it is DEAD. */
-#include "broker/coordinators/groups/core/consumer_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 #include "broker/coordinators/groups/core/subscription.h"
 
 #include "common/array.h"
