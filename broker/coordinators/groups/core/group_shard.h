@@ -24,7 +24,7 @@
  *                high watermark passes it, or UNLOADED. The clients that wait get COORDINATOR_NOT_AVAILABLE after
  *                offsets.commit.timeout.ms. If the batch is committed later, it takes effect then.
  *
- * Time and randomness come inside each event. One owner thread. Invariants stand at the top of group_shard.c, those of a group, with
+ * Time and randomness come inside each event. One owner thread. Invariants stand at the top of group_step.c, those of a group, with
  * its states, at the top of classic_group.c. */
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_SHARD_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_SHARD_H
