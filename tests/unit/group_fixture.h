@@ -6,7 +6,7 @@
 #ifndef SKIFF_TESTS_UNIT_GROUP_FIXTURE_H
 #define SKIFF_TESTS_UNIT_GROUP_FIXTURE_H
 
-#include "broker/coordinators/groups/core/group_shard.h"
+#include "broker/coordinators/groups/core/group_step.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/prng.h"

@@ -19,10 +19,12 @@ static void teardown(void)
     commit_all(&f);
     check_consumer_replay(&f);
     load_into(&successor, &f);
-    const struct held_set *ledger = find_group(&f, "g") && find_group(&f, "g")->consumer ? &consumer_of(&f)->ledger : &(struct held_set){0};
-    if (ledger->count > 0) ck_assert(held_set_equal(ledger, &consumer_of(&successor)->ledger));
-    for (uint32_t i = 0; i < ledger->count; i++)
-        ck_assert_int_eq(ledger->items[i].since_epoch, consumer_of(&successor)->ledger.items[i].since_epoch);
+    if (group_is_of_kind(find_group(&f, "g"), GROUP_KIND_SHARE)) {
+        const struct share_ledger *ledger = &share_of(find_group(&f, "g"))->ledger;
+        const struct share_ledger *loaded = &share_of(find_group(&successor, "g"))->ledger;
+        ck_assert_uint_eq(ledger->count, loaded->count);
+        if (ledger->count > 0) ck_assert_mem_eq(ledger->items, loaded->items, ledger->count * sizeof *ledger->items);
+    }
     fixture_deinit(&successor);
     fixture_deinit(&f);
 }

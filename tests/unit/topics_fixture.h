@@ -3,7 +3,7 @@
 #ifndef SKIFF_TESTS_UNIT_TOPICS_FIXTURE_H
 #define SKIFF_TESTS_UNIT_TOPICS_FIXTURE_H
 
-#include "broker/coordinators/groups/core/group_shard.h"
+#include "broker/coordinators/groups/core/group_step.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_COORDINATOR_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_COORDINATOR_H
 
-#include "broker/coordinators/groups/core/group_shard.h"
+#include "broker/coordinators/groups/core/group_step.h"
 #include "broker/coordinators/runtime/coordinator_shell.h"
 #include "broker/replication/replica_txn.h"
 #include "common/config/config.h"

@@ -3,7 +3,7 @@
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_IMAGE_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_IMAGE_H
 
-#include "broker/coordinators/groups/core/group_shard.h"
+#include "broker/coordinators/groups/core/group_step.h"
 #include "common/config/config.h"
 #include "controller/metadata/delta.h"
 

@@ -5,7 +5,7 @@
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_LOG_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_LOG_H
 
-#include "broker/coordinators/groups/core/group_shard.h"
+#include "broker/coordinators/groups/core/group_step.h"
 
 struct group_log {
     int64_t bytes_min;

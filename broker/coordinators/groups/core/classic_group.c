@@ -1,6 +1,6 @@
-/* One classic group: members, votes, transitions. See group.h.
+/* One classic group: members, votes, transitions. See classic_group.h.
  *
- * Invariants (group_invariants() checks them after every step)
+ * Invariants (classic_invariants() checks them after every step)
  *  G1  An Empty group has no members; CompletingRebalance and Stable have some.
  *  G2  There is a leader exactly when there are members, and it is one of them. Only its assignment is stored (G-LEADER).
  *  G3  votes[p] is the number of members that support protocol p; while there are members, one protocol is supported by all.
@@ -30,15 +30,14 @@
  *   SyncGroup                UNKNOWN_MEMBER    REBALANCE           park; leader: store    answer               on_sync
  *   Heartbeat                UNKNOWN_MEMBER    REBALANCE           NONE                   NONE                 on_heartbeat
  *   LeaveGroup               UNKNOWN_MEMBER    remove, complete?   remove, prepare        remove, prepare      on_leave
- *   session timer            pending id only   remove, complete?   remove, prepare        remove, prepare      on_group_timer
- *   join timer               -                 complete            -                      -                    on_group_timer
- *   sync timer               -                 -                   remove those, prepare  remove those, prepare on_group_timer
+ *   session timer            pending id only   remove, complete?   remove, prepare        remove, prepare      classic_on_session_timeout
+ *   join timer               -                 complete            -                      -                    classic_on_join_timeout
+ *   sync timer               -                 -                   remove those, prepare  remove those, prepare classic_on_sync_timeout
  *   assignment committed     -                 -                   propagate, STABLE      -                    on_assignment_stored
  *   tombstone committed      destroy           -                   -                      -                    apply_record
  *
  * Clients that ask for a group which does not exist are told that it is DEAD. */
-#include "broker/coordinators/groups/core/consumer_steps.h"
-#include "broker/coordinators/groups/core/subscription.h"
+#include "broker/coordinators/groups/core/classic_internal.h"
 
 #include "common/array.h"
 #include "common/assert.h"
@@ -53,20 +52,6 @@ const char *group_state_name(enum group_state state)
 }
 
 /* ---- memory ---- */
-
-struct slice text_copy(struct slice text)
-{
-    if (slice_is_null(text)) return SLICE_NULL;
-    uint8_t *copy = mem_alloc(text.n);
-    if (text.n) memcpy(copy, text.p, text.n);
-    return slice_make(copy, text.n);
-}
-
-void text_free(struct slice text)
-{
-    uintptr_t memory = (uintptr_t)text.p; /* text_copy() allocated it; a slice is read-only */
-    mem_free((void *)memory);
-}
 
 static void text_replace(struct slice *text, struct slice by)
 {
@@ -86,8 +71,6 @@ static size_t pending_bytes(const struct group_pending *p) { return sizeof *p + 
 
 /* ---- questions ---- */
 
-bool group_is_consumer(const struct group *group) { return slice_equal_str(group->protocol_type, "consumer"); }
-
 struct group_member *group_find_member(const struct group *group, struct slice id) { return map_get(&group->members, id); }
 
 struct group_member *group_find_instance(const struct group *group, struct slice instance_id)
@@ -102,23 +85,6 @@ struct slice group_member_metadata(const struct group_member *member, struct sli
     for (uint32_t i = 0; i < member->protocol_count; i++)
         if (slice_equal(member->protocols[i].name, protocol)) return member->protocols[i].metadata;
     return SLICE_NULL;
-}
-
-void group_mark_subscribed(const struct group *group, const struct map *topics)
-{
-    bool is_clear = true;
-    if (group->consumer && group_size(group) > 0)
-        MAP_FOR_EACH (&group->consumer->topics.keys, const struct counted_key, name) {
-            bool *is_subscribed = map_get(topics, counted_key_text(name));
-            if (is_subscribed) *is_subscribed = true;
-        }
-    if (!group_is_consumer(group) || map_count(topics) == 0) return;
-    MAP_FOR_EACH (&group->members, const struct group_member, member) {
-        struct slice metadata = group_member_metadata(member, group->protocol_name);
-        is_clear = is_clear && !slice_is_null(metadata) && subscription_mark(metadata, topics);
-    }
-    if (is_clear) return;
-    MAP_FOR_EACH (topics, bool, is_subscribed) *is_subscribed = true;
 }
 
 static const struct protocol_votes *votes_for(const struct group *group, struct slice name) { return map_get(&group->votes, name); }
@@ -284,7 +250,7 @@ struct group_member *group_add_member(struct group *group, const struct member_i
         .session_timeout_ms = identity->session_timeout_ms,
         .rebalance_timeout_ms = identity->rebalance_timeout_ms,
         .assignment = text_copy(SLICE_LITERAL("")),
-        .session.kind = GROUP_TIMER_SESSION,
+        .session.on_timeout = classic_on_session_timeout,
     };
     member->protocols = protocols_copy(group, protocols, count, &member->protocol_count);
     vote(group, member);
@@ -340,7 +306,7 @@ struct group_pending *group_add_pending(struct group *group, struct slice id)
     ASSERT(!group_find_member(group, id));
     ASSERT(map_count(&group->pending) < GROUP_PENDING_MEMBERS_MAX);
     struct group_pending *pending = mem_alloc(sizeof *pending);
-    *pending = (struct group_pending){.group = group, .id = text_copy(id), .timer.kind = GROUP_TIMER_PENDING};
+    *pending = (struct group_pending){.group = group, .id = text_copy(id), .timer.on_timeout = classic_on_pending_timeout};
     map_put(&group->pending, pending->id, pending);
     group->bytes += pending_bytes(pending);
     return pending;
@@ -358,33 +324,18 @@ void group_remove_pending(struct group_shard *shard, struct group_pending *pendi
 
 /* ---- life ---- */
 
-struct group *group_get(const struct group_shard *shard, struct slice id) { return map_get(&shard->groups, id); }
-
-struct group *group_create(struct group_shard *shard, struct slice id)
+struct group *classic_create(struct group_shard *shard, struct slice id)
 {
-    ASSERT(!group_get(shard, id));
-    struct group *group = mem_alloc(sizeof *group);
-    *group = (struct group){
-        .id = text_copy(id),
-        .state = GROUP_EMPTY,
-        .previous_state = GROUP_EMPTY,
-        .state_ms = shard->wall_ms,
-        .logged = SLICE_NULL,
-        .join_timer.kind = GROUP_TIMER_JOIN,
-        .sync_timer.kind = GROUP_TIMER_SYNC,
-    };
-    map_init(&group->members, shard->seed);
-    map_init(&group->instances, shard->seed);
-    map_init(&group->pending, shard->seed);
-    map_init(&group->votes, shard->seed);
-    map_init(&group->staged, shard->seed);
-    list_init(&group->waiting);
-    list_node_init(&group->in_snapshot);
-    group_offsets_init(&group->offsets, &shard->names, shard->seed);
-    group->bytes = sizeof *group + id.n;
-    map_put(&shard->groups, group->id, group);
-    group_account(shard, group);
+    struct group *group = group_create(shard, id, &classic_group_type);
+    group->join_timer.on_timeout = classic_on_join_timeout;
+    group->sync_timer.on_timeout = classic_on_sync_timeout;
     return group;
+}
+
+struct group *group_get_or_create(struct group_shard *shard, struct slice id)
+{
+    struct group *group = group_get(shard, id);
+    return group ? group : classic_create(shard, id);
 }
 
 void group_forget_members(struct group_shard *shard, struct group *group)
@@ -406,30 +357,6 @@ void group_forget_classic(struct group_shard *shard, struct group *group)
     group->state = group->previous_state = GROUP_EMPTY;
     group->generation = 0;
     group->is_delaying = group->must_rebalance = false;
-}
-
-void group_destroy(struct group_shard *shard, struct group *group)
-{
-    ASSERT(group->batch_count == 0);
-    ASSERT(list_is_empty(&group->waiting));
-    group_forget_members(shard, group);
-    consumer_destroy(shard, group);
-    staged_deinit(shard, group);
-    shard->bytes -= group->accounted.used;
-    pool_release(shard->config->pool, &group->accounted);
-    map_remove(&shard->groups, group->id);
-    map_deinit(&group->members);
-    map_deinit(&group->instances);
-    map_deinit(&group->pending);
-    map_deinit(&group->votes);
-    group_offsets_deinit(&group->offsets);
-    group_reasons_deinit(&group->reasons);
-    text_free(group->id);
-    text_free(group->protocol_type);
-    text_free(group->protocol_name);
-    text_free(group->logged);
-    if (list_is_linked(&group->in_snapshot)) list_remove(&group->in_snapshot);
-    mem_free(group);
 }
 
 static bool is_legal(enum group_state from, enum group_state to)
@@ -455,29 +382,10 @@ void group_become(struct group_shard *shard, struct group *group, enum group_sta
 void group_remember(struct group_shard *shard, struct group *group, enum rebalance_cause cause, const struct group_member *member,
                     struct slice told)
 {
-    struct rebalance_reason reason = {
-        .cause = cause,
-        .generation = group->generation,
-        .wall_ms = shard->wall_ms,
-        .gap_ms = member && member->heard_ms > 0 ? shard->now_ms - member->heard_ms : -1,
-    };
-    group_add_reason(group, &reason, member ? member->id : SLICE_NULL, told);
-}
-
-void group_add_reason(struct group *group, const struct rebalance_reason *reason, struct slice member_id, struct slice told)
-{
-    size_t before = group->reasons.capacity;
-    group_reasons_add(&group->reasons, reason, member_id, told);
-    group->bytes += (group->reasons.capacity - before) * sizeof *reason;
+    group_add_reason(shard, group, cause, group->generation, member ? member->id : SLICE_NULL, member ? member->heard_ms : 0, told);
 }
 
 /* ---- invariants ---- */
-
-#ifdef SKIFF_VERIFY
-#define FULL_SCAN true
-#else
-#define FULL_SCAN false
-#endif
 
 static void check_members(const struct group *group)
 {
@@ -513,7 +421,7 @@ static void check_votes(const struct group *group)
     ASSERT_IMPLIES(group_member_count(group) > 0, has_common);
 }
 
-void group_invariants(const struct group *group)
+void classic_invariants(const struct group *group)
 {
     bool has_members = group_member_count(group) > 0;
     ASSERT_IMPLIES(group->state == GROUP_EMPTY, !has_members);
@@ -523,10 +431,6 @@ void group_invariants(const struct group *group)
     ASSERT_IMPLIES(!list_is_empty(&group->waiting), group->is_deleting);
     ASSERT_IMPLIES(group->is_deleting, !has_members);
     ASSERT_IMPLIES(has_members, !slice_is_null(group->protocol_type));
-    if (!FULL_SCAN) return;
     check_members(group);
     check_votes(group);
-    if (group->consumer) consumer_invariants(group);
-    group_offsets_invariants(&group->offsets);
-    staged_invariants(group);
 }

@@ -212,13 +212,16 @@ static enum kafka_error leave_consumer_group(struct group_shard *shard, struct g
     return error;
 }
 
+void refuse_classic_member(struct group_shard *shard, struct group *group, struct group_request *request)
+{
+    (void)group;
+    if (request->type == GROUP_JOIN) request->out.join.member_id = request->in.join->member_id;
+    request_fail(shard, request, request->type == GROUP_JOIN ? KAFKA_INCONSISTENT_GROUP_PROTOCOL : KAFKA_UNKNOWN_MEMBER_ID);
+}
+
 void on_classic_member(struct group_shard *shard, struct group *group, struct group_request *request)
 {
-    bool may_take_over = group->consumer->kind == GROUP_KIND_STREAMS && request->type == GROUP_JOIN && group_size(group) == 0;
-    if (group->consumer->kind != GROUP_KIND_CONSUMER && !may_take_over) {
-        if (request->type == GROUP_JOIN) request->out.join.member_id = request->in.join->member_id;
-        request_fail(shard, request, request->type == GROUP_JOIN ? KAFKA_INCONSISTENT_GROUP_PROTOCOL : KAFKA_UNKNOWN_MEMBER_ID);
-    } else if (consumer_defers(shard, group, request)) {
+    if (consumer_defers(shard, group, request)) {
         struct consumer_member *member =
             request->type == GROUP_HEARTBEAT ? consumer_find_member(group, request->in.heartbeat->member_id) : NULL;
         if (member) consumer_member_heard(shard, member); /* it is alive, though it cannot be served */

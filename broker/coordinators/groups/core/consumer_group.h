@@ -1,10 +1,10 @@
 /* A group of the consumer protocol (KIP-848): the coordinator assigns the partitions, and each member moves to its share by heartbeats.
  *
- * A share group (KIP-932) is one of these, too, of another kind. Its members may have the same partitions, and revoke nothing.
+ * A share group (KIP-932) extends it (share_group.h). Its members may have the same partitions, and revoke nothing.
  *
- * So is a streams group (KIP-1071). Its members hold tasks where others hold partitions (streams_topology.h).
+ * So does a streams group (KIP-1071, streams_group.h). Its members hold tasks where others hold partitions (streams_topology.h).
  *
- * It hangs at a struct group (group.h), which keeps the offsets and has no classic members meanwhile. Code outside this folder only reads
+ * It hangs at a struct group (group.h), which keeps the offsets and has no classic members meanwhile. Code outside the core only reads
  * it. One owner thread: the shard's.
  *
  * Terms
@@ -19,19 +19,14 @@
  *
  *   profile           What a member has said about itself: subscription, rack, timeouts. Kafka's ConsumerGroupMemberMetadataValue.
  *
- *   ledger            The partitions of a share group that have a state in __share_group_state (share_ledger.c).
- *
  *   classic member    One that speaks JoinGroup, SyncGroup and Heartbeat while the group migrates. Its generation is its member epoch.
  *
  * Memory is ahead of the log: a change is a record that takes effect at once, and answers wait until it is committed (consumer_log.c). */
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_GROUP_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_GROUP_H
 
+#include "broker/coordinators/groups/core/classic_group.h"
 #include "broker/coordinators/groups/core/consumer_sets.h"
-#include "broker/coordinators/groups/core/group.h"
-#include "broker/coordinators/groups/core/group_cluster.h"
-
-#include "proto/codec.h"
 
 /* Member epochs with a meaning of their own. */
 #define CONSUMER_EPOCH_JOIN  0
@@ -62,11 +57,6 @@ struct consumer_profile {
     int32_t session_timeout_ms;
     struct member_protocol *protocols;
     uint32_t protocol_count;
-    /* Of a member of a streams group. */
-    struct slice process_id;
-    struct slice endpoint_host; /* SLICE_NULL: none */
-    uint16_t endpoint_port;
-    int32_t topology_epoch;
 };
 
 /* It exists while one of its three records does. */
@@ -78,7 +68,6 @@ struct consumer_member {
     struct held_set target;
     struct consumer_holding holding;
     bool has_target, has_holding;
-    uint64_t endpoint_hash; /* streams_endpoint_hash() */
     /* In memory only. */
     bool knows_assignment; /* it has reported exactly the assigned partitions as its own */
     int64_t tell_again_ms; /* until it has, answers from this time on have them again */
@@ -102,33 +91,8 @@ struct consumer_regex {
     struct list_node in_line; /* in shard->scans.line */
 };
 
-/* A committed record. */
-struct consumer_logged {
-    struct slice key, value;  /* owned */
-    uint32_t snapshot_serial; /* of the last snapshot that has it */
-};
-
-/* Stands in the since_epoch of a partition of the ledger. */
-enum ledger_status {
-    LEDGER_MAKING,  /* its state may exist */
-    LEDGER_READY,   /* its state exists, and members may get it */
-    LEDGER_ERASING, /* the states of its topic are being deleted; the partition is -1 */
-};
-
-/* What only a streams group has. */
-struct streams_state {
-    /* What the records say. */
-    struct topology *topology; /* owned; NULL: none */
-    int32_t validated_epoch;   /* that of the topology if it was ready when the group epoch began; else -1 */
-    int32_t standby_count;     /* streams.num.standby.replicas at that time; -1: not known */
-    /* In memory only. */
-    int64_t delayed_until_ms; /* streams.initial.rebalance.delay.ms */
-    uint64_t endpoints_hash;  /* the sum over the members */
-    bool is_endpoints_hash_known;
-    char shutdown_by[GROUP_REASON_MEMBER_BYTES]; /* the member that has asked all to stop, cut; empty: none */
-};
-
 struct consumer_group {
+    const struct consumer_type *type;
     /* What the records say. */
     enum group_kind kind;
     int32_t epoch, assignment_epoch;
@@ -136,8 +100,6 @@ struct consumer_group {
     int64_t assigned_wall_ms; /* when the targets were made, or the last member went */
     struct map members;       /* id -> struct consumer_member */
     struct map regexes;       /* text -> struct consumer_regex */
-    struct held_set ledger;
-    struct streams_state streams;
     /* What follows from that. */
     struct map instances;               /* instance id -> struct consumer_member */
     struct counted_set held;            /* partitions that a member holds */
@@ -149,11 +111,8 @@ struct consumer_group {
     int64_t resume_ms;      /* after a refused batch requests are turned away until then */
     bool is_downgrading;    /* the records that make it a classic group are on their way; nothing else is written meanwhile */
     bool is_too_large_to_downgrade;
-    bool has_new_ledger;    /* its targets were not yet compared with it */
-    uint64_t order_token;   /* of the share group's last order */
-    int64_t order_until_ms; /* no other one leaves before its report, or this time */
     /* The way to the log. */
-    struct map logged;         /* key -> struct consumer_logged */
+    struct map logged;         /* key -> struct logged_record */
     struct list queue;         /* records that are not committed, and the answers behind them */
     struct group_batch *batch; /* the first records of the queue; NULL between two steps only if the queue is empty */
     size_t queue_bytes;
@@ -179,10 +138,47 @@ static inline bool group_is_of_kind(const struct group *group, enum group_kind k
     return group && group->consumer && group->consumer->kind == kind;
 }
 
-/* The members of a group of any kind. */
-static inline uint32_t group_size(const struct group *group)
-{
-    return group->consumer ? map_count(&group->consumer->members) : group_member_count(group);
-}
+/* What differs between consumer, share and streams groups. This folder reaches the latter two only through the table. */
+struct consumer_type {
+    struct group_type group;
+    enum group_kind kind;
+    size_t group_bytes, member_bytes; /* of the type's structs, which begin with a consumer_group and a consumer_member */
+    /* Optional. Gives the type's own fields the values of a group without records, after its creation and before its end. */
+    void (*reset)(struct group *group);
+    /* Applies a parsed record; `value` is NULL for a tombstone. A profile or regex keeps `bytes`. False: the value is invalid. */
+    bool (*apply)(struct group_shard *shard, struct group *group, const struct group_record_key *key, const union consumer_value *value,
+                  struct slice bytes);
+    /* These three write a record with consumer_write_value(). */
+    void (*write_epoch)(struct group_shard *shard, struct group *group, int32_t epoch, int64_t topics_hash);
+    void (*write_target)(struct group_shard *shard, struct group *group, struct slice member_id, const struct held_set *target);
+    void (*write_holding)(struct group_shard *shard, struct group *group, struct slice member_id, const struct consumer_holding *holding);
+    /* Optional. The log has refused a record that the request's answer waited for. */
+    void (*on_answer_lost)(struct group *group, const struct group_request *request);
+
+    /* Covers all that the assignor is told about topics. */
+    int64_t (*hash_topics)(const struct group_cluster *cluster, const struct group *group);
+    /* Returns a target for each of `members`. The array is in the arena; the caller frees each set. */
+    struct held_set *(*compute_targets)(const struct group_shard *shard, const struct group *group, struct consumer_member *const *members,
+                                        struct arena *arena);
+    /* Optional. The assignor's work besides the pairs of member and topic, counted in such pairs. */
+    int64_t (*extra_pairs)(const struct group *group);
+    bool (*wants_topic)(const struct group_cluster *cluster, const struct consumer_member *member, struct uuid id);
+    /* Returns the part of `wanted` that other members must release first. Only consumer_reconcile() calls it. */
+    struct held_set (*unreleased)(const struct consumer_member *member, const struct held_set *wanted);
+    /* Optional. Finds the key under which the topic's partitions are held, in place of its id. False: there is none. */
+    bool (*key_of_topic)(const struct group *group, struct slice topic, struct uuid *key);
+    /* The state of a group that has members. */
+    enum consumer_group_state (*state)(const struct consumer_group *consumer);
+};
+extern const struct consumer_type consumer_group_type;
+
+/* Fills one group of a ConsumerGroupDescribe answer. The shard must be ACTIVE. Encode before the next step. */
+void group_shard_describe_consumer(const struct group_shard *shard, struct slice group_id, struct arena *arena,
+                                   struct consumer_group_describe_response_groups *out);
+/* Checks a GROUP_CONSUMER_HEARTBEAT by itself, and gives a bad one its error message. Only a good one may go to a shard. */
+enum kafka_error group_check_consumer_heartbeat(const struct group_config *config, struct group_request *request);
+/* For the step function. */
+void on_consumer_heartbeat(struct group_shard *shard, struct group_request *request);
+void on_regex_timer(struct group_shard *shard, struct group_timer *timer);
 
 #endif

@@ -172,8 +172,8 @@ static struct consumer_profile profile_after_beat(const struct beat *beat, const
 /* Creates or upgrades the group, and hands a static member's partitions over. */
 static enum kafka_error make_place_for_member(struct beat *beat)
 {
-    if (!beat->group) beat->group = group_create(beat->shard, beat->request->group_id);
-    const char *obstacle = beat->group->consumer ? NULL : consumer_upgrade(beat->shard, beat->group, GROUP_KIND_CONSUMER);
+    if (!beat->group) beat->group = classic_create(beat->shard, beat->request->group_id);
+    const char *obstacle = beat->group->consumer ? NULL : consumer_upgrade(beat->shard, beat->group, &consumer_group_type);
     if (obstacle)
         return EXPLAINED(beat->request, KAFKA_GROUP_ID_NOT_FOUND, "Cannot upgrade classic group %.*s to consumer group because %s.",
                          SLICE_ARG(beat->group->id), obstacle);

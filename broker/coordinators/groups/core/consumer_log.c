@@ -64,12 +64,12 @@ static void apply_own_record(struct group_shard *shard, struct group *group, str
 
 /* ---- what is committed ---- */
 
-static size_t logged_heap_bytes(const struct consumer_logged *logged)
+static size_t logged_heap_bytes(const struct logged_record *logged)
 {
     return sizeof *logged + sizeof(struct map_entry) + logged->key.n + logged->value.n;
 }
 
-static void forget_logged_record(struct consumer_group *consumer, struct consumer_logged *logged)
+static void forget_logged_record(struct consumer_group *consumer, struct logged_record *logged)
 {
     map_remove(&consumer->logged, logged->key);
     consumer->bytes -= logged_heap_bytes(logged);
@@ -81,31 +81,40 @@ static void forget_logged_record(struct consumer_group *consumer, struct consume
 /* The record lies behind the beginning of a snapshot that runs, so that need not repeat it. */
 static void keep_logged_record(const struct group_shard *shard, struct consumer_group *consumer, const struct group_record *record)
 {
-    struct consumer_logged *logged = map_get(&consumer->logged, record->key);
+    struct logged_record *logged = map_get(&consumer->logged, record->key);
     if (logged) forget_logged_record(consumer, logged);
     if (slice_is_null(record->value)) return;
     logged = mem_alloc(sizeof *logged);
-    *logged = (struct consumer_logged){text_copy(record->key), text_copy(record->value), shard->snapshot.serial};
+    *logged = (struct logged_record){text_copy(record->key), text_copy(record->value), shard->snapshot.serial};
     consumer->bytes += logged_heap_bytes(logged);
     map_put(&consumer->logged, logged->key, logged);
 }
 
-bool consumer_replay(struct group_shard *shard, struct group *group, const struct group_record_key *key, const struct group_record *record)
+bool consumer_replay(const struct group_type *type, struct group_shard *shard, const struct group_record_key *key,
+                     const struct group_record *record)
 {
-    if (group->consumer && group->consumer->kind != key->group_kind) { /* a group that had this name before, or has it now */
+    struct group *group = group_get_or_create(shard, key->group);
+    if (group->consumer && group->type != type) { /* a group that had this name before, or has it now */
         if (slice_is_null(record->value)) return true;
         consumer_destroy(shard, group);
     }
-    if (!group->consumer) consumer_create(shard, group, key->group_kind);
+    if (!group->consumer) consumer_create(shard, group, (const struct consumer_type *)type);
     bool is_sound = consumer_apply(shard, group, key, record->value);
     if (is_sound) keep_logged_record(shard, group->consumer, record);
-    if (map_count(&group->consumer->logged) == 0) consumer_destroy(shard, group);
+    if (map_count(&group->consumer->logged) > 0) {
+        group->is_committed = true;
+        classic_forget_record(shard, group);
+    } else
+        consumer_destroy(shard, group);
+    group_drop_if_void(shard, group);
     return is_sound;
 }
 
+const struct map *consumer_snapshot_records(const struct group *group) { return &group->consumer->logged; }
+
 void consumer_forget_log(struct consumer_group *consumer)
 {
-    MAP_FOR_EACH (&consumer->logged, struct consumer_logged, logged) forget_logged_record(consumer, logged);
+    MAP_FOR_EACH (&consumer->logged, struct logged_record, logged) forget_logged_record(consumer, logged);
     LIST_FOR_EACH (&consumer->queue, node) {
         ASSERT(!queued_of(node)->request);
         destroy_queued(consumer, queued_of(node));
@@ -206,7 +215,19 @@ bool consumer_defers(struct group_shard *shard, struct group *group, struct grou
     return true;
 }
 
+/* The log may still refuse that the last member has gone. */
+bool consumer_defers_delete(struct group_shard *shard, struct group *group, struct group_request *request)
+{
+    if (group->consumer->batch) request_waits_for_batch(shard, group->consumer->batch, request);
+    return group->consumer->batch != NULL;
+}
+
 /* ---- the outcome ---- */
+
+void consumer_on_timeout(struct group_shard *shard, struct group_batch *batch, enum kafka_error error)
+{
+    consumer_fail_answers(shard, batch->group, error);
+}
 
 /* A group without any committed record of this kind is what its classic record says: it was downgraded, or never upgraded. */
 static void go_on_after_batch(struct group_shard *shard, struct group *group)
@@ -241,7 +262,7 @@ void consumer_on_committed(struct group_shard *shard, struct group_batch *batch)
 
 static void take_back_record(struct group_shard *shard, struct group *group, struct queued *item)
 {
-    const struct consumer_logged *logged = map_get(&group->consumer->logged, item->record.key);
+    const struct logged_record *logged = map_get(&group->consumer->logged, item->record.key);
     if (!MUTANT("consumer_keeps_refused")) apply_own_record(shard, group, item->record.key, logged ? logged->value : SLICE_NULL);
     destroy_queued(group->consumer, item);
 }
@@ -256,10 +277,9 @@ void consumer_on_refused(struct group_shard *shard, struct group_batch *batch, e
         consumer->is_too_large_to_downgrade = true;
         error = error_of_others;
     }
-    bool has_lost_order = false;
     LIST_FOR_EACH (&consumer->queue, node) {
         if (queued_of(node)->request) {
-            has_lost_order |= queued_of(node)->request->order.count > 0;
+            if (consumer->type->on_answer_lost) consumer->type->on_answer_lost(group, queued_of(node)->request);
             fail_queued_answer(shard, consumer, queued_of(node), error);
             error = error_of_others;
         } else
@@ -267,7 +287,6 @@ void consumer_on_refused(struct group_shard *shard, struct group_batch *batch, e
     }
     consumer->is_downgrading = false;
     consumer->assigned_ms = -1;
-    if (has_lost_order) consumer->order_until_ms = 0;
     consumer->resume_ms = shard->now_ms + map_count(&consumer->members) / CONSUMER_MEMBERS_PER_MS;
     consumer_start_timers(shard, group);
     go_on_after_batch(shard, group);

@@ -10,7 +10,7 @@
  *     member epoch name one member, for all time.
  *
  *  4. It learns of a partition after all that is committed (consumer_log.c). */
-#include "broker/coordinators/groups/core/streams_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -122,20 +122,28 @@ void consumer_start_timers(struct group_shard *shard, struct group *group)
     }
 }
 
-void on_consumer_timer(struct group_shard *shard, struct group_timer *timer)
+static void expire_consumer_member(struct group_shard *shard, struct consumer_member *member, struct group_timer *timer,
+                                   enum rebalance_cause cause)
 {
-    bool is_session = timer->kind == GROUP_TIMER_CONSUMER_SESSION;
-    struct consumer_member *member =
-        is_session ? CONTAINER_OF(timer, struct consumer_member, session) : CONTAINER_OF(timer, struct consumer_member, deadline);
     struct group *group = member->group;
     if (group->consumer->is_downgrading) {
         timer_set(shard, timer, DOWNGRADE_WAIT_MS);
         return;
     }
-    enum rebalance_cause too_slow = consumer_member_is_classic(member) ? REBALANCE_NOT_REJOINED : REBALANCE_NOT_REVOKED;
-    consumer_remove_member(shard, member, is_session ? REBALANCE_MEMBER_TIMED_OUT : too_slow);
+    consumer_remove_member(shard, member, cause);
     consumer_members_removed(shard, group);
     consumer_flush(shard, group);
+}
+
+void consumer_on_session_timeout(struct group_shard *shard, struct group_timer *timer)
+{
+    expire_consumer_member(shard, CONTAINER_OF(timer, struct consumer_member, session), timer, REBALANCE_MEMBER_TIMED_OUT);
+}
+
+void consumer_on_rebalance_timeout(struct group_shard *shard, struct group_timer *timer)
+{
+    struct consumer_member *member = CONTAINER_OF(timer, struct consumer_member, deadline);
+    expire_consumer_member(shard, member, timer, consumer_member_is_classic(member) ? REBALANCE_NOT_REJOINED : REBALANCE_NOT_REVOKED);
 }
 
 /* ---- coming and going ---- */
@@ -183,7 +191,7 @@ void consumer_suspend_member(struct group_shard *shard, struct consumer_member *
     struct consumer_holding holding = {.epoch = CONSUMER_EPOCH_AWAY,
                                        .previous_epoch = member->holding.previous_epoch,
                                        .assigned = copy_without_epochs(&member->holding.assigned)};
-    consumer_write_holding(shard, member->group, member->id, &holding);
+    member->group->consumer->type->write_holding(shard, member->group, member->id, &holding);
     held_set_deinit(&holding.assigned);
     timer_cancel(shard, &member->deadline);
 }
@@ -198,8 +206,8 @@ void consumer_replace_member(struct group_shard *shard, struct consumer_member *
     ASSERT(!consumer_find_member(group, id));
     consumer_write_member_tombstones(shard, old);
     consumer_write(shard, group, CONSUMER_RECORD_PROFILE, id, profile);
-    consumer_write_target(shard, group, id, &target);
-    consumer_write_holding(shard, group, id, &holding);
+    group->consumer->type->write_target(shard, group, id, &target);
+    group->consumer->type->write_holding(shard, group, id, &holding);
     text_free(profile);
     held_set_deinit(&target);
     held_set_deinit(&holding.assigned);
@@ -230,10 +238,9 @@ void consumer_members_removed(struct group_shard *shard, struct group *group)
 
 /* ---- reconciliation ---- */
 
-static bool member_wants_topic(const struct group_cluster *cluster, const struct consumer_member *member, struct uuid id)
+bool consumer_wants_topic(const struct group_cluster *cluster, const struct consumer_member *member, struct uuid id)
 {
     struct known_topic topic;
-    if (member->group->consumer->kind == GROUP_KIND_STREAMS) return topology_find(member->group->consumer->streams.topology, id) != NULL;
     if (!cluster->topic_by_id(cluster, id, &topic)) return false;
     if (name_set_has(&member->profile.topics, topic.name)) return true;
     const struct consumer_regex *regex = consumer_regex_of(member);
@@ -247,7 +254,7 @@ struct held_set consumer_wanted_part(const struct group_cluster *cluster, const 
     for (uint32_t i = 0; i < set->count; i++) {
         const struct held_partition *held = &set->items[i];
         if (i == 0 || !uuid_equal(held->topic_id, set->items[i - 1].topic_id))
-            is_wanted = member_wants_topic(cluster, member, held->topic_id);
+            is_wanted = member->group->consumer->type->wants_topic(cluster, member, held->topic_id);
         if (is_wanted) held_set_add(&wanted, held->topic_id, held->partition, 0);
     }
     return wanted;
@@ -258,7 +265,7 @@ static bool may_still_own(struct consumer_owned owned, const struct held_set *se
     return set->count > 0 && (owned.count < 0 || consumer_owned_in(owned, set) > 0);
 }
 
-static bool is_held_by_other(const struct consumer_member *member, const struct held_partition *partition)
+bool consumer_is_held_by_other(const struct consumer_member *member, const struct held_partition *partition)
 {
     if (held_set_find(&member->holding.assigned, partition->topic_id, partition->partition)) return false;
     if (held_set_find(&member->holding.revoking, partition->topic_id, partition->partition)) return false;
@@ -268,7 +275,7 @@ static bool is_held_by_other(const struct consumer_member *member, const struct 
 bool consumer_is_blocked(const struct consumer_member *member)
 {
     for (uint32_t i = 0; i < member->target.count; i++)
-        if (is_held_by_other(member, &member->target.items[i])) return true;
+        if (consumer_is_held_by_other(member, &member->target.items[i])) return true;
     return false;
 }
 
@@ -283,32 +290,31 @@ static void keep_or_revoke(const struct held_set *set, const struct held_set *wa
     held_set_sort(&next->revoking);
 }
 
-/* A task may have many standbys. But the threads of a process share the task's files, so only one of them may hold it, in any role. */
-static bool is_task_unreleased(const struct consumer_member *member, const struct held_set *beside, const struct held_partition *task)
+struct held_set consumer_unreleased(const struct consumer_member *member, const struct held_set *wanted)
 {
-    if (held_set_find(beside, task_key_as(task->topic_id, TASK_ACTIVE), task->partition) && !MUTANT("streams_shares_task_in_process"))
-        return true;
-    return task_key_role(task->topic_id) == TASK_ACTIVE && is_held_by_other(member, task) && !MUTANT("streams_takes_held");
+    struct held_set unreleased = {0};
+    for (const struct held_partition *held = wanted->items; held != held_set_end(wanted); held++)
+        if (consumer_is_held_by_other(member, held) && !MUTANT("consumer_takes_held"))
+            held_set_add(&unreleased, held->topic_id, held->partition, 0);
+    return unreleased;
 }
 
 static void take_free_partitions(const struct consumer_member *member, const struct held_set *wanted, struct consumer_holding *next)
 {
-    bool is_streams = member->group->consumer->kind == GROUP_KIND_STREAMS;
-    struct held_set beside = is_streams ? streams_tasks_beside(member) : (struct held_set){0};
+    struct held_set unreleased = member->group->consumer->type->unreleased(member, wanted);
     held_set_deinit(&next->revoking);
     next->epoch = member->group->consumer->assignment_epoch;
     next->progress = CONSUMER_SETTLED;
     for (uint32_t i = 0; i < wanted->count; i++) {
         const struct held_partition *partition = &wanted->items[i];
         if (held_set_find(&member->holding.assigned, partition->topic_id, partition->partition)) continue;
-        if (is_streams ? is_task_unreleased(member, &beside, partition)
-                       : is_held_by_other(member, partition) && !MUTANT("consumer_takes_held"))
+        if (held_set_find(&unreleased, partition->topic_id, partition->partition))
             next->progress = CONSUMER_AWAITING;
         else
             held_set_add(&next->assigned, partition->topic_id, partition->partition, next->epoch);
     }
     held_set_sort(&next->assigned);
-    held_set_deinit(&beside);
+    held_set_deinit(&unreleased);
 }
 
 static bool is_same_holding(const struct consumer_holding *a, const struct consumer_holding *b)
@@ -331,7 +337,7 @@ void consumer_reconcile(struct group_shard *shard, struct consumer_member *membe
     if (is_busy) keep_or_revoke(&now->revoking, &(struct held_set){0}, &next);
     if (!may_still_own(owned, &next.revoking)) take_free_partitions(member, &wanted, &next);
     if (!is_same_holding(now, &next)) {
-        consumer_write_holding(shard, member->group, member->id, &next);
+        member->group->consumer->type->write_holding(shard, member->group, member->id, &next);
         if (!is_busy) timer_cancel(shard, &member->deadline);
         time_revocation(shard, member);
     }

@@ -204,24 +204,24 @@ static void write_migrants(struct group_shard *shard, struct group *group, struc
 {
     int32_t epoch = max_i32(group->generation, CONSUMER_FIRST_EPOCH);
     if (!slice_is_null(group->logged)) queue_classic_record(group, SLICE_NULL);
-    consumer_write_epoch(shard, group, epoch, 0);
+    group->consumer->type->write_epoch(shard, group, epoch, 0);
     consumer_write_assignment_epoch(shard, group, epoch);
     for (uint32_t i = 0; i < count; i++) {
         struct consumer_holding *holding = &migrants[i].holding;
         holding->epoch = holding->previous_epoch = group->generation;
         holding->progress = holding->revoking.count ? CONSUMER_REVOKING : CONSUMER_SETTLED;
-        consumer_write_holding(shard, group, migrants[i].id, holding);
+        group->consumer->type->write_holding(shard, group, migrants[i].id, holding);
     }
     for (uint32_t i = 0; i < count; i++) {
         consumer_end_unit(group);
         consumer_write(shard, group, CONSUMER_RECORD_PROFILE, migrants[i].id, migrants[i].profile);
-        consumer_write_target(shard, group, migrants[i].id, &migrants[i].holding.assigned);
+        group->consumer->type->write_target(shard, group, migrants[i].id, &migrants[i].holding.assigned);
         held_set_deinit(&migrants[i].holding.assigned);
         held_set_deinit(&migrants[i].holding.revoking);
     }
 }
 
-static void take_migrants_over(struct group_shard *shard, struct group *group, enum group_kind kind, struct arena *arena,
+static void take_migrants_over(struct group_shard *shard, struct group *group, const struct consumer_type *type, struct arena *arena,
                                struct migrant *migrants)
 {
     uint32_t count = group_member_count(group);
@@ -230,23 +230,20 @@ static void take_migrants_over(struct group_shard *shard, struct group *group, e
     for (uint32_t i = 0; i < count; i++) claim_assigned(&claims, &migrants[i]);
     for (uint32_t i = 0; i < count; i++) claim_still_owned(&claims, &migrants[i]);
     map_deinit(&claims.taken);
-    consumer_create(shard, group, kind);
+    consumer_create(shard, group, type);
     write_migrants(shard, group, migrants, count);
     consumer_start_timers(shard, group);
-    MAP_FOR_EACH (&group->members, struct group_member, member) {
-        member_fail_join(shard, member, member->id, KAFKA_REBALANCE_IN_PROGRESS);
-        member_fail_sync(shard, member, KAFKA_REBALANCE_IN_PROGRESS);
-    }
+    classic_group_type.fail_requests(shard, group, KAFKA_REBALANCE_IN_PROGRESS);
     group_forget_classic(shard, group);
 }
 
-const char *consumer_upgrade(struct group_shard *shard, struct group *group, enum group_kind kind)
+const char *consumer_upgrade(struct group_shard *shard, struct group *group, const struct consumer_type *type)
 {
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     struct migrant *migrants = arena_calloc(&arena, group_member_count(group), sizeof *migrants);
     const char *obstacle = read_migrants(shard, group, &arena, migrants);
-    if (!obstacle) take_migrants_over(shard, group, kind, &arena, migrants);
+    if (!obstacle) take_migrants_over(shard, group, type, &arena, migrants);
     arena_deinit(&arena);
     return obstacle;
 }
@@ -256,7 +253,6 @@ const char *consumer_upgrade(struct group_shard *shard, struct group *group, enu
 bool consumer_can_downgrade(const struct group_shard *shard, const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
-    if (consumer->kind != GROUP_KIND_CONSUMER) return false;
     if (!shard->config->may_downgrade || consumer->classic_count != group_size(group)) return false;
     if ((int64_t)group_size(group) > shard->config->group_max_size || consumer->is_too_large_to_downgrade) return false;
     if (consumer->bytes > GROUP_BATCH_BYTES_MAX) return false;

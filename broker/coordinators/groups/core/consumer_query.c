@@ -1,8 +1,9 @@
 /* Questions to a consumer group that change nothing: its state, ConsumerGroupDescribe, and who may commit or fetch offsets. */
-#include "broker/coordinators/groups/core/streams_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/array.h"
 #include "common/assert.h"
+#include "common/checked.h"
 #include "common/mutant.h"
 
 #define MEMBER_EPOCH_TOLD_FROM 9 /* OffsetCommit */
@@ -10,9 +11,11 @@ enum { MEMBER_TYPE_CLASSIC, MEMBER_TYPE_CONSUMER };
 
 enum consumer_group_state consumer_group_state(const struct consumer_group *consumer)
 {
-    if (map_count(&consumer->members) == 0) return CONSUMER_GROUP_EMPTY;
-    if (consumer->kind == GROUP_KIND_SHARE) return CONSUMER_GROUP_STABLE;
-    if (consumer->kind == GROUP_KIND_STREAMS && consumer->streams.validated_epoch < 0) return CONSUMER_GROUP_NOT_READY;
+    return map_count(&consumer->members) == 0 ? CONSUMER_GROUP_EMPTY : consumer->type->state(consumer);
+}
+
+enum consumer_group_state consumer_assignment_state(const struct consumer_group *consumer)
+{
     if (consumer->assignment_epoch != consumer->epoch) return CONSUMER_GROUP_ASSIGNING;
     MAP_FOR_EACH (&consumer->members, const struct consumer_member, member)
         if (member->holding.progress != CONSUMER_SETTLED || member->holding.epoch != consumer->epoch) return CONSUMER_GROUP_RECONCILING;
@@ -24,6 +27,14 @@ const char *consumer_group_state_name(enum consumer_group_state state)
     static const char *const names[] = {"Empty", "Assigning", "Reconciling", "Stable", "NotReady"};
     ASSERT((size_t)state < ARRAY_COUNT(names));
     return names[state];
+}
+
+uint32_t consumer_member_count(const struct group *group) { return map_count(&group->consumer->members); }
+
+void consumer_describe(const struct group *group, struct list_groups_response_groups *out)
+{
+    out->protocol_type = slice_str(group->type->name);
+    out->group_state = slice_str(consumer_group_state_name(consumer_group_state(group->consumer)));
 }
 
 /* ---- ConsumerGroupDescribe ---- */
@@ -105,7 +116,7 @@ static bool holds_topic_since(const struct group_cluster *cluster, const struct 
     const struct consumer_holding *holding = &member->holding;
     struct known_topic topic;
     if (!cluster->topic_by_name(cluster, in->name, &topic)) return false;
-    if (consumer->kind == GROUP_KIND_STREAMS && !streams_key_of_input(consumer, in->name, &topic.id)) return false;
+    if (consumer->type->key_of_topic && !consumer->type->key_of_topic(member->group, in->name, &topic.id)) return false;
     for (int32_t i = 0; i < in->partitions_count; i++) {
         const struct held_partition *held = held_set_find(&holding->assigned, topic.id, in->partitions[i].partition_index);
         if (!held) held = held_set_find(&holding->revoking, topic.id, in->partitions[i].partition_index);
@@ -126,10 +137,9 @@ static bool is_commit_epoch_good(const struct group_cluster *cluster, const stru
     return true;
 }
 
-enum kafka_error consumer_check_commit(const struct group_shard *shard, const struct group *group, const struct group_request *request)
+enum kafka_error consumer_check_commit(struct group_shard *shard, const struct group *group, const struct group_request *request)
 {
     const struct offset_commit_request *in = request->in.commit;
-    if (group->consumer->kind == GROUP_KIND_SHARE) return KAFKA_GROUP_ID_NOT_FOUND;
     if (in->generation_id_or_member_epoch < 0 && group_size(group) == 0) return KAFKA_NONE;
     bool is_nameless = in->generation_id_or_member_epoch == -1 && in->member_id.n == 0 && slice_is_null(in->group_instance_id);
     if (request->is_transactional && is_nameless) return KAFKA_NONE; /* a producer from before KIP-447 */
@@ -143,10 +153,24 @@ enum kafka_error consumer_check_commit(const struct group_shard *shard, const st
 
 enum kafka_error consumer_check_fetch(const struct group *group, const struct offset_fetch_request_groups *in)
 {
-    if (group->consumer->kind == GROUP_KIND_SHARE) return KAFKA_GROUP_ID_NOT_FOUND;
     if (slice_is_null(in->member_id) && in->member_epoch < 0) return KAFKA_NONE;
     const struct consumer_member *member = consumer_find_member(group, in->member_id);
     if (!member) return KAFKA_UNKNOWN_MEMBER_ID;
     if (in->member_epoch == member->holding.epoch) return KAFKA_NONE;
     return consumer_member_is_classic(member) ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
+}
+
+void consumer_mark_subscribed(const struct group *group, const struct map *topics)
+{
+    if (group_size(group) == 0) return;
+    MAP_FOR_EACH (&group->consumer->topics.keys, const struct counted_key, name) {
+        bool *is_subscribed = map_get(topics, counted_key_text(name));
+        if (is_subscribed) *is_subscribed = true;
+    }
+}
+
+bool consumer_unused_since(const struct group *group, int64_t *since_ms)
+{
+    if (group_size(group) == 0) *since_ms = max_i64(*since_ms, group->consumer->assigned_wall_ms);
+    return true;
 }

@@ -1,5 +1,5 @@
 /* Writes the state of a consumer group as Kafka 4.3's records. See consumer_steps.h; consumer_state.c reads them. */
-#include "broker/coordinators/groups/core/streams_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/assert.h"
 
@@ -28,10 +28,7 @@ void consumer_write_value(struct group_shard *shard, struct group *group, enum c
 void consumer_write_epoch(struct group_shard *shard, struct group *group, int32_t epoch, int64_t topics_hash)
 {
     union consumer_value value = {.epoch = {epoch, topics_hash}};
-    if (group->consumer->kind == GROUP_KIND_STREAMS)
-        streams_write_epoch(shard, group, epoch, topics_hash);
-    else
-        consumer_write_value(shard, group, CONSUMER_RECORD_EPOCH, SLICE_NULL, &value);
+    consumer_write_value(shard, group, CONSUMER_RECORD_EPOCH, SLICE_NULL, &value);
 }
 
 void consumer_write_assignment_epoch(struct group_shard *shard, struct group *group, int32_t epoch)
@@ -42,10 +39,6 @@ void consumer_write_assignment_epoch(struct group_shard *shard, struct group *gr
 
 void consumer_write_target(struct group_shard *shard, struct group *group, struct slice member_id, const struct held_set *target)
 {
-    if (group->consumer->kind == GROUP_KIND_STREAMS) {
-        streams_write_target(shard, group, member_id, target);
-        return;
-    }
     struct arena arena;
     int32_t count = 0;
     arena_init(&arena, SIZE_MAX);
@@ -72,10 +65,6 @@ static struct consumer_group_current_member_assignment_value_topic_partitions *h
 
 void consumer_write_holding(struct group_shard *shard, struct group *group, struct slice member_id, const struct consumer_holding *holding)
 {
-    if (group->consumer->kind == GROUP_KIND_STREAMS) {
-        streams_write_holding(shard, group, member_id, holding);
-        return;
-    }
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     union consumer_value value = {
@@ -166,3 +155,7 @@ void consumer_each_key(const struct group *group, void (*take)(void *context, st
     walk_consumer_key(&walk, CONSUMER_RECORD_EPOCH, SLICE_NULL);
     walk_consumer_key(&walk, CONSUMER_RECORD_TOPOLOGY, SLICE_NULL);
 }
+
+static void add_key_tombstone(void *batch, struct slice key) { batch_add_record(batch, key, SLICE_NULL); }
+
+void consumer_add_tombstones(struct group_batch *batch) { consumer_each_key(batch->group, add_key_tombstone, batch); }

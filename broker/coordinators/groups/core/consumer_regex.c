@@ -138,13 +138,13 @@ void consumer_regex_refresh(struct group_shard *shard, struct consumer_regex *re
     if (is_first && !scan_first_regex(shard, regex)) timer_set(shard, &shard->scans.timer, SCAN_PERIOD_MS);
 }
 
-void on_regex_timer(struct group_shard *shard)
+void on_regex_timer(struct group_shard *shard, struct group_timer *timer)
 {
     struct list_node *node = NULL;
     while ((node = list_first(&shard->scans.line))) {
         struct consumer_regex *regex = CONTAINER_OF(node, struct consumer_regex, in_line);
         if (!scan_first_regex(shard, regex)) {
-            timer_set(shard, &shard->scans.timer, SCAN_PERIOD_MS);
+            timer_set(shard, timer, SCAN_PERIOD_MS);
             return;
         }
         consumer_flush(shard, regex->group);

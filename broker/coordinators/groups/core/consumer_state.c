@@ -2,8 +2,7 @@
  *
  * The state depends only on the newest value of each key, not on the order of the keys. So a compacted log and a snapshot load like any
  * log, and a change is taken back by applying the older values of its keys. */
-#include "broker/coordinators/groups/core/share_internal.h"
-#include "broker/coordinators/groups/core/streams_internal.h"
+#include "broker/coordinators/groups/core/consumer_steps.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -69,18 +68,15 @@ static void apply_regex_record(struct group_shard *shard, struct group *group, s
 
 struct consumer_profile consumer_blank_profile(void)
 {
-    return (struct consumer_profile){.client_id = SLICE_LITERAL(""),
-                                     .client_host = SLICE_LITERAL(""),
-                                     .regex = SLICE_LITERAL(""),
-                                     .rebalance_timeout_ms = -1,
-                                     .process_id = SLICE_LITERAL("")};
+    return (struct consumer_profile){
+        .client_id = SLICE_LITERAL(""), .client_host = SLICE_LITERAL(""), .regex = SLICE_LITERAL(""), .rebalance_timeout_ms = -1};
 }
 
 static size_t consumer_member_heap_bytes(const struct consumer_member *m)
 {
     size_t arrays = (size_t)m->profile.topics.count * sizeof(struct slice) + m->profile.protocol_count * sizeof *m->profile.protocols;
     size_t sets = held_set_bytes(&m->target) + held_set_bytes(&m->holding.assigned) + held_set_bytes(&m->holding.revoking);
-    return sizeof *m + m->id.n + m->profile_bytes.n + arrays + sets;
+    return CONSUMER_MEMBER_BYTES + m->id.n + m->profile_bytes.n + arrays + sets;
 }
 
 /* close_consumer_member() must follow each change. */
@@ -91,12 +87,12 @@ static struct consumer_member *open_consumer_member(struct group *group, struct 
         group->consumer->bytes -= consumer_member_heap_bytes(member);
         return member;
     }
-    member = mem_alloc(sizeof *member);
+    member = mem_alloc(group->consumer->type->member_bytes);
     *member = (struct consumer_member){.group = group,
                                        .id = text_copy(id),
                                        .profile = consumer_blank_profile(),
-                                       .session.kind = GROUP_TIMER_CONSUMER_SESSION,
-                                       .deadline.kind = GROUP_TIMER_CONSUMER_DEADLINE};
+                                       .session.on_timeout = consumer_on_session_timeout,
+                                       .deadline.on_timeout = consumer_on_rebalance_timeout};
     map_put(&group->consumer->members, member->id, member);
     return member;
 }
@@ -232,9 +228,8 @@ static void apply_holding_record(struct consumer_member *member, const struct co
 
 /* ---- records ---- */
 
-/* `value` is NULL for a tombstone. A profile or regex keeps `bytes`, into which the value points. */
-static void apply_consumer_value(struct group_shard *shard, struct group *group, const struct group_record_key *key,
-                                 const union consumer_value *value, struct slice bytes)
+bool consumer_apply_value(struct group_shard *shard, struct group *group, const struct group_record_key *key,
+                          const union consumer_value *value, struct slice bytes)
 {
     struct consumer_group *consumer = group->consumer;
     struct consumer_member *member = NULL;
@@ -249,9 +244,9 @@ static void apply_consumer_value(struct group_shard *shard, struct group *group,
         consumer->assigned_wall_ms = value ? value->assignment_epoch.assignment_timestamp : 0;
         break;
     case CONSUMER_RECORD_OLD_TOPICS:
+    case CONSUMER_RECORD_LEDGER:
     case CONSUMER_RECORD_TOPOLOGY:
     case CONSUMER_RECORDS: break;
-    case CONSUMER_RECORD_LEDGER: share_apply_ledger(consumer, value ? &value->ledger : NULL); break;
     case CONSUMER_RECORD_REGEX: apply_regex_record(shard, group, key->name, value ? &value->regex : NULL, bytes); break;
     case CONSUMER_RECORD_PROFILE:
         member = open_consumer_member(group, key->name);
@@ -267,26 +262,21 @@ static void apply_consumer_value(struct group_shard *shard, struct group *group,
         break;
     }
     if (member) close_consumer_member(shard, member);
+    return true;
 }
 
 bool consumer_apply(struct group_shard *shard, struct group *group, const struct group_record_key *key, struct slice value)
 {
-    bool is_streams = key->group_kind == GROUP_KIND_STREAMS;
-    if (slice_is_null(value)) {
-        apply_consumer_value(shard, group, key, NULL, SLICE_NULL);
-        return !is_streams || streams_apply(shard, group, key, NULL);
-    }
+    if (slice_is_null(value)) return group->consumer->type->apply(shard, group, key, NULL, SLICE_NULL);
     bool is_kept = key->kind == CONSUMER_RECORD_PROFILE || key->kind == CONSUMER_RECORD_REGEX;
     struct slice bytes = is_kept ? text_copy(value) : value;
     union consumer_value parsed;
     struct arena arena;
     arena_init(&arena, SIZE_MAX); /* the codec compares each count with the bytes that are left */
     bool is_sound = group_record_parse_consumer(key->group_kind, key->kind, bytes, &arena, &parsed) == ERR_OK;
-    if (is_sound) {
-        union consumer_value common = is_streams ? streams_widen(key->kind, &parsed, &arena) : parsed;
-        apply_consumer_value(shard, group, key, &common, bytes);
-        is_sound = !is_streams || streams_apply(shard, group, key, &parsed);
-    } else if (is_kept)
+    if (is_sound)
+        is_sound = group->consumer->type->apply(shard, group, key, &parsed, bytes);
+    else if (is_kept)
         text_free(bytes);
     arena_deinit(&arena);
     return is_sound;
@@ -294,16 +284,16 @@ bool consumer_apply(struct group_shard *shard, struct group *group, const struct
 
 /* ---- life ---- */
 
-void consumer_create(struct group_shard *shard, struct group *group, enum group_kind kind)
+void consumer_create(struct group_shard *shard, struct group *group, const struct consumer_type *type)
 {
     ASSERT(!group->consumer);
-    struct consumer_group *consumer = mem_alloc(sizeof *consumer);
-    *consumer = (struct consumer_group){.kind = kind,
+    struct consumer_group *consumer = mem_alloc(type->group_bytes);
+    *consumer = (struct consumer_group){.type = type,
+                                        .kind = type->kind,
                                         .epoch = CONSUMER_FIRST_EPOCH,
                                         .assignment_epoch = CONSUMER_FIRST_EPOCH,
                                         .hashed_version = -1,
-                                        .assigned_ms = -1,
-                                        .streams = {.validated_epoch = -1, .standby_count = -1}};
+                                        .assigned_ms = -1};
     map_init(&consumer->members, shard->seed);
     map_init(&consumer->regexes, shard->seed);
     map_init(&consumer->instances, shard->seed);
@@ -312,12 +302,13 @@ void consumer_create(struct group_shard *shard, struct group *group, enum group_
     map_init(&consumer->logged, shard->seed);
     list_init(&consumer->queue);
     group->consumer = consumer;
+    group->type = &type->group;
+    if (type->reset) type->reset(group);
 }
 
 void consumer_destroy(struct group_shard *shard, struct group *group)
 {
     struct consumer_group *consumer = group->consumer;
-    if (!consumer) return;
     MAP_FOR_EACH (&consumer->members, struct consumer_member, member) {
         (void)open_consumer_member(group, member->id);
         apply_profile_record(shard, member, NULL, SLICE_NULL);
@@ -326,10 +317,9 @@ void consumer_destroy(struct group_shard *shard, struct group *group)
         close_consumer_member(shard, member);
     }
     MAP_FOR_EACH (&consumer->regexes, const struct consumer_regex, regex) apply_regex_record(shard, group, regex->text, NULL, SLICE_NULL);
-    share_apply_ledger(consumer, NULL);
-    streams_forget_topology(consumer);
+    if (consumer->type->reset) consumer->type->reset(group);
     consumer_forget_log(consumer);
-    ASSERT(consumer_bytes(consumer) == sizeof *consumer);
+    ASSERT(consumer_bytes(group) == CONSUMER_GROUP_BYTES);
     map_deinit(&consumer->members);
     map_deinit(&consumer->regexes);
     map_deinit(&consumer->instances);
@@ -338,11 +328,13 @@ void consumer_destroy(struct group_shard *shard, struct group *group)
     map_deinit(&consumer->logged);
     mem_free(consumer);
     group->consumer = NULL;
+    group->type = &classic_group_type;
 }
 
-size_t consumer_bytes(const struct consumer_group *consumer)
+size_t consumer_bytes(const struct group *group)
 {
-    return consumer ? sizeof *consumer + consumer->bytes + consumer->queue_bytes + consumer->held.bytes + consumer->topics.bytes : 0;
+    const struct consumer_group *consumer = group->consumer;
+    return CONSUMER_GROUP_BYTES + consumer->bytes + consumer->queue_bytes + consumer->held.bytes + consumer->topics.bytes;
 }
 
 /* That no partition is held twice is not asserted: the log may be another program's. The tests check it. */
@@ -350,6 +342,7 @@ void consumer_invariants(const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
     uint32_t classic_count = 0;
+    classic_group_type.invariants(group);
     ASSERT(group->state == GROUP_EMPTY && map_count(&group->pending) == 0);
     ASSERT(list_is_empty(&consumer->queue) == !consumer->batch);
     ASSERT_IMPLIES(consumer->is_downgrading || map_count(&consumer->logged) == 0, consumer->batch);

@@ -1,6 +1,6 @@
-/* What members are told, and what they wait for. See group_internal.h. Answers are copied into the request's arena: the group may
+/* What members are told, and what they wait for. See classic_internal.h. Answers are copied into the request's arena: the group may
  * change before they are sent. */
-#include "broker/coordinators/groups/core/group_internal.h"
+#include "broker/coordinators/groups/core/classic_internal.h"
 
 #include "common/assert.h"
 

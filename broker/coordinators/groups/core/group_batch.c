@@ -1,5 +1,5 @@
-/* Records on their way to the log. See group_internal.h, group_shard.h. */
-#include "broker/coordinators/groups/core/consumer_steps.h"
+/* Records on their way to the log. See group_effects.h, group_shard.h. */
+#include "broker/coordinators/groups/core/group_effects.h"
 
 #include "common/array.h"
 #include "common/assert.h"
@@ -10,7 +10,7 @@
 struct group_batch *batch_create(struct group *group, enum batch_kind kind)
 {
     struct group_batch *batch = mem_alloc(sizeof *batch);
-    *batch = (struct group_batch){.kind = kind, .group = group, .generation = group->generation, .timer.kind = GROUP_TIMER_COMMIT};
+    *batch = (struct group_batch){.kind = kind, .group = group, .generation = group->generation};
     batch->producer_id = -1;
     list_init(&batch->readers);
     writer_init(&batch->bytes, 256);
@@ -18,6 +18,14 @@ struct group_batch *batch_create(struct group *group, enum batch_kind kind)
 }
 
 static const struct group_record *batch_records(const struct group_batch *batch) { return batch->append.records; }
+
+void static_swap_deinit(struct static_swap *swap)
+{
+    text_free(swap->old_id);
+    text_free(swap->new_id);
+    text_free(swap->leader_id);
+    mem_free(swap->protocols);
+}
 
 void batch_destroy(struct group_batch *batch)
 {
@@ -27,10 +35,7 @@ void batch_destroy(struct group_batch *batch)
     mem_free((void *)records);
     mem_free(batch->spans);
     writer_deinit(&batch->bytes);
-    text_free(batch->swap.old_id);
-    text_free(batch->swap.new_id);
-    text_free(batch->swap.leader_id);
-    mem_free(batch->swap.protocols);
+    if (batch->kind == BATCH_STATIC) static_swap_deinit(&batch->swap);
     mem_free(batch);
 }
 
@@ -75,88 +80,13 @@ void batch_add_record(struct group_batch *batch, struct slice key, struct slice 
     end_span(batch, span, slice_is_null(value));
 }
 
-static void add_key_tombstone(void *batch, struct slice key) { batch_add_record(batch, key, SLICE_NULL); }
-
-void batch_add_group_tombstone(struct group_batch *batch)
+void batch_add_classic_record(struct group_batch *batch, struct slice value)
 {
-    if (batch->group->consumer) {
-        consumer_each_key(batch->group, add_key_tombstone, batch);
-        return;
-    }
     struct record_span *span = new_span(batch);
     group_record_write_metadata_key(&batch->bytes, batch->group->id);
     span->value_at = writer_size(&batch->bytes);
-    end_span(batch, span, true);
-}
-
-void batch_add_logged_metadata(struct group_batch *batch)
-{
-    ASSERT(!slice_is_null(batch->group->logged));
-    struct record_span *span = new_span(batch);
-    group_record_write_metadata_key(&batch->bytes, batch->group->id);
-    span->value_at = writer_size(&batch->bytes);
-    writer_bytes(&batch->bytes, batch->group->logged);
-    end_span(batch, span, false);
-}
-
-static void fill_member(const struct group_member *member, struct slice assignment, struct group_metadata_value_members *out)
-{
-    *out = (struct group_metadata_value_members){
-        .member_id = member->id,
-        .group_instance_id = member->instance_id,
-        .client_id = member->client_id,
-        .client_host = member->client_host,
-        .rebalance_timeout = member->rebalance_timeout_ms,
-        .session_timeout = member->session_timeout_ms,
-        .subscription = group_member_metadata(member, member->group->protocol_name),
-        .assignment = assignment,
-    };
-    ASSERT(!slice_is_null(out->subscription));
-}
-
-/* Finds assignments by member id. If the leader names a member twice, the last assignment counts. */
-static void index_assignments(struct map *by_member, const struct sync_group_request_assignments *assignments, int32_t count)
-{
-    for (int32_t i = count - 1; i >= 0; i--) {
-        uintptr_t entry = (uintptr_t)&assignments[i];
-        if (!map_get(by_member, assignments[i].member_id)) map_put(by_member, assignments[i].member_id, (void *)entry);
-    }
-}
-
-void batch_add_metadata(struct group_batch *batch, const struct sync_group_request_assignments *assignments, int32_t count)
-{
-    struct group *group = batch->group;
-    struct map by_member;
-    map_init(&by_member, group->members.seed);
-    index_assignments(&by_member, assignments, count);
-    struct group_metadata_value_members *members = mem_calloc(group_member_count(group), sizeof *members);
-    int32_t n = 0;
-    MAP_FOR_EACH (&group->members, const struct group_member, member) {
-        const struct sync_group_request_assignments *given = map_get(&by_member, member->id);
-        struct slice own = batch->kind == BATCH_ASSIGNMENT ? SLICE_LITERAL("") : member->assignment;
-        fill_member(member, given ? given->assignment : own, &members[n++]);
-    }
-    struct group_metadata_value value = {
-        .protocol_type = slice_is_null(group->protocol_type) ? SLICE_LITERAL("") : group->protocol_type,
-        .generation = batch->kind == BATCH_CREATE ? 0 : group->generation,
-        .protocol = group->protocol_name,
-        .leader = group->leader ? group->leader->id : SLICE_NULL,
-        .current_state_timestamp = group->state_ms,
-        .members = members,
-        .members_count = n,
-    };
-    if (batch->kind == BATCH_CREATE) { /* without members: those are written with their assignments */
-        value.protocol_type = SLICE_LITERAL("");
-        value.protocol = value.leader = SLICE_NULL;
-        value.members_count = 0;
-    }
-    struct record_span *span = new_span(batch);
-    group_record_write_metadata_key(&batch->bytes, group->id);
-    span->value_at = writer_size(&batch->bytes);
-    group_record_write_metadata(&batch->bytes, &value);
-    end_span(batch, span, false);
-    mem_free(members);
-    map_deinit(&by_member);
+    if (value.n > 0) writer_bytes(&batch->bytes, value);
+    end_span(batch, span, slice_is_null(value));
 }
 
 /* ---- under way ---- */
@@ -176,6 +106,29 @@ static void make_records(struct group_batch *batch)
     batch->append.bytes = bytes.n;
 }
 
+void batch_answer(struct group_shard *shard, struct group_batch *batch, enum kafka_error error)
+{
+    struct group_request *request = batch->request;
+    if (!request) return;
+    batch->request = NULL;
+    if (error == KAFKA_NONE)
+        request_complete(shard, request);
+    else
+        request_fail(shard, request, error);
+}
+
+/* The batch is neither committed nor refused yet. Its clients get an error now, and its records take effect if they are committed later. */
+static void on_batch_timeout(struct group_shard *shard, struct group_timer *timer)
+{
+    struct group_batch *batch = CONTAINER_OF(timer, struct group_batch, timer);
+    enum kafka_error error = append_error_to_client(KAFKA_REQUEST_TIMED_OUT);
+    if (batch_has_metadata(batch)) batch->group->type->on_timeout(shard, batch, error);
+    batch->is_given_up = true;
+    batch_answer(shard, batch, error);
+    request_fail_all(shard, &batch->readers, error);
+    shard->waiting_count -= request_fail_all(shard, &batch->group->waiting, error);
+}
+
 void batch_submit(struct group_shard *shard, struct group_batch *batch, struct group_request *request)
 {
     ASSERT(batch->append.count > 0);
@@ -190,6 +143,7 @@ void batch_submit(struct group_shard *shard, struct group_batch *batch, struct g
     }
     list_push_back(&shard->batches, &batch->node);
     list_push_back(&shard->actions->appends, &batch->append.node);
+    batch->timer.on_timeout = on_batch_timeout;
     timer_set(shard, &batch->timer, shard->config->offsets_commit_timeout_ms);
 }
 

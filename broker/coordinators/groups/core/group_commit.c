@@ -2,7 +2,7 @@
  *
  * An OffsetCommit takes effect when its record is committed in the log (G-OFFMON). Several commits of a group may be on their way, and take
  * effect in the order of the log. Requests that delete offsets also delete those that are still on their way or staged. */
-#include "broker/coordinators/groups/core/share_internal.h"
+#include "broker/coordinators/groups/core/group_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -10,28 +10,6 @@
 #include "common/mutant.h"
 
 /* ---- OffsetCommit ---- */
-
-static enum kafka_error check_member_commit(const struct group *group, const struct group_request *request)
-{
-    const struct offset_commit_request *in = request->in.commit;
-    enum kafka_error error = group_check_member(group, in->member_id, in->group_instance_id);
-    if (error != KAFKA_NONE) return error;
-    if (in->generation_id_or_member_epoch != group->generation) return KAFKA_ILLEGAL_GENERATION;
-    if (request->is_transactional) return KAFKA_NONE; /* the next owner of a partition waits for the marker (require_stable) */
-    /* The member knows the new generation but not its assignment: its partitions may belong to another member by now. */
-    return group->state == GROUP_COMPLETING_REBALANCE ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_NONE;
-}
-
-/* Tools, and consumers that choose their partitions themselves, send a generation below 0. They may commit only while the group has no
- * members. A transaction may do so at any time, because TxnOffsetCommit names no member before version 3. */
-static enum kafka_error check_commit(const struct group *group, const struct group_request *request)
-{
-    const struct offset_commit_request *in = request->in.commit;
-    if (in->generation_id_or_member_epoch < 0 && group->state == GROUP_EMPTY) return KAFKA_NONE;
-    bool is_member = in->generation_id_or_member_epoch >= 0 || in->member_id.n > 0 || !slice_is_null(in->group_instance_id);
-    if (is_member) return check_member_commit(group, request);
-    return request->is_transactional ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
-}
 
 /* Kafka counts UTF-16 units. */
 static size_t utf16_length(struct slice text)
@@ -123,7 +101,7 @@ static void commit_to_unknown(struct group_shard *shard, struct group_request *r
     else if (shard_is_full(shard))
         request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
     else {
-        struct group *group = group_create(shard, request->group_id);
+        struct group *group = classic_create(shard, request->group_id);
         commit_offset(shard, group, request);
         if (group->batch_count == 0) group_destroy(shard, group);
     }
@@ -131,22 +109,19 @@ static void commit_to_unknown(struct group_shard *shard, struct group_request *r
 
 void on_offset_commit(struct group_shard *shard, struct group_request *request)
 {
-    const struct offset_commit_request *in = request->in.commit;
     struct group *group = group_get(shard, request->group_id);
     if (!group) {
         commit_to_unknown(shard, request);
         return;
     }
     if (request_waits(shard, group, request)) return;
-    enum kafka_error error = group->consumer ? consumer_check_commit(shard, group, request) : check_commit(group, request);
+    enum kafka_error error = group->type->has_offsets ? group->type->admit_commit(shard, group, request) : KAFKA_GROUP_ID_NOT_FOUND;
     /* A staged offset takes memory even if the group has its key already. */
     if (error == KAFKA_NONE && request->is_transactional && shard_is_exhausted(shard)) error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (error != KAFKA_NONE) {
         request_fail(shard, request, error);
         return;
     }
-    struct group_member *member = group_find_member(group, in->member_id);
-    if (member && !request->is_transactional) member_heard(shard, member); /* a consumer's commit counts as a heartbeat */
     commit_offset(shard, group, request);
 }
 
@@ -260,7 +235,8 @@ void on_offset_fetch(struct group_shard *shard, struct group_request *request)
 {
     const struct group *group = group_get(shard, request->group_id);
     struct group_batch *batch = group && group->batch_count > 0 && request->require_stable ? batch_newest(shard, group) : NULL;
-    enum kafka_error error = group && group->consumer ? consumer_check_fetch(group, request->in.fetch) : KAFKA_NONE;
+    enum kafka_error error = group && group->type->check_fetch ? group->type->check_fetch(group, request->in.fetch) : KAFKA_NONE;
+    if (group && !group->type->has_offsets) error = KAFKA_GROUP_ID_NOT_FOUND;
     if (error != KAFKA_NONE)
         request_fail(shard, request, error);
     else if (batch)
@@ -273,7 +249,7 @@ void on_offset_fetch(struct group_shard *shard, struct group_request *request)
 
 static enum kafka_error check_offset_delete(const struct group *group)
 {
-    if (!group || group_is_of_kind(group, GROUP_KIND_SHARE)) return KAFKA_GROUP_ID_NOT_FOUND;
+    if (!group || !group->type->has_offsets) return KAFKA_GROUP_ID_NOT_FOUND;
     return group->state == GROUP_EMPTY || group_is_consumer(group) ? KAFKA_NONE : KAFKA_NON_EMPTY_GROUP;
 }
 
@@ -294,7 +270,7 @@ static void begin_deletion(struct deletion *d, const struct group_shard *shard, 
     map_init(&d->under_way, shard->seed);
     for (int32_t i = 0; i < in->topics_count; i++)
         if (!map_get(&d->subscribed, in->topics[i].name)) map_put(&d->subscribed, in->topics[i].name, &marks[i]);
-    group_mark_subscribed(d->group, &d->subscribed);
+    d->group->type->mark_subscribed(d->group, &d->subscribed);
     batch_note_offsets_under_way(shard, d->group, &d->under_way);
 }
 
@@ -380,7 +356,7 @@ static struct group_batch *add_all_tombstones(struct group_shard *shard, struct 
     }
     batch->kind = BATCH_DELETE;
     batch->lacks_group_tombstone = shard->last_token != token_before || batch_is_full(batch);
-    if (!batch->lacks_group_tombstone) batch_add_group_tombstone(batch);
+    if (!batch->lacks_group_tombstone) batch->group->type->add_tombstones(batch);
     return batch;
 }
 
@@ -396,11 +372,7 @@ void on_delete(struct group_shard *shard, struct group_request *request)
         request_fail(shard, request, KAFKA_NON_EMPTY_GROUP);
         return;
     }
-    if (group->consumer && group->consumer->batch) { /* the log may refuse that its last member has gone */
-        request_waits_for_batch(shard, group->consumer->batch, request);
-        return;
-    }
-    if (group_is_of_kind(group, GROUP_KIND_SHARE) && share_erases_states_first(shard, group, request)) return;
+    if (group->type->defers_delete && group->type->defers_delete(shard, group, request)) return;
     shard->counters.groups_deleted++;
     batch_submit(shard, add_all_tombstones(shard, group), request);
 }

@@ -19,11 +19,6 @@ struct offset_pass {
     bool must_repeat;
 };
 
-bool cluster_has_deleted(const struct group_cluster *cluster, struct uuid id, struct known_topic *out)
-{
-    return cluster && cluster->deleted_by_id && cluster->deleted_by_id(cluster, id, out);
-}
-
 /* ---- records ---- */
 
 static void need_move_batch(struct offset_pass *pass)

@@ -13,27 +13,11 @@
 #define EXPIRY_RECORDS_PER_STEP 20000 /* bounds the memory of one round; the rest follows soon */
 #define EXPIRY_GO_ON_MS         100
 
-/* From when on the age of the offset counts. Returns false if it cannot expire now. */
-static bool unused_since(const struct group *group, const struct committed_offset *offset, int64_t *since_ms)
-{
-    *since_ms = offset->commit_ms;
-    if (group->consumer) {
-        if (group_size(group) == 0) *since_ms = max_i64(*since_ms, group->consumer->assigned_wall_ms);
-        return true;
-    }
-    if (slice_is_null(group->protocol_type)) return true; /* a simple group: since its commit */
-    if (group->state == GROUP_EMPTY) {
-        if (group->state_ms != -1) *since_ms = group->state_ms;
-        return true;
-    }
-    return group->state == GROUP_STABLE && group_is_consumer(group); /* topics it no longer subscribes to */
-}
-
 static bool is_expired(const struct group_shard *shard, const struct group *group, const struct group_topic *topic, uint32_t i)
 {
-    int64_t since_ms = 0;
     struct committed_offset offset = group_topic_at(topic, i);
-    if (!unused_since(group, &offset, &since_ms) || hidden_name_is(group_topic_name(topic))) return false;
+    int64_t since_ms = offset.commit_ms;
+    if (!group->type->unused_since(group, &since_ms) || hidden_name_is(group_topic_name(topic))) return false;
     if (staged_has(group, group_topic_name(topic), offset.partition) && !MUTANT("staged_offset_expires")) return false;
     if (offset.expire_ms >= 0) { /* the client chose how long the offset lives: the difference to its commit */
         int64_t lasts_ms = saturating_add_i64(offset.expire_ms, -max_i64(offset.commit_ms, -INT64_MAX));
@@ -68,7 +52,7 @@ static void mark_subscribed(const struct group_shard *shard, const struct group 
     map_init(&topics, shard->seed);
     for (size_t i = 0; i < expired->count; i++)
         map_put(&topics, group_topic_name(expired->items[i].topic), &expired->items[i].is_subscribed);
-    group_mark_subscribed(group, &topics);
+    group->type->mark_subscribed(group, &topics);
     map_deinit(&topics);
 }
 
@@ -104,7 +88,7 @@ static size_t expire_offsets(struct group_shard *shard, struct group *group, con
     bool has_more = batch->append.count < expired->offsets;
     if (is_over && !has_more) {
         batch->kind = BATCH_DELETE;
-        batch_add_group_tombstone(batch);
+        batch->group->type->add_tombstones(batch);
     }
     size_t count = batch->append.count;
     batch_submit(shard, batch, NULL);
@@ -114,7 +98,7 @@ static size_t expire_offsets(struct group_shard *shard, struct group *group, con
 static size_t expire_group(struct group_shard *shard, struct group *group)
 {
     size_t count = 0;
-    if (group->batch_count > 0 || group->is_deleting || group_is_of_kind(group, GROUP_KIND_SHARE)) return 0;
+    if (group->batch_count > 0 || group->is_deleting || !group->type->has_offsets) return 0;
     struct expired expired;
     find_expired(shard, group, &expired);
     bool is_over = group->state == GROUP_EMPTY && group_size(group) == 0 && map_count(&group->pending) == 0 &&
@@ -127,15 +111,14 @@ static size_t expire_group(struct group_shard *shard, struct group *group)
     return count;
 }
 
-void on_expiry(struct group_shard *shard)
+void on_expiry(struct group_shard *shard, struct group_timer *timer)
 {
     size_t count = 0;
     MAP_FOR_EACH (&shard->groups, struct group, group) {
         count += expire_group(shard, group);
         if (count >= EXPIRY_RECORDS_PER_STEP) break;
     }
-    timer_set(shard, &shard->expiry,
-              count >= EXPIRY_RECORDS_PER_STEP ? EXPIRY_GO_ON_MS : shard->config->offsets_retention_check_interval_ms);
+    timer_set(shard, timer, count >= EXPIRY_RECORDS_PER_STEP ? EXPIRY_GO_ON_MS : shard->config->offsets_retention_check_interval_ms);
 }
 
 /* ---- deleted topics ---- */

@@ -1,5 +1,6 @@
-/* JoinGroup, all versions. See group.h, the table in classic_group.c. The order of the checks is Kafka's: clients see which one failed. */
-#include "broker/coordinators/groups/core/group_internal.h"
+/* JoinGroup, all versions. See classic_group.h, the table in classic_group.c. The order of the checks is Kafka's: clients see which one
+ * failed. */
+#include "broker/coordinators/groups/core/classic_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -120,14 +121,6 @@ static void store_replacement(const struct join *join, struct static_swap *swap)
     batch_submit(join->shard, batch, NULL);
 }
 
-static void free_swap(struct static_swap *swap)
-{
-    text_free(swap->old_id);
-    text_free(swap->new_id);
-    text_free(swap->leader_id);
-    mem_free(swap->protocols);
-}
-
 /* KIP-345: another process, or the same one after a restart, takes an instance id over. */
 static void replace_static(const struct join *join, struct group_member *member, struct slice id)
 {
@@ -155,7 +148,7 @@ static void replace_static(const struct join *join, struct group_member *member,
         store_replacement(join, &swap);
         return;
     }
-    free_swap(&swap);
+    static_swap_deinit(&swap);
     rebalance_prepare_or_complete(shard, group);
 }
 
@@ -322,7 +315,7 @@ static void create_and_join(struct join *join)
         refuse_join(join, SLICE_LITERAL(""), KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
-    join->group = group_create(join->shard, join->request->group_id);
+    join->group = classic_create(join->shard, join->request->group_id);
     struct group_batch *batch = batch_create(join->group, BATCH_CREATE);
     batch_add_metadata(batch, NULL, 0);
     batch_submit(join->shard, batch, NULL);
@@ -339,9 +332,9 @@ void on_create_failed(struct group_shard *shard, struct group *group, enum kafka
     group_account(shard, group);
 }
 
-void on_join(struct group_shard *shard, struct group_request *request)
+void on_join(struct group_shard *shard, struct group *group, struct group_request *request)
 {
-    struct join join = {shard, group_get(shard, request->group_id), request, request->in.join};
+    struct join join = {shard, group, request, request->in.join};
     if (join.group && request_waits(shard, join.group, request)) return;
     if (join.group)
         join_group(&join);

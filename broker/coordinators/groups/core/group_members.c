@@ -1,5 +1,5 @@
-/* SyncGroup, Heartbeat, LeaveGroup, all versions. See group.h, the table in classic_group.c. */
-#include "broker/coordinators/groups/core/group_internal.h"
+/* SyncGroup, Heartbeat, LeaveGroup, all versions. See classic_group.h, the table in classic_group.c. */
+#include "broker/coordinators/groups/core/classic_internal.h"
 
 #include "common/assert.h"
 
@@ -37,10 +37,9 @@ static void store_assignment(struct group_shard *shard, struct group *group, con
     batch_submit(shard, batch, NULL);
 }
 
-void on_sync(struct group_shard *shard, struct group_request *request)
+void on_sync(struct group_shard *shard, struct group *group, struct group_request *request)
 {
     const struct sync_group_request *in = request->in.sync;
-    struct group *group = group_get(shard, request->group_id);
     if (!group || group->state == GROUP_EMPTY) {
         request_fail(shard, request, KAFKA_UNKNOWN_MEMBER_ID);
         return;
@@ -76,9 +75,9 @@ static enum kafka_error heartbeat(struct group_shard *shard, struct group *group
     return group->state == GROUP_PREPARING_REBALANCE ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_NONE;
 }
 
-void on_heartbeat(struct group_shard *shard, struct group_request *request)
+void on_heartbeat(struct group_shard *shard, struct group *group, struct group_request *request)
 {
-    enum kafka_error error = heartbeat(shard, group_get(shard, request->group_id), request->in.heartbeat);
+    enum kafka_error error = heartbeat(shard, group, request->in.heartbeat);
     request->out.heartbeat.error_code = (int16_t)(request->is_unsure ? KAFKA_NOT_COORDINATOR : error);
     request_complete(shard, request);
 }
@@ -137,11 +136,10 @@ static enum kafka_error leave_member_all(struct group_shard *shard, struct group
     return error;
 }
 
-void on_leave(struct group_shard *shard, struct group_request *request)
+void on_leave(struct group_shard *shard, struct group *group, struct group_request *request)
 {
     const struct leave_group_request *in = request->in.leave;
     struct leave_group_response *out = &request->out.leave;
-    struct group *group = group_get(shard, request->group_id);
     bool is_batch = request->version >= 3;
     struct leave_group_request_members only = {.member_id = in->member_id, .group_instance_id = SLICE_NULL, .reason = SLICE_NULL};
     int32_t count = is_batch ? in->members_count : 1;

@@ -1,5 +1,5 @@
-/* How a group comes to a new generation: prepare, join, assign, store. See group.h, the table in classic_group.c. */
-#include "broker/coordinators/groups/core/group_internal.h"
+/* How a group comes to a new generation: prepare, join, assign, store. See classic_group.h, the table in classic_group.c. */
+#include "broker/coordinators/groups/core/classic_internal.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
@@ -191,8 +191,20 @@ static void on_initial_delay(struct group_shard *shard, struct group *group)
     timer_set(shard, &group->join_timer, group->delay_ms);
 }
 
-static void on_sync_timeout(struct group_shard *shard, struct group *group)
+void classic_on_join_timeout(struct group_shard *shard, struct group_timer *timer)
 {
+    struct group *group = CONTAINER_OF(timer, struct group, join_timer);
+    ASSERT(group->state == GROUP_PREPARING_REBALANCE);
+    if (group->is_delaying)
+        on_initial_delay(shard, group);
+    else
+        rebalance_complete(shard, group);
+    group_account(shard, group);
+}
+
+void classic_on_sync_timeout(struct group_shard *shard, struct group_timer *timer)
+{
+    struct group *group = CONTAINER_OF(timer, struct group, sync_timer);
     if (group->state != GROUP_COMPLETING_REBALANCE && group->state != GROUP_STABLE) return;
     ASSERT(group->pending_sync_count > 0);
     MAP_FOR_EACH (&group->members, struct group_member, member) {
@@ -201,6 +213,7 @@ static void on_sync_timeout(struct group_shard *shard, struct group *group)
         member_drop(shard, member);
     }
     rebalance_prepare(shard, group);
+    group_account(shard, group);
 }
 
 static void on_member_gone(struct group_shard *shard, struct group *group)
@@ -213,56 +226,22 @@ static void on_member_gone(struct group_shard *shard, struct group *group)
 
 /* A member that waits for a rebalance need not send heartbeats, so it does not time out. A new member does: it does not know its id yet,
  * and only this timer notices that its client went away. */
-static void on_session_timeout(struct group_shard *shard, struct group_member *member)
+void classic_on_session_timeout(struct group_shard *shard, struct group_timer *timer)
 {
+    struct group_member *member = CONTAINER_OF(timer, struct group_member, session);
     struct group *group = member->group;
     if (!member->is_new && (member->join || member->sync)) return;
     group_remember(shard, group, REBALANCE_MEMBER_TIMED_OUT, member, SLICE_NULL);
     member_drop(shard, member);
     on_member_gone(shard, group);
+    group_account(shard, group);
 }
 
-static void on_pending_timeout(struct group_shard *shard, struct group_pending *pending)
+void classic_on_pending_timeout(struct group_shard *shard, struct group_timer *timer)
 {
+    struct group_pending *pending = CONTAINER_OF(timer, struct group_pending, timer);
     struct group *group = pending->group;
     group_remove_pending(shard, pending);
     if (group->state == GROUP_PREPARING_REBALANCE && group_all_joined(group)) rebalance_complete(shard, group);
-}
-
-void on_group_timer(struct group_shard *shard, struct group_timer *timer)
-{
-    struct group *group = NULL;
-    switch (timer->kind) {
-    case GROUP_TIMER_SESSION: {
-        struct group_member *member = CONTAINER_OF(timer, struct group_member, session);
-        group = member->group;
-        on_session_timeout(shard, member);
-        break;
-    }
-    case GROUP_TIMER_PENDING: {
-        struct group_pending *pending = CONTAINER_OF(timer, struct group_pending, timer);
-        group = pending->group;
-        on_pending_timeout(shard, pending);
-        break;
-    }
-    case GROUP_TIMER_JOIN:
-        group = CONTAINER_OF(timer, struct group, join_timer);
-        ASSERT(group->state == GROUP_PREPARING_REBALANCE);
-        if (group->is_delaying)
-            on_initial_delay(shard, group);
-        else
-            rebalance_complete(shard, group);
-        break;
-    case GROUP_TIMER_SYNC:
-        group = CONTAINER_OF(timer, struct group, sync_timer);
-        on_sync_timeout(shard, group);
-        break;
-    case GROUP_TIMER_COMMIT:
-    case GROUP_TIMER_CONSUMER_SESSION:
-    case GROUP_TIMER_CONSUMER_DEADLINE:
-    case GROUP_TIMER_REGEX:
-    case GROUP_TIMER_MOVES:
-    case GROUP_TIMER_EXPIRY: UNREACHABLE();
-    }
     group_account(shard, group);
 }

@@ -1,7 +1,6 @@
 /* The effects that all groups of a shard share: timers, answers and the count of memory. */
-#include "broker/coordinators/groups/core/consumer_steps.h"
+#include "broker/coordinators/groups/core/group_effects.h"
 
-#include "common/assert.h"
 #include "common/checked.h"
 
 void timer_set(struct group_shard *shard, struct group_timer *timer, int64_t delay_ms)
@@ -27,6 +26,14 @@ void request_fail(struct group_shard *shard, struct group_request *request, enum
 {
     group_request_fail(request, request->is_unsure ? KAFKA_NOT_COORDINATOR : error);
     request_complete(shard, request);
+}
+
+uint32_t request_fail_all(struct group_shard *shard, struct list *requests, enum kafka_error error)
+{
+    uint32_t count = 0;
+    for (struct list_node *node; (node = list_pop_front(requests)); count++)
+        request_fail(shard, CONTAINER_OF(node, struct group_request, node), error);
+    return count;
 }
 
 /* Other requests add at most one batch of the log, but these two may add megabytes. */
@@ -58,7 +65,7 @@ bool shard_is_exhausted(const struct group_shard *shard) { return is_pool_used_u
 
 void group_account(struct group_shard *shard, struct group *group)
 {
-    size_t bytes = group->bytes + group->offsets.bytes + consumer_bytes(group->consumer);
+    size_t bytes = group_bytes(group);
     shard->bytes += bytes;
     shard->bytes -= group->accounted.used;
     pool_set(shard->config->pool, &group->accounted, bytes);
@@ -74,4 +81,9 @@ bool request_waits(struct group_shard *shard, struct group *group, struct group_
     shard->waiting_count++;
     list_push_back(&group->waiting, &request->node);
     return true;
+}
+
+bool cluster_has_deleted(const struct group_cluster *cluster, struct uuid id, struct known_topic *out)
+{
+    return cluster && cluster->deleted_by_id && cluster->deleted_by_id(cluster, id, out);
 }

@@ -30,10 +30,7 @@
 #define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_SHARD_H
 
 #include "broker/coordinators/groups/core/assignor.h"
-#include "broker/coordinators/groups/core/consumer_group.h"
-#include "broker/coordinators/groups/core/group_cluster.h"
-#include "broker/coordinators/groups/core/group_records.h"
-#include "broker/coordinators/groups/core/group_request.h"
+#include "broker/coordinators/groups/core/group_type.h"
 #include "broker/coordinators/groups/core/stamp_age.h"
 
 #include "common/heap.h"
@@ -174,47 +171,16 @@ struct group_actions {
     bool lacks_memory;     /* something could not grow */
 };
 
-/* The seed is for hash tables (common/map.h). */
-void group_shard_init(struct group_shard *shard, const struct group_config *config, uint64_t seed);
-/* Asserts that the shard was unloaded, or never had a group. */
-void group_shard_deinit(struct group_shard *shard);
-/* *actions is overwritten. */
-void group_shard_step(struct group_shard *shard, const struct group_event *event, struct group_actions *actions);
-void group_shard_invariants(const struct group_shard *shard);
-
 /* ---- questions: they change nothing, and see only groups that are committed in the log ---- */
 
 /* NULL: no such group. */
 const struct group *group_shard_find(const struct group_shard *shard, struct slice group_id);
 /* All groups, in the order in which they came: start with *position = 0; NULL at the end. */
 const struct group *group_shard_next(const struct group_shard *shard, uint32_t *position);
-/* Fills one group of a DescribeGroups answer (authorized operations are the caller's). The shard must be ACTIVE, or the error says
- * why not. Slices point into the group: encode before the next step. */
-void group_shard_describe(const struct group_shard *shard, struct slice group_id, int16_t version, struct arena *arena,
-                          struct describe_groups_response_groups *out);
-/* The same for ConsumerGroupDescribe, of an ACTIVE shard. */
-void group_shard_describe_consumer(const struct group_shard *shard, struct slice group_id, struct arena *arena,
-                                   struct consumer_group_describe_response_groups *out);
-/* Checks a GROUP_CONSUMER_HEARTBEAT by itself, and gives a bad one its error message. Only a good one may go to a shard. */
-enum kafka_error group_check_consumer_heartbeat(const struct group_config *config, struct group_request *request);
-/* The same two for share groups. */
-void group_shard_describe_share(const struct group_shard *shard, struct slice group_id, struct arena *arena,
-                                struct share_group_describe_response_groups *out);
-enum kafka_error group_check_share_heartbeat(struct group_request *request);
-/* And for streams groups. */
-void group_shard_describe_streams(const struct group_shard *shard, struct slice group_id, struct arena *arena,
-                                  struct streams_group_describe_response_groups *out);
-enum kafka_error group_check_streams_heartbeat(struct group_request *request);
-/* Gives the question all partitions of its share group that have a state; none if there is no such group. */
-void group_shard_share_topics(const struct group_shard *shard, struct arena *arena,
-                              struct describe_share_group_offsets_request_groups *question);
 /* Does ListGroups with these filters name the group? Case does not count, as in Kafka. */
 bool group_matches_filters(const struct group *group, const struct slice *states, int32_t states_count, const struct slice *types,
                            int32_t types_count);
 void group_list_entry(const struct group *group, struct list_groups_response_groups *out);
-/* Whether a snapshot may begin: the shard is active, none is under way, and the log has no record that this coordinator does not
- * understand. A snapshot would lose such a record. */
-bool group_shard_can_snapshot(const struct group_shard *shard);
 /* An estimate of the heap that the shard takes, in bytes. */
 size_t group_shard_bytes(const struct group_shard *shard);
 

@@ -26,15 +26,6 @@ bool group_shard_can_snapshot(const struct group_shard *shard)
     return shard->counters.records_skipped == 0 && shard->counters.records_malformed == 0;
 }
 
-void group_note_logged(struct group *group, struct slice value)
-{
-    struct slice before = group->logged;
-    group->logged = text_copy(value);
-    group->bytes += value.n;
-    group->bytes -= before.n;
-    text_free(before);
-}
-
 /* ---- what is under way ---- */
 
 /* Keys of the group's records that are on their way into the log. */
@@ -133,16 +124,17 @@ static void write_metadata(struct lot *lot)
     struct group *group = lot->group;
     if (group->snapshot_serial == lot->shard->snapshot.serial) return;
     group->snapshot_serial = lot->shard->snapshot.serial;
-    if (!slice_is_null(group->logged) && !has_metadata_key(&lot->under_way, group->id)) batch_add_logged_metadata(batch_of(lot));
+    if (!slice_is_null(group->logged) && !has_metadata_key(&lot->under_way, group->id))
+        batch_add_classic_record(batch_of(lot), group->logged);
 }
 
 static bool is_lot_full(const struct lot *lot) { return lot->bytes + (lot->batch ? writer_size(&lot->batch->bytes) : 0) >= LOT_BYTES; }
 
 /* Returns false if the lot is full. A large record gets a batch of its own, as it had the first time. */
-static bool write_consumer_records(struct lot *lot)
+static bool write_records_of_type(struct lot *lot)
 {
-    if (!lot->group->consumer) return true;
-    MAP_FOR_EACH (&lot->group->consumer->logged, struct consumer_logged, logged) {
+    if (!lot->group->type->snapshot_records) return true;
+    MAP_FOR_EACH (lot->group->type->snapshot_records(lot->group), struct logged_record, logged) {
         if (logged->snapshot_serial == lot->shard->snapshot.serial) continue;
         if (is_lot_full(lot)) return false;
         logged->snapshot_serial = lot->shard->snapshot.serial;
@@ -180,7 +172,7 @@ static bool write_group(struct lot *lot, struct group *group)
     lot->group = group;
     collect_under_way(lot->shard, group, &lot->under_way);
     write_metadata(lot);
-    bool is_whole = write_consumer_records(lot) && write_topics(lot);
+    bool is_whole = write_records_of_type(lot) && write_topics(lot);
     submit(lot);
     map_deinit(&lot->under_way);
     return is_whole;

@@ -1,5 +1,5 @@
 /* See group_staged.h. */
-#include "broker/coordinators/groups/core/group_internal.h"
+#include "broker/coordinators/groups/core/group_effects.h"
 
 #include "common/assert.h"
 #include "common/mem.h"

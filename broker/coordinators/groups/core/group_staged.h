@@ -8,7 +8,7 @@
  *
  *  - For the same reason a tombstone also deletes the staged offsets of its key.
  *
- * Only this folder uses it. One owner thread. */
+ * Only the core uses it. One owner thread. */
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_STAGED_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_STAGED_H
 

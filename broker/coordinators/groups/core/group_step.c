@@ -22,8 +22,7 @@
  *   DELETED_CHANGED -                        offsets move                        -                   move_deleted_offsets
  *   SNAPSHOT        asserts                  its state again, in batches         asserts             on_snapshot
  *   UNLOADED        UNLOADED                 all who wait: NOT_COORDINATOR       -                   on_unloaded */
-#include "broker/coordinators/groups/core/share_internal.h"
-#include "broker/coordinators/groups/core/streams_internal.h"
+#include "broker/coordinators/groups/core/group_internal.h"
 
 #include "common/assert.h"
 
@@ -77,20 +76,20 @@ static void on_shard_request(struct group_shard *shard, struct group_request *re
     if (group) pool_assign(shard->config->pool, &group->accounted, request->user);
 }
 
+static void route_classic_request(struct group_shard *shard, struct group_request *request)
+{
+    struct group *group = group_get(shard, request->group_id);
+    const struct group_type *type = group ? group->type : &classic_group_type;
+    type->on_classic_request(shard, group, request);
+}
+
 void request_route(struct group_shard *shard, struct group_request *request)
 {
-    enum group_request_type type = request->type;
-    bool is_classic = type == GROUP_JOIN || type == GROUP_SYNC || type == GROUP_HEARTBEAT || type == GROUP_LEAVE;
-    struct group *group = is_classic ? group_get(shard, request->group_id) : NULL;
-    if (group && group->consumer) {
-        on_classic_member(shard, group, request);
-        return;
-    }
-    switch (type) {
-    case GROUP_JOIN: on_join(shard, request); break;
-    case GROUP_SYNC: on_sync(shard, request); break;
-    case GROUP_HEARTBEAT: on_heartbeat(shard, request); break;
-    case GROUP_LEAVE: on_leave(shard, request); break;
+    switch (request->type) {
+    case GROUP_JOIN:
+    case GROUP_SYNC:
+    case GROUP_HEARTBEAT:
+    case GROUP_LEAVE: route_classic_request(shard, request); break;
     case GROUP_OFFSET_COMMIT: on_offset_commit(shard, request); break;
     case GROUP_OFFSET_FETCH: on_offset_fetch(shard, request); break;
     case GROUP_OFFSET_DELETE: on_offset_delete(shard, request); break;
@@ -106,10 +105,17 @@ void request_route(struct group_shard *shard, struct group_request *request)
 
 /* ---- life ---- */
 
+static void on_moves_timer(struct group_shard *shard, struct group_timer *timer)
+{
+    (void)timer;
+    move_deleted_offsets(shard, NULL);
+}
+
 void group_shard_init(struct group_shard *shard, const struct group_config *config, uint64_t seed)
 {
-    *shard = (struct group_shard){.config = config, .seed = seed, .expiry.kind = GROUP_TIMER_EXPIRY, .scans.timer.kind = GROUP_TIMER_REGEX};
-    shard->moves.timer.kind = GROUP_TIMER_MOVES;
+    *shard = (struct group_shard){.config = config, .seed = seed, .expiry.on_timeout = on_expiry};
+    shard->moves.timer.on_timeout = on_moves_timer;
+    shard->scans.timer.on_timeout = on_regex_timer;
     map_init(&shard->groups, seed);
     map_init(&shard->transactions, seed);
     topic_names_init(&shard->names, seed);
@@ -127,14 +133,8 @@ static void on_loaded(struct group_shard *shard)
     ASSERT(shard->state == GROUP_SHARD_LOADING);
     shard->state = GROUP_SHARD_ACTIVE;
     timer_set(shard, &shard->expiry, shard->config->offsets_retention_check_interval_ms);
-    MAP_FOR_EACH (&shard->groups, struct group, group) group_resume(shard, group);
+    MAP_FOR_EACH (&shard->groups, struct group, group) group->type->resume(shard, group);
     move_deleted_offsets(shard, NULL);
-}
-
-static void fail_waiting(struct group_shard *shard, struct list *waiting, enum kafka_error error)
-{
-    struct list_node *node = NULL;
-    while ((node = list_pop_front(waiting))) request_fail(shard, CONTAINER_OF(node, struct group_request, node), error);
 }
 
 static void unload_batch(struct group_shard *shard, struct group_batch *batch)
@@ -142,19 +142,15 @@ static void unload_batch(struct group_shard *shard, struct group_batch *batch)
     list_remove(&batch->node);
     timer_cancel(shard, &batch->timer);
     batch->group->batch_count--;
-    fail_waiting(shard, &batch->readers, KAFKA_NOT_COORDINATOR);
+    request_fail_all(shard, &batch->readers, KAFKA_NOT_COORDINATOR);
     if (batch->request) request_fail(shard, batch->request, KAFKA_NOT_COORDINATOR);
     batch_destroy(batch);
 }
 
 static void unload_group(struct group_shard *shard, struct group *group)
 {
-    MAP_FOR_EACH (&group->members, struct group_member, member) {
-        member_fail_join(shard, member, member->id, KAFKA_NOT_COORDINATOR);
-        member_fail_sync(shard, member, KAFKA_NOT_COORDINATOR);
-    }
-    if (group->consumer) consumer_fail_answers(shard, group, KAFKA_NOT_COORDINATOR);
-    fail_waiting(shard, &group->waiting, KAFKA_NOT_COORDINATOR);
+    group->type->fail_requests(shard, group, KAFKA_NOT_COORDINATOR);
+    request_fail_all(shard, &group->waiting, KAFKA_NOT_COORDINATOR);
     shard->offset_count -= group->offsets.count;
     group_destroy(shard, group);
 }
@@ -185,28 +181,13 @@ void group_shard_deinit(struct group_shard *shard)
 
 /* ---- the step ---- */
 
-static void on_shard_timer(struct group_shard *shard, struct group_timer *timer)
-{
-    if (timer->kind == GROUP_TIMER_EXPIRY)
-        on_expiry(shard);
-    else if (timer->kind == GROUP_TIMER_COMMIT)
-        on_batch_timeout(shard, CONTAINER_OF(timer, struct group_batch, timer));
-    else if (timer->kind == GROUP_TIMER_REGEX)
-        on_regex_timer(shard);
-    else if (timer->kind == GROUP_TIMER_MOVES)
-        move_deleted_offsets(shard, NULL);
-    else if (timer->kind == GROUP_TIMER_CONSUMER_SESSION || timer->kind == GROUP_TIMER_CONSUMER_DEADLINE)
-        on_consumer_timer(shard, timer);
-    else
-        on_group_timer(shard, timer);
-}
-
 static void on_shard_tick(struct group_shard *shard)
 {
     struct heap_node *node = NULL;
     while ((node = heap_first(&shard->timers)) && node->key <= shard->now_ms) {
         heap_remove(&shard->timers, node);
-        on_shard_timer(shard, CONTAINER_OF(node, struct group_timer, node));
+        struct group_timer *timer = CONTAINER_OF(node, struct group_timer, node);
+        timer->on_timeout(shard, timer);
     }
 }
 
@@ -291,13 +272,15 @@ static void check_shard_groups(const struct group_shard *shard)
     size_t bytes = 0;
     uint32_t waiting = 0;
     MAP_FOR_EACH (&shard->groups, const struct group, group) {
-        group_invariants(group);
+        group->type->invariants(group);
+        group_offsets_invariants(&group->offsets);
+        staged_invariants(group);
         uint32_t batches = 0;
         LIST_FOR_EACH (&shard->batches, node) batches += CONTAINER_OF(node, struct group_batch, node)->group == group;
         LIST_FOR_EACH (&group->waiting, node) waiting++;
         ASSERT(batches == group->batch_count);
         ASSERT_IMPLIES(group->is_deleting, batches > 0);
-        ASSERT(group->accounted.used == group->bytes + group->offsets.bytes + consumer_bytes(group->consumer));
+        ASSERT(group->accounted.used == group_bytes(group));
         offsets += group->offsets.count;
         bytes += group->accounted.used;
     }

@@ -11,48 +11,79 @@
 #include "broker/coordinators/groups/core/share_internal.h"
 
 #include "common/assert.h"
+#include "common/mem.h"
 #include "common/mutant.h"
+
+#include <stdlib.h>
 
 #define WHOLE_TOPIC           (-1)
 #define LEDGER_PARTITIONS_MAX 100000 /* the record must fit into max.message.bytes */
 
+/* ---- the entries ---- */
+
+static int compare_ledger_entries(const void *left, const void *right)
+{
+    const struct ledger_entry *a = left, *b = right;
+    int order = memcmp(a->topic_id.bytes, b->topic_id.bytes, sizeof a->topic_id.bytes);
+    return order ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+/* ledger_sort() must follow. The array grows by half, because its capacity counts towards the limit of memory. */
+static void ledger_add(struct share_ledger *ledger, struct uuid topic_id, int32_t partition, enum ledger_status status)
+{
+    if (ledger->count == ledger->capacity) {
+        ledger->capacity += ledger->capacity / 2 + 2;
+        ledger->items = mem_realloc(ledger->items, ledger->capacity, sizeof *ledger->items);
+    }
+    ledger->items[ledger->count++] = (struct ledger_entry){topic_id, partition, status};
+}
+
+/* Keeps one entry for each partition. INITIALIZED wins over INITIALIZING. */
+static void ledger_sort(struct share_ledger *ledger)
+{
+    if (ledger->count < 2) return;
+    qsort(ledger->items, ledger->count, sizeof *ledger->items, compare_ledger_entries);
+    uint32_t kept = 1;
+    for (uint32_t i = 1; i < ledger->count; i++)
+        if (compare_ledger_entries(&ledger->items[kept - 1], &ledger->items[i]) != 0)
+            ledger->items[kept++] = ledger->items[i];
+        else if (ledger->items[i].status == LEDGER_INITIALIZED)
+            ledger->items[kept - 1].status = LEDGER_INITIALIZED;
+    ledger->count = kept;
+}
+
+static const struct ledger_entry *ledger_find(const struct share_ledger *ledger, struct uuid topic_id, int32_t partition)
+{
+    struct ledger_entry key = {.topic_id = topic_id, .partition = partition};
+    return ledger->count ? bsearch(&key, ledger->items, ledger->count, sizeof key, compare_ledger_entries) : NULL;
+}
+
 /* ---- the record ---- */
 
-static void add_ledger_topics(struct held_set *ledger,
+static void add_ledger_topics(struct share_ledger *ledger,
                               const struct share_group_state_partition_metadata_value_topic_partitions_info *topics, int32_t count,
                               enum ledger_status status)
 {
     for (int32_t i = 0; i < count; i++)
         for (int32_t k = 0; k < topics[i].partitions_count; k++)
-            if (topics[i].partitions[k] >= 0) held_set_add(ledger, topics[i].topic_id, topics[i].partitions[k], (int32_t)status);
-}
-
-/* Adds the partitions of `from` that `to`, which is sorted, lacks. */
-static void add_other_partitions(struct held_set *to, const struct held_set *from)
-{
-    uint32_t count = to->count;
-    for (const struct held_partition *held = from->items; held != held_set_end(from); held++)
-        if (!held_set_find(&(struct held_set){.items = to->items, .count = count}, held->topic_id, held->partition))
-            held_set_add(to, held->topic_id, held->partition, held->since_epoch);
-    held_set_sort(to);
+            if (topics[i].partitions[k] >= 0) ledger_add(ledger, topics[i].topic_id, topics[i].partitions[k], status);
 }
 
 /* Kafka has a partition in both lists while its offset is being set. Then it is ready. */
-void share_apply_ledger(struct consumer_group *consumer, const struct share_group_state_partition_metadata_value *value)
+void share_apply_ledger(struct group *group, const struct share_group_state_partition_metadata_value *value)
 {
-    struct held_set *ledger = &consumer->ledger, making = {0};
-    consumer->bytes -= held_set_bytes(ledger);
-    consumer->has_new_ledger = true;
-    held_set_deinit(ledger);
+    struct share_ledger *ledger = &share_of(group)->ledger;
+    group->consumer->bytes -= ledger->capacity * sizeof *ledger->items;
+    share_of(group)->has_new_ledger = true;
+    mem_free(ledger->items);
+    *ledger = (struct share_ledger){0};
     if (!value) return;
-    add_ledger_topics(ledger, value->initialized_topics, value->initialized_topics_count, LEDGER_READY);
+    add_ledger_topics(ledger, value->initialized_topics, value->initialized_topics_count, LEDGER_INITIALIZED);
+    add_ledger_topics(ledger, value->initializing_topics, value->initializing_topics_count, LEDGER_INITIALIZING);
     for (int32_t i = 0; i < value->deleting_topics_count; i++)
-        held_set_add(ledger, value->deleting_topics[i].topic_id, WHOLE_TOPIC, LEDGER_ERASING);
-    held_set_sort(ledger);
-    add_ledger_topics(&making, value->initializing_topics, value->initializing_topics_count, LEDGER_MAKING);
-    add_other_partitions(ledger, &making);
-    held_set_deinit(&making);
-    consumer->bytes += held_set_bytes(ledger);
+        ledger_add(ledger, value->deleting_topics[i].topic_id, WHOLE_TOPIC, LEDGER_DELETING);
+    ledger_sort(ledger);
+    group->consumer->bytes += ledger->capacity * sizeof *ledger->items;
 }
 
 /* The states of a deleted topic stay as long as it is kept. */
@@ -62,14 +93,14 @@ static bool find_ledger_topic(const struct group_cluster *cluster, struct uuid i
 }
 
 static struct share_group_state_partition_metadata_value_topic_partitions_info *ledger_topics(const struct group_cluster *cluster,
-                                                                                              const struct held_set *ledger,
+                                                                                              const struct share_ledger *ledger,
                                                                                               enum ledger_status status,
                                                                                               struct arena *arena, int32_t *count)
 {
     struct held_set part = {0};
     int32_t topic_count = 0;
-    for (const struct held_partition *held = ledger->items; held != held_set_end(ledger); held++)
-        if (held->since_epoch == (int32_t)status) held_set_add(&part, held->topic_id, held->partition, 0);
+    for (uint32_t i = 0; i < ledger->count; i++)
+        if (ledger->items[i].status == status) held_set_add(&part, ledger->items[i].topic_id, ledger->items[i].partition, 0);
     const struct held_topic *topics = held_set_by_topic(&part, arena, &topic_count);
     struct share_group_state_partition_metadata_value_topic_partitions_info *out = arena_calloc(arena, (size_t)topic_count, sizeof *out);
     for (int32_t i = 0; i < topic_count; i++) {
@@ -83,33 +114,34 @@ static struct share_group_state_partition_metadata_value_topic_partitions_info *
 }
 
 /* Leaves out topics that are gone: their states go with them. */
-static void write_ledger(struct group_shard *shard, struct group *group, struct held_set *ledger)
+static void write_ledger(struct group_shard *shard, struct group *group, struct share_ledger *ledger)
 {
     const struct group_cluster *cluster = shard->config->cluster;
     union consumer_value value = {.ledger = {0}};
     struct share_group_state_partition_metadata_value *out = &value.ledger;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    held_set_sort(ledger);
-    out->initializing_topics = ledger_topics(cluster, ledger, LEDGER_MAKING, &arena, &out->initializing_topics_count);
-    out->initialized_topics = ledger_topics(cluster, ledger, LEDGER_READY, &arena, &out->initialized_topics_count);
+    ledger_sort(ledger);
+    out->initializing_topics = ledger_topics(cluster, ledger, LEDGER_INITIALIZING, &arena, &out->initializing_topics_count);
+    out->initialized_topics = ledger_topics(cluster, ledger, LEDGER_INITIALIZED, &arena, &out->initialized_topics_count);
     const struct share_group_state_partition_metadata_value_topic_partitions_info *erasing =
-        ledger_topics(cluster, ledger, LEDGER_ERASING, &arena, &out->deleting_topics_count);
+        ledger_topics(cluster, ledger, LEDGER_DELETING, &arena, &out->deleting_topics_count);
     out->deleting_topics = arena_calloc(&arena, (size_t)out->deleting_topics_count, sizeof *out->deleting_topics);
     for (int32_t i = 0; i < out->deleting_topics_count; i++)
         out->deleting_topics[i] =
             (struct share_group_state_partition_metadata_value_deleting_topics){erasing[i].topic_id, erasing[i].topic_name};
     consumer_write_value(shard, group, CONSUMER_RECORD_LEDGER, SLICE_NULL, &value);
     arena_deinit(&arena);
-    held_set_deinit(ledger);
+    mem_free(ledger->items);
 }
 
-int32_t share_ready_count(const struct consumer_group *consumer, const struct known_topic *topic)
+int32_t share_ready_count(const struct group *group, const struct known_topic *topic)
 {
-    const struct held_partition *first = held_set_find(&consumer->ledger, topic->id, 0), *end = held_set_end(&consumer->ledger);
+    const struct share_ledger *ledger = &share_of(group)->ledger;
+    const struct ledger_entry *first = ledger_find(ledger, topic->id, 0);
     int32_t count = 0;
-    while (first && first + count < end && count < topic->partition_count && first[count].partition == count &&
-           uuid_equal(first[count].topic_id, topic->id) && (first[count].since_epoch == LEDGER_READY || MUTANT("share_assigns_unready")))
+    while (first && first + count < ledger->items + ledger->count && count < topic->partition_count && first[count].partition == count &&
+           uuid_equal(first[count].topic_id, topic->id) && (first[count].status == LEDGER_INITIALIZED || MUTANT("share_assigns_unready")))
         count++;
     return count;
 }
@@ -122,7 +154,7 @@ void group_shard_share_topics(const struct group_shard *shard, struct arena *are
     if (!group_is_of_kind(group, GROUP_KIND_SHARE)) return;
     int32_t count = 0;
     const struct share_group_state_partition_metadata_value_topic_partitions_info *topics =
-        ledger_topics(shard->config->cluster, &group->consumer->ledger, LEDGER_READY, arena, &count);
+        ledger_topics(shard->config->cluster, &share_of(group)->ledger, LEDGER_INITIALIZED, arena, &count);
     question->topics = arena_calloc(arena, (size_t)count, sizeof *question->topics);
     for (int32_t i = 0; i < count; i++) {
         struct known_topic deleted;
@@ -136,7 +168,7 @@ void group_shard_share_topics(const struct group_shard *shard, struct arena *are
 
 static bool is_order_out(const struct group_shard *shard, const struct group *group)
 {
-    return shard->now_ms < group->consumer->order_until_ms;
+    return shard->now_ms < share_of(group)->order_until_ms;
 }
 
 static void add_to_order(struct group_request *request, struct uuid topic_id, int32_t partition, int64_t start_offset)
@@ -151,38 +183,39 @@ static void add_to_order(struct group_request *request, struct uuid topic_id, in
 }
 
 /* The topics of the order as a set of WHOLE_TOPIC; with `is_failed`, only those of which a partition has failed. */
-static struct held_set order_topics(const struct share_order *order, bool is_failed)
+static struct share_ledger order_topics(const struct share_order *order, bool is_failed)
 {
-    struct held_set topics = {0};
+    struct share_ledger topics = {0};
     for (uint32_t i = 0; i < order->count; i++)
-        if (!is_failed || order->partitions[i].error) held_set_add(&topics, order->partitions[i].topic_id, WHOLE_TOPIC, LEDGER_ERASING);
-    held_set_sort(&topics);
+        if (!is_failed || order->partitions[i].error) ledger_add(&topics, order->partitions[i].topic_id, WHOLE_TOPIC, LEDGER_DELETING);
+    ledger_sort(&topics);
     return topics;
 }
 
 /* Step 1. A topic whose deletion was broken off is made anew: the order's epoch overwrites what is left. */
 static void begin_order(struct group_shard *shard, struct group *group, struct group_request *request, bool is_erasing)
 {
-    struct consumer_group *consumer = group->consumer;
+    struct share_group *share = share_of(group);
     struct share_order *order = &request->order;
-    struct held_set topics = order_topics(order, false), ledger = {0}, added = {0};
-    for (const struct held_partition *held = consumer->ledger.items; held != held_set_end(&consumer->ledger); held++)
-        if (!held_set_find(&topics, held->topic_id, WHOLE_TOPIC) || (!is_erasing && held->partition != WHOLE_TOPIC))
-            held_set_add(&ledger, held->topic_id, held->partition, held->since_epoch);
+    struct share_ledger topics = order_topics(order, false), ledger = {0};
+    for (uint32_t i = 0; i < share->ledger.count; i++) {
+        const struct ledger_entry *entry = &share->ledger.items[i];
+        if (!ledger_find(&topics, entry->topic_id, WHOLE_TOPIC) || (!is_erasing && entry->status != LEDGER_DELETING))
+            ledger_add(&ledger, entry->topic_id, entry->partition, entry->status);
+    }
+    for (uint32_t i = 0; is_erasing && i < topics.count; i++) ledger_add(&ledger, topics.items[i].topic_id, WHOLE_TOPIC, LEDGER_DELETING);
     for (uint32_t i = 0; !is_erasing && i < order->count; i++)
-        held_set_add(&added, order->partitions[i].topic_id, order->partitions[i].partition, LEDGER_MAKING);
-    add_other_partitions(&ledger, is_erasing ? &topics : &added);
+        ledger_add(&ledger, order->partitions[i].topic_id, order->partitions[i].partition, LEDGER_INITIALIZING);
     write_ledger(shard, group, &ledger);
-    held_set_deinit(&topics);
-    held_set_deinit(&added);
+    mem_free(topics.items);
     order->is_erasing = is_erasing;
-    order->state_epoch = consumer->epoch;
-    order->token = consumer->order_token = request->random[0];
-    consumer->order_until_ms = shard->now_ms + SHARE_ORDER_MS;
+    order->state_epoch = group->consumer->epoch;
+    order->token = share->order_token = request->random[0];
+    share->order_until_ms = shard->now_ms + SHARE_ORDER_MS;
 }
 
 /* Topics that are gone take no room: the next record leaves them out. */
-static int64_t room_in_ledger(const struct group_cluster *cluster, const struct held_set *ledger)
+static int64_t room_in_ledger(const struct group_cluster *cluster, const struct share_ledger *ledger)
 {
     int64_t room = LEDGER_PARTITIONS_MAX;
     bool exists = false;
@@ -205,15 +238,15 @@ bool share_make_states(struct group_shard *shard, struct group *group, struct gr
     MAP_FOR_EACH (&consumer->topics.keys, const struct counted_key, name) {
         struct known_topic topic;
         if (!cluster->topic_by_name(cluster, counted_key_text(name), &topic)) continue;
-        int32_t ready = share_ready_count(consumer, &topic);
+        int32_t ready = share_ready_count(group, &topic);
         if (ready == topic.partition_count) continue;
         if (is_order_out(shard, group)) return true;
-        if (!is_any_missing) room = room_in_ledger(cluster, &consumer->ledger);
+        if (!is_any_missing) room = room_in_ledger(cluster, &share_of(group)->ledger);
         is_any_missing = true;
         for (int32_t p = ready; p < topic.partition_count; p++) {
-            const struct held_partition *held = held_set_find(&consumer->ledger, topic.id, p);
-            if (!held && room-- <= 0) break;
-            if (!held || held->since_epoch != LEDGER_READY) add_to_order(request, topic.id, p, ready > 0 ? 0 : -1);
+            const struct ledger_entry *entry = ledger_find(&share_of(group)->ledger, topic.id, p);
+            if (!entry && room-- <= 0) break;
+            if (!entry || entry->status != LEDGER_INITIALIZED) add_to_order(request, topic.id, p, ready > 0 ? 0 : -1);
         }
     }
     if (request->order.count > 0) begin_order(shard, group, request, false);
@@ -221,41 +254,38 @@ bool share_make_states(struct group_shard *shard, struct group *group, struct gr
 }
 
 /* A new topic becomes ready as a whole. Otherwise its other partitions would look like added ones, and begin at 0. */
-static bool is_made_ready(const struct order_partition *done, const struct held_set *failed_topics)
+static bool is_made_ready(const struct order_partition *done, const struct share_ledger *failed_topics)
 {
     bool waits_for_topic = done->start_offset == -1 && !MUTANT("share_topic_half_ready");
-    return !done->error && !(waits_for_topic && held_set_find(failed_topics, done->topic_id, WHOLE_TOPIC));
+    return !done->error && !(waits_for_topic && ledger_find(failed_topics, done->topic_id, WHOLE_TOPIC));
 }
 
 static void note_order_done(struct group_shard *shard, struct group *group, const struct share_order *order)
 {
-    const struct held_set *before = &group->consumer->ledger;
-    struct held_set ledger = {0}, topics = order_topics(order, false), failed = order_topics(order, true);
+    const struct share_ledger *before = &share_of(group)->ledger;
+    struct share_ledger ledger = {0}, topics = order_topics(order, false), failed = order_topics(order, true);
     for (uint32_t i = 0; !order->is_erasing && i < order->count; i++)
         if (is_made_ready(&order->partitions[i], &failed))
-            held_set_add(&ledger, order->partitions[i].topic_id, order->partitions[i].partition, LEDGER_READY);
-    held_set_sort(&ledger);
-    struct held_set kept = {0};
-    for (const struct held_partition *held = before->items; held != held_set_end(before); held++)
-        if (!order->is_erasing || !held_set_find(&topics, held->topic_id, WHOLE_TOPIC) ||
-            held_set_find(&failed, held->topic_id, WHOLE_TOPIC))
-            held_set_add(&kept, held->topic_id, held->partition, held->since_epoch);
-    add_other_partitions(&ledger, &kept);
+            ledger_add(&ledger, order->partitions[i].topic_id, order->partitions[i].partition, LEDGER_INITIALIZED);
+    for (uint32_t i = 0; i < before->count; i++) {
+        const struct ledger_entry *entry = &before->items[i];
+        if (!order->is_erasing || !ledger_find(&topics, entry->topic_id, WHOLE_TOPIC) || ledger_find(&failed, entry->topic_id, WHOLE_TOPIC))
+            ledger_add(&ledger, entry->topic_id, entry->partition, entry->status);
+    }
     write_ledger(shard, group, &ledger);
-    held_set_deinit(&kept);
-    held_set_deinit(&topics);
-    held_set_deinit(&failed);
+    mem_free(topics.items);
+    mem_free(failed.items);
 }
 
 void on_share_report(struct group_shard *shard, struct group_request *request)
 {
     struct group *group = group_get(shard, request->group_id);
     if (!group_is_of_kind(group, GROUP_KIND_SHARE) ||
-        (group->consumer->order_token != request->in.share_report->token && !MUTANT("share_trusts_old_report"))) {
+        (share_of(group)->order_token != request->in.share_report->token && !MUTANT("share_trusts_old_report"))) {
         request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
-    group->consumer->order_until_ms = 0;
+    share_of(group)->order_until_ms = 0;
     if (consumer_defers(shard, group, request)) return;
     note_order_done(shard, group, request->in.share_report);
     consumer_answer(shard, group, request, KAFKA_NONE);
@@ -274,11 +304,11 @@ static void erase_whole_topic(struct group_request *request, const struct known_
     for (int32_t p = 0; p < topic->partition_count; p++) add_to_order(request, topic->id, p, -1);
 }
 
-bool share_erases_states_first(struct group_shard *shard, struct group *group, struct group_request *request)
+bool share_defers_delete(struct group_shard *shard, struct group *group, struct group_request *request)
 {
     const struct group_cluster *cluster = shard->config->cluster;
-    const struct held_set *ledger = &group->consumer->ledger;
-    if (consumer_defers(shard, group, request)) return true;
+    const struct share_ledger *ledger = &share_of(group)->ledger;
+    if (consumer_defers_delete(shard, group, request) || consumer_defers(shard, group, request)) return true;
     enum kafka_error error = check_share_is_idle(shard, group);
     for (uint32_t i = 0; !error && i < ledger->count; i++) {
         struct known_topic topic;
@@ -291,10 +321,10 @@ bool share_erases_states_first(struct group_shard *shard, struct group *group, s
     return true;
 }
 
-static bool has_ledger_topic(const struct held_set *ledger, const struct known_topic *topic)
+static bool has_ledger_topic(const struct share_ledger *ledger, const struct known_topic *topic)
 {
     for (int32_t p = WHOLE_TOPIC; p < topic->partition_count; p++)
-        if (held_set_find(ledger, topic->id, p)) return true;
+        if (ledger_find(ledger, topic->id, p)) return true;
     return false;
 }
 
@@ -312,7 +342,7 @@ static void erase_named_topics(const struct group_shard *shard, const struct gro
         to->topic_name = in->topics[i].topic_name;
         map_put(&seen, to->topic_name, to);
         bool exists = shard->config->cluster->topic_by_name(shard->config->cluster, to->topic_name, &topic);
-        if (exists && has_ledger_topic(&group->consumer->ledger, &topic)) {
+        if (exists && has_ledger_topic(&share_of(group)->ledger, &topic)) {
             to->topic_id = topic.id;
             erase_whole_topic(request, &topic);
             continue;

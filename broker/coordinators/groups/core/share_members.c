@@ -39,8 +39,8 @@ bool share_turns_away(struct group_shard *shard, struct group *group, struct gro
 
 struct group *share_create(struct group_shard *shard, struct slice id)
 {
-    struct group *group = group_create(shard, id);
-    consumer_create(shard, group, GROUP_KIND_SHARE);
+    struct group *group = classic_create(shard, id);
+    consumer_create(shard, group, &share_group_type);
     return group;
 }
 
@@ -144,11 +144,11 @@ static void look_at_ledger(struct group_shard *shard, struct group *group)
 {
     struct consumer_group *consumer = group->consumer;
     const struct group_cluster *cluster = shard->config->cluster;
-    if (!consumer->has_new_ledger || consumer->assignment_epoch != consumer->epoch) return;
-    consumer->has_new_ledger = false;
+    if (!share_of(group)->has_new_ledger || consumer->assignment_epoch != consumer->epoch) return;
+    share_of(group)->has_new_ledger = false;
     MAP_FOR_EACH (&consumer->topics.keys, const struct counted_key, name) {
         struct known_topic topic;
-        int32_t ready = cluster->topic_by_name(cluster, counted_key_text(name), &topic) ? share_ready_count(consumer, &topic) : 0;
+        int32_t ready = cluster->topic_by_name(cluster, counted_key_text(name), &topic) ? share_ready_count(group, &topic) : 0;
         if (ready == 0 || is_in_any_target(consumer, topic.id, ready - 1)) continue;
         consumer_remember(shard, group, REBALANCE_TOPICS_CHANGED, NULL);
         consumer_raise_epoch(shard, group);

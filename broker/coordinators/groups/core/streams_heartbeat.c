@@ -140,10 +140,7 @@ static struct topology *topology_of_pulse(const struct pulse *pulse, char flaw[s
     return topology;
 }
 
-static struct topology *known_topology(const struct group *group)
-{
-    return group && group->consumer ? group->consumer->streams.topology : NULL;
-}
+static struct topology *known_topology(const struct group *group) { return group && group->consumer ? streams_of(group)->topology : NULL; }
 
 /* As in Kafka 4.3, a group keeps its first topology. A member with an older one may stay, and is told so. */
 static enum kafka_error check_pulse_topology(struct pulse *pulse)
@@ -269,12 +266,12 @@ static enum kafka_error check_pulse_profile(struct pulse *pulse)
 /* Creates the group, or takes an empty classic one over with its offsets. The first member waits for others to come. */
 static void make_place_in_streams_group(struct pulse *pulse)
 {
-    if (!pulse->group) pulse->group = group_create(pulse->shard, pulse->request->group_id);
+    if (!pulse->group) pulse->group = classic_create(pulse->shard, pulse->request->group_id);
     struct group *group = pulse->group;
-    const char *obstacle = group->consumer ? NULL : consumer_upgrade(pulse->shard, group, GROUP_KIND_STREAMS);
+    const char *obstacle = group->consumer ? NULL : consumer_upgrade(pulse->shard, group, &streams_group_type);
     ASSERT(!obstacle && group->consumer != NULL);
     if (group_size(group) == 0)
-        group->consumer->streams.delayed_until_ms =
+        streams_of(group)->delayed_until_ms =
             pulse->shard->now_ms + consumer_setting_of(pulse->shard, group, STREAMS_INITIAL_REBALANCE_DELAY_MS);
     if (!slice_is_null(pulse->new_topology)) consumer_write(pulse->shard, group, CONSUMER_RECORD_TOPOLOGY, SLICE_NULL, pulse->new_topology);
 }
@@ -309,25 +306,25 @@ static void add_pulse_status(struct group_request *request, enum streams_status 
 static void tell_pulse_statuses(const struct pulse *pulse, const struct consumer_member *member)
 {
     const struct consumer_group *consumer = pulse->group->consumer;
-    const struct topology *topology = consumer->streams.topology;
+    const struct topology *topology = streams_of(pulse->group)->topology;
     struct group_request *request = pulse->request;
-    if (member->profile.topology_epoch < topology->value.epoch)
+    if (streams_member_of(member)->topology_epoch < topology->value.epoch)
         add_pulse_status(request, STREAMS_STALE_TOPOLOGY,
                          arena_printf(&request->arena, "The member's topology epoch %d is behind the group's topology epoch %d.",
-                                      member->profile.topology_epoch, topology->value.epoch));
+                                      streams_member_of(member)->topology_epoch, topology->value.epoch));
     if (consumer->assignment_epoch != consumer->epoch)
-        add_pulse_status(
-            request, STREAMS_ASSIGNMENT_DELAYED,
-            arena_printf(&request->arena, "Assignment delayed due to the configured %s.",
-                         pulse->shard->now_ms < consumer->streams.delayed_until_ms ? "initial rebalance delay" : "assignment interval"));
+        add_pulse_status(request, STREAMS_ASSIGNMENT_DELAYED,
+                         arena_printf(&request->arena, "Assignment delayed due to the configured %s.",
+                                      pulse->shard->now_ms < streams_of(pulse->group)->delayed_until_ms ? "initial rebalance delay"
+                                                                                                        : "assignment interval"));
     if (topology->status != STREAMS_READY)
         add_pulse_status(request, topology->status, arena_copy(&request->arena, slice_str(topology->detail)));
-    if (consumer->streams.shutdown_by[0])
+    if (streams_of(pulse->group)->shutdown_by[0])
         add_pulse_status(
             request, STREAMS_SHUTDOWN_APPLICATION,
             arena_printf(&request->arena,
                          "Streams group member %s encountered a fatal error and requested a shutdown for the entire application.",
-                         consumer->streams.shutdown_by));
+                         streams_of(pulse->group)->shutdown_by));
 }
 
 /* The answer may wait for the log, and the topology may be gone by then. */
@@ -365,18 +362,17 @@ static void begin_pulse_answer(const struct pulse *pulse, int32_t member_epoch)
 /* The wish holds until the group is empty. A member that was removed meanwhile may still make it, when it leaves. */
 static void note_shutdown_wish(const struct pulse *pulse)
 {
-    struct streams_state *streams = &pulse->group->consumer->streams;
+    struct streams_group *streams = streams_of(pulse->group);
     if (pulse->in->shutdown_application && group_size(pulse->group) > 0 && !streams->shutdown_by[0])
         (void)snprintf(streams->shutdown_by, sizeof streams->shutdown_by, "%.*s", SLICE_ARG(pulse->in->member_id));
 }
 
 static void serve_streams_member(const struct pulse *pulse, struct consumer_member *member)
 {
-    struct consumer_group *consumer = pulse->group->consumer;
     bool is_repeat = pulse->in->member_epoch != CONSUMER_EPOCH_JOIN && pulse->in->member_epoch != member->holding.epoch;
     consumer_member_heard(pulse->shard, member);
     note_shutdown_wish(pulse);
-    if (pulse->shard->now_ms >= consumer->streams.delayed_until_ms) consumer_make_due_targets(pulse->shard, pulse->group);
+    if (pulse->shard->now_ms >= streams_of(pulse->group)->delayed_until_ms) consumer_make_due_targets(pulse->shard, pulse->group);
     if (!is_repeat || MUTANT("streams_trusts_repeat")) {
         if (pulse->owned.count >= 0) member->knows_assignment = consumer_owns_exactly(pulse->owned, &member->holding.assigned);
         consumer_reconcile(pulse->shard, member, pulse->owned, false);
@@ -386,8 +382,8 @@ static void serve_streams_member(const struct pulse *pulse, struct consumer_memb
         consumer_setting_of(pulse->shard, pulse->group, CONSUMER_HEARTBEAT_INTERVAL_MS);
     tell_pulse_tasks(pulse, member);
     tell_pulse_statuses(pulse, member);
-    streams_tell_endpoints(consumer, pulse->request);
-    streams_tell_missing_topics(consumer->streams.topology, pulse->request);
+    streams_tell_endpoints(pulse->group, pulse->request);
+    streams_tell_missing_topics(streams_of(pulse->group)->topology, pulse->request);
 }
 
 static enum kafka_error handle_pulse(struct pulse *pulse)

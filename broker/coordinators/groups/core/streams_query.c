@@ -11,29 +11,30 @@
 
 uint64_t streams_endpoint_hash(const struct consumer_member *member)
 {
-    if (slice_is_null(member->profile.endpoint_host)) return 0;
-    uint64_t seed = map_hash(member->profile.endpoint_port, member->profile.endpoint_host), hash = seed;
+    if (slice_is_null(streams_member_of(member)->endpoint_host)) return 0;
+    uint64_t seed = map_hash(streams_member_of(member)->endpoint_port, streams_member_of(member)->endpoint_host), hash = seed;
     for (uint32_t i = 0; i < member->holding.assigned.count; i++)
         hash += map_hash(seed, held_partition_key(&member->holding.assigned.items[i]));
     return hash;
 }
 
 /* Clients only compare the epoch. A hash of what it stands for needs no record, and is the same after a failover. 0: no endpoints. */
-static int32_t endpoints_epoch(struct consumer_group *consumer)
+static int32_t endpoints_epoch(struct group *group)
 {
-    struct streams_state *streams = &consumer->streams;
+    struct streams_group *streams = streams_of(group);
     if (!streams->is_endpoints_hash_known) {
         streams->endpoints_hash = 0;
-        MAP_FOR_EACH (&consumer->members, const struct consumer_member, member) streams->endpoints_hash += member->endpoint_hash;
+        MAP_FOR_EACH (&group->consumer->members, const struct consumer_member, member)
+            streams->endpoints_hash += streams_member_of(member)->endpoint_hash;
         streams->is_endpoints_hash_known = true;
     }
-    return streams->endpoints_hash == 0 ? 0 : (int32_t)((streams->endpoints_hash + (uint64_t)consumer->topics_hash) % INT32_MAX) + 1;
+    return streams->endpoints_hash == 0 ? 0 : (int32_t)((streams->endpoints_hash + (uint64_t)group->consumer->topics_hash) % INT32_MAX) + 1;
 }
 
 static int compare_member_endpoints(const void *left, const void *right)
 {
-    const struct consumer_profile *a = &(*(const struct consumer_member *const *)left)->profile;
-    const struct consumer_profile *b = &(*(const struct consumer_member *const *)right)->profile;
+    const struct streams_member *a = streams_member_of(*(const struct consumer_member *const *)left);
+    const struct streams_member *b = streams_member_of(*(const struct consumer_member *const *)right);
     int order = slice_compare(a->endpoint_host, b->endpoint_host);
     return order ? order : a->endpoint_port - b->endpoint_port;
 }
@@ -71,28 +72,29 @@ static uint32_t tell_one_endpoint(const struct topology *topology, const struct 
         for (uint32_t i = 0; i < assigned->count; i++) held_set_add(&tasks, assigned->items[i].topic_id, assigned->items[i].partition, 0);
     }
     held_set_sort(&tasks);
-    out->user_endpoint.host = arena_copy(arena, members[0]->profile.endpoint_host);
-    out->user_endpoint.port = members[0]->profile.endpoint_port;
+    out->user_endpoint.host = arena_copy(arena, streams_member_of(members[0])->endpoint_host);
+    out->user_endpoint.port = streams_member_of(members[0])->endpoint_port;
     out->active_partitions = partitions_of_tasks(topology, &tasks, TASK_ACTIVE, arena, &out->active_partitions_count);
     out->standby_partitions = partitions_of_tasks(topology, &tasks, TASK_STANDBY, arena, &out->standby_partitions_count);
     held_set_deinit(&tasks);
     return taken;
 }
 
-void streams_tell_endpoints(struct consumer_group *consumer, struct group_request *request)
+void streams_tell_endpoints(struct group *group, struct group_request *request)
 {
     struct streams_group_heartbeat_response *out = &request->out.streams_heartbeat;
-    out->endpoint_information_epoch = endpoints_epoch(consumer);
+    out->endpoint_information_epoch = endpoints_epoch(group);
     if (out->endpoint_information_epoch == request->in.streams_heartbeat->endpoint_information_epoch) return;
-    const struct consumer_member **members = arena_calloc(&request->arena, map_count(&consumer->members), sizeof(struct consumer_member *));
+    const struct consumer_member **members =
+        arena_calloc(&request->arena, map_count(&group->consumer->members), sizeof(struct consumer_member *));
     uint32_t count = 0;
-    MAP_FOR_EACH (&consumer->members, const struct consumer_member, member)
-        if (!slice_is_null(member->profile.endpoint_host)) members[count++] = member;
+    MAP_FOR_EACH (&group->consumer->members, const struct consumer_member, member)
+        if (!slice_is_null(streams_member_of(member)->endpoint_host)) members[count++] = member;
     qsort(members, count, sizeof(struct consumer_member *), compare_member_endpoints);
     out->partitions_by_user_endpoint = arena_calloc(&request->arena, count, sizeof *out->partitions_by_user_endpoint);
     out->partitions_by_user_endpoint_count = 0;
     for (uint32_t at = 0; at < count;)
-        at += tell_one_endpoint(consumer->streams.topology, members + at, count - at, &request->arena,
+        at += tell_one_endpoint(streams_of(group)->topology, members + at, count - at, &request->arena,
                                 &out->partitions_by_user_endpoint[out->partitions_by_user_endpoint_count++]);
 }
 
@@ -182,7 +184,7 @@ static struct streams_group_describe_response_assignment describe_task_set(const
 static void describe_streams_member(const struct consumer_member *member, struct arena *arena,
                                     struct streams_group_describe_response_members *out)
 {
-    const struct topology *topology = member->group->consumer->streams.topology;
+    const struct topology *topology = streams_of(member->group)->topology;
     struct arena scratch; /* the caller's has a cap */
     arena_init(&scratch, SIZE_MAX);
     struct streams_group_member_metadata_value profile = streams_read_profile(member, &scratch);
@@ -192,8 +194,8 @@ static void describe_streams_member(const struct consumer_member *member, struct
         .rack_id = member->profile.rack,
         .client_id = member->profile.client_id,
         .client_host = member->profile.client_host,
-        .topology_epoch = member->profile.topology_epoch,
-        .process_id = member->profile.process_id,
+        .topology_epoch = streams_member_of(member)->topology_epoch,
+        .process_id = streams_member_of(member)->process_id,
         .client_tags = arena_calloc(arena, (size_t)profile.client_tags_count, sizeof *out->client_tags),
         .client_tags_count = profile.client_tags_count,
         .assignment = describe_task_set(topology, &member->holding.assigned, arena),
@@ -223,7 +225,7 @@ void group_shard_describe_streams(const struct group_shard *shard, struct slice 
     out->group_state = slice_str(consumer_group_state_name(consumer_group_state(group->consumer)));
     out->group_epoch = group->consumer->epoch;
     out->assignment_epoch = group->consumer->assignment_epoch;
-    out->topology = describe_topology(group->consumer->streams.topology, arena);
+    out->topology = describe_topology(streams_of(group)->topology, arena);
     out->members = arena_calloc(arena, group_size(group), sizeof *out->members);
     MAP_FOR_EACH (&group->consumer->members, const struct consumer_member, member)
         describe_streams_member(member, arena, &out->members[out->members_count++]);

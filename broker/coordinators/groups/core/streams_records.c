@@ -66,7 +66,8 @@ widen_streams_holding(const struct streams_group_current_member_assignment_value
     return to;
 }
 
-union consumer_value streams_widen(enum consumer_record kind, const union consumer_value *value, struct arena *arena)
+/* Returns what a streams group's value has in common with a consumer group's. */
+static union consumer_value streams_widen(enum consumer_record kind, const union consumer_value *value, struct arena *arena)
 {
     union consumer_value common = *value;
     if (kind == CONSUMER_RECORD_EPOCH)
@@ -83,7 +84,7 @@ union consumer_value streams_widen(enum consumer_record kind, const union consum
     return common;
 }
 
-static void apply_streams_epoch(struct streams_state *streams, const struct streams_group_metadata_value *value)
+static void apply_streams_epoch(struct streams_group *streams, const struct streams_group_metadata_value *value)
 {
     streams->validated_epoch = value ? value->validated_topology_epoch : -1;
     streams->standby_count = -1;
@@ -95,52 +96,68 @@ static void apply_streams_epoch(struct streams_state *streams, const struct stre
     }
 }
 
-static void apply_streams_profile(struct consumer_profile *profile, const struct streams_group_member_metadata_value *value)
+static void apply_streams_profile(struct streams_member *member, const struct streams_group_member_metadata_value *value)
 {
-    profile->process_id = value->process_id;
-    profile->topology_epoch = value->topology_epoch;
-    profile->endpoint_host = value->user_endpoint ? value->user_endpoint->host : SLICE_NULL;
-    profile->endpoint_port = value->user_endpoint ? value->user_endpoint->port : 0;
+    member->process_id = value->process_id;
+    member->topology_epoch = value->topology_epoch;
+    member->endpoint_host = value->user_endpoint ? value->user_endpoint->host : SLICE_NULL;
+    member->endpoint_port = value->user_endpoint ? value->user_endpoint->port : 0;
 }
 
-static void count_topology_inputs(struct consumer_group *consumer, void (*count)(struct counted_set *set, struct slice key))
+static void count_topology_inputs(struct group *group, void (*count)(struct counted_set *set, struct slice key))
 {
-    if (!consumer->streams.topology) return;
-    MAP_FOR_EACH (&consumer->streams.topology->topics, const struct topology_topic, topic)
-        if (topic->reader) count(&consumer->topics, topic->name);
+    if (!streams_of(group)->topology) return;
+    MAP_FOR_EACH (&streams_of(group)->topology->topics, const struct topology_topic, topic)
+        if (topic->reader) count(&group->consumer->topics, topic->name);
 }
 
-void streams_forget_topology(struct consumer_group *consumer)
+static void streams_forget_topology(struct group *group)
 {
-    count_topology_inputs(consumer, counted_set_remove);
-    consumer->bytes -= topology_heap_bytes(consumer->streams.topology);
-    topology_destroy(consumer->streams.topology);
-    consumer->streams.topology = NULL;
+    count_topology_inputs(group, counted_set_remove);
+    group->consumer->bytes -= topology_heap_bytes(streams_of(group)->topology);
+    topology_destroy(streams_of(group)->topology);
+    streams_of(group)->topology = NULL;
 }
 
-static bool apply_streams_topology(struct consumer_group *consumer, const struct streams_group_topology_value *value, uint64_t seed)
+static bool apply_streams_topology(struct group *group, const struct streams_group_topology_value *value, uint64_t seed)
 {
     char flaw[EXPLANATION_MAX];
     struct topology *topology = value ? topology_create(value, seed, flaw) : NULL;
     if (value && !topology) return false;
-    streams_forget_topology(consumer);
-    consumer->bytes += topology_heap_bytes(topology);
-    consumer->streams.topology = topology;
-    count_topology_inputs(consumer, counted_set_add);
+    streams_forget_topology(group);
+    group->consumer->bytes += topology_heap_bytes(topology);
+    streams_of(group)->topology = topology;
+    count_topology_inputs(group, counted_set_add);
     return true;
 }
 
-bool streams_apply(const struct group_shard *shard, struct group *group, const struct group_record_key *key,
-                   const union consumer_value *value)
+void streams_reset(struct group *group)
 {
-    struct streams_state *streams = &group->consumer->streams;
-    struct consumer_member *member = consumer_find_member(group, key->name);
+    streams_forget_topology(group);
+    apply_streams_epoch(streams_of(group), NULL);
+}
+
+bool streams_apply(struct group_shard *shard, struct group *group, const struct group_record_key *key, const union consumer_value *value,
+                   struct slice bytes)
+{
+    struct arena arena;
+    union consumer_value common;
+    arena_init(&arena, SIZE_MAX);
+    if (value) common = streams_widen(key->kind, value, &arena);
+    consumer_apply_value(shard, group, key, value ? &common : NULL, bytes);
+    arena_deinit(&arena);
+    struct streams_group *streams = streams_of(group);
+    struct streams_member *member = (struct streams_member *)consumer_find_member(group, key->name);
     streams->is_endpoints_hash_known = false;
     if (group_size(group) == 0) streams->shutdown_by[0] = '\0';
-    if (key->kind == CONSUMER_RECORD_TOPOLOGY) return apply_streams_topology(group->consumer, value ? &value->topology : NULL, shard->seed);
+    if (key->kind == CONSUMER_RECORD_TOPOLOGY) return apply_streams_topology(group, value ? &value->topology : NULL, shard->seed);
     if (key->kind == CONSUMER_RECORD_EPOCH) apply_streams_epoch(streams, value ? &value->streams_epoch : NULL);
-    if (member && value && key->kind == CONSUMER_RECORD_PROFILE) apply_streams_profile(&member->profile, &value->streams_profile);
-    if (member) member->endpoint_hash = streams_endpoint_hash(member);
+    if (!member) return true;
+    if (slice_is_null(member->member.profile_bytes))
+        apply_streams_profile(member, &(struct streams_group_member_metadata_value){.process_id = SLICE_LITERAL("")});
+    else if (value && key->kind == CONSUMER_RECORD_PROFILE)
+        apply_streams_profile(member, &value->streams_profile);
+    member->endpoint_hash = streams_endpoint_hash(&member->member);
     return true;
 }
 
@@ -156,9 +173,9 @@ struct streams_group_member_metadata_value streams_read_profile(const struct con
 
 /* ---- writing ---- */
 
-int32_t streams_ready_epoch(const struct consumer_group *consumer)
+int32_t streams_ready_epoch(const struct group *group)
 {
-    const struct topology *topology = consumer->streams.topology;
+    const struct topology *topology = streams_of(group)->topology;
     return topology && topology->status == STREAMS_READY ? topology->value.epoch : -1;
 }
 
@@ -172,7 +189,7 @@ void streams_write_epoch(struct group_shard *shard, struct group *group, int32_t
     CODEC_INIT(streams_group_metadata_value, &value.streams_epoch);
     value.streams_epoch.epoch = epoch;
     value.streams_epoch.metadata_hash = topics_hash;
-    value.streams_epoch.validated_topology_epoch = streams_ready_epoch(group->consumer);
+    value.streams_epoch.validated_topology_epoch = streams_ready_epoch(group);
     value.streams_epoch.last_assignment_configs = &standbys;
     value.streams_epoch.last_assignment_configs_count = 1;
     consumer_write_value(shard, group, CONSUMER_RECORD_EPOCH, SLICE_NULL, &value);
@@ -184,8 +201,8 @@ void streams_write_target(struct group_shard *shard, struct group *group, struct
     struct arena arena;
     union consumer_value value = {.streams_target = {0}};
     arena_init(&arena, SIZE_MAX);
-    STREAMS_FILL_TASKS(value.streams_target.active_tasks, group->consumer->streams.topology, target, TASK_ACTIVE, &arena);
-    STREAMS_FILL_TASKS(value.streams_target.standby_tasks, group->consumer->streams.topology, target, TASK_STANDBY, &arena);
+    STREAMS_FILL_TASKS(value.streams_target.active_tasks, streams_of(group)->topology, target, TASK_ACTIVE, &arena);
+    STREAMS_FILL_TASKS(value.streams_target.standby_tasks, streams_of(group)->topology, target, TASK_STANDBY, &arena);
     consumer_write_value(shard, group, CONSUMER_RECORD_TARGET, member_id, &value);
     arena_deinit(&arena);
 }
@@ -210,7 +227,7 @@ held_tasks_to_record(const struct topology *topology, const struct held_set *set
 
 void streams_write_holding(struct group_shard *shard, struct group *group, struct slice member_id, const struct consumer_holding *holding)
 {
-    const struct topology *topology = group->consumer->streams.topology;
+    const struct topology *topology = streams_of(group)->topology;
     const struct held_set *assigned = &holding->assigned, *revoking = &holding->revoking;
     union consumer_value value = {.streams_holding = {.member_epoch = holding->epoch,
                                                       .previous_member_epoch = holding->previous_epoch,

@@ -28,47 +28,20 @@ struct task_list *streams_task_lists(const struct topology *topology, const stru
     return lists;
 }
 
-static void add_tasks_as_active(struct held_set *to, const struct held_set *from)
-{
-    for (uint32_t i = 0; i < from->count; i++)
-        held_set_add(to, task_key_as(from->items[i].topic_id, TASK_ACTIVE), from->items[i].partition, 0);
-}
-
-struct held_set streams_tasks_beside(const struct consumer_member *member)
-{
-    struct held_set tasks = {0};
-    MAP_FOR_EACH (&member->group->consumer->members, const struct consumer_member, other) {
-        if (other == member || !slice_equal(other->profile.process_id, member->profile.process_id)) continue;
-        add_tasks_as_active(&tasks, &other->holding.assigned);
-        add_tasks_as_active(&tasks, &other->holding.revoking);
-    }
-    held_set_sort(&tasks);
-    return tasks;
-}
-
-bool streams_key_of_input(const struct consumer_group *consumer, struct slice topic, struct uuid *key)
-{
-    const struct topology_topic *input = consumer->streams.topology ? map_get(&consumer->streams.topology->topics, topic) : NULL;
-    if (!input || !input->reader) return false;
-    *key = input->reader->key;
-    return true;
-}
-
 /* ---- when the epoch rises ---- */
 
-int64_t streams_topics_hash(const struct group_cluster *cluster, const struct consumer_group *consumer)
+int64_t streams_topics_hash(const struct group_cluster *cluster, const struct group *group)
 {
-    if (!consumer->streams.topology) return 0;
-    topology_fit(consumer->streams.topology, cluster);
-    return consumer->streams.topology->topics_hash;
+    if (!streams_of(group)->topology) return 0;
+    topology_fit(streams_of(group)->topology, cluster);
+    return streams_of(group)->topology->topics_hash;
 }
 
 bool streams_is_outdated(const struct group_shard *shard, const struct group *group)
 {
-    const struct consumer_group *consumer = group->consumer;
-    if (streams_topics_hash(shard->config->cluster, consumer) != consumer->topics_hash) return true;
-    return streams_ready_epoch(consumer) != consumer->streams.validated_epoch ||
-           consumer_setting_of(shard, group, STREAMS_NUM_STANDBY_REPLICAS) != consumer->streams.standby_count;
+    if (streams_topics_hash(shard->config->cluster, group) != group->consumer->topics_hash) return true;
+    return streams_ready_epoch(group) != streams_of(group)->validated_epoch ||
+           consumer_setting_of(shard, group, STREAMS_NUM_STANDBY_REPLICAS) != streams_of(group)->standby_count;
 }
 
 /* ---- targets ---- */
@@ -79,9 +52,9 @@ static void number_processes(struct sticky_spec *spec, struct consumer_member *c
     struct map firsts; /* process id -> the element of process_of for its first member */
     map_init(&firsts, seed);
     for (uint32_t m = 0; m < spec->member_count; m++) {
-        const uint32_t *first = map_get(&firsts, members[m]->profile.process_id);
+        const uint32_t *first = map_get(&firsts, streams_member_of(members[m])->process_id);
         process_of[m] = first ? *first : spec->process_count++;
-        if (!first) map_put(&firsts, members[m]->profile.process_id, &process_of[m]);
+        if (!first) map_put(&firsts, streams_member_of(members[m])->process_id, &process_of[m]);
     }
     map_deinit(&firsts);
     spec->process_of = process_of;
@@ -113,11 +86,10 @@ static void note_former_tasks(const struct sticky_spec *spec, const struct topol
 struct held_set *streams_make_targets(const struct group_shard *shard, const struct group *group, struct consumer_member *const *members,
                                       struct arena *arena)
 {
-    const struct topology *topology = group->consumer->streams.topology;
-    struct sticky_spec spec = {.member_count = group_size(group),
-                               .standby_count = (uint32_t)max_i32(group->consumer->streams.standby_count, 0)};
+    const struct topology *topology = streams_of(group)->topology;
+    struct sticky_spec spec = {.member_count = group_size(group), .standby_count = (uint32_t)max_i32(streams_of(group)->standby_count, 0)};
     struct held_set *targets = arena_calloc(arena, spec.member_count, sizeof *targets);
-    if (streams_ready_epoch(group->consumer) < 0) return targets;
+    if (streams_ready_epoch(group) < 0) return targets;
     number_processes(&spec, members, shard->seed, arena);
     list_topology_tasks(&spec, topology, arena);
     for (uint32_t m = 0; m < spec.member_count; m++) note_former_tasks(&spec, topology, &members[m]->target, m, arena);
