@@ -91,16 +91,24 @@ static enum kafka_error check_beat_member(const struct beat *beat)
     return EXPLAINED(request, error, "Member %.*s is not a member of group %.*s.", SLICE_ARG(in->member_id), SLICE_ARG(in->group_id));
 }
 
-static enum kafka_error check_beat_epoch(const struct beat *beat, const struct consumer_holding *holding)
+enum kafka_error consumer_fence_epoch(const struct consumer_member *member, int32_t epoch, struct arena *arena, struct slice *message)
 {
+    *message =
+        arena_explain(arena,
+                      "The %s group member has a %s member epoch (%d) than the one known by the group coordinator (%d). The member "
+                      "must abandon all its partitions and rejoin.",
+                      member->group->type->name, epoch > member->holding.epoch ? "greater" : "smaller", epoch, member->holding.epoch);
+    return KAFKA_FENCED_MEMBER_EPOCH;
+}
+
+static enum kafka_error check_beat_epoch(const struct beat *beat, const struct consumer_member *member)
+{
+    const struct consumer_holding *holding = &member->holding;
     int32_t epoch = beat->in->member_epoch;
     if (epoch == holding->epoch) return KAFKA_NONE;
     bool is_previous = epoch < holding->epoch && epoch == holding->previous_epoch;
     if (is_previous && consumer_owned_in(beat->owned, &holding->assigned) == consumer_owned_count(beat->owned)) return KAFKA_NONE;
-    return EXPLAINED(beat->request, KAFKA_FENCED_MEMBER_EPOCH,
-                     "The consumer group member has a %s member epoch (%d) than the one known by the group coordinator (%d). The member "
-                     "must abandon all its partitions and rejoin.",
-                     epoch > holding->epoch ? "greater" : "smaller", epoch, holding->epoch);
+    return consumer_fence_epoch(member, epoch, &beat->request->arena, &beat->request->out.consumer_heartbeat.error_message);
 }
 
 /* A classic member does not say when it stops, so its instance id can be taken at any time. */
@@ -283,7 +291,7 @@ static enum kafka_error handle_beat(struct beat *beat)
         let_member_leave(beat, member);
         return KAFKA_NONE;
     }
-    error = check_beat_epoch(beat, &member->holding);
+    error = check_beat_epoch(beat, member);
     return error ? error : move_beat_member(beat);
 }
 

@@ -182,7 +182,7 @@ bool consumer_set_profile(struct group_shard *shard, struct group *group, struct
 static struct held_set copy_without_epochs(const struct held_set *set)
 {
     struct held_set copy = {0};
-    for (uint32_t i = 0; i < set->count; i++) held_set_add(&copy, set->items[i].topic_id, set->items[i].partition, 0);
+    held_set_add_all(&copy, set);
     return copy;
 }
 

@@ -55,17 +55,12 @@ static struct consumer_group_describe_response_assignment describe_held_set(cons
     return out;
 }
 
-static void add_held_set(struct held_set *to, const struct held_set *from)
-{
-    for (uint32_t i = 0; i < from->count; i++) held_set_add(to, from->items[i].topic_id, from->items[i].partition, 0);
-}
-
 static void describe_consumer_member(const struct group_cluster *cluster, const struct consumer_member *member, struct arena *arena,
                                      struct consumer_group_describe_response_members *out)
 {
     struct held_set held = {0};
-    add_held_set(&held, &member->holding.assigned);
-    add_held_set(&held, &member->holding.revoking);
+    held_set_add_all(&held, &member->holding.assigned);
+    held_set_add_all(&held, &member->holding.revoking);
     held_set_sort(&held);
     *out = (struct consumer_group_describe_response_members){
         .member_id = member->id,

@@ -32,6 +32,11 @@ void held_set_add(struct held_set *set, struct uuid topic_id, int32_t partition,
     set->items[set->count++] = (struct held_partition){topic_id, partition, since_epoch};
 }
 
+void held_set_add_all(struct held_set *to, const struct held_set *from)
+{
+    for (uint32_t i = 0; i < from->count; i++) held_set_add(to, from->items[i].topic_id, from->items[i].partition, 0);
+}
+
 void held_set_sort(struct held_set *set)
 {
     if (set->count < 2) return;

@@ -24,6 +24,8 @@ struct held_set {
 void held_set_deinit(struct held_set *set);
 /* Adds at the end. If that breaks the order, held_set_sort() must follow. */
 void held_set_add(struct held_set *set, struct uuid topic_id, int32_t partition, int32_t since_epoch);
+/* Adds the partitions of `from` at the end, with epoch 0. */
+void held_set_add_all(struct held_set *to, const struct held_set *from);
 /* Keeps one of equal partitions. */
 void held_set_sort(struct held_set *set);
 /* NULL: not in the set. */

@@ -173,6 +173,8 @@ void consumer_downgrade(struct group_shard *shard, struct group *group, bool mus
 bool is_blank_field(struct slice text);
 /* consumer_defers() for a group that may also be NULL, or a classic one that the heartbeat is to take over. */
 bool consumer_heartbeat_defers(struct group_shard *shard, struct group *group, struct group_request *request);
+/* Writes the message for a heartbeat with a wrong member epoch, and returns FENCED_MEMBER_EPOCH. */
+enum kafka_error consumer_fence_epoch(const struct consumer_member *member, int32_t epoch, struct arena *arena, struct slice *message);
 
 /* ---- for struct group_type ---- */
 

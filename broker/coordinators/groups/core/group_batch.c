@@ -63,6 +63,17 @@ void batch_add_offset(struct group_batch *batch, struct slice topic, int32_t par
     end_span(batch, span, false);
 }
 
+void batch_copy_offset(struct group_batch *batch, struct slice topic, struct uuid id, const struct committed_offset *offset)
+{
+    struct offset_commit_value value = {.offset = offset->offset,
+                                        .leader_epoch = offset->leader_epoch,
+                                        .metadata = offset->metadata,
+                                        .commit_timestamp = offset->commit_ms,
+                                        .expire_timestamp = offset->expire_ms,
+                                        .topic_id = id};
+    batch_add_offset(batch, topic, offset->partition, &value);
+}
+
 void batch_add_offset_tombstone(struct group_batch *batch, struct slice topic, int32_t partition)
 {
     struct record_span *span = new_span(batch);
@@ -147,6 +158,14 @@ void batch_submit(struct group_shard *shard, struct group_batch *batch, struct g
     timer_set(shard, &batch->timer, shard->config->offsets_commit_timeout_ms);
 }
 
+void batch_submit_or_destroy(struct group_shard *shard, struct group_batch *batch)
+{
+    if (batch->append.count > 0)
+        batch_submit(shard, batch, NULL);
+    else
+        batch_destroy(batch);
+}
+
 bool batch_is_too_large(const struct group_batch *batch) { return writer_size(&batch->bytes) > GROUP_BATCH_BYTES_MAX; }
 
 bool batch_is_full(const struct group_batch *batch)
@@ -226,6 +245,17 @@ void batch_add_tombstones_under_way(struct group_shard *shard, struct group_batc
         const struct group_batch *under_way = CONTAINER_OF(node, struct group_batch, node);
         if (under_way->group == batch->group && under_way->kind == BATCH_OFFSETS) add_tombstones_of(batch, under_way, topic);
     }
+}
+
+const void *offset_key_find(const struct map *keys, struct slice group, struct slice topic, int32_t partition)
+{
+    struct writer w;
+    if (map_count(keys) == 0) return NULL;
+    writer_init(&w, 128);
+    group_record_write_offset_key(&w, group, topic, partition);
+    const void *found = map_get(keys, writer_slice(&w));
+    writer_deinit(&w);
+    return found;
 }
 
 /* ---- errors ---- */

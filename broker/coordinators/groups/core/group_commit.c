@@ -280,17 +280,6 @@ static void end_offset_deletion(struct deletion *d)
     map_deinit(&d->under_way);
 }
 
-static bool is_being_written(const struct deletion *d, struct slice topic, int32_t partition)
-{
-    if (map_count(&d->under_way) == 0) return false;
-    struct writer key;
-    writer_init(&key, 256);
-    group_record_write_offset_key(&key, d->group->id, topic, partition);
-    bool is_there = map_get(&d->under_way, writer_slice(&key)) != NULL;
-    writer_deinit(&key);
-    return is_there;
-}
-
 static void delete_topic(const struct deletion *d, const struct offset_delete_request_topics *from,
                          struct offset_delete_response_topics *to)
 {
@@ -305,7 +294,8 @@ static void delete_topic(const struct deletion *d, const struct offset_delete_re
         to->partitions[k].partition_index = index;
         to->partitions[k].error_code = *is_subscribed ? KAFKA_GROUP_SUBSCRIBED_TO_TOPIC : KAFKA_NONE;
         if (*is_subscribed || batch_is_too_large(d->batch)) continue;
-        if (group_offsets_has(topic, index) || staged_has(d->group, from->name, index) || is_being_written(d, from->name, index))
+        if (group_offsets_has(topic, index) || staged_has(d->group, from->name, index) ||
+            offset_key_find(&d->under_way, d->group->id, from->name, index))
             batch_add_offset_tombstone(d->batch, from->name, index);
     }
 }

@@ -34,28 +34,12 @@ static void need_move_batch(struct offset_pass *pass)
 
 static bool is_key_under_way(const struct offset_pass *pass, struct slice topic, int32_t partition)
 {
-    struct writer key;
-    writer_init(&key, 256);
-    group_record_write_offset_key(&key, pass->group->id, topic, partition);
-    bool is_under_way = map_get(&pass->under_way, writer_slice(&key)) != NULL;
-    writer_deinit(&key);
-    return is_under_way;
+    return offset_key_find(&pass->under_way, pass->group->id, topic, partition) != NULL;
 }
 
 static bool is_key_busy(const struct offset_pass *pass, struct slice topic, int32_t partition)
 {
     return staged_has(pass->group, topic, partition) || is_key_under_way(pass, topic, partition);
-}
-
-static void add_moved_offset(struct offset_pass *pass, struct slice topic, struct uuid id, const struct committed_offset *offset)
-{
-    struct offset_commit_value value = {.offset = offset->offset,
-                                        .leader_epoch = offset->leader_epoch,
-                                        .metadata = offset->metadata,
-                                        .commit_timestamp = offset->commit_ms,
-                                        .expire_timestamp = offset->expire_ms,
-                                        .topic_id = id};
-    batch_add_offset(pass->batch, topic, offset->partition, &value);
 }
 
 /* ---- away ---- */
@@ -83,7 +67,7 @@ static void hide_offset(struct offset_pass *pass, const struct known_topic *owne
     bool is_busy = is_key_busy(pass, owner->name, offset->partition);
     bool is_copied = group_offsets_find(group_offsets_topic(&pass->group->offsets, hidden), offset->partition, &copy) &&
                      copy.offset == offset->offset && copy.commit_ms == offset->commit_ms;
-    if (!is_busy || !is_copied) add_moved_offset(pass, hidden, owner->id, offset);
+    if (!is_busy || !is_copied) batch_copy_offset(pass->batch, hidden, owner->id, offset);
     if (!is_busy) batch_add_offset_tombstone(pass->batch, owner->name, offset->partition);
 }
 
@@ -113,7 +97,7 @@ static void restore_offset(struct offset_pass *pass, struct slice hidden, const 
     if (!is_taken || !(uuid_is_zero(there.topic_id) || uuid_equal(there.topic_id, topic->id))) {
         if (is_key_busy(pass, topic->name, offset->partition)) return;
         if (is_taken && cluster_has_deleted(pass->shard->config->cluster, there.topic_id, &other)) return;
-        add_moved_offset(pass, topic->name, topic->id, offset);
+        batch_copy_offset(pass->batch, topic->name, topic->id, offset);
     }
     batch_add_offset_tombstone(pass->batch, hidden, offset->partition);
 }
@@ -162,10 +146,7 @@ static void move_offsets_of_group(struct offset_pass *pass)
     }
     if (!pass->batch) return;
     map_deinit(&pass->under_way);
-    if (pass->batch->append.count > 0)
-        batch_submit(pass->shard, pass->batch, NULL);
-    else
-        batch_destroy(pass->batch);
+    batch_submit_or_destroy(pass->shard, pass->batch);
     pass->batch = NULL;
 }
 

@@ -87,6 +87,8 @@ static inline bool batch_has_metadata(const struct group_batch *batch)
 struct group_batch *batch_create(struct group *group, enum batch_kind kind);
 void batch_destroy(struct group_batch *batch);
 void batch_add_offset(struct group_batch *batch, struct slice topic, int32_t partition, const struct offset_commit_value *value);
+/* Adds an offset that is committed already, under this topic and id. */
+void batch_copy_offset(struct group_batch *batch, struct slice topic, struct uuid id, const struct committed_offset *offset);
 void batch_add_offset_tombstone(struct group_batch *batch, struct slice topic, int32_t partition);
 /* A null value is a tombstone. */
 void batch_add_record(struct group_batch *batch, struct slice key, struct slice value);
@@ -101,6 +103,8 @@ bool batch_is_too_large(const struct group_batch *batch);
 /* Asks the caller to append the batch, which belongs to the shard from here on. `request`, which may be NULL, is answered with its outcome.
  */
 void batch_submit(struct group_shard *shard, struct group_batch *batch, struct group_request *request);
+/* Destroys an empty batch, and submits any other. */
+void batch_submit_or_destroy(struct group_shard *shard, struct group_batch *batch);
 /* Answers the request of the batch, unless it has its answer. */
 void batch_answer(struct group_shard *shard, struct group_batch *batch, enum kafka_error error);
 /* The newest batch of the group on its way to the log, not counting those of a snapshot; or NULL. */
@@ -111,6 +115,8 @@ struct group_batch *batch_with_classic_record(const struct group_shard *shard, c
 void request_waits_for_batch(struct group_shard *shard, struct group_batch *batch, struct group_request *request);
 /* Collects the keys of the group's offsets that are on their way to the log. The keys live as long as their batches. */
 void batch_note_offsets_under_way(const struct group_shard *shard, const struct group *group, struct map *keys);
+/* Looks the key of an offset up in a map of record keys; NULL: not there. */
+const void *offset_key_find(const struct map *keys, struct slice group, struct slice topic, int32_t partition);
 /* Adds tombstones for the group's offsets that are on their way to the log: those of one topic, or all (null). */
 void batch_add_tombstones_under_way(struct group_shard *shard, struct group_batch *batch, struct slice topic);
 enum kafka_error append_error_to_client(enum kafka_error error);

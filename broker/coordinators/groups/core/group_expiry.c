@@ -129,14 +129,6 @@ static bool is_of(const struct committed_offset *offset, struct uuid id)
     return uuid_is_zero(offset->topic_id) || uuid_equal(offset->topic_id, id);
 }
 
-static void submit_or_destroy(struct group_shard *shard, struct group_batch *batch)
-{
-    if (batch->append.count > 0)
-        batch_submit(shard, batch, NULL);
-    else
-        batch_destroy(batch);
-}
-
 static void drop_topic(struct group_shard *shard, struct group *group, struct slice name, struct uuid id)
 {
     struct group_batch *batch = batch_create(group, BATCH_OFFSETS);
@@ -153,7 +145,7 @@ static void drop_topic(struct group_shard *shard, struct group *group, struct sl
         batch = batch_with_room(shard, batch);
         batch_add_offset_tombstone(batch, name, key->partition);
     }
-    submit_or_destroy(shard, batch);
+    batch_submit_or_destroy(shard, batch);
 }
 
 void on_topic_deleted(struct group_shard *shard, struct slice topic, struct uuid id)

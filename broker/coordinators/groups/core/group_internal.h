@@ -7,9 +7,8 @@
 
 /* ---- records (group_replay.c): the only code that changes committed offsets, live and while loading ---- */
 
-void apply_record(struct group_shard *shard, const struct group_record *record);
 /* A record of a transaction, or of none (-1). */
-void apply_txn_record(struct group_shard *shard, const struct group_record *record, int64_t producer_id);
+void apply_record(struct group_shard *shard, const struct group_record *record, int64_t producer_id);
 
 /* ---- requests and their outcome (group_step.c, group_commit.c, group_outcome.c) ---- */
 

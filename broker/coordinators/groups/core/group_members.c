@@ -108,14 +108,6 @@ static enum kafka_error leave_one(struct group_shard *shard, struct group *group
     return error;
 }
 
-static void go_on_without(struct group_shard *shard, struct group *group)
-{
-    if (group->state == GROUP_STABLE || group->state == GROUP_COMPLETING_REBALANCE)
-        rebalance_prepare_or_complete(shard, group);
-    else
-        rebalance_complete_if_joined(shard, group);
-}
-
 /* As in Kafka, a Stable group also rebalances when a client leaves that only had a pending member id. */
 static enum kafka_error leave_member_all(struct group_shard *shard, struct group *group, const struct leave_group_request_members *leavers,
                                          int32_t count, struct leave_group_response_members *out)
@@ -130,7 +122,7 @@ static enum kafka_error leave_member_all(struct group_shard *shard, struct group
         out[i].error_code = (int16_t)error;
     }
     if (has_left) {
-        go_on_without(shard, group);
+        if (group->state != GROUP_EMPTY) rebalance_prepare_or_complete(shard, group);
         group_account(shard, group);
     }
     return error;

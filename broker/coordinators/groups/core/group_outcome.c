@@ -68,7 +68,7 @@ static void on_group_committed(struct group_shard *shard, struct group_batch *ba
     if (batch_has_metadata(batch))
         batch->group->type->on_committed(shard, batch);
     else if (batch->kind != BATCH_SNAPSHOT)
-        for (size_t i = 0; i < batch->append.count; i++) apply_txn_record(shard, &batch->append.records[i], batch->producer_id);
+        for (size_t i = 0; i < batch->append.count; i++) apply_record(shard, &batch->append.records[i], batch->producer_id);
     if (batch->lacks_group_tombstone) finish_large_deletion(shard, batch);
     batch_answer(shard, batch, KAFKA_NONE);
     answer_readers(shard, batch);

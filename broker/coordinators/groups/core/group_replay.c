@@ -47,9 +47,7 @@ static void apply_group_record(struct group_shard *shard, const struct group_rec
     if (!type->replay(type, shard, key, record)) skip_malformed(shard);
 }
 
-void apply_record(struct group_shard *shard, const struct group_record *record) { apply_txn_record(shard, record, -1); }
-
-void apply_txn_record(struct group_shard *shard, const struct group_record *record, int64_t producer_id)
+void apply_record(struct group_shard *shard, const struct group_record *record, int64_t producer_id)
 {
     struct group_record_key key;
     if (group_record_parse_key(record->key, &key) != ERR_OK) {

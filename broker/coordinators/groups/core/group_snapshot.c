@@ -52,17 +52,6 @@ static bool has_metadata_key(const struct map *keys, struct slice group)
     return is_there;
 }
 
-static const struct group_batch *writer_of_offset(const struct map *keys, struct slice group, struct slice topic, int32_t partition)
-{
-    struct writer w;
-    if (map_count(keys) == 0) return NULL;
-    writer_init(&w, 128);
-    group_record_write_offset_key(&w, group, topic, partition);
-    const struct group_batch *batch = map_get(keys, writer_slice(&w));
-    writer_deinit(&w);
-    return batch;
-}
-
 /* ---- writing ---- */
 
 struct lot {
@@ -101,22 +90,14 @@ static void put_off_key(struct group_shard *shard, struct staged_key *key)
 static void write_offset(struct lot *lot, const struct group_topic *topic, const struct committed_offset *offset)
 {
     struct slice name = group_topic_name(topic);
-    const struct group_batch *other = writer_of_offset(&lot->under_way, lot->group->id, name, offset->partition);
+    const struct group_batch *other = offset_key_find(&lot->under_way, lot->group->id, name, offset->partition);
     bool is_held = (other && other->producer_id >= 0) || staged_has(lot->group, name, offset->partition);
     if (is_held && !MUTANT("snapshot_overtakes_staged")) {
         put_off_key(lot->shard, staged_key_for(lot->shard, lot->group, name, offset->partition));
         return;
     }
     if (other && !MUTANT("snapshot_undoes_commit")) return;
-    struct offset_commit_value value = {
-        .offset = offset->offset,
-        .leader_epoch = offset->leader_epoch,
-        .metadata = offset->metadata,
-        .commit_timestamp = offset->commit_ms,
-        .expire_timestamp = offset->expire_ms,
-        .topic_id = offset->topic_id,
-    };
-    batch_add_offset(batch_of(lot), name, offset->partition, &value);
+    batch_copy_offset(batch_of(lot), name, offset->topic_id, offset);
 }
 
 static void write_metadata(struct lot *lot)

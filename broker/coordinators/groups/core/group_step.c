@@ -11,7 +11,7 @@
  *
  *   event           LOADING                  ACTIVE                              UNLOADED            function
  *   RECORD          state                    asserts                             -                   apply_record
- *   TXN_RECORD      staged offsets           asserts                             -                   apply_txn_record
+ *   TXN_RECORD      staged offsets           asserts                             -                   apply_record
  *   MARKER          offsets                  offsets                             -                   staged_end
  *   LOADED          timers, ACTIVE           asserts                             -                   on_loaded
  *   REQUEST         LOAD_IN_PROGRESS;        the group's                         NOT_COORDINATOR     on_request
@@ -200,10 +200,7 @@ static void dispatch_shard(struct group_shard *shard, const struct group_event *
         if (shard->state == GROUP_SHARD_UNLOADED) break;
         ASSERT(shard->state == GROUP_SHARD_LOADING);
         shard->counters.records_loaded++;
-        if (event->type == GROUP_EVENT_TXN_RECORD)
-            apply_txn_record(shard, &event->record, event->producer_id);
-        else
-            apply_record(shard, &event->record);
+        apply_record(shard, &event->record, event->type == GROUP_EVENT_TXN_RECORD ? event->producer_id : -1);
         break;
     case GROUP_EVENT_MARKER:
         staged_end(shard, event->producer_id, event->is_abort);

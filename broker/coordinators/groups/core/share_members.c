@@ -64,10 +64,7 @@ static enum kafka_error check_share_member(const struct group_shard *shard, cons
                          SLICE_ARG(in->group_id));
     const struct consumer_holding *holding = &member->holding;
     if (epoch < 0 || epoch == holding->epoch || (epoch < holding->epoch && epoch == holding->previous_epoch)) return KAFKA_NONE;
-    return EXPLAINED(request, KAFKA_FENCED_MEMBER_EPOCH,
-                     "The share group member has a %s member epoch (%d) than the one known by the group coordinator (%d). The member must "
-                     "abandon all its partitions and rejoin.",
-                     epoch > holding->epoch ? "greater" : "smaller", epoch, holding->epoch);
+    return consumer_fence_epoch(member, epoch, &request->arena, &request->out.share_heartbeat.error_message);
 }
 
 /* Creates the group if it is NULL. A null field of the request stays as it is. */

@@ -197,10 +197,7 @@ static enum kafka_error check_pulse_member(const struct pulse *pulse, const stru
     bool is_previous = in->member_epoch < holding->epoch && in->member_epoch == holding->previous_epoch && pulse->owned.count >= 0;
     if (in->member_epoch != holding->epoch &&
         !(is_previous && consumer_owned_in(pulse->owned, &holding->assigned) == consumer_owned_count(pulse->owned)))
-        return EXPLAINED(pulse->request, KAFKA_FENCED_MEMBER_EPOCH,
-                         "The streams group member has a %s member epoch (%d) than the one known by the group coordinator (%d). The member "
-                         "must abandon all its partitions and rejoin.",
-                         in->member_epoch > holding->epoch ? "greater" : "smaller", in->member_epoch, holding->epoch);
+        return consumer_fence_epoch(member, in->member_epoch, &pulse->request->arena, &pulse->request->out.streams_heartbeat.error_message);
     if (!known_topology(pulse->group) || slice_is_null(member->profile_bytes))
         return EXPLAINED(pulse->request, KAFKA_FENCED_MEMBER_EPOCH, "A record of the group is lost. The member must rejoin.");
     topology_fit(known_topology(pulse->group), pulse->shard->config->cluster);

@@ -67,10 +67,8 @@ static uint32_t tell_one_endpoint(const struct topology *topology, const struct 
 {
     struct held_set tasks = {0};
     uint32_t taken = 0;
-    for (; taken < count && compare_member_endpoints(&members[0], &members[taken]) == 0; taken++) {
-        const struct held_set *assigned = &members[taken]->holding.assigned;
-        for (uint32_t i = 0; i < assigned->count; i++) held_set_add(&tasks, assigned->items[i].topic_id, assigned->items[i].partition, 0);
-    }
+    for (; taken < count && compare_member_endpoints(&members[0], &members[taken]) == 0; taken++)
+        held_set_add_all(&tasks, &members[taken]->holding.assigned);
     held_set_sort(&tasks);
     out->user_endpoint.host = arena_copy(arena, streams_member_of(members[0])->endpoint_host);
     out->user_endpoint.port = streams_member_of(members[0])->endpoint_port;
