@@ -8,7 +8,7 @@
 #define REBALANCE_WINDOW_MS 1800000 /* several times the default of max.poll.interval.ms */
 #define REBALANCE_APART_MS  1000
 #define REBALANCE_QUIET_MS  10000
-#define CAUSE_OF_JOINS      "a member joined" /* broker/coordinators/groups/core/group_reasons.c */
+#define CAUSE_OF_JOINS      "a member joined" /* broker/coordinators/groups/core/base/group_reasons.c */
 
 /* ---- partitions ---- */
 

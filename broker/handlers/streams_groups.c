@@ -1,7 +1,7 @@
 /* StreamsGroupHeartbeat and StreamsGroupDescribe (KIP-1071). The coordinator decides; here are the rights, and the creation of topics. */
 #include "broker/handlers/group_call.h"
 
-#include "broker/coordinators/groups/core/streams_topology.h"
+#include "broker/coordinators/groups/core/streams/streams_topology.h"
 #include "broker/handlers/topic_creation.h"
 #include "broker/handlers/topic_view.h"
 #include "controller/metadata/features.h"

@@ -3,9 +3,9 @@
  * partition moves away. Nobody's bytes may stop it; each request is answered once; and what it wrote, it can load.
  *
  * Input: records (uint8 key length, key, uint8 value length, 255 for a tombstone, value) up to an empty key; then operations. */
+#include "broker/coordinators/groups/core/classic/subscription.h"
 #include "broker/coordinators/groups/core/group_step.h"
-#include "broker/coordinators/groups/core/streams_topology.h"
-#include "broker/coordinators/groups/core/subscription.h"
+#include "broker/coordinators/groups/core/streams/streams_topology.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/reader.h"

@@ -4,7 +4,7 @@
 #ifndef SKIFF_TESTS_UNIT_CONSUMER_FIXTURE_H
 #define SKIFF_TESTS_UNIT_CONSUMER_FIXTURE_H
 
-#include "broker/coordinators/groups/core/streams_topology.h"
+#include "broker/coordinators/groups/core/streams/streams_topology.h"
 #include "tests/unit/group_fixture.h"
 #include "tests/unit/topics_fixture.h"
 

@@ -1,5 +1,5 @@
 /* The assignors. Small random groups are compared with the best of all possible assignments; large ones show that little moves. */
-#include "broker/coordinators/groups/core/assignor.h"
+#include "broker/coordinators/groups/core/assignors/assignor.h"
 #include "common/checked.h"
 #include "common/prng.h"
 #include "tests/unit/suite.h"

@@ -1,7 +1,7 @@
 /* broker/coordinators/groups/core: the records of __consumer_offsets against bytes that Kafka 4.3.1's own classes wrote
  * (GroupCoordinatorRecordHelpers with GroupCoordinatorRecordSerde, and GroupMetadataValue at every version); subscriptions. */
-#include "broker/coordinators/groups/core/group_records.h"
-#include "broker/coordinators/groups/core/subscription.h"
+#include "broker/coordinators/groups/core/base/group_records.h"
+#include "broker/coordinators/groups/core/classic/subscription.h"
 #include "tests/unit/suite.h"
 
 #include <stdlib.h>

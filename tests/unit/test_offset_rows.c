@@ -1,5 +1,5 @@
-/* broker/coordinators/groups/core/offset_rows: packed offsets beside a plain list of them. */
-#include "broker/coordinators/groups/core/offset_rows.h"
+/* broker/coordinators/groups/core/base/offset_rows: packed offsets beside a plain list of them. */
+#include "broker/coordinators/groups/core/base/offset_rows.h"
 
 #include "common/prng.h"
 #include "tests/unit/suite.h"

@@ -1,5 +1,5 @@
-/* The promises of broker/coordinators/groups/core/streams_assignor.h, for groups that change at random. */
-#include "broker/coordinators/groups/core/streams_assignor.h"
+/* The promises of broker/coordinators/groups/core/assignors/streams_assignor.h, for groups that change at random. */
+#include "broker/coordinators/groups/core/assignors/streams_assignor.h"
 #include "common/prng.h"
 #include "tests/unit/suite.h"
 

@@ -1,4 +1,5 @@
-/* A cluster for a shard of the group coordinator (broker/coordinators/groups/core/group_cluster.h): topics in an array, and the settings.
+/* A cluster for a shard of the group coordinator (broker/coordinators/groups/core/base/group_cluster.h): topics in an array, and the
+ * settings.
  */
 #ifndef SKIFF_TESTS_UNIT_TOPICS_FIXTURE_H
 #define SKIFF_TESTS_UNIT_TOPICS_FIXTURE_H

@@ -1,4 +1,4 @@
-/* The group coordinators of this broker: one struct group_shard (broker/coordinators/groups/core/group_shard.h) for each partition of
+/* The group coordinators of this broker: one struct group_shard (broker/coordinators/groups/core/base/group_shard.h) for each partition of
  * __consumer_offsets that it leads, bound to the shell (coordinator_shell.h). One owner thread: the broker's. */
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_COORDINATOR_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_COORDINATOR_H

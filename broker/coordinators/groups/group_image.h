@@ -1,4 +1,4 @@
-/* Answers what shards ask about the cluster (broker/coordinators/groups/core/group_cluster.h) from the broker's image and settings.
+/* Answers what shards ask about the cluster (broker/coordinators/groups/core/base/group_cluster.h) from the broker's image and settings.
  * One owner thread: the broker's. */
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_IMAGE_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_IMAGE_H

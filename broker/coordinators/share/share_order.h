@@ -1,5 +1,5 @@
-/* Carries out what the coordinator of a share group orders (broker/coordinators/groups/core/group_request.h), and reports to it. One owner
- * thread: the broker's. */
+/* Carries out what the coordinator of a share group orders (broker/coordinators/groups/core/base/group_request.h), and reports to it. One
+ * owner thread: the broker's. */
 #ifndef SKIFF_BROKER_COORDINATORS_SHARE_SHARE_ORDER_H
 #define SKIFF_BROKER_COORDINATORS_SHARE_SHARE_ORDER_H
 

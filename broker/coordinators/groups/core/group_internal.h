@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_INTERNAL_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_INTERNAL_H
 
-#include "broker/coordinators/groups/core/group_effects.h"
+#include "broker/coordinators/groups/core/base/group_effects.h"
 #include "broker/coordinators/groups/core/group_step.h"
 
 /* ---- records (group_replay.c): the only code that changes committed offsets, live and while loading ---- */

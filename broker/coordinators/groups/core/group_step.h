@@ -2,8 +2,8 @@
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_STEP_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_GROUP_STEP_H
 
-#include "broker/coordinators/groups/core/share_group.h"
-#include "broker/coordinators/groups/core/streams_group.h"
+#include "broker/coordinators/groups/core/share/share_group.h"
+#include "broker/coordinators/groups/core/streams/streams_group.h"
 
 /* The seed is for hash tables (common/map.h). */
 void group_shard_init(struct group_shard *shard, const struct group_config *config, uint64_t seed);
