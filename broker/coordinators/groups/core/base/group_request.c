@@ -24,7 +24,7 @@ void group_request_clear_answer(struct group_request *request)
     case GROUP_OFFSET_COMMIT: CODEC_INIT(offset_commit_response, &request->out.commit); break;
     case GROUP_OFFSET_FETCH: CODEC_INIT(offset_fetch_response_groups, &request->out.fetch); break;
     case GROUP_OFFSET_DELETE: CODEC_INIT(offset_delete_response, &request->out.offset_delete); break;
-    case GROUP_SHARE_REPORT:
+    case GROUP_SHARE_REPORT: request->out.share_report = KAFKA_NONE; break;
     case GROUP_DELETE: request->out.deleted = KAFKA_NONE; break;
     case GROUP_CONSUMER_HEARTBEAT: CODEC_INIT(consumer_group_heartbeat_response, &request->out.consumer_heartbeat); break;
     case GROUP_SHARE_HEARTBEAT: CODEC_INIT(share_group_heartbeat_response, &request->out.share_heartbeat); break;
@@ -109,7 +109,7 @@ void group_request_fail(struct group_request *request, enum kafka_error error)
     case GROUP_OFFSET_COMMIT: fail_commit(request, error); break;
     case GROUP_OFFSET_FETCH: fail_fetch(request, error); break;
     case GROUP_OFFSET_DELETE: request->out.offset_delete = (struct offset_delete_response){.error_code = (int16_t)error}; break;
-    case GROUP_SHARE_REPORT:
+    case GROUP_SHARE_REPORT: request->out.share_report = error; break;
     case GROUP_DELETE: request->out.deleted = error; break;
     case GROUP_CONSUMER_HEARTBEAT: request->out.consumer_heartbeat.error_code = (int16_t)error; break;
     case GROUP_SHARE_HEARTBEAT: request->out.share_heartbeat.error_code = (int16_t)error; break;

@@ -86,7 +86,8 @@ struct group_request {
         struct offset_commit_response commit;      /* the topics of the input, in its order */
         struct offset_fetch_response_groups fetch; /* error_code: of the group */
         struct offset_delete_response offset_delete;
-        enum kafka_error deleted; /* DELETE: one group of a DeleteGroups; also SHARE_REPORT */
+        enum kafka_error deleted; /* DELETE: one group of a DeleteGroups */
+        enum kafka_error share_report;
         struct consumer_group_heartbeat_response consumer_heartbeat;
         struct share_group_heartbeat_response share_heartbeat;
         struct alter_share_group_offsets_response share_alter;
