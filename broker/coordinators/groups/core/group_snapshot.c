@@ -11,6 +11,9 @@
  * A key that a transaction holds is put off until that has ended (group_staged.h). Written now, the old value would overtake the staged
  * one. Left out, it would be lost if the transaction aborts, and so would a staged offset from before the snapshot if it commits.
  *
+ * The log's start moves after the snapshot is committed, so every replica that can lead has it. A replica that forgets the new start in a
+ * crash begins earlier. The records there are older ones of the same keys, or of keys whose tombstones follow (G-OFFDUR).
+ *
  * A lot is what is written at a time. The next lot begins when it is committed, so commits of clients wait behind one lot at most. */
 #include "broker/coordinators/groups/core/group_internal.h"
 

@@ -21,6 +21,14 @@
  *
  *   classic member    One that speaks JoinGroup, SyncGroup and Heartbeat while the group migrates. Its generation is its member epoch.
  *
+ * Limits, and the error beyond each
+ *
+ *   900 KiB for a subscription                                                        INVALID_REQUEST
+ *   a regex: 40,000 parts with x{n} written out, 100 levels, 900 KiB of names         INVALID_REGULAR_EXPRESSION
+ *   group.consumer.max.size; 8 million pairs of member and subscribed topic           GROUP_MAX_SIZE_REACHED; by a regex as above
+ *   max.message.bytes for a member's partitions (8 bytes each); in an upgrade, all    UNKNOWN_SERVER_ERROR
+ *   max.message.bytes for a downgrade                                                 none: the group keeps its type
+ *
  * Memory is ahead of the log: a change is a record that takes effect at once, and answers wait until it is committed (consumer_log.c). */
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_CONSUMER_GROUP_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_CONSUMER_CONSUMER_GROUP_H

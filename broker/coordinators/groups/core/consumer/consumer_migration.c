@@ -1,7 +1,10 @@
 /* A group changes its kind while its members run. See consumer_group.h.
  *
  * Upgrade: a classic group becomes a consumer group when the first member of the consumer protocol joins. Downgrade: it becomes classic
- * again when the last one has gone. Generation and group epoch continue each other (G-GEN), and the offsets stay. */
+ * again when the last one has gone. Generation and group epoch continue each other (G-GEN), and the offsets stay.
+ *
+ * group.consumer.migration.policy allows either direction, both or none. With none, no classic member may join a consumer group. An empty
+ * group takes the type of the member that joins, whatever the policy. */
 #include "broker/coordinators/groups/core/consumer/consumer_steps.h"
 
 #include "common/assert.h"
