@@ -4,7 +4,6 @@
  * a tombstone behind a new commit would delete the new offset. For the same reason a key with a staged offset does not expire. */
 #include "broker/coordinators/groups/core/group_internal.h"
 
-#include "common/assert.h"
 #include "common/checked.h"
 #include "common/hidden_name.h"
 #include "common/mem.h"

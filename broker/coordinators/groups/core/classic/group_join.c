@@ -2,7 +2,6 @@
  * failed. */
 #include "broker/coordinators/groups/core/classic/classic_internal.h"
 
-#include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
 

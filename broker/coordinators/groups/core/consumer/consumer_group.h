@@ -148,7 +148,7 @@ static inline bool group_is_of_kind(const struct group *group, enum group_kind k
 
 /* What differs between consumer, share and streams groups. This folder reaches the latter two only through the table. */
 struct consumer_type {
-    struct group_type group;
+    struct group_type group; /* first: consumer_replay() casts a pointer to it */
     enum group_kind kind;
     size_t group_bytes, member_bytes; /* of the type's structs, which begin with a consumer_group and a consumer_member */
     /* Optional. Gives the type's own fields the values of a group without records, after its creation and before its end. */

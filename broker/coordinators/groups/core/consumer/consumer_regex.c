@@ -5,7 +5,6 @@
 #include "broker/coordinators/groups/core/consumer/consumer_steps.h"
 
 #include "common/array.h"
-#include "common/assert.h"
 #include "common/mem.h"
 #include "common/pattern.h"
 

@@ -9,7 +9,7 @@
 #define CONSUMER_RECORD_BYTES_MAX (900u << 10) /* a profile, or the topics of a regex: fits into the default max.message.bytes */
 #define CONSUMER_PROTOCOLS_MAX    32           /* of a classic member; each is compared with those of all others */
 #define CONSUMER_MEMBERS_PER_MS   10           /* work that touches every member pauses a millisecond for this many */
-/* What the struct of a group and of a member count towards the limit of memory. Every type counts alike, and fits. */
+/* What the struct of a group and of a member count towards the limit of memory, in every type. The largest struct fits. */
 #define CONSUMER_GROUP_BYTES  520
 #define CONSUMER_MEMBER_BYTES 384
 
@@ -187,6 +187,7 @@ enum kafka_error consumer_check_fetch(const struct group *group, const struct of
 size_t consumer_bytes(const struct group *group);
 void consumer_invariants(const struct group *group);
 void consumer_fail_answers(struct group_shard *shard, struct group *group, enum kafka_error error);
+/* The group must not be classic. */
 void consumer_destroy(struct group_shard *shard, struct group *group);
 void on_classic_member(struct group_shard *shard, struct group *group, struct group_request *request);
 void refuse_classic_member(struct group_shard *shard, struct group *group, struct group_request *request);

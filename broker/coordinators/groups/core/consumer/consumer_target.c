@@ -1,7 +1,6 @@
 /* When the epoch of a consumer group rises, and how its members get their targets. See consumer_group.h, assignor.h. */
 #include "broker/coordinators/groups/core/consumer/consumer_steps.h"
 
-#include "common/assert.h"
 #include "common/checked.h"
 
 #include <stdlib.h>

@@ -10,7 +10,6 @@
  *  3. Its report makes partitions ready, or takes topics out of the ledger. Without a report, the next such request tries again. */
 #include "broker/coordinators/groups/core/share/share_internal.h"
 
-#include "common/assert.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 

@@ -2,7 +2,6 @@
  * has one. An assignment only says where to fetch: the partitions' leaders decide who gets which record. */
 #include "broker/coordinators/groups/core/share/share_internal.h"
 
-#include "common/assert.h"
 #include "common/checked.h"
 
 #define SHARE_HASTY_HEARTBEAT_MS 100 /* the least interval of a member that waits for its first partitions */

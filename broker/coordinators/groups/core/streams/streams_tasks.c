@@ -2,7 +2,6 @@
 #include "broker/coordinators/groups/core/assignors/streams_assignor.h"
 #include "broker/coordinators/groups/core/streams/streams_internal.h"
 
-#include "common/assert.h"
 #include "common/checked.h"
 
 #include <stdlib.h>
