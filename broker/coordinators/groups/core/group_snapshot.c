@@ -11,6 +11,9 @@
  * A key that a transaction holds is put off until that has ended (group_staged.h). Written now, the old value would overtake the staged
  * one. Left out, it would be lost if the transaction aborts, and so would a staged offset from before the snapshot if it commits.
  *
+ * The log's start moves after the snapshot is committed, so every replica that can lead has it. A replica that forgets the new start in a
+ * crash begins earlier. The records there are older ones of the same keys, or of keys whose tombstones follow (G-OFFDUR).
+ *
  * A lot is what is written at a time. The next lot begins when it is committed, so commits of clients wait behind one lot at most. */
 #include "broker/coordinators/groups/core/group_internal.h"
 
@@ -24,15 +27,6 @@ bool group_shard_can_snapshot(const struct group_shard *shard)
     const struct group_snapshot *snapshot = &shard->snapshot;
     if (shard->state != GROUP_SHARD_ACTIVE || snapshot->state == GROUP_SNAPSHOT_RUNNING || snapshot->pending > 0) return false;
     return shard->counters.records_skipped == 0 && shard->counters.records_malformed == 0;
-}
-
-void group_note_logged(struct group *group, struct slice value)
-{
-    struct slice before = group->logged;
-    group->logged = text_copy(value);
-    group->bytes += value.n;
-    group->bytes -= before.n;
-    text_free(before);
 }
 
 /* ---- what is under way ---- */
@@ -59,17 +53,6 @@ static bool has_metadata_key(const struct map *keys, struct slice group)
     bool is_there = map_get(keys, writer_slice(&w)) != NULL;
     writer_deinit(&w);
     return is_there;
-}
-
-static const struct group_batch *writer_of_offset(const struct map *keys, struct slice group, struct slice topic, int32_t partition)
-{
-    struct writer w;
-    if (map_count(keys) == 0) return NULL;
-    writer_init(&w, 128);
-    group_record_write_offset_key(&w, group, topic, partition);
-    const struct group_batch *batch = map_get(keys, writer_slice(&w));
-    writer_deinit(&w);
-    return batch;
 }
 
 /* ---- writing ---- */
@@ -110,22 +93,14 @@ static void put_off_key(struct group_shard *shard, struct staged_key *key)
 static void write_offset(struct lot *lot, const struct group_topic *topic, const struct committed_offset *offset)
 {
     struct slice name = group_topic_name(topic);
-    const struct group_batch *other = writer_of_offset(&lot->under_way, lot->group->id, name, offset->partition);
+    const struct group_batch *other = offset_key_find(&lot->under_way, lot->group->id, name, offset->partition);
     bool is_held = (other && other->producer_id >= 0) || staged_has(lot->group, name, offset->partition);
     if (is_held && !MUTANT("snapshot_overtakes_staged")) {
         put_off_key(lot->shard, staged_key_for(lot->shard, lot->group, name, offset->partition));
         return;
     }
     if (other && !MUTANT("snapshot_undoes_commit")) return;
-    struct offset_commit_value value = {
-        .offset = offset->offset,
-        .leader_epoch = offset->leader_epoch,
-        .metadata = offset->metadata,
-        .commit_timestamp = offset->commit_ms,
-        .expire_timestamp = offset->expire_ms,
-        .topic_id = offset->topic_id,
-    };
-    batch_add_offset(batch_of(lot), name, offset->partition, &value);
+    batch_copy_offset(batch_of(lot), name, offset->topic_id, offset);
 }
 
 static void write_metadata(struct lot *lot)
@@ -133,16 +108,17 @@ static void write_metadata(struct lot *lot)
     struct group *group = lot->group;
     if (group->snapshot_serial == lot->shard->snapshot.serial) return;
     group->snapshot_serial = lot->shard->snapshot.serial;
-    if (!slice_is_null(group->logged) && !has_metadata_key(&lot->under_way, group->id)) batch_add_logged_metadata(batch_of(lot));
+    if (!slice_is_null(group->logged) && !has_metadata_key(&lot->under_way, group->id))
+        batch_add_classic_record(batch_of(lot), group->logged);
 }
 
 static bool is_lot_full(const struct lot *lot) { return lot->bytes + (lot->batch ? writer_size(&lot->batch->bytes) : 0) >= LOT_BYTES; }
 
 /* Returns false if the lot is full. A large record gets a batch of its own, as it had the first time. */
-static bool write_consumer_records(struct lot *lot)
+static bool write_records_of_type(struct lot *lot)
 {
-    if (!lot->group->consumer) return true;
-    MAP_FOR_EACH (&lot->group->consumer->logged, struct consumer_logged, logged) {
+    if (!lot->group->type->snapshot_records) return true;
+    MAP_FOR_EACH (lot->group->type->snapshot_records(lot->group), struct logged_record, logged) {
         if (logged->snapshot_serial == lot->shard->snapshot.serial) continue;
         if (is_lot_full(lot)) return false;
         logged->snapshot_serial = lot->shard->snapshot.serial;
@@ -180,7 +156,7 @@ static bool write_group(struct lot *lot, struct group *group)
     lot->group = group;
     collect_under_way(lot->shard, group, &lot->under_way);
     write_metadata(lot);
-    bool is_whole = write_consumer_records(lot) && write_topics(lot);
+    bool is_whole = write_records_of_type(lot) && write_topics(lot);
     submit(lot);
     map_deinit(&lot->under_way);
     return is_whole;

@@ -4,7 +4,7 @@
 #ifndef SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_CONSUMER_FIXTURE_H
 #define SKIFF_TESTS_UNIT_COORDINATORS_GROUPS_CONSUMER_FIXTURE_H
 
-#include "broker/coordinators/groups/core/streams_topology.h"
+#include "broker/coordinators/groups/core/streams/streams_topology.h"
 #include "tests/unit/coordinators/groups/group_fixture.h"
 #include "tests/unit/coordinators/groups/topics_fixture.h"
 
