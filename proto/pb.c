@@ -1,10 +1,13 @@
 #include "proto/pb.h"
 
 #include "common/assert.h"
+#include "common/crc32c.h"
 #include "common/mem.h"
+#include "common/writer.h"
 
 #define UNPACK_FACTOR 48 /* a one-byte varint may become a submessage struct of that size */
 #define UNPACK_BASE   4096
+#define CRC_BYTES     4
 
 size_t pb_unpack_budget(size_t size) { return UNPACK_BASE + size * UNPACK_FACTOR; }
 
@@ -58,6 +61,30 @@ struct buf *pb_pack(const ProtobufCMessage *message)
     buf->size = protobuf_c_message_pack(message, buf->data);
     ASSERT(buf->size == size);
     return buf;
+}
+
+struct buf *pb_pack_file(struct slice magic, const ProtobufCMessage *message)
+{
+    size_t size = protobuf_c_message_get_packed_size(message);
+    struct writer file;
+    writer_init(&file, magic.n + size + CRC_BYTES);
+    writer_bytes(&file, magic);
+    (void)protobuf_c_message_pack(message, writer_reserve(&file, size));
+    writer_u32(&file, crc32c(writer_slice(&file)));
+    return writer_take(&file);
+}
+
+bool pb_is_file_intact(struct slice magic, struct slice file)
+{
+    if (file.n < magic.n + CRC_BYTES) return false;
+    return big_endian_load(file.p + file.n - CRC_BYTES, CRC_BYTES) == crc32c(slice_make(file.p, file.n - CRC_BYTES));
+}
+
+void *pb_unpack_file(struct slice magic, const ProtobufCMessageDescriptor *descriptor, struct slice file, struct arena *arena)
+{
+    if (!pb_is_file_intact(magic, file) || !slice_equal(slice_make(file.p, magic.n), magic)) return NULL;
+    ProtobufCMessage *message = pb_unpack(descriptor, slice_make(file.p + magic.n, file.n - magic.n - CRC_BYTES), arena);
+    return message && !pb_has_unknown(message) ? message : NULL;
 }
 
 bool pb_uuid(ProtobufCBinaryData data, struct uuid *out)

@@ -20,6 +20,13 @@ void pb_free(void *message);
 /* Returns one reference. */
 struct buf *pb_pack(const ProtobufCMessage *message);
 
+/* A message as a file: `magic`, which may be empty, the message, and the big-endian CRC-32C of both. Returns one reference. */
+struct buf *pb_pack_file(struct slice magic, const ProtobufCMessage *message);
+/* Whether the file is long enough for its magic, and its checksum matches. */
+bool pb_is_file_intact(struct slice magic, struct slice file);
+/* NULL: the file is not intact, has another magic, fails pb_unpack(), or has a field that this build does not know. */
+void *pb_unpack_file(struct slice magic, const ProtobufCMessageDescriptor *descriptor, struct slice file, struct arena *arena);
+
 static inline struct slice pb_slice(ProtobufCBinaryData data) { return slice_make(data.data ? data.data : (const uint8_t *)"", data.len); }
 /* protobuf-c's structs have no const pointers, even for memory that is only read. These two convert to such pointers. */
 static inline char *pb_lend(const char *text)

@@ -1,16 +1,13 @@
 #include "broker/cli/backup/manifest.h"
 
 #include "common/checked.h"
-#include "common/crc32c.h"
 #include "common/limits.h"
-#include "common/reader.h"
 
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define FORMAT_LINE SLICE_LITERAL("skiff backup, format 1\n")
-#define CRC_BYTES   4
 
 void *manifest_new(struct job *job, const ProtobufCMessageDescriptor *descriptor)
 {
@@ -31,15 +28,7 @@ bool manifest_has_room(struct job *job)
 
 /* ---- the file ------------------------------------------------------------------------------------------------------ */
 
-struct buf *manifest_encode(const Skiff__Backup *backup)
-{
-    struct writer w;
-    writer_init(&w, 0);
-    writer_bytes(&w, FORMAT_LINE);
-    (void)skiff__backup__pack(backup, writer_reserve(&w, skiff__backup__get_packed_size(backup)));
-    writer_u32(&w, crc32c(writer_slice(&w)));
-    return writer_take(&w);
-}
+struct buf *manifest_encode(const Skiff__Backup *backup) { return pb_pack_file(FORMAT_LINE, &backup->base); }
 
 bool manifest_is_topic_name(const char *name)
 {
@@ -70,10 +59,10 @@ bool manifest_is_topic_sound(const Skiff__BackupTopic *topic)
            topic->replication_factor > 0 && topic->replication_factor <= INT16_MAX;
 }
 
-static bool check_manifest(struct job *job, const Skiff__Backup *backup)
+static bool check_manifest(struct job *job, const Skiff__Backup *backup, struct slice file)
 {
-    if (!backup || pb_has_unknown(&backup->base))
-        return job_fail(job, "the manifest has a newer format: use the version of skiff that made it");
+    if (!backup && !pb_is_file_intact(FORMAT_LINE, file)) return job_fail(job, "the manifest is damaged: its checksum does not match");
+    if (!backup) return job_fail(job, "the manifest has a newer format: use the version of skiff that made it");
     for (size_t i = 0; i < backup->n_topics; i++)
         if (!manifest_is_topic_sound(backup->topics[i]) || (i > 0 && strcmp(backup->topics[i - 1]->name, backup->topics[i]->name) >= 0))
             return job_fail(job, "the manifest is damaged: topic number %zu is not valid", i + 1);
@@ -82,16 +71,8 @@ static bool check_manifest(struct job *job, const Skiff__Backup *backup)
 
 Skiff__Backup *manifest_decode(struct job *job, struct slice bytes)
 {
-    struct reader r = reader_make(bytes);
-    struct slice format = reader_bytes(&r, FORMAT_LINE.n);
-    struct slice message = reader_bytes(&r, r.left - min_size(r.left, CRC_BYTES));
-    uint32_t crc = reader_u32(&r);
-    if (!reader_done(&r) || crc != crc32c(slice_make(bytes.p, bytes.n - CRC_BYTES))) {
-        job_fail(job, "the manifest is damaged: its checksum does not match");
-        return NULL;
-    }
-    Skiff__Backup *backup = slice_equal(format, FORMAT_LINE) ? pb_unpack(&skiff__backup__descriptor, message, &job->arena) : NULL;
-    return check_manifest(job, backup) ? backup : NULL;
+    Skiff__Backup *backup = pb_unpack_file(FORMAT_LINE, &skiff__backup__descriptor, bytes, &job->arena);
+    return check_manifest(job, backup, bytes) ? backup : NULL;
 }
 
 /* ---- topics -------------------------------------------------------------------------------------------------------- */

@@ -1,10 +1,8 @@
 #include "broker/cli/migrate/handover.h"
 
-#include "common/crc32c.h"
-#include "common/reader.h"
 #include "proto/pb.h"
 
-#define HANDOVER_MAGIC 0x534b484f /* "SKHO" */
+#define HANDOVER_MAGIC SLICE_LITERAL("SKHO")
 
 Skiff__Handover *handover_create(struct arena *arena, bool is_from_kafka)
 {
@@ -34,19 +32,15 @@ struct uuid handover_id(ProtobufCBinaryData bytes)
 
 void handover_write(const Skiff__Handover *handover, struct writer *file)
 {
-    writer_u32(file, HANDOVER_MAGIC);
-    (void)skiff__handover__pack(handover, writer_reserve(file, skiff__handover__get_packed_size(handover)));
-    writer_u32(file, crc32c(writer_slice(file)));
+    struct buf *bytes = pb_pack_file(HANDOVER_MAGIC, &handover->base);
+    writer_bytes(file, buf_slice(bytes));
+    buf_unref(bytes);
 }
 
 const Skiff__Handover *handover_parse(struct slice file, struct arena *arena)
 {
-    struct reader r = reader_make(file);
-    if (file.n < 8 || reader_u32(&r) != HANDOVER_MAGIC) return NULL;
-    struct slice message = reader_bytes(&r, file.n - 8);
-    if (reader_u32(&r) != crc32c(slice_make(file.p, file.n - 4))) return NULL;
-    const Skiff__Handover *handover = pb_unpack(&skiff__handover__descriptor, message, arena);
-    bool is_whole = handover && !pb_has_unknown(&handover->base) && handover->self && handover->self->node_id >= 0;
+    const Skiff__Handover *handover = pb_unpack_file(HANDOVER_MAGIC, &skiff__handover__descriptor, file, arena);
+    bool is_whole = handover && handover->self && handover->self->node_id >= 0;
     return is_whole && !uuid_is_zero(handover_id(handover->directory_id)) ? handover : NULL;
 }
 

@@ -2,30 +2,13 @@
 #include "broker/storage/tier/tier_format.h"
 
 #include "broker/storage/log/producer_state.h"
-#include "common/crc32c.h"
-#include "common/reader.h"
-#include "common/writer.h"
 
-struct buf *tier_encode(const ProtobufCMessage *message)
-{
-    struct buf *packed = pb_pack(message);
-    struct writer w;
-    writer_init(&w, packed->size + sizeof(uint32_t));
-    writer_bytes(&w, buf_slice(packed));
-    writer_u32(&w, crc32c(buf_slice(packed)));
-    buf_unref(packed);
-    return writer_take(&w);
-}
+struct buf *tier_encode(const ProtobufCMessage *message) { return pb_pack_file(SLICE_LITERAL(""), message); }
 
 void *tier_decode(const ProtobufCMessageDescriptor *descriptor, struct slice bytes, struct arena *arena)
 {
     arena_init(arena, pb_unpack_budget(bytes.n));
-    if (bytes.n < sizeof(uint32_t)) return NULL;
-    struct reader r = reader_make(bytes);
-    struct slice packed = reader_bytes(&r, bytes.n - sizeof(uint32_t));
-    if (reader_u32(&r) != crc32c(packed)) return NULL;
-    ProtobufCMessage *message = pb_unpack(descriptor, packed, arena);
-    return message && !pb_has_unknown(message) ? message : NULL;
+    return pb_unpack_file(SLICE_LITERAL(""), descriptor, bytes, arena);
 }
 
 static bool is_size_within(int64_t bytes, int64_t least, int64_t most) { return bytes >= least && bytes <= most; }
