@@ -2,29 +2,28 @@
 
 #include <dlfcn.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <string.h>
 
 enum { LIBRARY_UNTRIED, LIBRARY_LOADING, LIBRARY_LOADED, LIBRARY_MISSING };
 
-static bool find_library_functions(const struct library *library)
+const char *library_open(const char *file, const char *const *names, void *functions)
 {
-    void *file = dlopen(library->file, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
-    bool is_whole = file != NULL;
-    for (size_t i = 0; is_whole && library->names[i]; i++) {
-        void *function = dlsym(file, library->names[i]);
-        memcpy((char *)library->functions + i * sizeof function, &function, sizeof function);
-        is_whole = function != NULL;
+    void *handle = dlopen(file, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
+    if (!handle) return dlerror();
+    for (size_t i = 0; names[i]; i++) {
+        void *function = dlsym(handle, names[i]);
+        memcpy((char *)functions + i * sizeof function, &function, sizeof function);
+        if (!function) return dlerror(); /* dlclose() would free this text */
     }
-    if (file) dlclose(file);
-    return is_whole;
+    dlclose(handle);
+    return NULL;
 }
 
 const void *library_load(struct library *library)
 {
     int state = atomic_load(&library->state);
     if (state == LIBRARY_UNTRIED && atomic_compare_exchange_strong(&library->state, &state, LIBRARY_LOADING)) {
-        state = find_library_functions(library) ? LIBRARY_LOADED : LIBRARY_MISSING;
+        state = library_open(library->file, library->names, library->functions) ? LIBRARY_MISSING : LIBRARY_LOADED;
         atomic_store(&library->state, state);
     }
     while (state == LIBRARY_LOADING) state = atomic_load(&library->state); /* another thread needs a few milliseconds for it */

@@ -17,6 +17,8 @@ struct library {
     _Atomic int state;
 };
 const void *library_load(struct library *library);
+/* Fills `functions` at each call, and does not remember a failure. Returns NULL, or what the system's loader says is missing. */
+const char *library_open(const char *file, const char *const *names, void *functions);
 
 #define LIBRARY_POINTER(name) __typeof__(name) *name; // NOLINT(bugprone-macro-parentheses)
 #define LIBRARY_NAME(name)    #name,

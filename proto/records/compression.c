@@ -4,9 +4,9 @@
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/library.h"
 #include "proto/records/snappy.h"
 
-#include <dlfcn.h>
 #include <lz4frame.h>
 #define ZLIB_CONST /* next_in points to const */
 #include <zlib.h>
@@ -92,15 +92,10 @@ static enum err zstd(struct slice in, int32_t level, struct writer *out)
 /* Once loaded, the library stays in the process, so later calls are cheap. */
 enum err snappy_load(struct snappy *snappy)
 {
-    void *library = dlopen("libsnappy.so.1", RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
-    if (!library) return ERR_NOT_FOUND;
-    *(void **)&snappy->compress = dlsym(library, "snappy_compress");
-    *(void **)&snappy->uncompress = dlsym(library, "snappy_uncompress");
-    *(void **)&snappy->uncompressed_length = dlsym(library, "snappy_uncompressed_length");
-    *(void **)&snappy->max_compressed_length = dlsym(library, "snappy_max_compressed_length");
-    dlclose(library);
-    bool is_whole = snappy->compress && snappy->uncompress && snappy->uncompressed_length && snappy->max_compressed_length;
-    return is_whole ? ERR_OK : ERR_NOT_FOUND;
+    /* In the order of struct snappy. */
+    static const char *const functions[] = {"snappy_compress", "snappy_uncompress", "snappy_uncompressed_length",
+                                            "snappy_max_compressed_length", NULL};
+    return library_open("libsnappy.so.1", functions, snappy) ? ERR_NOT_FOUND : ERR_OK;
 }
 
 static enum err snappy_compress(struct slice in, struct writer *out)
