@@ -1,11 +1,11 @@
 #include "broker/http/admin.h"
 
 #include "broker/http/http_acceptor.h"
-#include "broker/http/http_connections.h"
 #include "broker/http/http_library.h"
 #include "broker/http/http_listen.h"
 #include "broker/http/https_relay.h"
 #include "broker/http/process_metrics.h"
+#include "broker/http/server.h"
 #include "broker/http/site.h"
 #include "common/assert.h"
 #include "common/mem.h"

@@ -1,8 +1,8 @@
 #include "broker/http/site.h"
 
-#include "broker/http/http_connections.h"
 #include "broker/http/http_guard.h"
 #include "broker/http/question.h"
+#include "broker/http/server.h"
 #include "broker/http/web_files.h"
 #include "broker/http/workers.h"
 #include "common/array.h"

@@ -7,9 +7,9 @@
 #ifndef SKIFF_BROKER_REGISTRY_REST_INTERNAL_H
 #define SKIFF_BROKER_REGISTRY_REST_INTERNAL_H
 
-#include "broker/http/http_connections.h"
 #include "broker/http/http_library.h"
 #include "broker/http/https_relay.h"
+#include "broker/http/server.h"
 #include "broker/registry/core/registry.h"
 #include "broker/registry/rest.h"
 #include "broker/registry/schemas_topic.h"

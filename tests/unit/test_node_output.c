@@ -1,6 +1,6 @@
 /* What `skiff node` reads and prints: options, JSON, and the time that is left. */
-#include "broker/cli/command/json.h"
 #include "broker/cli/nodes/node_progress.h"
+#include "common/json.h"
 #include "tests/unit/suite.h"
 
 /* -1: the value is refused. */

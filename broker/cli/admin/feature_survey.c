@@ -1,11 +1,11 @@
 /* The command asks every node what it supports, to find the newest levels and to name the nodes that lack them. Whether a level may be
  * raised is decided by the active controller alone. */
 #include "broker/cli/admin/feature_survey.h"
-#include "broker/cli/command/json.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/cluster_view.h"
 #include "common/array.h"
+#include "common/json.h"
 #include "controller/metadata/features.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"

@@ -1,12 +1,12 @@
 /* `skiff quorum`: shows the voters, adds and removes them, with Kafka's own requests (docs/QUORUM.md). */
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
-#include "broker/cli/command/json.h"
 #include "broker/cli/command/options.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/client.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/json.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
 #include "proto/errors.h"

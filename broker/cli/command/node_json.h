@@ -2,8 +2,8 @@
 #ifndef SKIFF_BROKER_CLI_COMMAND_NODE_JSON_H
 #define SKIFF_BROKER_CLI_COMMAND_NODE_JSON_H
 
-#include "broker/cli/command/json.h"
 #include "broker/client/cluster_view.h"
+#include "common/json.h"
 
 /* "up", "down", "draining", ... */
 const char *view_node_state(const struct view_node *node);

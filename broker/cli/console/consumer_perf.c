@@ -1,10 +1,10 @@
 /* `skiff consumer-perf-test`: reads records in a group, and reports the throughput. */
-#include "broker/cli/command/json.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/console/commands.h"
 #include "broker/cli/console/receiver.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/json.h"
 
 #include <ctype.h>
 #include <time.h>

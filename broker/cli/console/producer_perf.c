@@ -1,10 +1,10 @@
 /* `skiff producer-perf-test`: sends records, and reports throughput and latency. */
-#include "broker/cli/command/json.h"
 #include "broker/cli/console/commands.h"
 #include "broker/cli/console/line_format.h"
 #include "broker/cli/console/send_transactions.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/json.h"
 #include "common/prng.h"
 #include "proto/records/compression.h"
 

@@ -2,10 +2,10 @@
 #ifndef SKIFF_BROKER_CLI_DASHBOARD_PAGE_INTERNAL_H
 #define SKIFF_BROKER_CLI_DASHBOARD_PAGE_INTERNAL_H
 
-#include "broker/cli/command/json.h"
 #include "broker/client/cluster_view.h"
 #include "broker/client/group_questions.h"
 #include "broker/http/page_order.h"
+#include "common/json.h"
 #include "proto/errors.h"
 
 #define PAGE_QUESTION_MS 2000 /* for a question that a broker answers from memory */

@@ -1,12 +1,12 @@
 #include "broker/cli/doctor/doctor.h"
 
 #include "broker/cli/command/bootstrap.h"
-#include "broker/cli/command/json.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/doctor/exam_internal.h"
 #include "broker/client/terminal.h"
 #include "common/array.h"
+#include "common/json.h"
 
 #define TIMEOUT_MS      5000
 #define STATUS_DEGRADED 3

@@ -2,7 +2,6 @@
  * reasons for rebalances come from an extension of DescribeGroups, which a Kafka broker does not answer. */
 #include "broker/cli/admin/names.h"
 #include "broker/cli/command/cli.h"
-#include "broker/cli/command/json.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/groups/group_commands.h"
@@ -10,6 +9,7 @@
 #include "broker/client/group_questions.h"
 #include "broker/client/group_text.h"
 #include "broker/client/terminal.h"
+#include "common/json.h"
 #include "common/pattern.h"
 #include "common/str.h"
 #include "proto/errors.h"

@@ -1,7 +1,7 @@
 #include "broker/cli/groups/group_table.h"
 
-#include "broker/cli/command/json.h"
 #include "common/checked.h"
+#include "common/json.h"
 #include "common/str.h"
 
 #include <ctype.h>

@@ -1,10 +1,10 @@
 #include "broker/cli/nodes/node_list.h"
 
-#include "broker/cli/command/json.h"
 #include "broker/cli/command/node_json.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/diagnosis.h"
 #include "common/array.h"
+#include "common/json.h"
 
 static const char *listed_roles(const struct view_node *node)
 {

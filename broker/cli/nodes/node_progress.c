@@ -1,8 +1,8 @@
 #include "broker/cli/nodes/node_progress.h"
 
-#include "broker/cli/command/json.h"
 #include "broker/cli/command/table.h"
 #include "common/checked.h"
+#include "common/json.h"
 #include "common/limits.h"
 
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* Input and output of `skiff check-log`: its report, and whole files. */
-#include "broker/cli/command/json.h"
 #include "broker/cli/offline/audit_internal.h"
+#include "common/json.h"
 
 #include <dirent.h>
 #include <errno.h>

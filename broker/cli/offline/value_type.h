@@ -2,8 +2,8 @@
 #ifndef SKIFF_BROKER_CLI_OFFLINE_VALUE_TYPE_H
 #define SKIFF_BROKER_CLI_OFFLINE_VALUE_TYPE_H
 
-#include "broker/cli/command/json.h"
 #include "broker/cli/command/options.h"
+#include "common/json.h"
 
 /* NULL stands for bytes that are printed as they are. */
 struct value_type;

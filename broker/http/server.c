@@ -1,5 +1,5 @@
-/* See http_connections.h. */
-#include "broker/http/http_connections.h"
+/* See server.h. */
+#include "broker/http/server.h"
 
 #include "broker/http/question.h"
 #include "common/io/io.h"

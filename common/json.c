@@ -1,4 +1,4 @@
-#include "broker/cli/command/json.h"
+#include "common/json.h"
 
 #include "common/assert.h"
 #include "common/charset.h"

@@ -1,7 +1,7 @@
 /* Prints JSON for scripts, value after value. The outermost value ends its line and is flushed, so that a reader can follow a stream of
  * them. `key` is the name of the value in an object, and NULL elsewhere. Begin with `struct json json = {.out = stdout}`. */
-#ifndef SKIFF_BROKER_CLI_COMMAND_JSON_H
-#define SKIFF_BROKER_CLI_COMMAND_JSON_H
+#ifndef SKIFF_COMMON_JSON_H
+#define SKIFF_COMMON_JSON_H
 
 #include "common/slice.h"
 

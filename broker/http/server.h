@@ -1,7 +1,7 @@
 /* Keeps room for new connections of a libmicrohttpd daemon: beyond the limit, the one that has been idle for longest is closed. The
  * library's own limits would let idle connections keep a liveness probe waiting. Owner: the daemon's thread. */
-#ifndef SKIFF_BROKER_HTTP_HTTP_CONNECTIONS_H
-#define SKIFF_BROKER_HTTP_HTTP_CONNECTIONS_H
+#ifndef SKIFF_BROKER_HTTP_SERVER_H
+#define SKIFF_BROKER_HTTP_SERVER_H
 
 #include "broker/http/http_library.h"
 #include "common/list.h"
