@@ -4,41 +4,51 @@
 #include "common/charset.h"
 
 #include <math.h>
+#include <stdio.h>
 
-static void print_json_string(FILE *out, struct slice text)
+static void emit_json(struct json *json, struct slice bytes)
 {
-    (void)fputc('"', out);
+    if (json->buffer)
+        writer_bytes(json->buffer, bytes);
+    else
+        json->print(bytes, false);
+}
+
+static void emit_json_string(struct json *json, struct slice text)
+{
+    size_t plain = 0; /* start of the pending bytes that need no escape */
+    emit_json(json, SLICE_LITERAL("\""));
     for (size_t at = 0; at < text.n;) {
-        uint8_t first = text.p[at];
-        size_t size = charset_utf8_size(text.p + at, text.n - at);
-        if (size == 0)
-            (void)fputs("\\ufffd", out);
-        else if (charset_is_control(text.p + at, size))
-            (void)fprintf(out, "\\u%04x", text.p[at + size - 1]);
-        else if (first == '"' || first == '\\')
-            (void)fprintf(out, "\\%c", first);
-        else
-            (void)fwrite(text.p + at, 1, size, out);
+        const uint8_t *first = text.p + at;
+        size_t size = charset_utf8_size(first, text.n - at);
+        bool needs_code = size == 0 || charset_is_control(first, size);
         at += size ? size : 1;
+        if (!needs_code && *first != '"' && *first != '\\') continue;
+        char escape[sizeof "\\ufffd"] = {'\\', (char)*first};
+        if (needs_code) (void)snprintf(escape, sizeof escape, "\\u%04x", size ? first[size - 1] : 0xfffd);
+        emit_json(json, slice_make(text.p + plain, (size_t)(first - text.p) - plain));
+        emit_json(json, slice_str(escape));
+        plain = at;
     }
-    (void)fputc('"', out);
+    emit_json(json, slice_make(text.p + plain, text.n - plain));
+    emit_json(json, SLICE_LITERAL("\""));
 }
 
 static void begin_json_value(struct json *json, const char *key)
 {
     ASSERT((key != NULL) == (json->depth > 0 && json->closers[json->depth - 1] == '}'));
-    if (json->needs_comma) (void)fputc(',', json->out);
+    if (json->needs_comma) emit_json(json, SLICE_LITERAL(","));
     json->needs_comma = true;
     if (!key) return;
-    print_json_string(json->out, slice_str(key));
-    (void)fputc(':', json->out);
+    emit_json_string(json, slice_str(key));
+    emit_json(json, SLICE_LITERAL(":"));
 }
 
 static void open_json_bracket(struct json *json, const char *key, char opener, char closer)
 {
     ASSERT(json->depth < JSON_DEPTH_MAX);
     begin_json_value(json, key);
-    (void)fputc(opener, json->out);
+    emit_json(json, slice_make(&opener, 1));
     json->closers[json->depth++] = closer;
     json->needs_comma = false;
 }
@@ -49,26 +59,35 @@ void json_begin_array(struct json *json, const char *key) { open_json_bracket(js
 void json_end(struct json *json)
 {
     ASSERT(json->depth > 0);
-    (void)fputc(json->closers[--json->depth], json->out);
+    emit_json(json, slice_make(&json->closers[--json->depth], 1));
     json->needs_comma = json->depth > 0;
     if (json->depth > 0 || json->is_inline) return;
-    (void)fputc('\n', json->out);
-    (void)fflush(json->out);
+    emit_json(json, SLICE_LITERAL("\n"));
+    if (!json->buffer) json->print(SLICE_LITERAL(""), true);
+}
+
+void json_put_members(struct json *json, struct slice members)
+{
+    if (members.n > 0 && json->needs_comma) emit_json(json, SLICE_LITERAL(","));
+    json->needs_comma |= members.n > 0;
+    emit_json(json, members);
 }
 
 void json_put_text(struct json *json, const char *key, struct slice text)
 {
     begin_json_value(json, key);
     if (slice_is_null(text))
-        (void)fputs("null", json->out);
+        emit_json(json, slice_str("null"));
     else
-        print_json_string(json->out, text);
+        emit_json_string(json, text);
 }
 
 void json_put_number(struct json *json, const char *key, int64_t number)
 {
+    char text[32];
+    (void)snprintf(text, sizeof text, "%lld", (long long)number);
     begin_json_value(json, key);
-    (void)fprintf(json->out, "%lld", (long long)number);
+    emit_json(json, slice_str(text));
 }
 
 void json_put_known(struct json *json, const char *key, int64_t number)
@@ -82,16 +101,15 @@ void json_put_known(struct json *json, const char *key, int64_t number)
 void json_put_flag(struct json *json, const char *key, bool flag)
 {
     begin_json_value(json, key);
-    (void)fputs(flag ? "true" : "false", json->out);
+    emit_json(json, slice_str(flag ? "true" : "false"));
 }
 
 void json_put_real(struct json *json, const char *key, double number)
 {
+    char text[32] = "null";
+    if (isfinite(number)) (void)snprintf(text, sizeof text, "%.17g", number);
     begin_json_value(json, key);
-    if (isfinite(number))
-        (void)fprintf(json->out, "%.17g", number);
-    else
-        (void)fputs("null", json->out);
+    emit_json(json, slice_str(text));
 }
 
 void json_put_base64(struct json *json, const char *key, struct slice bytes)
@@ -102,11 +120,13 @@ void json_put_base64(struct json *json, const char *key, struct slice bytes)
         return;
     }
     begin_json_value(json, key);
-    (void)fputc('"', json->out);
+    emit_json(json, SLICE_LITERAL("\""));
     for (size_t at = 0; at < bytes.n; at += 3) {
         uint32_t bits = 0;
         for (size_t i = 0; i < 3; i++) bits = bits << 8 | (at + i < bytes.n ? bytes.p[at + i] : 0u);
-        for (size_t i = 0; i < 4; i++) (void)fputc(at + i <= bytes.n ? DIGITS[bits >> (18 - 6 * i) & 63] : '=', json->out);
+        char digits[] = "====";
+        for (size_t i = 0; i < 4 && at + i <= bytes.n; i++) digits[i] = DIGITS[bits >> (18 - 6 * i) & 63];
+        emit_json(json, slice_make(digits, 4));
     }
-    (void)fputc('"', json->out);
+    emit_json(json, SLICE_LITERAL("\""));
 }

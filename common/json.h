@@ -1,22 +1,25 @@
-/* Prints JSON for scripts, value after value. The outermost value ends its line and is flushed, so that a reader can follow a stream of
- * them. `key` is the name of the value in an object, and NULL elsewhere. Begin with `struct json json = {.out = stdout}`. */
+/* Writes JSON, value after value, to a buffer or a stream. The outermost value ends its line and is flushed, so that a reader can follow a
+ * stream of them. `key` is the name of the value in an object, and NULL elsewhere. Begin with `struct json json = {.buffer = &writer}`. */
 #ifndef SKIFF_COMMON_JSON_H
 #define SKIFF_COMMON_JSON_H
 
-#include "common/slice.h"
-
-#include <stdio.h>
+#include "common/writer.h"
 
 #define JSON_DEPTH_MAX 16
 
 struct json {
-    FILE *out;
+    struct writer *buffer;
+    void (*print)(struct slice bytes, bool flushes); /* takes the output if there is no buffer */
     char closers[JSON_DEPTH_MAX]; /* of the open objects and arrays */
     size_t depth;
     bool needs_comma;
     bool is_inline; /* the caller ends the line and flushes */
 };
 
+/* A writer of members without the braces around them, for an object that is put together elsewhere. */
+static inline struct json json_members(struct writer *buffer) { return (struct json){.buffer = buffer, .closers = "}", .depth = 1}; }
+/* Adds the output of json_members(), which may be empty, to the open object. */
+void json_put_members(struct json *json, struct slice members);
 void json_begin_object(struct json *json, const char *key);
 void json_begin_array(struct json *json, const char *key);
 /* Ends the innermost object or array. */

@@ -45,3 +45,9 @@ void terminal_printf(FILE *out, const char *format, ...)
     terminal_vprintf(out, format, arguments);
     va_end(arguments);
 }
+
+void terminal_print_json(struct slice bytes, bool flushes)
+{
+    (void)fwrite(bytes.p, 1, bytes.n, stdout);
+    if (flushes) (void)fflush(stdout);
+}

@@ -4,11 +4,14 @@
 #define SKIFF_BROKER_CLIENT_TERMINAL_H
 
 #include "common/attr.h"
+#include "common/json.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
 void terminal_vprintf(FILE *out, const char *format, va_list arguments) PRINTF_LIKE(2, 0);
 void terminal_printf(FILE *out, const char *format, ...) PRINTF_LIKE(2, 3);
+/* The `print` of a struct json that goes to stdout. JSON has escapes for control characters. */
+void terminal_print_json(struct slice bytes, bool flushes);
 
 #endif

@@ -8,6 +8,7 @@
 #include "broker/http/server.h"
 #include "broker/http/site.h"
 #include "common/assert.h"
+#include "common/json.h"
 #include "common/mem.h"
 
 #include <stdatomic.h>
@@ -196,17 +197,17 @@ static void make_health(struct admin *admin, struct answer *answer)
 /* Both answers also have what the controllers' loop says of the quorum, because a node may serve clients without a quorum. */
 static void say_ready(struct answer *answer, const struct round *round, const char *reason)
 {
-    char text[REPORT_REASON_MAX + 64] = "{\"status\":\"ready\"";
-    /* All reasons are texts of this program, so nothing in them needs an escape. */
-    if (reason) (void)snprintf(text, sizeof text, "{\"status\":\"not ready\",\"reason\":\"%s\"", reason);
-    say_http(answer, reason ? HTTP_UNAVAILABLE : HTTP_OK, HTTP_JSON, text);
+    struct json json = {.buffer = &answer->body};
+    answer->status = reason ? HTTP_UNAVAILABLE : HTTP_OK;
+    answer->type = HTTP_JSON;
+    json_begin_object(&json, NULL);
+    json_put_text(&json, "status", slice_str(reason ? "not ready" : "ready"));
+    if (reason) json_put_text(&json, "reason", slice_str(reason));
     for (size_t i = 0; i < round->count; i++) {
         const struct report *report = question_report(round->questions[i]);
-        if (!report || writer_size(&report->quorum) == 0) continue;
-        writer_u8(&answer->body, ',');
-        writer_bytes(&answer->body, writer_slice(&report->quorum));
+        if (report) json_put_members(&json, writer_slice(&report->quorum));
     }
-    writer_bytes(&answer->body, SLICE_LITERAL("}\n"));
+    json_end(&json);
 }
 
 /* NULL: the node is ready. */

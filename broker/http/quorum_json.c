@@ -1,25 +1,27 @@
 #include "broker/http/quorum_json.h"
 
+#include "common/json.h"
 #include "controller/quorum/raft_node.h"
 
 #include <stdio.h>
 
-/* Nothing needs an escape: hosts were checked when they were read, and the rest are texts of this program. */
-void quorum_describe(const struct raft_node *node, struct writer *json)
+void quorum_describe(const struct raft_node *node, struct writer *members)
 {
     struct raft_quorum_view view;
-    char text[HOST_MAX + RAFT_CONTROLLER_TEXT_MAX + 128];
+    struct json json = json_members(members);
     raft_node_quorum_view(node, &view);
-    (void)snprintf(text, sizeof text, "%d", view.leader_id);
-    writer_bytes(json, SLICE_LITERAL("\"controller\":"));
-    writer_bytes(json, view.leader_id == RAFT_NOBODY ? SLICE_LITERAL("null") : slice_str(text));
-    writer_bytes(json, SLICE_LITERAL(",\"unreachable_controllers\":["));
-    for (size_t i = 0, count = 0; i < view.count; i++) {
+    json_put_known(&json, "controller", view.leader_id);
+    json_begin_array(&json, "unreachable_controllers");
+    for (size_t i = 0; i < view.count; i++) {
         const struct raft_controller_view *controller = &view.controllers[i];
         if (controller->state != RAFT_CONTROLLER_FAILS) continue;
-        (void)snprintf(text, sizeof text, "%s{\"id\":%d,\"address\":\"%s:%u\",\"reason\":\"%s\"}", count++ ? "," : "", controller->id,
-                       controller->host, controller->port, controller->text);
-        writer_bytes(json, slice_str(text));
+        char address[HOST_MAX + sizeof ":65535"];
+        (void)snprintf(address, sizeof address, "%s:%u", controller->host, controller->port);
+        json_begin_object(&json, NULL);
+        json_put_number(&json, "id", controller->id);
+        json_put_text(&json, "address", slice_str(address));
+        json_put_text(&json, "reason", slice_str(controller->text));
+        json_end(&json);
     }
-    writer_u8(json, ']');
+    json_end(&json);
 }

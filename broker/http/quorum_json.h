@@ -6,6 +6,6 @@
 
 struct raft_node;
 /* Members of a JSON object: "controller", the active one or null, and "unreachable_controllers". */
-void quorum_describe(const struct raft_node *node, struct writer *json);
+void quorum_describe(const struct raft_node *node, struct writer *members);
 
 #endif

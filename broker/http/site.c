@@ -7,6 +7,7 @@
 #include "broker/http/workers.h"
 #include "common/array.h"
 #include "common/config/review.h"
+#include "common/json.h"
 #include "common/mem.h"
 #include "common/str.h"
 
@@ -89,12 +90,16 @@ static enum MHD_Result site_send(const struct site *site, struct MHD_Connection 
     return result;
 }
 
-/* All errors are texts of this program, so nothing in them needs an escape. */
 static struct MHD_Response *site_error(const struct site *site, const char *error)
 {
-    char text[512];
-    (void)snprintf(text, sizeof text, "{\"error\":\"%s\"}\n", error);
-    return site->options.http->create_response(strlen(text), text, MHD_RESPMEM_MUST_COPY);
+    struct writer text = {0};
+    struct json json = {.buffer = &text};
+    json_begin_object(&json, NULL);
+    json_put_text(&json, "error", slice_str(error));
+    json_end(&json);
+    struct MHD_Response *response = site->options.http->create_response(text.buf->size, text.buf->data, MHD_RESPMEM_MUST_COPY);
+    writer_deinit(&text);
+    return response;
 }
 
 static enum MHD_Result site_refuse(const struct site *site, struct MHD_Connection *connection, unsigned status, const char *error)

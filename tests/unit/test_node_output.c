@@ -3,6 +3,8 @@
 #include "common/json.h"
 #include "tests/unit/suite.h"
 
+#include <stdio.h>
+
 /* -1: the value is refused. */
 static int64_t throttle_of(const char *value)
 {
@@ -27,16 +29,21 @@ END_TEST
 
 START_TEST(json_is_valid_for_any_bytes)
 {
-    char text[128] = "";
-    struct json json = {.out = fmemopen(text, sizeof text, "w")};
+    struct writer text = {0};
+    struct json json = {.buffer = &text};
     json_begin_object(&json, NULL);
     json_begin_array(&json, "none");
     json_end(&json);
     json_put_text(&json, "rack", SLICE_LITERAL("\"\\\n\xc3\xa4\xff"));
     json_put_known(&json, "bytes", -1);
+    json_put_members(&json, SLICE_LITERAL(""));
+    json_put_members(&json, SLICE_LITERAL("\"id\":1"));
+    json_put_base64(&json, "key", SLICE_LITERAL("abcd"));
     json_end(&json);
-    ck_assert_int_eq(fclose(json.out), 0);
-    ck_assert_str_eq(text, "{\"none\":[],\"rack\":\"\\\"\\\\\\u000a\xc3\xa4\\ufffd\",\"bytes\":null}\n");
+    writer_u8(&text, 0);
+    ck_assert_str_eq((const char *)writer_slice(&text).p,
+                     "{\"none\":[],\"rack\":\"\\\"\\\\\\u000a\xc3\xa4\\ufffd\",\"bytes\":null,\"id\":1,\"key\":\"YWJjZA==\"}\n");
+    writer_deinit(&text);
 }
 END_TEST
 

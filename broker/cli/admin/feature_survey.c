@@ -4,8 +4,8 @@
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/cluster_view.h"
+#include "broker/client/terminal.h"
 #include "common/array.h"
-#include "common/json.h"
 #include "controller/metadata/features.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
@@ -126,7 +126,7 @@ static void put_nodes_in_the_way(struct json *json, const char *key, const struc
 
 static void print_features_json(const struct feature_survey *survey, bool is_raised)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_begin_array(&json, "features");
     for (size_t i = 0; i < survey->row_count; i++) {

@@ -4,9 +4,9 @@
 #include "broker/cli/command/options.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/client.h"
+#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/checked.h"
-#include "common/json.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
 #include "proto/errors.h"
@@ -105,7 +105,7 @@ static struct quorum_row make_quorum_row(const struct quorum *quorum, int32_t pl
 
 static void print_quorum_json(const struct quorum *quorum)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_number(&json, "leader", quorum->log->leader_id);
     json_put_number(&json, "term", quorum->log->leader_epoch);

@@ -223,7 +223,7 @@ int tool_run(struct tool *tool, int argc, char **argv, bool (*act)(struct tool *
     arena_init(&arena, ARENA_BYTES_MAX);
     tool->arena = &arena;
     tool->failure_status = CLI_FAILED;
-    tool->json.out = stdout;
+    tool->json.print = terminal_print_json;
     for (size_t i = 0; i < tool->command.option_count; i++) {
         struct cli_texts *texts = tool->command.options[i].texts;
         if (texts) texts->at = arena_calloc(&arena, (size_t)argc, sizeof *texts->at);

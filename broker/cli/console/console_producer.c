@@ -2,6 +2,7 @@
 #include "broker/cli/console/commands.h"
 #include "broker/cli/console/line_format.h"
 #include "broker/cli/offline/value_type.h"
+#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/writer.h"
 
@@ -21,7 +22,7 @@ struct line_producer {
 
 static void print_line_outcome(struct sender *sender, const struct ticket *ticket, const rd_kafka_message_t *message)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_number(&json, "line", ticket->number);
     json_put_text(&json, "topic", slice_str(sender->topic));

@@ -2,9 +2,9 @@
 #include "broker/cli/command/progress.h"
 #include "broker/cli/console/commands.h"
 #include "broker/cli/console/receiver.h"
+#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/checked.h"
-#include "common/json.h"
 
 #include <ctype.h>
 #include <time.h>
@@ -85,7 +85,7 @@ static void print_read_report(const struct read_test *test, struct read_mark fro
                    {"fetch_records_per_second", 4, per_second_of(count, fetch_us)}};
     size_t column_count = ARRAY_COUNT(columns);
     if (test->console.is_json) {
-        struct json json = {.out = stdout};
+        struct json json = {.print = terminal_print_json};
         json_begin_object(&json, NULL);
         json_put_text(&json, "span", slice_str(is_total ? "total" : "interval"));
         json_put_number(&json, "start_ms", from.wall_ms);

@@ -1,6 +1,7 @@
 #include "broker/cli/console/formatter.h"
 
 #include "broker/cli/offline/coordinator_record.h"
+#include "broker/client/terminal.h"
 
 static struct slice key_of_message(const rd_kafka_message_t *message) { return slice_make(message->key, message->key_len); }
 static struct slice value_of_message(const rd_kafka_message_t *message) { return slice_make(message->payload, message->len); }
@@ -119,7 +120,7 @@ static bool format_as_columns(const struct formatter *formatter, const rd_kafka_
 
 static bool format_as_json(const struct formatter *formatter, const rd_kafka_message_t *message)
 {
-    struct json json = {.out = stdout, .is_inline = true};
+    struct json json = {.print = terminal_print_json, .is_inline = true};
     struct slice value;
     int64_t timestamp = 0;
     const char *key = NULL, *timestamp_type = timestamp_of_message(formatter, message, &timestamp);
@@ -147,7 +148,7 @@ static bool format_as_json(const struct formatter *formatter, const rd_kafka_mes
 
 static void print_coordinator_record(struct coordinator_record *record)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_begin_object(&json, "key");
     json_put_number(&json, "type", record->type);

@@ -2,9 +2,9 @@
 #include "broker/cli/console/commands.h"
 #include "broker/cli/console/line_format.h"
 #include "broker/cli/console/send_transactions.h"
+#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/checked.h"
-#include "common/json.h"
 #include "common/prng.h"
 #include "proto/records/compression.h"
 
@@ -60,7 +60,7 @@ static int latency_percentile_ms(const struct tally *tally, const struct percent
 
 static void print_tally_json(const struct tally *tally, const char *span, struct load_figures figures)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, "span", slice_str(span));
     json_put_number(&json, "records", tally->count);

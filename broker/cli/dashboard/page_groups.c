@@ -142,7 +142,7 @@ static void put_page_members(struct page_job *job, const struct describe_groups_
 {
     struct json *json = &job->json;
     json_begin_array(json, "members");
-    for (int32_t i = 0; group && i < group->members_count && page_has_room(job); i++) {
+    for (int32_t i = 0; group && i < group->members_count && page_has_room(); i++) {
         json_begin_object(json, NULL);
         json_put_text(json, "id", group->members[i].member_id);
         json_put_text(json, "client_id", group->members[i].client_id);
@@ -156,7 +156,7 @@ static void put_page_offsets(struct page_job *job, const struct group_rows *rows
 {
     struct json *json = &job->json;
     json_begin_array(json, "partitions");
-    for (size_t i = 0; i < rows->count && page_has_room(job); i++) {
+    for (size_t i = 0; i < rows->count && page_has_room(); i++) {
         const struct group_row *row = &rows->at[i];
         json_begin_object(json, NULL);
         json_put_text(json, "topic", row->topic);
@@ -178,7 +178,7 @@ static void answer_one_group(struct page_job *job, const struct group_listing *l
     put_group_summary(&job->json, &group);
     put_page_offsets(job, &group.rows);
     put_page_members(job, group.described);
-    json_put_flag(&job->json, "complete", group.described && page_has_room(job));
+    json_put_flag(&job->json, "complete", group.described && page_has_room());
     json_end(&job->json);
 }
 
@@ -188,7 +188,7 @@ static void answer_all_groups(struct page_job *job, const struct group_listing *
     struct group_budget budget = {.until_ms = page_now_ms(job) + PAGE_WORK_MS};
     json_begin_object(json, NULL);
     json_begin_array(json, "groups");
-    for (size_t i = 0; i < count && page_has_room(job); i++) {
+    for (size_t i = 0; i < count && page_has_room(); i++) {
         struct arena_mark mark = arena_mark(job->arena);
         struct page_group group = measure_page_group(job, &listings[i], &budget);
         is_complete &= group.described != NULL;
@@ -198,7 +198,7 @@ static void answer_all_groups(struct page_job *job, const struct group_listing *
         arena_rewind(job->arena, mark);
     }
     json_end(json);
-    json_put_flag(json, "complete", is_complete && page_has_room(job));
+    json_put_flag(json, "complete", is_complete && page_has_room());
     json_end(json);
 }
 

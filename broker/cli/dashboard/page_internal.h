@@ -4,8 +4,8 @@
 
 #include "broker/client/cluster_view.h"
 #include "broker/client/group_questions.h"
+#include "broker/client/terminal.h"
 #include "broker/http/page_order.h"
-#include "common/json.h"
 #include "proto/errors.h"
 
 #define PAGE_QUESTION_MS 2000 /* for a question that a broker answers from memory */
@@ -41,7 +41,7 @@ struct slice page_parameter(const struct page_job *job, const char *name);
 /* Leaves *number alone if the parameter is absent. Fails the job if it is not a number in the range. */
 bool page_number(struct page_job *job, const char *name, int64_t least, int64_t most, int64_t *number);
 /* Whether a list in the answer may get another element. */
-bool page_has_room(const struct page_job *job);
+bool page_has_room(void);
 
 /* ---- page_client.c: a function that returns false has failed the job ---- */
 

@@ -48,7 +48,7 @@ void page_topics(struct page_job *job)
     struct group_rows rows = measure_page_partitions(job, view.partitions, view.partition_count);
     json_begin_object(json, NULL);
     json_begin_array(json, "topics");
-    for (size_t end = 0; at < rows.count && page_has_room(job); at = end) {
+    for (size_t end = 0; at < rows.count && page_has_room(); at = end) {
         end = group_rows_topic_end(&rows, at);
         json_begin_object(json, NULL);
         put_topic_summary(json, &view.partitions[at], &rows.at[at], end - at);
@@ -97,7 +97,7 @@ void page_topic(struct page_job *job)
     put_topic_summary(json, &view.partitions[first], rows.at, count);
     json_put_text(json, "records_access", slice_str(page_access_name(job->order.access)));
     json_begin_array(json, "partitions");
-    for (; at < count && page_has_room(job); at++) put_page_partition(json, &view.partitions[first + at], &rows.at[at]);
+    for (; at < count && page_has_room(); at++) put_page_partition(json, &view.partitions[first + at], &rows.at[at]);
     json_end(json);
     json_put_flag(json, "complete", at == count);
     json_end(json);

@@ -1,5 +1,6 @@
 /* A worker from its start to its end: limits itself, reads the order, runs the route, reports the status (page_order.h). */
 #include "broker/cli/dashboard/page_internal.h"
+#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/mem.h"
 #include "common/reader.h"
@@ -36,7 +37,7 @@ bool page_fail(struct page_job *job, unsigned status, const char *format, ...)
     return false;
 }
 
-bool page_has_room(const struct page_job *job) { return ftell(job->json.out) < LIST_BYTES_MAX; }
+bool page_has_room(void) { return ftell(stdout) < LIST_BYTES_MAX; }
 
 /* ---- parameters ---------------------------------------------------------------------------------------------------- */
 
@@ -117,7 +118,7 @@ static bool read_page_order(struct page_job *job)
 static bool answer_page_order(struct page_job *job)
 {
     const struct worker_route *route = &worker_routes[job->order.route];
-    job->json = (struct json){.out = stdout};
+    job->json = (struct json){.print = terminal_print_json};
     job->status = HTTP_OK;
     if (check_page_parameters(job, route)) route->run(job);
     if (job->status != HTTP_OK) {

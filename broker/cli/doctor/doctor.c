@@ -6,7 +6,6 @@
 #include "broker/cli/doctor/exam_internal.h"
 #include "broker/client/terminal.h"
 #include "common/array.h"
-#include "common/json.h"
 
 #define TIMEOUT_MS      5000
 #define STATUS_DEGRADED 3
@@ -60,7 +59,7 @@ static const char *summarize_exam(struct exam *exam)
 
 static void print_exam_json(struct exam *exam, bool is_short)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, "verdict", slice_str(LEVELS[exam->level].verdict));
     json_put_text(&json, "summary", slice_str(summarize_exam(exam)));

@@ -9,7 +9,6 @@
 #include "broker/client/group_questions.h"
 #include "broker/client/group_text.h"
 #include "broker/client/terminal.h"
-#include "common/json.h"
 #include "common/pattern.h"
 #include "common/str.h"
 #include "proto/errors.h"
@@ -157,7 +156,7 @@ static int delete_groups_as_kafka(struct client *client, const struct slice *gro
 
 static void put_group_result(const char *key, struct slice name, const char *result)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, key, name);
     json_put_text(&json, "result", slice_str(result));

@@ -1,7 +1,7 @@
 #include "broker/cli/groups/group_table.h"
 
+#include "broker/client/terminal.h"
 #include "common/checked.h"
-#include "common/json.h"
 #include "common/str.h"
 
 #include <ctype.h>
@@ -90,7 +90,7 @@ static void put_group_cell(struct json *json, struct slice title, struct slice c
 
 void group_table_print(const struct table *table, enum group_table kind, enum group_style style)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     if (style == GROUP_STYLE_SKIFF) table_print(table);
     if (style == GROUP_STYLE_KAFKA) print_kafka_group_table(table, kind);
     for (size_t row = table->columns; style == GROUP_STYLE_JSON && row < table->count; row += table->columns) {

@@ -3,8 +3,8 @@
 #include "broker/cli/command/node_json.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/diagnosis.h"
+#include "broker/client/terminal.h"
 #include "common/array.h"
-#include "common/json.h"
 
 static const char *listed_roles(const struct view_node *node)
 {
@@ -47,7 +47,7 @@ void node_list_print(const struct cluster_view *view)
 
 void node_list_print_json(const struct cluster_view *view)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, "cluster_id", view->cluster_id);
     json_put_known(&json, "active_controller", view->active_controller);

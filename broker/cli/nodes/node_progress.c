@@ -1,8 +1,8 @@
 #include "broker/cli/nodes/node_progress.h"
 
 #include "broker/cli/command/table.h"
+#include "broker/client/terminal.h"
 #include "common/checked.h"
-#include "common/json.h"
 #include "common/limits.h"
 
 #include <stdarg.h>
@@ -75,7 +75,7 @@ void node_progress_say(const struct node_progress *progress, const char *event, 
         (void)fflush(stdout);
         return;
     }
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, "event", slice_str(event));
     json_put_number(&json, "node", progress->job->id);

@@ -1,6 +1,6 @@
 /* Input and output of `skiff check-log`: its report, and whole files. */
 #include "broker/cli/offline/audit_internal.h"
-#include "common/json.h"
+#include "broker/client/terminal.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -25,7 +25,7 @@ void audit_count_bytes(struct audit *audit, int64_t bytes)
 
 static void put_audit_finding(enum audit_finding finding, struct audit_place place, const char *text)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, "type", slice_str(FINDING_NAMES[finding]));
     json_put_text(&json, "file", slice_str(place.path));
@@ -60,7 +60,7 @@ void audit_report(struct audit *audit, enum audit_finding finding, struct audit_
 
 static void put_audit_summary(const struct audit *audit)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, "type", SLICE_LITERAL("summary"));
     json_put_number(&json, "partitions", audit->partitions);

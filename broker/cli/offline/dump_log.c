@@ -1,6 +1,7 @@
 #include "broker/cli/offline/dump_log.h"
 
 #include "broker/cli/offline/dump_internal.h"
+#include "broker/client/terminal.h"
 #include "broker/storage/log/checkpoint.h"
 #include "common/array.h"
 #include "common/mem.h"
@@ -79,7 +80,7 @@ static int run_dump_log(struct dump *dump, const char *key_class, const char *va
     dump->shows_data = cli_count(command, "--print-data-log --offsets-decoder --transaction-log-decoder --share-group-state-decoder "
                                           "--key-decoder-class --value-decoder-class") > 0;
     dump->shows_records |= dump->shows_data;
-    dump->json = (struct json){.out = stdout, .is_inline = true};
+    dump->json = (struct json){.print = terminal_print_json, .is_inline = true};
     dump->key_type = value_type_find(command, key_class);
     dump->value_type = value_type_find(command, value_class);
     bool is_read = dump->key_type && dump->value_type && dump_listed_files(dump, cli_value(command, "--files"));
