@@ -1,7 +1,6 @@
 #include "broker/http/admin.h"
 
 #include "broker/http/http_acceptor.h"
-#include "broker/http/http_library.h"
 #include "broker/http/http_listen.h"
 #include "broker/http/https_relay.h"
 #include "broker/http/process_metrics.h"
@@ -47,9 +46,7 @@ struct page {
 struct admin {
     struct admin_options options;
     char version[32];
-    struct http_library library;
-    struct MHD_Daemon *daemon;
-    struct http_connections connections;
+    struct http_server server;
     struct https_relay *relay;      /* NULL: no TLS */
     struct listen_sockets sockets;  /* none with TLS; the daemon takes the first */
     struct http_acceptor *acceptor; /* for the other sockets; NULL: there are none */
@@ -113,7 +110,7 @@ static void fill_process_page(const struct admin *admin, uint64_t left_out, stru
 static void put_limits_reached(const struct admin *admin, const struct round *round, struct metrics *metrics)
 {
     for (enum budget budget = 0; budget < BUDGET_COUNT; budget++) {
-        uint64_t count = budget == BUDGET_HTTP_CONNECTIONS ? admin->connections.closed_count : 0;
+        uint64_t count = budget == BUDGET_HTTP_CONNECTIONS ? admin->server.closed_count : 0;
         for (size_t i = 0; i < round->count; i++) count += question_report(round->questions[i])->limits_reached[budget];
         metrics_put_one(metrics, METRIC_LIMIT_REACHED, budget_label(budget), (double)count);
     }
@@ -245,20 +242,6 @@ static const struct page pages[PAGE_COUNT] = {{"/metrics", make_metrics}, {"/hea
 
 /* ---- HTTP ---------------------------------------------------------------------------------------------------------- */
 
-static enum MHD_Result send_answer(const struct admin *admin, struct MHD_Connection *connection, const struct answer *answer)
-{
-    const struct http_library *http = &admin->library;
-    struct slice body = writer_slice(&answer->body);
-    void *bytes = answer->body.buf ? answer->body.buf->data : NULL;
-    struct MHD_Response *response = http->create_response(body.n, bytes, MHD_RESPMEM_MUST_COPY);
-    if (!response) return MHD_NO;
-    (void)http->add_header(response, "Content-Type", answer->type);
-    (void)http->add_header(response, "Cache-Control", "no-store");
-    enum MHD_Result result = http->queue_response(connection, answer->status, response);
-    http->destroy_response(response);
-    return result;
-}
-
 static enum MHD_Result send_page(struct admin *admin, struct MHD_Connection *connection, size_t page)
 {
     struct answer *answer = &admin->answers[page];
@@ -269,18 +252,17 @@ static enum MHD_Result send_page(struct admin *admin, struct MHD_Connection *con
         answer->made_ms = admin_now_ms();
         answer->is_made = true;
     }
-    return send_answer(admin, connection, answer);
+    const char *headers[][2] = {{"Content-Type", answer->type}, {"Cache-Control", "no-store"}, {NULL}};
+    struct buf *body = answer->body.buf;
+    struct MHD_Response *response = microhttpd()->MHD_create_response_from_buffer(body->size, body->data, MHD_RESPMEM_MUST_COPY);
+    return http_respond(connection, answer->status, response, headers);
 }
 
 /* Called when the head of a request has come. Only the site asks for more calls, by setting *request. */
-static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connection, const char *path, const char *method,
-                                       const char *version, const char *upload, size_t *upload_size, void **request)
+static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connection, const char *method, const char *path,
+                                       struct slice body, void **request)
 {
     struct admin *admin = user;
-    struct slice body = slice_make(upload, *upload_size);
-    (void)version;
-    *upload_size = 0;
-    http_connections_touch(&admin->connections, connection);
     if (*request) return site_continue(*request, body);
     bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
     for (size_t i = 0; is_get && !site_is_closed(admin->site) && i < PAGE_COUNT; i++)
@@ -293,19 +275,13 @@ static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connec
 static void serve_decrypted(void *user, int socket, const struct env_stream *client)
 {
     struct admin *admin = user;
-    http_library_adopt(&admin->library, admin->daemon, socket, env_stream_peer(client));
+    http_server_adopt(&admin->server, socket, env_stream_peer(client));
 }
 
 /* Without a socket the connections come from the relay. */
 static enum err start_http_daemon(struct admin *admin, int socket, char *reason)
 {
-    unsigned flags = MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME | (socket < 0 ? MHD_USE_NO_LISTEN_SOCKET : 0);
-    admin->daemon = admin->library.start_daemon(
-        flags, 0, NULL, NULL, on_http_request, admin, MHD_OPTION_CONNECTION_LIMIT, http_connections_hard_limit(&admin->connections),
-        MHD_OPTION_NOTIFY_CONNECTION, http_connections_notify, &admin->connections, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
-        MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S, MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, MHD_OPTION_NOTIFY_COMPLETED,
-        site_on_completed, NULL, socket < 0 ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, socket, MHD_OPTION_END);
-    if (admin->daemon) return ERR_OK; /* the library owns the socket, also when this fails */
+    if (http_server_start(&admin->server, socket)) return ERR_OK;
     (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: libmicrohttpd does not start; set it to nothing to go without");
     return ERR_IO;
 }
@@ -319,7 +295,7 @@ static enum err open_plain_http(struct admin *admin, char *reason)
     err = start_http_daemon(admin, sockets->fds[0], reason);
     sockets->fds[0] = -1;
     if (err || sockets->count == 1) return err;
-    admin->acceptor = http_acceptor_create(&admin->library, admin->daemon, sockets->fds + 1, sockets->count - 1);
+    admin->acceptor = http_acceptor_create(admin->server.daemon, sockets->fds + 1, sockets->count - 1);
     if (admin->acceptor) return ERR_OK;
     (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: too many open files or threads: raise the limit");
     return ERR_LIMIT;
@@ -330,17 +306,22 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
     ASSERT(options->loop_count > 0 && options->loop_count <= ADMIN_LOOPS_MAX);
     bool has_tls = options->config && config_flag(options->config, CONFIG_ADMIN_HTTP_TLS);
     struct admin *admin = mem_alloc(sizeof *admin);
-    http_connections_init(&admin->connections, &admin->library, "admin.http.listener",
-                          config_budget(options->config, BUDGET_HTTP_CONNECTIONS));
+    admin->server = (struct http_server){.setting = "admin.http.listener",
+                                         .connections_max = config_budget(options->config, BUDGET_HTTP_CONNECTIONS),
+                                         .connection_bytes = CONNECTION_BYTES,
+                                         .stack_bytes = STACK_BYTES,
+                                         .timeout_s = CONNECTION_TIMEOUT_S,
+                                         .on_request = on_http_request,
+                                         .on_completed = site_on_completed,
+                                         .user = admin};
     struct https_relay_options https = {
-        options->config, options->listener, http_connections_hard_limit(&admin->connections), serve_decrypted, admin, NULL};
+        options->config, options->listener, http_server_hard_limit(&admin->server), serve_decrypted, admin, NULL};
     *out = NULL;
     admin->options = *options;
     admin->loop_count = options->loop_count;
     (void)snprintf(admin->version, sizeof admin->version, "%s", options->version);
     admin->gate = gate_create();
-    admin->site = site_create(&(struct site_options){.http = &admin->library,
-                                                     .config = options->config,
+    admin->site = site_create(&(struct site_options){.config = options->config,
                                                      .listeners = options->listeners,
                                                      .audit = options->audit,
                                                      .broker_port = options->broker_port,
@@ -349,7 +330,7 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
     enum err err = ERR_NOT_FOUND;
     if (!admin->site)
         (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: too many open files: raise the limit");
-    else if (!http_library_load(&admin->library))
+    else if (!microhttpd())
         (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener needs %s: install libmicrohttpd12, or set it to nothing",
                        HTTP_LIBRARY_FILE);
     else
@@ -388,7 +369,7 @@ void admin_close(struct admin *admin)
     listen_sockets_close(&admin->sockets);
     gate_close(admin->gate);
     if (admin->site) site_stop(admin->site);
-    if (admin->daemon) admin->library.stop_daemon(admin->daemon); /* closes the socket, ends the thread */
+    http_server_stop(&admin->server);
     if (admin->site) site_destroy(admin->site);
     for (size_t i = 0; i < PAGE_COUNT; i++) writer_deinit(&admin->answers[i].body);
     gate_unref(admin->gate);

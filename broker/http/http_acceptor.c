@@ -12,7 +12,6 @@
 #define ACCEPT_BACKOFF_MS 100
 
 struct http_acceptor {
-    const struct http_library *library;
     struct MHD_Daemon *daemon;
     pthread_t thread;
     int stop_fd;
@@ -28,7 +27,7 @@ static bool accept_http_connection(const struct http_acceptor *acceptor, int lis
     int fd = accept4(listening_fd, (struct sockaddr *)&peer, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0) return errno == EAGAIN || errno == EINTR || errno == ECONNABORTED;
     /* The daemon applies its connection limits, and closes a socket that it refuses. */
-    (void)acceptor->library->add_connection(acceptor->daemon, fd, (struct sockaddr *)&peer, size);
+    (void)microhttpd()->MHD_add_connection(acceptor->daemon, fd, (struct sockaddr *)&peer, size);
     return true;
 }
 
@@ -45,12 +44,11 @@ static void *run_http_acceptor(void *user)
     return NULL;
 }
 
-struct http_acceptor *http_acceptor_create(const struct http_library *library, struct MHD_Daemon *daemon, const int *fds, size_t count)
+struct http_acceptor *http_acceptor_create(struct MHD_Daemon *daemon, const int *fds, size_t count)
 {
     int stop_fd = eventfd(0, EFD_CLOEXEC);
     if (stop_fd < 0) return NULL;
     struct http_acceptor *acceptor = mem_alloc(sizeof *acceptor + (count + 1) * sizeof *acceptor->polls);
-    acceptor->library = library;
     acceptor->daemon = daemon;
     acceptor->stop_fd = stop_fd;
     acceptor->poll_count = count + 1;

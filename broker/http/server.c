@@ -15,15 +15,13 @@ struct http_connection {
     char address[INET6_ADDRSTRLEN];
 };
 
-void http_connections_init(struct http_connections *all, const struct http_library *library, const char *setting, size_t count_max)
-{
-    *all = (struct http_connections){.library = library, .setting = setting, .count_max = count_max};
-    list_init(&all->by_use);
-}
+LIBRARY_DEFINE(, microhttpd, struct microhttpd, HTTP_LIBRARY_FILE, HTTP_FUNCTIONS)
 
-static void note_http_address(const struct http_connections *all, struct http_connection *one)
+/* ---- connections ---- */
+
+static void note_http_address(struct http_connection *one)
 {
-    const void *address = all->library->connection_info(one->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+    const void *address = microhttpd()->MHD_get_connection_info(one->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
     const struct sockaddr_in *four = address;
     const struct sockaddr_in6 *six = address;
     if (!address) return;
@@ -32,32 +30,33 @@ static void note_http_address(const struct http_connections *all, struct http_co
 }
 
 /* `address` NULL: of any. A suspended connection waits for the node's answer, and stays. */
-static void close_idlest_beyond(struct http_connections *all, const char *address, size_t count_max)
+static void close_idlest_beyond(struct http_server *server, const char *address, size_t count_max)
 {
     struct http_connection *idlest = NULL, *unused = NULL;
     size_t count = 0, unused_count = 0;
-    LIST_FOR_EACH (&all->by_use, node) {
+    LIST_FOR_EACH (&server->by_use, node) {
         struct http_connection *one = CONTAINER_OF(node, struct http_connection, node);
         if (address && strcmp(one->address, address) != 0) continue;
         count++;
         if (!one->was_used && unused_count++ == 0) unused = one;
-        if (!idlest && !all->library->connection_info(one->connection, MHD_CONNECTION_INFO_CONNECTION_SUSPENDED)->suspended) idlest = one;
+        if (!idlest && !microhttpd()->MHD_get_connection_info(one->connection, MHD_CONNECTION_INFO_CONNECTION_SUSPENDED)->suspended)
+            idlest = one;
     }
     if (unused_count > count / 2) idlest = unused; /* a crowd that sends nothing does not push out the clients that work */
     if (count <= count_max || !idlest) return;
     struct logger logger = io_stderr_logger(LOG_WARN);
     const char *label = budget_label(BUDGET_HTTP_CONNECTIONS);
-    log_line_limited(&logger, &all->lines, admin_now_ms() * 1000, label, "limits",
-                     "%s: %s has more than %zu connections%s, and closes an idle one of %s", label, all->setting, count_max,
+    log_line_limited(&logger, &server->lines, admin_now_ms() * 1000, label, "limits",
+                     "%s: %s has more than %zu connections%s, and closes an idle one of %s", label, server->setting, count_max,
                      address ? " from one address" : "", idlest->address);
-    all->closed_count++;
+    server->closed_count++;
     list_remove(&idlest->node);
-    (void)shutdown(all->library->connection_info(idlest->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd, SHUT_RDWR);
+    (void)shutdown(microhttpd()->MHD_get_connection_info(idlest->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd, SHUT_RDWR);
 }
 
-void http_connections_notify(void *all, struct MHD_Connection *connection, void **context, enum MHD_ConnectionNotificationCode code)
+static void on_http_connection(void *user, struct MHD_Connection *connection, void **context, enum MHD_ConnectionNotificationCode code)
 {
-    struct http_connections *connections = all;
+    struct http_server *server = user;
     struct http_connection *one = *context;
     if (code != MHD_CONNECTION_NOTIFY_STARTED) {
         if (one && list_is_linked(&one->node)) list_remove(&one->node);
@@ -66,23 +65,86 @@ void http_connections_notify(void *all, struct MHD_Connection *connection, void 
     }
     *context = one = mem_alloc(sizeof *one);
     one->connection = connection;
-    note_http_address(connections, one);
-    list_push_back(&connections->by_use, &one->node);
-    close_idlest_beyond(connections, one->address, (connections->count_max + 1) / 2);
-    close_idlest_beyond(connections, NULL, connections->count_max);
+    note_http_address(one);
+    list_push_back(&server->by_use, &one->node);
+    close_idlest_beyond(server, one->address, (server->connections_max + 1) / 2);
+    close_idlest_beyond(server, NULL, server->connections_max);
 }
 
-void http_connections_touch(struct http_connections *all, struct MHD_Connection *connection)
+static void touch_http_connection(struct http_server *server, struct MHD_Connection *connection)
 {
-    struct http_connection *one = all->library->connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    struct http_connection *one = microhttpd()->MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     if (!one || !list_is_linked(&one->node)) return;
     one->was_used = true;
     list_remove(&one->node);
-    list_push_back(&all->by_use, &one->node);
+    list_push_back(&server->by_use, &one->node);
 }
 
-const char *http_connection_address(const struct http_library *library, struct MHD_Connection *connection)
+const char *http_connection_address(struct MHD_Connection *connection)
 {
-    const struct http_connection *one = library->connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    const struct http_connection *one =
+        microhttpd()->MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     return one ? one->address : "";
+}
+
+/* ---- requests ---- */
+
+static enum MHD_Result on_http_access(void *user, struct MHD_Connection *connection, const char *path, const char *method,
+                                      const char *version, const char *upload, size_t *upload_size, void **request)
+{
+    struct http_server *server = user;
+    struct slice body = slice_make(upload, *upload_size);
+    (void)version;
+    *upload_size = 0;
+    touch_http_connection(server, connection);
+    return server->on_request(server->user, connection, method, path, body, request);
+}
+
+const char *http_header(struct MHD_Connection *connection, const char *name)
+{
+    return microhttpd()->MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
+}
+
+struct http_caller http_caller_of(struct MHD_Connection *connection, bool is_post)
+{
+    return (struct http_caller){http_header(connection, "Host"), http_header(connection, "Origin"),
+                                http_header(connection, "Sec-Fetch-Site"), http_header(connection, "Sec-Fetch-Dest"), is_post};
+}
+
+enum MHD_Result http_respond(struct MHD_Connection *connection, unsigned status, struct MHD_Response *response, const char *headers[][2])
+{
+    if (!response) return MHD_NO;
+    for (size_t i = 0; headers[i][1]; i++) (void)microhttpd()->MHD_add_response_header(response, headers[i][0], headers[i][1]);
+    enum MHD_Result result = microhttpd()->MHD_queue_response(connection, status, response);
+    microhttpd()->MHD_destroy_response(response);
+    return result;
+}
+
+/* ---- start and stop ---- */
+
+bool http_server_start(struct http_server *server, int socket)
+{
+    unsigned flags = MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME | (socket < 0 ? MHD_USE_NO_LISTEN_SOCKET : 0);
+    list_init(&server->by_use);
+    server->daemon = microhttpd()->MHD_start_daemon(
+        flags, 0, NULL, NULL, on_http_access, server, MHD_OPTION_CONNECTION_LIMIT, http_server_hard_limit(server),
+        MHD_OPTION_NOTIFY_CONNECTION, on_http_connection, server, MHD_OPTION_CONNECTION_MEMORY_LIMIT, server->connection_bytes,
+        MHD_OPTION_CONNECTION_TIMEOUT, server->timeout_s, MHD_OPTION_THREAD_STACK_SIZE, server->stack_bytes, MHD_OPTION_URI_LOG_CALLBACK,
+        server->on_target, server->user, MHD_OPTION_NOTIFY_COMPLETED, server->on_completed, server->user,
+        socket < 0 ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, socket, MHD_OPTION_END);
+    return server->daemon != NULL;
+}
+
+void http_server_stop(struct http_server *server)
+{
+    if (server->daemon) microhttpd()->MHD_stop_daemon(server->daemon);
+}
+
+void http_server_adopt(struct http_server *server, int socket, const char *peer)
+{
+    struct sockaddr_in v4 = {.sin_family = AF_INET};
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
+    bool is_v4 = inet_pton(AF_INET, peer, &v4.sin_addr) == 1 || inet_pton(AF_INET6, peer, &v6.sin6_addr) != 1;
+    (void)microhttpd()->MHD_add_connection(server->daemon, socket, is_v4 ? (struct sockaddr *)&v4 : (struct sockaddr *)&v6,
+                                           is_v4 ? sizeof v4 : sizeof v6);
 }

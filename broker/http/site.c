@@ -2,7 +2,6 @@
 
 #include "broker/http/http_guard.h"
 #include "broker/http/question.h"
-#include "broker/http/server.h"
 #include "broker/http/web_files.h"
 #include "broker/http/workers.h"
 #include "common/array.h"
@@ -74,53 +73,49 @@ struct visit {
 
 /* ---- answers ------------------------------------------------------------------------------------------------------- */
 
-static enum MHD_Result site_send(const struct site *site, struct MHD_Connection *connection, unsigned status, const char *type,
-                                 struct MHD_Response *response)
+static enum MHD_Result site_send(struct MHD_Connection *connection, unsigned status, const char *type, struct MHD_Response *response)
 {
-    const struct http_library *http = site->options.http;
-    if (!response) return MHD_NO;
-    (void)http->add_header(response, "Content-Type", type);
-    (void)http->add_header(response, "Cache-Control", "no-store");
-    (void)http->add_header(response, "Connection", "close");
-    (void)http->add_header(response, "Content-Security-Policy", CONTENT_POLICY);
-    (void)http->add_header(response, "Cross-Origin-Resource-Policy", "same-origin");
-    (void)http->add_header(response, "X-Content-Type-Options", "nosniff");
-    enum MHD_Result result = http->queue_response(connection, status, response);
-    http->destroy_response(response);
-    return result;
+    const char *headers[][2] = {{"Content-Type", type},
+                                {"Cache-Control", "no-store"},
+                                {"Connection", "close"},
+                                {"Content-Security-Policy", CONTENT_POLICY},
+                                {"Cross-Origin-Resource-Policy", "same-origin"},
+                                {"X-Content-Type-Options", "nosniff"},
+                                {NULL}};
+    return http_respond(connection, status, response, headers);
 }
 
-static struct MHD_Response *site_error(const struct site *site, const char *error)
+static struct MHD_Response *site_error(const char *error)
 {
     struct writer text = {0};
     struct json json = {.buffer = &text};
     json_begin_object(&json, NULL);
     json_put_text(&json, "error", slice_str(error));
     json_end(&json);
-    struct MHD_Response *response = site->options.http->create_response(text.buf->size, text.buf->data, MHD_RESPMEM_MUST_COPY);
+    struct MHD_Response *response = microhttpd()->MHD_create_response_from_buffer(text.buf->size, text.buf->data, MHD_RESPMEM_MUST_COPY);
     writer_deinit(&text);
     return response;
 }
 
-static enum MHD_Result site_refuse(const struct site *site, struct MHD_Connection *connection, unsigned status, const char *error)
+static enum MHD_Result site_refuse(struct MHD_Connection *connection, unsigned status, const char *error)
 {
-    return site_send(site, connection, status, HTTP_JSON, site_error(site, error));
+    return site_send(connection, status, HTTP_JSON, site_error(error));
 }
 
-static enum MHD_Result site_refuse_method(const struct site *site, struct MHD_Connection *connection, bool takes_post)
+static enum MHD_Result site_refuse_method(struct MHD_Connection *connection, bool takes_post)
 {
-    struct MHD_Response *response = site_error(site, "GET reads, POST /topics/NAME/records sends a record, and nothing else is served");
-    if (response) (void)site->options.http->add_header(response, "Allow", takes_post ? "GET, HEAD, POST" : "GET, HEAD");
-    return site_send(site, connection, HTTP_NOT_ALLOWED, HTTP_JSON, response);
+    struct MHD_Response *response = site_error("GET reads, POST /topics/NAME/records sends a record, and nothing else is served");
+    if (response) (void)microhttpd()->MHD_add_response_header(response, "Allow", takes_post ? "GET, HEAD, POST" : "GET, HEAD");
+    return site_send(connection, HTTP_NOT_ALLOWED, HTTP_JSON, response);
 }
 
 static enum MHD_Result answer_visit(struct visit *visit)
 {
-    if (visit->error) return site_refuse(visit->site, visit->connection, visit->status, visit->error);
+    if (visit->error) return site_refuse(visit->connection, visit->status, visit->error);
     size_t size = (size_t)lseek(visit->answer_file, 0, SEEK_END);
-    struct MHD_Response *response = visit->site->options.http->create_file_response(size, visit->answer_file);
+    struct MHD_Response *response = microhttpd()->MHD_create_response_from_fd(size, visit->answer_file);
     if (response) visit->answer_file = -1; /* the response closes it */
-    return site_send(visit->site, visit->connection, visit->status, HTTP_JSON, response);
+    return site_send(visit->connection, visit->status, HTTP_JSON, response);
 }
 
 static void fail_visit(struct visit *visit, unsigned status, const char *error)
@@ -167,7 +162,7 @@ static struct visit *create_visit(struct site *site, struct MHD_Connection *conn
     if (visit->answer_file < 0 || lseek(visit->order_file, sizeof visit->order, SEEK_SET) < 0)
         fail_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
     if (!slice_is_null(name)) add_order_parameter(visit, SLICE_LITERAL("name"), name);
-    (void)site->options.http->each_value(connection, MHD_GET_ARGUMENT_KIND, on_query_parameter, visit);
+    (void)microhttpd()->MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, on_query_parameter, visit);
     return visit;
 }
 
@@ -187,7 +182,7 @@ static void *run_visit(void *user)
     else if (end != WORKER_ANSWERED)
         fail_visit(visit, HTTP_UNAVAILABLE, end == WORKER_NO_TURN ? BUSY : NO_RESOURCES);
     pthread_mutex_lock(&site->mutex);
-    site->options.http->resume(visit->connection);
+    microhttpd()->MHD_resume_connection(visit->connection);
     site->suspended--;
     pthread_cond_signal(&site->resumed);
     pthread_mutex_unlock(&site->mutex);
@@ -204,7 +199,7 @@ static bool start_visit_thread(struct visit *visit)
     pthread_mutex_lock(&site->mutex);
     visit->has_thread = !site->is_stopping && pthread_create(&visit->thread, &attributes, run_visit, visit) == 0;
     if (visit->has_thread) {
-        site->options.http->suspend(visit->connection);
+        microhttpd()->MHD_suspend_connection(visit->connection);
         site->suspended++;
     }
     pthread_mutex_unlock(&site->mutex);
@@ -233,21 +228,10 @@ static size_t find_site_route(const char *method, const char *path, struct slice
     return i;
 }
 
-static const char *site_refusal(const struct site *site, struct MHD_Connection *connection, const char *method)
+static enum MHD_Result send_web_file(struct MHD_Connection *connection, const struct web_file *file)
 {
-    const struct http_library *http = site->options.http;
-    struct http_caller caller = {.host = http->find_value(connection, MHD_HEADER_KIND, "Host"),
-                                 .origin = http->find_value(connection, MHD_HEADER_KIND, "Origin"),
-                                 .fetch_site = http->find_value(connection, MHD_HEADER_KIND, "Sec-Fetch-Site"),
-                                 .fetch_dest = http->find_value(connection, MHD_HEADER_KIND, "Sec-Fetch-Dest"),
-                                 .is_post = strcmp(method, "POST") == 0};
-    return http_guard_refusal(&caller, site->names);
-}
-
-static enum MHD_Result send_web_file(const struct site *site, struct MHD_Connection *connection, const struct web_file *file)
-{
-    return site_send(site, connection, HTTP_OK, file->type,
-                     site->options.http->create_response(strlen(file->text), file->text, MHD_RESPMEM_PERSISTENT));
+    return site_send(connection, HTTP_OK, file->type,
+                     microhttpd()->MHD_create_response_from_buffer(strlen(file->text), file->text, MHD_RESPMEM_PERSISTENT));
 }
 
 bool site_is_closed(const struct site *site) { return site->is_closed; }
@@ -259,21 +243,21 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
     size_t route = find_site_route(is_get ? "GET" : method, path, &name);
     const struct web_file *file = web_file_find(path);
     if (site->is_closed)
-        return site_refuse(site, connection, HTTP_FORBIDDEN, "this port demands a certificate, but has no TLS: set admin.http.tls=true");
-    if (route == ROUTE_COUNT && !is_get) return site_refuse_method(site, connection, find_site_route("POST", path, &name) < ROUTE_COUNT);
+        return site_refuse(connection, HTTP_FORBIDDEN, "this port demands a certificate, but has no TLS: set admin.http.tls=true");
+    if (route == ROUTE_COUNT && !is_get) return site_refuse_method(connection, find_site_route("POST", path, &name) < ROUTE_COUNT);
     if (route == ROUTE_COUNT && !file)
-        return site_refuse(site, connection, HTTP_NOT_FOUND,
+        return site_refuse(connection, HTTP_NOT_FOUND,
                            "there is / (the dashboard), /cluster, /topics, /topics/NAME, /topics/NAME/records, /groups, /groups/NAME, "
                            "/metrics, /health and /ready");
-    const char *refusal = site_refusal(site, connection, method);
-    if (refusal) return site_refuse(site, connection, HTTP_FORBIDDEN, refusal);
-    if (file) return send_web_file(site, connection, file);
+    struct http_caller caller = http_caller_of(connection, strcmp(method, "POST") == 0);
+    const char *refusal = http_guard_refusal(&caller, site->names);
+    if (refusal) return site_refuse(connection, HTTP_FORBIDDEN, refusal);
+    if (file) return send_web_file(connection, file);
     if (site_routes[route].access > site->order.access)
-        return site_refuse(site, connection, HTTP_FORBIDDEN, is_get ? SWITCH_ON("reading", "read") : SWITCH_ON("sending", "write"));
-    if (site->visits == VISITS_MAX) return site_refuse(site, connection, HTTP_UNAVAILABLE, BUSY);
+        return site_refuse(connection, HTTP_FORBIDDEN, is_get ? SWITCH_ON("reading", "read") : SWITCH_ON("sending", "write"));
+    if (site->visits == VISITS_MAX) return site_refuse(connection, HTTP_UNAVAILABLE, BUSY);
     if (site_routes[route].access != PAGE_ACCESS_OFF)
-        audit_http_records(&site->audit, admin_now_ms() * 1000, http_connection_address(site->options.http, connection),
-                           is_get ? ACL_READ : ACL_WRITE, name);
+        audit_http_records(&site->audit, admin_now_ms() * 1000, http_connection_address(connection), is_get ? ACL_READ : ACL_WRITE, name);
     *request = create_visit(site, connection, route, name);
     return MHD_YES;
 }
@@ -289,7 +273,7 @@ enum MHD_Result site_continue(void *request, struct slice upload)
         return admin_now_ms() - visit->began_ms < UPLOAD_MS_MAX ? MHD_YES : MHD_NO;
     }
     if (visit->status) return answer_visit(visit);
-    return start_visit_thread(visit) ? MHD_YES : site_refuse(visit->site, visit->connection, HTTP_UNAVAILABLE, BUSY);
+    return start_visit_thread(visit) ? MHD_YES : site_refuse(visit->connection, HTTP_UNAVAILABLE, BUSY);
 }
 
 void site_on_completed(void *user, struct MHD_Connection *connection, void **request, enum MHD_RequestTerminationCode code)

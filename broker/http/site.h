@@ -5,14 +5,13 @@
 #ifndef SKIFF_BROKER_HTTP_SITE_H
 #define SKIFF_BROKER_HTTP_SITE_H
 
-#include "broker/http/http_library.h"
 #include "broker/http/page_order.h"
+#include "broker/http/server.h"
 #include "common/config/listeners.h"
 #include "controller/security/audit.h"
 
 struct site;
 struct site_options {
-    const struct http_library *http;
     const struct config *config; /* this and the listeners are read only by site_create() */
     const struct listeners *listeners;
     struct audit_sink audit;

@@ -1,7 +1,7 @@
 #include "broker/process/config_check.h"
 
-#include "broker/http/http_library.h"
 #include "broker/http/https_relay.h"
+#include "broker/http/server.h"
 #include "broker/process/legacy_cluster.h"
 #include "broker/process/own_address.h"
 #include "broker/process/quorum_config.h"
@@ -44,12 +44,10 @@ static bool check_http_listener(const struct config *config, const struct listen
 {
     struct listener_config http = {.name = "admin.http.listener"};
     struct slice text = config->values[CONFIG_ADMIN_HTTP_LISTENER].text, host;
-    struct http_library library;
     if (text.n == 0) return true;
     if (!str_parse_host_port(text, &host, &http.port) || host.n > HOST_MAX)
         return refuse_start("%s=%.*s: give HOST:PORT, e.g. 127.0.0.1:9644, or nothing for no HTTP", http.name, SLICE_ARG(text));
-    if (!http_library_load(&library))
-        return refuse_start("%s needs %s: install libmicrohttpd12, or set it to nothing", http.name, HTTP_LIBRARY_FILE);
+    if (!microhttpd()) return refuse_start("%s needs %s: install libmicrohttpd12, or set it to nothing", http.name, HTTP_LIBRARY_FILE);
     if (!slice_equal_str(host, "0.0.0.0")) (void)snprintf(http.host, sizeof http.host, "%.*s", SLICE_ARG(host));
     return check_listener_address(&http, listeners, listeners->count);
 }

@@ -14,8 +14,8 @@ bool rest_is_wanted(const struct config *config)
     return config->values[CONFIG_SCHEMA_REGISTRY_LISTENER].text.n > 0 && config_has_role(config, "broker");
 }
 
-static bool read_rest_listener(const struct config *config, const struct listeners *listeners, struct http_library *http,
-                               struct listener_config *listener, char reason[static CONFIG_LINE_MAX])
+static bool read_rest_listener(const struct config *config, const struct listeners *listeners, struct listener_config *listener,
+                               char reason[static CONFIG_LINE_MAX])
 {
     struct slice text = config->values[CONFIG_SCHEMA_REGISTRY_LISTENER].text, host;
     const char *wrong = NULL;
@@ -24,7 +24,7 @@ static bool read_rest_listener(const struct config *config, const struct listene
         wrong = "give HOST:PORT without a scheme, e.g. :8081, or nothing for no registry";
     else if (listener->protocol == PROTOCOL_COUNT)
         wrong = "schema.registry.security.protocol takes PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
-    else if (!http_library_load(http))
+    else if (!microhttpd())
         wrong = "it needs " HTTP_LIBRARY_FILE ": install libmicrohttpd12";
     else if (!jansson())
         wrong = JANSSON_MISSING;
@@ -50,8 +50,7 @@ static struct node_security *create_rest_security(struct env *env, struct node_s
 bool rest_check(const struct config *config, const struct listeners *listeners, struct env *env, struct listener_config *listener,
                 char reason[static CONFIG_LINE_MAX])
 {
-    struct http_library http;
-    if (!read_rest_listener(config, listeners, &http, listener, reason)) return false;
+    if (!read_rest_listener(config, listeners, listener, reason)) return false;
     struct node_security *security =
         create_rest_security(env, (struct node_security_options){.config = config, .listeners = listeners}, listener, reason);
     bool is_good = security != NULL;
@@ -173,7 +172,7 @@ static enum err open_rest_listener(struct rest *rest, char reason[static CONFIG_
 {
     const struct rest_options *options = &rest->options;
     struct node_security_options security = {options->config, options->listeners, &rest->image, false, options->audit};
-    if (!read_rest_listener(options->config, options->listeners, &rest->http, &rest->listener, reason) ||
+    if (!read_rest_listener(options->config, options->listeners, &rest->listener, reason) ||
         !(rest->security = create_rest_security(rest->env, security, &rest->listener, reason)))
         return ERR_INVALID;
     rest->authorizer = node_security_authorizer(rest->security);

@@ -21,11 +21,6 @@ struct rest_client {
     char *certificate;
 };
 
-static const char *find_header(const struct rest_visit *visit, const char *name)
-{
-    return visit->rest->http.find_value(visit->connection, MHD_HEADER_KIND, name);
-}
-
 /* ---- memory ---- */
 
 /* Counts `bytes` for the visit, in place of what it had. */
@@ -77,7 +72,7 @@ static bool hand_visit_over(struct rest_visit *visit)
     pthread_mutex_lock(&rest->mutex);
     bool is_taken = !rest->is_stopping;
     if (is_taken) {
-        rest->http.suspend(visit->connection);
+        microhttpd()->MHD_suspend_connection(visit->connection);
         list_push_back(&rest->inbox, &visit->held);
         if (!rest->is_ringing) env_post(rest->env, &rest->doorbell);
         rest->is_ringing = true;
@@ -94,7 +89,7 @@ void rest_http_give_back(struct rest_visit *visit)
     (void)charge_visit(visit, writer_size(&visit->answer.body));
     pthread_mutex_lock(&rest->mutex);
     list_remove(&visit->held);
-    rest->http.resume(visit->connection);
+    microhttpd()->MHD_resume_connection(visit->connection);
     pthread_mutex_unlock(&rest->mutex);
 }
 
@@ -103,30 +98,26 @@ void rest_http_give_back(struct rest_visit *visit)
 /* Clients that ask for plain JSON get that name for it. */
 static const char *choose_media_type(const struct rest_visit *visit)
 {
-    const char *accepted = find_header(visit, "Accept");
+    const char *accepted = http_header(visit->connection, "Accept");
     return accepted && strstr(accepted, HTTP_JSON) && !strstr(accepted, REGISTRY_MEDIA_TYPE) ? HTTP_JSON : REGISTRY_MEDIA_TYPE;
 }
 
 static enum MHD_Result send_visit_answer(struct rest_visit *visit)
 {
-    const struct http_library *http = &visit->rest->http;
     struct buf *body = visit->answer.body.buf;
-    struct MHD_Response *response = http->create_response(body ? body->size : 0, body ? body->data : NULL, MHD_RESPMEM_PERSISTENT);
-    if (!response) return MHD_NO;
-    visit->rest->answer_counts[visit->answer.status / 100]++;
-    (void)http->add_header(response, "Content-Type", choose_media_type(visit));
-    (void)http->add_header(response, "X-Content-Type-Options", "nosniff");
-    if (visit->answer.status == REGISTRY_NOT_LOGGED_IN)
-        (void)http->add_header(response, "WWW-Authenticate", "Basic realm=\"schema registry\"");
-    enum MHD_Result result = http->queue_response(visit->connection, visit->answer.status, response);
-    http->destroy_response(response);
-    return result;
+    struct MHD_Response *response =
+        microhttpd()->MHD_create_response_from_buffer(body ? body->size : 0, body ? body->data : NULL, MHD_RESPMEM_PERSISTENT);
+    const char *challenge = visit->answer.status == REGISTRY_NOT_LOGGED_IN ? "Basic realm=\"schema registry\"" : NULL;
+    const char *headers[][2] = {
+        {"Content-Type", choose_media_type(visit)}, {"X-Content-Type-Options", "nosniff"}, {"WWW-Authenticate", challenge}, {NULL}};
+    if (response) visit->rest->answer_counts[visit->answer.status / 100]++;
+    return http_respond(visit->connection, visit->answer.status, response, headers);
 }
 
 static void identify_visitor(struct rest_visit *visit)
 {
     struct rest *rest = visit->rest;
-    int socket = rest->http.connection_info(visit->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    int socket = microhttpd()->MHD_get_connection_info(visit->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
     pthread_mutex_lock(&rest->mutex);
     const struct rest_client *client = map_get(&rest->clients, MAP_KEY(&socket));
     ASSERT(client != NULL);
@@ -138,8 +129,7 @@ static void identify_visitor(struct rest_visit *visit)
 /* Only browsers send these headers. Other clients may use any name for this node, such as that of a load balancer. */
 static const char *check_browser(const struct rest_visit *visit)
 {
-    struct http_caller caller = {find_header(visit, "Host"), find_header(visit, "Origin"), find_header(visit, "Sec-Fetch-Site"),
-                                 find_header(visit, "Sec-Fetch-Dest"), strcmp(visit->method, "GET") != 0};
+    struct http_caller caller = http_caller_of(visit->connection, strcmp(visit->method, "GET") != 0);
     const char *names = config_text(visit->rest->options.config, CONFIG_ADMIN_HTTP_HOSTS);
     return caller.origin || caller.fetch_site ? http_guard_refusal(&caller, names) : NULL;
 }
@@ -149,14 +139,14 @@ static enum MHD_Result begin_visit(struct rest_visit *visit, const char *method)
 {
     int64_t length = 0;
     visit->method = method;
-    visit->content_type = find_header(visit, "Content-Type");
-    visit->authorization = find_header(visit, "Authorization");
-    visit->takes_new_members = find_header(visit, "Confluent-Accept-Unknown-Properties") != NULL;
+    visit->content_type = http_header(visit->connection, "Content-Type");
+    visit->authorization = http_header(visit->connection, "Authorization");
+    visit->takes_new_members = http_header(visit->connection, "Confluent-Accept-Unknown-Properties") != NULL;
     identify_visitor(visit);
-    const char *announced = find_header(visit, "Content-Length"), *refusal = check_browser(visit);
+    const char *announced = http_header(visit->connection, "Content-Length"), *refusal = check_browser(visit);
     if (announced && str_parse_i64(slice_str(announced), &length) && length > (int64_t)BODY_BYTES_MAX) refuse_large_body(visit);
     if (refusal) registry_refuse(&visit->answer, REGISTRY_FOREIGN_SITE, "%s", refusal);
-    bool may_be_large = length > (int64_t)SMALL_BYTES_MAX || find_header(visit, "Transfer-Encoding");
+    bool may_be_large = length > (int64_t)SMALL_BYTES_MAX || http_header(visit->connection, "Transfer-Encoding");
     visit->is_head_only = !visit->answer.status && may_be_large && protocol_has_sasl(visit->rest->listener.protocol);
     if (visit->is_head_only && !hand_visit_over(visit)) visit->is_head_only = false;
     return MHD_YES;
@@ -177,14 +167,11 @@ static enum MHD_Result take_visit_upload(struct rest_visit *visit, struct slice 
 }
 
 /* Called for the head, for each part of the body, for its end, and once more each time that the loop has given the visit back. */
-static enum MHD_Result on_rest_request(void *user, struct MHD_Connection *connection, const char *path, const char *method,
-                                       const char *version, const char *upload, size_t *upload_size, void **request)
+static enum MHD_Result on_rest_request(void *user, struct MHD_Connection *connection, const char *method, const char *path,
+                                       struct slice bytes, void **request)
 {
     struct rest_visit *visit = *request;
-    struct slice bytes = slice_make(upload, *upload_size);
-    (void)user, (void)path, (void)version;
-    http_connections_touch(&visit->rest->connections, connection);
-    *upload_size = 0;
+    (void)user, (void)connection, (void)path;
     if (!visit->method) return begin_visit(visit, method);
     bool is_back_with_head = visit->is_head_only;
     visit->is_head_only = false;
@@ -236,31 +223,33 @@ static void serve_rest_client(void *user, int socket, const struct env_stream *s
     (void)snprintf(client->peer, sizeof client->peer, "%s", env_stream_peer(stream));
     pthread_mutex_unlock(&rest->mutex);
     if (rest->gate && rest->gate->tls && !env_stream_is_encrypted(stream)) rest->numbers.lenient_logins++;
-    http_library_adopt(&rest->http, rest->daemon, socket, env_stream_peer(stream));
+    http_server_adopt(&rest->server, socket, env_stream_peer(stream));
 }
 
-uint64_t rest_closed_connections(const struct rest *rest) { return rest->connections.closed_count; }
+uint64_t rest_closed_connections(const struct rest *rest) { return rest->server.closed_count; }
 
 enum err rest_http_open(struct rest *rest, char reason[static CONFIG_LINE_MAX])
 {
     const struct config *config = rest->options.config;
-    http_connections_init(&rest->connections, &rest->http, "schema.registry.listener",
-                          (size_t)config_number(config, CONFIG_SCHEMA_REGISTRY_MAX_CONNECTIONS));
-    unsigned connections_max = http_connections_hard_limit(&rest->connections);
+    rest->server = (struct http_server){.setting = "schema.registry.listener",
+                                        .connections_max = (size_t)config_number(config, CONFIG_SCHEMA_REGISTRY_MAX_CONNECTIONS),
+                                        .connection_bytes = CONNECTION_BYTES,
+                                        .timeout_s = CONNECTION_TIMEOUT_S,
+                                        .on_target = create_rest_visit,
+                                        .on_request = on_rest_request,
+                                        .on_completed = destroy_rest_visit,
+                                        .user = rest};
+    unsigned connections_max = http_server_hard_limit(&rest->server);
     struct https_relay_options relay = {
         config, config_text(config, CONFIG_SCHEMA_REGISTRY_LISTENER), connections_max, serve_rest_client, rest, rest_on_tls_refused};
     rest->doorbell.deliver = on_rest_doorbell;
-    rest->daemon = rest->http.start_daemon(
-        MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_rest_request,
-        rest, MHD_OPTION_CONNECTION_LIMIT, connections_max, MHD_OPTION_NOTIFY_CONNECTION, http_connections_notify, &rest->connections,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES, MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S,
-        MHD_OPTION_URI_LOG_CALLBACK, create_rest_visit, rest, MHD_OPTION_NOTIFY_COMPLETED, destroy_rest_visit, NULL, MHD_OPTION_END);
-    enum err err = !rest->daemon ? ERR_IO
-                                 : https_relay_attach(&relay, rest->io, rest->gate ? rest->gate->tls : NULL,
-                                                      rest->gate && rest->gate->is_tls_optional, &rest->relay, &rest->listener.port);
+    bool has_started = http_server_start(&rest->server, -1);
+    enum err err = !has_started ? ERR_IO
+                                : https_relay_attach(&relay, rest->io, rest->gate ? rest->gate->tls : NULL,
+                                                     rest->gate && rest->gate->is_tls_optional, &rest->relay, &rest->listener.port);
     if (err)
         (void)snprintf(reason, CONFIG_LINE_MAX, "schema.registry.listener=%.260s: %s: %s", relay.listener, err_text(err),
-                       rest->daemon ? "choose another address" : "libmicrohttpd does not start");
+                       has_started ? "choose another address" : "libmicrohttpd does not start");
     return err;
 }
 
@@ -274,10 +263,10 @@ void rest_http_close(struct rest *rest)
         struct rest_visit *visit = CONTAINER_OF(node, struct rest_visit, held);
         if (visit->delay.fire) env_timer_clear(rest->env, &visit->delay);
         refuse_while_stopping(visit);
-        rest->http.resume(visit->connection);
+        microhttpd()->MHD_resume_connection(visit->connection);
     }
     pthread_mutex_unlock(&rest->mutex);
-    if (rest->daemon) rest->http.stop_daemon(rest->daemon);
+    http_server_stop(&rest->server);
     MAP_FOR_EACH (&rest->clients, struct rest_client, client) {
         mem_free(client->certificate);
         mem_free(client);

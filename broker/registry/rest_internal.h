@@ -7,7 +7,6 @@
 #ifndef SKIFF_BROKER_REGISTRY_REST_INTERNAL_H
 #define SKIFF_BROKER_REGISTRY_REST_INTERNAL_H
 
-#include "broker/http/http_library.h"
 #include "broker/http/https_relay.h"
 #include "broker/http/server.h"
 #include "broker/registry/core/registry.h"
@@ -57,9 +56,7 @@ struct rest {
     struct listener_config listener;
     struct io *io;
     struct env *env;
-    struct http_library http;
-    struct MHD_Daemon *daemon;
-    struct http_connections connections;
+    struct http_server server;
     struct https_relay *relay;
     bool has_thread;
     /* The loop's. */
