@@ -1,6 +1,5 @@
 #include "broker/cli/command/cli.h"
 
-#include "broker/process/process.h"
 #include "common/array.h"
 #include "common/version.h"
 
@@ -17,8 +16,6 @@ static const struct command commands[] = {
 #include "broker/cli/command/commands.def"
 #undef COMMAND
 };
-
-int command_server(int argc, char **argv) { return process_run_server(argc, argv); }
 
 static void print_commands(FILE *out)
 {

@@ -60,17 +60,6 @@ static struct names lines_of_command(struct arena *arena, const char *command, c
     return names_split(arena, text, '\n');
 }
 
-/* `skiff server` has a parser of its own, so its options are taken from its help. */
-static struct names options_of_command(struct arena *arena, const char *command)
-{
-    if (strcmp(command, "server") != 0) return lines_of_command(arena, command, CLI_LIST_OPTIONS, NULL);
-    struct names help = lines_of_command(arena, command, "--help", NULL), options = {.arena = arena};
-    for (const char *at = names_join(&help, " "); (at = strstr(at, "--")); at += strlen("--"))
-        NAMES_ADD(&options, "%.*s", (int)strcspn(at, " ],.;:"), at);
-    names_sort(&options);
-    return options;
-}
-
 /* Of a line with a tab, the part before it counts. */
 static int offer_candidates(struct names candidates, const char *typed)
 {
@@ -108,7 +97,7 @@ static int complete_last_word(struct arena *arena, int count, char **words)
 #undef COMMAND
         return offer_candidates(commands, typed);
     }
-    struct names options = options_of_command(arena, command ? command : words[1]);
+    struct names options = lines_of_command(arena, command ? command : words[1], CLI_LIST_OPTIONS, NULL);
     const char *before = TEXT_OF(arena, "%s\t", words[count - 2]);
     bool has_match = false;
     if (!*typed && strstr(command ? command : words[1], "server")) return WANTS_FILES; /* a config */

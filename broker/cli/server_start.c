@@ -6,7 +6,6 @@
 #include "broker/process/advertised_names.h"
 #include "broker/process/data_place.h"
 #include "broker/process/node_status.h"
-#include "broker/process/process.h"
 #include "broker/process/service_manager.h"
 #include "common/array.h"
 #include "common/logger.h"
@@ -185,7 +184,7 @@ int command_server_start(int argc, char **argv)
     struct launch launch = {0};
     if (!kafka_tree_init(&launch.tree)) return CLI_FAILED;
     bool is_node = argc > 2 && strcmp(argv[1], NODE_MARK) == 0;
-    int status = is_node ? process_run_in_tree(launch.tree.folder, argc - 1, argv + 1) : launch_as_asked(&launch, argc, argv);
+    int status = is_node ? command_server_in_tree(launch.tree.folder, argc - 1, argv + 1) : launch_as_asked(&launch, argc, argv);
     kafka_tree_deinit(&launch.tree);
     return status;
 }

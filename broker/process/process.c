@@ -30,7 +30,6 @@
 #include "broker/process/quorum_config.h"
 #include "broker/process/refuse.h"
 #include "broker/process/secrets.h"
-#include "broker/process/server_options.h"
 #include "broker/process/service_manager.h"
 #include "broker/process/shard_loops.h"
 #include "broker/registry/rest.h"
@@ -661,9 +660,7 @@ static int only_check_config(struct process *process)
     return 0;
 }
 
-int process_run_server(int argc, char **argv) { return process_run_in_tree("", argc, argv); }
-
-int process_run_in_tree(const char *tree, int argc, char **argv)
+int process_run(const struct server_options *options, const char *tree)
 {
     mem_keep_freed();
     struct process *process = mem_alloc(sizeof *process);
@@ -672,10 +669,10 @@ int process_run_in_tree(const char *tree, int argc, char **argv)
     (void)snprintf(process->told.tree, sizeof process->told.tree, "%s", tree);
     list_init(&process->held);
     config_init(&process->config, on_warning, process);
-    enum server_order order = server_options_read(&process->config, &process->options, argc, argv);
-    int status = order == SERVER_WRONG;
-    if (order == SERVER_START) status = start_process(process);
-    if (order == SERVER_CHECK) status = only_check_config(process);
+    process->options = *options;
+    int status = 1;
+    if (server_options_read(&process->config, &process->options))
+        status = options->is_check ? only_check_config(process) : start_process(process);
     release_process(process);
     return status;
 }

@@ -2,9 +2,9 @@
 #ifndef SKIFF_BROKER_PROCESS_PROCESS_H
 #define SKIFF_BROKER_PROCESS_PROCESS_H
 
-/* Exit status. argv[0] is the command's own name. */
-int process_run_server(int argc, char **argv);
-/* The same for a node that `skiff server-stop` in the folder `tree` stops. */
-int process_run_in_tree(const char *tree, int argc, char **argv);
+#include "broker/process/server_options.h"
+
+/* Returns the exit status. `skiff server-stop` in the folder `tree` stops the node; "" names no folder. */
+int process_run(const struct server_options *options, const char *tree);
 
 #endif

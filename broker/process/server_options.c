@@ -13,31 +13,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-static const char help[] = "usage: skiff server [--config FILE] [--override NAME=VALUE]...\n"
-                           "       skiff server --check-config FILE\n"
-                           "       skiff server --port 0 --print-bootstrap --exit-with-parent\n"
-                           "\n"
-                           "  --config FILE           a server.properties with Kafka's names\n"
-                           "  --override NAME=VALUE   this setting, whatever the file says; may be given several times\n"
-                           "  --check-config FILE     say whether a node could start here with FILE; writes nothing, opens no port\n"
-                           "  --port PORT             of a node without a config; 0: a free port, and data that is removed at the end\n"
-                           "  --print-bootstrap       print only HOST:PORT on stdout, when clients can connect\n"
-                           "  --exit-with-parent      stop when the process that started this one has ended\n"
-                           "\n"
-                           "Without a config it is a single node on localhost:9092, which keeps its data in your home and prints where. "
-                           "Another port, another place:\n"
-                           "  skiff server --override port=9192 --override log.dirs=/var/lib/skiff\n"
-                           "\n"
-                           "`skiff internal config-table` lists all settings with their defaults; docs/SETTINGS.md has the same table.\n"
-                           "SIGTERM, SIGINT and SIGHUP end the node in order, a second one at once.\n";
-
-/* What follows a "=" may be a password. */
-static enum server_order refuse_option(const char *what, const char *argument)
-{
-    (void)fprintf(stderr, "skiff server: %s%.*s; skiff server --help lists the options\n", what, (int)strcspn(argument, "="), argument);
-    return SERVER_WRONG;
-}
-
 static bool set_default(struct config *config, enum config_key key, const char *value)
 {
     char assignment[PATH_BYTES_MAX + 64];
@@ -97,54 +72,21 @@ static bool choose_defaults(struct config *config, struct server_options *option
     return has_place && set_default(config, CONFIG_LOG_DIRS, options->place.path);
 }
 
-/* Collects the overrides at argv[1] and behind it: the file must be read before them, wherever it stands. */
-static enum server_order parse_server_arguments(struct server_options *options, int argc, char **argv, int *overrides)
+bool server_options_read(struct config *config, struct server_options *options)
 {
-    for (int i = 1; i < argc; i++) {
-        const char *word = argv[i];
-        bool is_check = strcmp(word, "--check-config") == 0, is_config = is_check || strcmp(word, "--config") == 0;
-        bool is_override = strcmp(word, "--override") == 0, is_port = strcmp(word, "--port") == 0;
-        if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) return (void)fputs(help, stdout), SERVER_DONE;
-        if (is_config || is_override || is_port) i++;
-        if (i == argc) return refuse_option("a value is missing behind ", word);
-        options->is_check |= is_check;
-        if (is_override)
-            argv[++*overrides] = argv[i];
-        else if (is_port)
-            options->port = argv[i];
-        else if (strcmp(word, "--print-bootstrap") == 0)
-            options->prints_bootstrap = true;
-        else if (strcmp(word, "--exit-with-parent") == 0)
-            options->exits_with_parent = true;
-        else if (!is_config && word[0] == '-')
-            return refuse_option("there is no option ", word);
-        else if (options->file)
-            return refuse_option("one config is enough, there is also ", argv[i]);
-        else
-            options->file = argv[i];
-    }
-    if (options->file && options->port) return refuse_option("--port is for a node without a config: set listeners in ", options->file);
-    return options->is_check ? SERVER_CHECK : SERVER_START;
-}
-
-enum server_order server_options_read(struct config *config, struct server_options *options, int argc, char **argv)
-{
-    int overrides = 0;
-    enum server_order order = parse_server_arguments(options, argc, argv, &overrides);
     const char *file = options->file;
-    if (order == SERVER_DONE || order == SERVER_WRONG) return order;
     if (options->exits_with_parent) parent_watch_start(); /* early: a parent that has ended before cannot be noticed */
-    if (file && !config_file_load(config, file, options->is_check)) return SERVER_WRONG;
-    for (int i = 1; i <= overrides; i++)
-        if (!config_file_override(config, argv[i])) return SERVER_WRONG;
-    if (!config_file_fill(config) || (!file && !choose_defaults(config, options))) return SERVER_WRONG;
-    if (!config_file_check_dirs(config)) return SERVER_WRONG;
+    if (file && !config_file_load(config, file, options->is_check)) return false;
+    for (size_t i = 0; i < options->override_count; i++)
+        if (!config_file_override(config, options->overrides[i])) return false;
+    if (!config_file_fill(config) || (!file && !choose_defaults(config, options))) return false;
+    if (!config_file_check_dirs(config)) return false;
     if (config_finish(config)) {
         (void)fprintf(stderr, "skiff: %s\n", config->error);
-        return SERVER_WRONG;
+        return false;
     }
     char here[PATH_BYTES_MAX];
     if (getcwd(here, sizeof here)) config_resolve_paths(config, here);
     config_file_unite_dirs(config);
-    return secrets_read(config) ? order : SERVER_WRONG;
+    return secrets_read(config);
 }

@@ -176,11 +176,10 @@ END_TEST
 
 START_TEST(a_directory_that_is_not_there_yet_counts_once)
 {
-    static char server[] = "server", option[] = "--override", dirs[] = "log.dirs=no-such,./no-such,.//no-such/,./././no-such";
+    const char *dirs = "log.dirs=no-such,./no-such,.//no-such/,./././no-such";
     struct fixture *f = begin();
-    struct server_options options = {0};
-    char *arguments[] = {server, option, dirs, NULL};
-    ck_assert_int_eq(server_options_read(&f->config, &options, 3, arguments), SERVER_START);
+    struct server_options options = {.overrides = &dirs, .override_count = 1};
+    ck_assert(server_options_read(&f->config, &options));
     struct slice found = config_log_dirs(&f->config);
     ck_assert_msg(!memchr(found.p, ',', found.n) && strstr(config_text(&f->config, CONFIG_LOG_DIRS), "/no-such"), "%.*s", SLICE_ARG(found));
     end(f);

@@ -7,6 +7,8 @@
 #include "broker/cli/command/commands.def"
 #undef COMMAND
 
+/* `skiff server` for a node that `skiff server-stop` in the folder `tree` stops. */
+int command_server_in_tree(const char *tree, int argc, char **argv);
 int cli_main(int argc, char **argv);
 /* The command behind one of Kafka's names; NULL for any other program. */
 const char *cli_command_of_program(const char *path);

@@ -11,7 +11,13 @@
 #include <stdio.h>
 
 #define HELP_COLUMN 36
+#define SERVER_HELP_COLUMN 26
 #define SLIP_MAX    2 /* letters by which a name may be off for "did you mean" */
+
+static bool has_kafka_dialect(const struct cli_command *command)
+{
+    return command->dialect == CLI_KAFKA || command->dialect == CLI_KAFKA_ARGPARSE;
+}
 
 /* ---- messages and help ---- */
 
@@ -32,9 +38,9 @@ int cli_misused(const struct cli_command *command, const char *format, ...)
     va_start(arguments, format);
     begin_cli_message(command);
     terminal_vprintf(stderr, format, arguments);
-    (void)fputs("; see ", stderr);
+    (void)fputs(command->dialect == CLI_SERVER ? "; " : "; see ", stderr);
     print_invocation(stderr, command);
-    (void)fputs(" --help\n", stderr);
+    (void)fputs(command->dialect == CLI_SERVER ? " --help lists the options\n" : " --help\n", stderr);
     va_end(arguments);
     return command->dialect == CLI_SKIFF ? CLI_MISUSED : CLI_FAILED;
 }
@@ -65,9 +71,10 @@ static void print_command_help(FILE *out, const struct cli_command *command)
     (void)fprintf(out, "%s\n", command->usage);
     for (size_t i = 0; i < command->option_count; i++) {
         const struct cli_option *option = &command->options[i];
-        int width = option->letter && command->dialect != CLI_SKIFF ? fprintf(out, "  -%c, ", option->letter) : fprintf(out, "  ");
+        int width = option->letter && has_kafka_dialect(command) ? fprintf(out, "  -%c, ", option->letter) : fprintf(out, "  ");
         width += fprintf(out, "%s %s", option->name, option->argument ? option->argument : "");
-        (void)fprintf(out, "%*s%s\n", max_i32(HELP_COLUMN - width, 2), "", option->help);
+        (void)fprintf(out, "%*s%s\n", max_i32((command->dialect == CLI_SERVER ? SERVER_HELP_COLUMN : HELP_COLUMN) - width, 2), "",
+                      option->help);
     }
     if (command->example) (void)fputs("\nexample:\n", out);
     for (struct slice rest = slice_str(command->example), line; str_split(&rest, '\n', &line) && line.n;) {
@@ -75,6 +82,7 @@ static void print_command_help(FILE *out, const struct cli_command *command)
         print_invocation(out, command);
         (void)fprintf(out, " %.*s\n", SLICE_ARG(line));
     }
+    if (command->epilogue) (void)fprintf(out, "\n%s", command->epilogue);
 }
 
 static void list_command_options(const struct cli_command *command)
@@ -140,7 +148,8 @@ static int store_option_value(const struct cli_command *command, const struct cl
 
 static bool looks_like_option(const struct cli_command *command, const char *argument)
 {
-    return argument[0] == '-' && (argument[1] == '-' || (command->dialect != CLI_SKIFF && isalpha((unsigned char)argument[1])));
+    if (command->dialect == CLI_SERVER) return argument[0] == '-';
+    return argument[0] == '-' && (argument[1] == '-' || (has_kafka_dialect(command) && isalpha((unsigned char)argument[1])));
 }
 
 /* "topic" of "--topic=a". */
@@ -158,10 +167,10 @@ static const struct cli_option *match_option(const struct cli_command *command, 
     unsigned least = SLIP_MAX + 1;
     for (size_t i = 0; i < command->option_count; i++) {
         const struct cli_option *option = &command->options[i];
+        if (command->dialect == CLI_SERVER && strcmp(argument, option->name) != 0) continue;
         struct slice full = bare_option_name(option->name);
         if (slice_equal(name, full) || (name.n == 1 && name.p[0] == (uint8_t)option->letter)) return option;
-        if (command->dialect != CLI_SKIFF && name.n && name.n < full.n && memcmp(name.p, full.p, name.n) == 0)
-            rival = longer, longer = option;
+        if (has_kafka_dialect(command) && name.n && name.n < full.n && memcmp(name.p, full.p, name.n) == 0) rival = longer, longer = option;
         unsigned distance = str_distance(name, full);
         if (distance < least) least = distance, nearest = option;
     }
@@ -198,6 +207,10 @@ static int read_command_option(struct cli_command *command, int argc, char **arg
         if (option->flag) *option->flag = true;
         if (option->texts) option->texts->at[option->texts->count++] = NULL;
         return value ? cli_misused(command, "%s takes no value", option->name) : CLI_OK;
+    }
+    if (command->dialect == CLI_SERVER) {
+        if (!next) return cli_misused(command, "a value is missing behind %s", option->name);
+        value = argv[++*at];
     }
     bool is_optional = option->argument[0] == '[';
     if (!value && next && strncmp(next, "--", 2) != 0 && !(is_optional && looks_like_option(command, next))) value = argv[++*at];
@@ -237,7 +250,7 @@ static bool answer_about_command(const struct cli_command *command, const char *
     if (slice_equal_str(name, "help") || strcmp(argument, "-h") == 0) {
         print_command_help(stdout, command);
         if (command->kafka_name && command->dialect == CLI_KAFKA) *status = CLI_FAILED;
-    } else if (slice_equal_str(name, "version") && command->dialect != CLI_SKIFF) {
+    } else if (slice_equal_str(name, "version") && has_kafka_dialect(command)) {
         (void)printf("skiff %s\n", SKIFF_VERSION);
     } else if (strcmp(argument, CLI_LIST_OPTIONS) == 0) {
         list_command_options(command);
@@ -251,7 +264,7 @@ bool cli_parse(struct cli_command *command, int argc, char **argv, int *status)
 {
     ASSERT(command->option_count <= CLI_OPTIONS_MAX);
     command->kafka_name = cli_kafka_name(argv[0]);
-    *status = argc < 2 && command->dialect != CLI_SKIFF ? CLI_FAILED : CLI_OK;
+    *status = argc < 2 && has_kafka_dialect(command) ? CLI_FAILED : CLI_OK;
     if (*status != CLI_OK) print_command_help(stderr, command);
     for (int at = 1; at < argc && *status == CLI_OK; at++) {
         if (answer_about_command(command, argv[at], status)) return false;
@@ -262,7 +275,7 @@ bool cli_parse(struct cli_command *command, int argc, char **argv, int *status)
         else
             *status = cli_misused(command, "too many arguments, from '%s' on", argv[at]);
     }
-    if (*status == CLI_OK && command->dialect != CLI_SKIFF) *status = check_command_words(command);
+    if (*status == CLI_OK && has_kafka_dialect(command)) *status = check_command_words(command);
     for (size_t i = 0; i < command->option_count && *status == CLI_OK; i++)
         if (command->values[i]) *status = check_option_company(command, &command->options[i]);
     return *status == CLI_OK;

@@ -15,6 +15,7 @@ enum cli_status { CLI_OK = 0, CLI_FAILED = 1, CLI_MISUSED = 2 };
  * --version is known, no arguments at all print the help, and misuse ends with status 1. */
 enum cli_dialect {
     CLI_SKIFF,
+    CLI_SERVER,        /* `skiff server`: only `--name VALUE`, where VALUE may begin with dashes; misuse ends with status 1 */
     CLI_KAFKA,         /* jopt-simple: under Kafka's name --help ends with status 1 */
     CLI_KAFKA_ARGPARSE /* argparse4j: --help ends with status 0 */
 };
@@ -65,6 +66,7 @@ struct cli_command {
     size_t option_count;
     enum cli_dialect dialect;
     const char *example; /* the help below the options: arguments without the command's name, one call a line */
+    const char *epilogue; /* the end of the help */
     const char *verbs;   /* "list drain": what the first word may be. Kafka's dialects insist on one */
     bool takes_words;    /* Kafka's dialects refuse words other than the verb without this */
     /* Set by cli_parse(). */

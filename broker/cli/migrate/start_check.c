@@ -28,10 +28,9 @@ static void skip_config_warning(void *user, const char *line) { (void)user, (voi
  * node for a new one, which may have no setting that is not obeyed. */
 static bool passes_server_checks(struct migration *migration, struct config *config)
 {
-    char *arguments[] = {pb_lend("server"), pb_lend("--config"), pb_lend(migration->config_path), NULL};
-    struct server_options options = {0};
+    struct server_options options = {.file = migration->config_path};
     struct logger logger = {LOG_WARN, note_start_line, &migration->findings};
-    if (server_options_read(config, &options, 3, arguments) == SERVER_WRONG) return false;
+    if (!server_options_read(config, &options)) return false;
     config->values[CONFIG_LOG_DIRS] = (struct config_value){.text = slice_str(migration->node_dirs.controller), .is_set = true};
     config->values[CONFIG_METADATA_LOG_DIR] = config->values[CONFIG_LOG_DIRS];
     return config_check(config, &logger);

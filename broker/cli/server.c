@@ -1,0 +1,55 @@
+/* `skiff server`: the command line. */
+#include "broker/cli/command/cli.h"
+#include "broker/cli/command/options.h"
+#include "broker/process/process.h"
+#include "common/array.h"
+
+static const char USAGE[] = "usage: skiff server [--config FILE] [--override NAME=VALUE]...\n"
+                            "       skiff server --check-config FILE\n"
+                            "       skiff server --port 0 --print-bootstrap --exit-with-parent\n";
+static const char EPILOGUE[] =
+    "Without a config it is a single node on localhost:9092, which keeps its data in your home and prints where. "
+    "Another port, another place:\n"
+    "  skiff server --override port=9192 --override log.dirs=/var/lib/skiff\n\n"
+    "`skiff internal config-table` lists all settings with their defaults; docs/SETTINGS.md has the same table.\n"
+    "SIGTERM, SIGINT and SIGHUP end the node in order, a second one at once.\n";
+
+/* Prints `argument` only up to a "=", because a password may follow. */
+static int refuse_server_argument(const struct cli_command *command, const char *what, const char *argument)
+{
+    return cli_misused(command, "%s %.*s", what, (int)strcspn(argument, "="), argument);
+}
+
+static int run_server_command(const char *tree, int argc, char **argv, struct cli_texts files, struct cli_texts overrides)
+{
+    struct server_options server = {.overrides = overrides.at};
+    int status = CLI_OK;
+    const struct cli_option options[] = {
+        {"--config", "FILE", "a server.properties with Kafka's names", .texts = &files},
+        {"--override", "NAME=VALUE", "this setting, whatever the file says; may be given several times", .texts = &overrides},
+        {"--check-config", "FILE", "say whether a node could start here with FILE; writes nothing, opens no port", .texts = &files},
+        {"--port", "PORT", "of a node without a config; 0: a free port, and data that is removed at the end", .text = &server.port},
+        {"--print-bootstrap", NULL, "print only HOST:PORT on stdout, when clients can connect", .flag = &server.prints_bootstrap},
+        {"--exit-with-parent", NULL, "stop when the process that started this one has ended", .flag = &server.exits_with_parent},
+    };
+    struct cli_command command = {"server", USAGE, options, ARRAY_COUNT(options), CLI_SERVER, .epilogue = EPILOGUE};
+    if (!cli_parse(&command, argc, argv, &status)) return status;
+    for (size_t i = 0; i < command.word_count; i++) files.at[files.count++] = command.words[i];
+    if (files.count > 1) return refuse_server_argument(&command, "one config is enough, there is also", files.at[1]);
+    server.file = files.at[0];
+    if (server.file && server.port)
+        return refuse_server_argument(&command, "--port is for a node without a config: set listeners in", server.file);
+    server.override_count = overrides.count;
+    server.is_check = cli_has(&command, "--check-config");
+    return process_run(&server, tree);
+}
+
+int command_server_in_tree(const char *tree, int argc, char **argv)
+{
+    const char **values = mem_calloc(2 * (size_t)argc, sizeof *values);
+    int status = run_server_command(tree, argc, argv, (struct cli_texts){.at = values}, (struct cli_texts){.at = values + argc});
+    mem_free(values);
+    return status;
+}
+
+int command_server(int argc, char **argv) { return command_server_in_tree("", argc, argv); }
