@@ -59,6 +59,13 @@ const struct client_node *client_nodes(const struct client *client, size_t *coun
     return client->nodes;
 }
 
+struct client_node *client_find_node(struct client *client, int32_t id)
+{
+    for (size_t i = 0; i < client->node_count; i++)
+        if (client->nodes[i].id == id) return &client->nodes[i];
+    return NULL;
+}
+
 void client_complain(struct client *client, const char *format, ...)
 {
     va_list arguments;
@@ -145,8 +152,8 @@ static void *ask(struct client *client, struct client_node *node, int16_t api_ke
 
 void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request)
 {
-    for (size_t i = 0; i < client->node_count; i++)
-        if (client->nodes[i].id == node) return ask(client, &client->nodes[i], api_key, version, request);
+    struct client_node *known = client_find_node(client, node);
+    if (known) return ask(client, known, api_key, version, request);
     client_complain(client, "broker %d is not there", node);
     return NULL;
 }

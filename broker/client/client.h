@@ -44,6 +44,8 @@ const struct client_node *client_nodes(const struct client *client, size_t *coun
 void client_set_nodes(struct client *client, const struct client_node *nodes, size_t count);
 /* Which of them to ask first: the broker that has answered client_connect(), as far as its address tells. */
 size_t client_seed_index(const struct client *client);
+/* NULL: none of client_nodes() has this id. */
+struct client_node *client_find_node(struct client *client, int32_t id);
 /* Returns the decoded answer, or NULL. `node` is the id of one of client_nodes(). */
 void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request);
 /* The same for any address, on a connection of its own. */
@@ -55,5 +57,22 @@ void client_complain(struct client *client, const char *format, ...) PRINTF_LIKE
 int64_t client_now_us(struct client *client);
 /* For an answer that will change soon: waits a moment. Returns false if the timeout has passed since `began_us`. */
 bool client_may_try_again(struct client *client, int64_t began_us);
+
+/* ---- routing ---- */
+
+/* Tries each of client_nodes() once, from index `first` on, and returns the first response. Sets *node, unless it is NULL, to its sender.
+ */
+void *client_ask_any(struct client *client, size_t first, int32_t *node, int16_t api_key, int16_t version, const void *request);
+/* Whether the error says that a coordinator moves or loads, so that a retry can succeed. */
+bool client_is_coordinator_moving(int16_t error);
+
+struct coordinator_result {
+    int16_t error;        /* of the group; KAFKA_COORDINATOR_NOT_AVAILABLE if no node has responded */
+    int32_t node;         /* the last coordinator that was found, or -1 */
+    const void *response; /* the last one that came, or NULL */
+};
+/* Sends a request about one group to its coordinator. Retries until the timeout while the coordinator moves or loads. */
+struct coordinator_result client_ask_coordinator(struct client *client, struct slice group, int16_t api_key, int16_t version,
+                                                 const void *request);
 
 #endif

@@ -316,10 +316,8 @@ struct slice view_version_of(const struct api_versions_response *response)
 /* The client may know a better address for a broker than the advertised one. */
 static const struct api_versions_response *ask_node_facts(struct client *client, const struct view_node *node)
 {
-    size_t count = 0;
-    const struct client_node *known = client_nodes(client, &count);
-    for (size_t i = 0; i < count; i++)
-        if (known[i].id == node->id) return client_ask_facts(client, slice_str(known[i].host), known[i].port);
+    const struct client_node *known = client_find_node(client, node->id);
+    if (known) return client_ask_facts(client, slice_str(known->host), known->port);
     return client_ask_facts(client, node->host, (uint16_t)node->port);
 }
 

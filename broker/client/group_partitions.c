@@ -11,17 +11,8 @@
 /* Takes the answer of the first node that gives one. */
 static const struct metadata_response *ask_topics(struct client *client, struct metadata_request_topics *topics, size_t count)
 {
-    size_t node_count = 0;
-    const struct client_node *nodes = client_nodes(client, &node_count);
-    struct metadata_request request;
-    const struct metadata_response *response = NULL;
-    codec_set_defaults(KMSG_METADATA_REQUEST, &request);
-    request.topics = topics;
-    request.topics_count = (int32_t)count;
-    request.allow_auto_topic_creation = false;
-    for (size_t n = 0; n < node_count && !response; n++)
-        response = client_ask(client, nodes[n].id, API_METADATA, METADATA_VERSION, &request);
-    return response;
+    struct metadata_request request = {.topics = topics, .topics_count = (int32_t)count, .allow_auto_topic_creation = false};
+    return client_ask_any(client, 0, NULL, API_METADATA, METADATA_VERSION, &request);
 }
 
 int16_t group_add_scope(struct client *client, const struct group_scope *scope, struct group_rows *rows)
@@ -53,6 +44,11 @@ int16_t group_find_leaders(struct client *client, struct group_rows *rows)
             if (row) row->leader = of->leader_id >= 0 ? of->leader_id : LEADER_NONE;
         }
     return KAFKA_NONE;
+}
+
+bool group_reroute(struct client *client, struct group_rows *rows, int16_t error, int64_t began_us)
+{
+    return kafka_error_is_retriable(error) && client_may_try_again(client, began_us) && !group_find_leaders(client, rows);
 }
 
 /* ---- offsets ------------------------------------------------------------------------------------------------------- */
@@ -119,6 +115,6 @@ int16_t group_ask_offsets(struct client *client, struct group_rows *rows, int64_
         error = KAFKA_NONE;
         for (size_t n = 0; n < node_count; n++) ask_leader(client, rows, nodes[n].id, timestamp);
         for (size_t i = 0; i < rows->count && !error; i++) error = rows->at[i].error;
-    } while (kafka_error_is_retriable(error) && client_may_try_again(client, began_us) && !group_find_leaders(client, rows));
+    } while (group_reroute(client, rows, error, began_us));
     return error;
 }

@@ -48,6 +48,8 @@ int16_t group_delete_offsets(struct client *client, struct slice group, struct g
 int16_t group_add_scope(struct client *client, const struct group_scope *scope, struct group_rows *rows);
 /* Finds the leaders of sorted rows. */
 int16_t group_find_leaders(struct client *client, struct group_rows *rows);
+/* Whether to retry a request to the rows' leaders after `error`. If so, it has waited a moment and found the leaders again. */
+bool group_reroute(struct client *client, struct group_rows *rows, int16_t error, int64_t began_us);
 /* ListOffsets: OFFSETS_LATEST, OFFSETS_EARLIEST, or the first record from a time on. Sets `found` in sorted rows that have a leader.
  * Returns the first error that a row got. */
 #define OFFSETS_LATEST   (-1)

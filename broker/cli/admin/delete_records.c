@@ -29,8 +29,7 @@ static void delete_records_of_rows(struct tool *tool, struct group_rows *rows)
         struct group_rows only = {.at = row, .count = 1};
         progress_update(progress, (int64_t)i, (int64_t)rows->count);
         do row->error = ask_leader_to_delete(tool, row);
-        while (row->leader != LEADER_ABSENT && kafka_error_is_retriable(row->error) && client_may_try_again(tool->client, began_us) &&
-               !group_find_leaders(tool->client, &only));
+        while (row->leader != LEADER_ABSENT && group_reroute(tool->client, &only, row->error, began_us));
     }
     progress_end(progress);
 }

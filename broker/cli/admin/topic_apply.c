@@ -144,15 +144,9 @@ static bool grow_wanted_topic(const struct wanted_topic *topic, int32_t partitio
 
 static bool apply_wanted_topic(struct wanted_topic *topic)
 {
-    size_t node_count = 0;
-    const struct client_node *nodes = client_nodes(topic->client, &node_count);
     struct metadata_request_topics asked = {.name = topic->name};
     struct metadata_request request = {.topics = &asked, .topics_count = 1, .allow_auto_topic_creation = false};
-    const struct metadata_response *response = NULL;
-    for (size_t i = 0; i < node_count && !response; i++) {
-        topic->broker = nodes[i].id;
-        response = client_ask(topic->client, topic->broker, API_METADATA, METADATA_VERSION, &request);
-    }
+    const struct metadata_response *response = client_ask_any(topic->client, 0, &topic->broker, API_METADATA, METADATA_VERSION, &request);
     if (!response || !expect_one_result(topic, response->topics_count)) return false;
     const struct metadata_response_topics *found = response->topics;
     if (found->error_code) return create_wanted_topic(topic); /* which also explains a name that is not allowed */

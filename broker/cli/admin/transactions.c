@@ -18,8 +18,7 @@
 bool txn_tool_check(struct txn_tool *t, const char *subject, int16_t error, struct slice message)
 {
     if (!error) return true;
-    bool will_pass = error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS || error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
-                     error == KAFKA_NOT_COORDINATOR || error == KAFKA_CONCURRENT_TRANSACTIONS || error == KAFKA_LEADER_NOT_AVAILABLE ||
+    bool will_pass = client_is_coordinator_moving(error) || error == KAFKA_CONCURRENT_TRANSACTIONS || error == KAFKA_LEADER_NOT_AVAILABLE ||
                      error == KAFKA_NOT_LEADER_OR_FOLLOWER;
     t->wants_retry = will_pass && client_may_try_again(t->tool.client, t->began_us);
     if (t->wants_retry && !t->has_said_it_waits && client_now_us(t->tool.client) - t->began_us > SILENT_WAIT_US) {

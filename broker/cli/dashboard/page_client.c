@@ -101,13 +101,8 @@ void page_keep_partition(struct group_rows *rows, size_t partition)
 
 void page_skip_silent_leaders(const struct page_job *job, struct group_rows *rows)
 {
-    size_t count = 0;
-    const struct client_node *nodes = client_nodes(job->client, &count);
-    for (size_t i = 0; i < rows->count; i++) {
-        size_t n = 0;
-        while (n < count && nodes[n].id != rows->at[i].leader) n++;
-        if (n == count && rows->at[i].leader >= 0) rows->at[i].leader = LEADER_NONE;
-    }
+    for (size_t i = 0; i < rows->count; i++)
+        if (rows->at[i].leader >= 0 && !client_find_node(job->client, rows->at[i].leader)) rows->at[i].leader = LEADER_NONE;
 }
 
 void page_measure_logs(struct page_job *job, struct group_rows *rows)

@@ -55,15 +55,6 @@ static void measure_group(struct client *client, struct group_rows *rows, bool i
 
 /* ---- putting it together ------------------------------------------------------------------------------------------- */
 
-static const struct client_node *find_group_node(struct client *client, int32_t id)
-{
-    size_t count = 0, i = 0;
-    const struct client_node *nodes = client_nodes(client, &count);
-    while (i < count && nodes[i].id != id) i++;
-    ASSERT(i < count); /* the node has answered as the coordinator */
-    return &nodes[i];
-}
-
 static int describe_offsets(struct client *client, struct group_report *report, bool is_verbose)
 {
     int16_t error = group_fetch_offsets(client, report->group->group_id, &report->rows);
@@ -93,7 +84,7 @@ static int describe_group(struct client *client, const struct group_options *opt
     if (error) return group_command_complain_of(client, group, error);
     report.group = described.group;
     report.consumer = described.consumer;
-    report.coordinator = find_group_node(client, described.coordinator);
+    report.coordinator = client_find_node(client, described.coordinator);
     take_members(client, &report);
     if (options->has[GROUP_OPTION_STATE])
         group_report_print_state(&report, is_verbose);
