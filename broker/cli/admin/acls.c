@@ -1,6 +1,6 @@
 /* `skiff acls`: Kafka's kafka-acls. */
 #include "broker/cli/admin/tool.h"
-#include "broker/cli/admin/tools.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/table.h"
 #include "common/str.h"
 #include "controller/metadata/acl.h"

@@ -1,6 +1,6 @@
 /* `skiff cluster` and `skiff broker-api-versions`: Kafka's tools that list the nodes. */
 #include "broker/cli/admin/tool.h"
-#include "broker/cli/admin/tools.h"
+#include "broker/cli/command/cli.h"
 #include "common/array.h"
 #include "common/checked.h"
 #include "proto/api.h"

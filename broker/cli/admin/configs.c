@@ -2,7 +2,7 @@
  * of its type. */
 #include "broker/cli/admin/config_quotas.h"
 #include "broker/cli/admin/config_users.h"
-#include "broker/cli/admin/tools.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/group_questions.h"
 #include "broker/client/terminal.h"

@@ -1,6 +1,6 @@
 /* `skiff delete-records`: Kafka's kafka-delete-records. */
 #include "broker/cli/admin/partition_file.h"
-#include "broker/cli/admin/tools.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
 #include "broker/client/group_questions.h"
 

@@ -1,6 +1,6 @@
 /* `skiff features`: Kafka's kafka-features. */
 #include "broker/cli/admin/feature_survey.h"
-#include "broker/cli/admin/tools.h"
+#include "broker/cli/command/cli.h"
 #include "common/array.h"
 #include "common/str.h"
 #include "proto/codec.h"

@@ -1,6 +1,6 @@
 /* `skiff get-offsets`: Kafka's kafka-get-offsets. */
-#include "broker/cli/admin/tools.h"
 #include "broker/cli/admin/topic_lookup.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
 #include "broker/client/group_questions.h"
 #include "common/str.h"

@@ -1,6 +1,6 @@
 /* `skiff leader-election`: Kafka's kafka-leader-election. */
 #include "broker/cli/admin/partition_file.h"
-#include "broker/cli/admin/tools.h"
+#include "broker/cli/command/cli.h"
 #include "proto/codec.h"
 
 #include <strings.h>

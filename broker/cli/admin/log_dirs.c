@@ -1,6 +1,6 @@
 /* `skiff log-dirs`: Kafka's kafka-log-dirs. */
-#include "broker/cli/admin/tools.h"
 #include "broker/cli/admin/topic_lookup.h"
+#include "broker/cli/command/cli.h"
 
 static void put_log_dir(struct tool *tool, const struct describe_log_dirs_response_results *dir, const struct names *topics)
 {

@@ -1,6 +1,6 @@
 /* `skiff metadata-quorum`: Kafka's kafka-metadata-quorum. */
 #include "broker/cli/admin/tool.h"
-#include "broker/cli/admin/tools.h"
+#include "broker/cli/command/cli.h"
 #include "common/checked.h"
 #include "common/str.h"
 #include "proto/codec.h"

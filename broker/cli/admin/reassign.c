@@ -1,6 +1,6 @@
 /* `skiff reassign-partitions`: Kafka's kafka-reassign-partitions. */
 #include "broker/cli/admin/reassign_internal.h"
-#include "broker/cli/admin/tools.h"
+#include "broker/cli/command/cli.h"
 #include "proto/codec.h"
 
 #define ALTER_REASSIGNMENTS_VERSION 1

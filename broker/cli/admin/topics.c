@@ -1,8 +1,8 @@
 /* `skiff topics`: Kafka's kafka-topics. */
 #include "broker/cli/admin/config_edit.h"
-#include "broker/cli/admin/tools.h"
 #include "broker/cli/admin/topic_describe.h"
 #include "broker/cli/admin/topic_lookup.h"
+#include "broker/cli/command/cli.h"
 #include "common/charset.h"
 #include "common/checked.h"
 #include "common/str.h"

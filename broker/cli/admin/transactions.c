@@ -1,6 +1,6 @@
 /* `skiff transactions`: Kafka's kafka-transactions. This file has the command, and the verbs that ask only coordinators. */
-#include "broker/cli/admin/tools.h"
 #include "broker/cli/admin/transactions_internal.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/table.h"
 #include "common/array.h"
 #include "common/checked.h"

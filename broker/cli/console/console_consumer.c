@@ -1,6 +1,6 @@
 /* `skiff console-consumer`: prints records. */
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
-#include "broker/cli/console/commands.h"
 #include "broker/cli/console/formatter.h"
 #include "broker/cli/console/receiver.h"
 #include "common/array.h"

@@ -1,5 +1,5 @@
 /* `skiff console-producer`: each line of stdin becomes a record. */
-#include "broker/cli/console/commands.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/console/line_format.h"
 #include "broker/cli/offline/value_type.h"
 #include "broker/client/terminal.h"

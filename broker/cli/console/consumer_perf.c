@@ -1,6 +1,6 @@
 /* `skiff consumer-perf-test`: reads records in a group, and reports the throughput. */
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
-#include "broker/cli/console/commands.h"
 #include "broker/cli/console/receiver.h"
 #include "broker/client/terminal.h"
 #include "common/array.h"

@@ -1,5 +1,5 @@
 /* `skiff producer-perf-test`: sends records, and reports throughput and latency. */
-#include "broker/cli/console/commands.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/console/line_format.h"
 #include "broker/cli/console/send_transactions.h"
 #include "broker/client/terminal.h"

@@ -1,6 +1,6 @@
-#include "broker/cli/doctor/doctor.h"
-
+/* `skiff doctor` and `skiff health` (docs/DOCTOR.md): one examination from the client's side, told at length or in a line. */
 #include "broker/cli/command/bootstrap.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/doctor/exam_internal.h"

@@ -1,5 +1,5 @@
 /* From Kafka to Skiff. */
-#include "broker/cli/migrate/migration.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/migrate/migration_internal.h"
 #include "broker/cli/migrate/translate.h"
 #include "common/str.h"
@@ -113,7 +113,7 @@ static enum err keep_adoption_marker(struct migration *migration, const char *ma
     return err ? err : env_rename(migration->env, marker, kept);
 }
 
-int migration_adopt(int argc, char **argv)
+int command_adopt(int argc, char **argv)
 {
     static const struct direction adoption = {
         .name = "adopt",

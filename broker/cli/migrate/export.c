@@ -1,5 +1,5 @@
 /* From Skiff to Kafka. */
-#include "broker/cli/migrate/migration.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/migrate/migration_internal.h"
 #include "broker/cli/migrate/translate.h"
 #include "broker/storage/log/abort_index.h"
@@ -163,7 +163,7 @@ static enum err write_export(struct migration *migration)
 
 static enum err remove_export_marker(struct migration *migration, const char *marker) { return folder_remove(migration->env, marker); }
 
-int migration_export(int argc, char **argv)
+int command_export_kafka(int argc, char **argv)
 {
     static const struct direction export = {
         .name = "export-kafka",

@@ -1,4 +1,5 @@
-/* The course of a migration, in either direction: read, check, report, and only then write. */
+/* `skiff adopt` and `skiff export-kafka`: give the directories of a stopped node to the other program (docs/MIGRATION.md).
+ * The course of a migration, in either direction: read, check, report, and only then write. */
 #include "broker/cli/command/options.h"
 #include "broker/cli/migrate/migration_internal.h"
 #include "broker/process/config_file.h"

@@ -1,6 +1,6 @@
-/* The command line of `skiff check-log`, and the state of the log directories that it names: in use, crashed, or stopped cleanly. */
-#include "broker/cli/offline/check_log.h"
-
+/* `skiff check-log`: reads every batch of a log directory or a partition, reports what is wrong, and on request makes indexes again.
+ * This file has the command line, and the state of the log directories that it names: in use, crashed, or stopped cleanly. */
+#include "broker/cli/command/cli.h"
 #include "broker/cli/offline/audit_internal.h"
 #include "broker/storage/log/log.h"
 #include "common/array.h"
