@@ -1,5 +1,6 @@
 #include "broker/client/cluster_view.h"
 
+#include "broker/client/arena_array.h"
 #include "common/checked.h"
 #include "common/config/config.h"
 #include "common/config/drain_order.h"
@@ -35,12 +36,7 @@ static struct view_node *find_or_add_view_node(struct cluster_view *view, int32_
 {
     struct view_node *known = view_node(view, id);
     if (known) return known;
-    if (view->node_count == view->node_capacity) {
-        view->node_capacity = view->node_capacity * 2 + 8;
-        struct view_node *nodes = arena_calloc(client_arena(view->client), view->node_capacity, sizeof *nodes);
-        for (size_t i = 0; i < view->node_count; i++) nodes[i] = view->nodes[i];
-        view->nodes = nodes;
-    }
+    ARRAY_GROW_IN(client_arena(view->client), view->nodes, view->node_count, view->node_capacity, 8);
     size_t at = view->node_count++;
     for (; at > 0 && view->nodes[at - 1].id > id; at--) view->nodes[at] = view->nodes[at - 1];
     view->nodes[at] = (struct view_node){.id = id, .port = VIEW_UNKNOWN, .bytes = VIEW_UNKNOWN, .free_bytes = VIEW_UNKNOWN};

@@ -1,5 +1,6 @@
 #include "broker/client/group_rows.h"
 
+#include "broker/client/arena_array.h"
 #include "common/assert.h"
 
 #include <stdlib.h>
@@ -9,13 +10,7 @@
 
 struct group_row *group_rows_add(struct group_rows *rows, struct slice topic, int32_t partition)
 {
-    if (rows->count == rows->capacity) {
-        size_t capacity = rows->capacity ? rows->capacity * 2 : FIRST_CAPACITY;
-        struct group_row *at = arena_calloc(rows->arena, capacity, sizeof *at);
-        if (rows->count) memcpy(at, rows->at, rows->count * sizeof *at);
-        rows->at = at;
-        rows->capacity = capacity;
-    }
+    ARRAY_GROW_IN(rows->arena, rows->at, rows->count, rows->capacity, FIRST_CAPACITY);
     struct group_row *row = &rows->at[rows->count++];
     *row = (struct group_row){.topic = topic,
                               .partition = partition,

@@ -1,5 +1,6 @@
 #include "broker/cli/admin/names.h"
 
+#include "broker/client/arena_array.h"
 #include "common/checked.h"
 #include "common/str.h"
 
@@ -10,12 +11,7 @@
 
 void names_add(struct names *names, const char *name)
 {
-    if (names->count == names->capacity) {
-        names->capacity = max_size(2 * names->capacity, FIRST_CAPACITY);
-        const char **larger = arena_calloc(names->arena, names->capacity, sizeof *larger);
-        for (size_t i = 0; i < names->count; i++) larger[i] = names->at[i];
-        names->at = larger;
-    }
+    ARRAY_GROW_IN(names->arena, names->at, names->count, names->capacity, FIRST_CAPACITY);
     names->at[names->count++] = name;
 }
 

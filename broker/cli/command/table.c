@@ -1,5 +1,6 @@
 #include "broker/cli/command/table.h"
 
+#include "broker/client/arena_array.h"
 #include "common/assert.h"
 #include "common/charset.h"
 
@@ -23,13 +24,7 @@ struct slice table_printable(struct arena *arena, struct slice text)
 
 void table_put(struct table *table, struct slice text)
 {
-    if (table->count == table->capacity) {
-        size_t capacity = table->capacity ? table->capacity * 2 : FIRST_CAPACITY;
-        struct slice *cells = arena_calloc(table->arena, capacity, sizeof *cells);
-        if (table->count) memcpy(cells, table->cells, table->count * sizeof *cells);
-        table->cells = cells;
-        table->capacity = capacity;
-    }
+    ARRAY_GROW_IN(table->arena, table->cells, table->count, table->capacity, FIRST_CAPACITY);
     table->cells[table->count++] = arena_copy(table->arena, text);
 }
 

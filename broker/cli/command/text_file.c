@@ -3,16 +3,12 @@
 #include "common/charset.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 #define PROPERTIES_MAX 4096
 
-/* Returns 0 or an errno. */
-static int load_file_bytes(const char *path, struct writer *bytes)
+int text_file_drain(FILE *file, size_t bytes_max, struct writer *bytes)
 {
-    FILE *file = fopen(path, "re");
-    if (!file) return errno;
-    for (char part[4096]; writer_size(bytes) <= TEXT_FILE_BYTES_MAX && !feof(file) && !ferror(file);)
+    for (char part[4096]; writer_size(bytes) <= bytes_max && !feof(file) && !ferror(file);)
         writer_bytes(bytes, slice_make(part, fread(part, 1, sizeof part, file)));
     int error = ferror(file) ? errno : 0;
     (void)fclose(file);
@@ -25,7 +21,8 @@ bool text_file_read(const struct cli_command *command, const char *path, struct 
     int status = CLI_OK;
     writer_init(&bytes, 4096);
     writer_init(&decoded, 4096);
-    int error = load_file_bytes(path, &bytes);
+    FILE *file = fopen(path, "re");
+    int error = file ? text_file_drain(file, TEXT_FILE_BYTES_MAX, &bytes) : errno;
     (void)charset_decode(writer_slice(&bytes), &decoded);
     struct slice all = writer_slice(&decoded);
     if (error)

@@ -4,6 +4,9 @@
 
 #include "broker/cli/command/options.h"
 #include "common/config/properties.h"
+#include "common/writer.h"
+
+#include <stdio.h>
 
 #define TEXT_FILE_BYTES_MAX (16 << 20)
 
@@ -18,5 +21,7 @@ NODISCARD bool text_file_read_properties(const struct cli_command *command, cons
                                          struct property_list *list);
 /* The last value of that key, NUL-terminated, or NULL. */
 const char *property_list_find(const struct property_list *list, struct arena *arena, const char *key);
+/* Reads to the end, or until there are more than `bytes_max`, and closes the file. Prints nothing. Returns 0 or an errno. */
+int text_file_drain(FILE *file, size_t bytes_max, struct writer *bytes);
 
 #endif

@@ -2,6 +2,7 @@
  * change a group that has members, or one for which a part of the plan cannot be found out. */
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
+#include "broker/cli/command/text_file.h"
 #include "broker/cli/groups/group_commands.h"
 #include "broker/client/group_questions.h"
 #include "broker/client/group_text.h"
@@ -16,7 +17,6 @@
 #include <unistd.h>
 
 #define FILE_BYTES_MAX (64 << 20)
-#define TEXT_ROOM      4096
 
 struct reset {
     struct client *client;
@@ -44,22 +44,12 @@ static struct slice decoded(struct arena *arena, struct slice bytes)
 
 static bool read_reset_file(struct arena *arena, const char *path, struct slice *text)
 {
-    size_t room = TEXT_ROOM, n = 0;
-    uint8_t *bytes = arena_alloc(arena, room);
+    struct writer bytes = {0};
     FILE *file = fopen(path, "rb");
     if (!file) return !group_command_complain("%s cannot be read: %s", path, strerror(errno));
-    while (!feof(file) && !ferror(file) && n <= FILE_BYTES_MAX) {
-        if (n == room) {
-            uint8_t *more = arena_alloc(arena, 2 * room);
-            memcpy(more, bytes, n);
-            bytes = more;
-            room *= 2;
-        }
-        n += fread(bytes + n, 1, room - n, file);
-    }
-    bool is_whole = !ferror(file) && n <= FILE_BYTES_MAX;
-    (void)fclose(file);
-    *text = decoded(arena, slice_make(bytes, n));
+    bool is_whole = text_file_drain(file, FILE_BYTES_MAX, &bytes) == 0 && writer_size(&bytes) <= FILE_BYTES_MAX;
+    *text = decoded(arena, writer_slice(&bytes));
+    writer_deinit(&bytes);
     return is_whole || !group_command_complain("%s cannot be read, or is too large", path);
 }
 

@@ -1,5 +1,6 @@
 #include "broker/cli/migrate/folder.h"
 
+#include "broker/client/arena_array.h"
 #include "common/io/io.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -26,12 +27,7 @@ static void add_folder_entry(void *context, const char *name, bool is_directory)
 {
     struct folder_listing *listing = context;
     struct folder *folder = listing->folder;
-    if (folder->count == listing->capacity) {
-        const struct folder_entry *old = folder->entries;
-        listing->capacity = 2 * listing->capacity + 16;
-        folder->entries = arena_calloc(listing->arena, listing->capacity, sizeof *old);
-        if (old) memcpy(folder->entries, old, folder->count * sizeof *old);
-    }
+    ARRAY_GROW_IN(listing->arena, folder->entries, folder->count, listing->capacity, 16);
     folder->entries[folder->count++] = (struct folder_entry){(const char *)arena_printf(listing->arena, "%s", name).p, is_directory};
 }
 

@@ -1,5 +1,6 @@
 /* Input and output of `skiff check-log`: its report, and whole files. */
 #include "broker/cli/offline/audit_internal.h"
+#include "broker/client/arena_array.h"
 #include "broker/client/terminal.h"
 
 #include <dirent.h>
@@ -133,9 +134,7 @@ int audit_list(struct arena *arena, const char *directory, const char ***names)
     if (!listing) return errno;
     for (const struct dirent *entry; errno = 0, (entry = readdir(listing)) != NULL;) {
         (*names)[count++] = (const char *)arena_printf(arena, "%s", entry->d_name).p;
-        if (count < capacity) continue;
-        capacity *= 2;
-        *names = memcpy(arena_calloc(arena, capacity, sizeof **names), *names, count * sizeof **names);
+        ARRAY_GROW_IN(arena, *names, count, capacity, 16);
     }
     int error = errno;
     (void)closedir(listing);
