@@ -92,12 +92,18 @@ static void add_view_voters(struct cluster_view *view, const struct describe_quo
             !view_node(view, log->observers[i].replica_id) && log->observers[i].last_fetch_timestamp > latest_ms - VOTER_SILENCE_MS;
 }
 
+struct describe_quorum_request view_quorum_request(struct arena *arena)
+{
+    struct describe_quorum_request request = {.topics = CODEC_NEW(arena, describe_quorum_request_topics, 1), .topics_count = 1};
+    request.topics->topic_name = SLICE_LITERAL("__cluster_metadata");
+    request.topics->partitions = CODEC_NEW(arena, describe_quorum_request_partitions, 1);
+    request.topics->partitions_count = 1;
+    return request;
+}
+
 void view_load_quorum(struct cluster_view *view)
 {
-    struct describe_quorum_request_partitions partition = {.partition_index = 0};
-    struct describe_quorum_request_topics topic = {
-        .topic_name = SLICE_LITERAL("__cluster_metadata"), .partitions = &partition, .partitions_count = 1};
-    struct describe_quorum_request request = {.topics = &topic, .topics_count = 1};
+    struct describe_quorum_request request = view_quorum_request(client_arena(view->client));
     const struct describe_quorum_response *response =
         client_ask(view->client, view->source, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &request);
     view->is_denied |= response && response->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;

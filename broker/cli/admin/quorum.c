@@ -4,6 +4,7 @@
 #include "broker/cli/command/options.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/client.h"
+#include "broker/client/cluster_view.h"
 #include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/checked.h"
@@ -27,14 +28,11 @@ struct quorum {
 
 static bool load_quorum(struct quorum *quorum)
 {
-    struct describe_quorum_request_partitions partition = {.partition_index = 0};
-    struct describe_quorum_request_topics topic = {
-        .topic_name = SLICE_LITERAL("__cluster_metadata"), .partitions = &partition, .partitions_count = 1};
+    struct describe_quorum_request request = view_quorum_request(client_arena(quorum->client));
     size_t count = 0;
     const struct client_node *brokers = client_nodes(quorum->client, &count);
     for (size_t i = 0; i < count; i++) {
-        const struct describe_quorum_response *answer = client_ask(quorum->client, brokers[i].id, API_DESCRIBE_QUORUM, 2,
-                                                                   &(struct describe_quorum_request){.topics = &topic, .topics_count = 1});
+        const struct describe_quorum_response *answer = client_ask(quorum->client, brokers[i].id, API_DESCRIBE_QUORUM, 2, &request);
         if (!answer || answer->topics_count != 1 || answer->topics[0].partitions_count != 1 || answer->topics[0].partitions[0].error_code)
             continue;
         *quorum = (struct quorum){quorum->client, brokers[i].id, answer, answer->topics[0].partitions};

@@ -1,6 +1,7 @@
 #include "broker/cli/admin/tool.h"
 
 #include "broker/cli/command/progress.h"
+#include "broker/client/cluster_view.h"
 #include "broker/client/terminal.h"
 #include "proto/api.h"
 #include "proto/codec.h"
@@ -169,18 +170,9 @@ const struct api_versions_response *tool_ask_versions(struct tool *tool, int32_t
     return answer && tool_check(tool, answer->error_code, SLICE_NULL) ? answer : NULL;
 }
 
-static struct describe_quorum_request make_quorum_request(struct arena *arena)
-{
-    struct describe_quorum_request request = {.topics = CODEC_NEW(arena, describe_quorum_request_topics, 1), .topics_count = 1};
-    request.topics->topic_name = SLICE_LITERAL("__cluster_metadata");
-    request.topics->partitions = CODEC_NEW(arena, describe_quorum_request_partitions, 1);
-    request.topics->partitions_count = 1;
-    return request;
-}
-
 const struct describe_quorum_response *tool_ask_quorum(struct tool *tool)
 {
-    struct describe_quorum_request request = make_quorum_request(tool->arena);
+    struct describe_quorum_request request = view_quorum_request(tool->arena);
     const struct describe_quorum_response *answer = tool_ask(tool, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &request);
     if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return NULL;
     if (!tool_check_single(tool, answer->topics_count) || !tool_check_single(tool, answer->topics->partitions_count)) return NULL;
@@ -194,7 +186,7 @@ const struct describe_quorum_response *tool_ask_quorum(struct tool *tool)
  * way, so a node that does not answer is no failure. */
 static void await_change_everywhere(struct tool *tool)
 {
-    struct describe_quorum_request quorum_request = make_quorum_request(tool->arena);
+    struct describe_quorum_request quorum_request = view_quorum_request(tool->arena);
     struct api_versions_request request = make_versions_request();
     size_t count = 0;
     const struct client_node *nodes = client_nodes(tool->client, &count);

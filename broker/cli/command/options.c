@@ -56,16 +56,6 @@ int cli_failed(const struct cli_command *command, const char *format, ...)
     return CLI_FAILED;
 }
 
-void cli_note(const struct cli_command *command, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    begin_cli_message(command);
-    terminal_vprintf(stderr, format, arguments);
-    (void)fputc('\n', stderr);
-    va_end(arguments);
-}
-
 static void print_command_help(FILE *out, const struct cli_command *command)
 {
     (void)fprintf(out, "%s\n", command->usage);

@@ -92,6 +92,6 @@ NODISCARD bool cli_parse_node_id(const struct cli_command *command, const char *
 int cli_misused(const struct cli_command *command, const char *format, ...) PRINTF_LIKE(2, 3);
 int cli_failed(const struct cli_command *command, const char *format, ...) PRINTF_LIKE(2, 3);
 /* The same for a remark after which the command goes on. */
-void cli_note(const struct cli_command *command, const char *format, ...) PRINTF_LIKE(2, 3);
+#define cli_note(...) ((void)cli_failed(__VA_ARGS__))
 
 #endif

@@ -30,12 +30,7 @@ struct uuid handover_id(ProtobufCBinaryData bytes)
     return pb_uuid(bytes, &id) ? id : UUID_ZERO;
 }
 
-void handover_write(const Skiff__Handover *handover, struct writer *file)
-{
-    struct buf *bytes = pb_pack_file(HANDOVER_MAGIC, &handover->base);
-    writer_bytes(file, buf_slice(bytes));
-    buf_unref(bytes);
-}
+struct buf *handover_encode(const Skiff__Handover *handover) { return pb_pack_file(HANDOVER_MAGIC, &handover->base); }
 
 const Skiff__Handover *handover_parse(struct slice file, struct arena *arena)
 {

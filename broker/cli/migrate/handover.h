@@ -25,7 +25,7 @@ ProtobufCBinaryData handover_bytes(struct arena *arena, struct slice bytes);
 struct uuid handover_id(ProtobufCBinaryData bytes);
 
 /* A file is "SKHO", the message, and the CRC-32C of both. */
-void handover_write(const Skiff__Handover *handover, struct writer *file);
+struct buf *handover_encode(const Skiff__Handover *handover);
 /* NULL: it is damaged, or no such file. */
 const Skiff__Handover *handover_parse(struct slice file, struct arena *arena);
 

@@ -153,15 +153,13 @@ static void check_majority(struct migration *migration, const struct cli_command
 
 static int save_own_handover(struct migration *migration, const struct cli_command *command, const char *path)
 {
-    struct writer bytes;
     const char *slash = strrchr(path, '/');
     const char *folder = slash ? (const char *)arena_printf(&migration->arena, "%.*s/", (int)(slash - path), path).p : ".";
-    writer_init(&bytes, 4096);
-    handover_write(migration->handovers.newest, &bytes);
+    struct buf *bytes = handover_encode(migration->handovers.newest);
     mode_t before = umask(077); /* it has credentials */
-    enum err err = file_replace_wait(migration->env, folder, slash ? slash + 1 : path, writer_slice(&bytes));
+    enum err err = file_replace_wait(migration->env, folder, slash ? slash + 1 : path, buf_slice(bytes));
     (void)umask(before);
-    writer_deinit(&bytes);
+    buf_unref(bytes);
     if (err) return cli_failed(command, "cannot write %s: %s", path, err_text(err));
     (void)printf("Saved %s. Copy the files of all controllers to every node, and run there: skiff %s --config FILE FILES...\n", path,
                  command->name);
