@@ -10,7 +10,7 @@
 struct json {
     struct writer *buffer;
     void (*print)(struct slice bytes, bool flushes); /* takes the output if there is no buffer */
-    char closers[JSON_DEPTH_MAX]; /* of the open objects and arrays */
+    char closers[JSON_DEPTH_MAX];                    /* of the open objects and arrays */
     size_t depth;
     bool needs_comma;
     bool is_inline; /* the caller ends the line and flushes */
