@@ -237,7 +237,8 @@ static int check_option_company(const struct cli_command *command, const struct 
 static bool answer_about_command(const struct cli_command *command, const char *argument, int *status)
 {
     struct slice name = looks_like_option(command, argument) ? bare_option_name(argument) : SLICE_NULL;
-    if (slice_equal_str(name, "help") || strcmp(argument, "-h") == 0) {
+    bool is_help = command->dialect == CLI_SERVER ? strcmp(argument, "--help") == 0 : slice_equal_str(name, "help");
+    if (is_help || strcmp(argument, "-h") == 0) {
         print_command_help(stdout, command);
         if (command->kafka_name && command->dialect == CLI_KAFKA) *status = CLI_FAILED;
     } else if (slice_equal_str(name, "version") && has_kafka_dialect(command)) {
