@@ -1,5 +1,6 @@
 #include "broker/client/cluster_view.h"
 
+#include "broker/client/arena_array.h"
 #include "common/checked.h"
 #include "common/config/config.h"
 #include "common/config/drain_order.h"
@@ -35,12 +36,7 @@ static struct view_node *find_or_add_view_node(struct cluster_view *view, int32_
 {
     struct view_node *known = view_node(view, id);
     if (known) return known;
-    if (view->node_count == view->node_capacity) {
-        view->node_capacity = view->node_capacity * 2 + 8;
-        struct view_node *nodes = arena_calloc(client_arena(view->client), view->node_capacity, sizeof *nodes);
-        for (size_t i = 0; i < view->node_count; i++) nodes[i] = view->nodes[i];
-        view->nodes = nodes;
-    }
+    ARRAY_GROW_IN(client_arena(view->client), view->nodes, view->node_count, view->node_capacity, 8);
     size_t at = view->node_count++;
     for (; at > 0 && view->nodes[at - 1].id > id; at--) view->nodes[at] = view->nodes[at - 1];
     view->nodes[at] = (struct view_node){.id = id, .port = VIEW_UNKNOWN, .bytes = VIEW_UNKNOWN, .free_bytes = VIEW_UNKNOWN};
@@ -96,12 +92,18 @@ static void add_view_voters(struct cluster_view *view, const struct describe_quo
             !view_node(view, log->observers[i].replica_id) && log->observers[i].last_fetch_timestamp > latest_ms - VOTER_SILENCE_MS;
 }
 
+struct describe_quorum_request view_quorum_request(struct arena *arena)
+{
+    struct describe_quorum_request request = {.topics = CODEC_NEW(arena, describe_quorum_request_topics, 1), .topics_count = 1};
+    request.topics->topic_name = SLICE_LITERAL("__cluster_metadata");
+    request.topics->partitions = CODEC_NEW(arena, describe_quorum_request_partitions, 1);
+    request.topics->partitions_count = 1;
+    return request;
+}
+
 void view_load_quorum(struct cluster_view *view)
 {
-    struct describe_quorum_request_partitions partition = {.partition_index = 0};
-    struct describe_quorum_request_topics topic = {
-        .topic_name = SLICE_LITERAL("__cluster_metadata"), .partitions = &partition, .partitions_count = 1};
-    struct describe_quorum_request request = {.topics = &topic, .topics_count = 1};
+    struct describe_quorum_request request = view_quorum_request(client_arena(view->client));
     const struct describe_quorum_response *response =
         client_ask(view->client, view->source, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &request);
     view->is_denied |= response && response->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
@@ -316,10 +318,8 @@ struct slice view_version_of(const struct api_versions_response *response)
 /* The client may know a better address for a broker than the advertised one. */
 static const struct api_versions_response *ask_node_facts(struct client *client, const struct view_node *node)
 {
-    size_t count = 0;
-    const struct client_node *known = client_nodes(client, &count);
-    for (size_t i = 0; i < count; i++)
-        if (known[i].id == node->id) return client_ask_facts(client, slice_str(known[i].host), known[i].port);
+    const struct client_node *known = client_find_node(client, node->id);
+    if (known) return client_ask_facts(client, slice_str(known->host), known->port);
     return client_ask_facts(client, node->host, (uint16_t)node->port);
 }
 

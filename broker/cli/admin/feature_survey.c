@@ -1,10 +1,10 @@
 /* The command asks every node what it supports, to find the newest levels and to name the nodes that lack them. Whether a level may be
  * raised is decided by the active controller alone. */
 #include "broker/cli/admin/feature_survey.h"
-#include "broker/cli/command/json.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/cluster_view.h"
+#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "controller/metadata/features.h"
 #include "gen/kmsg.h"
@@ -126,7 +126,7 @@ static void put_nodes_in_the_way(struct json *json, const char *key, const struc
 
 static void print_features_json(const struct feature_survey *survey, bool is_raised)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_begin_array(&json, "features");
     for (size_t i = 0; i < survey->row_count; i++) {

@@ -6,7 +6,7 @@
 
 #include "broker/cli/admin/names.h"
 #include "broker/cli/command/bootstrap.h"
-#include "broker/cli/command/json.h"
+#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "gen/kmsg.h"
 #include "proto/errors.h"

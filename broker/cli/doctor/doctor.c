@@ -1,7 +1,6 @@
-#include "broker/cli/doctor/doctor.h"
-
+/* `skiff doctor` and `skiff health` (docs/DOCTOR.md): one examination from the client's side, told at length or in a line. */
 #include "broker/cli/command/bootstrap.h"
-#include "broker/cli/command/json.h"
+#include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/doctor/exam_internal.h"
@@ -60,7 +59,7 @@ static const char *summarize_exam(struct exam *exam)
 
 static void print_exam_json(struct exam *exam, bool is_short)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, "verdict", slice_str(LEVELS[exam->level].verdict));
     json_put_text(&json, "summary", slice_str(summarize_exam(exam)));

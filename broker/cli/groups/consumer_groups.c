@@ -2,7 +2,6 @@
  * reasons for rebalances come from an extension of DescribeGroups, which a Kafka broker does not answer. */
 #include "broker/cli/admin/names.h"
 #include "broker/cli/command/cli.h"
-#include "broker/cli/command/json.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/groups/group_commands.h"
@@ -157,7 +156,7 @@ static int delete_groups_as_kafka(struct client *client, const struct slice *gro
 
 static void put_group_result(const char *key, struct slice name, const char *result)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, key, name);
     json_put_text(&json, "result", slice_str(result));

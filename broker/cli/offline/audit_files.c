@@ -1,6 +1,7 @@
 /* Input and output of `skiff check-log`: its report, and whole files. */
-#include "broker/cli/command/json.h"
 #include "broker/cli/offline/audit_internal.h"
+#include "broker/client/arena_array.h"
+#include "broker/client/terminal.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -25,7 +26,7 @@ void audit_count_bytes(struct audit *audit, int64_t bytes)
 
 static void put_audit_finding(enum audit_finding finding, struct audit_place place, const char *text)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, "type", slice_str(FINDING_NAMES[finding]));
     json_put_text(&json, "file", slice_str(place.path));
@@ -60,7 +61,7 @@ void audit_report(struct audit *audit, enum audit_finding finding, struct audit_
 
 static void put_audit_summary(const struct audit *audit)
 {
-    struct json json = {.out = stdout};
+    struct json json = {.print = terminal_print_json};
     json_begin_object(&json, NULL);
     json_put_text(&json, "type", SLICE_LITERAL("summary"));
     json_put_number(&json, "partitions", audit->partitions);
@@ -133,9 +134,7 @@ int audit_list(struct arena *arena, const char *directory, const char ***names)
     if (!listing) return errno;
     for (const struct dirent *entry; errno = 0, (entry = readdir(listing)) != NULL;) {
         (*names)[count++] = (const char *)arena_printf(arena, "%s", entry->d_name).p;
-        if (count < capacity) continue;
-        capacity *= 2;
-        *names = memcpy(arena_calloc(arena, capacity, sizeof **names), *names, count * sizeof **names);
+        ARRAY_GROW_IN(arena, *names, count, capacity, 16);
     }
     int error = errno;
     (void)closedir(listing);
