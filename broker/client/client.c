@@ -153,9 +153,13 @@ static void *ask(struct client *client, struct client_node *node, int16_t api_ke
 void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request)
 {
     struct client_node *known = client_find_node(client, node);
-    if (known) return ask(client, known, api_key, version, request);
-    client_complain(client, "broker %d is not there", node);
-    return NULL;
+    if (!known) {
+        client_complain(client, "broker %d is not there", node);
+        return NULL;
+    }
+    void *response = ask(client, known, api_key, version, request);
+    known->is_silent = !response;
+    return response;
 }
 
 void *client_ask_address(struct client *client, struct slice host, uint16_t port, int16_t api_key, int16_t version, const void *request)

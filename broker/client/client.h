@@ -19,6 +19,7 @@ struct client_node {
     uint16_t port;
     struct client *client;
     struct channel *channel; /* NULL: none open */
+    bool is_silent;          /* the last client_ask() got no response */
 };
 
 /* `bootstrap` is "HOST:PORT,...". NULL: no node answered, and *reason says why (static). `timeout_ms` is the time for one question, and
@@ -60,9 +61,20 @@ bool client_may_try_again(struct client *client, int64_t began_us);
 
 /* ---- routing ---- */
 
-/* Tries each of client_nodes() once, from index `first` on, and returns the first response. Sets *node, unless it is NULL, to its sender.
- */
-void *client_ask_any(struct client *client, size_t first, int32_t *node, int16_t api_key, int16_t version, const void *request);
+/* Chooses the node for requests that any node can answer. It stays with a node until that one fails. */
+struct router {
+    struct client *client;
+    size_t index; /* in client_nodes(), modulo their count */
+    /* Optional, in place of client_ask(). */
+    void *(*ask)(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request);
+};
+/* The node that got the last request, and gets the next. */
+int32_t router_node(const struct router *router);
+/* Tries each node once, and returns the first response. */
+void *router_ask_any(struct router *router, int16_t api_key, int16_t version, const void *request);
+#define FIND_COORDINATOR_VERSION 3
+enum client_key_type { CLIENT_KEY_GROUP = 0, CLIENT_KEY_TRANSACTION = 1 };
+const struct find_coordinator_response *router_find_coordinator(struct router *router, enum client_key_type type, struct slice key);
 /* Whether the error says that a coordinator moves or loads, so that a retry can succeed. */
 bool client_is_coordinator_moving(int16_t error);
 

@@ -12,7 +12,7 @@
 static const struct metadata_response *ask_topics(struct client *client, struct metadata_request_topics *topics, size_t count)
 {
     struct metadata_request request = {.topics = topics, .topics_count = (int32_t)count, .allow_auto_topic_creation = false};
-    return client_ask_any(client, 0, NULL, API_METADATA, METADATA_VERSION, &request);
+    return router_ask_any(&(struct router){.client = client}, API_METADATA, METADATA_VERSION, &request);
 }
 
 int16_t group_add_scope(struct client *client, const struct group_scope *scope, struct group_rows *rows)

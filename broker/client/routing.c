@@ -4,18 +4,29 @@
 #include "gen/kmsg.h"
 #include "proto/errors.h"
 
-#define FIND_COORDINATOR_VERSION 3
-
-void *client_ask_any(struct client *client, size_t first, int32_t *node, int16_t api_key, int16_t version, const void *request)
+int32_t router_node(const struct router *router)
 {
     size_t count = 0;
-    const struct client_node *nodes = client_nodes(client, &count);
+    const struct client_node *nodes = client_nodes(router->client, &count);
+    return count ? nodes[router->index % count].id : -1;
+}
+
+void *router_ask_any(struct router *router, int16_t api_key, int16_t version, const void *request)
+{
+    size_t count = 0;
     void *response = NULL;
-    for (size_t i = first; i < first + count && !response; i++) {
-        if (node) *node = nodes[i % count].id;
-        response = client_ask(client, nodes[i % count].id, api_key, version, request);
+    (void)client_nodes(router->client, &count);
+    for (size_t i = 0; i < count && !response; i++) {
+        if (i > 0) router->index++;
+        response = (router->ask ? router->ask : client_ask)(router->client, router_node(router), api_key, version, request);
     }
     return response;
+}
+
+const struct find_coordinator_response *router_find_coordinator(struct router *router, enum client_key_type type, struct slice key)
+{
+    struct find_coordinator_request request = {.key = key, .key_type = (int8_t)type};
+    return router_ask_any(router, API_FIND_COORDINATOR, FIND_COORDINATOR_VERSION, &request);
 }
 
 bool client_is_coordinator_moving(int16_t error)
@@ -25,12 +36,8 @@ bool client_is_coordinator_moving(int16_t error)
 
 static int16_t find_coordinator(struct client *client, struct slice group, int try_number, int32_t *coordinator)
 {
-    size_t count = 0;
-    const struct client_node *nodes = client_nodes(client, &count);
-    struct find_coordinator_request request = {.key = group};
-    if (count == 0) return KAFKA_COORDINATOR_NOT_AVAILABLE;
-    const struct find_coordinator_response *response =
-        client_ask(client, nodes[(size_t)try_number % count].id, API_FIND_COORDINATOR, FIND_COORDINATOR_VERSION, &request);
+    struct router router = {.client = client, .index = (size_t)try_number};
+    const struct find_coordinator_response *response = router_find_coordinator(&router, CLIENT_KEY_GROUP, group);
     if (response && response->error_code == KAFKA_GROUP_AUTHORIZATION_FAILED) return response->error_code;
     if (response && response->error_code)
         client_complain(client, "nobody coordinates the group: %s", kafka_error_message(response->error_code));

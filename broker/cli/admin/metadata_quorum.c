@@ -229,10 +229,8 @@ static bool add_quorum_controller(struct tool *tool, bool is_dry_run)
  * answer is an error, though the change is made. */
 static bool ask_other_than(struct tool *tool, int32_t id)
 {
-    size_t count = 0;
     if (!tool_connect(tool)) return false;
-    const struct client_node *nodes = client_nodes(tool->client, &count);
-    if (!tool->bootstrap.controllers && nodes[tool->asked_node].id == id) tool->asked_node = (tool->asked_node + 1) % count;
+    if (!tool->bootstrap.controllers && router_node(&tool->router) == id) tool->router.index++;
     return true;
 }
 

@@ -77,11 +77,20 @@ bool tool_check_single(const struct tool *tool, int32_t count)
 
 /* ---- questions ---- */
 
+/* Says nothing of a failure. */
+static void *ask_with_progress(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request)
+{
+    struct progress *progress = progress_begin("waiting for node %d to answer %s", node, api_name(api_key));
+    void *answer = client_ask(client, node, api_key, version, request);
+    progress_end(progress);
+    return answer;
+}
+
 bool tool_connect(struct tool *tool)
 {
     if (tool->client) return true;
     tool->client = bootstrap_connect(&tool->command, &tool->bootstrap);
-    if (tool->client) tool->asked_node = client_seed_index(tool->client);
+    if (tool->client) tool->router = (struct router){tool->client, client_seed_index(tool->client), ask_with_progress};
     return tool->client != NULL;
 }
 
@@ -97,15 +106,6 @@ struct ids tool_node_ids(struct tool *tool)
 
 int32_t tool_request_timeout_ms(const struct tool *tool) { return (int32_t)(tool->bootstrap.timeout_ms * 5 / 6); }
 
-/* Says nothing of a failure. */
-static void *ask_with_progress(struct tool *tool, int32_t node, int16_t api_key, int16_t version, const void *request)
-{
-    struct progress *progress = progress_begin("waiting for node %d to answer %s", node, api_name(api_key));
-    void *answer = client_ask(tool->client, node, api_key, version, request);
-    progress_end(progress);
-    return answer;
-}
-
 static struct api_versions_request make_versions_request(void)
 {
     return (struct api_versions_request){
@@ -117,13 +117,13 @@ static bool is_api_lacking(struct tool *tool, int32_t node, int16_t api_key, int
 {
     struct api_versions_request request = make_versions_request();
     if (client_failure(tool->client) == ERR_TIMEOUT) return false;
-    const struct api_versions_response *answer = ask_with_progress(tool, node, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
+    const struct api_versions_response *answer = ask_with_progress(tool->client, node, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
     for (int32_t i = 0; answer && i < answer->api_keys_count; i++)
         if (answer->api_keys[i].api_key == api_key) return version > answer->api_keys[i].max_version;
     return answer != NULL;
 }
 
-static void explain_no_answer(struct tool *tool, int32_t node, int16_t api_key, int16_t version)
+void tool_explain_no_answer(struct tool *tool, int32_t node, int16_t api_key, int16_t version)
 {
     const char *reason = TEXT_OF(tool->arena, "%s", client_reason(tool->client));
     if (is_api_lacking(tool, node, api_key, version))
@@ -136,22 +136,17 @@ static void explain_no_answer(struct tool *tool, int32_t node, int16_t api_key, 
 void *tool_ask_node(struct tool *tool, int32_t node, int16_t api_key, int16_t version, const void *request)
 {
     if (!tool_connect(tool)) return NULL;
-    void *answer = ask_with_progress(tool, node, api_key, version, request);
-    if (!answer) explain_no_answer(tool, node, api_key, version);
+    void *answer = ask_with_progress(tool->client, node, api_key, version, request);
+    if (!answer) tool_explain_no_answer(tool, node, api_key, version);
     return answer;
 }
 
 void *tool_ask(struct tool *tool, int16_t api_key, int16_t version, const void *request)
 {
-    size_t count = 0;
     if (!tool_connect(tool)) return NULL;
-    const struct client_node *nodes = client_nodes(tool->client, &count);
-    for (size_t tried = 1; tried < count; tried++) {
-        void *answer = ask_with_progress(tool, nodes[tool->asked_node].id, api_key, version, request);
-        if (answer) return answer;
-        tool->asked_node = (tool->asked_node + 1) % count;
-    }
-    return tool_ask_node(tool, nodes[tool->asked_node].id, api_key, version, request);
+    void *response = router_ask_any(&tool->router, api_key, version, request);
+    if (!response) tool_explain_no_answer(tool, router_node(&tool->router), api_key, version);
+    return response;
 }
 
 void *tool_change(struct tool *tool, int16_t api_key, int16_t version, void *request)
@@ -193,10 +188,11 @@ static void await_change_everywhere(struct tool *tool)
     int64_t began_us = client_now_us(tool->client);
     client_set_timeout(tool->client, SETTLE_MS);
     const struct describe_quorum_response *quorum =
-        ask_with_progress(tool, nodes[tool->asked_node].id, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &quorum_request);
+        ask_with_progress(tool->client, router_node(&tool->router), API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &quorum_request);
     if (!quorum || quorum->topics_count != 1 || quorum->topics->partitions_count != 1) return;
     for (size_t i = 0; i < count;) {
-        const struct api_versions_response *answer = ask_with_progress(tool, nodes[i].id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
+        const struct api_versions_response *answer =
+            ask_with_progress(tool->client, nodes[i].id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
         bool is_behind = answer && answer->finalized_features_epoch < quorum->topics->partitions->high_watermark - 1;
         if (!is_behind || !client_may_try_again(tool->client, began_us)) i++;
     }

@@ -20,7 +20,7 @@ struct tool {
     struct json json;
     struct arena *arena;
     struct client *client; /* NULL until the first question, so that bad input is refused without a cluster */
-    size_t asked_node;     /* index of the node that answered last */
+    struct router router;
     int failure_status;
     bool has_changed; /* the cluster's metadata */
 };
@@ -44,6 +44,7 @@ void *tool_ask(struct tool *tool, int16_t api_key, int16_t version, const void *
 /* The same for a request that changes the metadata. The tool will not end before the brokers show the change. */
 void *tool_change(struct tool *tool, int16_t api_key, int16_t version, void *request);
 void *tool_ask_node(struct tool *tool, int32_t node, int16_t api_key, int16_t version, const void *request);
+void tool_explain_no_answer(struct tool *tool, int32_t node, int16_t api_key, int16_t version);
 const struct api_versions_response *tool_ask_versions(struct tool *tool, int32_t node);
 /* The answer has one topic with one partition. */
 const struct describe_quorum_response *tool_ask_quorum(struct tool *tool);

@@ -146,7 +146,9 @@ static bool apply_wanted_topic(struct wanted_topic *topic)
 {
     struct metadata_request_topics asked = {.name = topic->name};
     struct metadata_request request = {.topics = &asked, .topics_count = 1, .allow_auto_topic_creation = false};
-    const struct metadata_response *response = client_ask_any(topic->client, 0, &topic->broker, API_METADATA, METADATA_VERSION, &request);
+    struct router router = {.client = topic->client};
+    const struct metadata_response *response = router_ask_any(&router, API_METADATA, METADATA_VERSION, &request);
+    topic->broker = router_node(&router);
     if (!response || !expect_one_result(topic, response->topics_count)) return false;
     const struct metadata_response_topics *found = response->topics;
     if (found->error_code) return create_wanted_topic(topic); /* which also explains a name that is not allowed */

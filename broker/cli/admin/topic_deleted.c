@@ -21,8 +21,8 @@
 static const struct delete_topics_response *ask_about_deleted(struct client *client, enum deleted_action action, struct uuid id)
 {
     struct delete_topics_request request = {.timeout_ms = DELETED_TIMEOUT_MS / 2, .skiff_action = (int8_t)action, .skiff_topic_id = id};
-    const struct delete_topics_response *response =
-        client_ask_any(client, client_seed_index(client), NULL, API_DELETE_TOPICS, DELETED_ACTION_VERSION, &request);
+    const struct delete_topics_response *response = router_ask_any(&(struct router){.client = client, .index = client_seed_index(client)},
+                                                                   API_DELETE_TOPICS, DELETED_ACTION_VERSION, &request);
     if (!response || (response->skiff_action && !response->skiff_error_code)) return response;
     if (!response->skiff_action)
         client_complain(client, "this cluster keeps no deleted topics: that needs skiff.version 8, see docs/UPGRADE.md");

@@ -6,8 +6,6 @@
 #include "common/checked.h"
 #include "common/str.h"
 
-#define FIND_COORDINATOR_VERSION  3
-#define KEY_TYPE_TRANSACTION      1
 #define LIST_TRANSACTIONS_VERSION 2
 #define INIT_PRODUCER_ID_VERSION  4
 #define SILENT_WAIT_US            2000000
@@ -53,8 +51,9 @@ const struct describe_transactions_response_transaction_states *txn_tool_describ
 /* Returns -1 after a failure. */
 static int32_t ask_for_id_coordinator(struct txn_tool *t)
 {
-    struct find_coordinator_request request = {.key = slice_str(t->id), .key_type = KEY_TYPE_TRANSACTION};
-    const struct find_coordinator_response *answer = tool_ask(&t->tool, API_FIND_COORDINATOR, FIND_COORDINATOR_VERSION, &request);
+    struct router *router = &t->tool.router;
+    const struct find_coordinator_response *answer = router_find_coordinator(router, CLIENT_KEY_TRANSACTION, slice_str(t->id));
+    if (!answer) tool_explain_no_answer(&t->tool, router_node(router), API_FIND_COORDINATOR, FIND_COORDINATOR_VERSION);
     return answer && txn_tool_check(t, t->id, answer->error_code, answer->error_message) ? answer->node_id : -1;
 }
 

@@ -11,10 +11,11 @@
 
 /* Fetch and Produce name topics by id from version 13 on: a topic that is deleted and created again is not taken for the old one. */
 static const int16_t job_versions[] = {
-    [API_PRODUCE] = 13,         [API_FETCH] = 13,           [API_LIST_OFFSETS] = 6,     [API_METADATA] = 12,
-    [API_OFFSET_COMMIT] = 9,    [API_OFFSET_FETCH] = 9,     [API_FIND_COORDINATOR] = 3, [API_DESCRIBE_GROUPS] = 5,
-    [API_LIST_GROUPS] = 4,      [API_API_VERSIONS] = 4,     [API_CREATE_TOPICS] = 7,    [API_DELETE_RECORDS] = 2,
-    [API_INIT_PRODUCER_ID] = 4, [API_DESCRIBE_CONFIGS] = 4, [API_ALTER_CONFIGS] = 2,    [API_LIST_PARTITION_REASSIGNMENTS] = 0,
+    [API_PRODUCE] = 13,         [API_FETCH] = 13,         [API_LIST_OFFSETS] = 6,
+    [API_METADATA] = 12,        [API_OFFSET_COMMIT] = 9,  [API_OFFSET_FETCH] = 9,
+    [API_DESCRIBE_GROUPS] = 5,  [API_LIST_GROUPS] = 4,    [API_API_VERSIONS] = 4,
+    [API_CREATE_TOPICS] = 7,    [API_DELETE_RECORDS] = 2, [API_INIT_PRODUCER_ID] = 4,
+    [API_DESCRIBE_CONFIGS] = 4, [API_ALTER_CONFIGS] = 2,  [API_LIST_PARTITION_REASSIGNMENTS] = 0,
 };
 
 void job_init(struct job *job, const struct backup_options *options)
@@ -59,18 +60,25 @@ struct arena *job_scratch(struct job *job) { return client_arena(job->client); }
 
 /* ---- steps --------------------------------------------------------------------------------------------------------- */
 
+/* A broker costs at most one timeout between two look-ups. */
+static void *ask_unless_silent(struct client *client, int32_t broker, int16_t api_key, int16_t version, const void *request)
+{
+    const struct client_node *node = client_find_node(client, broker);
+    if (node && !node->is_silent) return client_ask(client, broker, api_key, version, request);
+    client_complain(client, "broker %d does not answer", broker);
+    return NULL;
+}
+
 /* Keeps the client that the job has if no address answers. */
 static bool look_up_brokers(struct job *job, const char *addresses)
 {
     const char *reason = NULL;
-    size_t count = 0;
     struct client *client = client_create(addresses, ANSWER_WAIT_MS, &reason);
     if (!client) return job_fail(job, "%s", reason);
     if (job->client) client_destroy(job->client);
-    (void)client_nodes(client, &count);
     job->client = client;
-    job->is_silent = arena_calloc(client_arena(client), count, sizeof *job->is_silent);
     job->connects++;
+    job->router = (struct router){client, job->connects, ask_unless_silent};
     return true;
 }
 
@@ -86,7 +94,7 @@ static void look_up_brokers_again(struct job *job)
     for (size_t i = 0; count > 0 && i < 2 * count; i++) {
         size_t at = (job->connects + i) % count;
         char address[sizeof nodes->host + sizeof "[]:65535,"];
-        if (job->is_silent[at] != (i >= count)) continue;
+        if (nodes[at].is_silent != (i >= count)) continue;
         (void)snprintf(address, sizeof address, strchr(nodes[at].host, ':') ? "[%s]:%u," : "%s:%u,", nodes[at].host, nodes[at].port);
         writer_bytes(&list, slice_str(address));
     }
@@ -128,28 +136,18 @@ enum attempt job_misfit(struct job *job, int16_t api_key)
 
 const void *job_ask(struct job *job, int32_t broker, int16_t api_key, const void *request)
 {
-    size_t count = 0;
-    const struct client_node *nodes = client_nodes(job->client, &count);
     ASSERT((size_t)api_key < ARRAY_COUNT(job_versions));
-    for (size_t i = 0; i < count; i++) {
-        size_t at = (job->connects + i) % count;
-        if (job->is_silent[at] || (broker != JOB_ANY_BROKER && nodes[at].id != broker)) continue;
-        const void *answer = client_ask(job->client, nodes[at].id, api_key, job_versions[api_key], request);
-        job->is_silent[at] = !answer;
-        if (!answer) job_fail(job, "%s", client_reason(job->client));
-        return answer;
-    }
-    if (broker == JOB_ANY_BROKER)
-        job_fail(job, "no broker answers");
-    else
-        job_fail(job, "broker %d does not answer", broker);
-    return NULL;
+    int16_t version = job_versions[api_key];
+    const void *response = broker == JOB_ANY_BROKER ? router_ask_any(&job->router, api_key, version, request)
+                                                    : ask_unless_silent(job->client, broker, api_key, version, request);
+    if (!response) job_fail(job, "%s", client_reason(job->client));
+    return response;
 }
 
 const void *job_ask_coordinator(struct job *job, struct slice group, int16_t api_key, const void *request)
 {
-    struct find_coordinator_request find = {.key = group};
-    const struct find_coordinator_response *found = job_ask(job, JOB_ANY_BROKER, API_FIND_COORDINATOR, &find);
+    const struct find_coordinator_response *found = router_find_coordinator(&job->router, CLIENT_KEY_GROUP, group);
+    if (!found) job_fail(job, "%s", client_reason(job->client));
     if (!found || job_judge(job, found->error_code, found->error_message) != ATTEMPT_DONE) return NULL;
     return job_ask(job, found->node_id, api_key, request);
 }

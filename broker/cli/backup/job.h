@@ -21,7 +21,7 @@ struct job {
     struct client *client;
     struct store_reader *store; /* NULL: the source is no object store */
     uint64_t connects;          /* how often the brokers were looked up */
-    bool *is_silent;            /* for each of client_nodes(): it has not answered since the last look-up */
+    struct router router;
     const char *cluster_id;
     int32_t incomplete_count; /* partitions that are known to lack records, and are restored all the same */
     char reason[1024];
