@@ -21,6 +21,15 @@
 #include "proto/net/connection.h"
 #include "proto/request_cost.h"
 
+/* Indexes of dispatch.times: one for each API, then one for the fetches of followers. */
+enum {
+#define HANDLER(api_key, ...) TIMED_AS_##api_key,
+#include "broker/handlers/handlers.def"
+#undef HANDLER
+    TIMED_AS_FOLLOWER,
+};
+#define NOT_TIMED SIZE_MAX /* the shard with the connection counts the request */
+
 struct call {
     struct dispatch *dispatch;
     struct request *request;
@@ -59,6 +68,8 @@ bool call_is_too_much(const struct call *call);
 /* Whether the arena could take `count` more items of `size` bytes without outgrowing that limit. */
 bool call_has_room(const struct call *call, size_t count, size_t size);
 enum request_progress call_refuse_too_much(struct call *call);
+/* A copy of `count` items with room for `capacity`, in the call's arena. */
+void *call_grow(struct call *call, const void *items, size_t count, size_t capacity, size_t size);
 /* For an API that takes fewer entries than BUDGET_REQUEST_ENTRIES. */
 enum request_progress call_refuse_entries(struct call *call, size_t entries_max);
 /* With unstable.api.versions.enable, which Kafka's tests set, InitProducerId has one more version than handlers.def says. */
@@ -88,7 +99,7 @@ void call_resume(struct call *call);
 /* Charges the call's time to the client's quota. Returns for how many milliseconds the client must be silent, and mutes the connection for
  * that time. call_respond() does this itself. */
 int32_t call_throttle(struct call *call);
-/* The next five are for dispatch.c. This one begins to measure the call's time if the client has a quota of time. */
+/* The next five are for dispatch.c and call.c. This one begins to measure the call's time if the client has a quota of time. */
 void call_meter(struct call *call);
 /* Charges the time so far, and stops measuring while the call waits. */
 void call_pause(struct call *call);

@@ -24,12 +24,6 @@ enum request_progress refuse_without_share_groups(struct call *call, const void 
                     : SLICE_LITERAL("Share groups need skiff.version 7: upgrade all nodes, then run `skiff features upgrade`."));
 }
 
-void *call_grow(struct call *call, const void *items, size_t count, size_t capacity, size_t size)
-{
-    void *copy = arena_calloc(&call->arena, capacity, size);
-    return count > 0 ? memcpy(copy, items, count * size) : copy;
-}
-
 void share_tag_connection(struct dispatch *dispatch, struct request *request)
 {
     struct connection_notes *notes = request->connection ? connection_notes(request->connection) : NULL;

@@ -14,9 +14,6 @@ enum request_progress refuse_share_call(struct call *call, const void *message, 
 /* The same because has_share_groups() is false. */
 enum request_progress refuse_without_share_groups(struct call *call, const void *message);
 
-/* A copy of `count` items with room for `capacity`, in the call's arena. */
-void *call_grow(struct call *call, const void *items, size_t count, size_t capacity, size_t size);
-
 /* Sessions end with their connections, but may be at another shard. The first gives the request's connection a tag that is unique in the
  * process. The second is for a connection that closes. */
 void share_tag_connection(struct dispatch *dispatch, struct request *request);
