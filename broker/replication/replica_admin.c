@@ -9,10 +9,7 @@
 
 /* ---- DeleteRecords --------------------------------------------------------------------------------------------------- */
 
-struct admin_part {
-    struct list deletions; /* struct replica_delete_records that wait for all replicas */
-};
-REPLICA_PART(admin);
+static struct admin_part *admin_part(const struct replica *replica) { return REPLICA_PART(replica, admin); }
 
 struct deletion_queue {
     struct list answered; /* done() is due. Requests that wait are in the list of their replica. */

@@ -24,10 +24,7 @@ struct agreement {
     int64_t restarted_end; /* the log was emptied when they had been removed up to here */
 };
 
-struct agreement_part {
-    struct agreement *agreement;
-};
-REPLICA_PART(agreement);
+static struct agreement_part *agreement_part(const struct replica *replica) { return REPLICA_PART(replica, agreement); }
 
 static struct agreement *agreement_of(const struct replica *replica)
 {

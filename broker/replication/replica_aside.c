@@ -23,11 +23,7 @@ struct replica_aside {
     bool is_unconfirmed, is_durable, has_told_failure;
     int64_t again_us;
 };
-struct aside_part {
-    struct replica_aside *aside;
-    struct removal_cause cause; /* for replica_take_drop_cause() */
-};
-REPLICA_PART(aside);
+static struct aside_part *aside_part(const struct replica *replica) { return REPLICA_PART(replica, aside); }
 
 void replica_aside_forget(const struct replica *replica)
 {

@@ -14,13 +14,7 @@
 #define THROTTLE_BURST_S  0.3
 #define MEBIBYTES(bytes)  ((double)(bytes) / (1 << 20))
 
-struct cleaner_part {
-    int64_t retry_at_us;                    /* after an error; 0: the last cleaning had none */
-    int64_t stuck_end;                      /* with this stable end the last cleaning got no further, because of an open transaction */
-    int64_t coming_horizon_ms, awaited_end; /* from the last cleaning; 0: there was none */
-    int64_t asked_us;                       /* when the other replicas were first asked since then; 0: not yet */
-};
-REPLICA_PART(cleaner);
+static struct cleaner_part *cleaner_part(const struct replica *replica) { return REPLICA_PART(replica, cleaner); }
 
 struct running_cleaning {
     struct plog_cleaning cleaning;

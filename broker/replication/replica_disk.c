@@ -25,10 +25,7 @@ struct planned_flush {
     struct env_timer timer;
     const struct replica *replica;
 };
-struct flush_part {
-    struct planned_flush *planned;
-};
-REPLICA_PART(flush);
+static struct flush_part *flush_part(const struct replica *replica) { return REPLICA_PART(replica, flush); }
 
 void replica_flush_cancel(const struct replica *replica)
 {

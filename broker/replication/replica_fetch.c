@@ -15,12 +15,7 @@
 
 #define NEWS_DELAY_US 5000 /* a waiting follower learns a new high watermark at most this late; usually with the next record */
 
-struct fetch_part {
-    struct list watchers; /* fetch_entry.watch */
-    /* A follower has asked twice for this offset; -1: none has. That is how it tells that it found a batch wrong, in every release. */
-    int64_t repeated_offset;
-};
-REPLICA_PART(fetch);
+static struct fetch_part *fetch_part(const struct replica *replica) { return REPLICA_PART(replica, fetch); }
 
 struct fetch_queue {
     struct fetch_session_cache sessions;

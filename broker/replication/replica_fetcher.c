@@ -23,28 +23,7 @@
 #define WITHOUT_SPACE_US      1000000   /* between two fetches of a replica in a full log directory */
 #define FETCH_FRAME_BYTES_MAX (1 << 30) /* we trust the leader, and a first batch may be larger than the requested limit */
 
-/* The state of a follower's fetches from its leader (replica_fetcher_internal.h). */
-enum replica_fetch_state {
-    REPLICA_FETCH_NONE,    /* no fetcher: not a follower, or its leader is not registered */
-    REPLICA_FETCH_READY,   /* the next request will name the replica */
-    REPLICA_FETCH_ASKED,   /* a request has named the replica, and the leader answers when it has news */
-    REPLICA_FETCH_BUSY,    /* flushing or truncating */
-    REPLICA_FETCH_DELAYED, /* after an error, or held back by a throttle */
-};
-struct fetcher_part {
-    struct replica_fetcher *fetcher;
-    enum replica_fetch_state state;
-    struct list_node in_fetcher;
-    struct list_node in_state; /* in the fetcher's list of the ready, or of the delayed */
-    int32_t asked_leader_epoch;
-    int64_t asked_offset;
-    int64_t leader_start;  /* the start of the leader's log, from an answer in this leader epoch; 0: none yet */
-    uint64_t asked_serial; /* number of the request that named the replica. Answers to earlier requests no longer count. */
-    int64_t delayed_until_us;
-    bool is_left_out;  /* our directory is full: between two requests, the leader's fetch session does not contain the partition */
-    uint32_t failures; /* in a row */
-};
-REPLICA_PART(fetcher);
+static struct fetcher_part *fetcher_part(const struct replica *replica) { return REPLICA_PART(replica, fetcher); }
 
 struct fetch_call {
     struct channel_call call;
@@ -148,10 +127,7 @@ static void make_ready_or_busy(const struct replica *replica)
     }
 }
 
-static const struct replica *replica_in_state(struct list_node *node)
-{
-    return replica_of_fetcher(CONTAINER_OF(node, struct fetcher_part, in_state));
-}
+static const struct replica *replica_in_state(struct list_node *node) { return CONTAINER_OF(node, struct replica, parts.fetcher.in_state); }
 
 static void wake_delayed(struct replica_fetcher *f, int64_t now_us)
 {
@@ -195,7 +171,7 @@ static void restart_session(struct replica_fetcher *f)
     f->forgotten_count = 0;
     if (f->counts[REPLICA_FETCH_ASKED] == 0) return; /* as after each failed attempt to connect */
     LIST_FOR_EACH (&f->replicas, node) {
-        const struct replica *replica = replica_of_fetcher(CONTAINER_OF(node, struct fetcher_part, in_fetcher));
+        const struct replica *replica = CONTAINER_OF(node, struct replica, parts.fetcher.in_fetcher);
         if (fetcher_part(replica)->state == REPLICA_FETCH_ASKED) make_ready_or_busy(replica);
     }
 }

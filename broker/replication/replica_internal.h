@@ -31,6 +31,7 @@
 #include "broker/cluster/controller_channel.h"
 #include "broker/replication/replica_manager.h"
 #include "broker/replication/replica_metrics_internal.h"
+#include "broker/replication/replica_parts_internal.h"
 #include "broker/storage/disks/disks.h"
 
 struct replica_fetchers;
@@ -54,23 +55,11 @@ struct replica {
     bool is_moved_here;                    /* by the controller, which has a throttle of its own (move_control.h) */
     struct topic_traffic *traffic;         /* counters of its topic; one reference */
     int64_t durable_start;                 /* the log start in the last checkpoint that was written, which a crash leaves */
-
-    /* Space for the state that one file keeps about the replica, in a struct that only this file knows. It begins as zeros. The parts lie
-     * here and not behind pointers, so that they cost neither allocations nor cache misses. */
-    struct {
-        uint64_t manager[3], produce[4], fetch[3], fetcher[12], admin[2], retention[2];
-        uint64_t cleaner[5], agreement[1], tier[1], aside[4], flush[1], report[1], missing[3];
-    } parts;
+    struct replica_parts parts;            /* not behind pointers, which would cost allocations and cache misses */
 };
 
-/* For the file replica_NAME.c, which has defined struct NAME_part: defines NAME_part(replica) and its inverse, replica_of_NAME(part). */
-#define REPLICA_PART(name)                                                                                                                 \
-    static inline struct name##_part *name##_part(const struct replica *replica) { return (void *)(uintptr_t)replica->parts.name; }        \
-    __attribute__((unused)) static inline const struct replica *replica_of_##name(struct name##_part *part)                                \
-    {                                                                                                                                      \
-        return CONTAINER_OF((void *)part, struct replica, parts.name);                                                                     \
-    }                                                                                                                                      \
-    _Static_assert(sizeof(struct name##_part) <= sizeof((struct replica *)0)->parts.name, "enlarge the part in struct replica")
+/* A file may change its own part of a replica, though it has the replica as const. */
+#define REPLICA_PART(replica_, name) (&((struct replica *)(uintptr_t)(replica_))->parts.name)
 
 /* All files of this room may read this. Only replica_manager.c changes it. Each pointer at the end leads to the state of one file. */
 struct replica_manager {

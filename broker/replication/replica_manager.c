@@ -18,11 +18,7 @@
 #define STOP_AGAIN_US    2000
 #define STOP_PATIENCE_US 3000000 /* if the disks need longer to stop, there is no clean mark, and the next start recovers */
 
-struct manager_part {
-    struct list_node in_manager;
-    struct alter_partition *alter; /* the ISR proposal under way, or NULL */
-};
-REPLICA_PART(manager);
+static struct manager_part *manager_part(const struct replica *replica) { return REPLICA_PART(replica, manager); }
 
 /* The replicas of the node, and the timers for all of them. */
 struct replica_set {
@@ -72,10 +68,7 @@ static struct replica *writable(const struct replica *replica) { return (struct 
 
 /* ---- finding ---- */
 
-static const struct replica *replica_in_set(struct list_node *node)
-{
-    return replica_of_manager(CONTAINER_OF(node, struct manager_part, in_manager));
-}
+static const struct replica *replica_in_set(struct list_node *node) { return CONTAINER_OF(node, struct replica, parts.manager.in_manager); }
 
 const struct replica *replica_next(const struct replica_manager *m, const struct replica *previous)
 {

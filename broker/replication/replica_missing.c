@@ -5,14 +5,7 @@
 #include "common/checked.h"
 #include "common/mutant.h"
 
-struct missing_part {
-    int64_t from, end; /* the offsets that the leader of `leader_epoch` lacks; end is 0 if there are none */
-    int32_t leader_epoch;
-    bool is_saved;        /* ours of them are set aside */
-    bool has_tried_isr;   /* a fetch may have made the leader propose this replica for the ISR, so its log must stay */
-    bool is_only_looking; /* the last fetch cannot have done that */
-};
-REPLICA_PART(missing);
+static struct missing_part *missing_part(const struct replica *replica) { return REPLICA_PART(replica, missing); }
 
 /* What the object store has is not missing. */
 int64_t replica_missing_from(const struct replica *replica)

@@ -18,11 +18,7 @@
 #define DESCRIPTORS_AGAIN_US 1000
 #define TIMEOUT_AGAIN_US   1000
 
-struct produce_part {
-    struct list produced; /* struct produce_partition: to be appended at the end of this turn */
-    struct list_node to_append;
-};
-REPLICA_PART(produce);
+static struct produce_part *produce_part(const struct replica *replica) { return REPLICA_PART(replica, produce); }
 
 struct produce_queue {
     struct batch_checker *checker;
@@ -513,7 +509,7 @@ void replica_produce_append(struct replica_manager *m, int64_t now_us)
             env_timer_set(m->env, &queue->resume, now_us + (has_time ? DESCRIPTORS_AGAIN_US : 1));
             return;
         }
-        const struct replica *replica = replica_of_produce(CONTAINER_OF(node, struct produce_part, to_append));
+        const struct replica *replica = CONTAINER_OF(node, struct replica, parts.produce.to_append);
         list_remove(node);
         if (!plog_is_frozen(replica->log)) append_some(replica, now_us);
         if (next_checked(replica) && !plog_is_frozen(replica->log) && !list_is_linked(node)) list_push_front(&queue->to_append, node);

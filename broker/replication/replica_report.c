@@ -13,11 +13,7 @@ struct log_reporter {
     struct env_timer timer;
     bool is_due_soon;
 };
-struct report_part {
-    bool has_refused, is_about_start;
-    int32_t refused_epoch;
-};
-REPLICA_PART(report);
+static struct report_part *report_part(const struct replica *replica) { return REPLICA_PART(replica, report); }
 
 static bool has_reports(const struct replica_manager *m)
 {

@@ -7,10 +7,7 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 
-struct retention_part {
-    struct list_node to_retain;
-};
-REPLICA_PART(retention);
+static struct retention_part *retention_part(const struct replica *replica) { return REPLICA_PART(replica, retention); }
 
 struct retention {
     struct replica_manager *manager;
@@ -122,7 +119,7 @@ static void on_age_confirmed(struct plog_care *care, enum err err, int64_t now_u
     const struct replica *replica = replica_find(r->manager, r->confirming.topic_id, r->confirming.partition);
     if (replica && !err) retain(replica);
     while (!care->job && !list_is_empty(&r->to_confirm))
-        retain(replica_of_retention(CONTAINER_OF(list_pop_front(&r->to_confirm), struct retention_part, to_retain)));
+        retain(CONTAINER_OF(list_pop_front(&r->to_confirm), struct replica, parts.retention.to_retain));
 }
 
 void replica_retain_bytes(const struct replica *replica, int64_t bytes)
@@ -202,8 +199,7 @@ void replica_retain_cancel(const struct replica *replica)
 void replica_retain_queued(struct replica_manager *m)
 {
     struct list_node *node = NULL;
-    while ((node = list_pop_front(&m->retention->to_retain)) != NULL)
-        retain(replica_of_retention(CONTAINER_OF(node, struct retention_part, to_retain)));
+    while ((node = list_pop_front(&m->retention->to_retain)) != NULL) retain(CONTAINER_OF(node, struct replica, parts.retention.to_retain));
 }
 
 enum kafka_error replica_manager_advance_start(struct replica_manager *m, struct uuid topic_id, int32_t partition, int64_t offset)

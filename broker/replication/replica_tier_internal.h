@@ -16,10 +16,7 @@
 
 #include "broker/replication/replica_internal.h"
 
-struct tier_part {
-    struct replica_tier *tier;
-};
-REPLICA_PART(tier);
+static inline struct tier_part *tier_part(const struct replica *replica) { return REPLICA_PART(replica, tier); }
 
 /* ---- life ---- */
 
