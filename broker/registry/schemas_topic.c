@@ -66,29 +66,17 @@ static void close_topic_link(struct topic_link *link)
     link->channel = NULL;
 }
 
-static void on_topic_link_closed(void *link, struct channel *channel, enum err err, int64_t now_us)
+static void on_topic_link_answer(struct typed_call *call, enum err err, const void *response, int64_t now_us)
 {
-    (void)channel, (void)err, (void)now_us;
-    ((struct topic_link *)link)->channel = NULL;
-}
-
-static void on_topic_link_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
-{
-    struct topic_link *link = CONTAINER_OF(call, struct topic_link, call);
+    struct topic_link *link = CONTAINER_OF(call, struct topic_link, request);
     const struct dialer *dialer = link->topic->dialer;
-    enum kmsg kmsg = api_response(call->api_key);
-    struct arena arena;
-    (void)frame, (void)now_us;
-    arena_init(&arena, codec_decode_budget(body.n));
-    void *response = arena_alloc(&arena, codec_struct_size(kmsg));
-    if (!err) err = codec_decode_exact(kmsg, call->api_version, body, &arena, response);
+    (void)now_us;
     if (err) {
         note_topic_trouble(link->topic, "broker %d does not answer: %.300s", link->broker_id,
                            dialer && (err == ERR_TLS || err == ERR_LOGIN) ? dialer->failure : err_text(err));
         close_topic_link(link);
     }
-    link->done(link->topic, err ? NULL : response);
-    arena_deinit(&arena);
+    link->done(link->topic, response);
 }
 
 /* In a container the advertised address often works only from outside. But a certificate names that one. */
@@ -96,7 +84,7 @@ static bool open_topic_link(struct topic_link *link, int32_t broker_id)
 {
     struct schemas_topic *topic = link->topic;
     const struct image_broker *broker = image_broker_get(topic->image, broker_id);
-    const struct channel_handler handler = {.on_closed = on_topic_link_closed, .user = link};
+    const struct channel_handler handler = {.on_closed = channel_clear_pointer, .user = &link->channel};
     if (link->channel && link->broker_id == broker_id) return true;
     close_topic_link(link);
     if (!broker || broker->listener_count == 0) return false;
@@ -111,27 +99,23 @@ static bool open_topic_link(struct topic_link *link, int32_t broker_id)
 static void send_topic_request(struct topic_link *link, int32_t broker_id, int16_t api_key, int16_t version, const void *request,
                                void (*done)(struct schemas_topic *topic, const void *response))
 {
-    struct writer w = {0};
     if (!open_topic_link(link, broker_id)) {
         note_topic_trouble(link->topic, "its partition has no leader");
         done(link->topic, NULL);
         return;
     }
-    enum err err = codec_encode(api_request(api_key), version, request, &w);
-    ASSERT(err == ERR_OK);
     link->done = done;
-    link->call = (struct channel_call){.api_key = api_key, .api_version = version, .is_flexible = true, .done = on_topic_link_answer};
-    struct env_piece piece = env_piece_buf(writer_take(&w));
-    channel_send(link->channel, &link->call, &piece, 1, CALL_US);
+    link->request = (struct typed_call){.api_key = api_key, .api_version = version, .done = on_topic_link_answer};
+    enum err err = channel_request(link->channel, &link->request, request, CALL_US);
+    ASSERT(err == ERR_OK);
 }
 
 /* A leader that is cut off or stands still would keep a request for its whole time. */
 static void leave_old_leader(struct topic_link *link)
 {
-    if (!channel_call_is_pending(&link->call) || link->call.api_key == API_CREATE_TOPICS ||
+    if (!channel_call_is_pending(&link->request.call) || link->request.api_key == API_CREATE_TOPICS ||
         link->broker_id == find_schemas_leader(link->topic))
         return;
-    channel_cancel(&link->call);
     close_topic_link(link);
     link->done(link->topic, NULL);
 }
@@ -159,10 +143,7 @@ const char *schemas_topic_check_append(const struct schemas_topic *topic)
 
 void schemas_topic_abandon_append(struct schemas_topic *topic)
 {
-    if (channel_call_is_pending(&topic->writer.call)) {
-        channel_cancel(&topic->writer.call);
-        close_topic_link(&topic->writer);
-    }
+    if (channel_call_is_pending(&topic->writer.request.call)) close_topic_link(&topic->writer);
     buf_unref(topic->batch);
     topic->batch = NULL;
 }
@@ -212,7 +193,10 @@ void schemas_topic_append(struct schemas_topic *topic, struct buf *batch)
     produce_change(topic);
 }
 
-static bool is_append_open(const struct schemas_topic *topic) { return topic->batch && !channel_call_is_pending(&topic->writer.call); }
+static bool is_append_open(const struct schemas_topic *topic)
+{
+    return topic->batch && !channel_call_is_pending(&topic->writer.request.call);
+}
 
 /* After a round. */
 static void judge_append(struct schemas_topic *topic)

@@ -38,7 +38,7 @@ struct schemas_topic;
 struct topic_link {
     struct schemas_topic *topic;
     struct channel *channel;
-    struct channel_call call;
+    struct typed_call request;
     int32_t broker_id;
     /* `response` NULL: there was no answer. */
     void (*done)(struct schemas_topic *topic, const void *response);

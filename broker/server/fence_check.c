@@ -2,7 +2,6 @@
 #include "broker/server/fence_check.h"
 
 #include "proto/api.h"
-#include "proto/codec.h"
 
 #include <stdio.h>
 
@@ -16,20 +15,10 @@ static void end_fence_question(struct fence_check *check)
     check->channel = NULL;
 }
 
-static void on_fence_channel_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static void send_fence_question(struct fence_check *check, const void *request)
 {
-    (void)channel, (void)err, (void)now_us;
-    ((struct fence_check *)user)->channel = NULL;
-}
-
-static void send_fence_question(struct fence_check *check, enum kmsg kmsg, const void *request)
-{
-    struct writer w;
-    writer_init(&w, 64);
-    enum err err = codec_encode(kmsg, check->call.api_version, request, &w);
+    enum err err = channel_request(check->channel, &check->call, request, check->interval_us);
     ASSERT(err == ERR_OK);
-    struct env_piece piece = env_piece_buf(writer_take(&w));
-    channel_send(check->channel, &check->call, &piece, 1, check->interval_us);
 }
 
 static bool lacks_this_broker(const struct fence_check *check, const struct metadata_response *response)
@@ -39,18 +28,11 @@ static bool lacks_this_broker(const struct fence_check *check, const struct meta
     return slice_equal_str(response->cluster_id, check->image->cluster_id);
 }
 
-static void on_peer_brokers(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_peer_brokers(struct typed_call *call, enum err err, const void *response, int64_t now_us)
 {
-    (void)frame, (void)now_us;
+    (void)now_us;
     struct fence_check *check = CONTAINER_OF(call, struct fence_check, call);
-    struct metadata_response response;
-    struct arena arena;
-    if (err) return;
-    arena_init(&arena, codec_decode_budget(body.n));
-    err = codec_decode_exact(KMSG_METADATA_RESPONSE, METADATA_VERSION, body, &arena, &response);
-    bool is_fenced = !err && lacks_this_broker(check, &response);
-    arena_deinit(&arena);
-    if (!is_fenced || check->peer_index <= check->image->index) return;
+    if (err || !lacks_this_broker(check, response) || check->peer_index <= check->image->index) return;
     check->needed_index = check->peer_index;
     env_mark(check->env, "a broker heard from another that it is fenced");
     log_line(env_logger(check->env), LOG_WARN, "server",
@@ -60,20 +42,15 @@ static void on_peer_brokers(struct channel_call *call, enum err err, struct buf 
     check->on_outdated(check);
 }
 
-static void on_peer_index(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_peer_index(struct typed_call *call, enum err err, const void *response, int64_t now_us)
 {
-    (void)frame, (void)now_us;
+    (void)now_us;
     struct fence_check *check = CONTAINER_OF(call, struct fence_check, call);
-    struct api_versions_response response;
-    struct arena arena;
     if (err) return;
-    arena_init(&arena, codec_decode_budget(body.n));
-    err = codec_decode_exact(KMSG_API_VERSIONS_RESPONSE, VERSIONS_VERSION, body, &arena, &response);
-    check->peer_index = err ? -1 : response.finalized_features_epoch;
-    arena_deinit(&arena);
+    check->peer_index = ((const struct api_versions_response *)response)->finalized_features_epoch;
     if (check->peer_index <= check->image->index) return;
-    *call = (struct channel_call){.api_key = API_METADATA, .api_version = METADATA_VERSION, .done = on_peer_brokers};
-    send_fence_question(check, KMSG_METADATA_REQUEST, &(struct metadata_request){0});
+    *call = (struct typed_call){.api_key = API_METADATA, .api_version = METADATA_VERSION, .done = on_peer_brokers};
+    send_fence_question(check, &(struct metadata_request){0});
 }
 
 /* In turn, and also the fenced ones, which may be back. NULL: there is no other broker. */
@@ -100,14 +77,13 @@ static void on_fence_check_timer(struct env_timer *timer, int64_t now_us)
     if (!peer) return;
     char client_id[64];
     (void)snprintf(client_id, sizeof client_id, "broker-%d-fence-check", check->node_id);
-    const struct channel_handler handler = {.on_closed = on_fence_channel_closed, .user = check};
+    const struct channel_handler handler = {.on_closed = channel_clear_pointer, .user = &check->channel};
     check->channel = channel_open(check->env, replica_manager_dialer(check->replicas), peer->host, peer->port, client_id,
                                   check->interval_us, FENCE_ANSWER_BYTES_MAX, &handler);
-    check->call =
-        (struct channel_call){.api_key = API_API_VERSIONS, .api_version = VERSIONS_VERSION, .is_flexible = true, .done = on_peer_index};
+    check->call = (struct typed_call){.api_key = API_API_VERSIONS, .api_version = VERSIONS_VERSION, .done = on_peer_index};
     const struct api_versions_request request = {.client_software_name = SLICE_LITERAL("skiff-broker"),
                                                  .client_software_version = SLICE_LITERAL("1")};
-    send_fence_question(check, KMSG_API_VERSIONS_REQUEST, &request);
+    send_fence_question(check, &request);
 }
 
 void fence_check_start(struct fence_check *check)

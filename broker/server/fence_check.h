@@ -2,7 +2,8 @@
  *
  * Its metadata then still names it as a leader, and clients that ask it would never find the real ones. Having no controller is no reason
  * by itself to turn them away: when the whole quorum is lost, nothing changes and all leaders go on. So a broker without a lease asks one
- * other broker in each interval, with Kafka's own requests: ApiVersions has the index of its metadata, Metadata the unfenced brokers. */
+ * other broker in each interval, with Kafka's own requests: ApiVersions has the index of its metadata, Metadata the unfenced brokers.
+ * Both must be answered from the same image, so they share one connection and do not use a pool. */
 #ifndef SKIFF_BROKER_SERVER_FENCE_CHECK_H
 #define SKIFF_BROKER_SERVER_FENCE_CHECK_H
 
@@ -21,7 +22,7 @@ struct fence_check {
 
     struct env_timer timer;
     struct channel *channel; /* NULL: no question is under way */
-    struct channel_call call;
+    struct typed_call call;
     uint32_t next_broker;
     int32_t peer_id;
     int64_t peer_index;

@@ -5,14 +5,13 @@
 #include "common/limits.h"
 #include "common/mem.h"
 #include "proto/api.h"
-#include "proto/codec.h"
 #include "proto/net/channel.h"
 
 #define DESCRIBE_LOG_DIRS_VERSION 5
 #define TIMEOUT_US                5000000
 
 struct survey_question {
-    struct channel_call call;
+    struct typed_call call;
     struct log_survey *survey;
     struct channel *channel; /* NULL: it has broken */
     int32_t broker_id;
@@ -36,51 +35,30 @@ static void on_survey_end(struct env_timer *timer, int64_t now_us)
     survey->done(survey->user);
 }
 
-static void keep_survey_answer(struct log_survey *survey, int32_t broker_id, struct slice body)
-{
-    struct survey_answer *answer = &survey->result.answers[survey->result.count];
-    answer->broker_id = broker_id;
-    body = arena_copy(&survey->arena, body);
-    survey->arena.cap = survey->arena.used + codec_decode_budget(body.n);
-    enum err err = codec_decode_exact(KMSG_DESCRIBE_LOG_DIRS_RESPONSE, DESCRIBE_LOG_DIRS_VERSION, body, &survey->arena, &answer->dirs);
-    survey->arena.cap = SIZE_MAX;
-    if (err == ERR_OK && answer->dirs.error_code == 0) survey->result.count++;
-}
-
-static void on_survey_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_survey_answer(struct typed_call *call, enum err err, const void *response, int64_t now_us)
 {
     struct survey_question *question = CONTAINER_OF(call, struct survey_question, call);
     struct log_survey *survey = question->survey;
-    (void)frame;
-    if (err == ERR_OK) keep_survey_answer(survey, question->broker_id, body);
+    const struct describe_log_dirs_response *dirs = response;
+    if (!err && dirs->error_code == 0) survey->result.answers[survey->result.count++] = (struct survey_answer){question->broker_id, *dirs};
     if (--survey->open_count == 0) env_timer_set(survey->env, &survey->end, now_us);
-}
-
-static void on_survey_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
-{
-    (void)channel, (void)err, (void)now_us;
-    ((struct survey_question *)user)->channel = NULL;
 }
 
 static void ask_survey_question(struct log_survey *survey, struct dialer *dialer, const struct image_broker *broker)
 {
     struct survey_question *question = &survey->questions[survey->question_count++];
-    struct channel_handler handler = {.on_closed = on_survey_closed, .user = question};
+    struct channel_handler handler = {.on_closed = channel_clear_pointer, .user = &question->channel};
     struct describe_log_dirs_request request = {.topics_count = -1};
-    struct writer body;
-    writer_init(&body, 16);
-    enum err err = codec_encode(KMSG_DESCRIBE_LOG_DIRS_REQUEST, DESCRIBE_LOG_DIRS_VERSION, &request, &body);
-    ASSERT(err == ERR_OK);
-    struct env_piece piece = env_piece_buf(writer_take(&body));
     question->survey = survey;
     question->broker_id = broker->id;
-    question->call = (struct channel_call){
-        .api_key = API_DESCRIBE_LOG_DIRS, .api_version = DESCRIBE_LOG_DIRS_VERSION, .is_flexible = true, .done = on_survey_answer};
+    question->call = (struct typed_call){
+        .api_key = API_DESCRIBE_LOG_DIRS, .api_version = DESCRIBE_LOG_DIRS_VERSION, .arena = &survey->arena, .done = on_survey_answer};
     if (broker->listeners[0].security_protocol == PROTOCOL_PLAINTEXT) dialer = NULL;
     question->channel = channel_open(survey->env, dialer, broker->listeners[0].host, broker->listeners[0].port, "controller-survey",
                                      TIMEOUT_US, DECODE_BYTES_MAX, &handler);
     survey->open_count++;
-    channel_send(question->channel, &question->call, &piece, 1, TIMEOUT_US);
+    enum err err = channel_request(question->channel, &question->call, &request, TIMEOUT_US);
+    ASSERT(err == ERR_OK);
 }
 
 struct log_survey *log_survey_start(struct env *env, struct dialer *dialer, const struct image *image, void (*done)(void *user), void *user)

@@ -5,8 +5,11 @@
 #include "common/mem.h"
 #include "common/reader.h"
 #include "common/writer.h"
+#include "proto/api.h"
+#include "proto/codec.h"
 #include "proto/net/assembler.h"
 #include "proto/net/login_internal.h"
+#include "proto/pb.h"
 
 #include <stdio.h>
 
@@ -73,6 +76,12 @@ void channel_close(struct channel *channel)
     channel->stream = NULL;
     channel->is_closed = true;
     if (!channel->is_busy) channel_free(channel);
+}
+
+void channel_clear_pointer(void *user, struct channel *channel, enum err err, int64_t now_us)
+{
+    (void)channel, (void)err, (void)now_us;
+    *(struct channel **)user = NULL;
 }
 
 /* The stream is gone. Ends all calls, then reports on_closed(). */
@@ -311,4 +320,53 @@ void channel_send(struct channel *channel, struct channel_call *call, const stru
     struct env_piece header = env_piece_buf(request_header(channel, call, body_bytes));
     write_pieces(channel, &header, 1);
     if (count) write_pieces(channel, pieces, count);
+}
+
+/* ---- typed calls ---- */
+
+static enum err decode_typed_response(const struct typed_call *call, struct slice body, struct arena *arena, void **response)
+{
+    if (call->protobuf) {
+        arena->cap = arena->used + pb_unpack_budget(body.n);
+        *response = pb_unpack(call->protobuf, body, arena);
+        return *response ? ERR_OK : ERR_CORRUPT;
+    }
+    enum kmsg kmsg = api_response(call->api_key);
+    *response = arena_alloc(arena, codec_struct_size(kmsg));
+    arena->cap = arena->used + codec_decode_budget(body.n);
+    return codec_decode_exact(kmsg, call->api_version, body, arena, *response);
+}
+
+static void on_typed_response(struct channel_call *raw, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+{
+    (void)frame;
+    struct typed_call *call = CONTAINER_OF(raw, struct typed_call, call);
+    struct arena scratch;
+    arena_init(&scratch, SIZE_MAX);
+    struct arena *arena = call->arena ? call->arena : &scratch;
+    size_t cap = arena->cap;
+    void *response = NULL;
+    if (!err) err = decode_typed_response(call, call->arena ? arena_copy(arena, body) : body, arena, &response);
+    arena->cap = cap;
+    call->done(call, err, err ? NULL : response, now_us);
+    arena_deinit(&scratch);
+}
+
+enum err channel_request(struct channel *channel, struct typed_call *call, const void *request, int64_t timeout_us)
+{
+    struct writer w = {0};
+    call->call = (struct channel_call){.api_key = call->api_key, .api_version = call->api_version, .done = on_typed_response};
+    if (!call->protobuf) {
+        enum kmsg kmsg = api_request(call->api_key);
+        writer_init(&w, 256);
+        enum err err = codec_encode(kmsg, call->api_version, request, &w);
+        if (err) {
+            writer_deinit(&w);
+            return err;
+        }
+        call->call.is_flexible = codec_is_flexible(kmsg, call->api_version);
+    }
+    struct env_piece piece = env_piece_buf(call->protobuf ? pb_pack(request) : writer_take(&w));
+    channel_send(channel, &call->call, &piece, 1, timeout_us);
+    return ERR_OK;
 }

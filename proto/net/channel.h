@@ -8,6 +8,8 @@
 
 #include "common/env.h"
 
+struct ProtobufCMessageDescriptor;
+struct arena;
 struct channel;
 struct dialer;
 
@@ -40,6 +42,8 @@ struct channel_handler {
     void (*on_closed)(void *user, struct channel *channel, enum err err, int64_t now_us);
     void *user;
 };
+/* An on_closed() for an owner that only has to forget the channel. `user` is the address of its pointer, which becomes NULL. */
+void channel_clear_pointer(void *user, struct channel *channel, enum err err, int64_t now_us);
 
 /* Always returns a channel: a failure is reported by on_closed() later. Copies `client_id`. An answer larger than `frame_bytes_max` closes
  * the channel. With a dialer (dialer.h), which must outlive the channel, calls leave only after TLS and SASL; their failures are ERR_TLS
@@ -58,5 +62,17 @@ void channel_send(struct channel *channel, struct channel_call *call, const stru
 /* Forgets the call without done(). Does nothing if it is not under way. */
 void channel_cancel(struct channel_call *call);
 static inline bool channel_call_is_pending(const struct channel_call *call) { return call->channel != NULL; }
+
+/* A call whose request and response are structs. It must live until done(), or until `call` is cancelled. */
+struct typed_call {
+    int16_t api_key, api_version;
+    const struct ProtobufCMessageDescriptor *protobuf; /* of the response, for a private API; NULL: the API is Kafka's */
+    struct arena *arena;                               /* keeps the response; NULL: the response lives only during done() */
+    /* Called like channel_call.done(). With an error `response` is NULL. A response that cannot be decoded leaves the channel open. */
+    void (*done)(struct typed_call *call, enum err err, const void *response, int64_t now_us);
+    struct channel_call call;
+};
+/* Encodes `request` at once and sends it. With an error it could not be encoded: nothing was sent, and done() is not called. */
+NODISCARD enum err channel_request(struct channel *channel, struct typed_call *call, const void *request, int64_t timeout_us);
 
 #endif
