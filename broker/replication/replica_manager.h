@@ -16,6 +16,7 @@
 
 #include "broker/cluster/cleaner_settings.h"
 #include "broker/cluster/controller_channel.h"
+#include "broker/cluster/peers.h"
 #include "broker/cluster/topic_settings.h"
 #include "broker/replication/core/fetch_session.h"
 #include "broker/replication/core/partition.h"
@@ -103,14 +104,10 @@ NODISCARD enum err replica_manager_create(struct env *env, const struct replica_
                                           struct replica_manager **out, char reason[REPLICA_REASON_MAX]);
 /* Sets the channel for ISR proposals. To be called before the first metadata. */
 void replica_manager_set_channel(struct replica_manager *manager, struct controller_channel *channel);
-/* The address at which this node reaches another broker, and the epoch of that broker's registration. NULL: it is not registered. */
-const struct image_listener *replica_manager_endpoint(const struct replica_manager *manager, int32_t broker_id, int64_t *broker_epoch);
 /* The object store. NULL: this node has none. Calls to it must have ended before the manager is destroyed. */
 struct store *replica_manager_store(const struct replica_manager *manager);
 /* For other users of that store: a failed call shows in the metrics and in the node's health. */
 void replica_manager_count_store_error(struct replica_manager *manager);
-/* For channel_open() to such an endpoint. */
-struct dialer *replica_manager_dialer(const struct replica_manager *manager);
 /* To be called when the image has changed by `delta`, or was replaced by a snapshot. Both do nothing before replica_manager_start(),
  * because until then the image may contain the roles of an earlier process of this node. */
 void replica_manager_apply(struct replica_manager *manager, const struct image_delta *delta);

@@ -3,7 +3,7 @@
 #ifndef SKIFF_BROKER_COORDINATORS_SHARE_STATE_CALL_H
 #define SKIFF_BROKER_COORDINATORS_SHARE_STATE_CALL_H
 
-#include "broker/coordinators/runtime/txn_links.h"
+#include "broker/cluster/peers.h"
 #include "broker/coordinators/share/soon.h"
 #include "broker/coordinators/share/state_coordinator.h"
 

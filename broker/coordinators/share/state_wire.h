@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_COORDINATORS_SHARE_STATE_WIRE_H
 #define SKIFF_BROKER_COORDINATORS_SHARE_STATE_WIRE_H
 
-#include "broker/coordinators/runtime/txn_links.h"
+#include "broker/cluster/peers.h"
 #include "broker/coordinators/share/core/state_table.h"
 
 /* ---- asking: one partition at a time ---- */

@@ -9,8 +9,8 @@
 #ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_PRODUCER_SEARCH_H
 #define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_PRODUCER_SEARCH_H
 
+#include "broker/cluster/peers.h"
 #include "broker/coordinators/runtime/coordinator_shell.h"
-#include "broker/coordinators/runtime/txn_links.h"
 #include "proto/codec.h"
 
 struct producer_search;

@@ -1,7 +1,7 @@
 /* See txn_markers.h. */
 #include "broker/coordinators/transactions/txn_markers.h"
 
-#include "broker/coordinators/runtime/txn_links.h"
+#include "broker/cluster/peers.h"
 #include "broker/coordinators/transactions/txn_internal.h"
 #include "common/array.h"
 #include "common/checked.h"

@@ -1,7 +1,7 @@
 /* See txn_verify.h. */
 #include "broker/coordinators/transactions/txn_verify.h"
 
-#include "broker/coordinators/runtime/txn_links.h"
+#include "broker/cluster/peers.h"
 #include "broker/coordinators/transactions/txn_internal.h"
 #include "common/mem.h"
 

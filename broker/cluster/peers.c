@@ -1,5 +1,5 @@
 /* See txn_links.h. */
-#include "broker/coordinators/runtime/txn_links.h"
+#include "broker/cluster/peers.h"
 
 #include "common/limits.h"
 #include "common/mem.h"

@@ -4,15 +4,21 @@
  * connection of its own, up to TXN_LINKS_PER_BROKER. Kinds of requests that wait for each other must use different struct txn_links.
  *
  * One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_COORDINATORS_RUNTIME_TXN_LINKS_H
-#define SKIFF_BROKER_COORDINATORS_RUNTIME_TXN_LINKS_H
+#ifndef SKIFF_BROKER_CLUSTER_PEERS_H
+#define SKIFF_BROKER_CLUSTER_PEERS_H
 
-#include "broker/replication/replica_manager.h"
+#include "controller/metadata/image.h"
 #include "proto/net/channel.h"
 
 #define TXN_LINKS_PER_BROKER 4
 
+struct replica_manager;
 struct txn_links;
+
+/* The address at which this node reaches another broker, and the epoch of that broker's registration. NULL: it is not registered. */
+const struct image_listener *replica_manager_endpoint(const struct replica_manager *manager, int32_t broker_id, int64_t *broker_epoch);
+/* For channel_open() to such an endpoint. */
+struct dialer *replica_manager_dialer(const struct replica_manager *manager);
 
 /* A part of the caller's state, which must live until done() or txn_link_cancel(). */
 struct txn_link_call {
