@@ -1,7 +1,7 @@
-/* Kafka requests to other brokers, on their inter-broker listener. Connections are opened when they are needed, and kept.
+/* Calls to other brokers, on their inter-broker listener, through a pool of connections that are opened on demand.
  *
- * The answers of a connection come in the order of its requests, so a slow one holds up those behind it. Therefore a request gets a
- * connection of its own, up to TXN_LINKS_PER_BROKER. Kinds of requests that wait for each other must use different struct txn_links.
+ * A connection answers in the order of its requests, so a slow request holds up those behind it. Therefore a call gets a connection of its
+ * own, up to a limit. Users that must not wait for each other have a pool each.
  *
  * One owner thread: the broker's. */
 #ifndef SKIFF_BROKER_CLUSTER_PEERS_H
@@ -10,36 +10,53 @@
 #include "controller/metadata/image.h"
 #include "proto/net/channel.h"
 
-#define TXN_LINKS_PER_BROKER 4
-
-struct replica_manager;
-struct txn_links;
-
-/* The address at which this node reaches another broker, and the epoch of that broker's registration. NULL: it is not registered. */
-const struct image_listener *replica_manager_endpoint(const struct replica_manager *manager, int32_t broker_id, int64_t *broker_epoch);
-/* For channel_open() to such an endpoint. */
-struct dialer *replica_manager_dialer(const struct replica_manager *manager);
-
-/* A part of the caller's state, which must live until done() or txn_link_cancel(). */
-struct txn_link_call {
-    int16_t api_key, api_version;
-    int64_t timeout_ms;
-    /* `response` is the API's response struct, and lives during the call. NULL: no answer came, and the request may or may not have had
-     * its effect. Never called inside txn_link_send(). It may send and cancel calls. */
-    void (*done)(struct txn_link_call *call, const void *response, int64_t now_us);
-    /* Only for the links: */
-    struct txn_link *link; /* NULL: not under way */
-    struct channel_call call;
+/* How this broker reaches the others. */
+struct peer_network {
+    struct env *env;
+    const struct image *image;
+    struct dialer *dialer;     /* NULL: neither TLS nor SASL */
+    const char *listener_name; /* inter.broker.listener.name; NULL: a broker's first listener */
+    int32_t node_id;
 };
 
-/* `purpose` is a word for the client id. */
-struct txn_links *txn_links_create(struct env *env, const struct replica_manager *replicas, int32_t node_id, const char *purpose);
+/* The address at which this node reaches another broker, and the epoch of that broker's registration. NULL: it is not registered. */
+const struct image_listener *peer_endpoint(const struct peer_network *network, int32_t broker_id, int64_t *broker_epoch);
+
+struct peer_options {
+    const char *purpose;        /* the client id is broker-ID-PURPOSE */
+    int64_t connect_timeout_us; /* 0: three seconds */
+    int32_t response_bytes_max; /* 0: ANSWER_BYTES_MAX */
+    bool is_transient;          /* for a pool of rare calls: they share one connection to a broker, which closes after the last of them */
+};
+
+/* Opens a connection outside any pool, for a user that must see it break. */
+struct channel *peer_connect(const struct peer_network *network, const struct image_listener *endpoint, const struct peer_options *options,
+                             const struct channel_handler *handler);
+
+struct peers;
+
+/* A part of the caller's state, which must live until done() or peer_cancel(). */
+struct peer_call {
+    int16_t api_key, api_version;
+    const struct ProtobufCMessageDescriptor *protobuf; /* see struct typed_call */
+    int64_t timeout_ms;
+    /* `response` is the API's response struct, and lives during the call. NULL: no answer came, and the request may or may not have had
+     * its effect. Never called inside peer_send(). It may send and cancel calls. */
+    void (*done)(struct peer_call *call, const void *response, int64_t now_us);
+    /* Only for the pool: */
+    struct peer_link *link; /* NULL: not under way */
+    struct typed_call typed;
+};
+
+/* Copies `network`. */
+struct peers *peers_create(const struct peer_network *network, struct peer_options options);
 /* All calls must have ended. Not from inside a done(). */
-void txn_links_destroy(struct txn_links *links);
+void peers_destroy(struct peers *peers);
 /* Encodes `request`, the API's request struct, at once. False: nothing was sent, because that broker is not registered or the request is
  * too large. */
-NODISCARD bool txn_link_send(struct txn_links *links, struct txn_link_call *call, int32_t broker_id, const void *request);
+NODISCARD bool peer_send(struct peers *peers, struct peer_call *call, int32_t broker_id, const void *request);
 /* Does nothing if the call is not under way. */
-void txn_link_cancel(struct txn_link_call *call);
+void peer_cancel(struct peer_call *call);
+static inline bool peer_call_is_pending(const struct peer_call *call) { return call->link != NULL; }
 
 #endif

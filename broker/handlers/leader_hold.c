@@ -2,6 +2,7 @@
 
 #include "broker/handlers/handler.h"
 #include "broker/handlers/peer_probe.h"
+#include "broker/replication/replica_manager.h"
 #include "common/assert.h"
 #include "common/checked.h"
 
@@ -266,7 +267,7 @@ void leader_hold_init(struct leader_hold *hold, struct env *env, const struct im
     *hold = (struct leader_hold){.env = env, .image = image, .node_id = node_id};
     list_init(&hold->held);
     env_timer_init(&hold->timer, on_leader_hold_timer);
-    hold->probes = peer_probes_create(env, replicas, node_id, on_sign, hold);
+    hold->probes = peer_probes_create(replica_manager_network(replicas), on_sign, hold);
 }
 
 void leader_hold_deinit(struct leader_hold *hold)

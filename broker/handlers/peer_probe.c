@@ -1,15 +1,11 @@
 #include "broker/handlers/peer_probe.h"
 
-#include "broker/replication/replica_manager.h"
+#include "broker/cluster/peers.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/map.h"
 #include "common/mem.h"
-#include "controller/metadata/image.h"
 #include "proto/api.h"
-#include "proto/net/channel.h"
-
-#include <stdio.h>
 
 #define TRIES_MAX              3 /* connections for one probe: a broker that has too many accepts a connection and closes it at once */
 #define ANSWER_FRAME_BYTES_MAX (1 << 16)
@@ -29,11 +25,9 @@ struct peer {
 };
 
 struct peer_probes {
-    struct env *env;
-    const struct replica_manager *replicas;
+    const struct peer_network *network;
     peer_sign_fn *on_sign;
     void *user;
-    char client_id[64];
     struct map peers;
 };
 
@@ -84,7 +78,7 @@ static bool open_channel(struct peer *peer)
 {
     struct peer_probes *probes = peer->probes;
     int64_t epoch = -1;
-    const struct image_listener *endpoint = replica_manager_endpoint(probes->replicas, peer->broker_id, &epoch);
+    const struct image_listener *endpoint = peer_endpoint(probes->network, peer->broker_id, &epoch);
     if (peer->channel && (!endpoint || epoch != peer->broker_epoch)) {
         channel_close(peer->channel);
         peer->channel = NULL;
@@ -93,8 +87,9 @@ static bool open_channel(struct peer *peer)
     if (peer->channel) return true;
     struct channel_handler handler = {.on_closed = on_probe_closed, .user = peer};
     peer->broker_epoch = epoch;
-    peer->channel = channel_open(probes->env, replica_manager_dialer(probes->replicas), endpoint->host, endpoint->port, probes->client_id,
-                                 PEER_PATIENCE_US, ANSWER_FRAME_BYTES_MAX, &handler);
+    const struct peer_options options = {
+        .purpose = "probe", .connect_timeout_us = PEER_PATIENCE_US, .response_bytes_max = ANSWER_FRAME_BYTES_MAX};
+    peer->channel = peer_connect(probes->network, endpoint, &options, &handler);
     return true;
 }
 
@@ -138,14 +133,14 @@ void peer_probes_watch(struct peer_probes *probes, int32_t broker_id)
     struct peer *peer = find_peer(probes, broker_id);
     int64_t epoch = -1;
     /* One probe for each registration is enough: it opens the connection. A broker that restarts registers again. */
-    bool is_registered = replica_manager_endpoint(probes->replicas, broker_id, &epoch) != NULL;
-    if (is_registered && epoch != peer->broker_epoch && !peer->is_asking) put_question(peer, env_now_us(probes->env));
+    bool is_registered = peer_endpoint(probes->network, broker_id, &epoch) != NULL;
+    if (is_registered && epoch != peer->broker_epoch && !peer->is_asking) put_question(peer, env_now_us(probes->network->env));
 }
 
 void peer_probes_ask(struct peer_probes *probes, int32_t broker_id)
 {
     struct peer *peer = find_peer(probes, broker_id);
-    int64_t now_us = env_now_us(probes->env);
+    int64_t now_us = env_now_us(probes->network->env);
     if (!peer->is_asking)
         put_question(peer, now_us);
     else if (peer->asked_us < now_us)
@@ -158,12 +153,10 @@ bool peer_probes_is_settled(const struct peer_probes *probes, int32_t broker_id,
     return !peer || peer->is_silent || peer->settled_us >= since_us;
 }
 
-struct peer_probes *peer_probes_create(struct env *env, const struct replica_manager *replicas, int32_t node_id, peer_sign_fn *on_sign,
-                                       void *user)
+struct peer_probes *peer_probes_create(const struct peer_network *network, peer_sign_fn *on_sign, void *user)
 {
     struct peer_probes *probes = mem_alloc(sizeof *probes);
-    *probes = (struct peer_probes){.env = env, .replicas = replicas, .on_sign = on_sign, .user = user};
-    (void)snprintf(probes->client_id, sizeof probes->client_id, "broker-%d-probe", node_id);
+    *probes = (struct peer_probes){.network = network, .on_sign = on_sign, .user = user};
     map_init(&probes->peers, 0);
     return probes;
 }

@@ -19,15 +19,14 @@
 #define PEER_PATIENCE_US 10000 /* brokers answer within a millisecond or two; a dying process closes its sockets in less than that */
 
 struct peer_probes;
-struct replica_manager;
+struct peer_network;
 
 enum peer_sign { PEER_ALIVE, PEER_LOST, PEER_SILENT };
 
 /* `asked_us` is when the probe was asked for. */
 typedef void peer_sign_fn(void *user, int32_t broker_id, enum peer_sign sign, int64_t asked_us, int64_t now_us);
 
-struct peer_probes *peer_probes_create(struct env *env, const struct replica_manager *replicas, int32_t node_id, peer_sign_fn *on_sign,
-                                       void *user);
+struct peer_probes *peer_probes_create(const struct peer_network *network, peer_sign_fn *on_sign, void *user);
 void peer_probes_destroy(struct peer_probes *probes);
 /* Keeps a connection to this broker open from now on. When it breaks and the broker refuses the next one, `on_sign` reports PEER_LOST. */
 void peer_probes_watch(struct peer_probes *probes, int32_t broker_id);

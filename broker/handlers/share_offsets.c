@@ -12,7 +12,7 @@
 
 /* One ListOffsets, with a topic for each partition. */
 struct end_question {
-    struct txn_link_call link;
+    struct peer_call link;
     struct offsets_exchange *exchange;
     int32_t broker_id;
     size_t *asked, count; /* indexes into the batch */
@@ -37,7 +37,7 @@ static void set_share_lag(struct offsets_exchange *x, size_t i, int64_t end)
 }
 
 /* A leader that does not answer leaves the lag unknown. */
-static void on_log_ends(struct txn_link_call *link, const void *message, int64_t now_us)
+static void on_log_ends(struct peer_call *link, const void *message, int64_t now_us)
 {
     const struct end_question *question = CONTAINER_OF(link, struct end_question, link);
     const struct list_offsets_response *response = message;
@@ -61,9 +61,9 @@ static void ask_for_log_ends(struct offsets_exchange *x, struct end_question *qu
         request.topics[k] =
             (struct list_offsets_request_topics){slice_str(image_topic_by_id(call_image(x->call), key->topic_id)->name), &partitions[k], 1};
     }
-    question->link = (struct txn_link_call){
+    question->link = (struct peer_call){
         .api_key = API_LIST_OFFSETS, .api_version = LIST_OFFSETS_VERSION, .timeout_ms = ENDS_TIMEOUT_MS, .done = on_log_ends};
-    x->pending += txn_link_send(queues_links(x->call->dispatch->queues), &question->link, question->broker_id, &request);
+    x->pending += peer_send(queues_peers(x->call->dispatch->queues), &question->link, question->broker_id, &request);
 }
 
 static void find_log_end(struct offsets_exchange *x, size_t i)
@@ -93,7 +93,7 @@ static void find_log_end(struct offsets_exchange *x, size_t i)
 static void on_log_ends_abandoned(struct request *request)
 {
     struct offsets_exchange *x = request->user;
-    for (struct end_question *question = x->questions; question; question = question->next) txn_link_cancel(&question->link);
+    for (struct end_question *question = x->questions; question; question = question->next) peer_cancel(&question->link);
     call_finish(x->call);
 }
 

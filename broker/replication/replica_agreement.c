@@ -15,11 +15,11 @@ struct agreement {
     int64_t agreed_end, wanted_end;
     int32_t agreed_epoch; /* the partition epoch in which agreed_end counts: a later one may have other replicas, or another history */
     /* The replicas are asked one after the other. */
-    struct peer_call round;
+    struct replica_call round;
     int32_t round_epoch;
     size_t asked_count;
     int64_t least_end, awaited_end;
-    struct peer_call gaps;
+    struct replica_call gaps;
     int64_t missed_end;    /* the leader has removed tombstones up to here that this log may need */
     int64_t restarted_end; /* the log was emptied when they had been removed up to here */
 };
@@ -38,8 +38,8 @@ void replica_agreement_forget(const struct replica *replica)
 {
     struct agreement *agreement = agreement_part(replica)->agreement;
     if (!agreement) return;
-    peer_call_cancel(&agreement->round);
-    peer_call_cancel(&agreement->gaps);
+    replica_call_cancel(&agreement->round);
+    replica_call_cancel(&agreement->gaps);
     mem_free(agreement);
     agreement_part(replica)->agreement = NULL;
 }
@@ -61,14 +61,15 @@ int64_t replica_wanted_end(const struct replica *replica)
 /* ---- the question ---- */
 
 /* If it cannot be sent, the next look or fetch asks again. */
-static void ask_cleaner(struct peer_call *call, const struct replica *replica, int32_t broker_id, int64_t wanted_end)
+static void ask_cleaner(struct replica_call *call, const struct replica *replica, int32_t broker_id, int64_t wanted_end)
 {
     Skiff__CleanerRequest question = SKIFF__CLEANER_REQUEST__INIT;
     Skiff__ReplicaRequest request = SKIFF__REPLICA_REQUEST__INIT;
     question.wanted_end = wanted_end;
     request.body_case = SKIFF__REPLICA_REQUEST__BODY_CLEANER;
     request.cleaner = &question;
-    if (peer_call_send(call, replica, broker_id, request)) env_mark(replica->manager->env, "a replica asked how far another is compacted");
+    if (replica_call_send(call, replica, broker_id, request))
+        env_mark(replica->manager->env, "a replica asked how far another is compacted");
 }
 
 static const Skiff__CleanerResponse *cleaner_answer_in(const Skiff__ReplicaResponse *response)
@@ -107,7 +108,7 @@ static void ask_next_replica(struct agreement *agreement)
 }
 
 /* The other replica must be in the same partition epoch. In a later one it may have given old values to a replica that is unknown here. */
-static void on_round_answer(struct peer_call *call, const Skiff__ReplicaResponse *response, int64_t now_us)
+static void on_round_answer(struct replica_call *call, const Skiff__ReplicaResponse *response, int64_t now_us)
 {
     (void)now_us;
     struct agreement *agreement = CONTAINER_OF(call, struct agreement, round);
@@ -140,7 +141,7 @@ static bool may_miss_tombstones(const struct agreement *agreement, int64_t purge
     return purged_end > max_i64(plog_end(log), max_i64(plog_purged_end(log), agreement->restarted_end));
 }
 
-static void on_gaps_answer(struct peer_call *call, const Skiff__ReplicaResponse *response, int64_t now_us)
+static void on_gaps_answer(struct replica_call *call, const Skiff__ReplicaResponse *response, int64_t now_us)
 {
     (void)now_us;
     struct agreement *agreement = CONTAINER_OF(call, struct agreement, gaps);

@@ -19,7 +19,6 @@
 #define BACKOFF_FIRST_US      10000 /* short, because after a failover the new leader learns of its role about as fast as its followers */
 #define NAMED_MAX             10000 /* replicas in one request: it must not hold up either loop, nor exceed what the leader decodes */
 #define FAILURES_TO_WARN      6     /* about a second of errors */
-#define CONNECT_TIMEOUT_US    3000000
 #define WITHOUT_SPACE_US      1000000   /* between two fetches of a replica in a full log directory */
 #define FETCH_FRAME_BYTES_MAX (1 << 30) /* we trust the leader, and a first batch may be larger than the requested limit */
 
@@ -592,18 +591,6 @@ static void on_fetcher_answer(struct channel_call *channel_call, enum err err, s
 
 /* ---- the connection ---- */
 
-struct dialer *replica_manager_dialer(const struct replica_manager *manager) { return manager->options.dialer; }
-
-const struct image_listener *replica_manager_endpoint(const struct replica_manager *manager, int32_t broker_id, int64_t *broker_epoch)
-{
-    const struct image_broker *broker = image_broker_get(manager->image, broker_id);
-    if (!broker || broker->listener_count == 0) return NULL;
-    *broker_epoch = broker->epoch;
-    const char *name = manager->options.listener_name;
-    const struct image_listener *listener = name ? image_broker_listener(broker, slice_str(name)) : NULL;
-    return listener ? listener : &broker->listeners[0];
-}
-
 static void on_fetcher_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
 {
     struct replica_fetcher *f = user;
@@ -618,15 +605,13 @@ static void on_fetcher_closed(void *user, struct channel *channel, enum err err,
 
 static void connect_to_leader(struct replica_fetcher *f)
 {
-    const struct image_listener *listener = replica_manager_endpoint(f->manager, f->leader_id, &f->leader_broker_epoch);
+    const struct image_listener *listener = peer_endpoint(&f->manager->network, f->leader_id, &f->leader_broker_epoch);
     if (!listener) return; /* replica_fetchers_on_broker() will be called when it has registered */
     (void)snprintf(f->host, sizeof f->host, "%s", listener->host);
     f->port = listener->port;
-    char client_id[64];
-    (void)snprintf(client_id, sizeof client_id, "broker-%d-fetcher", f->manager->options.node_id);
+    const struct peer_options options = {.purpose = "fetcher", .response_bytes_max = FETCH_FRAME_BYTES_MAX};
     struct channel_handler handler = {.on_closed = on_fetcher_closed, .user = f};
-    f->channel = channel_open(f->manager->env, f->manager->options.dialer, f->host, f->port, client_id, CONNECT_TIMEOUT_US,
-                              FETCH_FRAME_BYTES_MAX, &handler);
+    f->channel = peer_connect(&f->manager->network, listener, &options, &handler);
 }
 
 /* ---- what to do next ---- */
@@ -776,7 +761,7 @@ void replica_fetchers_on_broker(struct replica_manager *m, int32_t broker_id)
     struct replica_fetcher *f = map_get(&m->fetchers->by_leader, MAP_KEY(&broker_id));
     if (!f) return;
     int64_t epoch = -1;
-    const struct image_listener *listener = replica_manager_endpoint(m, broker_id, &epoch);
+    const struct image_listener *listener = peer_endpoint(&m->network, broker_id, &epoch);
     bool is_same =
         listener && epoch == f->leader_broker_epoch && listener->port == f->port && slice_equal_str(slice_str(f->host), listener->host);
     if (f->channel && !is_same) disconnect_fetcher(f);

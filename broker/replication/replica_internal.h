@@ -67,6 +67,7 @@ struct replica_manager {
     struct replica_manager_options options;
     const struct image *image;
     struct controller_channel *channel;
+    struct peer_network network;
     int64_t broker_epoch;
     bool is_closing;
     struct env_turn_end turn_end;

@@ -441,6 +441,7 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->env = env;
     m->options = *options;
     m->image = image;
+    m->network = (struct peer_network){env, image, options->dialer, options->listener_name, options->node_id};
     m->broker_epoch = -1;
     m->turn_end.run = on_replica_turn_end;
     m->set = create_set(m);
@@ -562,6 +563,8 @@ void replica_manager_destroy(struct replica_manager *m)
 }
 
 /* ---- looking at it ---- */
+
+const struct peer_network *replica_manager_network(const struct replica_manager *m) { return &m->network; }
 
 static struct replica_info info_of(const struct replica *replica)
 {

@@ -104,6 +104,7 @@ NODISCARD enum err replica_manager_create(struct env *env, const struct replica_
                                           struct replica_manager **out, char reason[REPLICA_REASON_MAX]);
 /* Sets the channel for ISR proposals. To be called before the first metadata. */
 void replica_manager_set_channel(struct replica_manager *manager, struct controller_channel *channel);
+const struct peer_network *replica_manager_network(const struct replica_manager *manager);
 /* The object store. NULL: this node has none. Calls to it must have ended before the manager is destroyed. */
 struct store *replica_manager_store(const struct replica_manager *manager);
 /* For other users of that store: a failed call shows in the metrics and in the node's health. */

@@ -27,7 +27,7 @@ struct replica_peer {
 
 /* ---- asking ---- */
 
-static void leave_peer(struct peer_call *call, bool is_broken)
+static void leave_peer(struct replica_call *call, bool is_broken)
 {
     struct replica_peer *peer = call->peer;
     call->peer = NULL;
@@ -49,7 +49,7 @@ static void on_replica_peer_closed(void *user, struct channel *channel, enum err
 static void on_replica_peer_answer(struct channel_call *channel_call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
 {
     (void)frame;
-    struct peer_call *call = CONTAINER_OF(channel_call, struct peer_call, call);
+    struct replica_call *call = CONTAINER_OF(channel_call, struct replica_call, call);
     struct arena arena;
     arena_init(&arena, pb_unpack_budget(body.n));
     const Skiff__ReplicaResponse *response = err ? NULL : pb_unpack(&skiff__replica_response__descriptor, body, &arena);
@@ -62,7 +62,7 @@ static struct replica_peer *reach_replica_peer(struct replica_manager *m, int32_
 {
     int64_t epoch = -1;
     struct replica_peer *peer = map_get(&m->peers->by_id, MAP_KEY(&id));
-    const struct image_listener *listener = replica_manager_endpoint(m, id, &epoch);
+    const struct image_listener *listener = peer_endpoint(&m->network, id, &epoch);
     if (peer || !listener) return peer;
     char client_id[64];
     (void)snprintf(client_id, sizeof client_id, "broker-%d-peer", m->options.node_id);
@@ -80,7 +80,7 @@ bool replica_peers_may_ask(const struct replica_manager *m)
     return image_feature_level(m->image, "skiff.version") >= SKIFF_LEVEL_STORAGE;
 }
 
-bool peer_call_send(struct peer_call *call, const struct replica *replica, int32_t broker_id, Skiff__ReplicaRequest request)
+bool replica_call_send(struct replica_call *call, const struct replica *replica, int32_t broker_id, Skiff__ReplicaRequest request)
 {
     struct replica_manager *m = replica->manager;
     struct uuid topic_id = replica->target.topic_id;
@@ -96,7 +96,7 @@ bool peer_call_send(struct peer_call *call, const struct replica *replica, int32
     return true;
 }
 
-void peer_call_cancel(struct peer_call *call)
+void replica_call_cancel(struct replica_call *call)
 {
     if (!call->peer) return;
     channel_cancel(&call->call);

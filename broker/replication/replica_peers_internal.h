@@ -7,10 +7,10 @@
 #include "gen/replica_rpc.pb-c.h"
 #include "proto/net/channel.h"
 
-/* A part of the caller's state, which must live until done() or peer_call_cancel(). */
-struct peer_call {
+/* A part of the caller's state, which must live until done() or replica_call_cancel(). */
+struct replica_call {
     /* `response` lives during the call. NULL: the broker did not answer, or answered with an error. */
-    void (*done)(struct peer_call *call, const Skiff__ReplicaResponse *response, int64_t now_us);
+    void (*done)(struct replica_call *call, const Skiff__ReplicaResponse *response, int64_t now_us);
     struct channel_call call;
     struct replica_peer *peer; /* NULL: not under way */
 };
@@ -18,9 +18,10 @@ struct peer_call {
 /* Whether skiff.version allows these questions. */
 bool replica_peers_may_ask(const struct replica_manager *manager);
 /* The caller sets only the body of `request`. False: nothing was sent, because that broker is not registered or may not be asked. */
-NODISCARD bool peer_call_send(struct peer_call *call, const struct replica *replica, int32_t broker_id, Skiff__ReplicaRequest request);
+NODISCARD bool replica_call_send(struct replica_call *call, const struct replica *replica, int32_t broker_id,
+                                 Skiff__ReplicaRequest request);
 /* Does nothing if the call is not under way. */
-void peer_call_cancel(struct peer_call *call);
+void replica_call_cancel(struct replica_call *call);
 void peer_respond(struct request *request, const Skiff__ReplicaResponse *response);
 
 struct replica_peers *replica_peers_create(struct env *env);

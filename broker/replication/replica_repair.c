@@ -57,7 +57,7 @@ struct repairs {
     int32_t peer_id;
     bool has_hope, has_tried_producers;
     bool has_successor; /* an in-sync replica has answered with records */
-    struct peer_call question;
+    struct replica_call question;
     struct channel *channel;
     struct channel_call call;
 };
@@ -261,7 +261,7 @@ static struct buf *encode_repair_fetch(const struct replica *replica, const stru
 static bool fetch_flaw_from_peer(struct repairs *r, const struct replica *replica)
 {
     int64_t epoch = -1;
-    const struct image_listener *listener = replica_manager_endpoint(r->manager, r->peer_id, &epoch);
+    const struct image_listener *listener = peer_endpoint(&r->manager->network, r->peer_id, &epoch);
     if (!listener) return false;
     char client_id[64];
     (void)snprintf(client_id, sizeof client_id, "broker-%d-repair", r->manager->options.node_id);
@@ -275,7 +275,7 @@ static bool fetch_flaw_from_peer(struct repairs *r, const struct replica *replic
     return true;
 }
 
-static void on_peer_cleaned_end(struct peer_call *call, const Skiff__ReplicaResponse *response, int64_t now_us)
+static void on_peer_cleaned_end(struct replica_call *call, const Skiff__ReplicaResponse *response, int64_t now_us)
 {
     (void)now_us;
     struct repairs *r = CONTAINER_OF(call, struct repairs, question);
@@ -295,7 +295,7 @@ static bool ask_peer_cleaned_end(struct repairs *r, const struct replica *replic
     request.body_case = SKIFF__REPLICA_REQUEST__BODY_CLEANER;
     request.cleaner = &question;
     r->question.done = on_peer_cleaned_end;
-    return peer_call_send(&r->question, replica, r->peer_id, request);
+    return replica_call_send(&r->question, replica, r->peer_id, request);
 }
 
 /* False: all have been asked. */
@@ -459,7 +459,7 @@ void repairs_stop(struct repairs *r)
     disks_watch_suspects(r->manager->disks, NULL, NULL);
     env_timer_clear(r->manager->env, &r->timer);
     plog_care_cancel(&r->care);
-    peer_call_cancel(&r->question);
+    replica_call_cancel(&r->question);
     if (r->channel) channel_close(r->channel);
     r->channel = NULL;
 }

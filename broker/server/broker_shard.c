@@ -216,7 +216,7 @@ static void start_fence_check(struct broker_shard *shard)
     shard->fence = (struct fence_check){.env = shard->env,
                                         .image = &shard->image,
                                         .controller = shard->controller,
-                                        .replicas = shard->replicas,
+                                        .network = replica_manager_network(shard->replicas),
                                         .node_id = config_node_id(shard->config),
                                         .interval_us = config_number(shard->config, CONFIG_BROKER_HEARTBEAT_INTERVAL_MS) * 1000,
                                         .on_outdated = on_broker_outdated};

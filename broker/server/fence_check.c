@@ -3,8 +3,6 @@
 
 #include "proto/api.h"
 
-#include <stdio.h>
-
 #define VERSIONS_VERSION       3
 #define METADATA_VERSION       8
 #define FENCE_ANSWER_BYTES_MAX (1 << 20)
@@ -62,7 +60,7 @@ static const struct image_listener *next_fence_witness(struct fence_check *check
         if (!broker) check->next_broker = 0;
         if (!broker || broker->id == check->node_id) continue;
         check->peer_id = broker->id;
-        return replica_manager_endpoint(check->replicas, broker->id, &epoch);
+        return peer_endpoint(check->network, broker->id, &epoch);
     }
     return NULL;
 }
@@ -75,11 +73,10 @@ static void on_fence_check_timer(struct env_timer *timer, int64_t now_us)
     if (controller_channel_holds_lease(check->controller) || fence_check_is_outdated(check)) return;
     const struct image_listener *peer = next_fence_witness(check);
     if (!peer) return;
-    char client_id[64];
-    (void)snprintf(client_id, sizeof client_id, "broker-%d-fence-check", check->node_id);
+    const struct peer_options options = {
+        .purpose = "fence-check", .connect_timeout_us = check->interval_us, .response_bytes_max = FENCE_ANSWER_BYTES_MAX};
     const struct channel_handler handler = {.on_closed = channel_clear_pointer, .user = &check->channel};
-    check->channel = channel_open(check->env, replica_manager_dialer(check->replicas), peer->host, peer->port, client_id,
-                                  check->interval_us, FENCE_ANSWER_BYTES_MAX, &handler);
+    check->channel = peer_connect(check->network, peer, &options, &handler);
     check->call = (struct typed_call){.api_key = API_API_VERSIONS, .api_version = VERSIONS_VERSION, .done = on_peer_index};
     const struct api_versions_request request = {.client_software_name = SLICE_LITERAL("skiff-broker"),
                                                  .client_software_version = SLICE_LITERAL("1")};

@@ -8,14 +8,14 @@
 #define SKIFF_BROKER_SERVER_FENCE_CHECK_H
 
 #include "broker/cluster/controller_channel.h"
-#include "broker/replication/replica_manager.h"
+#include "broker/cluster/peers.h"
 
 struct fence_check {
     /* Set by the owner: */
     struct env *env;
     const struct image *image;
     const struct controller_channel *controller;
-    const struct replica_manager *replicas;
+    const struct peer_network *network;
     int32_t node_id;
     int64_t interval_us;
     void (*on_outdated)(struct fence_check *check);

@@ -101,7 +101,7 @@ static void add_copied_letters(const struct queue *queue, struct record_batch_bu
 
 /* ---- the way to the topic ---- */
 
-static void on_letters_produced(struct txn_link_call *call, const void *message, int64_t now_us)
+static void on_letters_produced(struct peer_call *call, const void *message, int64_t now_us)
 {
     struct queue *queue = CONTAINER_OF(call, struct queue, letters.produce);
     struct queue_letters *letters = &queue->letters;
@@ -142,9 +142,9 @@ static void send_letters(struct queue *queue, struct slice batches)
     struct produce_request_partition_data partition = {queue->key.partition % topic->partition_count, buf_slice(batch)};
     struct produce_request_topic_data data = {.name = letter_topic_name(queue), .partition_data = &partition, .partition_data_count = 1};
     const struct produce_request request = {.acks = -1, .timeout_ms = LETTERS_TIMEOUT_MS / 2, .topic_data = &data, .topic_data_count = 1};
-    letters->produce = (struct txn_link_call){
+    letters->produce = (struct peer_call){
         .api_key = API_PRODUCE, .api_version = LETTERS_VERSION, .timeout_ms = LETTERS_TIMEOUT_MS, .done = on_letters_produced};
-    if (!txn_link_send(queue->queues->links, &letters->produce, topic->partitions[partition.index].leader, &request)) pause_letters(queue);
+    if (!peer_send(queue->queues->peers, &letters->produce, topic->partitions[partition.index].leader, &request)) pause_letters(queue);
     buf_unref(batch);
 }
 
@@ -205,6 +205,6 @@ void queue_write_letters(struct queue *queue, int64_t now_us)
 void queue_cancel_letters(struct queue *queue)
 {
     queue_read_cancel(&queue->letters.read);
-    txn_link_cancel(&queue->letters.produce);
+    peer_cancel(&queue->letters.produce);
     queue->letters = (struct queue_letters){0};
 }

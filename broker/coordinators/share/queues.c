@@ -41,7 +41,7 @@ struct queues *queues_create(const struct queues_options *options)
     queues->states =
         (struct state_caller){.coordinator = &queues->coordinator, .create_topic = options->create_topic, .user = options->user};
     state_caller_init(&queues->states);
-    queues->links = txn_links_create(options->env, options->replicas, options->node_id, "share-groups");
+    queues->peers = peers_create(replica_manager_network(options->replicas), (struct peer_options){.purpose = "share-groups"});
     map_init(&queues->all, queues->seed);
     map_init(&queues->sessions, queues->seed);
     map_init(&queues->connections, queues->seed);
@@ -92,14 +92,14 @@ void queues_destroy(struct queues *queues)
     map_deinit(&queues->all);
     map_deinit(&queues->sessions);
     map_deinit(&queues->connections);
-    txn_links_destroy(queues->links);
+    peers_destroy(queues->peers);
     state_caller_deinit(&queues->states);
     shell_deinit(&queues->coordinator.shell);
     mem_free(queues);
 }
 
 struct state_caller *queues_states(struct queues *queues) { return &queues->states; }
-struct txn_links *queues_links(struct queues *queues) { return queues->links; }
+struct peers *queues_peers(struct queues *queues) { return queues->peers; }
 
 void queues_measure(const struct queues *queues, struct metrics *metrics)
 {

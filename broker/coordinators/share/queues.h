@@ -33,7 +33,7 @@ void queues_stop(struct queues *queues, int64_t now_us);
 void queues_destroy(struct queues *queues);
 struct state_caller *queues_states(struct queues *queues);
 /* For questions to the leaders of partitions. */
-struct txn_links *queues_links(struct queues *queues);
+struct peers *queues_peers(struct queues *queues);
 struct metrics;
 void queues_measure(const struct queues *queues, struct metrics *metrics);
 

@@ -14,7 +14,7 @@ struct queues {
     uint64_t seed;
     struct state_coordinator coordinator;
     struct state_caller states;
-    struct txn_links *links;
+    struct peers *peers;
     struct map all;         /* state_key_write() -> struct queue */
     struct map sessions;    /* group and member -> struct share_session */
     struct map connections; /* tag -> the sessions of a connection */
@@ -71,7 +71,7 @@ struct queue_chunk {
 struct queue_letters {
     struct share_span span;
     struct queue_read *read;
-    struct txn_link_call produce;
+    struct peer_call produce;
     int64_t pause_until_us;
     bool had_copy;
     enum { LETTERS_MANY, LETTERS_SINGLE, LETTERS_BARE } size; /* smaller each time that the topic finds them too large */

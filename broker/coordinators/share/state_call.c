@@ -26,7 +26,7 @@ int32_t state_partition_of(const struct image_topic *topic, const struct state_k
 static void end_state_try(struct state_call *call)
 {
     state_coordinator_cancel(&call->here);
-    txn_link_cancel(&call->elsewhere);
+    peer_cancel(&call->elsewhere);
     env_timer_clear(shell_of_call(call)->env, &call->timer);
 }
 
@@ -81,7 +81,7 @@ static void on_state_answered_here(struct state_visit *visit)
     on_state_try_over(CONTAINER_OF(visit, struct state_call, here), visit->request->error);
 }
 
-static void on_state_answered_elsewhere(struct txn_link_call *link_call, const void *response, int64_t now_us)
+static void on_state_answered_elsewhere(struct peer_call *link_call, const void *response, int64_t now_us)
 {
     struct state_call *call = CONTAINER_OF(link_call, struct state_call, elsewhere);
     (void)now_us;
@@ -116,7 +116,7 @@ static void try_state_call(struct state_call *call)
     if (!is_here && image_feature_level(shell->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) call->request.created_ms = 0;
     if (is_here)
         state_coordinator_send(caller->coordinator, partition, &call->here);
-    else if (call->broker_id == NO_LEADER || !state_wire_send(caller->links, &call->elsewhere, call->broker_id, &call->request))
+    else if (call->broker_id == NO_LEADER || !state_wire_send(caller->peers, &call->elsewhere, call->broker_id, &call->request))
         on_state_try_over(call, KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
@@ -134,7 +134,7 @@ void state_call_start(struct state_caller *caller, struct state_call *call)
     ASSERT(call->done && !call->caller);
     call->caller = caller;
     call->here = (struct state_visit){.request = &call->request, .done = on_state_answered_here};
-    call->elsewhere = (struct txn_link_call){.timeout_ms = LINK_TIMEOUT_MS, .done = on_state_answered_elsewhere};
+    call->elsewhere = (struct peer_call){.timeout_ms = LINK_TIMEOUT_MS, .done = on_state_answered_elsewhere};
     call->deadline_us = env_now_us(shell_of_call(call)->env) + call->timeout_ms * 1000;
     call->pause_us = PAUSE_US.first;
     env_timer_init(&call->timer, on_state_call_timer);
@@ -157,7 +157,7 @@ void state_caller_reroute(struct state_caller *caller)
 void state_caller_init(struct state_caller *caller)
 {
     const struct coordinator_shell *shell = &caller->coordinator->shell;
-    caller->links = txn_links_create(shell->env, shell->replicas, shell->node_id, "share-states");
+    caller->peers = peers_create(replica_manager_network(shell->replicas), (struct peer_options){.purpose = "share-states"});
     list_init(&caller->running);
     list_init(&caller->finished);
     soon_init(&caller->deliver, shell->env, deliver_state_calls);
@@ -175,5 +175,5 @@ void state_caller_deinit(struct state_caller *caller)
 {
     ASSERT(list_is_empty(&caller->running) && list_is_empty(&caller->finished));
     soon_cancel(&caller->deliver);
-    txn_links_destroy(caller->links);
+    peers_destroy(caller->peers);
 }

@@ -12,7 +12,7 @@ struct state_caller {
     void (*create_topic)(void *user, struct slice name);
     void *user;
     /* Only for the calls: */
-    struct txn_links *links;
+    struct peers *peers;
     struct list running, finished; /* struct state_call */
     struct soon deliver;
 };
@@ -28,7 +28,7 @@ struct state_call {
     struct state_caller *caller; /* NULL: not under way */
     struct list_node node;
     struct state_visit here;
-    struct txn_link_call elsewhere;
+    struct peer_call elsewhere;
     struct env_timer timer;
     int32_t broker_id; /* that was asked last */
     int64_t deadline_us, pause_us;

@@ -12,14 +12,14 @@
     struct name##_request_topics topic = {(key).topic_id, &part, 1};                                                                       \
     const struct name##_request message = {(key).group, &topic, 1}
 
-static bool send_state_message(struct txn_links *links, struct txn_link_call *call, int32_t broker_id, int16_t api_key, const void *message)
+static bool send_state_message(struct peers *peers, struct peer_call *call, int32_t broker_id, int16_t api_key, const void *message)
 {
     call->api_key = api_key;
     call->api_version = (int16_t)(api_key == API_WRITE_SHARE_GROUP_STATE || api_key == API_READ_SHARE_GROUP_STATE_SUMMARY);
-    return txn_link_send(links, call, broker_id, message);
+    return peer_send(peers, call, broker_id, message);
 }
 
-static bool send_state_write(struct txn_links *links, struct txn_link_call *call, int32_t broker_id, const struct state_request *request)
+static bool send_state_write(struct peers *peers, struct peer_call *call, int32_t broker_id, const struct state_request *request)
 {
     ONE_PARTITION(write_share_group_state, request->key);
     struct arena arena;
@@ -30,33 +30,33 @@ static bool send_state_write(struct txn_links *links, struct txn_link_call *call
     part.start_offset = request->progress.start;
     part.delivery_complete_count = request->progress.over_count;
     SHARE_RANGES_TO(&part, &request->progress, &arena);
-    bool is_sent = send_state_message(links, call, broker_id, API_WRITE_SHARE_GROUP_STATE, &message);
+    bool is_sent = send_state_message(peers, call, broker_id, API_WRITE_SHARE_GROUP_STATE, &message);
     arena_deinit(&arena);
     return is_sent;
 }
 
-bool state_wire_send(struct txn_links *links, struct txn_link_call *call, int32_t broker_id, const struct state_request *request)
+bool state_wire_send(struct peers *peers, struct peer_call *call, int32_t broker_id, const struct state_request *request)
 {
     if (request->op == STATE_INITIALIZE) {
         ONE_PARTITION(initialize_share_group_state, request->key);
         part.state_epoch = request->state_epoch;
         part.start_offset = request->progress.start;
-        return send_state_message(links, call, broker_id, API_INITIALIZE_SHARE_GROUP_STATE, &message);
+        return send_state_message(peers, call, broker_id, API_INITIALIZE_SHARE_GROUP_STATE, &message);
     }
     if (request->op == STATE_READ) {
         ONE_PARTITION(read_share_group_state, request->key);
         part.leader_epoch = request->leader_epoch;
-        return send_state_message(links, call, broker_id, API_READ_SHARE_GROUP_STATE, &message);
+        return send_state_message(peers, call, broker_id, API_READ_SHARE_GROUP_STATE, &message);
     }
     if (request->op == STATE_DELETE) {
         ONE_PARTITION(delete_share_group_state, request->key);
-        return send_state_message(links, call, broker_id, API_DELETE_SHARE_GROUP_STATE, &message);
+        return send_state_message(peers, call, broker_id, API_DELETE_SHARE_GROUP_STATE, &message);
     }
     if (request->op == STATE_SUMMARY) {
         ONE_PARTITION(read_share_group_state_summary, request->key);
-        return send_state_message(links, call, broker_id, API_READ_SHARE_GROUP_STATE_SUMMARY, &message);
+        return send_state_message(peers, call, broker_id, API_READ_SHARE_GROUP_STATE_SUMMARY, &message);
     }
-    return send_state_write(links, call, broker_id, request);
+    return send_state_write(peers, call, broker_id, request);
 }
 
 #define ONLY_RESULT(response)                                                                                                              \

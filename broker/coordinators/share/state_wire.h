@@ -7,8 +7,8 @@
 
 /* ---- asking: one partition at a time ---- */
 
-/* txn_link_send(), which it gives the API and the version. */
-NODISCARD bool state_wire_send(struct txn_links *links, struct txn_link_call *call, int32_t broker_id, const struct state_request *request);
+/* peer_send(), which it gives the API and the version. */
+NODISCARD bool state_wire_send(struct peers *peers, struct peer_call *call, int32_t broker_id, const struct state_request *request);
 /* Fills in the answer. */
 void state_wire_take(const void *response, struct state_request *request);
 

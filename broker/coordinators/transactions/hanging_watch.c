@@ -38,7 +38,7 @@ struct hanging_watch {
     const struct image *image;
     struct replica_manager *replicas;
     struct group_coordinator *groups;
-    struct txn_links *links;
+    struct peers *peers;
     int64_t grace_ms, round_ms, late_ms;
     struct env_timer next_round;
     struct producer_search *search; /* NULL between the rounds */
@@ -189,7 +189,7 @@ static void search_suspects(struct hanging_watch *watch)
     int64_t *ids = mem_calloc(map_count(&watch->suspects), sizeof *ids);
     size_t count = 0;
     MAP_FOR_EACH (&watch->suspects, const struct suspect, suspect) ids[count++] = suspect->txn.producer_id;
-    watch->search = producer_search_start(watch->image, watch->links, ids, count, end_watch_round, watch);
+    watch->search = producer_search_start(watch->image, watch->peers, ids, count, end_watch_round, watch);
 }
 
 static void begin_watch_round(struct env_timer *timer, int64_t now_us)
@@ -212,7 +212,7 @@ struct hanging_watch *hanging_watch_create(struct env *env, const struct config 
     *watch = (struct hanging_watch){.env = env, .image = image, .replicas = replicas, .groups = groups, .grace_ms = grace_ms};
     watch->round_ms = grace_ms == NEVER ? ROUND_MS_MAX : min_i64(max_i64(grace_ms / ROUNDS_PER_GRACE, ROUND_MS_MIN), ROUND_MS_MAX);
     watch->late_ms = config_number(config, CONFIG_TRANSACTION_MAX_TIMEOUT_MS) + watch->round_ms;
-    watch->links = txn_links_create(env, replicas, config_node_id(config), "hanging");
+    watch->peers = peers_create(replica_manager_network(replicas), (struct peer_options){.purpose = "hanging"});
     map_init(&watch->suspects, image_seed(image));
     env_timer_init(&watch->next_round, begin_watch_round);
     env_timer_set(env, &watch->next_round, env_now_us(env) + watch->round_ms * 1000);
@@ -231,7 +231,7 @@ void hanging_watch_destroy(struct hanging_watch *watch)
     if (!watch) return;
     MAP_FOR_EACH (&watch->suspects, struct suspect, suspect) forget_suspect(suspect);
     map_deinit(&watch->suspects);
-    txn_links_destroy(watch->links);
+    peers_destroy(watch->peers);
     mem_free(watch);
 }
 

@@ -12,7 +12,7 @@
 struct search_question {
     struct producer_search *search;
     int32_t broker_id;
-    struct txn_link_call call;
+    struct peer_call call;
 };
 
 struct producer_search {
@@ -67,7 +67,7 @@ static bool is_search_complete(const struct producer_search *search)
     return true;
 }
 
-static void on_search_answer(struct txn_link_call *call, const void *message, int64_t now_us)
+static void on_search_answer(struct peer_call *call, const void *message, int64_t now_us)
 {
     struct producer_search *search = CONTAINER_OF(call, struct search_question, call)->search;
     const struct list_transactions_response *response = message;
@@ -86,7 +86,7 @@ enum producer_finding producer_search_finding(const struct producer_search *sear
 
 /* ---- questions ---- */
 
-static void ask_leader_once(struct producer_search *search, struct txn_links *links, int32_t broker_id)
+static void ask_leader_once(struct producer_search *search, struct peers *peers, int32_t broker_id)
 {
     for (size_t i = 0; i < search->question_count; i++)
         if (search->questions[i].broker_id == broker_id) return;
@@ -98,11 +98,11 @@ static void ask_leader_once(struct producer_search *search, struct txn_links *li
     struct search_question *question = &search->questions[search->question_count++];
     question->search = search;
     question->broker_id = broker_id;
-    question->call = (struct txn_link_call){.api_key = API_LIST_TRANSACTIONS, .timeout_ms = SEARCH_TIMEOUT_MS, .done = on_search_answer};
-    search->open_count += txn_link_send(links, &question->call, broker_id, &request);
+    question->call = (struct peer_call){.api_key = API_LIST_TRANSACTIONS, .timeout_ms = SEARCH_TIMEOUT_MS, .done = on_search_answer};
+    search->open_count += peer_send(peers, &question->call, broker_id, &request);
 }
 
-static void ask_all_leaders(struct producer_search *search, struct txn_links *links, const struct image_topic *topic)
+static void ask_all_leaders(struct producer_search *search, struct peers *peers, const struct image_topic *topic)
 {
     search->topic_id = topic->id;
     search->partition_count = topic->partition_count;
@@ -110,11 +110,11 @@ static void ask_all_leaders(struct producer_search *search, struct txn_links *li
     search->questions = mem_calloc((size_t)topic->partition_count, sizeof *search->questions);
     for (int32_t p = 0; p < topic->partition_count; p++) {
         search->answered_epochs[p] = -1;
-        if (topic->partitions[p].leader >= 0) ask_leader_once(search, links, topic->partitions[p].leader);
+        if (topic->partitions[p].leader >= 0) ask_leader_once(search, peers, topic->partitions[p].leader);
     }
 }
 
-struct producer_search *producer_search_start(const struct image *image, struct txn_links *links, int64_t *ids, size_t count,
+struct producer_search *producer_search_start(const struct image *image, struct peers *peers, int64_t *ids, size_t count,
                                               void (*done)(void *user, int64_t now_us), void *user)
 {
     const struct image_topic *topic = image_topic_by_name(image, SLICE_LITERAL(TRANSACTIONS_TOPIC));
@@ -125,7 +125,7 @@ struct producer_search *producer_search_start(const struct image *image, struct 
     for (size_t i = 1; i < count; i++)
         if (ids[i] != ids[search->id_count - 1]) ids[search->id_count++] = ids[i];
     search->is_known = mem_calloc(search->id_count, sizeof *search->is_known);
-    if (topic) ask_all_leaders(search, links, topic);
+    if (topic) ask_all_leaders(search, peers, topic);
     if (search->open_count > 0) return search;
     producer_search_destroy(search);
     return NULL;
@@ -134,7 +134,7 @@ struct producer_search *producer_search_start(const struct image *image, struct 
 void producer_search_destroy(struct producer_search *search)
 {
     if (!search) return;
-    for (size_t i = 0; i < search->question_count; i++) txn_link_cancel(&search->questions[i].call);
+    for (size_t i = 0; i < search->question_count; i++) peer_cancel(&search->questions[i].call);
     mem_free(search->questions);
     mem_free(search->answered_epochs);
     mem_free(search->is_known);

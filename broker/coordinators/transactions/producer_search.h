@@ -17,7 +17,7 @@ struct producer_search;
 
 /* Takes over `ids`, a block of mem_alloc() with at least one. done() comes once, and never inside this call. Returns NULL if no broker can
  * be asked. */
-struct producer_search *producer_search_start(const struct image *image, struct txn_links *links, int64_t *ids, size_t count,
+struct producer_search *producer_search_start(const struct image *image, struct peers *peers, int64_t *ids, size_t count,
                                               void (*done)(void *user, int64_t now_us), void *user);
 /* At any time, also inside done(). Does nothing with NULL. */
 void producer_search_destroy(struct producer_search *search);

@@ -8,7 +8,7 @@
 #define TXN_NEXT_TURN 0 /* a time in the past: the timer fires in the next turn of the loop, without any wait */
 
 struct txn_verifier {
-    struct txn_links *links;
+    struct peers *peers;
     struct list remote, answered; /* struct txn_question */
     struct env_timer deliver;
     uint64_t failure_count;

@@ -43,7 +43,7 @@ struct marker_flight {
     size_t count;
     int32_t broker_id;
     union {
-        struct txn_link_call call;
+        struct peer_call call;
         struct replica_marker append;
     };
 };
@@ -107,7 +107,7 @@ static void end_marker_flight(struct marker_flight *flight, enum kafka_error err
 static void give_up_marker_flight(struct marker_flight *flight)
 {
     flight->markers->round++;
-    txn_link_cancel(&flight->call);
+    peer_cancel(&flight->call);
     end_marker_flight(flight, KAFKA_NETWORK_EXCEPTION);
 }
 
@@ -123,7 +123,7 @@ static enum kafka_error answer_for_marker(const struct write_txn_markers_respons
     return row->partition_index == part->to->partition ? (enum kafka_error)row->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
 }
 
-static void on_markers_answered(struct txn_link_call *call, const void *response, int64_t now_us)
+static void on_markers_answered(struct peer_call *call, const void *response, int64_t now_us)
 {
     struct marker_flight *flight = CONTAINER_OF(call, struct marker_flight, call);
     (void)now_us;
@@ -236,9 +236,9 @@ static void launch_marker_flight(struct txn_markers *m, struct marker_flight *fl
     fill_markers_request(flight, &arena, &request);
     for (int32_t i = 0; i < request.markers_count; i++) add_marker_topic_ids(m->shell->image, &request.markers[i], &arena);
     list_push_back(&m->remote, &flight->node);
-    flight->call = (struct txn_link_call){
+    flight->call = (struct peer_call){
         .api_key = API_WRITE_TXN_MARKERS, .api_version = MARKERS_VERSION, .timeout_ms = MARKER_TIMEOUT_MS, .done = on_markers_answered};
-    if (!txn_link_send(m->links, &flight->call, flight->broker_id, &request)) end_marker_flight(flight, KAFKA_BROKER_NOT_AVAILABLE);
+    if (!peer_send(m->peers, &flight->call, flight->broker_id, &request)) end_marker_flight(flight, KAFKA_BROKER_NOT_AVAILABLE);
     arena_deinit(&arena);
 }
 
@@ -419,7 +419,7 @@ void txn_markers_init(struct txn_markers *m)
 {
     struct list *lists[] = {&m->jobs, &m->finished, &m->ready, &m->delayed, &m->local, &m->remote};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_init(lists[i]);
-    m->links = txn_links_create(m->shell->env, m->shell->replicas, m->shell->node_id, "txn-markers");
+    m->peers = peers_create(replica_manager_network(m->shell->replicas), (struct peer_options){.purpose = "txn-markers"});
     m->round = ((int64_t)replica_manager_share(m->shell->replicas).index << ROUND_SHARD_SHIFT) + 1;
     m->turn_end.run = on_markers_turn_end;
     map_init(&m->rounds, 0); /* no client chooses its keys */
@@ -433,7 +433,7 @@ void txn_markers_deinit(struct txn_markers *m)
     LIST_FOR_EACH (&m->local, node) end_marker_flight(marker_flight_of(node), KAFKA_NONE);
     MAP_FOR_EACH (&m->rounds, struct marker_round, seen) mem_free(seen);
     map_deinit(&m->rounds);
-    txn_links_destroy(m->links);
+    peers_destroy(m->peers);
     env_timer_clear(m->shell->env, &m->retry);
     env_cancel_turn_end(m->shell->env, &m->turn_end);
 }

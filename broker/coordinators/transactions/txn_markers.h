@@ -27,7 +27,7 @@ struct txn_markers {
     /* For metrics. */
     uint64_t pending_count, retry_count;
     /* For txn_markers.c. */
-    struct txn_links *links;
+    struct peers *peers;
     struct list jobs, finished; /* struct marker_job */
     struct list ready, delayed; /* struct marker_part */
     struct list local, remote;  /* struct marker_flight */

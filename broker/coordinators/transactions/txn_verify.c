@@ -15,7 +15,7 @@ struct txn_question {
     struct txn_verify *verify; /* NULL: cancelled */
     int32_t broker_id;
     struct txn_call here;
-    struct txn_link_call elsewhere;
+    struct peer_call elsewhere;
     struct arena arena;
 };
 
@@ -84,7 +84,7 @@ static void read_verification(struct txn_question *question, const struct add_pa
     }
 }
 
-static void on_verified_elsewhere(struct txn_link_call *call, const void *message, int64_t now_us)
+static void on_verified_elsewhere(struct peer_call *call, const void *message, int64_t now_us)
 {
     struct txn_question *question = CONTAINER_OF(call, struct txn_question, elsewhere);
     const struct add_partitions_to_txn_response *response = message;
@@ -110,12 +110,12 @@ static void verify_elsewhere(struct txn_question *question)
     for (size_t i = 0; i < asked->partition_count; i++)
         transaction.topics[i] = (struct add_partitions_to_txn_request_add_partitions_to_txn_topic){asked->partitions[i].topic,
                                                                                                    &asked->partitions[i].partition, 1};
-    question->elsewhere = (struct txn_link_call){.api_key = API_ADD_PARTITIONS_TO_TXN,
-                                                 .api_version = VERIFY_VERSION,
-                                                 .timeout_ms = VERIFY_TIMEOUT_MS,
-                                                 .done = on_verified_elsewhere};
+    question->elsewhere = (struct peer_call){.api_key = API_ADD_PARTITIONS_TO_TXN,
+                                             .api_version = VERIFY_VERSION,
+                                             .timeout_ms = VERIFY_TIMEOUT_MS,
+                                             .done = on_verified_elsewhere};
     list_push_back(&verifier->remote, &question->node);
-    if (!txn_link_send(verifier->links, &question->elsewhere, question->broker_id, &request)) deliver_in_next_turn(question);
+    if (!peer_send(verifier->peers, &question->elsewhere, question->broker_id, &request)) deliver_in_next_turn(question);
 }
 
 static struct txn_request copy_verification(const struct txn_verify *verify, struct arena *arena)
@@ -161,7 +161,7 @@ void txn_verify_cancel(struct txn_verify *verify)
 
 void txn_verifier_init(struct txn_coordinator *c)
 {
-    c->verifier.links = txn_links_create(c->shell.env, c->shell.replicas, c->shell.node_id, "txn-verify");
+    c->verifier.peers = peers_create(replica_manager_network(c->shell.replicas), (struct peer_options){.purpose = "txn-verify"});
     list_init(&c->verifier.remote);
     list_init(&c->verifier.answered);
     env_timer_init(&c->verifier.deliver, on_txn_answers_due);
@@ -172,7 +172,7 @@ void txn_verifier_reroute(struct txn_coordinator *c)
     LIST_FOR_EACH (&c->verifier.remote, node) {
         struct txn_question *question = txn_question_of(node);
         if (!c->shell.is_stopped && txn_coordinator_leader(c, question->here.request.transactional_id) == question->broker_id) continue;
-        txn_link_cancel(&question->elsewhere);
+        peer_cancel(&question->elsewhere);
         deliver_in_next_turn(question);
     }
 }
@@ -187,5 +187,5 @@ void txn_verifier_deinit(struct txn_coordinator *c)
 {
     ASSERT(list_is_empty(&c->verifier.remote) && list_is_empty(&c->verifier.answered));
     env_timer_clear(c->shell.env, &c->verifier.deliver);
-    txn_links_destroy(c->verifier.links);
+    peers_destroy(c->verifier.peers);
 }
