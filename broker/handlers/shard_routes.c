@@ -126,7 +126,8 @@ struct state_route {
 static void add_state_owner(void *context, struct state_request request)
 {
     struct state_route *route = context;
-    route->owners |= shard_set_of_owner(route->call->dispatch, route->topic->id, state_partition_of(route->topic, &request.key));
+    route->owners |=
+        shard_set_of_owner(route->call->dispatch, route->topic->id, partition_of_hash(route->topic, state_key_hash(&request.key)));
     share_progress_deinit(&request.progress);
 }
 

@@ -95,7 +95,7 @@ static void note_handovers(struct coordinator_shell *shell, const struct image_d
 
 static void look_at_leaders(struct coordinator_shell *shell, const struct image_delta *delta, int64_t now_us)
 {
-    const struct image_topic *topic = image_topic_by_name(shell->image, slice_str(shell->binding->topic));
+    const struct image_topic *topic = shell_topic(shell);
     if (topic && topic->partition_count > shell->partition_count) grow_coordinator(shell, topic->partition_count);
     if (delta) note_handovers(shell, delta, now_us);
     for (int32_t p = 0; p < shell->partition_count; p++) {
@@ -168,15 +168,16 @@ int32_t java_string_hash(struct slice text)
     return (int32_t)hash;
 }
 
-int32_t partition_of_key(const struct image_topic *topic, struct slice key)
+int32_t partition_of_hash(const struct image_topic *topic, int32_t hash)
 {
-    int32_t hash = java_string_hash(key);
     return (hash == INT32_MIN ? 0 : hash < 0 ? -hash : hash) % topic->partition_count;
 }
 
+int32_t partition_of_key(const struct image_topic *topic, struct slice key) { return partition_of_hash(topic, java_string_hash(key)); }
+
 enum kafka_error shell_partition_of(const struct coordinator_shell *shell, struct slice key, int32_t *partition)
 {
-    const struct image_topic *topic = image_topic_by_name(shell->image, slice_str(shell->binding->topic));
+    const struct image_topic *topic = shell_topic(shell);
     if (!topic) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     *partition = partition_of_key(topic, key);
     return KAFKA_NONE;

@@ -135,6 +135,12 @@ void office_wake_at(struct office *office, int64_t deadline_ms);
 int32_t java_string_hash(struct slice text);
 /* The partition of a coordinator's topic that has this group or transactional id. */
 int32_t partition_of_key(const struct image_topic *topic, struct slice key);
+int32_t partition_of_hash(const struct image_topic *topic, int32_t hash);
+/* The internal topic. NULL: it does not exist. */
+static inline const struct image_topic *shell_topic(const struct coordinator_shell *shell)
+{
+    return image_topic_by_name(shell->image, slice_str(shell->binding->topic));
+}
 /* Whether this shard of this broker leads the partition. `topic` may be NULL. The broker's other shards are reached like other brokers. */
 bool shell_leads(const struct coordinator_shell *shell, const struct image_topic *topic, int32_t partition);
 

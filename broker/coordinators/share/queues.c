@@ -70,7 +70,7 @@ static void follow_leadership(struct queue *queue)
 void queues_apply(struct queues *queues, const struct image_delta *delta, int64_t now_us)
 {
     state_coordinator_apply(&queues->coordinator, delta, now_us);
-    state_caller_reroute(&queues->states);
+    if (shell_topic(&queues->coordinator.shell)) coordinator_caller_reroute(&queues->states.calls);
     MAP_FOR_EACH (&queues->all, struct queue, queue) follow_leadership(queue);
 }
 
@@ -79,7 +79,7 @@ void queues_stop(struct queues *queues, int64_t now_us)
     queues->is_stopped = true;
     MAP_FOR_EACH (&queues->all, struct queue, queue) queue_resign(queue, KAFKA_NOT_LEADER_OR_FOLLOWER);
     shell_stop(&queues->coordinator.shell, now_us);
-    state_caller_stop(&queues->states, now_us);
+    coordinator_caller_stop(&queues->states.calls, now_us);
     share_calls_answer(queues, now_us);
 }
 

@@ -11,54 +11,53 @@
 #define PAUSE_US        ((struct backoff){2000, 200000})
 #define LINK_TIMEOUT_MS 7000 /* longer than the default of share.coordinator.write.timeout.ms */
 
-static struct state_call *state_call_of(struct list_node *node) { return CONTAINER_OF(node, struct state_call, node); }
-static struct coordinator_shell *shell_of_call(const struct state_call *call) { return &call->caller->coordinator->shell; }
+static struct state_caller *state_caller_of(const struct state_call *call)
+{
+    return CONTAINER_OF(call->route.caller, struct state_caller, calls);
+}
+static struct coordinator_shell *shell_of_call(const struct state_call *call) { return call->route.caller->shell; }
 
-int32_t state_partition_of(const struct image_topic *topic, const struct state_key *key)
+int32_t state_key_hash(const struct state_key *key)
 {
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    int32_t partition = partition_of_key(topic, state_key_text(key, &arena));
+    int32_t hash = java_string_hash(state_key_text(key, &arena));
     arena_deinit(&arena);
-    return partition;
+    return hash;
 }
 
 static void end_state_try(struct state_call *call)
 {
     state_coordinator_cancel(&call->here);
-    peer_cancel(&call->elsewhere);
+    peer_cancel(&call->route.remote);
     env_timer_clear(shell_of_call(call)->env, &call->timer);
 }
 
 void state_call_cancel(struct state_call *call)
 {
-    if (!call->caller) return;
+    if (!state_call_is_running(call)) return;
     end_state_try(call);
-    list_remove(&call->node);
-    call->caller = NULL;
+    coordinator_call_cancel(&call->route);
 }
 
 static void finish_state_call(struct state_call *call, enum kafka_error error)
 {
     end_state_try(call);
     call->request.error = error;
-    list_remove(&call->node);
-    list_push_back(&call->caller->finished, &call->node);
-    soon_ask(&call->caller->deliver);
+    coordinator_call_finish(&call->route);
+    soon_ask(&state_caller_of(call)->deliver);
 }
 
 /* Only those that have finished so far: their done() may begin calls that fail at once. */
 static void deliver_state_calls(struct soon *soon, int64_t now_us)
 {
-    struct state_caller *caller = CONTAINER_OF(soon, struct state_caller, deliver);
-    struct list due;
-    list_init(&due);
-    for (struct list_node *node; (node = list_pop_front(&caller->finished));) list_push_back(&due, node);
-    for (struct list_node *node; (node = list_pop_front(&due));) {
-        struct state_call *call = state_call_of(node);
-        call->caller = NULL;
-        call->done(call, now_us);
-    }
+    (void)coordinator_caller_deliver(&CONTAINER_OF(soon, struct state_caller, deliver)->calls, now_us);
+}
+
+static void on_state_call_done(struct coordinator_call *route, int64_t now_us)
+{
+    struct state_call *call = CONTAINER_OF(route, struct state_call, route);
+    call->done(call, now_us);
 }
 
 /* The metadata of one of the two brokers may lag behind, so an unknown partition is a reason to try again. */
@@ -83,7 +82,7 @@ static void on_state_answered_here(struct state_visit *visit)
 
 static void on_state_answered_elsewhere(struct peer_call *link_call, const void *response, int64_t now_us)
 {
-    struct state_call *call = CONTAINER_OF(link_call, struct state_call, elsewhere);
+    struct state_call *call = CONTAINER_OF(link_call, struct state_call, route.remote);
     (void)now_us;
     if (response) state_wire_take(response, &call->request);
     on_state_try_over(call, response ? call->request.error : KAFKA_COORDINATOR_NOT_AVAILABLE);
@@ -99,24 +98,23 @@ static enum kafka_error check_state_key(const struct coordinator_shell *shell, c
 
 static void try_state_call(struct state_call *call)
 {
-    struct state_caller *caller = call->caller;
+    struct state_caller *caller = state_caller_of(call);
     struct coordinator_shell *shell = shell_of_call(call);
-    const struct image_topic *topic = image_topic_by_name(shell->image, SLICE_LITERAL(SHARE_STATE_TOPIC));
     enum kafka_error error = check_state_key(shell, &call->request.key, call->request.op);
     end_state_try(call);
     if (error) {
         finish_state_call(call, error);
         return;
     }
-    int32_t partition = topic ? state_partition_of(topic, &call->request.key) : 0;
-    call->broker_id = topic ? topic->partitions[partition].leader : NO_LEADER;
+    bool is_leader = coordinator_call_route(&call->route, state_key_hash(&call->request.key));
+    bool has_topic = call->route.partition >= 0;
     env_timer_set(shell->env, &call->timer, call->deadline_us);
-    if (!topic && !call->is_relayed) caller->create_topic(caller->user, SLICE_LITERAL(SHARE_STATE_TOPIC));
-    bool is_here = topic && (call->is_relayed || shell_leads(shell, topic, partition));
+    if (!has_topic && !call->is_relayed) caller->create_topic(caller->user, SLICE_LITERAL(SHARE_STATE_TOPIC));
+    bool is_here = is_leader || (has_topic && call->is_relayed);
     if (!is_here && image_feature_level(shell->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) call->request.created_ms = 0;
     if (is_here)
-        state_coordinator_send(caller->coordinator, partition, &call->here);
-    else if (call->broker_id == NO_LEADER || !state_wire_send(caller->peers, &call->elsewhere, call->broker_id, &call->request))
+        state_coordinator_send(caller->coordinator, call->route.partition, &call->here);
+    else if (!state_wire_send(caller->calls.peers, &call->route.remote, call->route.broker_id, &call->request))
         on_state_try_over(call, KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
@@ -131,49 +129,34 @@ static void on_state_call_timer(struct env_timer *timer, int64_t now_us)
 
 void state_call_start(struct state_caller *caller, struct state_call *call)
 {
-    ASSERT(call->done && !call->caller);
-    call->caller = caller;
+    ASSERT(call->done);
+    coordinator_call_start(&caller->calls, &call->route);
+    call->route.is_pinned = call->is_relayed;
     call->here = (struct state_visit){.request = &call->request, .done = on_state_answered_here};
-    call->elsewhere = (struct peer_call){.timeout_ms = LINK_TIMEOUT_MS, .done = on_state_answered_elsewhere};
+    call->route.remote = (struct peer_call){.timeout_ms = LINK_TIMEOUT_MS, .done = on_state_answered_elsewhere};
     call->deadline_us = env_now_us(shell_of_call(call)->env) + call->timeout_ms * 1000;
     call->pause_us = PAUSE_US.first;
     env_timer_init(&call->timer, on_state_call_timer);
-    list_push_back(&caller->running, &call->node);
     try_state_call(call);
 }
 
-void state_caller_reroute(struct state_caller *caller)
+static void on_state_coordinator_moved(struct coordinator_call *route)
 {
-    const struct image_topic *topic = image_topic_by_name(caller->coordinator->shell.image, SLICE_LITERAL(SHARE_STATE_TOPIC));
-    if (!topic) return;
-    LIST_FOR_EACH (&caller->running, node) {
-        struct state_call *call = state_call_of(node);
-        if (call->is_relayed || topic->partitions[state_partition_of(topic, &call->request.key)].leader == call->broker_id) continue;
-        call->pause_us = PAUSE_US.first;
-        try_state_call(call);
-    }
+    struct state_call *call = CONTAINER_OF(route, struct state_call, route);
+    call->pause_us = PAUSE_US.first;
+    try_state_call(call);
 }
 
 void state_caller_init(struct state_caller *caller)
 {
-    const struct coordinator_shell *shell = &caller->coordinator->shell;
-    caller->peers = peers_create(replica_manager_network(shell->replicas), (struct peer_options){.purpose = "share-states"});
-    list_init(&caller->running);
-    list_init(&caller->finished);
+    struct coordinator_shell *shell = &caller->coordinator->shell;
+    caller->calls = (struct coordinator_caller){.shell = shell, .on_moved = on_state_coordinator_moved, .done = on_state_call_done};
+    coordinator_caller_init(&caller->calls, "share-states");
     soon_init(&caller->deliver, shell->env, deliver_state_calls);
-}
-
-void state_caller_stop(struct state_caller *caller, int64_t now_us)
-{
-    for (struct list_node *node; (node = list_first(&caller->running));)
-        finish_state_call(state_call_of(node), KAFKA_COORDINATOR_NOT_AVAILABLE);
-    while (!list_is_empty(&caller->finished)) deliver_state_calls(&caller->deliver, now_us);
-    soon_cancel(&caller->deliver);
 }
 
 void state_caller_deinit(struct state_caller *caller)
 {
-    ASSERT(list_is_empty(&caller->running) && list_is_empty(&caller->finished));
     soon_cancel(&caller->deliver);
-    peers_destroy(caller->peers);
+    coordinator_caller_deinit(&caller->calls);
 }

@@ -3,7 +3,7 @@
 #ifndef SKIFF_BROKER_COORDINATORS_SHARE_STATE_CALL_H
 #define SKIFF_BROKER_COORDINATORS_SHARE_STATE_CALL_H
 
-#include "broker/cluster/peers.h"
+#include "broker/coordinators/runtime/coordinator_call.h"
 #include "broker/coordinators/share/soon.h"
 #include "broker/coordinators/share/state_coordinator.h"
 
@@ -11,9 +11,7 @@ struct state_caller {
     struct state_coordinator *coordinator;
     void (*create_topic)(void *user, struct slice name);
     void *user;
-    /* Only for the calls: */
-    struct peers *peers;
-    struct list running, finished; /* struct state_call */
+    struct coordinator_caller calls; /* the owner reroutes and stops them */
     struct soon deliver;
 };
 
@@ -25,27 +23,20 @@ struct state_call {
     /* Never called inside state_call_start(). With COORDINATOR_NOT_AVAILABLE the request may have had its effect. */
     void (*done)(struct state_call *call, int64_t now_us);
     /* Only for the calls: */
-    struct state_caller *caller; /* NULL: not under way */
-    struct list_node node;
+    struct coordinator_call route;
     struct state_visit here;
-    struct peer_call elsewhere;
     struct env_timer timer;
-    int32_t broker_id; /* that was asked last */
     int64_t deadline_us, pause_us;
 };
 
 /* The caller has set the first three fields. */
 void state_caller_init(struct state_caller *caller);
-/* To be called when the image has changed: asks new coordinators at once. */
-void state_caller_reroute(struct state_caller *caller);
-/* To be called after shell_stop(). Ends all calls with an error, also those that their done() begins. */
-void state_caller_stop(struct state_caller *caller, int64_t now_us);
 void state_caller_deinit(struct state_caller *caller);
 
-/* The partition of __share_group_state that has the key. `topic` is that topic. */
-int32_t state_partition_of(const struct image_topic *topic, const struct state_key *key);
+/* For partition_of_hash() with __share_group_state. */
+int32_t state_key_hash(const struct state_key *key);
 void state_call_start(struct state_caller *caller, struct state_call *call);
-static inline bool state_call_is_running(const struct state_call *call) { return call->caller != NULL; }
+static inline bool state_call_is_running(const struct state_call *call) { return call->route.caller != NULL; }
 /* Does nothing if the call is not under way. */
 void state_call_cancel(struct state_call *call);
 

@@ -195,13 +195,13 @@ void txn_coordinator_apply(struct txn_coordinator *c, const struct image_delta *
     if (delta->partition_count == 0 && delta->topics_removed.count == 0) return;
     shell_apply(&c->shell, delta, now_us);
     txn_markers_reroute(&c->markers);
-    txn_verifier_reroute(c);
+    coordinator_caller_reroute(&c->verifier.calls);
 }
 
 void txn_coordinator_stop(struct txn_coordinator *c, int64_t now_us)
 {
     shell_stop(&c->shell, now_us);
-    txn_verifier_stop(c, now_us);
+    coordinator_caller_stop(&c->verifier.calls, now_us);
 }
 
 void txn_coordinator_destroy(struct txn_coordinator *c)
@@ -224,14 +224,6 @@ const struct image_partition *txn_find_partition(const struct image *image, stru
 bool txn_coordinator_is_enabled(const struct txn_coordinator *c)
 {
     return image_feature_level(c->shell.image, FEATURE_SKIFF) >= SKIFF_LEVEL_TRANSACTIONS;
-}
-
-int32_t txn_coordinator_leader(const struct txn_coordinator *c, struct slice transactional_id)
-{
-    int32_t number = -1;
-    (void)shell_partition_of(&c->shell, transactional_id, &number);
-    const struct image_partition *partition = txn_find_partition(c->shell.image, SLICE_LITERAL(TRANSACTIONS_TOPIC), number);
-    return partition && txn_coordinator_is_enabled(c) ? partition->leader : NO_LEADER;
 }
 
 static struct office *find_txn_office(const struct txn_coordinator *c, struct slice transactional_id, enum kafka_error *error)

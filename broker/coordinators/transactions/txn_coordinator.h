@@ -33,8 +33,6 @@ void txn_coordinator_destroy(struct txn_coordinator *coordinator);
 
 /* Whether skiff.version allows transactions. */
 bool txn_coordinator_is_enabled(const struct txn_coordinator *coordinator);
-/* The broker that coordinates this id, or NO_LEADER. */
-int32_t txn_coordinator_leader(const struct txn_coordinator *coordinator, struct slice transactional_id);
 /* Sends the request to the id's shard. Errors such as NOT_COORDINATOR come as answers, too. UNKNOWN_TOPIC_OR_PARTITION: the partitions
  * with is_missing do not exist, and nothing was done. */
 void txn_coordinator_send(struct txn_coordinator *coordinator, struct txn_call *call);

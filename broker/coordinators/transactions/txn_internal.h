@@ -2,14 +2,14 @@
 #ifndef SKIFF_BROKER_COORDINATORS_TRANSACTIONS_TXN_INTERNAL_H
 #define SKIFF_BROKER_COORDINATORS_TRANSACTIONS_TXN_INTERNAL_H
 
+#include "broker/coordinators/runtime/coordinator_call.h"
 #include "broker/coordinators/transactions/txn_coordinator.h"
 #include "broker/coordinators/transactions/txn_markers.h"
 
 #define TXN_NEXT_TURN 0 /* a time in the past: the timer fires in the next turn of the loop, without any wait */
 
 struct txn_verifier {
-    struct peers *peers;
-    struct list remote, answered; /* struct txn_question */
+    struct coordinator_caller calls;
     struct env_timer deliver;
     uint64_t failure_count;
 };
@@ -29,10 +29,6 @@ struct txn_coordinator {
 const struct image_partition *txn_find_partition(const struct image *image, struct slice topic, int32_t partition);
 
 void txn_verifier_init(struct txn_coordinator *coordinator);
-/* Gives up the questions to brokers that no longer coordinate their id. */
-void txn_verifier_reroute(struct txn_coordinator *coordinator);
-/* To be called after shell_stop(). */
-void txn_verifier_stop(struct txn_coordinator *coordinator, int64_t now_us);
 void txn_verifier_deinit(struct txn_coordinator *coordinator);
 
 #endif

@@ -1,7 +1,6 @@
 /* See txn_verify.h. */
 #include "broker/coordinators/transactions/txn_verify.h"
 
-#include "broker/cluster/peers.h"
 #include "broker/coordinators/transactions/txn_internal.h"
 #include "common/mem.h"
 
@@ -10,16 +9,14 @@
 
 /* Has its own copy of the request, and runs to its end even if the caller cancels. */
 struct txn_question {
-    struct list_node node; /* in no list while the coordinator here has it */
+    struct coordinator_call route;
     struct txn_coordinator *coordinator;
     struct txn_verify *verify; /* NULL: cancelled */
-    int32_t broker_id;
     struct txn_call here;
-    struct peer_call elsewhere;
     struct arena arena;
 };
 
-static struct txn_question *txn_question_of(struct list_node *node) { return CONTAINER_OF(node, struct txn_question, node); }
+static struct txn_question *txn_question_of(struct coordinator_call *route) { return CONTAINER_OF(route, struct txn_question, route); }
 
 /* ---- answers ---- */
 
@@ -32,11 +29,11 @@ static enum kafka_error verification_result(enum kafka_error error)
     return is_passed_on ? error : KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
-static void deliver_txn_answer(struct txn_question *question, int64_t now_us)
+static void deliver_txn_answer(struct coordinator_call *route, int64_t now_us)
 {
+    struct txn_question *question = txn_question_of(route);
     struct txn_verify *verify = question->verify;
     struct txn_coordinator *c = question->coordinator;
-    list_remove(&question->node);
     arena_deinit(&question->arena);
     mem_free(question);
     if (!verify) return;
@@ -52,14 +49,13 @@ static void deliver_txn_answer(struct txn_question *question, int64_t now_us)
 static void on_txn_answers_due(struct env_timer *timer, int64_t now_us)
 {
     struct txn_verifier *verifier = CONTAINER_OF(timer, struct txn_verifier, deliver);
-    for (struct list_node *node; (node = list_first(&verifier->answered));) deliver_txn_answer(txn_question_of(node), now_us);
+    while (coordinator_caller_deliver(&verifier->calls, now_us)) continue;
 }
 
-static void deliver_in_next_turn(struct txn_question *question)
+static void deliver_in_next_turn(struct coordinator_call *route)
 {
-    struct txn_coordinator *c = question->coordinator;
-    if (list_is_linked(&question->node)) list_remove(&question->node);
-    list_push_back(&c->verifier.answered, &question->node);
+    struct txn_coordinator *c = txn_question_of(route)->coordinator;
+    coordinator_call_finish(route);
     env_timer_set(c->shell.env, &c->verifier.deliver, TXN_NEXT_TURN);
 }
 
@@ -68,7 +64,7 @@ static void on_verified_here(struct txn_call *call)
     struct txn_question *question = CONTAINER_OF(call, struct txn_question, here);
     for (size_t i = 0; question->verify && i < call->request.partition_count; i++)
         question->verify->partitions[i].error = txn_call_error_at(call, i);
-    deliver_in_next_turn(question);
+    deliver_in_next_turn(&question->route);
 }
 
 /* The answer has the order of the request, with a topic for each partition. */
@@ -86,18 +82,19 @@ static void read_verification(struct txn_question *question, const struct add_pa
 
 static void on_verified_elsewhere(struct peer_call *call, const void *message, int64_t now_us)
 {
-    struct txn_question *question = CONTAINER_OF(call, struct txn_question, elsewhere);
+    struct txn_question *question = CONTAINER_OF(call, struct txn_question, route.remote);
     const struct add_partitions_to_txn_response *response = message;
     if (question->verify && response && !response->error_code && response->results_by_transaction_count == 1)
         read_verification(question, response->results_by_transaction);
-    deliver_txn_answer(question, now_us);
+    coordinator_call_cancel(&question->route);
+    deliver_txn_answer(&question->route, now_us);
 }
 
 /* ---- questions ---- */
 
-static void verify_elsewhere(struct txn_question *question)
+static bool verify_elsewhere(struct txn_question *question)
 {
-    struct txn_verifier *verifier = &question->coordinator->verifier;
+    struct coordinator_call *route = &question->route;
     const struct txn_request *asked = &question->here.request;
     struct add_partitions_to_txn_request_transactions transaction = {.transactional_id = asked->transactional_id,
                                                                      .producer_id = asked->producer.id,
@@ -110,12 +107,11 @@ static void verify_elsewhere(struct txn_question *question)
     for (size_t i = 0; i < asked->partition_count; i++)
         transaction.topics[i] = (struct add_partitions_to_txn_request_add_partitions_to_txn_topic){asked->partitions[i].topic,
                                                                                                    &asked->partitions[i].partition, 1};
-    question->elsewhere = (struct peer_call){.api_key = API_ADD_PARTITIONS_TO_TXN,
-                                             .api_version = VERIFY_VERSION,
-                                             .timeout_ms = VERIFY_TIMEOUT_MS,
-                                             .done = on_verified_elsewhere};
-    list_push_back(&verifier->remote, &question->node);
-    if (!peer_send(verifier->peers, &question->elsewhere, question->broker_id, &request)) deliver_in_next_turn(question);
+    route->remote = (struct peer_call){.api_key = API_ADD_PARTITIONS_TO_TXN,
+                                       .api_version = VERIFY_VERSION,
+                                       .timeout_ms = VERIFY_TIMEOUT_MS,
+                                       .done = on_verified_elsewhere};
+    return peer_send(route->caller->peers, &route->remote, route->broker_id, &request);
 }
 
 static struct txn_request copy_verification(const struct txn_verify *verify, struct arena *arena)
@@ -138,17 +134,18 @@ void txn_verify_start(struct txn_coordinator *c, struct txn_verify *verify)
     ASSERT(verify->done && !verify->question);
     verify->question = question;
     for (size_t i = 0; i < verify->partition_count; i++) verify->partitions[i].error = KAFKA_COORDINATOR_NOT_AVAILABLE;
-    *question = (struct txn_question){.coordinator = c, .verify = verify, .broker_id = txn_coordinator_leader(c, verify->transactional_id)};
+    *question = (struct txn_question){.coordinator = c, .verify = verify};
     arena_init(&question->arena, SIZE_MAX);
     question->here = (struct txn_call){.request = copy_verification(verify, &question->arena), .done = on_verified_here};
     bool is_refused_here = verify->transactional_id.n == 0 || c->shell.is_stopped;
-    const struct image_topic *topic = image_topic_by_name(c->shell.image, SLICE_LITERAL(TRANSACTIONS_TOPIC));
-    bool is_here =
-        question->broker_id == c->shell.node_id && shell_leads(&c->shell, topic, partition_of_key(topic, verify->transactional_id));
-    if (is_refused_here || is_here)
+    bool is_enabled = txn_coordinator_is_enabled(c);
+    coordinator_call_start(&c->verifier.calls, &question->route);
+    bool is_here = coordinator_call_route(&question->route, java_string_hash(verify->transactional_id));
+    question->route.is_pinned = is_refused_here || (is_enabled && is_here);
+    if (question->route.is_pinned)
         txn_coordinator_send(c, &question->here);
-    else
-        verify_elsewhere(question);
+    else if (!is_enabled || !verify_elsewhere(question))
+        deliver_in_next_turn(&question->route);
 }
 
 void txn_verify_cancel(struct txn_verify *verify)
@@ -161,31 +158,14 @@ void txn_verify_cancel(struct txn_verify *verify)
 
 void txn_verifier_init(struct txn_coordinator *c)
 {
-    c->verifier.peers = peers_create(replica_manager_network(c->shell.replicas), (struct peer_options){.purpose = "txn-verify"});
-    list_init(&c->verifier.remote);
-    list_init(&c->verifier.answered);
+    /* A verification whose coordinator has moved fails, and the producer retries. */
+    c->verifier.calls = (struct coordinator_caller){.shell = &c->shell, .on_moved = deliver_in_next_turn, .done = deliver_txn_answer};
+    coordinator_caller_init(&c->verifier.calls, "txn-verify");
     env_timer_init(&c->verifier.deliver, on_txn_answers_due);
-}
-
-void txn_verifier_reroute(struct txn_coordinator *c)
-{
-    LIST_FOR_EACH (&c->verifier.remote, node) {
-        struct txn_question *question = txn_question_of(node);
-        if (!c->shell.is_stopped && txn_coordinator_leader(c, question->here.request.transactional_id) == question->broker_id) continue;
-        peer_cancel(&question->elsewhere);
-        deliver_in_next_turn(question);
-    }
-}
-
-void txn_verifier_stop(struct txn_coordinator *c, int64_t now_us)
-{
-    txn_verifier_reroute(c);
-    on_txn_answers_due(&c->verifier.deliver, now_us);
 }
 
 void txn_verifier_deinit(struct txn_coordinator *c)
 {
-    ASSERT(list_is_empty(&c->verifier.remote) && list_is_empty(&c->verifier.answered));
     env_timer_clear(c->shell.env, &c->verifier.deliver);
-    peers_destroy(c->verifier.peers);
+    coordinator_caller_deinit(&c->verifier.calls);
 }
