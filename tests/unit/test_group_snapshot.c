@@ -151,21 +151,21 @@ END_TEST
 /* Names are in memory once and in every record: what was just written is no reason to write it again. */
 START_TEST(a_snapshot_does_not_make_the_next_one_due)
 {
-    struct group_log log;
+    struct snapshot_policy log = {.bytes_min = 1000, .applied_end = 500, .grown_bytes = 1 << 20};
     char topic[250];
     memset(topic, 't', sizeof topic);
     topic[sizeof topic - 1] = '\0';
     for (int32_t p = 0; p < 500; p++) (void)commit(&f, (struct committer){.group = topic, .topic = topic, .partition = p, .offset = 1});
-    group_log_init(&log, 500, 1 << 20, 1000);
-    ck_assert(group_log_begin(&log, &f.shard));
+    ck_assert(snapshot_policy_is_due(&log, group_shard_bytes(&f.shard), f.shard.snapshot.bytes));
+    snapshot_policy_begin(&log);
     (void)begin_snapshot();
-    ck_assert_int_eq(group_log_end(&log, &f.shard), 500);
-    ck_assert_int_eq(group_log_end(&log, &f.shard), -1);
-    group_log_appended(&log, (int64_t)f.shard.snapshot.bytes);
+    ck_assert_int_eq(snapshot_policy_end(&log, f.shard.snapshot.state == GROUP_SNAPSHOT_DONE), 500);
+    ck_assert_int_eq(snapshot_policy_end(&log, f.shard.snapshot.state == GROUP_SNAPSHOT_DONE), -1);
+    snapshot_policy_grown(&log, (int64_t)f.shard.snapshot.bytes, -1);
     ck_assert_uint_gt(f.shard.snapshot.bytes, 4 * group_shard_bytes(&f.shard));
-    ck_assert(!group_log_begin(&log, &f.shard));
-    group_log_appended(&log, 3 * (int64_t)f.shard.snapshot.bytes + 1);
-    ck_assert(group_log_begin(&log, &f.shard));
+    ck_assert(!snapshot_policy_is_due(&log, group_shard_bytes(&f.shard), f.shard.snapshot.bytes));
+    snapshot_policy_grown(&log, 3 * (int64_t)f.shard.snapshot.bytes + 1, -1);
+    ck_assert(snapshot_policy_is_due(&log, group_shard_bytes(&f.shard), f.shard.snapshot.bytes));
 }
 END_TEST
 

@@ -22,7 +22,7 @@ struct group_coordinator {
 /* What an office holds. */
 struct group_core {
     struct group_shard shard;
-    struct group_log log;
+    struct snapshot_policy log;
 };
 
 static struct group_coordinator *groups_of(const struct office *office)
@@ -30,7 +30,7 @@ static struct group_coordinator *groups_of(const struct office *office)
     return CONTAINER_OF(office->shell, struct group_coordinator, shell);
 }
 static struct group_shard *shard_in(const struct office *office) { return &((struct group_core *)office->core)->shard; }
-static struct group_log *log_in(const struct office *office) { return &((struct group_core *)office->core)->log; }
+static struct snapshot_policy *log_in(const struct office *office) { return &((struct group_core *)office->core)->log; }
 
 /* ---- steps --------------------------------------------------------------------------------------------------------- */
 
@@ -110,7 +110,8 @@ static void on_groups_loaded(struct office *office, int64_t now_us)
     struct group_event event = {.type = GROUP_EVENT_LOADED};
     const struct group_counters *counters = &shard_in(office)->counters;
     step(office, &event, now_us);
-    group_log_init(log_in(office), office->end_offset, office->log_bytes, groups_of(office)->snapshot_bytes_min);
+    *log_in(office) = (struct snapshot_policy){
+        .bytes_min = groups_of(office)->snapshot_bytes_min, .applied_end = office->end_offset, .grown_bytes = office->log_bytes};
     if (office->end_offset > 0)
         log_line(env_logger(office->shell->env), LOG_INFO, "groups",
                  "coordinator of " OFFSETS_TOPIC "-%d (leader epoch %d) serves: %u groups, %llu offsets from %llu records, %lld ms",
@@ -136,7 +137,7 @@ static void look_after_log(struct office *office, int64_t now_us)
 {
     struct group_event event = {.type = GROUP_EVENT_SNAPSHOT};
     if (shard_in(office)->snapshot.state == GROUP_SNAPSHOT_RUNNING) return;
-    int64_t start = group_log_end(log_in(office), shard_in(office));
+    int64_t start = snapshot_policy_end(log_in(office), shard_in(office)->snapshot.state == GROUP_SNAPSHOT_DONE);
     if (start != NO_OFFSET) {
         env_mark(office->shell->env, "groups: the log was written again");
         log_line(env_logger(office->shell->env), LOG_INFO, "groups",
@@ -146,14 +147,16 @@ static void look_after_log(struct office *office, int64_t now_us)
     }
     struct replica_info info;
     if (replica_manager_info(office->shell->replicas, office->topic_id, office->partition, &info))
-        group_log_measured(log_in(office), info.is_cleanable, info.size_bytes);
-    if (office->unreadable_count == 0 && group_log_begin(log_in(office), shard_in(office))) step(office, &event, now_us);
+        snapshot_policy_measured(log_in(office), info.is_cleanable, info.size_bytes);
+    bool is_due = snapshot_policy_is_due(log_in(office), group_shard_bytes(shard_in(office)), shard_in(office)->snapshot.bytes);
+    if (!is_due || office->unreadable_count > 0 || !group_shard_can_snapshot(shard_in(office))) return;
+    snapshot_policy_begin(log_in(office));
+    step(office, &event, now_us);
 }
 
 static void on_group_log_grown(struct office *office, int64_t bytes, int64_t end, int64_t now_us)
 {
-    group_log_appended(log_in(office), bytes);
-    if (end != NO_OFFSET) group_log_told(log_in(office), end);
+    snapshot_policy_grown(log_in(office), bytes, end);
     look_after_log(office, now_us);
 }
 

@@ -7,53 +7,38 @@
 /* The cleaner may be throttled, or busy with other logs for hours. A log may grow so many times more before failovers get too slow. */
 #define CLEANER_ALLOWANCE 4
 
-void group_log_init(struct group_log *log, int64_t end, int64_t bytes, int64_t bytes_min)
+void snapshot_policy_grown(struct snapshot_policy *policy, int64_t bytes, int64_t end)
 {
-    ASSERT(end >= 0 && bytes >= 0 && bytes_min > 0);
-    *log = (struct group_log){.bytes_min = bytes_min, .told_end = end, .grown_bytes = bytes, .next_start = -1};
+    ASSERT(bytes > 0 && (end == -1 || end > policy->applied_end));
+    policy->grown_bytes += bytes;
+    if (end != -1) policy->applied_end = end;
 }
 
-void group_log_appended(struct group_log *log, int64_t bytes)
+void snapshot_policy_measured(struct snapshot_policy *policy, bool is_cleanable, int64_t bytes)
 {
-    ASSERT(bytes > 0);
-    log->grown_bytes += bytes;
+    policy->is_cleanable = is_cleanable;
+    if (is_cleanable) policy->grown_bytes = min_i64(policy->grown_bytes, bytes);
 }
 
-void group_log_told(struct group_log *log, int64_t end)
+bool snapshot_policy_is_due(const struct snapshot_policy *policy, uint64_t memory_bytes, uint64_t snapshot_bytes)
 {
-    ASSERT(end > log->told_end);
-    log->told_end = end;
+    int64_t enough = max_i64(policy->bytes_min, STATES_PER_LOG * max_i64((int64_t)memory_bytes, (int64_t)snapshot_bytes));
+    return !policy->is_running && policy->grown_bytes / (policy->is_cleanable ? CLEANER_ALLOWANCE : 1) > enough;
 }
 
-void group_log_measured(struct group_log *log, bool is_cleanable, int64_t bytes)
+void snapshot_policy_begin(struct snapshot_policy *policy)
 {
-    log->is_cleanable = is_cleanable;
-    if (is_cleanable) log->grown_bytes = min_i64(log->grown_bytes, bytes);
+    ASSERT(!policy->is_running);
+    policy->is_running = true;
+    policy->next_start = policy->applied_end;
+    policy->begun_bytes = policy->grown_bytes;
+    policy->grown_bytes = 0;
 }
 
-/* The size of the state: in memory or as the last snapshot, whichever is larger. A snapshot has a topic's name with every offset, the
- * memory has it once. */
-static int64_t state_bytes(const struct group_shard *shard)
+int64_t snapshot_policy_end(struct snapshot_policy *policy, bool is_committed)
 {
-    return max_i64((int64_t)group_shard_bytes(shard), (int64_t)shard->snapshot.bytes);
-}
-
-bool group_log_begin(struct group_log *log, const struct group_shard *shard)
-{
-    int64_t enough = max_i64(log->bytes_min, STATES_PER_LOG * state_bytes(shard));
-    if (log->grown_bytes / (log->is_cleanable ? CLEANER_ALLOWANCE : 1) <= enough || !group_shard_can_snapshot(shard)) return false;
-    ASSERT(log->next_start == -1);
-    log->next_start = log->told_end;
-    log->begun_bytes = log->grown_bytes;
-    log->grown_bytes = 0;
-    return true;
-}
-
-int64_t group_log_end(struct group_log *log, const struct group_shard *shard)
-{
-    int64_t start = shard->snapshot.state == GROUP_SNAPSHOT_DONE ? log->next_start : -1;
-    ASSERT(shard->snapshot.state != GROUP_SNAPSHOT_RUNNING);
-    if (shard->snapshot.state == GROUP_SNAPSHOT_FAILED && log->next_start != -1) log->grown_bytes += log->begun_bytes;
-    log->next_start = -1;
-    return start;
+    if (!policy->is_running) return -1;
+    policy->is_running = false;
+    if (!is_committed) policy->grown_bytes += policy->begun_bytes;
+    return is_committed ? policy->next_start : -1;
 }

@@ -1,31 +1,30 @@
-/* Decides when a coordinator writes a snapshot of its state into its log (struct group_snapshot), and where the log may then begin. It is
- * time when the log has grown by more than offsets.topic.snapshot.min.bytes and by four times its state. A log that the cleaner looks after
- * gets a snapshot only if the cleaner falls far behind. There is one for each partition of
- * __consumer_offsets that the broker leads. No I/O. One owner thread: the broker's. */
+/* Decides when a coordinator writes a snapshot of its state into its log, and where the log may then start. It is time when the log has
+ * grown by more than `bytes_min` and by four times the state. A log that the cleaner looks after gets a snapshot only if the cleaner falls
+ * far behind. There is one for each partition that the broker leads. No I/O. One owner thread: the broker's. */
 #ifndef SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_LOG_H
 #define SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_LOG_H
 
-#include "broker/coordinators/groups/core/group_shard.h"
+#include <stdbool.h>
+#include <stdint.h>
 
-struct group_log {
+/* The owner sets the first three fields when the log is loaded, and zeroes the rest. */
+struct snapshot_policy {
     int64_t bytes_min;
-    bool is_cleanable;
-    int64_t told_end;    /* all records below this offset are committed, and the shard was told so */
+    int64_t applied_end; /* all records below this offset are committed, and in the state */
     int64_t grown_bytes; /* appended since the beginning of the last snapshot, or of the log */
-    int64_t begun_bytes; /* grown_bytes when the snapshot under way began */
-    int64_t next_start;  /* where the log may begin when the snapshot under way is committed */
+    bool is_cleanable, is_running;
+    int64_t begun_bytes; /* grown_bytes when the running snapshot began */
+    int64_t next_start;  /* where the log may start when that snapshot is committed */
 };
 
-/* The log was loaded up to `end`. */
-void group_log_init(struct group_log *log, int64_t end, int64_t bytes, int64_t bytes_min);
-void group_log_appended(struct group_log *log, int64_t bytes);
-/* All that lies below `end` is committed, and the shard was told. */
-void group_log_told(struct group_log *log, int64_t end);
+/* Takes the arguments of shell_binding.grown(). */
+void snapshot_policy_grown(struct snapshot_policy *policy, int64_t bytes, int64_t end);
 /* Whether the cleaner looks after the log, and how large that is now. */
-void group_log_measured(struct group_log *log, bool is_cleanable, int64_t bytes);
-/* Returns true if it is time for a snapshot: feed GROUP_EVENT_SNAPSHOT. */
-bool group_log_begin(struct group_log *log, const struct group_shard *shard);
-/* After a snapshot is committed, returns once where the log may now begin; otherwise -1. */
-int64_t group_log_end(struct group_log *log, const struct group_shard *shard);
+void snapshot_policy_measured(struct snapshot_policy *policy, bool is_cleanable, int64_t bytes);
+/* Takes the size of the state in memory and as the last snapshot (0: unknown). The larger counts: records repeat names, memory does not. */
+bool snapshot_policy_is_due(const struct snapshot_policy *policy, uint64_t memory_bytes, uint64_t snapshot_bytes);
+void snapshot_policy_begin(struct snapshot_policy *policy);
+/* Ends the running snapshot. Returns where the log may now start; -1 if none was running, or it has failed. */
+int64_t snapshot_policy_end(struct snapshot_policy *policy, bool is_committed);
 
 #endif
