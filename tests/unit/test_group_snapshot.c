@@ -1,6 +1,6 @@
 /* A coordinator writes its whole state to the log again. A successor must load the same state, whichever requests were under way and
  * wherever the log then begins. */
-#include "broker/coordinators/groups/group_log.h"
+#include "broker/coordinators/runtime/snapshot_policy.h"
 #include "tests/unit/group_fixture.h"
 #include "tests/unit/suite.h"
 

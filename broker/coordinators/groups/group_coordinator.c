@@ -1,7 +1,7 @@
 #include "broker/coordinators/groups/group_coordinator.h"
 
 #include "broker/coordinators/groups/group_image.h"
-#include "broker/coordinators/groups/group_log.h"
+#include "broker/coordinators/runtime/snapshot_policy.h"
 
 #include "common/assert.h"
 #include "common/checked.h"

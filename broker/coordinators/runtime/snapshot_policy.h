@@ -1,8 +1,8 @@
 /* Decides when a coordinator writes a snapshot of its state into its log, and where the log may then start. It is time when the log has
  * grown by more than `bytes_min` and by four times the state. A log that the cleaner looks after gets a snapshot only if the cleaner falls
  * far behind. There is one for each partition that the broker leads. No I/O. One owner thread: the broker's. */
-#ifndef SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_LOG_H
-#define SKIFF_BROKER_COORDINATORS_GROUPS_GROUP_LOG_H
+#ifndef SKIFF_BROKER_COORDINATORS_RUNTIME_SNAPSHOT_POLICY_H
+#define SKIFF_BROKER_COORDINATORS_RUNTIME_SNAPSHOT_POLICY_H
 
 #include <stdbool.h>
 #include <stdint.h>

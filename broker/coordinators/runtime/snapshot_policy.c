@@ -1,4 +1,4 @@
-#include "broker/coordinators/groups/group_log.h"
+#include "broker/coordinators/runtime/snapshot_policy.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
