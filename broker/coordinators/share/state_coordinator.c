@@ -4,6 +4,7 @@
  * where all is committed, gives every state a new snapshot, and then lets the log begin at the noted offset. */
 #include "broker/coordinators/share/state_coordinator.h"
 
+#include "broker/coordinators/runtime/snapshot_policy.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -11,7 +12,6 @@
 #include "controller/metadata/image_deleted.h"
 
 #define NO_OFFSET          (-1)
-#define STATES_PER_LOG     4
 #define REWRITE_LOT        512 /* snapshots on their way at a time */
 #define REWRITE_LOT_RANGES 50000
 
@@ -36,8 +36,7 @@ struct state_core {
     struct state_table table;
     struct map lines, by_token; /* -> struct state_line */
     uint64_t last_token;
-    int64_t grown_bytes; /* since the last rewrite began */
-    int64_t next_start;  /* of the log, while a rewrite runs; otherwise NO_OFFSET */
+    struct snapshot_policy snapshot;
     uint32_t rewrite_count;
 };
 
@@ -172,20 +171,17 @@ static bool rewrite_next_states(struct office *office)
 static void on_state_log_grown(struct office *office, int64_t bytes, int64_t end, int64_t now_us)
 {
     struct state_core *core = states_in(office);
-    const struct state_coordinator *c = CONTAINER_OF(office->shell, struct state_coordinator, shell);
     bool is_understood = !office->has_skipped_records && office->unreadable_count == 0;
     (void)now_us;
-    core->grown_bytes += bytes;
-    if (core->next_start == NO_OFFSET && is_understood && end != NO_OFFSET &&
-        core->grown_bytes > max_i64(c->rewrite_bytes_min, STATES_PER_LOG * (int64_t)core->table.bytes)) {
-        core->next_start = end;
-        core->grown_bytes = 0;
+    snapshot_policy_grown(&core->snapshot, bytes, end);
+    if (is_understood && end != NO_OFFSET && snapshot_policy_is_due(&core->snapshot, core->table.bytes, 0)) {
+        snapshot_policy_begin(&core->snapshot);
         core->table.round++;
     }
-    if (core->next_start == NO_OFFSET || core->rewrite_count > 0 || (!MUTANT("share_log_cut_early") && rewrite_next_states(office))) return;
+    if (!core->snapshot.is_running || core->rewrite_count > 0 || (!MUTANT("share_log_cut_early") && rewrite_next_states(office))) return;
     env_mark(office->shell->env, "queues: the log of states was written again");
-    (void)replica_manager_advance_start(office->shell->replicas, office->topic_id, office->partition, core->next_start);
-    core->next_start = NO_OFFSET;
+    (void)replica_manager_advance_start(office->shell->replicas, office->topic_id, office->partition,
+                                        snapshot_policy_end(&core->snapshot, true));
 }
 
 /* The coordinator before this one knew no topic that this broker does not know by now. So an unknown topic is gone for good. */
@@ -205,7 +201,6 @@ static void open_states(struct office *office)
     core->table.pool = &CONTAINER_OF(office->shell, struct state_coordinator, shell)->pool;
     map_init(&core->lines, seed);
     map_init(&core->by_token, seed);
-    core->next_start = NO_OFFSET;
 }
 
 static void replay_state_record(struct office *office, const struct record_batch *batch, const struct record *record, int64_t now_us)
@@ -217,7 +212,9 @@ static void replay_state_record(struct office *office, const struct record_batch
 static void on_states_loaded(struct office *office, int64_t now_us)
 {
     (void)now_us;
-    states_in(office)->grown_bytes = office->log_bytes;
+    const struct state_coordinator *c = CONTAINER_OF(office->shell, struct state_coordinator, shell);
+    states_in(office)->snapshot =
+        (struct snapshot_policy){.bytes_min = c->rewrite_bytes_min, .applied_end = office->end_offset, .grown_bytes = office->log_bytes};
     if (office->has_skipped_records || office->unreadable_count > 0)
         log_line(env_logger(office->shell->env), LOG_WARN, "queues",
                  SHARE_STATE_TOPIC "-%d holds records that this version cannot read: they are skipped, and the log is not trimmed",
