@@ -15,11 +15,11 @@ struct agreement {
     int64_t agreed_end, wanted_end;
     int32_t agreed_epoch; /* the partition epoch in which agreed_end counts: a later one may have other replicas, or another history */
     /* The replicas are asked one after the other. */
-    struct replica_call round;
+    struct peer_call round;
     int32_t round_epoch;
     size_t asked_count;
     int64_t least_end, awaited_end;
-    struct replica_call gaps;
+    struct peer_call gaps;
     int64_t missed_end;    /* the leader has removed tombstones up to here that this log may need */
     int64_t restarted_end; /* the log was emptied when they had been removed up to here */
 };
@@ -38,8 +38,8 @@ void replica_agreement_forget(const struct replica *replica)
 {
     struct agreement *agreement = agreement_part(replica)->agreement;
     if (!agreement) return;
-    replica_call_cancel(&agreement->round);
-    replica_call_cancel(&agreement->gaps);
+    peer_cancel(&agreement->round);
+    peer_cancel(&agreement->gaps);
     mem_free(agreement);
     agreement_part(replica)->agreement = NULL;
 }
@@ -61,20 +61,10 @@ int64_t replica_wanted_end(const struct replica *replica)
 /* ---- the question ---- */
 
 /* If it cannot be sent, the next look or fetch asks again. */
-static void ask_cleaner(struct replica_call *call, const struct replica *replica, int32_t broker_id, int64_t wanted_end)
+static void ask_cleaner(struct peer_call *call, const struct replica *replica, int32_t broker_id, int64_t wanted_end)
 {
-    Skiff__CleanerRequest question = SKIFF__CLEANER_REQUEST__INIT;
-    Skiff__ReplicaRequest request = SKIFF__REPLICA_REQUEST__INIT;
-    question.wanted_end = wanted_end;
-    request.body_case = SKIFF__REPLICA_REQUEST__BODY_CLEANER;
-    request.cleaner = &question;
-    if (replica_call_send(call, replica, broker_id, request))
+    if (replica_send_cleaner_request(call, replica, broker_id, wanted_end))
         env_mark(replica->manager->env, "a replica asked how far another is compacted");
-}
-
-static const Skiff__CleanerResponse *cleaner_answer_in(const Skiff__ReplicaResponse *response)
-{
-    return response && response->body_case == SKIFF__REPLICA_RESPONSE__BODY_CLEANER ? response->cleaner : NULL;
 }
 
 void replica_answer_cleaner(const struct replica *replica, struct request *request, const Skiff__CleanerRequest *question)
@@ -108,11 +98,11 @@ static void ask_next_replica(struct agreement *agreement)
 }
 
 /* The other replica must be in the same partition epoch. In a later one it may have given old values to a replica that is unknown here. */
-static void on_round_answer(struct replica_call *call, const Skiff__ReplicaResponse *response, int64_t now_us)
+static void on_round_answer(struct peer_call *call, const void *response, int64_t now_us)
 {
     (void)now_us;
     struct agreement *agreement = CONTAINER_OF(call, struct agreement, round);
-    const Skiff__CleanerResponse *answer = cleaner_answer_in(response);
+    const Skiff__CleanerResponse *answer = replica_cleaner_response(response);
     int32_t epoch = agreement->round_epoch;
     if (!answer || answer->partition_epoch != epoch || agreement->replica->partition.partition_epoch != epoch) return;
     agreement->least_end = min_i64(agreement->least_end, answer->cleaned_end);
@@ -122,7 +112,7 @@ static void on_round_answer(struct replica_call *call, const Skiff__ReplicaRespo
 void replica_seek_agreement(const struct replica *replica, int64_t awaited_end)
 {
     struct agreement *agreement = agreement_of(replica);
-    if (agreement->round.peer || replica->partition.replica_count < 2) return;
+    if (peer_call_is_pending(&agreement->round) || replica->partition.replica_count < 2) return;
     agreement->round.done = on_round_answer;
     agreement->round_epoch = replica->partition.partition_epoch;
     agreement->awaited_end = awaited_end;
@@ -141,12 +131,12 @@ static bool may_miss_tombstones(const struct agreement *agreement, int64_t purge
     return purged_end > max_i64(plog_end(log), max_i64(plog_purged_end(log), agreement->restarted_end));
 }
 
-static void on_gaps_answer(struct replica_call *call, const Skiff__ReplicaResponse *response, int64_t now_us)
+static void on_gaps_answer(struct peer_call *call, const void *response, int64_t now_us)
 {
     (void)now_us;
     struct agreement *agreement = CONTAINER_OF(call, struct agreement, gaps);
     const struct replica *replica = agreement->replica;
-    const Skiff__CleanerResponse *answer = cleaner_answer_in(response);
+    const Skiff__CleanerResponse *answer = replica_cleaner_response(response);
     if (!answer || replica->partition.role != PARTITION_FOLLOWER || plog_is_busy(replica->log)) return;
     agreement->missed_end = answer->purged_end;
     if (may_miss_tombstones(agreement, answer->purged_end)) return;
@@ -171,6 +161,6 @@ bool replica_ask_about_gaps(const struct replica *replica)
         return false;
     }
     agreement->gaps.done = on_gaps_answer;
-    if (!agreement->gaps.peer) ask_cleaner(&agreement->gaps, replica, replica->partition.leader_id, 0);
+    if (!peer_call_is_pending(&agreement->gaps)) ask_cleaner(&agreement->gaps, replica, replica->partition.leader_id, 0);
     return true;
 }

@@ -15,7 +15,7 @@
  *   replica_priority.c    disk.priority: who is refused or trimmed first   nothing
  *   replica_cleaner.c     compaction                                       struct cleaner
  *   replica_fetcher.c     the connections to leaders elsewhere             struct replica_fetchers
- *   replica_peers.c       questions to other replicas                      struct replica_peers
+ *   replica_peers.c       questions to other replicas                      struct peers
  *   replica_repair.c      repairs damaged logs from other replicas         struct repairs
  *   replica_aside.c       keeps records that a leader lacks                nothing
  *   replica_report.c      tells the controller where logs end              struct log_reporter
@@ -90,7 +90,7 @@ struct replica_manager {
     struct scrubber *scrubber;        /* replica_scrub.c */
     struct tiers *tiers;              /* replica_tier.c */
     struct replica_fetchers *fetchers;
-    struct replica_peers *peers;
+    struct peers *peers;
 };
 
 /* ---- replica_manager.c ---- */

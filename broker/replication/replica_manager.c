@@ -452,7 +452,7 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->repairs = repairs_create(m);
     m->scrubber = scrubber_create(m);
     m->fetchers = replica_fetchers_create(env);
-    m->peers = replica_peers_create(env);
+    m->peers = replica_peers_create(&m->network);
     replica_counters_init(&m->counters, env_random64(env));
     m->produces = produce_queue_create(env);
     m->fetches = fetch_queue_create(m);
@@ -554,7 +554,7 @@ void replica_manager_destroy(struct replica_manager *m)
     tiers_destroy(m->tiers);
     env_cancel_turn_end(m->env, &m->turn_end);
     disks_destroy(m->disks);
-    replica_peers_destroy(m->peers);
+    peers_destroy(m->peers);
     replica_counters_deinit(&m->counters);
     settings_cache_destroy(m->settings);
     replica_table_destroy(m->table);

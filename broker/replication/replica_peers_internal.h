@@ -5,27 +5,16 @@
 
 #include "broker/replication/replica_internal.h"
 #include "gen/replica_rpc.pb-c.h"
-#include "proto/net/channel.h"
-
-/* A part of the caller's state, which must live until done() or replica_call_cancel(). */
-struct replica_call {
-    /* `response` lives during the call. NULL: the broker did not answer, or answered with an error. */
-    void (*done)(struct replica_call *call, const Skiff__ReplicaResponse *response, int64_t now_us);
-    struct channel_call call;
-    struct replica_peer *peer; /* NULL: not under way */
-};
 
 /* Whether skiff.version allows these questions. */
 bool replica_peers_may_ask(const struct replica_manager *manager);
-/* The caller sets only the body of `request`. False: nothing was sent, because that broker is not registered or may not be asked. */
-NODISCARD bool replica_call_send(struct replica_call *call, const struct replica *replica, int32_t broker_id,
-                                 Skiff__ReplicaRequest request);
-/* Does nothing if the call is not under way. */
-void replica_call_cancel(struct replica_call *call);
+/* Asks how far another replica is compacted, and has it compact up to `wanted_end`. The caller sets only call->done. False: nothing was
+ * sent, because that broker is not registered or may not be asked. */
+NODISCARD bool replica_send_cleaner_request(struct peer_call *call, const struct replica *replica, int32_t broker_id, int64_t wanted_end);
+/* Takes the `response` of done(). NULL: the broker did not answer, or answered with an error. */
+const Skiff__CleanerResponse *replica_cleaner_response(const void *response);
 void peer_respond(struct request *request, const Skiff__ReplicaResponse *response);
 
-struct replica_peers *replica_peers_create(struct env *env);
-/* All calls must have ended. */
-void replica_peers_destroy(struct replica_peers *peers);
+struct peers *replica_peers_create(const struct peer_network *network);
 
 #endif

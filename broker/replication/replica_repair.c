@@ -19,10 +19,7 @@
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "proto/codec.h"
-#include "proto/net/channel.h"
 #include "proto/records/record_batch.h"
-
-#include <stdio.h>
 
 #define REPAIR_FETCH_VERSION 17
 #define REPAIR_FETCH_BYTES   (4 << 20)
@@ -45,6 +42,7 @@ struct repair_ticket {
 
 struct repairs {
     struct replica_manager *manager;
+    struct peers *peers; /* for the fetches, which are large */
     struct map tickets;
     struct env_timer timer;
     struct plog_care care;
@@ -57,9 +55,7 @@ struct repairs {
     int32_t peer_id;
     bool has_hope, has_tried_producers;
     bool has_successor; /* an in-sync replica has answered with records */
-    struct replica_call question;
-    struct channel *channel;
-    struct channel_call call;
+    struct peer_call question, fetch;
 };
 
 /* NULL: there is nothing to repair any more. */
@@ -209,32 +205,20 @@ static void take_repair_answer(struct repairs *r, const struct replica *replica,
     if (err) on_flaw_patched(&r->care, err, env_now_us(r->manager->env));
 }
 
-static void on_repair_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_repair_answer(struct peer_call *call, const void *message, int64_t now_us)
 {
-    (void)frame, (void)now_us;
-    struct repairs *r = CONTAINER_OF(call, struct repairs, call);
+    (void)now_us;
+    struct repairs *r = CONTAINER_OF(call, struct repairs, fetch);
     const struct replica *replica = replica_of_ticket(r, r->ticket);
-    struct channel *open = err == ERR_OK || err == ERR_TIMEOUT ? r->channel : NULL;
-    struct fetch_response response = {0};
-    struct arena arena;
-    r->channel = NULL;
-    arena_init(&arena, codec_decode_budget(body.n));
-    if (!err) err = codec_decode_exact(KMSG_FETCH_RESPONSE, REPAIR_FETCH_VERSION, body, &arena, &response);
-    bool is_answer = !err && response.responses_count == 1 && response.responses[0].partitions_count == 1;
-    if (replica) take_repair_answer(r, replica, is_answer ? response.responses[0].partitions : NULL);
-    arena_deinit(&arena);
-    if (open) channel_close(open);
+    const struct fetch_response *response = message;
+    bool is_answer = response && response->responses_count == 1 && response->responses[0].partitions_count == 1;
+    if (replica) take_repair_answer(r, replica, is_answer ? response->responses[0].partitions : NULL);
     if (!r->care.job && !r->manager->is_closing) continue_round_soon(r);
 }
 
-/* The call has been told before. */
-static void on_repair_channel_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static bool fetch_flaw_from_peer(struct repairs *r, const struct replica *replica)
 {
-    (void)user, (void)channel, (void)err, (void)now_us;
-}
-
-static struct buf *encode_repair_fetch(const struct replica *replica, const struct plog_flaw *flaw)
-{
+    const struct plog_flaw *flaw = &r->flaw;
     struct fetch_request_partitions partition = {.partition = replica->target.partition,
                                                  .current_leader_epoch = replica->partition.leader_epoch,
                                                  .fetch_offset = max_i64(flaw->offset, plog_start(replica->log)),
@@ -245,43 +229,24 @@ static struct buf *encode_repair_fetch(const struct replica *replica, const stru
                                                  .high_watermark = INT64_MAX};
     struct fetch_request_topics topic = {.topic_id = replica->target.topic_id, .partitions = &partition, .partitions_count = 1};
     struct fetch_request request;
-    struct writer w;
     codec_set_defaults(KMSG_FETCH_REQUEST, &request);
     request.replica_state = (struct fetch_request_replica_state){.replica_id = DEBUGGING_CONSUMER, .replica_epoch = -1};
     request.session_epoch = FETCH_EPOCH_FINAL;
     request.max_bytes = REPAIR_FETCH_BYTES;
     request.topics = &topic;
     request.topics_count = 1;
-    writer_init(&w, 128);
-    enum err err = codec_encode(KMSG_FETCH_REQUEST, REPAIR_FETCH_VERSION, &request, &w);
-    ASSERT(err == ERR_OK);
-    return writer_take(&w);
+    r->fetch = (struct peer_call){
+        .api_key = API_FETCH, .api_version = REPAIR_FETCH_VERSION, .timeout_ms = REPAIR_TIMEOUT_US / 1000, .done = on_repair_answer};
+    return peer_send(r->peers, &r->fetch, r->peer_id, &request);
 }
 
-static bool fetch_flaw_from_peer(struct repairs *r, const struct replica *replica)
-{
-    int64_t epoch = -1;
-    const struct image_listener *listener = peer_endpoint(&r->manager->network, r->peer_id, &epoch);
-    if (!listener) return false;
-    char client_id[64];
-    (void)snprintf(client_id, sizeof client_id, "broker-%d-repair", r->manager->options.node_id);
-    const struct channel_handler handler = {.on_closed = on_repair_channel_closed};
-    r->channel = channel_open(r->manager->env, r->manager->options.dialer, listener->host, listener->port, client_id, REPAIR_TIMEOUT_US,
-                              REPAIR_FRAME_BYTES, &handler);
-    r->call =
-        (struct channel_call){.api_key = API_FETCH, .api_version = REPAIR_FETCH_VERSION, .is_flexible = true, .done = on_repair_answer};
-    struct env_piece piece = env_piece_buf(encode_repair_fetch(replica, &r->flaw));
-    channel_send(r->channel, &r->call, &piece, 1, REPAIR_TIMEOUT_US);
-    return true;
-}
-
-static void on_peer_cleaned_end(struct replica_call *call, const Skiff__ReplicaResponse *response, int64_t now_us)
+static void on_peer_cleaned_end(struct peer_call *call, const void *response, int64_t now_us)
 {
     (void)now_us;
     struct repairs *r = CONTAINER_OF(call, struct repairs, question);
     const struct replica *replica = replica_of_ticket(r, r->ticket);
-    bool is_answer = replica && response && response->body_case == SKIFF__REPLICA_RESPONSE__BODY_CLEANER;
-    if (is_answer && response->cleaner->cleaned_end >= plog_purged_end(replica->log) && fetch_flaw_from_peer(r, replica)) return;
+    const Skiff__CleanerResponse *cleaner = replica_cleaner_response(response);
+    if (replica && cleaner && cleaner->cleaned_end >= plog_purged_end(replica->log) && fetch_flaw_from_peer(r, replica)) return;
     if (replica) take_repair_answer(r, replica, NULL);
     continue_round_soon(r);
 }
@@ -289,13 +254,8 @@ static void on_peer_cleaned_end(struct replica_call *call, const Skiff__ReplicaR
 /* A replica with an old disk may still have values whose tombstones are gone here. The question also makes it clean its log. */
 static bool ask_peer_cleaned_end(struct repairs *r, const struct replica *replica)
 {
-    Skiff__CleanerRequest question = SKIFF__CLEANER_REQUEST__INIT;
-    Skiff__ReplicaRequest request = SKIFF__REPLICA_REQUEST__INIT;
-    question.wanted_end = plog_purged_end(replica->log);
-    request.body_case = SKIFF__REPLICA_REQUEST__BODY_CLEANER;
-    request.cleaner = &question;
     r->question.done = on_peer_cleaned_end;
-    return replica_call_send(&r->question, replica, r->peer_id, request);
+    return replica_send_cleaner_request(&r->question, replica, r->peer_id, plog_purged_end(replica->log));
 }
 
 /* False: all have been asked. */
@@ -448,7 +408,10 @@ struct repairs *repairs_create(struct replica_manager *m)
 {
     struct repairs *r = mem_alloc(sizeof *r);
     r->manager = m;
-    map_init(&r->tickets, 0);
+    const struct peer_options options = {
+        .purpose = "repair", .connect_timeout_us = REPAIR_TIMEOUT_US, .response_bytes_max = REPAIR_FRAME_BYTES, .is_transient = true};
+    r->peers = peers_create(&m->network, options);
+    map_init(&r->tickets, env_random64(m->env));
     env_timer_init(&r->timer, on_repair_timer);
     disks_watch_suspects(m->disks, on_log_suspect, r);
     return r;
@@ -459,14 +422,14 @@ void repairs_stop(struct repairs *r)
     disks_watch_suspects(r->manager->disks, NULL, NULL);
     env_timer_clear(r->manager->env, &r->timer);
     plog_care_cancel(&r->care);
-    replica_call_cancel(&r->question);
-    if (r->channel) channel_close(r->channel);
-    r->channel = NULL;
+    peer_cancel(&r->question);
+    peer_cancel(&r->fetch);
 }
 
 void repairs_destroy(struct repairs *r)
 {
     MAP_FOR_EACH (&r->tickets, struct repair_ticket, ticket) mem_free(ticket);
     map_deinit(&r->tickets);
+    peers_destroy(r->peers);
     mem_free(r);
 }
