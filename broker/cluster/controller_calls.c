@@ -83,16 +83,10 @@ static void unsend_proposals(struct controller_channel *cc)
     LIST_FOR_EACH (&cc->proposals, node) proposal_of(node)->is_sent = false;
 }
 
-static void on_alteration_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_alteration_answer(struct controller_rpc *rpc, const void *message, int64_t now_us)
 {
-    (void)frame;
-    struct controller_rpc *rpc = CONTAINER_OF(call, struct controller_rpc, call);
     struct controller_channel *cc = rpc->owner;
-    rpc->is_out = false;
-    struct arena arena;
-    arena_init(&arena, pb_unpack_budget(body.n));
-    const Skiff__AlterPartitionResponse *response =
-        err == ERR_OK ? pb_unpack(&skiff__alter_partition_response__descriptor, body, &arena) : NULL;
+    const Skiff__AlterPartitionResponse *response = message;
     bool has_results = response && !controller_handle_outcome(cc, rpc, response->outcome, now_us) && response->outcome &&
                        response->outcome->error_code == KAFKA_NONE;
     if (has_results) {
@@ -101,7 +95,6 @@ static void on_alteration_answer(struct channel_call *call, enum err err, struct
         unsend_proposals(cc);
         controller_rpc_failed(rpc, now_us);
     }
-    arena_deinit(&arena);
     controller_schedule(cc);
 }
 
@@ -124,7 +117,8 @@ static void send_proposals(struct controller_channel *cc)
         request.items[request.n_items] = pack_proposal(cc, item, &arena, &topic_ids[request.n_items]);
         request.n_items++;
     }
-    controller_send(cc, &cc->alteration, PRIVATE_API_ALTER_PARTITION, &request.base, on_alteration_answer);
+    controller_send(cc, &cc->alteration, PRIVATE_API_ALTER_PARTITION, &request.base, &skiff__alter_partition_response__descriptor,
+                    on_alteration_answer);
     arena_deinit(&arena);
 }
 
@@ -155,16 +149,10 @@ static void hand_out_ids(struct controller_channel *cc, int64_t now_us)
     }
 }
 
-static void on_allocation_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_allocation_answer(struct controller_rpc *rpc, const void *message, int64_t now_us)
 {
-    (void)frame;
-    struct controller_rpc *rpc = CONTAINER_OF(call, struct controller_rpc, call);
     struct controller_channel *cc = rpc->owner;
-    rpc->is_out = false;
-    struct arena arena;
-    arena_init(&arena, pb_unpack_budget(body.n));
-    const Skiff__AllocateProducerIdsResponse *response =
-        err == ERR_OK ? pb_unpack(&skiff__allocate_producer_ids_response__descriptor, body, &arena) : NULL;
+    const Skiff__AllocateProducerIdsResponse *response = message;
     bool is_ok = response && !controller_handle_outcome(cc, rpc, response->outcome, now_us) && response->outcome &&
                  response->outcome->error_code == KAFKA_NONE && response->count > 0;
     if (is_ok) {
@@ -174,7 +162,6 @@ static void on_allocation_answer(struct channel_call *call, enum err err, struct
     } else {
         controller_rpc_failed(rpc, now_us);
     }
-    arena_deinit(&arena);
     controller_schedule(cc);
 }
 
@@ -186,7 +173,8 @@ static void send_allocation(struct controller_channel *cc)
     request.sender = &sender;
     request.broker_id = cc->options.node_id;
     request.broker_epoch = cc->broker_epoch;
-    controller_send(cc, &cc->allocation, PRIVATE_API_ALLOCATE_PRODUCER_IDS, &request.base, on_allocation_answer);
+    controller_send(cc, &cc->allocation, PRIVATE_API_ALLOCATE_PRODUCER_IDS, &request.base,
+                    &skiff__allocate_producer_ids_response__descriptor, on_allocation_answer);
 }
 
 void controller_channel_next_producer_id(struct controller_channel *cc, struct producer_id_request *request)
@@ -316,12 +304,6 @@ void controller_channel_forward(struct controller_channel *cc, struct forward *f
 
 void controller_channel_cancel_forward(struct forward *forward) { end_forward(forward); }
 
-static void on_forward_channel_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
-{
-    (void)channel, (void)err, (void)now_us;
-    ((struct controller_channel *)user)->forward_channel = NULL;
-}
-
 void controller_calls_hang_up(struct controller_channel *cc)
 {
     if (cc->forward_channel) channel_close(cc->forward_channel);
@@ -333,7 +315,7 @@ void controller_calls_hang_up(struct controller_channel *cc)
  * behind that answer, and both would wait for ever. */
 static void send_forward(struct controller_channel *cc, struct forward *forward)
 {
-    const struct channel_handler handler = {.on_closed = on_forward_channel_closed, .user = cc};
+    const struct channel_handler handler = {.on_closed = channel_clear_pointer, .user = &cc->forward_channel};
     if (!cc->forward_channel) cc->forward_channel = controller_connect(cc, "forwards", &handler);
     struct env_piece piece = env_piece_buf(buf_ref(forward->encoded));
     /* Twice the timeout: the forward's own timer ends it before. */

@@ -33,16 +33,26 @@ Skiff__Sender controller_sender(struct controller_channel *cc)
     return sender;
 }
 
+static void on_controller_response(struct typed_call *typed, enum err err, const void *message, int64_t now_us)
+{
+    (void)err;
+    struct controller_rpc *rpc = CONTAINER_OF(typed, struct controller_rpc, typed);
+    rpc->is_out = false;
+    rpc->done(rpc, message, now_us);
+}
+
 void controller_send(struct controller_channel *cc, struct controller_rpc *rpc, enum private_api api, const ProtobufCMessage *message,
-                     controller_answer_fn *done)
+                     const ProtobufCMessageDescriptor *response, controller_answer_fn *done)
 {
     ASSERT(!rpc->is_out);
     ASSERT(cc->channel != NULL);
     rpc->owner = cc;
     rpc->is_out = true;
-    rpc->call = (struct channel_call){.api_key = (int16_t)api, .api_version = PRIVATE_API_VERSION, .done = done};
-    struct env_piece piece = env_piece_buf(pb_pack(message));
-    channel_send(cc->channel, &rpc->call, &piece, 1, cc->options.request_timeout_ms * 1000);
+    rpc->done = done;
+    rpc->typed = (struct typed_call){
+        .api_key = (int16_t)api, .api_version = PRIVATE_API_VERSION, .protobuf = response, .done = on_controller_response};
+    enum err err = channel_request(cc->channel, &rpc->typed, message, cc->options.request_timeout_ms * 1000);
+    ASSERT(err == ERR_OK);
 }
 
 void controller_rpc_failed(struct controller_rpc *rpc, int64_t now_us)
@@ -154,29 +164,21 @@ static void on_registration_refused(struct controller_channel *cc, const Skiff__
     controller_rpc_failed(&cc->registration, now_us);
 }
 
-static void on_registration_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_registration_answer(struct controller_rpc *rpc, const void *message, int64_t now_us)
 {
-    (void)frame;
-    struct controller_rpc *rpc = CONTAINER_OF(call, struct controller_rpc, call);
     struct controller_channel *cc = rpc->owner;
-    rpc->is_out = false;
-    if (err != ERR_OK) {
+    if (!message) {
         cc->refusal_count = 0;
         controller_rpc_failed(rpc, now_us);
         return;
     }
-    struct arena arena;
-    arena_init(&arena, pb_unpack_budget(body.n));
-    const Skiff__RegisterBrokerResponse *response = pb_unpack(&skiff__register_broker_response__descriptor, body, &arena);
-    if (!response)
-        controller_rpc_failed(rpc, now_us);
-    else if (controller_handle_outcome(cc, rpc, response->outcome, now_us))
+    const Skiff__RegisterBrokerResponse *response = message;
+    if (controller_handle_outcome(cc, rpc, response->outcome, now_us))
         cc->refusal_count = 0; /* a new controller gives the other process with this node id a whole session timeout again */
     else if (response->outcome && response->outcome->error_code == KAFKA_NONE)
         on_registered(cc, response);
     else
         on_registration_refused(cc, response->outcome, now_us);
-    arena_deinit(&arena);
 }
 
 static Skiff__Listener **list_listeners(struct controller_channel *cc, struct arena *arena)
@@ -274,7 +276,8 @@ static void send_registration(struct controller_channel *cc)
     if (!cc->is_damage_told) request.damaged = list_damaged_and_lost(&arena, &claims, &request.n_damaged);
     request.features = list_features(&arena, &claims);
     request.n_features = FEATURE_COUNT;
-    controller_send(cc, &cc->registration, PRIVATE_API_REGISTER_BROKER, &request.base, on_registration_answer);
+    controller_send(cc, &cc->registration, PRIVATE_API_REGISTER_BROKER, &request.base, &skiff__register_broker_response__descriptor,
+                    on_registration_answer);
     arena_deinit(&arena);
 }
 
@@ -345,16 +348,10 @@ static void on_heartbeat_ok(struct controller_channel *cc, const Skiff__BrokerHe
     if (cc->is_leaving && response->should_shutdown) leave_controller(cc, true);
 }
 
-static void on_heartbeat_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_heartbeat_answer(struct controller_rpc *rpc, const void *message, int64_t now_us)
 {
-    (void)frame;
-    struct controller_rpc *rpc = CONTAINER_OF(call, struct controller_rpc, call);
     struct controller_channel *cc = rpc->owner;
-    rpc->is_out = false;
-    struct arena arena;
-    arena_init(&arena, pb_unpack_budget(body.n));
-    const Skiff__BrokerHeartbeatResponse *response =
-        err == ERR_OK ? pb_unpack(&skiff__broker_heartbeat_response__descriptor, body, &arena) : NULL;
+    const Skiff__BrokerHeartbeatResponse *response = message;
     if (!response) {
         cc->is_heartbeat_due = true;
         controller_rpc_failed(rpc, now_us);
@@ -366,7 +363,6 @@ static void on_heartbeat_answer(struct channel_call *call, enum err err, struct 
         cc->is_heartbeat_due = true;
         controller_rpc_failed(rpc, now_us);
     }
-    arena_deinit(&arena);
     controller_schedule(cc);
 }
 
@@ -392,7 +388,8 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
     cc->heartbeat_left_us = now_us;
     cc->heartbeat_sent = (struct lease_time){now_us, env_wall_ms(cc->env)};
     cc->next_heartbeat_us = now_us + cc->options.heartbeat_interval_ms * 1000;
-    controller_send(cc, &cc->heartbeat, PRIVATE_API_BROKER_HEARTBEAT, &request.base, on_heartbeat_answer);
+    controller_send(cc, &cc->heartbeat, PRIVATE_API_BROKER_HEARTBEAT, &request.base, &skiff__broker_heartbeat_response__descriptor,
+                    on_heartbeat_answer);
     arena_deinit(&arena);
 }
 

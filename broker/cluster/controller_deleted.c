@@ -46,18 +46,11 @@ void controller_drop_reports(struct controller_channel *cc)
         mem_free(map_remove(&cc->marker_reports, MAP_KEY(&report->marker.key)));
 }
 
-static void on_report_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_report_answer(struct controller_rpc *rpc, const void *message, int64_t now_us)
 {
-    (void)frame;
-    struct controller_rpc *rpc = CONTAINER_OF(call, struct controller_rpc, call);
-    struct arena arena;
-    rpc->is_out = false;
-    arena_init(&arena, pb_unpack_budget(body.n));
-    const Skiff__ReportDeletedResponse *response =
-        err == ERR_OK ? pb_unpack(&skiff__report_deleted_response__descriptor, body, &arena) : NULL;
+    const Skiff__ReportDeletedResponse *response = message;
     if (!response) controller_rpc_failed(rpc, now_us);
     if (response) (void)controller_handle_outcome(rpc->owner, rpc, response->outcome, now_us);
-    arena_deinit(&arena);
     controller_schedule(rpc->owner);
 }
 
@@ -96,7 +89,8 @@ void controller_send_reports(struct controller_channel *cc)
     request.sender = &sender;
     request.broker_id = cc->options.node_id;
     pack_reports(cc, packed, &request);
-    controller_send(cc, &cc->reporting, PRIVATE_API_REPORT_DELETED, &request.base, on_report_answer);
+    controller_send(cc, &cc->reporting, PRIVATE_API_REPORT_DELETED, &request.base, &skiff__report_deleted_response__descriptor,
+                    on_report_answer);
     controller_drop_reports(cc);
     mem_free(packed);
 }

@@ -8,9 +8,14 @@
 #include "proto/pb.h"
 #include "proto/private_api.h"
 
+struct controller_rpc;
+/* `message` is the decoded response, and lives during the call. NULL: none came, or it is malformed. */
+typedef void controller_answer_fn(struct controller_rpc *rpc, const void *message, int64_t now_us);
+
 /* One kind of request that this broker sends by itself. At most one of each kind is under way. */
 struct controller_rpc {
-    struct channel_call call;
+    struct typed_call typed;
+    controller_answer_fn *done;
     struct controller_channel *owner;
     bool is_out;
     int64_t not_before_us; /* after a failure: when the next one may leave */
@@ -107,9 +112,8 @@ void controller_set_active(struct controller_channel *cc, bool is_active, int64_
 static inline void controller_schedule(struct controller_channel *cc) { env_at_turn_end(cc->env, &cc->pump); }
 
 /* Gets the answer to a request. If `err` is not ERR_OK there is none, and `body` is empty. */
-typedef void controller_answer_fn(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us);
 void controller_send(struct controller_channel *cc, struct controller_rpc *rpc, enum private_api api, const ProtobufCMessage *message,
-                     controller_answer_fn *done);
+                     const ProtobufCMessageDescriptor *response, controller_answer_fn *done);
 Skiff__Sender controller_sender(struct controller_channel *cc);
 /* The request failed: the next one waits, longer after each failure. */
 void controller_rpc_failed(struct controller_rpc *rpc, int64_t now_us);

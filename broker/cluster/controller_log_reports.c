@@ -5,19 +5,13 @@
 
 #define LOG_REPORTS_PER_REQUEST 1000
 
-static void on_log_reports_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_log_reports_answer(struct controller_rpc *rpc, const void *message, int64_t now_us)
 {
-    (void)frame;
-    struct controller_rpc *rpc = CONTAINER_OF(call, struct controller_rpc, call);
-    struct arena arena;
-    rpc->is_out = false;
-    arena_init(&arena, pb_unpack_budget(body.n));
-    const Skiff__ReportLogsResponse *response = err == ERR_OK ? pb_unpack(&skiff__report_logs_response__descriptor, body, &arena) : NULL;
+    const Skiff__ReportLogsResponse *response = message;
     if (response)
         (void)controller_handle_outcome(rpc->owner, rpc, response->outcome, now_us);
     else
         controller_rpc_failed(rpc, now_us);
-    arena_deinit(&arena);
     controller_schedule(rpc->owner);
 }
 
@@ -43,7 +37,8 @@ void controller_send_log_reports(struct controller_channel *cc)
         log->refuses_truncation = report->refuses_truncation;
         log->lacks_only_oldest = report->lacks_only_oldest;
     }
-    controller_send(cc, &cc->log_reporting, PRIVATE_API_REPORT_LOGS, &request.base, on_log_reports_answer);
+    controller_send(cc, &cc->log_reporting, PRIVATE_API_REPORT_LOGS, &request.base, &skiff__report_logs_response__descriptor,
+                    on_log_reports_answer);
     mem_free((void *)request.logs);
     mem_free(logs);
 }

@@ -5,17 +5,11 @@
 
 #define TIER_CHANGES_PER_REQUEST 1000
 
-static void on_tier_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_tier_answer(struct controller_rpc *rpc, const void *message, int64_t now_us)
 {
-    (void)frame;
-    struct controller_rpc *rpc = CONTAINER_OF(call, struct controller_rpc, call);
-    struct arena arena;
-    rpc->is_out = false;
-    arena_init(&arena, pb_unpack_budget(body.n));
-    const Skiff__AlterTierResponse *response = err == ERR_OK ? pb_unpack(&skiff__alter_tier_response__descriptor, body, &arena) : NULL;
+    const Skiff__AlterTierResponse *response = message;
     if (!response) controller_rpc_failed(rpc, now_us);
     if (response) (void)controller_handle_outcome(rpc->owner, rpc, response->outcome, now_us);
-    arena_deinit(&arena);
     controller_schedule(rpc->owner);
 }
 
@@ -58,7 +52,7 @@ void controller_send_tier_changes(struct controller_channel *cc)
     struct list_node *node = NULL;
     for (int i = 0; i < TIER_CHANGES_PER_REQUEST && (node = list_pop_front(&cc->tier_changes)) != NULL; i++)
         pack_tier_change(CONTAINER_OF(node, struct alter_tier, node), packed, &request);
-    controller_send(cc, &cc->tiering, PRIVATE_API_ALTER_TIER, &request.base, on_tier_answer);
+    controller_send(cc, &cc->tiering, PRIVATE_API_ALTER_TIER, &request.base, &skiff__alter_tier_response__descriptor, on_tier_answer);
     mem_free(packed);
 }
 
