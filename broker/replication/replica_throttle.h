@@ -3,7 +3,8 @@
  *
  * All bytes of a throttled replica count. But only followers that are not in sync have to wait, so that a throttle never pushes a replica
  * out of the ISR. kafka-reassign-partitions sets rates and lists with --throttle, and removes them with --verify. Without a rate, or
- * without a list, nothing is counted. One owner thread: the broker's. */
+ * without a list, nothing is counted. Kafka averages over eleven seconds; here a bucket holds one second's worth, and one fetch of a
+ * partition takes no more. One owner thread: the broker's. */
 #ifndef SKIFF_BROKER_REPLICATION_REPLICA_THROTTLE_H
 #define SKIFF_BROKER_REPLICATION_REPLICA_THROTTLE_H
 
