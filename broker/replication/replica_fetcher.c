@@ -19,32 +19,10 @@
 #define BACKOFF_FIRST_US      10000 /* short, because after a failover the new leader learns of its role about as fast as its followers */
 #define NAMED_MAX             10000 /* replicas in one request: it must not hold up either loop, nor exceed what the leader decodes */
 #define FAILURES_TO_WARN      6     /* about a second of errors */
-#define CONNECT_TIMEOUT_US    3000000
 #define WITHOUT_SPACE_US      1000000   /* between two fetches of a replica in a full log directory */
 #define FETCH_FRAME_BYTES_MAX (1 << 30) /* we trust the leader, and a first batch may be larger than the requested limit */
 
-/* The state of a follower's fetches from its leader (replica_fetcher_internal.h). */
-enum replica_fetch_state {
-    REPLICA_FETCH_NONE,    /* no fetcher: not a follower, or its leader is not registered */
-    REPLICA_FETCH_READY,   /* the next request will name the replica */
-    REPLICA_FETCH_ASKED,   /* a request has named the replica, and the leader answers when it has news */
-    REPLICA_FETCH_BUSY,    /* flushing or truncating */
-    REPLICA_FETCH_DELAYED, /* after an error, or held back by a throttle */
-};
-struct fetcher_part {
-    struct replica_fetcher *fetcher;
-    enum replica_fetch_state state;
-    struct list_node in_fetcher;
-    struct list_node in_state; /* in the fetcher's list of the ready, or of the delayed */
-    int32_t asked_leader_epoch;
-    int64_t asked_offset;
-    int64_t leader_start;  /* the start of the leader's log, from an answer in this leader epoch; 0: none yet */
-    uint64_t asked_serial; /* number of the request that named the replica. Answers to earlier requests no longer count. */
-    int64_t delayed_until_us;
-    bool is_left_out;  /* our directory is full: between two requests, the leader's fetch session does not contain the partition */
-    uint32_t failures; /* in a row */
-};
-REPLICA_PART(fetcher);
+static struct fetcher_part *fetcher_part(const struct replica *replica) { return REPLICA_PART(replica, fetcher); }
 
 struct fetch_call {
     struct channel_call call;
@@ -148,10 +126,7 @@ static void make_ready_or_busy(const struct replica *replica)
     }
 }
 
-static const struct replica *replica_in_state(struct list_node *node)
-{
-    return replica_of_fetcher(CONTAINER_OF(node, struct fetcher_part, in_state));
-}
+static const struct replica *replica_in_state(struct list_node *node) { return CONTAINER_OF(node, struct replica, parts.fetcher.in_state); }
 
 static void wake_delayed(struct replica_fetcher *f, int64_t now_us)
 {
@@ -195,7 +170,7 @@ static void restart_session(struct replica_fetcher *f)
     f->forgotten_count = 0;
     if (f->counts[REPLICA_FETCH_ASKED] == 0) return; /* as after each failed attempt to connect */
     LIST_FOR_EACH (&f->replicas, node) {
-        const struct replica *replica = replica_of_fetcher(CONTAINER_OF(node, struct fetcher_part, in_fetcher));
+        const struct replica *replica = CONTAINER_OF(node, struct replica, parts.fetcher.in_fetcher);
         if (fetcher_part(replica)->state == REPLICA_FETCH_ASKED) make_ready_or_busy(replica);
     }
 }
@@ -616,18 +591,6 @@ static void on_fetcher_answer(struct channel_call *channel_call, enum err err, s
 
 /* ---- the connection ---- */
 
-struct dialer *replica_manager_dialer(const struct replica_manager *manager) { return manager->options.dialer; }
-
-const struct image_listener *replica_manager_endpoint(const struct replica_manager *manager, int32_t broker_id, int64_t *broker_epoch)
-{
-    const struct image_broker *broker = image_broker_get(manager->image, broker_id);
-    if (!broker || broker->listener_count == 0) return NULL;
-    *broker_epoch = broker->epoch;
-    const char *name = manager->options.listener_name;
-    const struct image_listener *listener = name ? image_broker_listener(broker, slice_str(name)) : NULL;
-    return listener ? listener : &broker->listeners[0];
-}
-
 static void on_fetcher_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
 {
     struct replica_fetcher *f = user;
@@ -642,15 +605,13 @@ static void on_fetcher_closed(void *user, struct channel *channel, enum err err,
 
 static void connect_to_leader(struct replica_fetcher *f)
 {
-    const struct image_listener *listener = replica_manager_endpoint(f->manager, f->leader_id, &f->leader_broker_epoch);
+    const struct image_listener *listener = peer_endpoint(&f->manager->network, f->leader_id, &f->leader_broker_epoch);
     if (!listener) return; /* replica_fetchers_on_broker() will be called when it has registered */
     (void)snprintf(f->host, sizeof f->host, "%s", listener->host);
     f->port = listener->port;
-    char client_id[64];
-    (void)snprintf(client_id, sizeof client_id, "broker-%d-fetcher", f->manager->options.node_id);
+    const struct peer_options options = {.purpose = "fetcher", .response_bytes_max = FETCH_FRAME_BYTES_MAX};
     struct channel_handler handler = {.on_closed = on_fetcher_closed, .user = f};
-    f->channel = channel_open(f->manager->env, f->manager->options.dialer, f->host, f->port, client_id, CONNECT_TIMEOUT_US,
-                              FETCH_FRAME_BYTES_MAX, &handler);
+    f->channel = peer_connect(&f->manager->network, listener, &options, &handler);
 }
 
 /* ---- what to do next ---- */
@@ -800,7 +761,7 @@ void replica_fetchers_on_broker(struct replica_manager *m, int32_t broker_id)
     struct replica_fetcher *f = map_get(&m->fetchers->by_leader, MAP_KEY(&broker_id));
     if (!f) return;
     int64_t epoch = -1;
-    const struct image_listener *listener = replica_manager_endpoint(m, broker_id, &epoch);
+    const struct image_listener *listener = peer_endpoint(&m->network, broker_id, &epoch);
     bool is_same =
         listener && epoch == f->leader_broker_epoch && listener->port == f->port && slice_equal_str(slice_str(f->host), listener->host);
     if (f->channel && !is_same) disconnect_fetcher(f);

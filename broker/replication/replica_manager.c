@@ -18,11 +18,7 @@
 #define STOP_AGAIN_US    2000
 #define STOP_PATIENCE_US 3000000 /* if the disks need longer to stop, there is no clean mark, and the next start recovers */
 
-struct manager_part {
-    struct list_node in_manager;
-    struct alter_partition *alter; /* the ISR proposal under way, or NULL */
-};
-REPLICA_PART(manager);
+static struct manager_part *manager_part(const struct replica *replica) { return REPLICA_PART(replica, manager); }
 
 /* The replicas of the node, and the timers for all of them. */
 struct replica_set {
@@ -72,10 +68,7 @@ static struct replica *writable(const struct replica *replica) { return (struct 
 
 /* ---- finding ---- */
 
-static const struct replica *replica_in_set(struct list_node *node)
-{
-    return replica_of_manager(CONTAINER_OF(node, struct manager_part, in_manager));
-}
+static const struct replica *replica_in_set(struct list_node *node) { return CONTAINER_OF(node, struct replica, parts.manager.in_manager); }
 
 const struct replica *replica_next(const struct replica_manager *m, const struct replica *previous)
 {
@@ -448,6 +441,7 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->env = env;
     m->options = *options;
     m->image = image;
+    m->network = (struct peer_network){env, image, options->dialer, options->listener_name, options->node_id};
     m->broker_epoch = -1;
     m->turn_end.run = on_replica_turn_end;
     m->set = create_set(m);
@@ -458,7 +452,7 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->repairs = repairs_create(m);
     m->scrubber = scrubber_create(m);
     m->fetchers = replica_fetchers_create(env);
-    m->peers = replica_peers_create(env);
+    m->peers = replica_peers_create(&m->network);
     replica_counters_init(&m->counters, env_random64(env));
     m->produces = produce_queue_create(env);
     m->fetches = fetch_queue_create(m);
@@ -560,7 +554,7 @@ void replica_manager_destroy(struct replica_manager *m)
     tiers_destroy(m->tiers);
     env_cancel_turn_end(m->env, &m->turn_end);
     disks_destroy(m->disks);
-    replica_peers_destroy(m->peers);
+    peers_destroy(m->peers);
     replica_counters_deinit(&m->counters);
     settings_cache_destroy(m->settings);
     replica_table_destroy(m->table);
@@ -569,6 +563,8 @@ void replica_manager_destroy(struct replica_manager *m)
 }
 
 /* ---- looking at it ---- */
+
+const struct peer_network *replica_manager_network(const struct replica_manager *m) { return &m->network; }
 
 static struct replica_info info_of(const struct replica *replica)
 {
