@@ -123,3 +123,9 @@ struct slice arena_explain(struct arena *arena, const char *format, ...)
     }
     return arena_copy(arena, slice_make(text, kept));
 }
+
+char *arena_text(struct arena *arena, struct slice text)
+{
+    char *copy = arena_alloc(arena, text.n + 1);
+    return text.n ? memcpy(copy, text.p, text.n) : copy;
+}

@@ -30,6 +30,8 @@ void *arena_alloc(struct arena *arena, size_t size);
 static inline size_t arena_room(const struct arena *arena) { return arena->used < arena->cap ? arena->cap - arena->used : 0; }
 void *arena_calloc(struct arena *arena, size_t count, size_t size);
 struct slice arena_copy(struct arena *arena, struct slice bytes);
+/* A copy with a NUL at its end. A null slice gives "". */
+char *arena_text(struct arena *arena, struct slice text);
 /* A formatted string in the arena (NUL-terminated; the NUL is not counted). */
 struct slice arena_printf(struct arena *arena, const char *format, ...) __attribute__((format(printf, 2, 3)));
 #define ARENA_TEXT(arena, ...) ((const char *)arena_printf((arena), __VA_ARGS__).p)

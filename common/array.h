@@ -1,7 +1,8 @@
-/* Arrays of a fixed size, and growable ones. A growable array is a pointer, a count and a capacity, which all begin as zero. */
+/* Arrays: their count, growth and order. A growable array is a pointer, a count and a capacity, which all begin as zero. */
 #ifndef SKIFF_COMMON_ARRAY_H
 #define SKIFF_COMMON_ARRAY_H
 
+#include "common/arena.h"
 #include "common/assert.h"
 #include "common/mem.h"
 
@@ -23,5 +24,25 @@ static inline void *array_grow_by_count(void *items, size_t count, size_t size)
 {
     return count & (count - 1) ? items : mem_realloc(items, count ? 2 * count : 1, size);
 }
+
+/* Like ARRAY_GROW() for an array in an arena. The new room is zeroed, and the old array stays in the arena. */
+#define ARRAY_GROW_IN(arena, items, count, capacity, first)                                                                                \
+    ((items) = (__typeof__(items))array_grow_in(arena, (void *)(items), count, &(capacity), first, sizeof(__typeof__((items)[0]))))
+static inline void *array_grow_in(struct arena *arena, void *items, size_t count, size_t *capacity, size_t first, size_t size)
+{
+    if (count < *capacity) return items;
+    *capacity = count ? 2 * count : first;
+    void *larger = arena_calloc(arena, *capacity, size);
+    return count ? memcpy(larger, items, count * size) : larger;
+}
+
+/* For qsort() and bsearch(). */
+static inline int compare_i32(const void *a, const void *b)
+{
+    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
+    return (x > y) - (x < y);
+}
+static inline int compare_strings(const void *a, const void *b) { return strcmp(*(const char *const *)a, *(const char *const *)b); }
+static inline int compare_slices(const void *a, const void *b) { return slice_compare(*(const struct slice *)a, *(const struct slice *)b); }
 
 #endif

@@ -5,7 +5,6 @@
 #define NODISCARD                                 __attribute__((warn_unused_result))
 #define NORETURN                                  __attribute__((noreturn))
 #define PRINTF_LIKE(format_index, first_argument) __attribute__((format(printf, format_index, first_argument)))
-#define UNUSED                                    __attribute__((unused))
 
 /* The release build zeroes all local variables. This spares a large one, of which a request usually fills and reads a small part. */
 #if defined(__GNUC__) && __GNUC__ >= 12

@@ -11,7 +11,6 @@
 NODISCARD static inline bool checked_add_size(size_t a, size_t b, size_t *out) { return !__builtin_add_overflow(a, b, out); }
 NODISCARD static inline bool checked_mul_size(size_t a, size_t b, size_t *out) { return !__builtin_mul_overflow(a, b, out); }
 NODISCARD static inline bool checked_add_i64(int64_t a, int64_t b, int64_t *out) { return !__builtin_add_overflow(a, b, out); }
-NODISCARD static inline bool checked_add_i32(int32_t a, int32_t b, int32_t *out) { return !__builtin_add_overflow(a, b, out); }
 NODISCARD static inline bool checked_mul_i64(int64_t a, int64_t b, int64_t *out) { return !__builtin_mul_overflow(a, b, out); }
 NODISCARD static inline bool checked_narrow_i32(int64_t a, int32_t *out) { return !__builtin_add_overflow(a, (int64_t)0, out); }
 

@@ -315,3 +315,10 @@ void env_download(struct env *env, struct env_download *download)
 {
     if (env->ops->tls) env->ops->tls->download(env, download);
 }
+
+struct uuid env_random_uuid(struct env *env)
+{
+    struct uuid uuid;
+    while (!uuid_from_random(env_random64(env), env_random64(env), &uuid)) continue;
+    return uuid;
+}

@@ -20,6 +20,7 @@
 #include "common/list.h"
 #include "common/logger.h"
 #include "common/tls_options.h"
+#include "common/uuid.h"
 
 #define ENV_ADDRESS_MAX 64 /* an address as text, with its end */
 
@@ -36,6 +37,7 @@ struct store_options;
 /* Milliseconds since 1970. May jump either way: for record timestamps and retention, never for timeouts. */
 int64_t env_wall_ms(struct env *env);
 uint64_t env_random64(struct env *env);
+struct uuid env_random_uuid(struct env *env);
 /* Nanoseconds of the monotonic clock at this moment, while env_now_us() stands still within a turn. To measure what work costs, never for
  * deadlines. */
 int64_t env_clock_ns(struct env *env);

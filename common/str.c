@@ -96,3 +96,9 @@ bool str_list_has(struct slice list, struct slice word)
         if (slice_equal(str_trim(item), word)) return true;
     return false;
 }
+
+bool str_ends_with(const char *text, const char *suffix)
+{
+    size_t size = strlen(text), suffix_size = strlen(suffix);
+    return size >= suffix_size && strcmp(text + size - suffix_size, suffix) == 0;
+}

@@ -11,6 +11,7 @@ struct slice str_trim(struct slice text);
 /* Cuts the part before the first `separator` off *rest (all of it when there is none).  False when *rest is null: the end. */
 bool str_split(struct slice *rest, char separator, struct slice *part);
 bool str_begins_with(struct slice text, const char *prefix);
+bool str_ends_with(const char *text, const char *suffix);
 /* Whether `word` is an item of the comma-separated list, which may be null. Blanks around items do not count. */
 bool str_list_has(struct slice list, struct slice word);
 /* "HOST:PORT", "[V6]:PORT" or ":PORT"; the host slice may be empty. */

@@ -71,28 +71,3 @@ int16_t api_response_header_version(int16_t key, int16_t version)
     if (key == API_API_VERSIONS) return 0;
     return version >= api_flexible_min(key) ? 1 : 0;
 }
-
-/* "3-13", "0", "0-6 (latest unstable)" or "none". */
-static void print_versions(int16_t key, char *out, size_t size)
-{
-    int16_t min = api_version_min(key), max = api_version_max(key);
-    const char *note = api_version_max_stable(key) < max ? " (latest unstable)" : "";
-    int n = max < min    ? snprintf(out, size, "none")
-            : max == min ? snprintf(out, size, "%d%s", min, note)
-                         : snprintf(out, size, "%d-%d%s", min, max, note);
-    ASSERT(n > 0 && (size_t)n < size);
-}
-
-size_t api_print_row(int16_t key, char *out, size_t size)
-{
-    ASSERT(size > 0);
-    out[0] = '\0';
-    if (!find_api(key)) return 0;
-    char versions[48], flexible[16];
-    print_versions(key, versions, sizeof versions);
-    bool is_flexible = api_is_known(key) && api_flexible_min(key) != SCHEMA_FLEXIBLE_NEVER;
-    int n = is_flexible ? snprintf(flexible, sizeof flexible, "%d+", api_flexible_min(key)) : snprintf(flexible, sizeof flexible, "none");
-    ASSERT(n > 0 && (size_t)n < sizeof flexible);
-    n = snprintf(out, size, "| %d | %s | %s | %s |", key, api_name(key), versions, flexible);
-    return n < 0 ? 0 : (size_t)n < size ? (size_t)n : size - 1;
-}

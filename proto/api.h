@@ -29,8 +29,4 @@ enum kmsg api_response(int16_t key);
 int16_t api_request_header_version(int16_t key, int16_t version);
 int16_t api_response_header_version(int16_t key, int16_t version);
 
-/* Prints the API as a row of a Markdown table: "| 0 | Produce | 3-13 | 9+ |", with "none" if there are no (flexible) versions. Prints
- * nothing for a key that is not in the schema. Returns the length, < size. */
-size_t api_print_row(int16_t key, char *out, size_t size);
-
 #endif

@@ -7,23 +7,6 @@
 
 #define SIZE_BYTES 4
 
-enum err frame_check_size(int32_t size, int32_t size_max)
-{
-    if (size < FRAME_BYTES_MIN) return ERR_CORRUPT;
-    return size > size_max ? ERR_LIMIT : ERR_OK;
-}
-
-const char *frame_foreign_protocol(const uint8_t first[static 4])
-{
-    static const char *const methods[] = {"GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "};
-    for (size_t i = 0; i < ARRAY_COUNT(methods); i++) {
-        if (memcmp(first, methods[i], 4) == 0) return "an HTTP request";
-    }
-    bool is_tls = first[0] == 0x16 && first[1] == 0x03 && first[2] <= 0x04;
-    if (is_tls) return "a TLS handshake";
-    return memcmp(first, "SSH-", 4) == 0 ? "an SSH client" : NULL;
-}
-
 /* In every version the header begins with the API key and version. These determine the version of the whole header. */
 enum err frame_parse_request(struct slice frame, struct frame_request *out)
 {

@@ -10,13 +10,6 @@
 
 /* -- reading ------------------------------------------------------------------------------------------------------- */
 
-/* Checks the size of a frame, which does not count the size field itself. ERR_CORRUPT: negative, or too short for a header; ERR_LIMIT:
- * above size_max. After either, nothing more can be read from the connection. */
-NODISCARD enum err frame_check_size(int32_t size, int32_t size_max);
-/* Names the protocol of a connection that begins with these four bytes, if it is not Kafka's: "an HTTP request", "a TLS handshake". NULL:
- * it may be Kafka's. */
-const char *frame_foreign_protocol(const uint8_t first[static 4]);
-
 struct frame_request {
     int16_t api_key, api_version;
     int32_t correlation_id;

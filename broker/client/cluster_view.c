@@ -1,6 +1,6 @@
 #include "broker/client/cluster_view.h"
 
-#include "broker/client/arena_array.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/config/config.h"
 #include "common/config/drain_order.h"

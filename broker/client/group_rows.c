@@ -1,6 +1,6 @@
 #include "broker/client/group_rows.h"
 
-#include "broker/client/arena_array.h"
+#include "common/array.h"
 #include "common/assert.h"
 
 #include <stdlib.h>

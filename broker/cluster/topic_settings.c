@@ -52,14 +52,6 @@ static int64_t number_of(const char *text, int64_t otherwise)
     return text && str_parse_i64(str_trim(slice_str(text)), &number) ? number : otherwise;
 }
 
-static bool topic_list_has(const char *list, const char *word)
-{
-    struct slice rest = slice_str(list), part;
-    while (str_split(&rest, ',', &part))
-        if (slice_equal_str(str_trim(part), word)) return true;
-    return false;
-}
-
 void topic_settings_set_compression(struct topic_settings *settings, const char *type)
 {
     settings->compression = COMPRESSION_NONE;
@@ -153,8 +145,8 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
     if (compression) topic_settings_set_compression(out, compression);
     const char *policy = topic_text_of(image, broker_id, topic, TOPIC_CONFIG_CLEANUP_POLICY, CONFIG_LOG_CLEANUP_POLICY);
     if (policy) {
-        out->log.is_compacted = topic_list_has(policy, "compact");
-        out->is_deleted_by_age = topic_list_has(policy, "delete");
+        out->log.is_compacted = str_list_has(slice_str(policy), slice_str("compact"));
+        out->is_deleted_by_age = str_list_has(slice_str(policy), slice_str("delete"));
     }
     if (is_of_coordinators(topic)) out->cleaning.active_bytes_max = node->offsets_active_bytes;
     out->is_tiered = topic_own_number(topic, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE) && !is_of_coordinators(topic);

@@ -1,5 +1,6 @@
 /* DescribeCluster and DescribeTopicPartitions, which admin clients use instead of Metadata. */
 #include "broker/handlers/topic_view.h"
+#include "common/array.h"
 #include "common/checked.h"
 
 #include <stdlib.h>
@@ -50,8 +51,6 @@ struct page {
     int32_t left; /* partitions */
 };
 
-static int compare_names(const void *a, const void *b) { return slice_compare(*(const struct slice *)a, *(const struct slice *)b); }
-
 /* The names of the topics that the request names, or of all topics. Sorted, and each name once. */
 static struct slice *sorted_names(struct call *call, const struct describe_topic_partitions_request *request, size_t *count)
 {
@@ -64,7 +63,7 @@ static struct slice *sorted_names(struct call *call, const struct describe_topic
     for (uint32_t at = 0; request->topics_count <= 0 && (topic = image_next_topic(image, &at));)
         if (call_may_see(call, slice_make(topic->name, topic->name_size))) names[(*count)++] = slice_make(topic->name, topic->name_size);
     if (*count == 0) return names;
-    qsort(names, *count, sizeof *names, compare_names);
+    qsort(names, *count, sizeof *names, compare_slices);
     size_t kept = 1;
     for (size_t i = 1; i < *count; i++)
         if (!slice_equal(names[i], names[kept - 1])) names[kept++] = names[i];

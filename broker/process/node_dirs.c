@@ -90,7 +90,7 @@ static void take_formatted_id(struct node_dirs *dirs, struct env *env, const str
     bool is_of_broker = config_has_role(config, "broker") && config->values[CONFIG_METADATA_LOG_DIR].text.n == 0;
     if (is_of_broker || !config_has_role(config, "controller")) return;
     meta = (struct log_dir_meta){.node_id = config_node_id(config), .broker_epoch = -1};
-    while (!uuid_from_random(env_random64(env), env_random64(env), &meta.directory_id)) continue;
+    meta.directory_id = env_random_uuid(env);
     writer_init(&w, 256);
     log_dir_meta_write(&meta, &w);
     if (file_replace_wait(env, path, CHECKPOINT_META, writer_slice(&w)) == ERR_OK) dirs->formatted_id = meta.directory_id;

@@ -66,14 +66,6 @@ struct server_limits broker_server_limits(const struct config *config)
                                   .connections_per_s_max = (uint32_t)config_number(config, CONFIG_MAX_CONNECTION_CREATION_RATE)};
 }
 
-static bool broker_list_has(const char *list, const char *word)
-{
-    struct slice rest = slice_str(list), part;
-    while (str_split(&rest, ',', &part))
-        if (slice_equal_str(str_trim(part), word)) return true;
-    return false;
-}
-
 static struct topic_settings topic_defaults(const struct config *config)
 {
     struct topic_settings settings = topic_settings_default;
@@ -87,7 +79,7 @@ static struct topic_settings topic_defaults(const struct config *config)
     settings.log.delete_delay_ms = config_number(config, CONFIG_LOG_SEGMENT_DELETE_DELAY_MS);
     if (config_is_set(config, CONFIG_LOG_SEGMENT_DELETE_DELAY_MS)) settings.set_delete_delay_ms = settings.log.delete_delay_ms;
     settings.log.is_log_append_time = strcmp(config_text(config, CONFIG_LOG_MESSAGE_TIMESTAMP_TYPE), "LogAppendTime") == 0;
-    settings.log.is_compacted = broker_list_has(policy, "compact");
+    settings.log.is_compacted = str_list_has(slice_str(policy), slice_str("compact"));
     settings.cleaning.min_lag_ms = config_number(config, CONFIG_LOG_CLEANER_MIN_COMPACTION_LAG_MS);
     settings.cleaning.max_lag_ms = config_number(config, CONFIG_LOG_CLEANER_MAX_COMPACTION_LAG_MS);
     settings.cleaning.delete_retention_ms = config_number(config, CONFIG_LOG_CLEANER_DELETE_RETENTION_MS);
@@ -98,7 +90,7 @@ static struct topic_settings topic_defaults(const struct config *config)
     settings.retention_bytes = config_number(config, CONFIG_LOG_RETENTION_BYTES);
     settings.local_retention_ms = config_number(config, CONFIG_LOG_LOCAL_RETENTION_MS);
     settings.local_retention_bytes = config_number(config, CONFIG_LOG_LOCAL_RETENTION_BYTES);
-    settings.is_deleted_by_age = broker_list_has(policy, "delete");
+    settings.is_deleted_by_age = str_list_has(slice_str(policy), slice_str("delete"));
     settings.min_insync = config_number(config, CONFIG_MIN_INSYNC_REPLICAS);
     topic_settings_set_compression(&settings, config_text(config, CONFIG_COMPRESSION_TYPE));
     settings.gzip_level = config_number(config, CONFIG_COMPRESSION_GZIP_LEVEL);
@@ -212,13 +204,6 @@ struct controller_channel_options broker_channel_options(const struct config *co
                                                .rack = rack ? rack : "",
                                                .heartbeat_interval_ms = config_number(config, CONFIG_BROKER_HEARTBEAT_INTERVAL_MS),
                                                .request_timeout_ms = config_number(config, CONFIG_CONTROLLER_SOCKET_TIMEOUT_MS)};
-}
-
-struct uuid broker_draw_uuid(struct env *env)
-{
-    struct uuid uuid;
-    while (!uuid_from_random(env_random64(env), env_random64(env), &uuid)) continue;
-    return uuid;
 }
 
 void broker_explain_listen(const struct listener_config *listener, enum err err, char reason[static CONFIG_LINE_MAX])

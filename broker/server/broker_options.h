@@ -25,7 +25,6 @@ struct replica_manager_options broker_replica_options(const struct config *confi
 struct controller_channel_options broker_channel_options(const struct config *config, const struct listeners *listeners,
                                                          const uint16_t *ports,
                                                          struct controller_channel_listener advertised[static LISTENERS_MAX]);
-struct uuid broker_draw_uuid(struct env *env);
 /* Writes why a listener could not be opened, and what to do. */
 void broker_explain_listen(const struct listener_config *listener, enum err err, char reason[static CONFIG_LINE_MAX]);
 

@@ -277,7 +277,7 @@ static void open_controller_channel(struct broker_shard *shard)
     struct controller_channel_listener advertised[LISTENERS_MAX];
     struct controller_channel_options options = broker_channel_options(shard->config, &node->listeners, node->ports, advertised);
     options.dialer = node_security_to_controllers(shard->security);
-    options.incarnation = is_first_shard(shard) ? broker_draw_uuid(shard->env) : node->incarnation;
+    options.incarnation = is_first_shard(shard) ? env_random_uuid(shard->env) : node->incarnation;
     options.on_active = on_broker_active;
     options.on_refused = on_broker_refused;
     options.user = shard;

@@ -27,11 +27,6 @@ static bool is_setting_for_catalog(const struct describe_configs_response_config
            !slice_equal_str(told->name, topic_config_table[TOPIC_CONFIG_FOLLOWER_REPLICATION_THROTTLED_REPLICAS].name);
 }
 
-static char *catalog_text(struct arena *arena, struct slice text)
-{
-    return pb_lend((const char *)arena_printf(arena, "%.*s", SLICE_ARG(text)).p);
-}
-
 /* As DescribeConfigs tells them, so that a restore can name the defaults that differ in the new cluster. */
 static void add_catalog_settings(const struct catalog_sources *sources, struct arena *arena, Skiff__CatalogTopic *out)
 {
@@ -47,8 +42,8 @@ static void add_catalog_settings(const struct catalog_sources *sources, struct a
         if (!is_setting_for_catalog(told)) continue;
         Skiff__BackupSetting *setting = out->settings[out->n_settings++] = arena_alloc(arena, sizeof *setting);
         skiff__backup_setting__init(setting);
-        setting->name = catalog_text(arena, told->name);
-        setting->value = catalog_text(arena, told->value);
+        setting->name = arena_text(arena, told->name);
+        setting->value = arena_text(arena, told->value);
         setting->is_own = told->config_source == CONFIG_SOURCE_TOPIC;
     }
 }

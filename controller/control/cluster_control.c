@@ -188,10 +188,7 @@ static void add_registration(struct control *control, const Skiff__RegisterBroke
     body.flush_policy = request->flush_policy == SKIFF__FLUSH_POLICY__FLUSH_POLICY_FSYNC ? SKIFF__FLUSH_POLICY__FLUSH_POLICY_FSYNC
                                                                                          : SKIFF__FLUSH_POLICY__FLUSH_POLICY_OS;
     body.n_features = request->n_features, body.features = request->features;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_REGISTER_BROKER, record.register_broker = &body;
-    records_add(control->records, &record);
+    RECORDS_ADD(control->records, REGISTER_BROKER, register_broker, &body);
     records_cut(control->records);
 }
 

@@ -55,11 +55,6 @@ struct alteration {
     struct group_settings_usage usage;
 };
 
-static const char *config_text_of(struct control *control, struct slice s)
-{
-    return (const char *)arena_printf(control->arena, "%.*s", SLICE_ARG(s)).p;
-}
-
 /* ---- the resource ---------------------------------------------------------------------------------------------------- */
 
 /* NULL: unknown. */
@@ -110,7 +105,7 @@ static struct refusal begin_named(struct config_edit *edit, enum named_kind kind
     if (memchr(name.p, 0, name.n)) return REFUSE(control, INVALID_REQUEST, "%s cannot be stored under a name with a zero byte.", what);
     if (name.n > CONFIGURED_NAME_MAX)
         return REFUSE(control, POLICY_VIOLATION, "%s need a name of at most %d bytes, not %zu.", what, CONFIGURED_NAME_MAX, name.n);
-    edit->resource_name = config_text_of(control, name);
+    edit->resource_name = arena_text(control->arena, name);
     edit->now = image_named_configs(control->image, kind, name);
     read_stored(edit, edit->own);
     if (kind != NAMED_GROUP && edit->now->count == 0 &&
@@ -258,7 +253,7 @@ static struct refusal check_unknown_of_broker(const struct config_edit *edit, st
     struct control *control = edit->control;
     if (name.n == 0 || name.n > CONFIGURED_NAME_MAX)
         return REFUSE(control, INVALID_CONFIG, "The name of a setting has 1 to %d bytes, not %zu.", CONFIGURED_NAME_MAX, name.n);
-    if (edit->now->count >= BROKER_CONFIGS_MANY && !image_configs_get(edit->now, config_text_of(control, name)))
+    if (edit->now->count >= BROKER_CONFIGS_MANY && !image_configs_get(edit->now, arena_text(control->arena, name)))
         return REFUSE(control, POLICY_VIOLATION,
                       "Skiff has no setting %.*s, and %u settings are stored here. From %d on it takes no unknown ones: delete some.",
                       SLICE_ARG(name), edit->now->count, BROKER_CONFIGS_MANY);
@@ -335,7 +330,8 @@ static struct refusal check_change(const struct config_edit *edit, struct slice 
     /* The stored text would end at the zero byte, and be another name or value than the one that was checked. */
     if ((name.n && memchr(name.p, 0, name.n)) || (value.n && memchr(value.p, 0, value.n)))
         return REFUSE(control, INVALID_CONFIG, "A config contains a zero byte.");
-    if (note_is_name(config_text_of(control, name))) return REFUSE(control, INVALID_CONFIG, "Unknown config name: %.*s", SLICE_ARG(name));
+    if (note_is_name(arena_text(control->arena, name)))
+        return REFUSE(control, INVALID_CONFIG, "Unknown config name: %.*s", SLICE_ARG(name));
     size_t value_max = edit->type == CONFIG_RESOURCE_GROUP ? GROUP_VALUE_MAX : CONFIG_VALUE_MAX;
     if (value.n > value_max)
         return REFUSE(control, INVALID_CONFIG, "%.*s has %zu bytes; at most %zu can be stored.", SLICE_ARG(name), value.n, value_max);
@@ -355,7 +351,7 @@ static struct refusal put_config(struct config_edit *edit, struct slice name, st
     if (!slice_is_null(value)) value = stored_form(edit, name, value);
     const struct setting *setting = edit->type == CONFIG_RESOURCE_BROKER ? NULL : setting_of(edit, name);
     if (setting) edit->own[setting - edit->table.settings] = value;
-    const char *key = config_text_of(edit->control, name);
+    const char *key = arena_text(edit->control->arena, name);
     const char *now = image_configs_get(edit->now, key);
     bool is_same = now ? slice_equal_str(value, now) : slice_is_null(value);
     if (is_same) return NOT_REFUSED;
@@ -363,7 +359,7 @@ static struct refusal put_config(struct config_edit *edit, struct slice name, st
     if (is_refused(refusal)) return refusal;
     edit->control->records->omits_repeated_group = image_feature_level(edit->control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
     records_add_config(edit->control->records, (Skiff__ConfigResource)edit->type, edit->resource_name, key,
-                       slice_is_null(value) ? NULL : config_text_of(edit->control, value));
+                       slice_is_null(value) ? NULL : arena_text(edit->control->arena, value));
     note_min_isr(edit, name, value);
     return NOT_REFUSED;
 }
@@ -447,7 +443,7 @@ static struct refusal put_list(struct config_edit *edit, struct slice name, stru
         return REFUSE(edit->control, INVALID_CONFIG, "Can't %s config %.*s because it is not a list.",
                       is_append ? "append to" : "subtract from", SLICE_ARG(name));
     /* A list that is not set begins with the setting's default, as in Kafka, whatever is set for the brokers. */
-    const char *own = image_configs_get(edit->now, config_text_of(edit->control, name));
+    const char *own = image_configs_get(edit->now, arena_text(edit->control->arena, name));
     struct slice list = slice_str(own ? own : setting->default_text ? setting->default_text : "");
     return put_config(edit, name, change_list(edit->control, list, value, is_append));
 }

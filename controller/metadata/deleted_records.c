@@ -6,7 +6,6 @@ void records_add_deleted_topic(struct records *records, Skiff__DeletionStep step
                                const struct image_deleted_topic *deleted)
 {
     Skiff__DeletedTopicRecord body;
-    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
     skiff__deleted_topic_record__init(&body);
     body.topic_id = pb_uuid_data(&topic_id);
     body.step = step;
@@ -19,30 +18,22 @@ void records_add_deleted_topic(struct records *records, Skiff__DeletionStep step
         body.n_dropped_by = deleted->dropped_count;
         if (deleted->name) body.name = deleted->name;
     }
-    record.body_case = SKIFF__METADATA_RECORD__BODY_DELETED_TOPIC;
-    record.deleted_topic = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, DELETED_TOPIC, deleted_topic, &body);
     records_cut(records);
 }
 
 void records_add_deletion_clock(struct records *records, int64_t elapsed_ms)
 {
     Skiff__DeletionClockRecord body = SKIFF__DELETION_CLOCK_RECORD__INIT;
-    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
     body.elapsed_ms = elapsed_ms;
-    record.body_case = SKIFF__METADATA_RECORD__BODY_DELETION_CLOCK;
-    record.deletion_clock = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, DELETION_CLOCK, deletion_clock, &body);
     records_cut(records);
 }
 
 void records_add_pending_marker(struct records *records, struct image_marker marker, bool is_removed)
 {
     Skiff__PendingMarkerRecord body = marker_to_record(&marker, is_removed);
-    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
-    record.body_case = SKIFF__METADATA_RECORD__BODY_PENDING_MARKER;
-    record.pending_marker = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, PENDING_MARKER, pending_marker, &body);
     records_cut(records);
 }
 

@@ -137,10 +137,7 @@ void records_add_partition(struct records *records, struct uuid topic_id, int32_
     body.partition = partition;
     body.n_replicas = copy_record_ids(ids, replicas), body.replicas = ids;
     body.state = &pb_state;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_PARTITION, record.partition = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, PARTITION, partition, &body);
 }
 
 void records_add_partition_change(struct records *records, struct uuid topic_id, int32_t partition, struct partition_state *state)
@@ -153,10 +150,7 @@ void records_add_partition_change(struct records *records, struct uuid topic_id,
     body.partition = partition;
     body.state = &pb_state;
     if (state->has_new_replicas) body.n_replicas = state->replica_count, body.replicas = state->replicas;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_PARTITION_CHANGE, record.partition_change = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, PARTITION_CHANGE, partition_change, &body);
 }
 
 /* ---- the rest -------------------------------------------------------------------------------------------------------- */
@@ -171,10 +165,7 @@ void records_add_topic(struct records *records, struct uuid topic_id, struct sli
     skiff__topic_record__init(&body);
     body.topic_id = pb_uuid_data(&topic_id);
     body.name = text;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_TOPIC, record.topic = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, TOPIC, topic, &body);
 }
 
 void records_add_remove_topic(struct records *records, struct uuid topic_id)
@@ -182,10 +173,7 @@ void records_add_remove_topic(struct records *records, struct uuid topic_id)
     Skiff__RemoveTopicRecord body;
     skiff__remove_topic_record__init(&body);
     body.topic_id = pb_uuid_data(&topic_id);
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_REMOVE_TOPIC, record.remove_topic = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, REMOVE_TOPIC, remove_topic, &body);
 }
 
 void records_add_broker_change(struct records *records, const struct image_broker *broker, bool fenced, bool in_controlled_shutdown)
@@ -196,10 +184,7 @@ void records_add_broker_change(struct records *records, const struct image_broke
     body.broker_epoch = broker->epoch;
     body.fenced = fenced;
     body.in_controlled_shutdown = in_controlled_shutdown;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_BROKER_CHANGE, record.broker_change = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, BROKER_CHANGE, broker_change, &body);
 }
 
 void records_add_unregister_broker(struct records *records, const struct image_broker *broker)
@@ -208,10 +193,7 @@ void records_add_unregister_broker(struct records *records, const struct image_b
     skiff__unregister_broker_record__init(&body);
     body.broker_id = broker->id;
     body.broker_epoch = broker->epoch;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_UNREGISTER_BROKER, record.unregister_broker = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, UNREGISTER_BROKER, unregister_broker, &body);
 }
 
 void records_add_broker_epoch(struct records *records, int64_t broker_epoch)
@@ -219,10 +201,7 @@ void records_add_broker_epoch(struct records *records, int64_t broker_epoch)
     Skiff__BrokerEpochRecord body;
     skiff__broker_epoch_record__init(&body);
     body.broker_epoch = broker_epoch;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_BROKER_EPOCH, record.broker_epoch = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, BROKER_EPOCH, broker_epoch, &body);
 }
 
 void records_add_quota(struct records *records, const struct quota_entity *entity, const char *key, const double *value)
@@ -241,10 +220,7 @@ void records_add_quota(struct records *records, const struct quota_entity *entit
     body.key = pb_lend(key);
     body.value = value ? *value : 0;
     body.removed = !value;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_CLIENT_QUOTA, record.client_quota = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, CLIENT_QUOTA, client_quota, &body);
 }
 
 void records_add_config(struct records *records, Skiff__ConfigResource resource, const char *resource_name, const char *name,
@@ -258,10 +234,7 @@ void records_add_config(struct records *records, Skiff__ConfigResource resource,
     body.name = pb_lend(name);
     body.value = pb_lend(value ? value : "");
     body.removed = !value;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_CONFIG, record.config = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, CONFIG, config, &body);
     if (records->omits_repeated_group && resource == SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP) records->last_group = resource_name;
 }
 
@@ -277,27 +250,12 @@ void records_add_acl(struct records *records, const struct acl *acl, bool is_rem
     body.principal = pb_lend((const char *)acl->principal.p);
     body.host = pb_lend((const char *)acl->host.p);
     body.removed = is_removed;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_ACL, record.acl = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, ACL, acl, &body);
 }
 
-void records_add_scram(struct records *records, Skiff__ScramRecord *body)
-{
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_SCRAM, record.scram = body;
-    records_add(records, &record);
-}
+void records_add_scram(struct records *records, Skiff__ScramRecord *body) { RECORDS_ADD(records, SCRAM, scram, body); }
 
-void records_add_token(struct records *records, Skiff__TokenRecord *body)
-{
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_TOKEN, record.token = body;
-    records_add(records, &record);
-}
+void records_add_token(struct records *records, Skiff__TokenRecord *body) { RECORDS_ADD(records, TOKEN, token, body); }
 
 void records_add_feature(struct records *records, const char *name, uint32_t level)
 {
@@ -305,10 +263,7 @@ void records_add_feature(struct records *records, const char *name, uint32_t lev
     skiff__feature_record__init(&body);
     body.name = pb_lend(name);
     body.level = level;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_FEATURE, record.feature = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, FEATURE, feature, &body);
 }
 
 void records_add_producer_ids(struct records *records, int64_t next_producer_id)
@@ -316,10 +271,7 @@ void records_add_producer_ids(struct records *records, int64_t next_producer_id)
     Skiff__ProducerIdsRecord body;
     skiff__producer_ids_record__init(&body);
     body.next_producer_id = next_producer_id;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_PRODUCER_IDS, record.producer_ids = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, PRODUCER_IDS, producer_ids, &body);
 }
 
 void records_add_cluster(struct records *records, const char *cluster_id)
@@ -327,10 +279,7 @@ void records_add_cluster(struct records *records, const char *cluster_id)
     Skiff__ClusterRecord body;
     skiff__cluster_record__init(&body);
     body.cluster_id = pb_lend(cluster_id);
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_CLUSTER, record.cluster = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, CLUSTER, cluster, &body);
 }
 
 Skiff__TierRecord tier_to_record(struct image_tier *tier)
@@ -365,20 +314,16 @@ bool tier_from_record(const Skiff__TierRecord *record, struct image_tier *tier)
 void records_add_tier(struct records *records, struct image_tier tier)
 {
     Skiff__TierRecord body = tier_to_record(&tier);
-    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
-    record.body_case = SKIFF__METADATA_RECORD__BODY_TIER, record.tier = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, TIER, tier, &body);
     records_cut(records);
 }
 
 void records_add_leftovers(struct records *records, struct uuid topic_id, bool is_removed)
 {
     Skiff__LeftoversRecord body = SKIFF__LEFTOVERS_RECORD__INIT;
-    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
     body.topic_id = pb_uuid_data(&topic_id);
     body.removed = is_removed;
-    record.body_case = SKIFF__METADATA_RECORD__BODY_LEFTOVERS, record.leftovers = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, LEFTOVERS, leftovers, &body);
     records_cut(records);
 }
 
@@ -412,9 +357,6 @@ bool store_owner_from_record(const Skiff__StoreOwnerRecord *record, struct image
 void records_add_store_owner(struct records *records, const struct image_store_owner *owner)
 {
     Skiff__StoreOwnerRecord body = store_owner_to_record(owner);
-    Skiff__MetadataRecord record = SKIFF__METADATA_RECORD__INIT;
-    record.body_case = SKIFF__METADATA_RECORD__BODY_STORE_OWNER;
-    record.store_owner = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, STORE_OWNER, store_owner, &body);
     records_cut(records);
 }

@@ -46,6 +46,11 @@ static inline bool records_is_empty(const struct records *records) { return reco
 struct buf **records_take(struct records *records, uint32_t *count);
 
 void records_add(struct records *records, Skiff__MetadataRecord *record);
+/* Adds a record with this body. CASE and `field` are its name in metadata.proto, in upper and in lower case. */
+#define RECORDS_ADD(records, CASE, field, body)                                                                                            \
+    records_add(records, &(Skiff__MetadataRecord){.base = PROTOBUF_C_MESSAGE_INIT(&skiff__metadata_record__descriptor),                    \
+                                                  .body_case = SKIFF__METADATA_RECORD__BODY_##CASE,                                        \
+                                                  .field = (body)})
 void records_add_topic(struct records *records, struct uuid topic_id, struct slice name);
 void records_add_partition(struct records *records, struct uuid topic_id, int32_t partition, struct node_ids replicas,
                            struct partition_state *state);

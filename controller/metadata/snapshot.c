@@ -61,10 +61,7 @@ static void write_broker(const struct image_broker *broker, struct records *reco
     body.unfenced_epoch = broker->unfenced_epoch;
     body.unfenced = !broker->fenced;
     body.in_controlled_shutdown = broker->in_controlled_shutdown;
-    Skiff__MetadataRecord record;
-    skiff__metadata_record__init(&record);
-    record.body_case = SKIFF__METADATA_RECORD__BODY_REGISTER_BROKER, record.register_broker = &body;
-    records_add(records, &record);
+    RECORDS_ADD(records, REGISTER_BROKER, register_broker, &body);
     mem_free(feature_pointers);
     mem_free(features);
 }

@@ -495,20 +495,14 @@ void controller_on_forward(struct operation *operation)
     }
 }
 
-/* Copies the text, because the connection may end while the operation goes on. */
-static char *copy_forward_text(struct arena *arena, struct slice text)
-{
-    return pb_lend((const char *)arena_printf(arena, "%.*s", SLICE_ARG(text)).p);
-}
-
 void controller_on_direct(struct controller_node *node, struct request *request, struct slice body)
 {
     struct operation *operation = operation_create(node, NULL, request, SIZE_MAX);
     Skiff__ForwardRequest *forward = arena_alloc(&operation->arena, sizeof *forward);
     skiff__forward_request__init(forward);
-    forward->principal = copy_forward_text(&operation->arena, slice_str(connection_principal(request->connection)));
-    forward->client_address = copy_forward_text(&operation->arena, slice_str(connection_peer(request->connection)));
-    forward->client_id = copy_forward_text(&operation->arena, request->client_id);
+    forward->principal = arena_text(&operation->arena, slice_str(connection_principal(request->connection)));
+    forward->client_address = arena_text(&operation->arena, slice_str(connection_peer(request->connection)));
+    forward->client_id = arena_text(&operation->arena, request->client_id);
     forward->has_credential = connection_proof(request->connection) == PROOF_CREDENTIAL;
     forward->api_key = request->api_key;
     forward->api_version = request->api_version;

@@ -148,8 +148,7 @@ static void on_news_timer(struct env_timer *timer, int64_t now_us)
 static void warn_of_compaction(struct news *news, const struct image_topic *topic, int64_t now_us)
 {
     const char *policy = image_topic_config(&news->node->image, topic, "cleanup.policy", "log.cleanup.policy");
-    bool is_internal =
-        strncmp(topic->name, "__", 2) == 0; /* the offsets topic is kept small in another way (broker/coordinators/groups/core/README.md) */
+    bool is_internal = strncmp(topic->name, "__", 2) == 0; /* the offsets topic is kept small in another way (snapshot_policy.h) */
     if (!policy || strcmp(policy, "compact") != 0 || is_internal) return;
     if (image_feature_level(&news->node->image, "skiff.version") >= SKIFF_LEVEL_STORAGE) return;
     log_line_limited(env_logger(news->node->env), &news->compacted, now_us, "topics with cleanup.policy=compact", "controller",

@@ -377,5 +377,3 @@ void raft_store_flush(struct raft_store *store)
 const char *raft_store_directory(const struct raft_store *store) { return store->directory; }
 
 void raft_store_compact(struct raft_store *store, int64_t index) { store_log_compact(&store->log, index); }
-
-int64_t raft_store_log_bytes(const struct raft_store *store) { return store_log_bytes(&store->log); }

@@ -66,8 +66,6 @@ void raft_store_flush(struct raft_store *store);
 /* Entries up to `index` are no longer needed. */
 void raft_store_compact(struct raft_store *store, int64_t index);
 const char *raft_store_directory(const struct raft_store *store);
-/* Bytes of all segments. */
-int64_t raft_store_log_bytes(const struct raft_store *store);
 
 /* Writes a snapshot of this node's own state; snapshot_taken() follows. False: another one is being written, or the volume is full. Takes
  * its own reference. */

@@ -90,19 +90,12 @@ static bool parse_slot(struct slice bytes, struct slot *slot)
     return reader_ok(&r) && slot->hard_state.term >= 0 && raft_voters_are_valid(&slot->hard_state.founders);
 }
 
-static struct uuid draw_uuid(struct env *env)
-{
-    struct uuid uuid;
-    while (!uuid_from_random(env_random64(env), env_random64(env), &uuid)) continue;
-    return uuid;
-}
-
 static enum err create_state(struct store_state *state, int32_t node_id, struct uuid proposed_cluster_id,
                              struct raft_hard_state *hard_state)
 {
     *hard_state = (struct raft_hard_state){.vote = RAFT_NO_MEMBER};
-    state->identity = (struct raft_store_identity){.node_id = node_id, .directory_id = draw_uuid(state->env), .is_new = true};
-    state->identity.proposed_cluster_id = uuid_is_zero(proposed_cluster_id) ? draw_uuid(state->env) : proposed_cluster_id;
+    state->identity = (struct raft_store_identity){.node_id = node_id, .directory_id = env_random_uuid(state->env), .is_new = true};
+    state->identity.proposed_cluster_id = uuid_is_zero(proposed_cluster_id) ? env_random_uuid(state->env) : proposed_cluster_id;
     return store_state_write(state, hard_state);
 }
 

@@ -281,9 +281,6 @@ struct channel *channel_open(struct env *env, struct dialer *dialer, const char 
     return channel;
 }
 
-bool channel_is_connected(const struct channel *channel) { return channel->is_connected; }
-int64_t channel_queued(const struct channel *channel) { return channel->stream ? env_stream_queued(channel->stream) : 0; }
-
 /* ---- requests ------------------------------------------------------------------------------------------------------ */
 
 static void write_pieces(struct channel *channel, const struct env_piece *pieces, size_t count)

@@ -52,9 +52,6 @@ struct channel *channel_open(struct env *env, struct dialer *dialer, const char 
                              int64_t connect_timeout_us, int32_t frame_bytes_max, const struct channel_handler *handler);
 /* Closes without any callback: neither on_closed() nor done() of its calls, which may be sent again elsewhere. */
 void channel_close(struct channel *channel);
-bool channel_is_connected(const struct channel *channel);
-/* Bytes that were sent but not yet handed to the kernel. */
-int64_t channel_queued(const struct channel *channel);
 
 /* Sends a request whose body is `pieces`, and takes over their references. Requests leave in the order of the calls. A late answer to a
  * call that timed out is dropped. */

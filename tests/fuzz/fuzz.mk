@@ -9,7 +9,8 @@ else
 FUZZ_MAIN := $(B)/tests/fuzz/replay.o
 CHECK_C += $(FUZZ:%=$(B)/tests/fuzz/%)
 endif
-$(foreach name,$(FUZZ),$(call program, tests/fuzz/$(name), tests/fuzz/$(name).c tests/fuzz/message.c, $(FUZZ_MAIN) $(ARCHIVES), $(FUZZ_LINK)))
+$(foreach name,$(FUZZ),$(call program, tests/fuzz/$(name), tests/fuzz/$(name).c tests/fuzz/message.c tests/support/codec_text.c, \
+  $(FUZZ_MAIN) $(ARCHIVES), $(FUZZ_LINK)))
 $(call program, tests/fuzz/canary, tests/fuzz/canary.c, $(B)/common.a, $(FUZZ_LINK))
 $(addprefix $(B)/tests/fuzz/fuzz_,compaction connection log_recovery): $(SIM_ARCHIVES)
 $(addprefix $(B)/tests/fuzz/fuzz_schema_,avro json protobuf): $(B)/tests/fuzz/schema_rules.o

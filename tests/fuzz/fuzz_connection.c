@@ -11,6 +11,7 @@
 
 #include "broker/handlers/handler.h"
 #include "common/reader.h"
+#include "tests/support/codec_text.h"
 
 #define INPUTS_PER_NODE  50
 #define FRAMES_MAX       200 /* of an input */

@@ -3,6 +3,7 @@
 #include "common/mem.h"
 #include "proto/codec.h"
 #include "proto/codec_fields.h"
+#include "tests/support/codec_text.h"
 
 static void check_text(enum kmsg kmsg, int16_t version, const void *message)
 {

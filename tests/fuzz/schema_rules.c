@@ -36,9 +36,9 @@ static void check_verdict(const struct schema *reader, const struct schema *writ
     bool reads = schema_can_read(reader, writer, (struct schema_question){.reader_is_new = true}, arena, &findings);
     ASSERT(reads == (findings.count == 0) && findings.count <= SCHEMA_MESSAGES_MAX);
     for (size_t i = 0; i < findings.count; i++) check_message(findings.messages[i]);
-    ASSERT(reads || reader != writer || name_starts_with(findings.messages[0], "{errorType:'NOT_COMPARED'") ||
-           name_starts_with(findings.messages[0], "{errorType:'AMBIGUOUS_ALIAS'") ||
-           name_starts_with(findings.messages[0], "{errorType:'MISSING_UNION"));
+    ASSERT(reads || reader != writer || str_begins_with(findings.messages[0], "{errorType:'NOT_COMPARED'") ||
+           str_begins_with(findings.messages[0], "{errorType:'AMBIGUOUS_ALIAS'") ||
+           str_begins_with(findings.messages[0], "{errorType:'MISSING_UNION"));
 }
 
 /* A small input never meets a bound. So each call is also run with only a few steps left, to fail in the middle of its work. */

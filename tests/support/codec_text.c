@@ -1,6 +1,6 @@
-/* Prints messages as text, and makes random ones, for logs and tests. */
+#include "tests/support/codec_text.h"
+
 #include "common/checked.h"
-#include "proto/codec.h"
 #include "proto/codec_fields.h"
 
 #include <stdarg.h>

@@ -18,8 +18,8 @@ $(call named,verdict): $(B)/deploy/demo/verdict.o
 # All other tests of tests/unit are links to one program (tests/support/suite_main.h), and so are those of tests/node.
 UNIT_APART := $(UNIT_SLOW) $(foreach test,$(UNIT),$(if $(LINK_$(notdir $(test))),$(test)))
 sharing = $(filter $(B)/tests/$1/%,$(filter-out $(UNIT_APART),$(UNIT)))
-suite = $(call program, $1, $(2:$(B)/%=%.c) tests/support/suite_main.c, $(if $(filter tests/node/%,$1),$(SIM_ARCHIVES)) $(ARCHIVES), \
-          $(LINK_$(notdir $1)) $(CHECK_LIBS))
+suite = $(call program, $1, $(2:$(B)/%=%.c) tests/support/suite_main.c tests/support/codec_text.c, \
+          $(if $(filter tests/node/%,$1),$(SIM_ARCHIVES)) $(ARCHIVES), $(LINK_$(notdir $1)) $(CHECK_LIBS))
 $(foreach test,$(UNIT_APART),$(call suite,$(test:$(B)/%=%),$(test)))
 $(foreach kind,unit node,$(call suite,tests/$(kind)/all,$(call sharing,$(kind))))
 $(call sharing,unit): $(B)/tests/unit/all

@@ -1,6 +1,6 @@
 #include "broker/cli/admin/names.h"
 
-#include "broker/client/arena_array.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/str.h"
 
@@ -15,12 +15,10 @@ void names_add(struct names *names, const char *name)
     names->at[names->count++] = name;
 }
 
-static int compare_listed_names(const void *a, const void *b) { return strcmp(*(const char *const *)a, *(const char *const *)b); }
-
 void names_sort(struct names *names)
 {
     size_t kept = 0;
-    if (names->count) qsort(names->at, names->count, sizeof *names->at, compare_listed_names);
+    if (names->count) qsort(names->at, names->count, sizeof *names->at, compare_strings);
     for (size_t i = 0; i < names->count; i++)
         if (kept == 0 || strcmp(names->at[kept - 1], names->at[i]) != 0) names->at[kept++] = names->at[i];
     names->count = kept;
@@ -88,15 +86,9 @@ bool ids_repeat(struct ids ids)
     return false;
 }
 
-static int compare_listed_ids(const void *a, const void *b)
-{
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return (x > y) - (x < y);
-}
-
 void ids_sort(struct ids ids)
 {
-    if (ids.count > 0) qsort(ids.at, (size_t)ids.count, sizeof *ids.at, compare_listed_ids);
+    if (ids.count > 0) qsort(ids.at, (size_t)ids.count, sizeof *ids.at, compare_i32);
 }
 
 const char *ids_text(struct arena *arena, struct ids ids)

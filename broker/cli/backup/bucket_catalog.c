@@ -50,7 +50,8 @@ static bool note_bucket_cluster(void *context, struct slice name)
     if (!store_has_folder(job->store, prefix, &has_topics)) return false;
     if (has_topics && survey->cluster_count++ < CLUSTERS_NAMED_MAX) {
         const char *before = survey->backup->cluster_id;
-        survey->backup->cluster_id = job_keep(job, arena_printf(&job->arena, "%s%s%.*s", before, *before ? ", " : "", SLICE_ARG(name)));
+        survey->backup->cluster_id =
+            arena_text(&job->arena, arena_printf(&job->arena, "%s%s%.*s", before, *before ? ", " : "", SLICE_ARG(name)));
     }
     return true;
 }
@@ -92,13 +93,13 @@ static struct bucket_topic *make_bucket_topic(struct job *job, struct uuid id, c
     struct bucket_topic *topic = arena_alloc(&job->arena, sizeof *topic);
     *topic = (struct bucket_topic){.id = id, .metadata_index = told->metadata_index};
     skiff__backup_topic__init(&topic->saved);
-    topic->saved.name = job_keep(job, slice_str(told->name));
+    topic->saved.name = arena_text(&job->arena, slice_str(told->name));
     topic->saved.replication_factor = told->replication_factor;
     topic->saved.settings = manifest_list(job, told->n_settings);
     for (size_t i = 0; i < told->n_settings; i++) {
         Skiff__BackupSetting *setting = topic->saved.settings[topic->saved.n_settings++] = MANIFEST_NEW(job, backup_setting);
-        setting->name = job_keep(job, slice_str(told->settings[i]->name));
-        setting->value = job_keep(job, slice_str(told->settings[i]->value));
+        setting->name = arena_text(&job->arena, slice_str(told->settings[i]->name));
+        setting->value = arena_text(&job->arena, slice_str(told->settings[i]->value));
         setting->is_own = told->settings[i]->is_own;
     }
     grow_bucket_topic(job, topic, (size_t)told->partitions);

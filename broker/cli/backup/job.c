@@ -42,13 +42,6 @@ bool job_fail(struct job *job, const char *format, ...)
     return false;
 }
 
-char *job_keep(struct job *job, struct slice text)
-{
-    char *copy = arena_alloc(&job->arena, text.n + 1);
-    if (text.n) memcpy(copy, text.p, text.n);
-    return copy;
-}
-
 const char *job_printable(struct job *job, struct slice text)
 {
     uint8_t *copy = arena_alloc(job->client ? job_scratch(job) : &job->arena, text.n + 1);
@@ -158,7 +151,7 @@ const struct metadata_response *job_ask_metadata(struct job *job, int32_t broker
     struct metadata_request request = {.topics = &asked, .topics_count = topic ? 1 : -1};
     const struct metadata_response *answer = job_ask(job, broker, API_METADATA, &request);
     if (!answer) return NULL;
-    if (!job->cluster_id) job->cluster_id = job_keep(job, answer->cluster_id);
+    if (!job->cluster_id) job->cluster_id = arena_text(&job->arena, answer->cluster_id);
     if (!slice_equal_str(answer->cluster_id, job->cluster_id)) {
         job_fail(job, "a broker of cluster %s answers instead of one of %s", job_printable(job, answer->cluster_id), job->cluster_id);
         return NULL;

@@ -31,8 +31,6 @@ void job_init(struct job *job, const struct backup_options *options);
 void job_deinit(struct job *job);
 /* Sets the reason, which may be among the arguments. Returns false. */
 bool job_fail(struct job *job, const char *format, ...) PRINTF_LIKE(2, 3);
-/* A copy with a NUL at its end that lives as long as the job. */
-char *job_keep(struct job *job, struct slice text);
 /* A copy without characters that could control a terminal: in job_scratch(), or in the job's arena before job_connect(). */
 const char *job_printable(struct job *job, struct slice text);
 

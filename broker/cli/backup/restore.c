@@ -193,7 +193,7 @@ static const char *planned_local_limit(struct job *job, const struct create_topi
     struct slice value = planned_setting(planned, local);
     int64_t limit = 0;
     if (slice_equal_str(value, "-2")) value = planned_setting(planned, whole);
-    return str_parse_i64(value, &limit) && limit >= 0 ? job_keep(job, value) : "-1";
+    return str_parse_i64(value, &limit) && limit >= 0 ? arena_text(&job->arena, value) : "-1";
 }
 
 /* A compacted topic must stay whole on the brokers, but is not compacted while it is filled. So it is tiered only afterwards. */

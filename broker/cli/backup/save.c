@@ -18,7 +18,7 @@
 static Skiff__BackupTopic *note_topic(struct job *job, const struct metadata_response_topics *told)
 {
     Skiff__BackupTopic *topic = MANIFEST_NEW(job, backup_topic);
-    topic->name = job_keep(job, told->name);
+    topic->name = arena_text(&job->arena, told->name);
     topic->id = pb_lend_bytes(arena_copy(&job->arena, slice_make(told->topic_id.bytes, sizeof told->topic_id.bytes)));
     topic->replication_factor = told->partitions[0].replica_nodes_count;
     topic->n_partitions = (size_t)told->partitions_count;
@@ -81,8 +81,8 @@ static enum attempt step_save_settings(struct job *job, void *context)
         const struct describe_configs_response_configs *told = &answer->results->configs[i];
         if (slice_is_null(told->value) || is_throttle_setting(told->name)) continue;
         Skiff__BackupSetting *setting = MANIFEST_NEW(job, backup_setting);
-        setting->name = job_keep(job, told->name);
-        setting->value = job_keep(job, told->value);
+        setting->name = arena_text(&job->arena, told->name);
+        setting->value = arena_text(&job->arena, told->value);
         setting->is_own = told->config_source == SOURCE_TOPIC;
         topic->settings[topic->n_settings++] = setting;
     }

@@ -94,7 +94,7 @@ static enum attempt step_name_aside_topic(struct job *job, void *context)
     if (strcmp(aside->topic, id) != 0) return ATTEMPT_DONE;
     const struct metadata_response *answer = job_ask_metadata(job, JOB_ANY_BROKER, NULL);
     for (int32_t i = 0; answer && i < answer->topics_count; i++)
-        if (uuid_equal(answer->topics[i].topic_id, aside->topic_id)) aside->topic = job_keep(job, answer->topics[i].name);
+        if (uuid_equal(answer->topics[i].topic_id, aside->topic_id)) aside->topic = arena_text(&job->arena, answer->topics[i].name);
     return answer ? ATTEMPT_DONE : ATTEMPT_AGAIN;
 }
 
@@ -133,7 +133,7 @@ static enum attempt step_refuse_compacted(struct job *job, void *context)
     if (answer->results_count != 1) return job_misfit(job, API_DESCRIBE_CONFIGS);
     if (answer->results->error_code) return job_judge(job, answer->results->error_code, answer->results->error_message);
     if (answer->results->configs_count != 1) return job_misfit(job, API_DESCRIBE_CONFIGS);
-    if (!strstr(job_keep(job, answer->results->configs->value), "compact")) return ATTEMPT_DONE;
+    if (!strstr(arena_text(&job->arena, answer->results->configs->value), "compact")) return ATTEMPT_DONE;
     return JOB_GIVE_UP(job,
                        "%s is compacted: these records would replace newer values of their keys, and bring deleted keys back. Restore "
                        "them to a new topic with --topic and compare, or accept that with --topic %s",

@@ -4,6 +4,7 @@
 #include "broker/cli/backup/set_aside.h"
 #include "broker/storage/log/checkpoint.h"
 #include "broker/storage/log/log_aside.h"
+#include "common/array.h"
 #include "common/limits.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -24,7 +25,7 @@ static bool parse_aside_note(struct job *job, const char *text, struct set_aside
     if (!name || !end || name > id) return false;
     name += strlen(" of ");
     if (name > id || !plog_parse_name(slice_make(name, (size_t)(id - name)), &topic, &out->partition)) return false;
-    out->topic = job_keep(job, topic);
+    out->topic = arena_text(&job->arena, topic);
     id += strlen(" (topic id ");
     return uuid_parse(slice_make(id, (size_t)(end - id)), &out->topic_id);
 }
@@ -38,7 +39,7 @@ static bool identify_stray_log(struct job *job, struct set_aside *out)
     const char *ending = dot ? strrchr(dot, '-') : NULL;
     if (!ending || strcmp(ending, "-stray") != 0 || !plog_parse_name(slice_make(name, (size_t)(dot - name)), &topic, &out->partition))
         return false;
-    out->topic = job_keep(job, topic);
+    out->topic = arena_text(&job->arena, topic);
     FILE *file = fopen((const char *)arena_printf(&job->arena, "%s/" CHECKPOINT_PARTITION, path).p, "re");
     if (!file) return false;
     size_t size = fread(text, 1, sizeof text, file);
@@ -57,14 +58,6 @@ static bool read_aside_note(struct job *job, struct set_aside *out)
     return (is_read && parse_aside_note(job, text, out)) || job_fail(job, "%s does not name a partition and a topic id", path);
 }
 
-static bool has_aside_ending(const char *path, const char *ending)
-{
-    const char *dot = strrchr(path, '.');
-    return dot && strcmp(dot, ending) == 0;
-}
-
-static int compare_aside_paths(const void *a, const void *b) { return strcmp(*(const char *const *)a, *(const char *const *)b); }
-
 bool set_aside_open(struct job *job, struct set_aside *out)
 {
     const char *directory = job->options->directory;
@@ -77,10 +70,10 @@ bool set_aside_open(struct job *job, struct set_aside *out)
     rewinddir(listing);
     out->paths = (const char **)arena_calloc(&job->arena, capacity, sizeof(char *));
     for (const struct dirent *entry; out->path_count < capacity && (entry = readdir(listing));)
-        if (has_aside_ending(entry->d_name, ".log") || has_aside_ending(entry->d_name, PLOG_ASIDE_DAMAGED))
+        if (str_ends_with(entry->d_name, ".log") || str_ends_with(entry->d_name, PLOG_ASIDE_DAMAGED))
             out->paths[out->path_count++] = (const char *)arena_printf(&job->arena, "%s/%s", directory, entry->d_name).p;
     (void)closedir(listing);
-    qsort((void *)out->paths, out->path_count, sizeof(char *), compare_aside_paths);
+    qsort((void *)out->paths, out->path_count, sizeof(char *), compare_strings);
     return out->path_count > 0 || job_fail(job, "%s has no file that ends in .log or " PLOG_ASIDE_DAMAGED, directory);
 }
 
@@ -121,7 +114,7 @@ static bool read_aside_file(struct job *job, struct set_aside *aside, const char
         size_t size = bytes ? bytes->size : bad_batch_bytes(slice_make(prefix, got), (size_t)status.st_size - position);
         if (bytes)
             ok = take(job, context, &batch);
-        else if (has_aside_ending(path, PLOG_ASIDE_DAMAGED))
+        else if (str_ends_with(path, PLOG_ASIDE_DAMAGED))
             aside->bad_bytes += (int64_t)size;
         else
             ok =
@@ -153,7 +146,7 @@ char *set_aside_list_files(const char *directory)
     bool ok = set_aside_open(&job, &aside);
     if (!ok) (void)fprintf(stderr, "skiff set-aside: %s\n", job.reason);
     for (size_t i = 0; ok && i < aside.path_count; i++) {
-        if (has_aside_ending(aside.paths[i], PLOG_ASIDE_DAMAGED)) {
+        if (str_ends_with(aside.paths[i], PLOG_ASIDE_DAMAGED)) {
             (void)fprintf(stderr, "skiff set-aside: %s is not shown. To read its whole batches, restore them to a new topic with --topic\n",
                           aside.paths[i]);
             continue;

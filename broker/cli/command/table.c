@@ -1,6 +1,6 @@
 #include "broker/cli/command/table.h"
 
-#include "broker/client/arena_array.h"
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
 

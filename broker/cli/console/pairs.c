@@ -31,15 +31,10 @@ const char *pairs_get(struct pairs *pairs, const char *key, const char *otherwis
     return pair->value;
 }
 
-static const char *pair_text(struct pairs *pairs, struct slice text)
-{
-    return (const char *)arena_printf(pairs->arena, "%.*s", SLICE_ARG(text)).p;
-}
-
 bool pairs_flag(struct pairs *pairs, const char *key, bool otherwise)
 {
     const char *value = pairs_get(pairs, key, NULL);
-    return value ? strcasecmp(pair_text(pairs, str_trim(slice_str(value))), "true") == 0 : otherwise;
+    return value ? strcasecmp(arena_text(pairs->arena, str_trim(slice_str(value))), "true") == 0 : otherwise;
 }
 
 int64_t pairs_number(struct pairs *pairs, const char *key, int64_t otherwise)
@@ -52,7 +47,8 @@ bool pairs_load(struct pairs *pairs, const struct cli_command *command, const ch
 {
     struct property_list file = {0};
     if (path && !text_file_read_properties(command, path, pairs->arena, &file)) return false;
-    for (size_t i = 0; i < file.count; i++) pairs_set(pairs, pair_text(pairs, file.at[i].key), pair_text(pairs, file.at[i].value));
+    for (size_t i = 0; i < file.count; i++)
+        pairs_set(pairs, arena_text(pairs->arena, file.at[i].key), arena_text(pairs->arena, file.at[i].value));
     for (size_t i = 0; i < texts.count; i++) {
         const char *text = texts.at[i];
         size_t size = strcspn(text, "=");
@@ -60,7 +56,7 @@ bool pairs_load(struct pairs *pairs, const struct cli_command *command, const ch
             (void)cli_misused(command, "'%.*s' is not KEY=VALUE", (int)strcspn(text, ": "), text);
             return false;
         }
-        pairs_set(pairs, pair_text(pairs, slice_make(text, size)), text + size + 1);
+        pairs_set(pairs, arena_text(pairs->arena, slice_make(text, size)), text + size + 1);
     }
     return true;
 }

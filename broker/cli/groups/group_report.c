@@ -75,19 +75,13 @@ static void print_offsets(const struct group_report *report, bool is_verbose)
 
 /* ---- members ------------------------------------------------------------------------------------------------------- */
 
-static int compare_partitions(const void *a, const void *b)
-{
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* "orders:0,1;returns:3" */
 static struct slice assignment_of(struct arena *arena, const struct consumer_protocol_assignment *assignment)
 {
     struct slice text = SLICE_NULL;
     for (int32_t t = 0; assignment && t < assignment->assigned_partitions_count; t++) {
         const struct consumer_protocol_assignment_assigned_partitions *of = &assignment->assigned_partitions[t];
-        if (of->partitions_count) qsort(of->partitions, (size_t)of->partitions_count, sizeof *of->partitions, compare_partitions);
+        if (of->partitions_count) qsort(of->partitions, (size_t)of->partitions_count, sizeof *of->partitions, compare_i32);
         for (int32_t p = 0; p < of->partitions_count; p++) {
             const char *separator = p > 0 ? "," : text.n > 0 ? ";" : "";
             text = arena_printf(arena, "%.*s%s%.*s%s%d", SLICE_ARG(text), separator, p ? 0 : (int)of->topic.n, (const char *)of->topic.p,

@@ -72,7 +72,7 @@ static enum err check_aborts_of_log(struct migration *migration, const struct su
         const char *name = log->files.entries[i].name;
         struct slice base = slice_make(name, strcspn(name, ".")), entries, seal;
         int64_t base_offset = 0;
-        if (!name_ends_with(name, ABORTS_SUFFIX) || !str_parse_i64(base, &base_offset)) continue;
+        if (!str_ends_with(name, ABORTS_SUFFIX) || !str_parse_i64(base, &base_offset)) continue;
         enum err err = file_map(folder_join(&migration->arena, log->path, name), &entries);
         enum err seal_err =
             file_map((const char *)arena_printf(&migration->arena, "%s/%.*s" SEAL_SUFFIX, log->path, SLICE_ARG(base)).p, &seal);

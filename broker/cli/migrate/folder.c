@@ -1,6 +1,6 @@
 #include "broker/cli/migrate/folder.h"
 
-#include "broker/client/arena_array.h"
+#include "common/array.h"
 #include "common/io/io.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -43,11 +43,6 @@ bool folder_has(const char *folder, const char *name)
     char path[PATH_BYTES_MAX];
     (void)snprintf(path, sizeof path, "%s/%s", folder, name);
     return access(path, F_OK) == 0;
-}
-
-bool name_ends_with(const char *name, const char *end)
-{
-    return strlen(name) >= strlen(end) && strcmp(name + strlen(name) - strlen(end), end) == 0;
 }
 
 enum err folder_remove(struct env *env, const char *path)

@@ -18,7 +18,6 @@ struct folder {
 const char *folder_join(struct arena *arena, const char *folder, const char *name);
 NODISCARD enum err folder_list(struct env *env, struct arena *arena, const char *path, struct folder *folder);
 bool folder_has(const char *folder, const char *name);
-bool name_ends_with(const char *name, const char *end);
 /* With all that it has. A missing one is no error. */
 NODISCARD enum err folder_remove(struct env *env, const char *path);
 /* Makes all changes to the file system of `path` durable. */

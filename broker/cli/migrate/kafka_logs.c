@@ -115,7 +115,7 @@ enum err kafka_log_check(struct migration *migration, const struct surveyed_log 
     map_init(&scan.foreign, env_random64(migration->env));
     for (size_t i = 0; !err && i < log->files.count; i++) {
         const char *name = log->files.entries[i].name;
-        if (name_ends_with(name, ".log"))
+        if (str_ends_with(name, ".log"))
             err = check_kafka_segment(migration, folder_join(&migration->arena, log->path, name), is_of_coordinator ? &scan : NULL);
     }
     refuse_foreign_records(&scan, log->path);
@@ -182,7 +182,7 @@ static enum err fill_empty_segments(struct migration *migration, const struct su
         const char *name = log->files.entries[i].name;
         uint8_t head[RECORD_BATCH_HEADER];
         size_t size = 0;
-        if (!name_ends_with(name, ".log")) continue;
+        if (!str_ends_with(name, ".log")) continue;
         if (empty) err = write_gap_segment(migration, log->path, empty, offset_in_file_name(name) - 1);
         if (!err) err = read_first_bytes(migration->env, folder_join(&migration->arena, log->path, name), head, &size);
         empty = size == 0 ? name : NULL;
@@ -197,7 +197,7 @@ static enum err mark_adopted_log(struct migration *migration, const struct surve
     int64_t end = 0;
     for (size_t i = 0; i < log->files.count; i++) {
         const char *name = log->files.entries[i].name;
-        if (name_ends_with(name, ".log") || name_ends_with(name, ".snapshot")) end = max_i64(end, offset_in_file_name(name));
+        if (str_ends_with(name, ".log") || str_ends_with(name, ".snapshot")) end = max_i64(end, offset_in_file_name(name));
         if (plog_gaps_end_of_name(name) > 0) old_marks = name;
     }
     if (!log->topic || end == 0) return ERR_OK;

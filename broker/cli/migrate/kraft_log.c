@@ -136,7 +136,7 @@ static bool take_kraft_file(struct kraft_log *log, const char *path, struct slic
 static bool parse_snapshot_name(const char *name, int64_t *offset, int32_t *epoch)
 {
     int64_t number = 0;
-    return strlen(name) == OFFSET_DIGITS + 1 + EPOCH_DIGITS + strlen(SNAPSHOT_SUFFIX) && name_ends_with(name, SNAPSHOT_SUFFIX) &&
+    return strlen(name) == OFFSET_DIGITS + 1 + EPOCH_DIGITS + strlen(SNAPSHOT_SUFFIX) && str_ends_with(name, SNAPSHOT_SUFFIX) &&
            str_parse_i64(slice_make(name, OFFSET_DIGITS), offset) &&
            str_parse_i64(slice_make(name + OFFSET_DIGITS + 1, EPOCH_DIGITS), &number) && checked_narrow_i32(number, epoch);
 }
@@ -160,7 +160,7 @@ static bool read_kraft_file(struct kraft_log *log, const char *path, struct find
     struct slice bytes;
     enum err err = file_map(path, &bytes);
     if (err) return findings_refuse(findings, "%s cannot be read: %s", path, err_text(err));
-    bool is_read = (name_ends_with(path, SNAPSHOT_SUFFIX) ? kraft_log_add_snapshot : kraft_log_add_segment)(log, path, bytes, findings);
+    bool is_read = (str_ends_with(path, SNAPSHOT_SUFFIX) ? kraft_log_add_snapshot : kraft_log_add_segment)(log, path, bytes, findings);
     file_unmap(bytes);
     return is_read;
 }
@@ -172,10 +172,10 @@ bool kraft_log_read_folder(struct kraft_log *log, struct env *env, const char *p
     enum err err = folder_list(env, &log->arena, path, &folder);
     if (err) return findings_refuse(findings, "%s cannot be read: %s", path, err_text(err));
     for (size_t i = 0; i < folder.count; i++)
-        if (name_ends_with(folder.entries[i].name, SNAPSHOT_SUFFIX)) snapshot = folder.entries[i].name;
+        if (str_ends_with(folder.entries[i].name, SNAPSHOT_SUFFIX)) snapshot = folder.entries[i].name;
     bool is_read = !snapshot || read_kraft_file(log, folder_join(&log->arena, path, snapshot), findings);
     for (size_t i = 0; is_read && i < folder.count; i++)
-        if (name_ends_with(folder.entries[i].name, ".log"))
+        if (str_ends_with(folder.entries[i].name, ".log"))
             is_read = read_kraft_file(log, folder_join(&log->arena, path, folder.entries[i].name), findings);
     return is_read;
 }

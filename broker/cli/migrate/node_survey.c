@@ -87,7 +87,7 @@ static bool open_surveyed_dir(struct migration *migration, struct migrated_dir *
             return findings_refuse(
                 findings, "%s has no " CHECKPOINT_META " of version 1. A cluster with ZooKeeper must move to KRaft first", dir->path);
         dir->meta = (struct log_dir_meta){.node_id = migration->raft.node_id, .broker_epoch = -1};
-        while (!uuid_from_random(env_random64(migration->env), env_random64(migration->env), &dir->meta.directory_id)) continue;
+        dir->meta.directory_id = env_random_uuid(migration->env);
     }
     if (uuid_is_zero(dir->meta.directory_id))
         return findings_refuse(findings, "%s has no directory.id: start Kafka 3.9 or newer on it once", dir->path);
@@ -238,7 +238,7 @@ static void check_log_dir(struct migration *migration, const struct migrated_dir
     buf_unref(text);
     if (folder_list(migration->env, &migration->arena, dir->path, &folder)) return; /* survey_each_log() says that */
     for (size_t i = 0; i < folder.count; i++)
-        if (name_ends_with(folder.entries[i].name, "-future"))
+        if (str_ends_with(folder.entries[i].name, "-future"))
             findings_refuse(&migration->findings, "%s/%s is being moved between directories: let %s end that", dir->path,
                             folder.entries[i].name, migration->direction->from);
 }

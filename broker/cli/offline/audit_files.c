@@ -1,7 +1,7 @@
 /* Input and output of `skiff check-log`: its report, and whole files. */
 #include "broker/cli/offline/audit_internal.h"
-#include "broker/client/arena_array.h"
 #include "broker/client/terminal.h"
+#include "common/array.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -124,8 +124,6 @@ int audit_read(struct arena *arena, const char *path, struct slice *bytes)
     return error;
 }
 
-static int compare_audit_names(const void *a, const void *b) { return strcmp(*(const char *const *)a, *(const char *const *)b); }
-
 int audit_list(struct arena *arena, const char *directory, const char ***names)
 {
     size_t count = 0, capacity = 16;
@@ -138,7 +136,7 @@ int audit_list(struct arena *arena, const char *directory, const char ***names)
     }
     int error = errno;
     (void)closedir(listing);
-    qsort(*names, count, sizeof **names, compare_audit_names);
+    qsort(*names, count, sizeof **names, compare_strings);
     return error;
 }
 

@@ -20,12 +20,6 @@
 
 /* ---- files: only read, because opening a log would recover it --------------------------------------------------------- */
 
-static bool has_extension(const char *name, const char *extension)
-{
-    const char *dot = strrchr(name, '.');
-    return dot && strcmp(dot, extension) == 0;
-}
-
 int64_t recover_last_write_s(const char *directory)
 {
     int64_t last_s = 0;
@@ -33,7 +27,7 @@ int64_t recover_last_write_s(const char *directory)
     DIR *dir = opendir(directory);
     if (!dir) return 0;
     for (struct dirent *entry; (entry = readdir(dir));) {
-        bool is_metadata = has_extension(entry->d_name, ".log") || has_extension(entry->d_name, ".snapshot");
+        bool is_metadata = str_ends_with(entry->d_name, ".log") || str_ends_with(entry->d_name, ".snapshot");
         if (is_metadata && fstatat(dirfd(dir), entry->d_name, &status, 0) == 0) last_s = max_i64(last_s, status.st_mtime);
     }
     (void)closedir(dir);
@@ -67,7 +61,7 @@ static bool read_log_offsets(const char *path, int64_t *start, int64_t *end)
     if (!dir) return false;
     *start = INT64_MAX;
     for (struct dirent *entry; (entry = readdir(dir));) {
-        bool is_segment = strlen(entry->d_name) > SEGMENT_DIGITS && has_extension(entry->d_name, ".log");
+        bool is_segment = strlen(entry->d_name) > SEGMENT_DIGITS && str_ends_with(entry->d_name, ".log");
         if (!is_segment || !str_parse_i64(slice_make(entry->d_name, SEGMENT_DIGITS), &base)) continue;
         *start = min_i64(*start, base);
         last_base = max_i64(last_base, base);

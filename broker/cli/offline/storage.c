@@ -29,13 +29,6 @@ struct storage_run {
     struct config *config;
 };
 
-static struct uuid draw_storage_id(struct env *env)
-{
-    struct uuid id;
-    while (!uuid_from_random(env_random64(env), env_random64(env), &id)) continue;
-    return id;
-}
-
 static int visit_storage(const struct storage_run *run, int (*visit)(const struct storage_run *run, const char *path))
 {
     struct slice lists[] = {config_log_dirs(run->config), run->config->values[CONFIG_METADATA_LOG_DIR].text}, dir;
@@ -76,7 +69,7 @@ static void note_stored_entry(void *is_used, const char *name, bool is_directory
 
 static int format_storage(const struct storage_run *run, const char *path)
 {
-    struct log_dir_meta meta = {.node_id = config_node_id(run->config), .directory_id = draw_storage_id(run->env), .broker_epoch = -1};
+    struct log_dir_meta meta = {.node_id = config_node_id(run->config), .directory_id = env_random_uuid(run->env), .broker_epoch = -1};
     struct writer text;
     bool is_used = false;
     memcpy(meta.cluster_id, run->cluster_id, sizeof run->cluster_id);
@@ -173,7 +166,7 @@ static int run_storage_verb(struct storage_run *run, const char *verb)
 {
     bool is_format = strcmp(verb, "format") == 0;
     if (strcmp(verb, "random-uuid") == 0) {
-        uuid_text(draw_storage_id(run->env), run->cluster_id);
+        uuid_text(env_random_uuid(run->env), run->cluster_id);
         return puts(run->cluster_id) < 0 ? CLI_FAILED : CLI_OK;
     }
     if (!run->file) return cli_misused(run->command, "%s needs the config of the node: -c FILE", verb);

@@ -18,7 +18,7 @@ static void on_order_reported(struct group_call *report, int64_t now_us)
     struct group_call *call = running->awaiting;
     for (uint32_t i = 0; call && i < running->order.count; i++) {
         enum kafka_error error = running->order.partitions[i].error;
-        call->request.order.partitions[i].error = error ? error : report->request.out.deleted;
+        call->request.order.partitions[i].error = error ? error : report->request.out.share_report;
     }
     group_request_deinit(&report->request);
     mem_free(running);

@@ -1,5 +1,6 @@
 #include "broker/registry/core/document.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
 #include "common/mem.h"
@@ -102,8 +103,6 @@ json_t *doc_loose_flag(const json_t *object, const char *name)
     return strcasecmp(text, "false") == 0 ? doc_flag(false) : NULL;
 }
 
-static int compare_json_names(const void *a, const void *b) { return strcmp(*(const char *const *)a, *(const char *const *)b); }
-
 const char **doc_sorted_names(json_t *container, struct arena *arena, size_t *count)
 {
     const struct jansson *lib = jansson();
@@ -115,7 +114,7 @@ const char **doc_sorted_names(json_t *container, struct arena *arena, size_t *co
         const char *name = lib->json_string_value(doc_at(container, i));
         if (name) names[found++] = name;
     }
-    qsort(names, found, sizeof *names, compare_json_names);
+    qsort(names, found, sizeof *names, compare_strings);
     *count = 0;
     for (size_t i = 0; i < found; i++)
         if (*count == 0 || strcmp(names[*count - 1], names[i]) != 0) names[(*count)++] = names[i];

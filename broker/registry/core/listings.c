@@ -1,5 +1,6 @@
 /* Requests that only read. See registry_internal.h. */
 #include "broker/registry/core/registry_internal.h"
+#include "common/array.h"
 #include "common/str.h"
 #include "common/version.h"
 
@@ -184,12 +185,6 @@ void serve_version_with_metadata(struct rest_call *call)
     (void)rest_refuse(call, REGISTRY_NO_SCHEMA, "Schema not found: no version of '%s' has these properties.", call->subject);
 }
 
-static int compare_schema_ids(const void *a, const void *b)
-{
-    int32_t first = *(const int32_t *)a, second = *(const int32_t *)b;
-    return (first > second) - (first < second);
-}
-
 static size_t count_version_links(const struct version_link *link)
 {
     size_t count = 0;
@@ -207,7 +202,7 @@ void serve_referrers(struct rest_call *call)
     for (; link; link = version_link_next(link))
         if ((!link->version->is_deleted || rest_flag(call, "deleted")) && rest_may_see(call, link->version->subject))
             ids[count++] = link->version->id;
-    qsort(ids, count, sizeof *ids, compare_schema_ids);
+    qsort(ids, count, sizeof *ids, compare_i32);
     for (size_t i = 0; i < count; i++)
         if ((i == 0 || ids[i] != ids[i - 1]) && rest_wants_item(call)) rest_add_item(call, doc_integer(ids[i]));
     rest_end_list(call);
@@ -402,7 +397,7 @@ static int compare_subject_versions(const void *a, const void *b)
 {
     const struct subject_version *first = *(const struct subject_version *const *)a, *second = *(const struct subject_version *const *)b;
     int order = strcmp(first->subject->name, second->subject->name);
-    return order ? order : compare_schema_ids(&first->number, &second->number);
+    return order ? order : compare_i32(&first->number, &second->number);
 }
 
 /* The versions of the id or GUID, by subject and number. The list ends with NULL, and is begun as the answer. */

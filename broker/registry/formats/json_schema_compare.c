@@ -64,7 +64,7 @@ static bool js_decimal(struct slice text, uint64_t *digits, int64_t *exponent)
     *digits = 0;
     *exponent = 0;
     if (!str_split(&text, 'E', &mantissa)) return false;
-    if (name_starts_with(text, "+")) text = slice_make(text.p + 1, text.n - 1);
+    if (str_begins_with(text, "+")) text = slice_make(text.p + 1, text.n - 1);
     if (text.p && !str_parse_i64(text, exponent)) return false;
     for (size_t i = 0; i < mantissa.n; i++) {
         if (mantissa.p[i] == '.') *exponent -= (int64_t)(mantissa.n - i - 1);

@@ -2,6 +2,7 @@
  * loaded later, from a list, so a long chain of them needs no stack. */
 #include "broker/registry/formats/json_schema_internal.h"
 #include "common/array.h"
+#include "common/str.h"
 
 const char *const js_kind_names[] = {"array", "object", "number", "string", "boolean", "null",  "integer", "true", "false",
                                      "enum",  "const",  "if",     "not",    "allOf",   "anyOf", "oneOf",   "$ref", NULL};
@@ -150,7 +151,7 @@ static struct js_node *js_load_typed(struct js_loader *l, const struct tree *jso
     struct js_node *node = js_new_node(l->work, kind, json);
     if (kind == JS_INTEGER) kind = JS_NUMBER;
     for (const struct js_limit *limit = js_limits; limit->keyword; limit++) {
-        bool is_flag = l->draft == JS_DRAFT_4 && name_starts_with(slice_str(limit->keyword), "exclusive");
+        bool is_flag = l->draft == JS_DRAFT_4 && str_begins_with(slice_str(limit->keyword), "exclusive");
         if (limit->kind == kind) (void)js_keyword(l, json, limit->keyword, is_flag ? KIND(TREE_BOOLEAN) : NUMBER);
     }
     if (kind == JS_OBJECT) js_load_object(l, node);
@@ -305,7 +306,7 @@ static struct slice js_standard_path(struct slice url)
 {
     static const char *const sites[] = {"http://json-schema.org/", "https://json-schema.org/"};
     for (size_t i = 0; i < 2; i++) {
-        if (name_starts_with(url, sites[i])) return slice_make(url.p + strlen(sites[i]), url.n - strlen(sites[i]));
+        if (str_begins_with(url, sites[i])) return slice_make(url.p + strlen(sites[i]), url.n - strlen(sites[i]));
     }
     return SLICE_NULL;
 }
@@ -313,9 +314,9 @@ static struct slice js_standard_path(struct slice url)
 static enum js_draft js_draft_of(struct slice url)
 {
     struct slice path = js_standard_path(url);
-    if (name_starts_with(path, "draft-04/") || name_starts_with(path, "schema")) return JS_DRAFT_4;
-    if (name_starts_with(path, "draft-06/")) return JS_DRAFT_6;
-    return name_starts_with(path, "draft/2019-09/") || name_starts_with(path, "draft/2020-12/") ? JS_DRAFT_2019 : JS_DRAFT_7;
+    if (str_begins_with(path, "draft-04/") || str_begins_with(path, "schema")) return JS_DRAFT_4;
+    if (str_begins_with(path, "draft-06/")) return JS_DRAFT_6;
+    return str_begins_with(path, "draft/2019-09/") || str_begins_with(path, "draft/2020-12/") ? JS_DRAFT_2019 : JS_DRAFT_7;
 }
 
 /* The list grows meanwhile. The standard's own schemas are taken on trust. */

@@ -22,7 +22,7 @@ static size_t js_origin_size(struct slice url)
 {
     size_t n = js_before(url, ':').n;
     if (n == url.n || js_before(url, '/').n < n || js_before(url, '#').n < n) return 0;
-    return name_starts_with(js_from(url, n), "://") ? n + 3 + js_before(js_from(url, n + 3), '/').n : n + 1;
+    return str_begins_with(js_from(url, n), "://") ? n + 3 + js_before(js_from(url, n + 3), '/').n : n + 1;
 }
 
 /* Removes "." and "..". */
@@ -126,10 +126,10 @@ static struct tree *js_find_url(const struct js_documents *documents, struct sli
 {
     struct tree *named = map_get(documents->by_url, url);
     struct slice address = js_before(url, '#'), fragment = js_from(url, address.n);
-    if (named || !name_starts_with(fragment, "#/")) return named;
+    if (named || !str_begins_with(fragment, "#/")) return named;
     struct tree *document = map_get(documents->by_url, address), *found = js_point(documents->work, document, js_from(fragment, 2));
     /* The registry lets "$defs" stand for the older "definitions". */
-    if (found || !name_starts_with(fragment, "#/$defs/")) return found;
+    if (found || !str_begins_with(fragment, "#/$defs/")) return found;
     return js_point(documents->work, tree_get(documents->work, document, "definitions"), js_from(fragment, strlen("#/$defs/")));
 }
 

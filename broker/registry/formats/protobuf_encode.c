@@ -4,6 +4,7 @@
  * messages of maps, and groups, come behind those. protoc would put each where its field is. */
 #include "broker/registry/formats/protobuf_descriptor_internal.h"
 #include "broker/registry/formats/protobuf_internal.h"
+#include "common/str.h"
 
 static void wire_put_varint(struct text *out, uint64_t value)
 {
@@ -165,7 +166,7 @@ static void pb_encode_fields(struct text *out, const struct pb_node *message)
         if (child->kind != PB_FIELD) continue;
         wire_put_bytes(out, MESSAGE_FIELD, pb_encode_field(work, child, message, pb_is_proto3_optional(child) ? next_made++ : -1));
         if (!pb_is_proto3_optional(child)) continue;
-        struct slice name = work_printf(work, "%s%.*s", name_starts_with(child->name, "_") ? "" : "_", SLICE_ARG(child->name));
+        struct slice name = work_printf(work, "%s%.*s", str_begins_with(child->name, "_") ? "" : "_", SLICE_ARG(child->name));
         while (!work->failed && (items_find(work, by_name, name) || items_find(work, message->oneofs, name))) {
             name = work_printf(work, "X%.*s", SLICE_ARG(name));
         }

@@ -3,6 +3,7 @@
 #include "broker/registry/formats/protobuf_internal.h"
 
 #include "common/base64.h"
+#include "common/str.h"
 
 struct pb_linker {
     struct work *work;
@@ -87,7 +88,7 @@ static struct pb_node *pb_find_full_name(struct pb_linker *l, const struct map *
 {
     work_spend(l->work, 4 + name.n / 8);
     struct pb_node *node = map_get(names, name);
-    if (node || l->has_built_ins || !(name_starts_with(name, "google.") || name_starts_with(name, "confluent."))) return node;
+    if (node || l->has_built_ins || !(str_begins_with(name, "google.") || str_begins_with(name, "confluent."))) return node;
     l->has_built_ins = true;
     struct items files = pb_built_in_files(l->work);
     ITEMS_FOR_EACH (l->work, files, struct pb_node, file) pb_add_file(l, file);
@@ -97,7 +98,7 @@ static struct pb_node *pb_find_full_name(struct pb_linker *l, const struct map *
 /* From the innermost scope outwards. */
 static struct pb_node *pb_find_name(struct pb_linker *l, const struct map *names, struct slice scope, struct slice name)
 {
-    if (name_starts_with(name, ".")) return pb_find_full_name(l, names, slice_make(name.p + 1, name.n - 1));
+    if (str_begins_with(name, ".")) return pb_find_full_name(l, names, slice_make(name.p + 1, name.n - 1));
     for (; scope.n > 0 && !l->work->failed; scope = name_scope(scope)) {
         l->candidate.n = 0;
         text_add(&l->candidate, scope);
@@ -157,7 +158,7 @@ static void pb_mark_missing_imports(struct work *work, const struct pb_node *fil
     ITEMS_FOR_EACH (work, imports, struct pb_node, import) {
         struct slice path = import->name;
         bool found =
-            name_starts_with(path, "google/protobuf/") || name_starts_with(path, "google/type/") || name_starts_with(path, "confluent/");
+            str_begins_with(path, "google/protobuf/") || str_begins_with(path, "google/type/") || str_begins_with(path, "confluent/");
         for (size_t i = 0; !found && i < source->reference_count; i++) found = work_same(work, path, source->references[i].name);
         import->is_missing = !found;
     }

@@ -2,6 +2,7 @@
  * may have dots and dashes. */
 #include "broker/registry/formats/protobuf_internal.h"
 #include "common/array.h"
+#include "common/str.h"
 
 #include <stdlib.h>
 
@@ -24,7 +25,7 @@ static struct slice pb_rest(const struct pb_parser *p) { return slice_make(p->te
 
 static bool pb_skip_past(struct pb_parser *p, const char *end)
 {
-    while (p->at < p->text.n && !name_starts_with(pb_rest(p), end)) p->at++;
+    while (p->at < p->text.n && !str_begins_with(pb_rest(p), end)) p->at++;
     if (p->at == p->text.n) return false;
     p->at += strlen(end);
     return true;
@@ -39,11 +40,11 @@ static int pb_peek(struct pb_parser *p)
             p->at++;
         } else if (c != '/') {
             return c;
-        } else if (name_starts_with(pb_rest(p), "/*")) {
+        } else if (str_begins_with(pb_rest(p), "/*")) {
             p->at += 2;
             if (!pb_skip_past(p, "*/")) pb_refuse(p, "the comment does not end");
         } else {
-            if (!name_starts_with(pb_rest(p), "//")) return c;
+            if (!str_begins_with(pb_rest(p), "//")) return c;
             (void)pb_skip_past(p, "\n");
         }
     }
@@ -93,7 +94,7 @@ static struct slice pb_read_word(struct pb_parser *p) { return pb_read_part(p, t
 
 static bool pb_take_word(struct pb_parser *p, const char *word)
 {
-    if (pb_peek(p) != word[0] || !name_starts_with(pb_rest(p), word) || pb_word_size(pb_rest(p), true) != strlen(word)) return false;
+    if (pb_peek(p) != word[0] || !str_begins_with(pb_rest(p), word) || pb_word_size(pb_rest(p), true) != strlen(word)) return false;
     p->at += strlen(word);
     return true;
 }

@@ -6,6 +6,7 @@
 #include "broker/registry/formats/protobuf_internal.h"
 #include "common/array.h"
 #include "common/mem.h"
+#include "common/str.h"
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf" /* scripts copy it from a file into the request */
 
@@ -53,7 +54,7 @@ static struct slice schema_message(struct arena *arena, struct slice text)
 static struct slice schema_own_text(struct work *work, struct slice text)
 {
     if (!text_is_utf8(text)) work_fail(work, "The schema is not valid UTF-8");
-    if (name_starts_with(text, BYTE_ORDER_MARK)) text = slice_make(text.p + strlen(BYTE_ORDER_MARK), text.n - strlen(BYTE_ORDER_MARK));
+    if (str_begins_with(text, BYTE_ORDER_MARK)) text = slice_make(text.p + strlen(BYTE_ORDER_MARK), text.n - strlen(BYTE_ORDER_MARK));
     return work_copy(work, text);
 }
 

@@ -23,7 +23,7 @@ static struct items tags_after_edit(struct work *work, struct items tags, const 
 
 static struct slice tags_path(const struct schema_tag_edit *edit)
 {
-    return name_starts_with(edit->path, ".") ? slice_make(edit->path.p + 1, edit->path.n - 1) : edit->path;
+    return str_begins_with(edit->path, ".") ? slice_make(edit->path.p + 1, edit->path.n - 1) : edit->path;
 }
 
 static void tags_refuse_path(struct work *work, const struct schema_tag_edit *edit)

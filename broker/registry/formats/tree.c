@@ -28,7 +28,7 @@ static int tree_peek(const struct tree_parser *p) { return p->at < p->text.n && 
 
 static bool tree_take(struct tree_parser *p, const char *word)
 {
-    if (tree_peek(p) != word[0] || !name_starts_with(slice_make(p->text.p + p->at, p->text.n - p->at), word)) return false;
+    if (tree_peek(p) != word[0] || !str_begins_with(slice_make(p->text.p + p->at, p->text.n - p->at), word)) return false;
     p->at += strlen(word);
     return true;
 }
@@ -42,7 +42,7 @@ static void tree_skip_blanks(struct tree_parser *p)
         } else if (p->dialect == TREE_AVRO && tree_take(p, "//")) {
             while ((c = tree_peek(p)) >= 0 && c != '\n' && c != '\r') p->at++;
         } else if (p->dialect == TREE_AVRO && tree_take(p, "/*")) {
-            while (tree_peek(p) >= 0 && !name_starts_with(slice_make(p->text.p + p->at, p->text.n - p->at), "*/")) p->at++;
+            while (tree_peek(p) >= 0 && !str_begins_with(slice_make(p->text.p + p->at, p->text.n - p->at), "*/")) p->at++;
             if (!tree_take(p, "*/")) tree_refuse(p, "the comment does not end");
         } else {
             return;

@@ -1,5 +1,6 @@
 #include "broker/registry/formats/work_internal.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
 #include "common/checked.h"
@@ -142,12 +143,6 @@ struct slice name_scope(struct slice name)
     return slice_make(name.p, before ? before - 1 : 0);
 }
 
-bool name_starts_with(struct slice name, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    return name.p && name.n >= n && memcmp(name.p, prefix, n) == 0;
-}
-
 int word_index(const char *const *words, struct slice word)
 {
     for (int i = 0; words[i]; i++) {
@@ -215,12 +210,10 @@ struct items items_sorted(struct work *work, struct items items, int (*compare)(
     return (struct items){from, items.count, 0};
 }
 
-static int order_of_names(const void *a, const void *b) { return slice_compare(*(const struct slice *)a, *(const struct slice *)b); }
-
 struct items items_by_name(struct work *work, struct items items)
 {
     ITEMS_FOR_EACH (work, items, const struct slice, name) work_spend(work, name->n / BYTES_PER_STEP);
-    return items_sorted(work, items, order_of_names);
+    return items_sorted(work, items, compare_slices);
 }
 
 void *items_find(struct work *work, struct items sorted, struct slice name)
@@ -228,7 +221,7 @@ void *items_find(struct work *work, struct items sorted, struct slice name)
     for (uint32_t low = 0, high = sorted.count; low < high;) {
         uint32_t middle = low + (high - low) / 2;
         work_spend(work, 1 + name.n / BYTES_PER_STEP);
-        int order = order_of_names(&name, sorted.at[middle]);
+        int order = compare_slices(&name, sorted.at[middle]);
         if (order == 0) return sorted.at[middle];
         if (order > 0) low = middle + 1;
         if (order < 0) high = middle;
@@ -239,7 +232,7 @@ void *items_find(struct work *work, struct items sorted, struct slice name)
 void *items_repeated(struct items sorted)
 {
     for (uint32_t i = 1; i < sorted.count; i++) {
-        if (order_of_names(sorted.at[i - 1], sorted.at[i]) == 0) return sorted.at[i];
+        if (compare_slices(sorted.at[i - 1], sorted.at[i]) == 0) return sorted.at[i];
     }
     return NULL;
 }

@@ -67,7 +67,6 @@ struct slice work_qualified(struct work *work, struct slice scope, struct slice 
 /* What stands before the last dot (empty without one), and what stands behind it. */
 struct slice name_scope(struct slice name);
 struct slice name_last_part(struct slice name);
-bool name_starts_with(struct slice name, const char *prefix);
 /* The index of `word` in a list that ends with NULL, or -1. */
 int word_index(const char *const *words, struct slice word);
 

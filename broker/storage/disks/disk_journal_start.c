@@ -108,7 +108,7 @@ static int64_t wanted_journal_bytes(const struct log_dir *dir)
 
 static enum err create_dir_journal(struct log_dir *dir, int64_t bytes)
 {
-    struct journal_identity identity = {.directory_id = dir->meta.directory_id, .journal_id = log_dir_draw_id(dir)};
+    struct journal_identity identity = {.directory_id = dir->meta.directory_id, .journal_id = env_random_uuid(dir->env)};
     enum err err = journal_create(dir->env, dir->path, identity, bytes, &dir->journal.ring);
     if (err == ERR_OK) {
         dir->journal.id = identity.journal_id;

@@ -241,7 +241,6 @@ void log_dir_destroy(struct log_dir *dir);
 NODISCARD enum err log_dir_leave_unread(struct log_dir *dir, enum err err, const char *reason);
 /* From partition.metadata in its entry `name`, waiting for the disk. Zero: unknown. */
 struct uuid log_dir_read_topic_id(const struct log_dir *dir, const char *name);
-struct uuid log_dir_draw_id(const struct log_dir *dir);
 NODISCARD enum err log_dir_write_meta_wait(struct log_dir *dir);
 /* To be called before the traces of damage are removed. Takes the broker epoch off the disk until this broker has registered. */
 NODISCARD enum err log_dir_note_damage(struct log_dir *dir);

@@ -17,13 +17,6 @@ bool log_dir_join(const char *directory, const char *name, char path[static PATH
     return n > 0 && n < PATH_BYTES_MAX;
 }
 
-struct uuid log_dir_draw_id(const struct log_dir *dir)
-{
-    struct uuid id;
-    while (!uuid_from_random(env_random64(dir->env), env_random64(dir->env), &id)) continue;
-    return id;
-}
-
 enum err log_dir_write_meta_wait(struct log_dir *dir)
 {
     struct writer w;
@@ -51,7 +44,7 @@ enum err log_dir_note_damage(struct log_dir *dir)
 static enum err begin_identity(struct log_dir *dir, int32_t node_id)
 {
     dir->meta = (struct log_dir_meta){.node_id = node_id, .broker_epoch = -1, .more_shards = dir->disks->options.more_shards};
-    dir->meta.directory_id = log_dir_draw_id(dir);
+    dir->meta.directory_id = env_random_uuid(dir->env);
     return ERR_OK;
 }
 
@@ -116,7 +109,7 @@ static enum err read_identity(struct log_dir *dir, int32_t node_id, char *reason
     err = check_shard_count(dir, &dir->meta, reason, reason_size);
     if (err != ERR_OK) return err;
     if (!uuid_is_zero(dir->meta.directory_id)) return ERR_OK;
-    dir->meta.directory_id = log_dir_draw_id(dir);
+    dir->meta.directory_id = env_random_uuid(dir->env);
     return log_dir_write_meta_wait(dir);
 }
 

@@ -258,7 +258,7 @@ NOT_INLINED static enum err make_shard_folder(const struct layout_dir *dir, uint
     char path[PATH_BYTES_MAX];
     struct log_dir_meta meta = dir->meta;
     meta.is_resharding = false;
-    while (!uuid_from_random(env_random64(dir->env), env_random64(dir->env), &meta.directory_id)) continue;
+    meta.directory_id = env_random_uuid(dir->env);
     enum err err = env_mkdir_durable(dir->env, shard_folder(dir->path, shard, path));
     if (!err) err = write_folder_meta(dir->env, path, &meta);
     if (!err) err = copy_lines(dir->env, INVENTORY_FILE, dir->path, NULL, path, (struct replica_share){shard, dir->count});

@@ -28,8 +28,6 @@ int64_t plog_purged_end(const struct plog *log);
 /* For a follower, with the two offsets of its leader. plog_append_follower() takes compacted batches a little later, when they are durable.
  */
 NODISCARD enum err plog_allow_gaps(struct plog *log, int64_t gaps_end, int64_t purged_end);
-/* The records from `offset` on count as not compacted, durably with the next flush. */
-NODISCARD enum err plog_forget_cleaned(struct plog *log, int64_t offset);
 
 /* ---- whether to clean it ------------------------------------------------------------------------------------------- */
 

@@ -148,16 +148,6 @@ enum err plog_recover_marks(struct plog *log, int64_t found_gaps_end)
     return err ? err : env_commit_wait(log->shared->env, NULL, 0, &directory, 1);
 }
 
-enum err plog_forget_cleaned(struct plog *log, int64_t offset)
-{
-    struct compaction_marks marks = plog_marks(log);
-    plog_stop_cleaning(log);
-    if (marks.cleaned_end <= offset) return ERR_OK;
-    marks.cleaned_end = offset;
-    file_set_add_directory(&log->unsynced, log->directory);
-    return plog_check(log, plog_set_marks(log, marks));
-}
-
 static void on_gaps_committed(struct env_op *op, enum err err, int64_t now_us)
 {
     (void)now_us;

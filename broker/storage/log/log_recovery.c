@@ -32,12 +32,6 @@
 
 /* ---- look ---------------------------------------------------------------------------------------------------------- */
 
-static bool ends_with(const char *name, const char *suffix)
-{
-    size_t n = strlen(name), m = strlen(suffix);
-    return n >= m && strcmp(name + n - m, suffix) == 0;
-}
-
 static void add_junk(struct recovery *recovery, const char *name)
 {
     ARRAY_GROW_BY_COUNT(recovery->junk, recovery->junk_count);
@@ -68,10 +62,10 @@ static void on_file(void *context, const char *name, bool is_directory)
     if (strcmp(name, ABORT_LIST_FILE) == 0) recovery->has_abort_list = true;
     plog_note_generation(log, name);
     plog_note_marks(log, name);
-    if (ends_with(name, ".deleted") && parse_file_name(name, &offset, &suffix))
+    if (str_ends_with(name, ".deleted") && parse_file_name(name, &offset, &suffix))
         recovery->has_expired |= offset >= recovery->claims->log_start;
     for (size_t i = 0; i < ARRAY_COUNT(leftovers); i++)
-        if (ends_with(name, leftovers[i])) {
+        if (str_ends_with(name, leftovers[i])) {
             add_junk(recovery, name);
             return;
         }

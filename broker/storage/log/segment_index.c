@@ -1,5 +1,6 @@
 #include "broker/storage/log/segment_index.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
@@ -19,19 +20,12 @@ size_t segment_index_bytes(const struct segment_index *index)
     return index->offset_capacity * sizeof *index->offsets + index->time_capacity * sizeof *index->times;
 }
 
-static void *grow_index(void *entries, uint32_t count, uint32_t *capacity, size_t size)
-{
-    if (count < *capacity) return entries;
-    *capacity = *capacity ? 2 * *capacity : 8;
-    return mem_realloc(entries, *capacity, size);
-}
-
 void segment_index_add_offset(struct segment_index *index, uint32_t relative, uint32_t position)
 {
     const struct offset_entry *last = index->offset_count ? &index->offsets[index->offset_count - 1] : NULL;
     ASSERT(relative <= INT32_MAX && position <= INT32_MAX);
     ASSERT_IMPLIES(last, last->relative < relative && last->position < position);
-    index->offsets = grow_index(index->offsets, index->offset_count, &index->offset_capacity, sizeof *index->offsets);
+    ARRAY_GROW(index->offsets, index->offset_count, index->offset_capacity, 8);
     index->offsets[index->offset_count++] = (struct offset_entry){relative, position};
 }
 
@@ -41,7 +35,7 @@ void segment_index_add_time(struct segment_index *index, int64_t timestamp_ms, u
     ASSERT(relative <= INT32_MAX);
     if (last && timestamp_ms <= last->timestamp_ms) return;
     ASSERT_IMPLIES(last, last->relative <= relative);
-    index->times = grow_index(index->times, index->time_count, &index->time_capacity, sizeof *index->times);
+    ARRAY_GROW(index->times, index->time_count, index->time_capacity, 8);
     index->times[index->time_count++] = (struct time_entry){timestamp_ms, relative, 0};
 }
 

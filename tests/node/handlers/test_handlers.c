@@ -5,6 +5,7 @@
 #include "broker/handlers/handler.h"
 #include "common/config/topic_config.h"
 #include "proto/errors.h"
+#include "tests/support/codec_text.h"
 #include "tests/support/suite.h"
 
 static struct uuid topic_id_of(struct fixture *f, const char *name)

@@ -4,6 +4,7 @@
 #include "broker/handlers/handler.h"
 #include "common/prng.h"
 #include "proto/refusal.h"
+#include "tests/support/codec_text.h"
 #include "tests/support/suite.h"
 
 /* ---- the answer ------------------------------------------------------------------------------------------------------ */

@@ -4,6 +4,7 @@
 #include "proto/codec.h"
 #include "proto/codec_fields.h"
 #include "proto/schema.h"
+#include "tests/support/codec_text.h"
 #include "tests/support/suite.h"
 
 #define ARENA_CAP (64u << 20)

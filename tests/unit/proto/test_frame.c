@@ -2,6 +2,7 @@
 #include "common/limits.h"
 #include "proto/api.h"
 #include "proto/frame.h"
+#include "tests/support/codec_text.h"
 #include "tests/support/suite.h"
 
 /* The frame behind its size, which is checked. */
@@ -11,26 +12,6 @@ static struct slice frame_of(const struct writer *w)
     ck_assert_int_eq(reader_i32(&r), (int32_t)writer_size(w) - 4);
     return slice_make(r.p, r.left);
 }
-
-START_TEST(sizes)
-{
-    ck_assert(frame_check_size(-1, 100) == ERR_CORRUPT);
-    ck_assert(frame_check_size(0, 100) == ERR_CORRUPT);
-    ck_assert(frame_check_size(FRAME_BYTES_MIN - 1, 100) == ERR_CORRUPT);
-    ck_assert(frame_check_size(FRAME_BYTES_MIN, 100) == ERR_OK);
-    ck_assert(frame_check_size(100, 100) == ERR_OK);
-    ck_assert(frame_check_size(101, 100) == ERR_LIMIT);
-    ck_assert(frame_check_size(INT32_MAX, 100) == ERR_LIMIT);
-}
-END_TEST
-
-START_TEST(other_protocols_are_named)
-{
-    ck_assert_str_eq(frame_foreign_protocol((const uint8_t *)"GET / HTTP/1.1"), "an HTTP request");
-    ck_assert_str_eq(frame_foreign_protocol((const uint8_t *)"\x16\x03\x01\x02\x00"), "a TLS handshake");
-    ck_assert_ptr_null(frame_foreign_protocol((const uint8_t *)"\0\0\0\x20"));
-}
-END_TEST
 
 START_TEST(header_versions)
 {
@@ -163,24 +144,14 @@ END_TEST
 
 START_TEST(the_table_of_apis)
 {
-    char row[100];
-    api_print_row(API_PRODUCE, row, sizeof row);
-    ck_assert_str_eq(row, "| 0 | Produce | 3-13 | 9+ |");
-    api_print_row(API_INIT_PRODUCER_ID, row, sizeof row);
-    ck_assert_str_eq(row, "| 22 | InitProducerId | 0-6 (latest unstable) | 2+ |");
     ck_assert_int_eq(api_version_max_stable(API_INIT_PRODUCER_ID), 5);
-    api_print_row(API_LEADER_AND_ISR, row, sizeof row);
-    ck_assert_str_eq(row, "| 4 | LeaderAndIsr | none | none |");
     ck_assert(!api_is_known(API_LEADER_AND_ISR));
-    ck_assert_uint_eq(api_print_row(API_KEY_COUNT, row, sizeof row), 0);
 }
 END_TEST
 
 int main(void)
 {
     const struct test tests[] = {
-        TEST(sizes),
-        TEST(other_protocols_are_named),
         TEST(header_versions),
         TEST(client_ids_are_never_compact),
         TEST(malformed_headers),

@@ -91,7 +91,7 @@ static enum kafka_error report(struct ask *with_order, uint32_t failed)
         part->error = failed & mask_of(topic_number(part->topic_id), &part->partition, 1) ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE;
     ask->request.in.share_report = order;
     send(&f, ask);
-    return ask->request.out.deleted;
+    return ask->request.out.share_report;
 }
 
 static struct ask *set_offset_in(const char *topic, int32_t partition, int64_t offset)

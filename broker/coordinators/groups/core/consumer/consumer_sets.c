@@ -1,6 +1,7 @@
 /* See consumer_sets.h. */
 #include "broker/coordinators/groups/core/consumer/consumer_sets.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
 
@@ -84,14 +85,12 @@ struct held_topic *held_set_by_topic(const struct held_set *set, struct arena *a
 
 /* ---- names ---- */
 
-static int compare_set_names(const void *a, const void *b) { return slice_compare(*(const struct slice *)a, *(const struct slice *)b); }
-
 struct name_set name_set_make(const struct slice *names, int32_t count)
 {
     if (count <= 0) return (struct name_set){0};
     struct name_set set = {mem_calloc((size_t)count, sizeof *names), 1};
     memcpy(set.items, names, (size_t)count * sizeof *names);
-    qsort(set.items, (size_t)count, sizeof *names, compare_set_names);
+    qsort(set.items, (size_t)count, sizeof *names, compare_slices);
     for (int32_t i = 1; i < count; i++)
         if (!slice_equal(set.items[set.count - 1], set.items[i])) set.items[set.count++] = set.items[i];
     return set;
@@ -105,7 +104,7 @@ void name_set_deinit(struct name_set *set)
 
 bool name_set_has(const struct name_set *set, struct slice name)
 {
-    return set->count > 0 && bsearch(&name, set->items, (size_t)set->count, sizeof name, compare_set_names) != NULL;
+    return set->count > 0 && bsearch(&name, set->items, (size_t)set->count, sizeof name, compare_slices) != NULL;
 }
 
 bool name_set_equal(const struct name_set *a, const struct name_set *b)
