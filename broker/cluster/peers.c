@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-#define LINK_CONNECT_US 3000000
+#define LINK_CONNECT_US  3000000
 #define LINKS_PER_BROKER 4
 
 struct peers {
