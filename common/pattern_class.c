@@ -3,7 +3,6 @@
 
 #include "common/array.h"
 #include "common/checked.h"
-#include "common/mem.h"
 #include "common/str.h"
 
 #define CHARACTER_MAX 0x10ffff

@@ -3,8 +3,6 @@
 #include "common/assert.h"
 #include "proto/schema.h"
 
-#include <stdio.h>
-
 static const struct schema_api *find_api(int16_t key)
 {
     if (key < 0 || key >= API_KEY_COUNT || !schema_apis[key].name) return NULL;

@@ -76,12 +76,6 @@ void client_complain(struct client *client, const char *format, ...)
 
 /* ---- one question -------------------------------------------------------------------------------------------------- */
 
-static void on_client_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
-{
-    (void)channel, (void)err, (void)now_us;
-    ((struct client_node *)user)->channel = NULL;
-}
-
 static void on_client_answered(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
 {
     struct question *question = call->user;
@@ -93,7 +87,7 @@ static void on_client_answered(struct channel_call *call, enum err err, struct b
 
 static enum err exchange(struct client *client, struct client_node *node, struct question *question, struct buf *body)
 {
-    struct channel_handler handler = {.on_closed = on_client_closed, .user = node};
+    struct channel_handler handler = {.on_closed = channel_clear_pointer, .user = &node->channel};
     struct env_piece piece = env_piece_buf(body);
     const struct credentials *credentials = credentials_get();
     struct dialer *dialer = &client->dialer;

@@ -2,11 +2,8 @@
 
 #include "common/array.h"
 #include "common/mutant.h"
-#include "common/str.h"
 #include "controller/control/deletion_control.h"
 #include "controller/control/scram_control.h"
-
-#include <stdio.h>
 
 static const Skiff__FeatureRange *find_feature_range(Skiff__FeatureRange *const *ranges, size_t count, const char *name)
 {

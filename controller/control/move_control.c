@@ -3,7 +3,6 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/config/drain_order.h"
-#include "common/str.h"
 #include "controller/control/note_control.h"
 #include "controller/control/partition_edit.h"
 #include "controller/metadata/cordon.h"

@@ -7,8 +7,6 @@
 #include "proto/auth/scram.h"
 #include "proto/pb.h"
 
-#include <stdio.h>
-
 #define CREDENTIALS_MAX      100000 /* in a cluster, for each mechanism */
 #define CREDENTIAL_BYTES_MAX 256 /* of a salt or a salted password */
 

@@ -10,7 +10,6 @@
 
 #include "common/assert.h"
 #include "common/backoff.h"
-#include "common/checked.h"
 #include "common/mem.h"
 #include "controller/quorum/raft_contacts.h"
 #include "controller/quorum/raft_node_internal.h"

@@ -6,7 +6,6 @@
 #include "common/mem.h"
 #include "common/str.h"
 #include "controller/security/node_security.h"
-#include "proto/pb.h"
 
 #include <errno.h>
 #include <fcntl.h>

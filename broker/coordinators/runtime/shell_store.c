@@ -3,7 +3,6 @@
 
 #include "common/array.h"
 #include "common/assert.h"
-#include "common/checked.h"
 #include "common/mem.h"
 
 #define DOUBT_POLL_US     20000

@@ -4,7 +4,6 @@
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
-#include "common/mem.h"
 #include "common/mutant.h"
 
 uint32_t spans_find(const struct share_window *window, int64_t offset)
