@@ -42,7 +42,7 @@ AR     := $(TOOL_PREFIX)ar
 B      := $(B)-$(CROSS)
 endif
 
-# ---- compilers and flags (docs/STYLE.md) -----------------------------------------------------------------------------
+# ---- compilers and flags (docs/internals/contributing.md) -----------------------------------------------------------------------------
 CC_IS_CLANG := $(shell $(CC) --version 2>/dev/null | grep -q clang && echo 1)
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes -Wmissing-prototypes \
         -Wold-style-definition -Wvla -Wundef -Wformat=2 -Wcast-qual -Wwrite-strings -Wpointer-arith -Wnull-dereference \
@@ -297,7 +297,7 @@ clean: ## remove build/
 	rm -rf build
 help:
 	@grep -hE '^[a-z][a-z-]*:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1\t\2/' | expand -t 18
-	@echo 'docs/TESTING.md has the targets for single kinds of tests.'
+	@echo 'docs/internals/testing.md has the targets for single kinds of tests.'
 .PHONY: all clean help demo demo-run deps
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

@@ -11,7 +11,7 @@ static const char EPILOGUE[] =
     "Without a config it is a single node on localhost:9092, which keeps its data in your home and prints where. "
     "Another port, another place:\n"
     "  skiff server --override port=9192 --override log.dirs=/var/lib/skiff\n\n"
-    "`skiff internal config-table` lists all settings with their defaults; docs/SETTINGS.md has the same table.\n"
+    "`skiff internal config-table` lists all settings with their defaults; docs/reference/settings.md has the same table.\n"
     "SIGTERM, SIGINT and SIGHUP end the node in order, a second one at once.\n";
 
 /* Prints `argument` only up to a "=", because a password may follow. */

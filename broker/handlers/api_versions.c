@@ -1,4 +1,4 @@
-/* ApiVersions: the first request of every client (docs/PROTOCOL.md; KIP-511, KIP-584). */
+/* ApiVersions: the first request of every client (docs/reference/protocol.md; KIP-511, KIP-584). */
 #include "broker/coordinators/transactions/hanging_watch.h"
 #include "broker/handlers/handler.h"
 #include "common/version.h"

@@ -1,4 +1,4 @@
-/* How a request reaches the shards that have its partitions, groups or transactional ids (docs/SHARDS.md). Its *home* is the shard with
+/* How a request reaches the shards that have its partitions, groups or transactional ids (docs/operate/production.md). Its *home* is the shard with
  * its connection, which also answers.
  *
  *   shard_produce.c, shard_fetch.c   Home handles the request, and sends each shard its part of the replica manager's struct.

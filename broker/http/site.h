@@ -1,4 +1,4 @@
-/* The dashboard and its JSON routes (docs/DASHBOARD.md): everything on the HTTP port but /metrics, /health and /ready.
+/* The dashboard and its JSON routes (docs/reference/http-api.md): everything on the HTTP port but /metrics, /health and /ready.
  *
  * libmicrohttpd's thread checks a request and serves files, but never waits. A request for JSON becomes a visit: its connection is put
  * aside while a thread of its own waits for a worker. Bodies and answers lie in memory files, so the node's heap does not grow. */

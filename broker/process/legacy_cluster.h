@@ -1,5 +1,5 @@
 /* Turns a config from the days of ZooKeeper into what a controller needs: a port that other nodes reach, seeds, and whether it may found a
- * cluster (docs/LEGACY.md; controller/quorum/raft_meeting.c has the rest). For the main thread, before the controller starts. */
+ * cluster (docs/operate/migrate.md; controller/quorum/raft_meeting.c has the rest). For the main thread, before the controller starts. */
 #ifndef SKIFF_BROKER_PROCESS_LEGACY_CLUSTER_H
 #define SKIFF_BROKER_PROCESS_LEGACY_CLUSTER_H
 

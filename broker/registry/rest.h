@@ -1,4 +1,4 @@
-/* The schema registry of a node (docs/REGISTRY.md): the shell around broker/registry/core.
+/* The schema registry of a node (docs/use/schema-registry.md): the shell around broker/registry/core.
  *
  *   client --> registry loop: TLS --socket pair--> libmicrohttpd's thread --> registry loop: login, catalog, answer
  *                                                                                   |  as a client of the brokers

@@ -131,7 +131,7 @@ static void tell_set_aside(const struct replica_aside *aside, const char *path)
     env_mark(env, "a replica set records aside");
     log_line(env_logger(env), LOG_ERROR, "replica",
              "%s: offsets %lld to %lld may have been acknowledged, but are no part of the partition's history any more. They are set aside "
-             "in %s: see docs/DAMAGE.md",
+             "in %s: see docs/operate/corruption.md",
              REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, path);
 }
 

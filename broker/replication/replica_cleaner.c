@@ -1,4 +1,4 @@
-/* Decides which replicas are compacted, and when. Leaders and followers each clean their own log. See docs/COMPACTION.md. */
+/* Decides which replicas are compacted, and when. Leaders and followers each clean their own log. See docs/use/topics.md. */
 #include "broker/replication/replica_cleaner_internal.h"
 
 #include "common/checked.h"
@@ -117,7 +117,7 @@ static void tell_uncleanable(const struct running_cleaning *run, enum err err)
     else
         log_line(
             logger, LOG_ERROR, "cleaner",
-            "%s cannot be compacted and will grow: its batch at offset %lld cannot be read: %s. See docs/COMPACTION.md, \"When it stops\"",
+            "%s cannot be compacted and will grow: its batch at offset %lld cannot be read: %s. See docs/use/topics.md, \"When it stops\"",
             name, (long long)run->cleaning.bad_offset, err == ERR_NOT_FOUND ? "the library of its codec is not installed" : err_text(err));
 }
 

@@ -306,7 +306,7 @@ static bool find_missing(struct tier_job *job, const Skiff__TierManifest *manife
     env_mark(tier_job_env(job), "a sweep missed segments");
     (void)snprintf(reason, sizeof reason,
                    "the object store has lost objects of %zu segments, from offset %lld on. %zu of them are not on this broker any more "
-                   "(see docs/TIERED.md); the others are copied again",
+                   "(see docs/operate/tiered-storage.md); the others are copied again",
                    keeper->missing.count, (long long)first, offloaded);
     tiers_report(tier->tiers, REPLICA_NAME(tier->replica), reason);
     return false;

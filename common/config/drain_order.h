@@ -1,4 +1,4 @@
-/* An item of the setting drained.brokers, in which `skiff node` tells the controller what to do (docs/NODES.md):
+/* An item of the setting drained.brokers, in which `skiff node` tells the controller what to do (docs/operate/scaling.md):
  *
  *   3            the replicas of broker 3 move to the other brokers
  *   3:5          they move to broker 5

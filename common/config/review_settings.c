@@ -1,4 +1,4 @@
-/* Settings that bear on access, safety or results, and that a node cannot obey. See review.h and docs/UPGRADE.md. */
+/* Settings that bear on access, safety or results, and that a node cannot obey. See review.h and docs/operate/upgrade.md. */
 #include "common/array.h"
 #include "common/config/listener_settings.h"
 #include "common/config/review.h"
@@ -146,7 +146,7 @@ void config_review_settings(struct config *config, const struct listeners *liste
     if (config_flag(config, CONFIG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE) && config->values[CONFIG_REMOTE_LOG_STORAGE_URL].text.n == 0 &&
         config_has_role(config, "broker"))
         config_add_finding(config, CONFIG_IGNORED, "remote.log.storage.system.enable=true has no effect without remote.log.storage.url",
-                           "Kafka's plugins cannot be loaded: see docs/TIERED.md");
+                           "Kafka's plugins cannot be loaded: see docs/operate/tiered-storage.md");
     for (enum config_key key = 0; key < CONFIG_COUNT; key++)
         if (config_is_set(config, key)) review_value(config, key, slice_str(config_table[key].name), &config->values[key]);
     for (const struct listener_setting *each = config->listener_settings; each; each = each->next)

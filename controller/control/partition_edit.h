@@ -2,7 +2,7 @@
  *
  *   partition_edit_begin()  ->  which replicas leave or come, and what is wanted  ->  partition_edit_finish()
  *
- * These rules keep P-ISR, P-PE and Q-LEADER (docs/INVARIANTS.md). The ELR is that of KIP-966.
+ * These rules keep P-ISR, P-PE and Q-LEADER (docs/internals/invariants.md). The ELR is that of KIP-966.
  *
  *  E1  While the ISR has at least min.insync.replicas members (or all replicas) the ELR is empty. With fewer members the high watermark
  *      stands still. So a replica that leaves the ISR then holds every committed record, and joins the ELR.

@@ -257,7 +257,7 @@ int32_t image_min_isr(const struct image *image, const struct image_topic *topic
 int32_t image_min_isr_configured(const struct image *image, const struct image_topic *topic);
 /* Hash of the whole replicated state: equal images have equal hashes. O(size). */
 uint64_t image_hash(const struct image *image);
-/* Asserts the invariant P-ISR (docs/INVARIANTS.md) and that the whole image is consistent. O(size). */
+/* Asserts the invariant P-ISR (docs/internals/invariants.md) and that the whole image is consistent. O(size). */
 void image_check(const struct image *image);
 
 #endif

@@ -190,7 +190,7 @@ void raft_contacts_other_generation(struct raft_contacts *contacts, int32_t node
     note_contact_answer(contact, RAFT_CONTROLLER_FAILS);
     (void)snprintf(contact->text, sizeof contact->text, "it is of generation %u of the quorum, this node of %u: %s", theirs, ours,
                    theirs == ours ? "`skiff recover` was run on two nodes; run it once more on the one whose metadata shall count. After "
-                                    "`skiff adopt`, see docs/MIGRATION.md"
+                                    "`skiff adopt`, see docs/operate/migrate.md"
                                   : "its version is older than `skiff recover`: upgrade it");
 }
 

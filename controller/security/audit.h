@@ -1,4 +1,4 @@
-/* The audit log (docs/SECURITY.md): one JSON object for each refused and each administrative call. One owner thread. */
+/* The audit log (docs/operate/security.md): one JSON object for each refused and each administrative call. One owner thread. */
 #ifndef SKIFF_CONTROLLER_SECURITY_AUDIT_H
 #define SKIFF_CONTROLLER_SECURITY_AUDIT_H
 

@@ -9,14 +9,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no active controller: no failed leader is replaced."
-          runbook: docs/RUNBOOK.md#skiffnoactivecontroller
+          runbook: docs/operate/runbook.md#skiffnoactivecontroller
 
       - alert: SkiffDiskFailed
         expr: skiff_offline_log_dirs > 0
         labels: {severity: critical}
         annotations:
           summary: "A log directory of {{ $labels.instance }} has failed."
-          runbook: docs/RUNBOOK.md#skiffdiskfailed
+          runbook: docs/operate/runbook.md#skiffdiskfailed
 
       - alert: SkiffDiskFull
         expr: skiff_full_log_dirs > 0
@@ -24,7 +24,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A log directory of {{ $labels.instance }} is full and takes no records."
-          runbook: docs/RUNBOOK.md#skiffdiskfull
+          runbook: docs/operate/runbook.md#skiffdiskfull
 
       - alert: SkiffPartitionsOffline
         expr: max by (job) (skiff_offline_partitions) > 0
@@ -32,7 +32,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Partitions of {{ $labels.job }} without a leader: {{ $value }}. They can be neither read nor written."
-          runbook: docs/RUNBOOK.md#skiffpartitionsoffline
+          runbook: docs/operate/runbook.md#skiffpartitionsoffline
 
       - alert: SkiffUnderMinIsr
         expr: sum by (job) (skiff_under_min_isr_partitions) > 0
@@ -40,14 +40,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Partitions of {{ $labels.job }} that refuse acks=all for lack of replicas: {{ $value }}."
-          runbook: docs/RUNBOOK.md#skiffunderminisr
+          runbook: docs/operate/runbook.md#skiffunderminisr
 
       - alert: SkiffUncleanElection
         expr: sum by (job) (increase(skiff_unclean_leader_elections_total[15m])) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has elected a replica that was not in sync. Acknowledged records may be lost."
-          runbook: docs/RUNBOOK.md#skiffuncleanelection
+          runbook: docs/operate/runbook.md#skiffuncleanelection
 
       - alert: SkiffReplicaDamaged
         expr: skiff_damaged_replicas > 0
@@ -55,14 +55,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Replicas on {{ $labels.instance }} with damaged records that no other replica has repaired: {{ $value }}."
-          runbook: docs/RUNBOOK.md#skiffreplicadamaged
+          runbook: docs/operate/runbook.md#skiffreplicadamaged
 
       - alert: SkiffRecordsSetAside
         expr: skiff_set_aside_logs > 0
         labels: {severity: critical}
         annotations:
           summary: "Directories on {{ $labels.instance }} with records that their partition has lost: {{ $value }}."
-          runbook: docs/RUNBOOK.md#skiffrecordssetaside
+          runbook: docs/operate/runbook.md#skiffrecordssetaside
 
       - alert: SkiffTransactionHangs
         expr: skiff_transactions_hanging + skiff_transactions_late > 0
@@ -70,7 +70,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A transaction on {{ $labels.instance }} does not end. Consumers with read_committed stand still."
-          runbook: docs/RUNBOOK.md#skifftransactionhangs
+          runbook: docs/operate/runbook.md#skifftransactionhangs
 
       - alert: SkiffNodeDown
         expr: up{job=~"skiff.*"} == 0
@@ -78,7 +78,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer."
-          runbook: docs/RUNBOOK.md#skiffnodedown
+          runbook: docs/operate/runbook.md#skiffnodedown
 
       - alert: SkiffBrokerFenced
         expr: max by (job) (skiff_fenced_brokers) > 0
@@ -86,7 +86,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Brokers of {{ $labels.job }} that are registered but do not serve: {{ $value }}."
-          runbook: docs/RUNBOOK.md#skiffbrokerfenced
+          runbook: docs/operate/runbook.md#skiffbrokerfenced
 
       - alert: SkiffUnderReplicated
         expr: sum by (job) (skiff_under_replicated_partitions) > 0
@@ -94,7 +94,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Partitions of {{ $labels.job }} with a replica that is not in sync: {{ $value }}."
-          runbook: docs/RUNBOOK.md#skiffunderreplicated
+          runbook: docs/operate/runbook.md#skiffunderreplicated
 
       - alert: SkiffDiskFullSoon
         expr: skiff_log_dir_full_in_seconds > 0 < 21600
@@ -102,7 +102,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} will be full in about {{ $value | humanizeDuration }}."
-          runbook: docs/RUNBOOK.md#skiffdiskfullsoon
+          runbook: docs/operate/runbook.md#skiffdiskfullsoon
 
       - alert: SkiffDiskFilling
         expr: skiff_log_dir_free_bytes / skiff_log_dir_size_bytes < 0.2
@@ -110,7 +110,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} of its space left."
-          runbook: docs/RUNBOOK.md#skiffdiskfilling
+          runbook: docs/operate/runbook.md#skiffdiskfilling
 
       - alert: SkiffDiskSlow
         expr: rate(skiff_flush_seconds_sum[5m]) / rate(skiff_flush_seconds_count[5m]) > 0.25
@@ -118,7 +118,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A flush on {{ $labels.instance }} takes {{ $value | humanizeDuration }} on average."
-          runbook: docs/RUNBOOK.md#skiffdiskslow
+          runbook: docs/operate/runbook.md#skiffdiskslow
 
       - alert: SkiffOutOfFiles
         expr: process_open_fds{job=~"skiff.*"} / process_max_fds > 0.8
@@ -126,7 +126,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
-          runbook: docs/RUNBOOK.md#skiffoutoffiles
+          runbook: docs/operate/runbook.md#skiffoutoffiles
 
       - alert: SkiffStoreFailing
         expr: increase(skiff_tier_errors_total[2m]) > 0
@@ -134,7 +134,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Calls of {{ $labels.instance }} to the object store keep failing."
-          runbook: docs/RUNBOOK.md#skiffstorefailing
+          runbook: docs/operate/runbook.md#skiffstorefailing
 
       - alert: SkiffGroupLag
         # Not skiff_group_lag, which lacks the partitions that have no replica on the coordinator.
@@ -143,7 +143,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value | humanize }} records behind in {{ $labels.topic }}."
-          runbook: docs/RUNBOOK.md#skiffgrouplag
+          runbook: docs/operate/runbook.md#skiffgrouplag
 
       - alert: SkiffFewVoters
         expr: max by (job) (skiff_raft_voters) < 3 and count by (job) (up{job=~"skiff.*"}) >= 3
@@ -151,7 +151,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The quorum of {{ $labels.job }} stops if one voter fails. Voters: {{ $value }}."
-          runbook: docs/RUNBOOK.md#skifffewvoters
+          runbook: docs/operate/runbook.md#skifffewvoters
 
       - alert: SkiffMixedVersions
         expr: count by (job) (count by (job, version) (skiff_build_info)) > 1
@@ -159,4 +159,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The nodes of {{ $labels.job }} run {{ $value }} different versions."
-          runbook: docs/RUNBOOK.md#skiffmixedversions
+          runbook: docs/operate/runbook.md#skiffmixedversions

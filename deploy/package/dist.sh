@@ -11,7 +11,7 @@ pack -C "$stage" -czf "$out/$name.tar.gz" "$name"
 echo "$out/$name.tar.gz"
 
 deploy/package/tree.sh "$stage/skiff" "$stage/skiff-$version"
-install -m 644 LICENSE README.md docs/INSTALL.md "$stage/skiff-$version"
+install -m 644 LICENSE README.md docs/operate/install.md "$stage/skiff-$version"
 pack -C "$stage" -czf "$out/skiff-$version-tree-$ARCH.tar.gz" "skiff-$version"
 echo "$out/skiff-$version-tree-$ARCH.tar.gz"
 

@@ -28,5 +28,5 @@ print_promise() {
     done <<<"${ways//;/$'\n'}"
     echo "| $title | $(cell "$name" "$metric") | $(cell kafka "$metric") | $promise | $(cell floor "floor-$least") | ${others#; } |"
   done < <(promise_rows)
-  printf '\n%s\n' 'docs/PERFORMANCE.md, "The promise", has the ways that were tried in the broker itself.'
+  printf '\n%s\n' 'docs/reference/benchmarks.md, "The promise", has the ways that were tried in the broker itself.'
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What TLS and ACLs cost, beside Apache Kafka. docs/PERFORMANCE.md explains the method.
+# What TLS and ACLs cost, beside Apache Kafka. docs/reference/benchmarks.md explains the method.
 #
 #   tests/bench/security.sh [ROUNDS [MEGABYTES]]
 . "$(dirname "${BASH_SOURCE[0]}")/../support/rig.sh"

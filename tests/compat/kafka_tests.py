@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes tests/compat/clients/kafka-tests.txt, the part of docs/COMPATIBILITY.md about Apache Kafka's own integration tests.
+"""Writes tests/compat/clients/kafka-tests.txt, the part of docs/reference/tested-clients.md about Apache Kafka's own integration tests.
 
   kafka_tests.py RESULTS...      tables of CLASS, METHOD, PASS|FAIL|TIMEOUT, SECONDS, NOTES, FAILURE, with tabs between
 

@@ -291,7 +291,7 @@ def why(name, kafka, skiff, reasons):
 
 
 def table(kafka, skiff, reasons, version):
-    """Markdown for docs/COMPATIBILITY.md."""
+    """Markdown for docs/reference/tested-clients.md."""
     yield "## librdkafka's own tests"
     yield ""
     yield f"The test-suite of librdkafka {version}, unmodified: those of its tests that need a broker, against three nodes each, every test"

@@ -8,7 +8,7 @@
 # left out. A test that fails for no known reason (clients/librdkafka-tests.reasons) is run once more, alone; subtests behind one that
 # failed, which the other system reached, are run by themselves. Without --only everything is run, else the other tests' results stay
 # as they were; --system runs one system only and compares with the last results of the other. The comparison (librdkafka_score.py)
-# says what differs, and with --record writes the table that docs/COMPATIBILITY.md takes. Logs and results stay in
+# says what differs, and with --record writes the table that docs/reference/tested-clients.md takes. Logs and results stay in
 # build/compat/librdkafka-tests.
 set -uo pipefail
 

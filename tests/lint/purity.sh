@@ -1,5 +1,5 @@
 #!/bin/bash
-# The purity line (docs/ARCHITECTURE.md): no object of the pure layers may reference I/O, clock, randomness or threads, nor
+# The purity line (docs/internals/architecture.md): no object of the pure layers may reference I/O, clock, randomness or threads, nor
 # include a system I/O header, libuv or OpenSSL, except its hashes and signatures.   purity.sh "FOLDERS THAT MAY" ARCHIVE...
 set -u
 impure=${1// /|}

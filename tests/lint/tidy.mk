@@ -7,7 +7,7 @@ docs: all ## make the tables in docs/ from the code again
 # Records are removed in one place only.
 CHECK_RUN += tests/lint/removal.sh
 
-# Linters for the files that af3dc46a did not have (docs/STYLE.md).
+# Linters for the files that af3dc46a did not have (docs/internals/contributing.md).
 CHECK_RUN += tests/lint/new_files.py
 LINT_RUN += tests/lint/test_new_files.py
 lint-new: $(GEN_H) $(GEN)/gen/version_text.h

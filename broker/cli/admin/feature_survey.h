@@ -1,5 +1,5 @@
 /* What `skiff features` does unless levels are named: shows the feature levels of a cluster, and raises them after an upgrade (KIP-584,
- * docs/UPGRADE.md). */
+ * docs/operate/upgrade.md). */
 #ifndef SKIFF_BROKER_CLI_ADMIN_FEATURE_SURVEY_H
 #define SKIFF_BROKER_CLI_ADMIN_FEATURE_SURVEY_H
 

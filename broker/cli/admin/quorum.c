@@ -1,4 +1,4 @@
-/* `skiff quorum`: shows the voters, adds and removes them, with Kafka's own requests (docs/QUORUM.md). */
+/* `skiff quorum`: shows the voters, adds and removes them, with Kafka's own requests (docs/operate/scaling.md). */
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"

@@ -25,7 +25,7 @@ static const struct delete_topics_response *ask_about_deleted(struct client *cli
                                                                    API_DELETE_TOPICS, DELETED_ACTION_VERSION, &request);
     if (!response || (response->skiff_action && !response->skiff_error_code)) return response;
     if (!response->skiff_action)
-        client_complain(client, "this cluster keeps no deleted topics: that needs skiff.version 8, see docs/UPGRADE.md");
+        client_complain(client, "this cluster keeps no deleted topics: that needs skiff.version 8, see docs/operate/upgrade.md");
     else if (response->skiff_error_message.n > 0)
         client_complain(client, "%.*s", SLICE_ARG(response->skiff_error_message));
     else

@@ -1,4 +1,4 @@
-/* The verbs of `skiff topic` for deleted topics that are kept (docs/UNDELETE.md). */
+/* The verbs of `skiff topic` for deleted topics that are kept (docs/use/topics.md). */
 #ifndef SKIFF_BROKER_CLI_ADMIN_TOPIC_DELETED_H
 #define SKIFF_BROKER_CLI_ADMIN_TOPIC_DELETED_H
 

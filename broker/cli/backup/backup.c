@@ -1,4 +1,4 @@
-/* `skiff backup` and `skiff restore`: the command lines (docs/BACKUP.md). */
+/* `skiff backup` and `skiff restore`: the command lines (docs/operate/backup.md). */
 #include "broker/cli/backup/backup.h"
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"

@@ -1,4 +1,4 @@
-/* Backup and restore of topics, as a client of a working cluster. docs/BACKUP.md says what they promise.
+/* Backup and restore of topics, as a client of a working cluster. docs/operate/backup.md says what they promise.
  *
  * Each function prints its progress to stdout and notes to stderr. It returns false after it has printed why it failed. Main thread. */
 #ifndef SKIFF_BROKER_CLI_BACKUP_BACKUP_H

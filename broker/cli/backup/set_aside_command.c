@@ -1,4 +1,4 @@
-/* `skiff set-aside`: the command line (docs/DAMAGE.md). */
+/* `skiff set-aside`: the command line (docs/operate/corruption.md). */
 #include "broker/cli/backup/set_aside.h"
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"

@@ -1,4 +1,4 @@
-/* `skiff adopt` and `skiff export-kafka`: give the directories of a stopped node to the other program (docs/MIGRATION.md).
+/* `skiff adopt` and `skiff export-kafka`: give the directories of a stopped node to the other program (docs/operate/migrate.md).
  * The course of a migration, in either direction: read, check, report, and only then write. */
 #include "broker/cli/command/options.h"
 #include "broker/cli/migrate/migration_internal.h"

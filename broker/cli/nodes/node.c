@@ -1,4 +1,4 @@
-/* `skiff node`: the command line (docs/NODES.md). */
+/* `skiff node`: the command line (docs/operate/scaling.md). */
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/nodes/node_job.h"

@@ -1,4 +1,4 @@
-/* What a job of `skiff node` prints to stdout: lines for people, or one JSON object for each (docs/NODES.md). */
+/* What a job of `skiff node` prints to stdout: lines for people, or one JSON object for each (docs/operate/scaling.md). */
 #ifndef SKIFF_BROKER_CLI_NODES_NODE_PROGRESS_H
 #define SKIFF_BROKER_CLI_NODES_NODE_PROGRESS_H
 

@@ -1,4 +1,4 @@
-/* `skiff recover`: shows what the disk of this stopped node has, asks, and makes a new quorum from it (docs/QUORUM.md). */
+/* `skiff recover`: shows what the disk of this stopped node has, asks, and makes a new quorum from it (docs/operate/scaling.md). */
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/client_config.h"
 #include "broker/cli/command/options.h"

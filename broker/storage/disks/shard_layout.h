@@ -1,4 +1,4 @@
-/* How the log directories of a node are divided among its shards, and how that changes (docs/SHARDS.md, D-SHARDS).
+/* How the log directories of a node are divided among its shards, and how that changes (docs/operate/production.md, D-SHARDS).
  *
  * The first shard uses an entry of log.dirs itself, and shard N the folder shardN in it. Each of these is a whole log directory (log_dir.h)
  * with an id of its own, and holds the logs of its share. Their meta.properties have the number of shards, if it is more than one.

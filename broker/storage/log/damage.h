@@ -1,4 +1,4 @@
-/* Finds and repairs damage in the segments of an open log. docs/DAMAGE.md has the operator's view.
+/* Finds and repairs damage in the segments of an open log. docs/operate/corruption.md has the operator's view.
  *
  * Terms
  *

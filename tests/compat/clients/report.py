@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes docs/COMPATIBILITY.md from what matrix.sh found (build/compat/results).
+"""Makes docs/reference/tested-clients.md from what matrix.sh found (build/compat/results).
 
 Clients that were not run, or on one system only, keep what the document says of them. The exit status is 1 when the two systems
 differ, or something fails, and differences.txt does not say why, or when it explains what does not happen.

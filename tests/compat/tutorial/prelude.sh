@@ -2,7 +2,7 @@
 
 # Apache Kafka's own tool: java_tool kafka-topics --list ...
 java_tool() { "$SOURCE/tests/compat/kafka-tool.sh" "$@"; }
-# And its download, as far as docs/MIGRATION.md needs it.
+# And its download, as far as docs/operate/migrate.md needs it.
 KAFKA=$SOURCE/tests/compat/tutorial/apache
 
 # One node on localhost:9092; it serves when this returns. The arguments are for the server.

@@ -19,7 +19,7 @@ import transcript as transcripts
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-PAGES = [ROOT / "README.md", ROOT / "docs/TUTORIAL.md", ROOT / "docs/TUTORIAL.zh.md", ROOT / "docs/MIGRATION.md"]
+PAGES = [ROOT / "README.md", ROOT / "docs/start/tutorial.md", ROOT / "docs/start/tutorial.zh.md", ROOT / "docs/operate/migrate.md"]
 UNSHARE = ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--uts", "--pid", "--mount-proc", "--kill-child"]
 COMMAND_SECONDS = 180
 REPEAT_SECONDS = 60

@@ -1,4 +1,4 @@
-/* Whole nodes with several shards (docs/SHARDS.md): what spans them, and the change of their number. tests/unit/unit.mk also runs other
+/* Whole nodes with several shards (docs/operate/production.md): what spans them, and the change of their number. tests/unit/unit.mk also runs other
  * programs of this folder on such nodes. */
 #include "tests/node/fixture/nodes.h"
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What docs/DISKS.md tells an operator, while records stream: a disk is added, emptied, unusable at a start, and replaced.
+# What docs/operate/disks.md tells an operator, while records stream: a disk is added, emptied, unusable at a start, and replaced.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "uses Skiff's own tools and metrics"
 command -v kcat >/dev/null || skip_all "kcat is missing"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The steps of docs/MIGRATION.md from Kafka 2.8 with ZooKeeper to Skiff, and back to Kafka 3.9. Node 1 is the broker, node 0 the controller.
+# The steps of docs/operate/migrate.md from Kafka 2.8 with ZooKeeper to Skiff, and back to Kafka 3.9. Node 1 is the broker, node 0 the controller.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 use_release() { export KAFKA_RELEASE=$1 && . "$root/tests/compat/kafka-env.sh"; }

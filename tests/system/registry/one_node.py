@@ -43,7 +43,7 @@ def topic_of_another_name():
     bootstrap = ("--bootstrap-server", moving.address("PLAINTEXT"))
     tool("console-producer", *bootstrap, "--topic", "old-schemas", "--reader-property", "parse.key=true", "--reader-property", "null.marker=NULL",
          text=f"{key(1)}\t{value(7)}\n{key(2)}\t{value(8)}\n{key(1)}\tNULL\n")
-    with open(os.path.join(os.path.dirname(__file__), "../../../docs/REGISTRY.md"), encoding="utf-8") as manual:
+    with open(os.path.join(os.path.dirname(__file__), "../../../docs/use/schema-registry.md"), encoding="utf-8") as manual:
         commands = re.search("```sh\n(skiff topics.*?)```", manual.read(), re.S).group(1)
     for old, new in (("skiff ", f"'{TOOL}' "), ("localhost:9092", bootstrap[1]), ("factor 3", "factor 1"), ("--timeout-ms 10000", "--max-messages 3")):
         commands = commands.replace(old, new)

@@ -1,4 +1,4 @@
-# Sourced by the tests of docs/UPGRADE.md: nodes of the last release are replaced by today's one after the other, then the other way round,
+# Sourced by the tests of docs/operate/upgrade.md: nodes of the last release are replaced by today's one after the other, then the other way round,
 # then once more, and the feature levels are raised. A verified producer and a group of two work all the time.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 . "$root/tests/system/released/lib.sh"

@@ -1,10 +1,10 @@
-# Sourced by the tests in this folder: reads the commands of docs/RUNBOOK.md and runs them on a node of a local cluster.
+# Sourced by the tests in this folder: reads the commands of docs/operate/runbook.md and runs them on a node of a local cluster.
 #
 # Page: a section of the runbook with a heading of level 3. Step: a numbered item of a page that has a block of commands.
 # The test of the page "Add a node" is the function page_add_a_node. It must run every step of the page.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the runbook is about Skiff"
-runbook=$root/docs/RUNBOOK.md
+runbook=$root/docs/operate/runbook.md
 monitoring=$root/deploy/monitoring
 here=$root/tests/system/runbook
 skiff=$here/installed.sh

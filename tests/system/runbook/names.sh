@@ -3,7 +3,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 same "the runbook has a page for each alert" "$(sed -n 's/.*- alert: //p' "$monitoring/alerts.yml")" "$(pages_of Alerts)"
-same "each alert names its page" "$(pages_of Alerts | tr '[:upper:]' '[:lower:]')" "$(sed -n 's|.*docs/RUNBOOK.md#||p' "$monitoring/alerts.yml")"
+same "each alert names its page" "$(pages_of Alerts | tr '[:upper:]' '[:lower:]')" "$(sed -n 's|.*docs/operate/runbook.md#||p' "$monitoring/alerts.yml")"
 for part in Alerts Jobs; do
   same "each page of $part has a test" "$(pages_of "$part" | while read -r page; do function_of "$page"; done)" \
     "$(grep -oE '^page_\w+' "$here/${part,,}.sh")"

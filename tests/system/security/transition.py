@@ -1,4 +1,4 @@
-"""See transition.sh. The steps are those of docs/SECURITY.md."""
+"""See transition.sh. The steps are those of docs/operate/security.md."""
 import os
 import subprocess
 

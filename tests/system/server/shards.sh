@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Nodes with several shards (docs/SHARDS.md), built with sanitizers; SHARDS_BUILD=tsan takes the thread sanitizer. While transactions run,
+# Nodes with several shards (docs/operate/production.md), built with sanitizers; SHARDS_BUILD=tsan takes the thread sanitizer. While transactions run,
 # a cluster gets shards node by node, loses each node, and gives the shards up again. In the end everything is counted.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "only Skiff has shards"
