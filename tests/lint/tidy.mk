@@ -1,5 +1,5 @@
 # Docs that agree with the code.
-CHECK_RUN += tests/lint/docs.sh tests/lint/invariants.sh
+CHECK_RUN += tests/lint/manual.py tests/lint/docs.sh tests/lint/invariants.sh
 docs: all ## make the tables in docs/ from the code again
 	tests/lint/docs.sh $(B)/skiff --write
 .PHONY: docs

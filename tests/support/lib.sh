@@ -155,3 +155,8 @@ rm -rf "$work"
 mkdir -p "$work"
 trap leave EXIT
 trap 'exit 1' TERM INT
+
+page_block() { # PAGE TEXT: the first block of code in that page of the manual that contains the text
+  awk -v text="$2" '/^ *```/ { if (is_inside && index(block, text)) { printf "%s", block; is_found = 1; exit } is_inside = !is_inside; block = ""; next }
+    { block = block $0 "\n" } END { if (!is_found) { print "false"; exit 1 } }' "$root/$1"
+}

@@ -19,7 +19,7 @@ import transcript as transcripts
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-PAGES = [ROOT / "README.md", ROOT / "docs/start/tutorial.md", ROOT / "docs/start/tutorial.zh.md", ROOT / "docs/operate/migrate.md"]
+PAGES = [page for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))] if transcripts.has_steps(page)]
 UNSHARE = ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--uts", "--pid", "--mount-proc", "--kill-child"]
 COMMAND_SECONDS = 180
 REPEAT_SECONDS = 60
@@ -91,6 +91,8 @@ def run_transcript(transcript, is_verbose):
     shutil.rmtree(folder, ignore_errors=True)
     shell = Shell(folder)
     try:
+        if transcript.is_page:
+            shell.run("PATH=/tmp/kafka/bin:$PATH", True)
         is_good = all(run_step(shell, transcript, step, is_verbose) for step in transcript.steps)
     finally:
         shell.close()

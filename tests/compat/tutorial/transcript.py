@@ -44,19 +44,35 @@ def matches(expected, output):
     return len(lines) in reached
 
 
+def has_steps(page):
+    return re.search(r"(?m)^ *(```console|<!-- test)$", page.read_text(encoding="utf-8"))
+
+
 def console_lines(numbered):
-    is_inside = False
+    """The transcript in a page: its console blocks, its hidden steps, and a command that writes each block that is marked as a file."""
     for number, line in numbered:
-        if line.startswith("```"):
-            is_inside = line == "```console"
-        elif is_inside:
-            yield number, line
+        text = line.lstrip()
+        indent = len(line) - len(text)
+        file = re.fullmatch(r"<!-- file: (\S+) -->", text)
+        if file:
+            next(numbered)
+            yield number, f"$ cat >{file[1]} <<'END_OF_FILE'"
+        elif text not in ("```console", "<!-- test"):
+            continue
+        for number, line in numbered:
+            if line.strip() in ("```", "-->"):
+                break
+            yield number, ("> " if file else "") + line[indent:]
+        if file:
+            yield number, "> END_OF_FILE"
 
 
 def add_to_step(step, line):
     status = re.fullmatch(r"\[exit (\d+)]", line)
     if (line == ">" or line.startswith("> ")) and not step.stdout:
         step.command += "\n" + line[2:]
+    elif step.command.endswith("\\"):
+        step.command += "\n" + line
     elif status:
         step.status = int(status[1])
     elif line.startswith("! "):
@@ -81,7 +97,7 @@ def read(path):
             transcript.needs += line.split()[1:]
         elif line:
             raise ValueError(f"{path}:{number}: output before the first command")
-    for word, need in ("curl", "curl"), ("$KAFKA/", "java"):
+    for word, need in ("curl", "curl"), ("kcat ", "kcat"), ("$KAFKA/", "java"):
         if is_page and any(word in step.command for step in transcript.steps):
             transcript.needs.append(need)
     if not transcript.steps:
