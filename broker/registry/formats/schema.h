@@ -1,5 +1,5 @@
 /* The schemas that a registry keeps: Avro, JSON Schema and Protobuf. Texts and verdicts are those of Confluent's registry; for the
- * differences see docs/use/schema-registry.md. No state outside a struct schema, which never changes after schema_parse(): any thread.
+ * differences see DESIGN.md. No state outside a struct schema, which never changes after schema_parse(): any thread.
  *
  * The reader is the schema of a consumer, the writer the one that a record was produced with. BACKWARD compatibility asks whether the new
  * schema, as reader, reads the old one; FORWARD asks the reverse.

@@ -1,4 +1,4 @@
-/* Decides what one cleaning keeps of a log: batches in, batches out. docs/use/topics.md has the rules. Pure. One thread at a time.
+/* Decides what one cleaning keeps of a log: batches in, batches out. DESIGN.md has the rules. Pure. One thread at a time.
  *
  *     log start ........ cleaned_end ........ end ........ dirty_end
  *                clean                dirty          left for the next cleaning

@@ -8,3 +8,5 @@ mkdir -p "$out"
 cd "$here"
 go mod download >"$out/setup.log" 2>&1 || { echo "go could not fetch the modules: see $out/setup.log"; exit 77; }
 go build -mod=readonly -trimpath -o "$out/driver" .
+# For the manual's example, which is built with another home and without a network.
+printf 'GOMODCACHE=%s\nGOCACHE=%s\n' "$(go env GOMODCACHE)" "$(go env GOCACHE)" >"$out/go.env"
