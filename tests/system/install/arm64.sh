@@ -11,7 +11,8 @@ qemu=(qemu-aarch64 -L "$root/build/sysroot-arm64")
 programs=()
 for source in $(find tests/unit -name 'test_*.c' ! -name test_verdict.c); do programs+=("build/release-arm64/${source%.c}"); done
 
-must "it builds without a warning" quiet_make CROSS=arm64 WERROR=1 deb dist "${programs[@]}"
+must "it builds without a warning" build_with "$root" "$(page_block docs/operate/install.md CROSS=arm64)" WERROR=1
+must "so do the unit tests" quiet_make CROSS=arm64 WERROR=1 "${programs[@]}"
 for program in "${programs[@]}"; do
   check "${program##*/}" env -u CK_TAP_LOG_FILE_NAME "${qemu[@]}" "$program"
 done

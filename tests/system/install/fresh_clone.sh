@@ -5,7 +5,10 @@
 command -v dpkg-shlibdeps >/dev/null || skip_all "dpkg-dev is not installed"
 
 must "git clone" git clone --quiet "$root" "$work/source"
-must "make install dist deb image in the clone" quiet_make -C "$work/source" install dist deb image DESTDIR="$work/of-clone"
+for goal in deb install; do
+  must "the manual's make $goal in the clone" build_with "$work/source" "$(page_block docs/operate/install.md "make $goal")" DESTDIR="$work/of-clone"
+done
+must "make image in the clone" quiet_make -C "$work/source" image
 prints_nothing "git sees no new file" git -C "$work/source" status --short
 mv "$work/source/build/dist" "$work"
 rm -rf "$work/source" && mkdir "$work/source" # the same path, which goes into the program's build id

@@ -8,7 +8,7 @@ fi
 busybox ip link set lo up
 
 # The usual image comes last, because it stays in build/dist.
-must "make image CONSOLE=1 TLS=1" quiet_make -C "$root" --old-file build/release/skiff image CONSOLE=1 TLS=1
+must "make image CONSOLE=1 TLS=1" build_with "$root" "$(page_block docs/operate/containers.md 'make image')" --old-file=build/release/skiff
 tar -xOf "$(built "skiff-*-image-$arch.tar")" skiff.tar >"$work/console.tar"
 must "make image, without a network" quiet_make -C "$root" --old-file build/release/skiff image CONSOLE=0
 tar -C "$work" -xf "$(built "skiff-*-image-$arch.tar")"

@@ -7,6 +7,9 @@ arch=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
 built() { find "$root/build/dist" -name "$1"; }
 host() { "$root/tests/system/ansible/hosts.sh" on 1 "$@"; }
 quiet_make() { MAKEFLAGS='' make --silent --no-print-directory MODE=release "$@"; }
+# FOLDER COMMANDS [ARGUMENT]: runs commands of the manual there. Each make gets the argument.
+# shellcheck disable=SC2016 # for the inner shell
+build_with() { MAKEFLAGS='' env -C "$1" argument="${3:-}" bash -ec 'make() { command make -s MODE=release ${argument:+"$argument"} "$@"; }; '"$2"; }
 
 # ADDRESS [host]: with kcat on this machine, or on the host. The node loads snappy on first use, so a missing library shows here.
 records() { seq -f 'record %g' 100; }

@@ -9,6 +9,7 @@ apt='DEBIAN_FRONTEND=noninteractive apt-get -y -o Dir::Etc::SourceList=/dev/null
 unit() { host systemctl show --value -p "$1" skiff; }
 serves_without() { [[ $(unit MainPID) != @(0|"$1") && $(unit StatusText) == serving ]]; } # PID
 records_are_there() { check "$1: the records are there" await 60 has_records 127.0.0.1:9092 host; }
+as_in_manual() { host "set -e; apt() { $apt \"\$@\"; }; $(page_block docs/operate/install.md "$1")"; } # TEXT of the block
 drop_in() { printf '%s\n' '[Service]' "$@" | host 'install -D -m 644 /dev/stdin /run/systemd/system/skiff.service.d/test.conf && systemctl daemon-reload'; }
 
 package=$(built "skiff_*_$arch.deb")
@@ -55,7 +56,7 @@ same "and leaves the node running" "$pid" "$(unit MainPID)"
 host "sed -i '\$c log.dirs=/srv/data' $config; install -d -o skiff /srv/data"
 check "data outside the sandbox fails the start" host '! systemctl restart skiff'
 check "and the journal says what to do" await 60 shows '/srv/data.*ReadWritePaths=' host journalctl
-drop_in ReadWritePaths=/srv/data
+drop_in "$(page_block docs/operate/install.md ReadWritePaths=)"
 check "which helps" host systemctl restart skiff
 drop_in WatchdogSec=5 LimitCORE=0
 host "sed -i '\$d' $config; systemctl restart skiff"
@@ -73,10 +74,14 @@ host 'echo mine >/etc/init.d/kafka'
 check "apt purges it" host "$apt purge skiff"
 same "of the service kafka, only what was overwritten stays" mine "$(host 'cat /etc/init.d/kafka /lib/systemd/system/kafka.service 2>/dev/null')"
 prints_nothing "no file and no process is left" host 'find /etc /usr/bin /usr/lib/systemd /usr/share/doc -name "*skiff*" && ! pgrep -u skiff'
+host "install -D -m 644 /srv/newer.deb build/dist/${package##*/}"
+must "the manual's commands install it again" as_in_manual 'apt install'
+records_are_there "after the second installation"
+must "apt purges it again" host "$apt purge skiff"
 
 # ---- the archive -----------------------------------------------------------------------------------------------------
-must "the archive installs" host "tar -xz -C / --strip-components=1 --no-overwrite-dir && cp $config.example $config &&
-  systemd-sysusers && systemctl daemon-reload && systemctl start skiff" <"$(built "skiff-*-linux-$arch.tar.gz")"
+"$hosts" copy 1 "$(built "skiff-*-linux-$arch.tar.gz")" .
+must "the archive installs" as_in_manual 'tar -x'
 records_are_there "after the purge"
 check "hardstop ends a node of systemd, too" host 'service skiff hardstop && ! pgrep -u skiff'
 

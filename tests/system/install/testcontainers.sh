@@ -47,13 +47,14 @@ if ! reason=$(tar -xOf "$image" base.tar | host 'podman import -q - base && podm
   skip "Java and Python" "the host cannot start containers: ${reason##*$'\n'}"
   exit
 fi
-must "podman loads the image" host 'podman load && podman tag skiff skiff:7.6.0 && systemctl start podman.socket' <"$image"
+host "install -D /dev/stdin build/dist/${image##*/}" <"$image"
 
-must "it starts without a variable" host 'podman run -d --pull=never --name plain -p 9092:9092 skiff'
-must "and says so" await 60 host 'podman logs plain 2>&1 | grep "Kafka Server started"'
+must "the manual's commands load and start it" host "set -e; docker() { podman \"\$@\"; }; $(page_block docs/operate/containers.md 'docker run')"
+must "podman serves its API" host 'podman tag skiff skiff:7.6.0 && systemctl start podman.socket'
+must "the node has started" await 60 host 'podman logs skiff 2>&1 | grep "Kafka Server started"'
 check "it takes records" produce localhost:9092 host
-same "it stops in order" 0 "$(host 'podman stop -t 60 plain >/dev/null; podman wait plain')"
-host 'podman start plain' >/dev/null
+same "it stops in order" 0 "$(host 'podman stop -t 60 skiff >/dev/null; podman wait skiff')"
+host 'podman start skiff' >/dev/null
 check "and has them after a restart" await 60 has_records localhost:9092 host
 
 tar -C "$clients" -c . | host 'tar -x --one-top-level=clients'
