@@ -67,6 +67,6 @@ compat-all:
 	@MAKE='$(MAKE_COMMAND)' CLIENTS='$(ALL_CLIENTS)' tests/support/nightly.sh compat compat-clients
 
 nightly: ## all long targets, one after the other
-	@MAKE='$(MAKE_COMMAND)' tests/support/nightly.sh $(LONG_TARGETS) $(if $(LIBRDKAFKA),check-librdkafka)
+	@MAKE='$(MAKE_COMMAND)' tests/support/nightly.sh $(LONG_TARGETS) test-readme $(if $(LIBRDKAFKA),check-librdkafka)
 
 .PHONY: test release-build release-tests asan-servers check-build threads-build $(INSTALLING_GOALS)

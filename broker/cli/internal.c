@@ -5,6 +5,7 @@
 #include "common/budget.h"
 #include "common/config/client_metrics_config.h"
 #include "common/config/group_config.h"
+#include "common/config/topic_config.h"
 #include "common/metrics.h"
 #include "controller/metadata/dynamic_rules.h"
 #include "proto/api.h"
@@ -39,7 +40,7 @@ static void print_config_table(void)
 {
     static const char *const when[] = {
         [DYNAMIC_CONFIG_NEVER] = "", [DYNAMIC_CONFIG_CLUSTER] = "all brokers", [DYNAMIC_CONFIG_BROKER] = "one or all"};
-    (void)printf("| setting | type | default | values | while running | |\n|---|---|---|---|---|---|\n");
+    (void)printf("| setting | type | default | values | while running | description |\n|---|---|---|---|---|---|\n");
     for (size_t i = 0; i < CONFIG_COUNT; i++) {
         const struct setting *setting = &config_table[i];
         (void)printf("| %s | %s | %s | ", setting->name, setting_type_name(setting->type),
@@ -52,7 +53,7 @@ static void print_config_table(void)
 
 static void print_resource_table(const struct setting *table, size_t count)
 {
-    (void)printf("| setting | type | default | values | |\n|---|---|---|---|---|\n");
+    (void)printf("| setting | type | default | values | description |\n|---|---|---|---|---|\n");
     for (const struct setting *setting = table; setting < table + count; setting++) {
         (void)printf("| %s | %s | %s | ", setting->name, setting_type_name(setting->type), setting->default_text);
         print_cell(setting->range);
@@ -62,7 +63,7 @@ static void print_resource_table(const struct setting *table, size_t count)
 
 static void print_metrics_table(void)
 {
-    (void)printf("| metric | type | labels | in Kafka's dashboards | |\n|---|---|---|---|---|\n");
+    (void)printf("| metric | type | labels | in Kafka's dashboards | description |\n|---|---|---|---|---|\n");
     for (size_t i = 0; i < METRIC_COUNT; i++) {
         const struct metric *metric = &metric_table[i];
         (void)printf("| %s | %s | %s | %s | %s |\n", metric->name, metric_type_name(metric->type), metric->labels, metric->kafka_name,
@@ -86,7 +87,7 @@ static void print_limits_table(void)
 #include "common/budgets.def"
 #undef BUDGET
     };
-    (void)printf("| limit | with 64 MiB | with 512 MiB | at most | |\n|---|--:|--:|--:|---|\n");
+    (void)printf("| limit | with 64 MiB | with 512 MiB | at most | description |\n|---|--:|--:|--:|---|\n");
     for (enum budget budget = 0; budget < BUDGET_COUNT; budget++) {
         (void)printf("| %s |", budget_label(budget));
         print_budget_size(budget, 64 << 20);
@@ -104,6 +105,8 @@ int command_internal(int argc, char **argv)
         print_api_table();
     else if (strcmp(what, "config-table") == 0)
         print_config_table();
+    else if (strcmp(what, "topic-table") == 0)
+        print_resource_table(topic_config_table, TOPIC_CONFIG_COUNT);
     else if (strcmp(what, "group-table") == 0)
         print_resource_table(group_config_table, GROUP_CONFIG_COUNT);
     else if (strcmp(what, "subscription-table") == 0)
@@ -113,7 +116,6 @@ int command_internal(int argc, char **argv)
     else if (strcmp(what, "limits-table") == 0)
         print_limits_table();
     else
-        return fprintf(stderr, "skiff internal: api-table, config-table, group-table, limits-table, subscription-table or metrics-table\n"),
-               1;
+        return fprintf(stderr, "skiff internal: give NAME-table, for api, config, topic, group, subscription, limits or metrics\n"), 1;
     return 0;
 }

@@ -20,11 +20,11 @@ put_with_paths() { # MODE SOURCE PATH; the source has the paths of the Debian pa
   [[ $program == --remove ]] || sed -i -E "s,/usr/(bin|share/doc)/skiff,$PREFIX/\1/skiff,; s,/etc/skiff/,$SYSCONFDIR/skiff/," "$DESTDIR$3"
 }
 
-# Installed pages lie in one folder, without the sources: a link to a source file becomes its path in words.
+# The manual is installed without the sources: a link to a source file becomes its path in words.
 put_page() { # SOURCE PATH
   put 644 "$1" "$2"
-  [[ $program == --remove ]] || sed -i -E -e 's,\]\((docs|\.\.)/([^/)]*\.md),](\2,g' \
-    -e 's,!?\[([^]]*)\]\((\.\./)?([^:)]*/[^)]*)\),\1 (\3 in the sources),g' "$DESTDIR$2"
+  [[ $program == --remove || $1 != *.md ]] ||
+    sed -i -zE 's,\[([^]]*)\]\((\.\./)*((broker|common|controller|deploy|proto|tests)/[^)]*)\),\1 (\3 in the sources),g' "$DESTDIR$2"
 }
 
 put_link() { # TARGET PATH; what another program has put there stays
@@ -76,11 +76,11 @@ if [[ $program == --remove || (-z $DESTDIR && ! -e $SYSCONFDIR/init.d/kafka && -
   put_unless_changed 644 deploy/systemd/kafka.service "$PREFIX/lib/systemd/system/kafka.service"
 fi
 for page in LICENSE deploy/monitoring/{alerts.yml,*.json}; do put 644 "$page" "$PREFIX/share/doc/skiff/${page##*/}"; done
-for page in README.md docs/*.md; do put_page "$page" "$PREFIX/share/doc/skiff/${page##*/}"; done
+for page in README.md docs/README.md docs/*/*; do put_page "$page" "$PREFIX/share/doc/skiff/$page"; done
 
 config=$SYSCONFDIR/skiff/server.properties
 if [[ $program == --remove ]]; then
-  rmdir "$DESTDIR$PREFIX/share/doc/skiff" 2>/dev/null || true
+  rmdir "$DESTDIR$PREFIX/share/doc/skiff"{/docs/*,/docs,} 2>/dev/null || true
 elif [[ ! -e $DESTDIR$config ]]; then
   put_with_paths 644 deploy/package/server.properties "$config"
 fi

@@ -10,10 +10,9 @@ CHECK_NEEDS += $(B)/load
 bench-record-checks: all $(B)/record-checks
 	tests/bench/record_checks.sh
 bench-security: all $(B)/acl-check
-	tests/bench/security.sh
+	tests/bench/bench.sh --security
 bench: all $(B)/acl-check $(B)/load $(B)/floor $(B)/floor-small $(B)/probe $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
-	tests/bench/bench.sh
-	tests/bench/security.sh
+	tests/bench/bench.sh $(BENCH)
 check-instructions: all
 	tests/run.py -t 1800 tests/bench/instructions.sh
 .PHONY: check-instructions bench bench-security bench-record-checks

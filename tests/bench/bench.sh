@@ -1,31 +1,18 @@
 #!/usr/bin/env bash
 # Skiff beside Apache Kafka on this machine, in one run:
 #
-#   tests/bench/bench.sh [--rounds 3] [--megabytes 1000] [--partitions 10000] [--only SYSTEM,...] [--quick] [--bytes | --small | --cost | --groups | --kills | --storage | --transactions | --share-groups | --tiered | --million | --shards]
+#   tests/bench/bench.sh [--rounds N] [--megabytes 1000] [--partitions N] [--only SYSTEM,...] [--quick] [--cold] [--PART]...
 #
-# Four systems in turn, round by round: skiff-os and kafka (no flush before an acknowledgement: Kafka's default), skiff-fsync
-# (Skiff's default) and kafka-fsync (flush.messages=1). The load generator sends both the same bytes. Single results are in
-# build/bench/results, the table shows the median and (lowest-highest), in Markdown. Without Java or Maven, Kafka's columns are
-# absent. `floor` is what this machine takes to move the same bytes and do nothing else (tests/bench/floor.c). --quick: one round
-# with 200 MB, a few minutes with Kafka, no spread. The other options measure one part only. --bytes: large
-# batches; --small: small requests; --cost: both; --groups: consumer groups, many partitions and many connections; --kills: what a client sees of
-# a killed node; --storage: compaction, recovery, cold reads and a restart with so many --partitions, in one round unless --rounds
-# says more; --transactions: transactions and rebalances of KIP-848; --tiered: copies to an object store and reads from there, in one round;
-# --share-groups: groups of 10 and 1,000 members, in one round
-# unless --rounds says more; --million: a million partitions, or so many --partitions, in one
-# round, only on Skiff, and only with this option: it takes 10 GB. --shards: one shard beside two, also only on Skiff and with this
-# option: it writes ten times --megabytes. SKIFF_SERVER names another program for Skiff's columns.
-#
-# Before large writes the free memory is filled with pages of a file: a virtual machine pays its host for memory that it touches
-# for the first time, a server that has run for a while does not. --cold leaves that out.
+# README.md has the systems, the parts and their methods. SKIFF_SERVER names another program for Skiff's columns.
 set -Eeuo pipefail
 trap 'echo "bench: status $? in line $LINENO: $BASH_COMMAND" >&2' ERR
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/build/release
 work=$root/build/bench
+usual_parts="bytes small kills groups storage transactions share-groups tiered security"
 client_program=$tools/failover-client
-rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts="bytes small groups kills storage transactions share-groups tiered" helper_pid=
+rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts= command="tests/bench/bench.sh${*:+ $*}" helper_pid=
 . "$root/deploy/demo/steer.sh"
 . "$root/tests/compat/kafka-env.sh"
 . "$root/tests/bench/storage.sh"
@@ -34,7 +21,6 @@ rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-
 . "$root/tests/bench/tiered.sh"
 . "$root/tests/bench/million.sh"
 . "$root/tests/bench/shards.sh"
-. "$root/tests/bench/promise.sh"
 
 while (($#)); do
   case $1 in
@@ -43,16 +29,20 @@ while (($#)); do
     --partitions) wanted_partitions=${2:?}; shift 2 ;;
     --only) only=${2:?}; shift 2 ;;
     --quick) rounds=1 megabytes=200; shift ;;
-    --cost) parts="bytes small"; shift ;;
+    --cost) parts+=" bytes small"; shift ;;
     --cold) cold=1; shift ;;
-    --bytes | --small | --groups | --kills | --storage | --transactions | --share-groups | --tiered | --million | --shards) parts=${1#--}; shift ;;
+    --bytes | --small | --groups | --kills | --storage | --transactions | --share-groups | --tiered | --million | --shards | --security)
+      parts+=" ${1#--}"; shift ;;
+    --all) parts="$usual_parts million shards"; shift ;;
     *) sed -n '4p' "${BASH_SOURCE[0]}" | sed 's/^# *//' >&2; exit 2 ;;
   esac
 done
 restarted_partitions=${wanted_partitions:-10000} wide_partitions=${wanted_partitions:-1000000}
-if [[ $parts == storage || $parts == share-groups || $parts == tiered || $parts == million ]]; then rounds=${rounds:-1}; else rounds=${rounds:-3}; fi
+parts=${parts:-$usual_parts}
+if [[ $parts =~ bytes|small|kills ]]; then rounds=${rounds:-3}; else rounds=${rounds:-1}; fi
 
-measures() { [[ " $parts " == *" $1 "* ]]; } # PART
+# In a run of many parts, the slow ones take part only in the first round.
+measures() { [[ " $parts " == *" $1 "* && ($round == 1 || $1 =~ bytes|small|kills || ! $parts =~ bytes|small|kills) ]]; } # PART
 cluster() { "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
 record() { echo "$system $1 $2" >>"$work/results"; printf '  %-12s %-38s %s\n' "$system" "$1" "$2"; }
 leave() {
@@ -334,7 +324,7 @@ run_system() { # NAME
   if measures tiered && [[ $1 == skiff-os || $1 == kafka ]]; then measure_tiered; fi
   if measures million && [[ $1 == skiff-* ]]; then measure_million; fi
   if measures shards && [[ $1 == skiff-* ]]; then measure_shards; fi
-  [[ $parts != storage && $parts != transactions && $parts != share-groups && $parts != tiered && $parts != million && $parts != shards ]] || return 0
+  measures bytes || measures small || measures kills || measures groups || return 0
   choose_system "$1" 1
   if measures bytes; then measure_one_node; fi
   if measures small; then measure_small_requests; fi
@@ -349,83 +339,11 @@ run_system() { # NAME
   cluster stop
 }
 
-# ---- the table -------------------------------------------------------------------------------------------------------
-# METRIC | what the reader calls it | target for Skiff with `os` | name of its floor
-rows() {
-  cat <<'ROWS'
-start-to-first-ack-ms-1-node|start to first acknowledged produce, one node, ms|30|
-start-to-first-ack-ms-3-node|the same, three nodes, ms|300|
-rss-idle-mb-1-node|resident memory, idle node, MB|12|
-rss-10000-partitions-mb|the same with 10,000 partitions, MB|24|
-rss-10000-partitions-2000-connections-mb|the same with 10,000 partitions and 2,000 idle connections, MB|26|
-produce-rf1-cpu-s-per-gb|server CPU s/GB, produce, one replica|0.35|produce
-replicate-rf3-cpu-s-per-gb|server CPU s/GB, three replicas, acks=all|1.1|replicate-produce
-consume-cpu-s-per-gb|server CPU s/GB, consume|0.10|consume
-consume-v4-cpu-s-per-gb|the same with Fetch v4, whose clients may not be given zstd|0.10|consume
-40-producers-per-s|40 producers of 100 bytes, a partition each, one replica: requests/s||
-100-producers-1-partition-per-s|100 such producers on one partition||
-100-producers-100-partitions-per-s|on 100 partitions||
-8-producers-cpu-us|server CPU of a request with one such record, 8 producers on one partition, µs|6|small-8
-1000-producers-cpu-us|1,000 producers||small-1000
-1000-producers-100-partitions-cpu-us|1,000 producers on 100 partitions||
-1000-producers-per-s|1,000 producers on one partition: requests/s||
-fanout-cpu-us|100 consumers of one partition wait for each record: server CPU of a Fetch, µs||
-100-records-1-partition-p50-us|one producer, 100 records a request, to one partition: p50, µs||
-100-records-100-partitions-p50-us|to 100 partitions||
-one-at-a-time-rf3-p50-us|acks=all, three replicas, one at a time: p50, µs||
-latency-rf3-1000-per-s-p50-us|acks=all, three replicas, 1,000 records/s, open loop: p50, µs|200|
-latency-rf3-1000-per-s-p99-us|the same: p99, µs|1000|
-commit-rf3-1000-per-s-p50-us|OffsetCommit, three replicas, 1,000 commits/s, open loop: p50, µs|150|
-commit-rf3-1000-per-s-p99-us|the same: p99, µs|1000|
-load-1000000-offsets-ms|a node with 1,000,000 committed offsets starts again: first OffsetFetch answered after, ms|1000|
-rss-1000000-offsets-mb|its resident memory then, MB|40|
-rebalance-10-members-ms|rebalance of 10 members, first JoinGroup to last SyncGroup answered, ms||
-rebalance-100-members-ms|of 100 members|10|
-rebalance-1000-members-ms|of 1,000 members|100|
-rebalance-10-members-cpu-ms|server CPU of a rebalance of 10 members, ms||
-rebalance-100-members-cpu-ms|of 100 members|10|
-rebalance-1000-members-cpu-ms|of 1,000 members|100|
-metadata-10000-partitions-p50-us|Metadata of 10,000 partitions: p50, µs||
-metadata-10000-partitions-p99-us|the same: p99, µs||
-metadata-10000-partitions-cpu-ms|server CPU of one, ms||
-idle-1000-partitions-cpu-percent|CPU of three nodes with 1,000 partitions and no clients, % of a core|1.5|
-idle-100-clients-cpu-percent|the same with 100 consumers and 100 producers that wait||
-create-1000-partitions-ms|1,000 partitions created and served, ms||
-kill-leader-to-next-ack-ms|kill -9 of a leader to the next ack, ms|300|
-kill-follower-to-next-ack-ms|the same for partitions that the dead node followed, ms|50|
-kill-leader-and-controller-to-next-ack-ms|kill -9 of the leader that is the controller too, ms|300|
-produce-rf1-mb-per-s|MB/s, produce, one replica||
-replicate-rf3-mb-per-s|MB/s, three replicas, acks=all||
-consume-mb-per-s|MB/s, consume||
-ROWS
-  storage_rows
-  transaction_rows
-  share_rows
-  tier_rows
-  million_rows
-  shard_rows
-}
-cell() { # SYSTEM METRIC: median (lowest-highest)
-  sort -k3,3n "$work/results" | awk -v system_name="$1" -v metric="$2" '
-    function number(v) { return v >= 100 ? sprintf("%.0f", v) : v >= 1 ? sprintf("%.1f", v) : sprintf("%.2f", v) }
-    $1 == system_name && $2 == metric { value[++n] = $3 }
-    END {
-      if (n > 0) printf "%s", number(n % 2 ? value[(n + 1) / 2] : (value[n / 2] + value[n / 2 + 1]) / 2)
-      if (n > 1) printf " (%s-%s)", number(value[1]), number(value[n]) }'
-}
-print_table() {
-  echo
-  echo "$(nproc) cores, Linux $(uname -r), TCP $(cat /proc/sys/net/ipv4/tcp_congestion_control), $(findmnt -no FSTYPE -T "$work")," \
-    "Kafka ${kafka_version}${kafka_absent:+ absent: $kafka_absent}; $rounds rounds, $megabytes MB; median (lowest-highest)"
-  echo
-  echo '| | Skiff `os` | Kafka | Skiff `fsync` | Kafka, flush.messages=1 | target (`os`) | floor here |'
-  echo '|---|--:|--:|--:|--:|--:|--:|'
-  local metric title target least
-  while IFS='|' read -r metric title target least; do
-    grep -q "^skiff-[a-z]* $metric " "$work/results" || continue
-    echo "| $title | $(cell skiff-os "$metric") | $(cell kafka "$metric") | $(cell skiff-fsync "$metric") | $(cell kafka-fsync "$metric") |" \
-      "$target | $(cell floor "floor-$least") |"
-  done < <(rows)
+describe_run() {
+  echo "# machine $(nproc) cores ($(lscpu | sed -n 's/^Model name: *//p' | head -n 1)), $(awk '$1 == "MemTotal:" { print int($2 / 1e6) }' /proc/meminfo) GB," \
+    "Linux $(uname -r | cut -d. -f1,2), $(findmnt -no FSTYPE -T "$work"), TCP $(cat /proc/sys/net/ipv4/tcp_congestion_control)"
+  echo "# versions $("${SKIFF_SERVER:-$tools/skiff}" --version), Apache Kafka $kafka_version${kafka_absent:+ absent: $kafka_absent}"
+  printf '# %s %s\n' command "$command" partitions "$restarted_partitions" wide_partitions "$wide_partitions"
 }
 
 rm -rf "$work"
@@ -433,14 +351,17 @@ mkdir -p "$work"
 trap leave EXIT
 kafka_absent=$(kafka_missing)
 ulimit -Sn "$(ulimit -Hn)" # thousands of partitions and connections
-if measures storage; then touch_memory; fi
+describe_run >"$work/results"
 for ((round = 1; round <= rounds; round++)); do
   echo "round $round of $rounds"
+  if measures storage; then touch_memory; fi
   if measures bytes || measures small; then measure_floor; fi
   for name in ${only//,/ }; do
     [[ $name != kafka* || -z $kafka_absent ]] || continue
     run_system "$name"
   done
+  if measures security; then "$root/tests/bench/security.sh" 1 $((megabytes / 2)) | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"; fi
 done
-print_table
-if measures bytes && measures small; then print_promise; fi
+"$root/tests/bench/report.py" all "$work/results"
+"$root/tests/bench/report.py" chart "$work/results" >"$work/chart.svg"
+printf '\nThe results are in %s, and their chart in %s.\n' "$work/results" "$work/chart.svg"

@@ -50,15 +50,3 @@ measure_million() {
   record wide-peak-mb "$(largest_mb VmHWM)"
   cluster stop
 }
-
-million_rows() {
-  cat <<ROWS
-wide-create-s|$wide_partitions partitions on three nodes: created and served, s|15|
-wide-rss-mb|resident memory of a node, MB|1200|
-wide-idle-cpu-percent|CPU of the three without clients, % of a core|10|
-wide-failover-s|kill -9 of a node until its partitions have other leaders, s|1|
-wide-restart-s|it starts again: until it answers clients, s|10|
-wide-in-sync-s|until it is in all ISRs, s||
-wide-peak-mb|most resident memory of a node in all that, MB||
-ROWS
-}

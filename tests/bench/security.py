@@ -1,9 +1,7 @@
 """See security.sh."""
-import collections
 import contextlib
 import glob
 import os
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -14,12 +12,11 @@ from caller import Caller, tls_context
 from rig import SERVER, TOOL, Node, certificate, properties, read, tool
 
 ROUNDS, MEGABYTES = map(int, sys.argv[4:6])
-SYSTEMS = {"Skiff": (SERVER, {"log.flush.policy": "os"}), **{"Kafka": (program, {}) for program in sys.argv[6:]}}
+SYSTEMS = {"skiff-os": (SERVER, {"log.flush.policy": "os"}), **{"kafka": (program, {}) for program in sys.argv[6:]}}
 HANDSHAKES = 2000
-BATCHES = {"128 KiB": 131072, "900 KB": 900000}  # the size of the other benchmarks, and nearly the largest that Kafka takes
+BATCHES = {"small": 131072, "large": 900000}  # the size of the other benchmarks, and nearly the largest that Kafka takes
 certificate("ca", "/CN=authority")
 KEYSTORE = {"ssl.keystore.type": "PEM", "ssl.keystore.location": certificate("node", "/CN=node", "ca")}
-results = collections.defaultdict(lambda: collections.defaultdict(list))
 
 
 def cpu_seconds(node):
@@ -86,17 +83,12 @@ def measure(name, node, round_number):
     """Round 0 warms the page cache and the JVM."""
     figures = {}
     for size, batch_bytes in BATCHES.items():
-        for protocol, words in (("PLAINTEXT", "without TLS"), ("SSL", "with TLS")):
+        for protocol in "PLAINTEXT", "SSL":
             costs = move_records(node, protocol, f"{protocol}-{batch_bytes}-{round_number}", batch_bytes)
-            figures[f"{size}: produce {words}, CPU s/GB"], figures[f"{size}: consume {words}, CPU s/GB"] = costs
-    figures["full handshakes/s, one client"], figures["server CPU of one, µs"] = shake_hands(node)
+            figures[f"{protocol}-{size}-produce"], figures[f"{protocol}-{size}-consume"] = costs
+    figures["handshakes-per-s"], figures["handshake-cpu-us"] = shake_hands(node)
     for figure, value in figures.items() if round_number else ():
-        results[figure][name].append(value)
-
-
-def spread(values):
-    digits = 2 if max(values) < 20 else 0
-    return f"{statistics.median(values):.{digits}f} ({min(values):.{digits}f}-{max(values):.{digits}f})"
+        print(name, figure, round(value, 3))
 
 
 nodes = {name: Node(name, {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL"}, {**KEYSTORE, "log.segment.delete.delay.ms": 0, **settings}, server=program).start()
@@ -104,8 +96,4 @@ nodes = {name: Node(name, {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL"}, {**KEYSTORE,
 for number in range(ROUNDS + 1):
     for system, its_node in nodes.items():
         measure(system, its_node, number)
-print("| |", " | ".join(nodes), "|\n|---|" + "--:|" * len(nodes))
-for row, columns in results.items():
-    print(f"| {row} |", " | ".join(map(spread, columns.values())), "|")
-checks = [int(subprocess.check_output([os.path.join(os.path.dirname(TOOL), "acl-check")])) for _ in range(ROUNDS)]
-print(f"| one check among 10,000 ACLs, ns | {spread(checks)} |" + " |" * (len(nodes) - 1))
+print("skiff-os acl-check-ns", int(subprocess.check_output([os.path.join(os.path.dirname(TOOL), "acl-check")])))

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What TLS and ACLs cost, beside Apache Kafka. docs/reference/benchmarks.md explains the method.
+# What TLS and ACLs cost, beside Apache Kafka. Prints lines for the results of bench.sh.
 #
 #   tests/bench/security.sh [ROUNDS [MEGABYTES]]
 . "$(dirname "${BASH_SOURCE[0]}")/../support/rig.sh"

@@ -54,19 +54,3 @@ measure_shards() {
     cluster stop
   done
 }
-
-shard_rows() {
-  local shards
-  for shards in 1 2; do
-    cat <<ROWS
-shards-$shards-one-per-s|num.shards=$shards. 1,000 producers, a partition a request: requests/s||
-shards-$shards-one-cpu-us|server CPU of one, µs||
-shards-$shards-one-busiest-us|of that in the busiest thread||
-shards-$shards-wide-per-s|40 producers, 20 partitions a request: requests/s||
-shards-$shards-wide-cpu-us|server CPU of one, µs||
-shards-$shards-wide-busiest-us|of that in the busiest thread||
-shards-$shards-alone-p99-us|1,000 small writes/s: p99, µs||
-shards-$shards-reader-p99-us|the same beside a cold read of $((10 * megabytes)) MB|twice that|
-ROWS
-  done
-}

@@ -35,14 +35,3 @@ measure_share_groups() {
   for members in 10 1000; do run_share_group "share-$members-per-s share-$members-cpu-us" "$members" 10; done
   for node in 0 1 2; do cluster kill "$node"; done
 }
-
-share_rows() {
-  cat <<'ROWS'
-share-warm-up-s|warm-up for share groups, s||
-share-compilers-percent|CPU of the JVMs' compilers at its end, % of a core||
-share-10-per-s|share group of 10 members, three replicas: accepted records/s||
-share-10-cpu-us|server CPU of a record, µs||
-share-1000-per-s|share group of 1,000 members: accepted records/s||
-share-1000-cpu-us|server CPU of a record, µs||
-ROWS
-}

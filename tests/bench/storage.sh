@@ -123,21 +123,3 @@ measure_storage() {
   measure_sparse large-partition $((megabytes * 50))
   measure_compaction
 }
-
-storage_rows() {
-  cat <<ROWS
-compaction-mb-per-s|compaction, MB/s||
-compaction-cpu-s-per-gb|compaction, server CPU s/GB||
-recovery-s-per-gb|recovery of everything from the disk, s/GB||
-recovery-after-kill-ms|recovery after kill -9, with $megabytes MB in open segments, ms||
-stop-many-partitions-ms|clean stop with new records in $restarted_partitions partitions, ms||
-restart-many-partitions-ms|the next start, until all of them serve, ms|2000|
-cold-fetch-by-time-us|cold fetch by time: p50, µs||
-small-partition-restart-ms|start with one sparse partition of 50 MB, ms||
-large-partition-restart-ms|of $((megabytes / 20)) GB||
-small-partition-fetch-by-time-us|cold fetch by time in 50 MB: p50, µs||
-large-partition-fetch-by-time-us|in $((megabytes / 20)) GB||
-small-partition-produce-us|produce to 50 MB, one at a time: p50, µs||
-large-partition-produce-us|to $((megabytes / 20)) GB||
-ROWS
-}

@@ -82,18 +82,3 @@ measure_tiered() {
   kill "$helper_pid"
   helper_pid=
 }
-
-tier_rows() {
-  cat <<'ROWS'
-tier-copy-cpu-s-per-gb|tiered storage in a directory: server CPU s/GB to copy segments there||
-tier-copy-mb-per-s|MB/s||
-tier-catch-up-cpu-s-per-gb|server CPU s/GB to read them back||
-tier-catch-up-mb-per-s|MB/s||
-tier-local-cpu-s-per-gb|for comparison, from the local disk: server CPU s/GB||
-tier-local-mb-per-s|MB/s||
-tier-first-record-us|first records of a cold read by time: p50, µs||
-s3-copy-cpu-s-per-gb|S3 over HTTP on loopback: server CPU s/GB to copy||
-s3-catch-up-cpu-s-per-gb|to read back||
-s3-first-record-us|first records of a cold read by time: p50, µs||
-ROWS
-}

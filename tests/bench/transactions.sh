@@ -82,30 +82,3 @@ measure_transactions() {
   measure_transaction_failover
   measure_consumer_protocol
 }
-
-transaction_rows() {
-  cat <<'ROWS'
-txn-warm-up-s|warm-up for transactions, s||
-txn-plain-p50-us|acks=all produce without a transaction, three replicas: p50, µs||
-txn-plain-p99-us|the same: p99, µs||
-txn-end-p50-us|commit of one partition and one group, EndTxn alone: p50, µs||
-txn-end-p99-us|the same: p99, µs||
-txn-whole-p50-us|the whole transaction: p50, µs||
-txn-whole-p99-us|the same: p99, µs||
-txn-visible-p50-us|from EndTxn until read_committed has the record: p50, µs||
-txn-visible-p99-us|the same: p99, µs||
-txn-1-per-s|commits/s, one producer||
-txn-64-per-s|commits/s, 64 producers||
-txn-64-cpu-us|server CPU of one of their transactions, µs||
-read-uncommitted-mb-per-s|read_uncommitted, MB/s||
-read-committed-mb-per-s|read_committed, MB/s||
-read-uncommitted-cpu-ms-per-gb|read_uncommitted, server CPU ms/GB||
-read-committed-cpu-ms-per-gb|read_committed, server CPU ms/GB||
-txn-failover-ms|kill -9 of a coordinator of 10,000 ids until its open transactions are committed, ms||
-txn-failover-named-ms|the part after a successor is named, ms||
-consumers-all-join-ms|KIP-848: 1,000 members join and settle, ms||
-consumers-all-join-cpu-ms|server CPU of that, ms||
-consumers-one-join-ms|KIP-848: one member joins 999, ms||
-consumers-one-join-cpu-ms|server CPU of that, ms||
-ROWS
-}

@@ -1,7 +1,7 @@
 # Docs that agree with the code.
-CHECK_RUN += tests/lint/manual.py tests/lint/docs.sh tests/lint/invariants.sh
-docs: all ## make the tables in docs/ from the code again
-	tests/lint/docs.sh $(B)/skiff --write
+CHECK_RUN += $(addprefix tests/lint/,docs.sh generated.py invariants.sh links.py manual.py messages.py)
+docs: all ## generate the reference pages and the man page again
+	tests/lint/generated.py --write
 .PHONY: docs
 
 # Records are removed in one place only.

@@ -8,7 +8,7 @@ SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxde
 CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins)) $(call stores,stores store_credentials) \
                   $(call system,$(addprefix security/,tls sasl issuers acls rights passwords ports))
 RELEASED_RUN += $(call system,$(addprefix released/,mixed_versions journal moved_log saved_index first_cleaning old_controller))
-DEPLOY_RUN += $(call system,ansible/roles ansible/secure backup/disturbed backup/compacted examples/examples nodes/remove_voters \
+DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/disturbed backup/compacted examples/examples nodes/remove_voters \
                 nodes/replace security/kernel_tls tier/owner tier/restore_s3 tier/live_copy \
                 $(addprefix install/,package gcc_11 testcontainers fresh_clone arm64)) $(call stores,stores_long other_stores)
 DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mixed_roles released/mixed_af3dc46a runbook/jobs \
@@ -16,7 +16,7 @@ DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mix
 COMPAT_RUN += $(call system,registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 LISTED := $(CHECK_RUN_ASAN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN)
-CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
+CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
 # With arguments, at their full length, or as root.
 CHECK_RUN += 'tests/system/security/costs.sh Metadata OffsetFetch InitProducerId ShareFetch RenewDelegationToken DeleteTopics'
@@ -57,9 +57,10 @@ check-tiered check-restore: check-tier
 test-runbook: check-runbook
 check-integration: $(filter $(SYSTEM_TESTS),$(CHECK_RUN))
 check-kernel-tls: $(call system,security/kernel_tls)
+test-readme: $(call system,install/readme)
 test-cross: $(call system,install/arm64)
 test-packages: $(call system,install/testcontainers install/fresh_clone)
-check-integration check-kernel-tls test-cross test-packages: release-build
-	tests/run.py -t 3600 $(filter %.sh,$^)
+check-integration check-kernel-tls test-cross test-packages test-readme: release-build
+	tests/run.py --name $@ -t 3600 $(filter %.sh,$^)
 .PHONY: released-build $(SYSTEM_TARGETS) check-fault check-migration check-stores check-tiered check-restore test-runbook \
-        check-integration check-kernel-tls test-cross test-packages
+        check-integration check-kernel-tls test-cross test-packages test-readme

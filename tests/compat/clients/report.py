@@ -5,6 +5,7 @@ Clients that were not run, or on one system only, keep what the document says of
 differ, or something fails, and differences.txt does not say why, or when it explains what does not happen.
 
   report.py [--results DIR]
+  report.py --print      the document from its own results and the committed tables
 """
 # alone: after the clients
 
@@ -14,21 +15,23 @@ import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-DOCUMENT = ROOT / "docs" / "COMPATIBILITY.md"
+DOCUMENT = ROOT / "docs" / "reference" / "tested-clients.md"
 SYSTEMS = ("skiff", "kafka")
 SUITES = (HERE / "kafka-tests.txt", HERE / "streams-tests.txt", HERE.parent / "suites" / "results.txt",
           HERE / "librdkafka-tests.txt")  # each a section; see kafka_tests.py and librdkafka_score.py
 TAP_LINE = re.compile(r"(not )?ok - ([A-Za-z0-9_.-]+)(?:: (.*?))?(?: # SKIP (.*))?$")
 
 INTRODUCTION = """\
-# Compatibility
+# Tested clients
 
+<!-- generated: tests/compat/clients/report.py -->
 Clients, tools and the test-suites of other projects, all unmodified, on Skiff and on Apache Kafka {kafka}: what works, what does not, and why.
+Missing features are in [Differences from Kafka](../start/differences-from-kafka.md).
 
 ## Clients
 
 Each ran the same program against three nodes of Skiff and three of Kafka. What a case does, and how each ended, is at the end of this page.
-The clients `registry-*` use the [schema registry](REGISTRY.md), which Apache Kafka does not have.
+The clients `registry-*` use the [schema registry](../use/schema-registry.md), which Apache Kafka does not have.
 `registry-java` is built from the checkout of Confluent's registry in `SCHEMA_REGISTRY`.
 `apicurio-kafkasql` needs its archive in `APICURIO_KAFKASQL`; the one that ran here was compiled from the release's tag.
 `make compat-all` renews the page; `tests/compat/clients/matrix.sh --only CLIENT` and then `tests/compat/clients/report.py` renew one client.
@@ -147,7 +150,7 @@ def table(header, rows):
 
 def section(client, found, cases):
     rows = [[case, *(found["cells"][case].get(system, "") for system in SYSTEMS)] for case in order_of(found["cells"], cases)]
-    return f"\n<!-- client: {client} -->\n## {client}\n\nVersion: {found['version']}\n\n" + table(["case", "Skiff", "Kafka"], rows) + "<!-- end -->\n"
+    return f"\n<!-- client: {client} -->\n## {client}\n\nVersion: {found['version']}\n\n" + table(["case", "Skiff", "Kafka"], rows) + "<!-- end of client -->\n"
 
 
 def render(clients, cases, differences):
@@ -156,15 +159,16 @@ def render(clients, cases, differences):
     text = INTRODUCTION.format(kafka=kafka) + "\n" + table(["client", "version", "on Skiff", f"on Kafka {kafka}"], overview)
     explained = [[client.replace("*", "all"), case, kind.replace("-", " "), why] for client, case, kind, why in differences]
     text += "\nWhere the two differ, or a client fails:\n\n" + table(["client", "case", "which", "why"], explained)
-    text += "\n## What is missing\n\n" + table(["what", "what a user sees"], read_table(HERE / "missing.txt", 2))
     text += "".join("\n" + suite.read_text() for suite in SUITES if suite.exists())
     text += "\n## What a case does\n\n" + table(["case", "what"], cases)
-    return text + "".join(section(name, found, cases) for name, found in sorted(clients.items()))
+    return text + "".join(section(name, found, cases) for name, found in sorted(clients.items())) + "<!-- end -->\n"
 
 
 def main():
     results = pathlib.Path(sys.argv[2]) if sys.argv[1:2] == ["--results"] else ROOT / "build" / "compat" / "results"
     cases, differences = read_table(HERE / "cases.txt", 2), read_table(HERE / "differences.txt", 4)
+    if sys.argv[1:] == ["--print"]:
+        return print(render(read_document(), cases, differences), end="")
     clients = merge(read_document(), read_results(results))
     DOCUMENT.write_text(render(clients, cases, differences))
     complaints = judge(clients, differences)

@@ -13,8 +13,7 @@ same "so has the SysV script" 2 "$(grep -cE '^(program|config)=/opt/skiff/' "$pr
 config=$prefix/etc/skiff/server.properties
 check "the config is good" "$prefix/bin/skiff" server --check-config "$config" --override "log.dirs=$work/data"
 
-linked_pages() (cd "$prefix/share/doc/skiff" && grep -ohP '\]\(\K[^)#:]+(?=[#)])' ./*.md | sort -u | xargs stat)
-check "every link of the installed manual leads to a page" linked_pages
+check "every link of the installed manual leads to a page" "$root/tests/lint/links.py" "$prefix/share/doc/skiff"
 
 check "PREFIX is laid out as Kafka's download" "$prefix/bin/kafka-storage.sh" info -c "$prefix/config/kraft/server.properties"
 sample=$prefix/config/server.properties
