@@ -166,7 +166,7 @@ def read_settings():
     for name in ("config.def", "topic_config.def"):
         with open(os.path.join(ROOT, "common", "config", name), encoding="utf-8") as file:
             rows = file.read().partition("/* -- Skiff's own -- */")[0].splitlines()
-        found = (Setting.ROW.match(row) for row in rows if "\"Skiff's own: " not in row)
+        found = (Setting.ROW.match(row) for row in rows if "\"Skiff only: " not in row)
         yield from (Setting(m) for m in found if m and m[3] != "offsets.topic.snapshot.min.bytes")
 
 
