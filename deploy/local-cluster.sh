@@ -81,7 +81,7 @@ check_arguments() {
     die "--http $http_port: give a port from 1 to $((65536 - nodes))"
   is_number "$timeout" || die "--timeout $timeout: give seconds"
   [[ -z $node ]] || is_number "$node" || die "$node is not a node number"
-  [[ -z $node || $command =~ ^(stop|kill|restart|pause|resume|logs)$ ]] || die "$command takes no node; how many there are says --nodes"
+  [[ -z $node || $command =~ ^(stop|kill|restart|pause|resume|logs)$ ]] || die "$command takes no node; --nodes sets their number"
   for setting in ${settings[@]+"${settings[@]}"}; do [[ $setting == ?*=* ]] || die "--set $setting: give key=value"; done
   [[ $command != add || ${#given[@]} == 0 ]] || die "add takes no ${!given[*]}: the new node gets the settings of node 0"
   [[ $dir == /* ]] || dir=$PWD/$dir
@@ -176,7 +176,7 @@ close_inherited_files() {
 }
 
 launch() { # NODE
-  [[ -x $server ]] || die "$server is not there: run 'make' first"
+  [[ -x $server ]] || die "$server does not exist: run 'make' first"
   (
     close_inherited_files
     # Clients of localhost may try ::1. The config cannot say localhost: Skiff 0.1.0 would listen on ::1 only.
@@ -202,7 +202,7 @@ end_node() { # NODE: orderly, then by force
   [[ -n $pid ]] || return 0
   kill -TERM "$pid" 2>/dev/null && kill -CONT "$pid" 2>/dev/null || return 0
   await_exit "$pid" 20 && return
-  echo "local-cluster: node $1 (pid $pid) did not end within 20 s of SIGTERM; killed" >&2
+  echo "local-cluster: node $1 (pid $pid) did not exit within 20 s of SIGTERM; killed" >&2
   kill -KILL "$pid" && await_exit "$pid" 10
 }
 
@@ -220,7 +220,7 @@ await_ready() { # STARTED...
   done
   until "$probe" ready "${#running[@]}" "${addresses[@]}" >/dev/null 2>&1; do
     for i in "${running[@]}"; do
-      [[ -n $(pid_of "$i") ]] || { tail -n 5 "$dir/$i/log" >&2; die "node $i ended; its log is $dir/$i/log"; }
+      [[ -n $(pid_of "$i") ]] || { tail -n 5 "$dir/$i/log" >&2; die "node $i exited; its log is $dir/$i/log"; }
     done
     ((SECONDS < deadline)) || die "the nodes were not ready within $timeout s; their logs are $dir/*/log"
     sleep 0.02

@@ -69,7 +69,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "A transaction on {{ $labels.instance }} does not end. Consumers with read_committed stand still."
+          summary: "A transaction on {{ $labels.instance }} does not end. Consumers with read_committed are blocked."
           runbook: docs/operate/runbook.md#skifftransactionhangs
 
       - alert: SkiffNodeDown
@@ -133,7 +133,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Calls of {{ $labels.instance }} to the object store keep failing."
+          summary: "Requests from {{ $labels.instance }} to the object store keep failing."
           runbook: docs/operate/runbook.md#skiffstorefailing
 
       - alert: SkiffGroupLag

@@ -52,7 +52,7 @@ function nodeTable(cluster, flowOf) {
     ['Out', (node) => perSecond(size(flowOf(node, 'bytes_out'))), 'number'],
     ['Version', (node) => node.version, 'wide'],
   ];
-  return table(columns, cluster.nodes, 'No broker can tell.');
+  return table(columns, cluster.nodes, 'No broker has reported the nodes.');
 }
 
 function flowTile(title, format, rates, history) {

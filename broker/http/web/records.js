@@ -6,7 +6,7 @@ const SHORT_CHARACTERS = 400;
 const TRANSACTION_STATES = {
   committed: ['good', 'committed'],
   aborted: ['critical', 'aborted'],
-  pending: ['warning', 'in or behind an open transaction'],
+  pending: ['warning', 'in or after an open transaction'],
 };
 
 // ---- one record ----
@@ -135,7 +135,7 @@ const switchedOff = (what, value) =>
 
 export function recordBrowser(topic, path) {
   if (topic.records_access === 'off')
-    return notice('plain', el('p', 'Records are not shown, because this port asks nobody who they are.'), switchedOff('browse', 'read'));
+    return notice('plain', el('p', 'Records are not shown, because this port is unauthenticated.'), switchedOff('browse', 'read'));
   const status = set(el('p.soft'), { role: 'status', tabIndex: -1 });
   const results = el('div');
   let latest;
