@@ -34,7 +34,7 @@ bool kafka_tree_init(struct kafka_tree *tree)
 {
     char path[PATH_BYTES_MAX];
     if (!realpath("/proc/self/exe", path)) {
-        perror("skiff: cannot find the own program in /proc/self/exe (`skiff server` works without it)");
+        perror("skiff: cannot find its own executable in /proc/self/exe (`skiff server` works without it)");
         return false;
     }
     arena_init(&tree->arena, SIZE_MAX);

@@ -12,7 +12,7 @@ static const char EPILOGUE[] =
     "Another port, another place:\n"
     "  skiff server --override port=9192 --override log.dirs=/var/lib/skiff\n\n"
     "`skiff internal config-table` lists all settings with their defaults; docs/reference/settings.md has the same table.\n"
-    "SIGTERM, SIGINT and SIGHUP end the node in order, a second one at once.\n";
+    "SIGTERM, SIGINT and SIGHUP start a graceful shutdown; a second signal exits at once.\n";
 
 /* Prints `argument` only up to a "=", because a password may follow. */
 static int refuse_server_argument(const struct cli_command *command, const char *what, const char *argument)
@@ -28,9 +28,9 @@ static int run_server_command(const char *tree, int argc, char **argv, struct cl
         {"--config", "FILE", "a server.properties with Kafka's names", .texts = &files},
         {"--override", "NAME=VALUE", "this setting, whatever the file says; may be given several times", .texts = &overrides},
         {"--check-config", "FILE", "say whether a node could start here with FILE; writes nothing, opens no port", .texts = &files},
-        {"--port", "PORT", "of a node without a config; 0: a free port, and data that is removed at the end", .text = &server.port},
+        {"--port", "PORT", "of a node without a config; 0: a free port, and data that is removed on exit", .text = &server.port},
         {"--print-bootstrap", NULL, "print only HOST:PORT on stdout, when clients can connect", .flag = &server.prints_bootstrap},
-        {"--exit-with-parent", NULL, "stop when the process that started this one has ended", .flag = &server.exits_with_parent},
+        {"--exit-with-parent", NULL, "stop when the process that started this one has exited", .flag = &server.exits_with_parent},
     };
     struct cli_command command = {"server", USAGE, options, ARRAY_COUNT(options), CLI_SERVER, .epilogue = EPILOGUE};
     if (!cli_parse(&command, argc, argv, &status)) return status;

@@ -23,7 +23,7 @@
 
 static const char USAGE[] =
     "usage: skiff server-start [-daemon] FILE [--override NAME=VALUE]...\n\n"
-    "Starts a node. With -daemon the command ends when the node serves, has waited 5 s for others, or has failed.\n";
+    "Starts a node. With -daemon the command returns when the node serves, has waited 5 s for others, or has failed.\n";
 
 struct launch {
     const struct cli_command *command;
@@ -60,7 +60,7 @@ static int become_daemon(struct launch *launch)
 {
     if (setsid() < 0 || !freopen("/dev/null", "r", stdin) || !freopen(launch->log_path, "a", stdout) ||
         !freopen(launch->log_path, "a", stderr))
-        return cli_failed(launch->command, "cannot leave the terminal: %s", strerror(errno));
+        return cli_failed(launch->command, "cannot detach from the terminal: %s", strerror(errno));
     (void)syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, 0);
     return become_node(launch);
 }

@@ -98,14 +98,15 @@ static int await_end_of_node(const struct cli_command *command, struct kafka_tre
     for (int waited_ms = 0; !has_process_ended(node->pid); waited_ms += LOOK_MS) {
         if (waited_ms == SLOW_MS) (void)fprintf(stderr, "Waiting for node %d to hand over its partitions and flush its logs.\n", id);
         if (waited_ms == PATIENCE_MS)
-            return cli_failed(command, "node %d still runs after %d s: see its log; kill -9 %d ends it", id, PATIENCE_MS / 1000, node->pid);
+            return cli_failed(command, "node %d still runs after %d s: see its log; kill -9 %d kills it", id, PATIENCE_MS / 1000,
+                              node->pid);
         (void)usleep(LOOK_MS * 1000);
     }
     remove_pid_file(kafka_tree_pid_file(tree, node->status.config, -1), node->pid);
     remove_pid_file(kafka_tree_pid_file(tree, node->status.config, id), node->pid);
     (void)node_status_read(node->fd, node->pid, &node->status);
     if (node->status.phase == NODE_STOPPING || node->status.phase == NODE_FAILED)
-        return cli_failed(command, "node %d has ended, but not in order: see its log. Its next start checks the data", id);
+        return cli_failed(command, "node %d has exited without a graceful shutdown: see its log. Its next start checks the data", id);
     (void)printf("Stopped node %d (pid %d): %u of %u leaders moved to other nodes.\n", id, node->pid, node->status.moved_count,
                  node->status.led_count);
     return CLI_OK;
@@ -172,7 +173,7 @@ int command_server_stop(int argc, char **argv)
     const struct cli_option options[] = {
         {"--node-id", "ID", "only the node with this id", .text = &id},
         {"--process-role", "ROLE", "only nodes with these process.roles: broker, controller or broker,controller", .text = &order.role},
-        {"--daemon", NULL, "no effect; tutorials copy it from the start", .flag = NULL},
+        {"--daemon", NULL, "no effect; accepted because tutorials use it", .flag = NULL},
     };
     struct cli_command command = {.name = "server-stop",
                                   .usage = USAGE,

@@ -133,7 +133,7 @@ static void *ask(struct client *client, struct client_node *node, int16_t api_ke
     if ((err == ERR_TLS || err == ERR_LOGIN) && *client->dialer.failure)
         client_complain(client, "%s", client->dialer.failure);
     else if (err == ERR_RESET && !credentials_get() && client->node_count == 0)
-        client_complain(client, "%s:%u has closed the connection: if it demands TLS or SASL, give the settings with --command-config",
+        client_complain(client, "%s:%u has closed the connection: if it requires TLS or SASL, give the settings with --command-config",
                         node->host, node->port);
     else if (err == ERR_REFUSED || err == ERR_UNRESOLVED || err == ERR_TIMEOUT)
         client_complain(client, "nobody answers at %s:%u: %s: is the node running, and is that its address?", node->host, node->port,
@@ -148,7 +148,7 @@ void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t v
 {
     struct client_node *known = client_find_node(client, node);
     if (!known) {
-        client_complain(client, "broker %d is not there", node);
+        client_complain(client, "broker %d is not available", node);
         return NULL;
     }
     void *response = ask(client, known, api_key, version, request);

@@ -40,7 +40,7 @@ static int16_t find_coordinator(struct client *client, struct slice group, int t
     const struct find_coordinator_response *response = router_find_coordinator(&router, CLIENT_KEY_GROUP, group);
     if (response && response->error_code == KAFKA_GROUP_AUTHORIZATION_FAILED) return response->error_code;
     if (response && response->error_code)
-        client_complain(client, "nobody coordinates the group: %s", kafka_error_message(response->error_code));
+        client_complain(client, "the group has no coordinator: %s", kafka_error_message(response->error_code));
     if (!response || response->error_code) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     *coordinator = response->node_id;
     return KAFKA_NONE;

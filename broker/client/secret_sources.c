@@ -27,7 +27,7 @@ static const char *read_secret_file(const char *path, struct arena *arena, struc
     (void)fclose(file);
     (void)charset_decode(writer_slice(&bytes), &utf8);
     if (!wrong) *text = arena_printf(arena, "%.*s", SLICE_ARG(writer_slice(&utf8)));
-    if (!wrong && text->n != writer_size(&utf8)) wrong = "the file has zero bytes, so it is no text";
+    if (!wrong && text->n != writer_size(&utf8)) wrong = "the file has zero bytes, so it is not text";
     writer_deinit(&utf8);
     writer_deinit(&bytes);
     return wrong;

@@ -146,7 +146,7 @@ static void on_registration_refused(struct controller_channel *cc, const Skiff__
     int32_t error = outcome ? outcome->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
     const char *text = outcome ? outcome->error_message : "no outcome";
     if (error == KAFKA_UNSUPPORTED_VERSION && cc->disks.claims(cc->disks.user).has_unread)
-        text = "A start with a log directory that cannot be used needs skiff.version 4. Mend the directory, or take it out of log.dirs.";
+        text = "A start with a log directory that cannot be used needs skiff.version 4. Repair the directory, or take it out of log.dirs.";
     else if (error == KAFKA_UNSUPPORTED_VERSION && cc->follower_count > 0)
         text = "Several shards need skiff.version 4. Set num.shards=1, or upgrade all nodes and run `skiff features upgrade`.";
     if (cc->refusal != error) cc->refusal_count = 0;
@@ -160,7 +160,7 @@ static void on_registration_refused(struct controller_channel *cc, const Skiff__
         return;
     }
     if (cc->refusal_count == 1)
-        log_line(env_logger(cc->env), LOG_WARN, "broker", "registration: %s: %s; asking again", kafka_error_name((int16_t)error), text);
+        log_line(env_logger(cc->env), LOG_WARN, "broker", "registration: %s: %s; retrying", kafka_error_name((int16_t)error), text);
     controller_rpc_failed(&cc->registration, now_us);
 }
 

@@ -40,8 +40,8 @@ static bool report_item(const struct logger *logger, const struct setting *setti
     int64_t number = 0;
     if (!setting || setting_parse(setting, slice_str(text), &number, reason)) return false;
     log_line(logger, LOG_WARN, "config",
-             "%s=%s is stored for %s and does not count: it %s. To remove it: kafka-configs --alter %s --delete-config %s", setting->name,
-             text, whose, reason, entity, setting->name);
+             "%s=%s is stored for %s and is ignored: it %s. To remove it: kafka-configs --alter %s --delete-config %s", setting->name, text,
+             whose, reason, entity, setting->name);
     return true;
 }
 

@@ -83,7 +83,7 @@ static void begin_answer(const struct call *call, struct writer *w, size_t capac
 
 static void encoding_failed(struct call *call, enum err err)
 {
-    request_close(call->request, "the answer to %s version %d cannot be written: %s", api_name(call->api_key), call->api_version,
+    request_close(call->request, "the response to %s version %d cannot be written: %s", api_name(call->api_key), call->api_version,
                   err_text(err));
 }
 
@@ -115,7 +115,7 @@ enum request_progress call_refuse_too_much(struct call *call)
         call_end(call);
     } else {
         writer_deinit(&w);
-        call_close(call, "its %s passes the limit %s", api_name(call->api_key), budget_label(call->cost.budget));
+        call_close(call, "its %s exceeds the limit %s", api_name(call->api_key), budget_label(call->cost.budget));
     }
     return REQUEST_DONE;
 }

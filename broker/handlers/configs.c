@@ -93,7 +93,7 @@ static bool decode_told(struct call *call, struct slice told, void *response)
 /* The controller's answer cannot be read, or has another number of resources than the request. */
 static void answer_nonsense(struct call *call, const struct alteration *a)
 {
-    respond_error(call, a->message, KAFKA_UNKNOWN_SERVER_ERROR, SLICE_LITERAL("The controller's answer cannot be read."));
+    respond_error(call, a->message, KAFKA_UNKNOWN_SERVER_ERROR, SLICE_LITERAL("The controller's response cannot be read."));
 }
 
 /* ---- AlterConfigs ---- */

@@ -165,7 +165,7 @@ static struct produce_refusal check_produce_right(const struct produce_call *p, 
     if (topic) name = slice_make(topic->name, topic->name_size);
     if (!call_may(call, name) && !MUTANT("produce_needs_no_right")) return (struct produce_refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, NULL};
     if (p->produce.is_restore && !access_would_allow(&call->access, ACL_ALTER, ACL_TOPIC, name))
-        return (struct produce_refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, "A restore needs the right to alter the topic."};
+        return (struct produce_refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, "A restore needs permission to alter the topic."};
     return (struct produce_refusal){KAFKA_NONE, NULL};
 }
 

@@ -113,7 +113,7 @@ static void on_all_relayed(struct errand *errand, int64_t now_us)
     (void)now_us;
     for (const struct relay_leg *leg = relay->legs; leg < relay->legs + relay->leg_count; leg++) {
         if (leg->stand_in.answer) continue;
-        request_close(relay->request, "%s", leg->stand_in.refusal ? leg->stand_in.refusal : "a shard has given no answer");
+        request_close(relay->request, "%s", leg->stand_in.refusal ? leg->stand_in.refusal : "a shard has not responded");
         if (relay->call) call_end(relay->call);
         return;
     }

@@ -30,7 +30,7 @@
 #define CUT_SHORT    "the request took too much time or memory, or the node is stopping: ask for less, or try again"
 #define TOO_LARGE    "a record that is sent over HTTP has at most 1048576 bytes: use a Kafka client for this one"
 #define SWITCH_ON(what, value)                                                                                                             \
-    what " records over HTTP is switched off, because this port asks nobody who they are. To switch it on, set admin.http.records=" value  \
+    what " records over HTTP is switched off, because this port is unauthenticated. To switch it on, set admin.http.records=" value        \
          " in this node's config and restart it"
 
 static const struct site_route {
@@ -243,7 +243,7 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
     size_t route = find_site_route(is_get ? "GET" : method, path, &name);
     const struct web_file *file = web_file_find(path);
     if (site->is_closed)
-        return site_refuse(connection, HTTP_FORBIDDEN, "this port demands a certificate, but has no TLS: set admin.http.tls=true");
+        return site_refuse(connection, HTTP_FORBIDDEN, "this port requires a certificate, but has no TLS: set admin.http.tls=true");
     if (route == ROUTE_COUNT && !is_get) return site_refuse_method(connection, find_site_route("POST", path, &name) < ROUTE_COUNT);
     if (route == ROUTE_COUNT && !file)
         return site_refuse(connection, HTTP_NOT_FOUND,

@@ -27,7 +27,7 @@ static bool check_listener_address(const struct listener_config *listener, const
             return refuse_start("%s and %s share port %u: give each its own", other->name, listener->name, listener->port);
     }
     return is_own_address(slice_str(listener->host)) ||
-           refuse_start("%s: this machine has no address %s (an address that only clients know belongs into advertised.listeners)",
+           refuse_start("%s: this machine has no address %s (an address that only clients know belongs in advertised.listeners)",
                         listener->name, listener->host);
 }
 

@@ -89,7 +89,7 @@ static bool decode(struct config *config, const char *path, struct slice bytes, 
     const uint8_t *zero = decoded.n ? memchr(decoded.p, 0, decoded.n) : NULL;
     if (charset == CHARSET_WINDOWS_1252)
         warn_of_file(config,
-                     "%s:%d: this is no UTF-8: the file is read as Windows-1252; save it as UTF-8 to be sure of its umlauts and accents",
+                     "%s:%d: this is not UTF-8: the file is read as Windows-1252; save it as UTF-8 to be sure of its umlauts and accents",
                      path, line_of(bytes, first_foreign(bytes)));
     if (!zero) return true;
     return refuse_start(
@@ -148,7 +148,7 @@ static void look_at_property(struct reading *reading, const struct property *pro
     const char *slip = config_slip(property->value);
     if (slip) warn_of_file(reading->config, "%s:%d: %s: %s", reading->path, property->line, setting->name, slip);
     if ((swallowed = swallowed_setting(property->value)))
-        warn_of_file(reading->config, "%s:%d: %s swallows %s from the next line: take away the backslash at the end of the line",
+        warn_of_file(reading->config, "%s:%d: %s swallows %s from the next line: remove the backslash at the end of the line",
                      reading->path, property->line, setting->name, swallowed);
 }
 
@@ -358,7 +358,7 @@ static const char *doubt_dir(struct slice path)
     if (config_slip(path)) return config_slip(path);
     if (memchr(path.p, ';', path.n)) return "directories are separated by commas";
     if (path.n > 7 && memcmp(path.p, "file://", 7) == 0) return "give a path, not a URL";
-    return swallowed_setting(path) ? "the next line was taken into it: take away the backslash at the end of the line" : NULL;
+    return swallowed_setting(path) ? "the next line was taken into it: remove the backslash at the end of the line" : NULL;
 }
 
 /* The byte of Windows-1252 for the UTF-8 character at `text`, or '?'. */

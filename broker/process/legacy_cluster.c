@@ -158,7 +158,7 @@ static bool may_found_cluster(const struct legacy_start *start, const struct leg
     const char *advice = "start the nodes of that cluster. To begin a new one instead, stop this node and move that data away";
     char reason[CONFIG_LINE_MAX];
     if (cluster->meeting.places[0].port == 0) {
-        (void)snprintf(reason, sizeof reason, "only the node at %s:%u founds it, the first address of zookeeper.connect", first->host,
+        (void)snprintf(reason, sizeof reason, "only the node at %s:%u bootstraps it, the first address of zookeeper.connect", first->host,
                        first->port);
         advice = "start that node. If that machine was only for ZooKeeper, put a broker's machine first in all configs; "
                  "for one node, write localhost:2181 or remove the line";

@@ -63,10 +63,11 @@ static bool find_conflict_at(struct client *client, const struct voter_config *a
     self->has_seen_cluster |= cluster->cluster_id.n > 0;
     if (uuid_is_zero(self->cluster_id) || cluster->cluster_id.n == 0 || uuid_equal(uuid_of_name(cluster->cluster_id), self->cluster_id))
         return self->is_new && find_namesake(client, cluster, self->node_id, found);
-    (void)snprintf(found, CONFIG_LINE_MAX,
-                   "zookeeper.connect: cluster %.*s meets at %s:%u, but this node's data belongs to cluster %s: give each cluster its own "
-                   "port there, or join with other, empty log.dirs",
-                   SLICE_ARG(cluster->cluster_id), address->host, address->port, own);
+    (void)snprintf(
+        found, CONFIG_LINE_MAX,
+        "zookeeper.connect: cluster %.*s is already at %s:%u, but this node's data belongs to cluster %s: give each cluster its own "
+        "port there, or join with other, empty log.dirs",
+        SLICE_ARG(cluster->cluster_id), address->host, address->port, own);
     return true;
 }
 

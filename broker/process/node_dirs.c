@@ -73,7 +73,7 @@ static bool check_no_migration(const char *path)
     (void)snprintf(adopting, sizeof adopting, "%s/" NODE_DIRS_ADOPTING, path);
     (void)snprintf(exporting, sizeof exporting, "%s/" NODE_DIRS_EXPORTING, path);
     const char *command = access(adopting, F_OK) == 0 ? "adopt" : access(exporting, F_OK) == 0 ? "export-kafka" : NULL;
-    return !command || refuse_start("`skiff %s` has not ended in %s: run it again, as before", command, path);
+    return !command || refuse_start("`skiff %s` has not finished in %s: run it again, as before", command, path);
 }
 
 /* Writes the file where no broker will. Only Kafka's tool needs it, so a node also starts without. */

@@ -215,7 +215,7 @@ static void end_process(struct process *process, int status)
 static void on_broker_failed(void *user, const char *reason)
 {
     struct process *process = user;
-    log_line(&process->logger, LOG_ERROR, "server", "this node ends: %s", reason);
+    log_line(&process->logger, LOG_ERROR, "server", "this node exits: %s", reason);
     end_process(process, 1);
 }
 
@@ -223,7 +223,7 @@ static void on_controller_failed(void *user, const char *reason)
 {
     struct process *process = user;
     if (!process->has_controller_thread) release_lines(process, LOG_ERROR);
-    log_line(&process->logger, LOG_ERROR, "controller", "this node ends: %s", reason);
+    log_line(&process->logger, LOG_ERROR, "controller", "this node exits: %s", reason);
     (void)fflush(NULL);
     _exit(1); /* on the controller's thread: nothing may be acknowledged from now on */
 }
@@ -492,7 +492,7 @@ static void resign(struct process *process)
 static void on_broker_stopped(void *user, bool is_clean)
 {
     struct process *process = user;
-    if (!is_clean) log_line(&process->logger, LOG_WARN, "server", "not everything could be flushed: the next start looks through the logs");
+    if (!is_clean) log_line(&process->logger, LOG_WARN, "server", "not everything could be flushed: the next start recovers the logs");
     process->told.led_count = process->led->count;
     process->told.moved_count = leaderships_count_moved(process->led, broker_node_image(process->broker));
     process->status = is_clean ? 0 : 1;
@@ -520,14 +520,14 @@ static void on_process_signal(void *user, int signal_number)
         data_place_leave(&process->options.place);
         _exit(128 + signal_number);
     }
-    stop_process(process, "a second signal ends at once");
+    stop_process(process, "a second signal exits at once");
 }
 
 static void on_parent_gone(void *user, int signal_number)
 {
     struct process *process = user;
     (void)signal_number;
-    if (!process->is_stopping) stop_process(process, "the parent process has ended (--exit-with-parent)");
+    if (!process->is_stopping) stop_process(process, "the parent process has exited (--exit-with-parent)");
 }
 
 static void on_halt_end(struct env_timer *timer, int64_t now_us)

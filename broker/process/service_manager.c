@@ -66,7 +66,7 @@ static bool notify_manager(struct service_manager *manager, const char *text)
     if (sendto(manager->socket, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL, to, manager->address_size) >= 0) return true;
     if (errno == EAGAIN || manager->has_logged_failure) return false;
     manager->has_logged_failure = true;
-    log_line(&manager->logger, LOG_WARN, "server", "cannot reach the service manager at NOTIFY_SOCKET: %s: it may end this node",
+    log_line(&manager->logger, LOG_WARN, "server", "cannot reach the service manager at NOTIFY_SOCKET: %s: it may kill this node",
              strerror(errno));
     return false;
 }
@@ -108,7 +108,7 @@ static void feed_watchdog(struct service_manager *manager, int64_t now_us)
     } else if (stalled != manager->logged_stall && now_us - manager->fed_us > manager->watchdog_us / 2) {
         manager->logged_stall = stalled;
         log_line(&manager->logger, LOG_ERROR, "server",
-                 "the %s loop has stood still for %lld ms, and the watchdog ends this node after %lld ms: look for a disk that hangs",
+                 "the %s loop has stalled for %lld ms, and the watchdog kills this node after %lld ms: look for a disk that hangs",
                  stalled->name, (long long)(now_us - manager->fed_us) / 1000, (long long)manager->watchdog_us / 1000);
     }
 }

@@ -231,7 +231,7 @@ void rest_log_in(struct rest_visit *visit)
         log_in_with_header(visit);
     } else if (has_sasl && !gate->is_sasl_optional) {
         turn_visitor_away(visit, REGISTRY_NOT_LOGGED_IN,
-                          "This registry demands a login: a name and a password (Basic), or a token (Bearer).");
+                          "This registry requires a login: a name and a password (Basic), or a token (Bearer).");
     } else {
         rest->numbers.lenient_logins += has_sasl && !visit->is_head_only;
         if (gate && visit->certificate)

@@ -221,8 +221,7 @@ static bool look_at_waiting_visits(struct list *visits, bool waits_for_round, in
         if (waits_for_round && answer_from_memory(visit, now_us)) continue;
         if (now_us - visit->arrived_us < VISIT_US) continue;
         fail_rest_visit(visit, REGISTRY_TIMED_OUT,
-                        waits_for_round ? "The topic " SCHEMAS_TOPIC " could not be read in time"
-                                        : "The request did not get its turn in time");
+                        waits_for_round ? "The topic " SCHEMAS_TOPIC " could not be read in time" : "The request timed out in the queue");
     }
     return !list_is_empty(visits);
 }

@@ -98,7 +98,7 @@ void batch_check_run(struct batch_check *check, struct record_walker *walker)
     check->last_offset_delta = batch.last_offset_delta;
     enum compression codec = record_batch_compression(&batch);
     if (check->api_version < ZSTD_FROM_VERSION && codec == COMPRESSION_ZSTD) {
-        check->verdict = refuse_checked(KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "Produce knows zstd from version 7 on.");
+        check->verdict = refuse_checked(KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "zstd requires Produce version 7 or later.");
         return;
     }
     if (check->is_recompressed && codec != check->compression) {

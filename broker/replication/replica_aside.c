@@ -111,8 +111,8 @@ static void tell_aside_failure(struct replica_aside *aside, const char *why)
     if (aside->has_told_failure) return;
     aside->has_told_failure = true;
     log_line(env_logger(replica->manager->env), LOG_ERROR, "replica",
-             "%s: offsets %lld to %lld may have been acknowledged, are no part of the partition's history, and cannot be set aside in %s: "
-             "%s. This replica keeps them, and waits. Make room there, or stop the node and move the replica's directory away",
+             "%s: offsets %lld to %lld may have been acknowledged, are not part of the partition's history, and cannot be set aside in %s: "
+             "%s. This replica keeps them, and waits. Free space there, or stop the node and move the replica's directory away",
              REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, log_dir_path(replica->dir), why);
 }
 
@@ -129,10 +129,11 @@ static void tell_set_aside(const struct replica_aside *aside, const char *path)
         return;
     }
     env_mark(env, "a replica set records aside");
-    log_line(env_logger(env), LOG_ERROR, "replica",
-             "%s: offsets %lld to %lld may have been acknowledged, but are no part of the partition's history any more. They are set aside "
-             "in %s: see docs/operate/corruption.md",
-             REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, path);
+    log_line(
+        env_logger(env), LOG_ERROR, "replica",
+        "%s: offsets %lld to %lld may have been acknowledged, but are not part of the partition's history any more. They are set aside "
+        "in %s: see docs/operate/corruption.md",
+        REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, path);
 }
 
 static void on_set_aside(void *user, enum err err, const char *path)

@@ -112,7 +112,7 @@ static void tell_uncleanable(const struct running_cleaning *run, enum err err)
     if (err == ERR_NO_SPACE)
         log_line(logger, LOG_WARN, "cleaner",
                  "%s cannot be compacted now: %s needs free space for twice a cleaned segment (segment.bytes=%lld at most) for each of "
-                 "log.cleaner.threads. Make room there",
+                 "log.cleaner.threads. Free space there",
                  name, log_dir_path(run->replica->dir), (long long)run->replica->settings->log.segment_bytes);
     else
         log_line(

@@ -161,12 +161,11 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
     size_t used = 0;
     for (size_t i = 0; i < p->replica_count && used < sizeof full; i++)
         if (p->replicas[i].is_full) used += (size_t)snprintf(full + used, sizeof full - used, "%s%d", used ? ", " : "", p->replicas[i].id);
-    (void)snprintf(
-        reason, REPLICA_REASON_MAX,
-        "Node %d has not taken these records: %d of %zu replicas are in sync, min.insync.replicas asks for %d, and the log "
-        "directories of these brokers are full%s: %s. Delete topics or records, let topics keep less, or enlarge the file systems.",
-        replica->manager->options.node_id, (int)isr_count(p->isr), p->replica_count, p->min_insync,
-        replica->settings->disk_priority == DISK_PRIORITY_NORMAL ? "" : " for a topic of this disk.priority", full);
+    (void)snprintf(reason, REPLICA_REASON_MAX,
+                   "Node %d has not taken these records: %d of %zu replicas are in sync, min.insync.replicas asks for %d, and the log "
+                   "directories of these brokers are full%s: %s. Delete topics or records, lower retention, or enlarge the file systems.",
+                   replica->manager->options.node_id, (int)isr_count(p->isr), p->replica_count, p->min_insync,
+                   replica->settings->disk_priority == DISK_PRIORITY_NORMAL ? "" : " for a topic of this disk.priority", full);
     return used > 0;
 }
 

@@ -358,7 +358,7 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
         return;
     }
     log_line(env_logger(replica->manager->env), LOG_INFO, "replica",
-             "%s: our log, %lld to %lld, last epoch %d, leaves that of leader %d, whose epoch %d ends at %lld: cut at %lld",
+             "%s: our log, %lld to %lld, last epoch %d, diverges from that of leader %d, whose epoch %d ends at %lld: truncated at %lld",
              REPLICA_NAME(replica), (long long)p->log_start, (long long)p->log_end, plog_last_epoch(replica->log), p->leader_id,
              leader->epoch, (long long)leader->end_offset, (long long)target);
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
@@ -389,7 +389,7 @@ static void on_error(const struct replica *replica, const struct fetch_response_
     }
     struct replica_manager *m = replica->manager;
     if (fetcher_part(replica)->failures == FAILURES_TO_WARN)
-        log_line_limited(env_logger(m->env), &m->fetchers->error_limit, env_now_us(m->env), "errors in answers of leaders", "replica",
+        log_line_limited(env_logger(m->env), &m->fetchers->error_limit, env_now_us(m->env), "errors in responses from leaders", "replica",
                          "%s: leader %d, epoch %d answers %s", REPLICA_NAME(replica), replica->partition.leader_id,
                          replica->partition.leader_epoch, kafka_error_name(part->error_code));
     delay(replica);
@@ -429,7 +429,8 @@ static bool cut_last_epoch(const struct replica *replica)
     if (!replica_may_drop(replica, start)) return false;
     env_mark(replica->manager->env, "a follower cut an epoch that was too high");
     log_line(env_logger(replica->manager->env), LOG_WARN, "replica",
-             "%s: the leader goes on with an epoch below our last one, %d: cut at %lld", REPLICA_NAME(replica), last, (long long)start);
+             "%s: the leader continues with an epoch below our last one, %d: truncated at %lld", REPLICA_NAME(replica), last,
+             (long long)start);
     if (start <= replica->partition.log_start) {
         replica_begin_anew(replica);
         return true;

@@ -45,7 +45,7 @@ void replica_on_scarcity(void *manager, const struct log_dir *dir)
     if (log_dir_is_scarce(dir))
         log_line(env_logger(m->env), LOG_WARN, "log",
                  "log directory %s keeps its last space for topics with disk.priority=normal (log.dir.priority.bytes): %zu of its "
-                 "replicas take no records. Make room, or enlarge the file system",
+                 "replicas take no records. Free space, or enlarge the file system",
                  log_dir_path(dir), count);
     else
         log_line(env_logger(m->env), LOG_INFO, "log", "log directory %s has space for topics of every disk.priority", log_dir_path(dir));

@@ -382,8 +382,8 @@ static void explain_full_disk(const struct replica *replica, struct produce_part
 {
     char reason[REPLICA_REASON_MAX];
     (void)snprintf(reason, sizeof reason,
-                   "Node %d has not taken these records: the file system of its log directory %s is full. Free space there, or let "
-                   "topics keep less (retention.bytes, retention.ms).",
+                   "Node %d has not taken these records: the file system of its log directory %s is full. Free space there, or lower "
+                   "retention (retention.bytes, retention.ms).",
                    replica->manager->options.node_id, log_dir_entry_name(replica->dir));
     explain_produce(part, reason);
 }

@@ -298,7 +298,7 @@ static void on_producers_remade(struct plog_care *care, enum err err, int64_t no
     if (!err || r->ticket->rounds == FAILED_ROUNDS_MAX)
         log_line(env_logger(r->manager->env), err ? LOG_ERROR : LOG_INFO, "replica",
                  "%s: the state of the producers came from a damaged segment, and %s%s", REPLICA_NAME(replica),
-                 err ? "cannot be made again yet: " : "is made again", err ? err_text(err) : "");
+                 err ? "cannot be rebuilt yet: " : "is rebuilt", err ? err_text(err) : "");
 }
 
 static bool remake_doubted_producers(struct repairs *r, const struct replica *replica)
@@ -317,7 +317,7 @@ static void on_aborts_rebuilt(struct plog_care *care, enum err err, int64_t now_
     continue_round_soon(r);
     if (!replica || !err || err == ERR_AGAIN || r->ticket->rounds != FAILED_ROUNDS_MAX) return;
     log_line(env_logger(r->manager->env), LOG_ERROR, "replica",
-             "%s: %020lld.txnindex cannot be made again: %s. Consumers with read_committed that need it wait until the log is repaired, or "
+             "%s: %020lld.txnindex cannot be rebuilt: %s. Consumers with read_committed that need it wait until the log is repaired, or "
              "the damaged records are deleted",
              REPLICA_NAME(replica), (long long)r->rebuilt_end - 1, err_text(err));
 }

@@ -55,9 +55,8 @@ static void store_rebuilt_manifest(struct tier_job *job)
         tier_job_fail(job, reason);
         return;
     }
-    log_line(env_logger(tier_job_env(job)), LOG_WARN, "tier",
-             "%s: the object store has lost its manifest: it is made again from %zu segments", REPLICA_NAME(tier->replica),
-             job->found.count);
+    log_line(env_logger(tier_job_env(job)), LOG_WARN, "tier", "%s: the object store has lost its manifest: it is rebuilt from %zu segments",
+             REPLICA_NAME(tier->replica), job->found.count);
     env_mark(tier_job_env(job), "a leader rebuilt a manifest");
     job->keeper->sweep_at_us = 0;
     tier_job_put_manifest(job, bytes);
@@ -161,7 +160,7 @@ static void read_next_index(struct tier_job *job)
 static void begin_manifest_rebuild(struct tier_job *job)
 {
     if (job->is_list_denied && !MUTANT("tier_rebuilds_without_list")) {
-        tier_job_fail(job, "the object store has lost its manifest, which is made again only when the store allows lists");
+        tier_job_fail(job, "the object store has lost its manifest, which is rebuilt only when the store allows lists");
         return;
     }
     tier_objects_sort(&job->listed);

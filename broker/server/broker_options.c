@@ -215,7 +215,7 @@ void broker_explain_listen(const struct listener_config *listener, enum err err,
                        listener->port, host);
     else if (err == ERR_UNRESOLVED || err == ERR_UNREACHABLE_HOST)
         (void)snprintf(reason, CONFIG_LINE_MAX,
-                       "listener %s: this machine has no address %s: change listeners (an address that only clients know belongs into "
+                       "listener %s: this machine has no address %s: change listeners (an address that only clients know belongs in "
                        "advertised.listeners)",
                        listener->name, host);
     else if (err == ERR_DENIED)

@@ -77,7 +77,7 @@ static void on_catalog_call_done(struct store_call *call, enum err err, int64_t 
     struct catalog *catalog = entry->catalog;
     bool is_deleted = !err && call->verb == STORE_DELETE;
     if (err) {
-        log_line_limited(env_logger(catalog->sources.env), &catalog->failures, now_us, "failed writes of the catalog", "tier",
+        log_line_limited(env_logger(catalog->sources.env), &catalog->failures, now_us, "failed writes of the backup index", "tier",
                          "the object store's %s is out of date, and a restore would use it; the next round tries again: %s", entry->key,
                          call->reason);
         replica_manager_count_store_error(catalog->sources.replicas);

@@ -34,7 +34,7 @@ static void on_peer_brokers(struct typed_call *call, enum err err, const void *r
     check->needed_index = check->peer_index;
     env_mark(check->env, "a broker heard from another that it is fenced");
     log_line(env_logger(check->env), LOG_WARN, "server",
-             "broker %d has newer metadata (index %lld, here %lld), in which this broker is fenced. Clients are turned away until this "
+             "broker %d has newer metadata (index %lld, here %lld), in which this broker is fenced. Clients are refused until this "
              "node has caught up: check its network to the active controller",
              check->peer_id, (long long)check->peer_index, (long long)check->image->index);
     check->on_outdated(check);

@@ -220,7 +220,7 @@ static enum err set_config(struct config *config, const char *where, struct slic
     }
     size_t joined = setting->type == SETTING_PASSWORD ? 0 : size_before_secret(text, "=");
     if (joined)
-        return fail_config(config, "%s: %.*s=%.*s=... swallows the next line: take away the backslash at the end of the line", where,
+        return fail_config(config, "%s: %.*s=%.*s=... swallows the next line: remove the backslash at the end of the line", where,
                            SLICE_ARG(key), (int)joined, (const char *)text.p);
     struct config_value *value = place_of_setting(config, setting, key);
     if ((value->is_set || value->is_unfilled) && strcmp(where, "--override") != 0)
@@ -254,7 +254,8 @@ enum err config_load(struct config *config, const char *file, struct slice text)
         const struct setting *setting = find_any_setting(property.key);
         /* Such a line may be a part of a key or a password, and must not reach the log. */
         if (secret && !setting && !looks_like_setting(property)) {
-            warn_config(config, "%s: this line is no setting; if it belongs to %s, end the line before it with a backslash", where, secret);
+            warn_config(config, "%s: this line is not a setting; if it belongs to %s, end the line before it with a backslash", where,
+                        secret);
             continue;
         }
         secret = setting && setting->type == SETTING_PASSWORD ? setting->name : NULL;
@@ -375,7 +376,8 @@ static void finish_zookeeper(struct config *config)
         raise_legacy_replicas(config);
         warn_config(
             config,
-            "zookeeper.connect: Skiff has no ZooKeeper. Nodes that share this setting meet at its address and are one cluster, "
+            "zookeeper.connect: Skiff has no ZooKeeper. Nodes that share this setting discover each other at its address and are one "
+            "cluster, "
             "with the metadata and the offsets of groups on up to three of them; today's setting is controller.quorum.bootstrap.servers");
     } else if (has_address || config->has_zookeeper) {
         warn_config(config, "zookeeper.* has no effect%s: Skiff has no ZooKeeper, the controllers keep the metadata themselves",

@@ -397,7 +397,8 @@ static enum err parse_voters(struct listeners *listeners, const struct config *c
         return fail_listener(reason, "controller.quorum.voters does not name this node (node.id=%d), which is a controller",
                              config_node_id(config));
     if (!is_controller && is_voter)
-        return fail_listener(reason, "controller.quorum.voters names this node (node.id=%d), which is no controller: process.roles=broker",
+        return fail_listener(reason,
+                             "controller.quorum.voters names this node (node.id=%d), which is not a controller: process.roles=broker",
                              config_node_id(config));
     if (is_controller && !has_listener)
         return fail_listener(reason, "controller.listener.names: name the listener that the controllers use, e.g. CONTROLLER with "

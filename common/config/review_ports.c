@@ -3,7 +3,7 @@
 #include "common/config/review.h"
 #include "common/str.h"
 
-#define SECURE_IT "demand a login there, or let only trusted hosts reach the port"
+#define SECURE_IT "require a login there, or let only trusted hosts reach the port"
 
 bool config_requires_certificate(const struct config *config, const char *listener)
 {

@@ -170,7 +170,7 @@ static bool check_words(const struct setting *setting, struct slice text, char *
     if (text.n == 0 && (is_list || !has_choices)) return strcmp(setting->range, SETTING_NOT_EMPTY) != 0;
     while (!is_list || str_split(&rest, ',', &word)) {
         word = str_trim(word);
-        (void)snprintf(reason, SETTING_REASON_MAX, "has an empty item: remove the comma too many");
+        (void)snprintf(reason, SETTING_REASON_MAX, "has an empty item: remove the extra comma");
         if (is_list && word.n == 0) return false;
         (void)snprintf(reason, SETTING_REASON_MAX, "must be %s %s", is_list ? "a list of" : "one of", setting->range);
         if (has_choices && !is_choice(setting->range, word)) return false;

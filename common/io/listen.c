@@ -36,8 +36,8 @@ static int open_spare(void) { return open("/dev/null", O_RDONLY | O_CLOEXEC); }
 static void log_lack_of_descriptors(struct io_listener *listener)
 {
     struct io *io = listener->io;
-    log_line_limited(io->env.logger, &listener->log_limit, env_now_us(&io->env), "connections turned away for lack of file descriptors",
-                     "io", "out of file descriptors: a new connection on port %u is turned away (raise the limit, ulimit -n)",
+    log_line_limited(io->env.logger, &listener->log_limit, env_now_us(&io->env), "connections refused for lack of file descriptors", "io",
+                     "out of file descriptors: a new connection on port %u is refused (raise the limit, ulimit -n)",
                      listener->sockets.port);
 }
 

@@ -36,6 +36,6 @@ void page_cache_expect(struct io *io, int fd, int64_t position, size_t size)
 {
     if (page_cache_lacks(io, fd, position, size) && atomic_exchange(&io->cache_hidden_until_ns, uv_hrtime() + HIDDEN_NS) == 0)
         log_line(env_logger(&io->env), LOG_WARN, "io",
-                 "a file system of log.dirs does not tell what it has in memory, so reads of old records can hold up other clients; "
-                 "ext4, XFS and Btrfs do tell");
+                 "a file system of log.dirs does not report what it has in memory, so reads of old records can hold up other clients; "
+                 "ext4, XFS and Btrfs do report");
 }

@@ -350,7 +350,7 @@ static void say_unreadable(struct io_stream *stream, const char *why)
     char link[32], path[PATH_BYTES_MAX] = "";
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", io_fd(first_piece(stream)->file));
     ssize_t n = readlink(link, path, sizeof path - 1);
-    log_line(env_logger(&stream->io->env), LOG_ERROR, "io", "%s cannot be read at %lld (%s): the answer to %s breaks off",
+    log_line(env_logger(&stream->io->env), LOG_ERROR, "io", "%s cannot be read at %lld (%s): the response to %s is aborted",
              n > 0 ? path : "a file", (long long)first_piece(stream)->position, why, stream->peer);
 }
 

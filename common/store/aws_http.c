@@ -100,7 +100,7 @@ static size_t take_aws_body(char *bytes, size_t size, size_t count, void *user)
     }
     writer_bytes(&exchange->answer, slice_make(piece.p, min_size(piece.n, room)));
     if (piece.n > room && aws_is_success(exchange))
-        exchange->err = store_fail(exchange->reason, ERR_IO, "the answer of %.*s has more than %zu bytes",
+        exchange->err = store_fail(exchange->reason, ERR_IO, "the response of %.*s has more than %zu bytes",
                                    SLICE_ARG(aws_url_host(exchange->url)), exchange->answer_max);
     return piece.n > room ? 0 : piece.n;
 }

@@ -226,7 +226,7 @@ static enum err place_by_profile(struct arena *arena, struct arena *scratch, con
     const char *endpoint =
         first_setting(options->endpoint, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", aws_profile_value(scratch, &profile, "endpoint_url"));
     if (region && (strlen(region) > NAME_MAX_BYTES || !aws_has_only(slice_str(region), "-_")))
-        return store_fail(reason, ERR_INVALID, "'%.60s' is no region: give a name such as eu-west-1", region);
+        return store_fail(reason, ERR_INVALID, "'%.60s' is not a region: give a name such as eu-west-1", region);
     place->region = AWS_FORMAT(arena, "%s", region ? region : "us-east-1");
     bool is_virtual = is_bucket_in_host(options->addressing_style, &profile, endpoint, place->bucket);
     return place_at_endpoint(arena, endpoint ? endpoint : amazon_s3_url(scratch, &profile, place->region), is_virtual, place, reason);

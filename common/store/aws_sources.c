@@ -188,7 +188,7 @@ static enum err search_machine(struct aws_search *search)
     err = ask_for_credentials(search, &exchange, &role);
     if (exchange.status == 404) return store_fail(search->reason, ERR_NOT_FOUND, "the machine has no role");
     if (err) return err;
-    if (!aws_has_only(slice_str(role), "+=,.@_-")) return store_fail(search->reason, ERR_LOGIN, "its answer is not the name of a role");
+    if (!aws_has_only(slice_str(role), "+=,.@_-")) return store_fail(search->reason, ERR_LOGIN, "its response is not the name of a role");
     exchange = metadata_exchange(arena, "GET", AWS_FORMAT(arena, "%s%s", roles, role), token);
     return fetch_json_credentials(search, &exchange);
 }
@@ -238,7 +238,7 @@ static enum err take_profile_role(struct aws_search *search, const char *name, i
                           "the profile '%s' has role_arn, so give it either source_profile or credential_source, and no mfa_serial",
                           profile.name);
     if (parent && depth + 1 == CHAINED_PROFILES_MAX)
-        return store_fail(search->reason, ERR_LOGIN, "source_profile leads in a circle, or through more than %d profiles",
+        return store_fail(search->reason, ERR_LOGIN, "source_profile forms a cycle, or leads through more than %d profiles",
                           CHAINED_PROFILES_MAX);
     err = parent ? take_profile_role(search, parent, depth + 1) : search_credential_source(search, source);
     if (err == ERR_NOT_FOUND || (!err && !aws_are_usable(&search->found)))

@@ -41,7 +41,7 @@ static enum err check_object_headers(const struct s3_request *request)
     bool is_part = exchange->status == 206;
     int64_t total = is_part ? exchange->range_total : exchange->length;
     if (call->is_whole) {
-        if (exchange->status != 200 || (total < 0 && !exchange->is_chunked)) return fail_odd_answer(request, "it does not tell the size");
+        if (exchange->status != 200 || (total < 0 && !exchange->is_chunked)) return fail_odd_answer(request, "it does not report the size");
         return total > call->size ? store_fail_large(exchange->task) : ERR_OK;
     }
     if ((!is_part && exchange->status != 200) || (is_part ? exchange->range_first : 0) != call->position)
@@ -144,7 +144,7 @@ static enum err list_s3_page(struct s3_request *request, char **token, struct wr
     const char *truncated = aws_xml_text(arena, document, "IsTruncated"), *end = "</ListBucketResult>";
     call->has_more = strcmp(truncated, "true") == 0;
     if (!memmem(document.p, document.n, end, strlen(end)) || (!call->has_more && strcmp(truncated, "false") != 0))
-        return fail_odd_answer(request, "its answer is no list of keys");
+        return fail_odd_answer(request, "its response is not a list of keys");
     mem_free(*token);
     *token = mem_strdup(aws_xml_text(arena, document, "NextContinuationToken"));
     return take_listed_keys(request, keys);

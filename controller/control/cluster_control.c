@@ -290,7 +290,7 @@ static void explain_unchanged_broker(const struct control *control, const struct
                                      const Skiff__BrokerHeartbeatRequest *request)
 {
     const char *why = NULL;
-    if (request->want_shutdown && !broker->fenced) why = "may not end yet: another broker has not applied the moves of its leaderships";
+    if (request->want_shutdown && !broker->fenced) why = "may not exit yet: another broker has not applied the moves of its leaderships";
     if (!request->want_shutdown && broker->fenced && has_running_twin(control->image, broker))
         why = "stays fenced: a running broker has the same advertised.listeners";
     else if (!request->want_shutdown && broker->fenced)

@@ -172,7 +172,7 @@ static bool begin_step_plan(struct step *step, struct plan *plan)
     const struct image_broker *silent = image_broker_get(control->image, survey_find_silent(survey, control->image));
     if (silent) {
         step->outcome.obstacle =
-            arena_printf(control->arena, "broker %d does not tell the sizes of its logs: check that this controller can reach %s:%u",
+            arena_printf(control->arena, "broker %d does not report the sizes of its logs: check that this controller can reach %s:%u",
                          silent->id, silent->listeners[0].host, silent->listeners[0].port);
         return false;
     }

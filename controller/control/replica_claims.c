@@ -115,7 +115,7 @@ struct refusal replica_claims_check(struct control *control, const struct image_
         for (int32_t i = 0; !is_refused(refusal) && i < topic->partition_count; i++)
             if (is_needed_and_outdated(&hearing, topic, i))
                 refusal = REFUSE(control, KAFKA_STORAGE_ERROR,
-                                 "Broker %d has an outdated copy of %s-%d, and the current one may be in its offline log directory. Mend "
+                                 "Broker %d has an outdated copy of %s-%d, and the current one may be in its offline log directory. Repair "
                                  "that, or move the outdated copy away, and restart the broker.",
                                  before->id, topic->name, i);
     told_replicas_deinit(&hearing.lists);

@@ -120,7 +120,7 @@ static struct refusal check_completeness(struct control *control, const struct i
 static struct refusal check_undelete(struct control *control, const struct image_deleted_topic *deleted, bool is_unclean)
 {
     if (!access_allows_topic_or_cluster(control->access, ACL_CREATE, slice_str(deleted->name)))
-        return REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "An undelete needs the rights Create and Delete on the topic.");
+        return REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "An undelete needs the Create and Delete permissions on the topic.");
     struct refusal refusal = topic_check_name_is_free(control, slice_str(deleted->name));
     if (is_refused(refusal))
         refusal.message = arena_printf(control->arena,
@@ -158,7 +158,7 @@ static struct refusal change_deleted_topic(struct control *control, const struct
     const struct image_deleted_topic *deleted = image_deleted_get(control->image, request->skiff_topic_id);
     if (!deleted || !may_know_of_topic(control, deleted->name)) return refuse_unknown_deleted(control, request);
     if (!access_allows_topic_or_cluster(control->access, ACL_DELETE, slice_str(deleted->name)))
-        return REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "This needs the right Delete on the topic.");
+        return REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "This needs the Delete permission on the topic.");
     if (request->skiff_action == DELETED_PURGE) {
         if (!control->settings->is_topic_deletion_enabled) return REFUSE(control, TOPIC_DELETION_DISABLED, "Topic deletion is disabled.");
         records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_PURGE, deleted->topic->id, NULL);

@@ -180,7 +180,7 @@ static bool check_connections(const struct asked_node *node, const struct settin
     if (key == CONFIG_MAX_CONNECTIONS_PER_IP_OVERRIDES) return node->check_addresses(node->env, value, reason);
     if (number != 0 || (key != CONFIG_MAX_CONNECTION_CREATION_RATE && key != CONFIG_MAX_CONNECTIONS)) return true;
     /* With a limit of 0 nobody could connect to change it back. */
-    (void)snprintf(reason, SETTING_REASON_MAX, "would keep everybody out");
+    (void)snprintf(reason, SETTING_REASON_MAX, "would refuse all clients");
     return false;
 }
 

@@ -341,7 +341,7 @@ static const char *apply_client_quota(struct replay *replay, const Skiff__Metada
 {
     const Skiff__ClientQuotaRecord *body = record->client_quota;
     const Skiff__QuotaEntity *who = body->entity;
-    if (!who || (!who->has_user && !who->has_client_id && !who->has_ip) || !body->key[0]) return "a quota of nobody";
+    if (!who || (!who->has_user && !who->has_client_id && !who->has_ip) || !body->key[0]) return "a quota without an entity";
     struct quota_entity entity = {
         .has = {[QUOTA_USER] = who->has_user, [QUOTA_CLIENT_ID] = who->has_client_id, [QUOTA_IP] = who->has_ip},
         .names = {[QUOTA_USER] = quota_name(who->user), [QUOTA_CLIENT_ID] = quota_name(who->client_id), [QUOTA_IP] = quota_name(who->ip)}};

@@ -51,7 +51,7 @@ void operation_answer(struct operation *operation)
         request_respond_buf(operation->request, operation->answer);
         operation->answer = NULL;
     } else if (operation->request) {
-        request_close(operation->request, "the answer to %s would be too large", operation->kind->name);
+        request_close(operation->request, "the response to %s would be too large", operation->kind->name);
     }
     destroy_operation(operation);
 }

@@ -161,7 +161,7 @@ static void forgive_stall(struct controller_node *node, int64_t now_us)
 {
     int64_t late_us = now_us - node->session_timer_us;
     if (late_us < STALL_US) return;
-    log_line(env_logger(node->env), LOG_WARN, "controller", "this process stood still for %lld ms: sessions are extended by that",
+    log_line(env_logger(node->env), LOG_WARN, "controller", "this process was paused for %lld ms: sessions are extended by that",
              (long long)(late_us / 1000));
     heartbeats_forgive(&node->heartbeats, late_us);
     node->session_timer_us = now_us;

@@ -96,7 +96,7 @@ static void answer_tool(struct tool_call *call, const void *response)
     if (body)
         request_respond_buf(call->request, body);
     else
-        request_close(call->request, "the answer to %s would be too large", api_name(call->request->api_key));
+        request_close(call->request, "the response to %s would be too large", api_name(call->request->api_key));
 }
 
 /* ---- refusals -------------------------------------------------------------------------------------------------------- */
@@ -120,7 +120,7 @@ void controller_refuse_cost(struct controller_node *node, struct request *reques
     if (request_refuse_cost(cost, body, env_budgets(node->env), origin.principal, origin.peer, &w))
         request_respond_buf(request, writer_take(&w));
     else
-        request_close(request, "its %s passes the limit %s", api_name(request->api_key), budget_label(cost->budget));
+        request_close(request, "its %s exceeds the limit %s", api_name(request->api_key), budget_label(cost->budget));
     writer_deinit(&w);
 }
 

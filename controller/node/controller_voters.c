@@ -98,7 +98,7 @@ static struct refusal plan_addition(struct control *control, const struct voter_
     if (found.member.id == RAFT_NOBODY)
         return NOT_YET(control, "Node %d with the directory %s does not follow the metadata log: start it first.", id, directory);
     if (!address || !raft_node_card(node->raft, found.member))
-        return REFUSE(control, INVALID_REQUEST, "Node %d is no controller of this version: check its process.roles and listeners.", id);
+        return REFUSE(control, INVALID_REQUEST, "Node %d is not a controller of this version: check its process.roles and listeners.", id);
     if (address->port != request->address.port)
         return REFUSE(control, INVALID_REQUEST, "Node %d is at %s:%u, but the request names port %u.", id, address->host, address->port,
                       request->address.port);
@@ -114,7 +114,7 @@ static struct refusal plan_voters(struct control *control, const struct voter_re
     const struct raft_member *voter = raft_voters_find(wanted, id);
     if (!voter || !is_named_member(node, *voter, request->voter))
         return REFUSE(control, VOTER_NOT_FOUND, "Node %d %s: `skiff quorum status` lists the voters.", id,
-                      voter ? "votes with another directory id" : "is no voter");
+                      voter ? "votes with another directory id" : "is not a voter");
     if (request->api_key == API_REMOVE_RAFT_VOTER) {
         raft_voters_remove(wanted, id);
         return wanted->count > 0 ? NOT_REFUSED : REFUSE(control, INVALID_REQUEST, "Node %d is the only voter: add another one first.", id);

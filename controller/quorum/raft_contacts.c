@@ -130,7 +130,7 @@ static void note_probe_answer(struct contact *contact, const struct raft_message
         (void)snprintf(
             contact->text, sizeof contact->text, "%s",
             is_unborn ? "its cluster has no leader, and counts another directory in this node's place: start the other controllers, with "
-                        "their directories; if those are lost for good, run `skiff recover` there"
+                        "their directories; if those are permanently lost, run `skiff recover` there"
                       : "it knows no leader either");
         return;
     }

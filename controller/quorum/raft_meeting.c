@@ -52,7 +52,7 @@ static void found_when_quiet(struct raft_node *node)
     node->config.is_founding = node->meeting.has_place[0] && node->config.meeting->may_found && !node->meeting.has_heard_cluster;
     if (!node->config.is_founding || node->meeting.quiet_ticks++ != node->config.meeting->listen_ms / TICK_MS) return;
     log_line(env_logger(node->env), LOG_INFO, "raft",
-             "node %d is at the first address of zookeeper.connect and hears of no cluster: it founds one", node->config.node_id);
+             "node %d is at the first address of zookeeper.connect and discovers no cluster: it bootstraps one", node->config.node_id);
     raft_voters_put(&self, (struct raft_member){.id = node->config.node_id});
     struct raft_event event = raft_node_event(node, RAFT_LISTED);
     event.listed = &self;
@@ -92,7 +92,8 @@ const char *raft_meeting_hear(struct raft_node *node, const struct raft_message 
         return NULL;
     }
     if (card->meeting_path != node->config.meeting->path)
-        return "a cluster with another /path meets at zookeeper.connect: make the paths the same, or give each cluster its own port there";
+        return "a cluster with another /path is already at zookeeper.connect: make the paths the same, or give each cluster its own port "
+               "there";
     node->meeting.has_heard_cluster = true;
     if (message->type == RAFT_PROBE) probe_for_meeting(node, message->from.id); /* only an answer names the voters */
     return NULL;

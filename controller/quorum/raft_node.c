@@ -386,7 +386,7 @@ static void on_raft_answered(void *user, int32_t node_id, struct slice body, int
     struct raft_node *node = user;
     (void)now_us;
     if (!receive_message(node, body, 0, 0, node_id))
-        log_line(env_logger(node->env), LOG_WARN, "raft", "cannot read the answer of node %d: it is no Raft message", node_id);
+        log_line(env_logger(node->env), LOG_WARN, "raft", "cannot read the response of node %d: it is not a Raft message", node_id);
 }
 
 static void on_send_failed(void *user, int32_t node_id, enum err err, int64_t now_us)

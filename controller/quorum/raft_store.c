@@ -95,12 +95,12 @@ static void tell_space(struct raft_store *store)
     const struct logger *logger = env_logger(store->env);
     if (store->log.is_on_reserve && !store->has_told_full) {
         log_line(logger, LOG_WARN, "raft",
-                 "the volume of %s is full (%" PRId64 " bytes free): the metadata log goes on in the %d MB that it had reserved; delete "
+                 "the volume of %s is full (%" PRId64 " bytes free): the metadata log continues in the %d MB that it had reserved; delete "
                  "topics, shorten their retention or enlarge the volume",
                  store->directory, store_free_bytes(store), RESERVE_BYTES >> 20);
         store->has_told_full = true;
     } else if (store->has_told_full && !store->log.is_on_reserve && !store->is_full) {
-        log_line(logger, LOG_INFO, "raft", "%s takes writes again (%" PRId64 " bytes free): the metadata log goes on", store->directory,
+        log_line(logger, LOG_INFO, "raft", "%s takes writes again (%" PRId64 " bytes free): the metadata log continues", store->directory,
                  store_free_bytes(store));
         store->has_told_full = false;
     }

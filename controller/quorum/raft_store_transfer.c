@@ -66,8 +66,7 @@ static void tell_no_snapshot(struct raft_store *store, struct snapshot_job *job,
     job->has_told_space = true;
     log_line(env_logger(store->env), LOG_WARN, "raft",
              "%s: cannot write %s snapshot of the metadata (%" PRId64 " bytes): %s (%" PRId64
-             " bytes free). Until it can, %s; it tries again, ever "
-             "more rarely",
+             " bytes free). Until it can, %s; it retries with backoff",
              store->directory, job == &store->own ? "a" : "the leader's", size, err_text(err), store_free_bytes(store),
              job == &store->own ? "the log grows" : "this node stays behind");
 }

@@ -117,7 +117,7 @@ void raft_voters_check_config(struct raft_node *node)
     node->voters.checked_count = count;
     if (count > 1 && config->voter_count == 1)
         log_line(env_logger(node->env), LOG_WARN, "raft",
-                 "the quorum has %u voters, but the config of this node names only itself. With an empty disk it would found another "
+                 "the quorum has %u voters, but the config of this node names only itself. With an empty disk it would bootstrap another "
                  "cluster: name all controllers in controller.quorum.bootstrap.servers, or in controller.quorum.voters if that is set",
                  count);
     if (count == 1 && !config->meeting && raft_count_seeds(config->seeds) > 1)
@@ -154,5 +154,5 @@ void raft_voters_log(const struct raft_node *node, const struct raft_entry *entr
         uuid_text(membership.current.voters[i].directory_id, directory_id);
         n += (size_t)snprintf(text + n, sizeof text - n, "%s%d (%s)", i ? ", " : "", membership.current.voters[i].id, directory_id);
     }
-    log_line(env_logger(node->env), LOG_INFO, "raft", "voters: %s%s", text, membership.outgoing.count ? "; a change is on its way" : "");
+    log_line(env_logger(node->env), LOG_INFO, "raft", "voters: %s%s", text, membership.outgoing.count ? "; a change is in progress" : "");
 }

@@ -16,7 +16,7 @@ const char *raft_refusal_text(enum raft_refusal refusal)
     switch (refusal) {
     case RAFT_REFUSES_NOTHING: break;
     case RAFT_REFUSES_OLD_TERM: return "its term is over";
-    case RAFT_REFUSES_LIVE_LEADER: return "this controller hears the leader";
+    case RAFT_REFUSES_LIVE_LEADER: return "this controller still has a leader";
     case RAFT_REFUSES_SECOND_VOTE: return "the vote of this term belongs to another one";
     case RAFT_REFUSES_DIRECTORY: return "its directory is not the one that is registered for it: its disk was replaced or is an old copy";
     case RAFT_REFUSES_SHORTER_LOG: return "its log ends before the one here";

@@ -19,7 +19,7 @@ bool authorizer_init(struct authorizer *authorizer, struct env *env, const struc
     for (struct slice rest = config->values[CONFIG_SUPER_USERS].text, user; authorizer->is_on && str_split(&rest, ';', &user);) {
         user = str_trim(user);
         if (user.n == 0 || map_get(&authorizer->super_users, user)) continue;
-        (void)snprintf(reason, CONFIG_LINE_MAX, "super.users: %.*s is no principal: write User:NAME, with semicolons between several",
+        (void)snprintf(reason, CONFIG_LINE_MAX, "super.users: %.*s is not a principal: write User:NAME, with semicolons between several",
                        SLICE_ARG(user));
         if (!memchr(user.p, ':', user.n)) return false;
         map_put(&authorizer->super_users, user, authorizer);

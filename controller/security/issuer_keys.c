@@ -26,7 +26,7 @@ static void on_issuer_keys(struct env_download *download, struct slice body, con
         log_line(logger, LOG_WARN, "oauth", "no keys from sasl.oauthbearer.jwks.endpoint.url: %s. %s", reason,
                  keys->rules->keys ? "The earlier ones stay in use" : "Clients with tokens must wait until there are some");
     if (fresh && (keys->pause_ms > 0 || !keys->rules->keys))
-        log_line(logger, LOG_INFO, "oauth", "the keys of %s have come", keys->rules->issuer);
+        log_line(logger, LOG_INFO, "oauth", "the keys of %s were fetched", keys->rules->issuer);
     if (fresh) {
         jwt_keys_destroy(keys->rules->keys);
         keys->rules->keys = fresh;

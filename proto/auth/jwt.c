@@ -79,7 +79,7 @@ struct jwt_keys *jwt_keys_create(struct slice json, const char **wrong)
 {
     *wrong = !crypto_load() ? CRYPTO_MISSING : !jansson() ? JANSSON_MISSING : NULL;
     json_t *document = *wrong ? NULL : parse_json_object(json);
-    if (!document && !*wrong) *wrong = "it is no JSON object";
+    if (!document && !*wrong) *wrong = "it is not a JSON object";
     if (!document) return NULL;
     struct jwt_keys *keys = mem_alloc(sizeof *keys);
     const json_t *list = jansson()->json_object_get(document, "keys");

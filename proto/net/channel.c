@@ -236,7 +236,7 @@ static void on_channel_bytes(struct channel *channel, struct slice input, int64_
         env_stream_read_into(channel->stream, room, size);
     } else {
         if (err == ERR_CORRUPT)
-            log_line(env_logger(channel->env), LOG_WARN, "channel", "closed the connection to %s: its answer is malformed",
+            log_line(env_logger(channel->env), LOG_WARN, "channel", "closed the connection to %s: its response is malformed",
                      env_stream_peer(channel->stream));
         env_stream_close(channel->env, channel->stream);
         break_off(channel, err, now_us);

@@ -73,7 +73,7 @@ static struct slice take_handshake_answer(struct login *login, struct slice body
 {
     struct sasl_handshake_response answer;
     if (codec_decode_exact(KMSG_SASL_HANDSHAKE_RESPONSE, SASL_VERSION, body, arena, &answer))
-        return SLICE_LITERAL("its answer is malformed");
+        return SLICE_LITERAL("its response is malformed");
     login->has_mechanism = answer.error_code == KAFKA_NONE;
     if (answer.error_code == KAFKA_ILLEGAL_SASL_STATE) return SLICE_LITERAL("that listener does not use SASL");
     return login->has_mechanism ? SLICE_NULL : SLICE_LITERAL("that listener does not have the mechanism in sasl.enabled.mechanisms");
@@ -84,7 +84,7 @@ static struct slice take_sasl_answer(struct login *login, struct slice body, str
 {
     struct sasl_authenticate_response answer;
     if (codec_decode_exact(KMSG_SASL_AUTHENTICATE_RESPONSE, SASL_VERSION, body, arena, &answer))
-        return SLICE_LITERAL("its answer is malformed");
+        return SLICE_LITERAL("its response is malformed");
     if (answer.error_code) return answer.error_message.n ? answer.error_message : slice_str(kafka_error_message(answer.error_code));
     *verdict = sasl_client_step(&login->client, answer.auth_bytes, &login->message);
     *lifetime_ms = answer.session_lifetime_ms;

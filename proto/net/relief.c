@@ -144,7 +144,7 @@ static void on_answer_relief(struct env_timer *timer, int64_t now_us)
     look_begins(server, &server->answer_relief, now_us);
     for (struct connection *worst; (worst = look_at_all(server, now_us)) && server->answers_bytes > ANSWERS_BYTES_MAX;) {
         env_mark(server->env, "connection: an unread queue gives way");
-        connection_refuse(worst, SERVER_OVERLOADED, "it does not read its answers: %lld of the %lld bytes that wait are its own",
+        connection_refuse(worst, SERVER_OVERLOADED, "it does not read its responses: %lld of the %lld bytes that wait are its own",
                           (long long)worst->answers_bytes, (long long)server->answers_bytes);
     }
     if (server->answers_bytes > ANSWERS_BYTES_MAX) look_later(server, &server->answer_relief, now_us + LOOK_US);

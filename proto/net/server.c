@@ -86,8 +86,8 @@ void memory_abandon(struct connection *connection)
 const char *server_cause_text(enum server_cause cause)
 {
     static const char *const texts[SERVER_CAUSE_COUNT] = {
-        [SERVER_BAD_FRAME] = "connections closed for what is no request",
-        [SERVER_BAD_REQUEST] = "connections closed for what they asked",
+        [SERVER_BAD_FRAME] = "connections closed for invalid frames",
+        [SERVER_BAD_REQUEST] = "connections closed for refused requests",
         [SERVER_OVERLOADED] = "connections closed that held memory others waited for",
         [SERVER_FULL] = "connections refused (max.connections)",
         [SERVER_ADDRESS_FULL] = "connections refused (max.connections.per.ip)",

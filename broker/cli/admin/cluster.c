@@ -111,7 +111,7 @@ int command_cluster(int argc, char **argv)
     tool.command = (struct cli_command){.name = "cluster",
                                         .usage = "usage: skiff cluster cluster-id          print the id of the cluster\n"
                                                  "       skiff cluster list-endpoints      list the brokers, or the controllers\n"
-                                                 "       skiff cluster unregister --id ID  forget a broker that is gone for good\n",
+                                                 "       skiff cluster unregister --id ID  forget a broker that is permanently lost\n",
                                         .verbs = "cluster-id list-endpoints unregister",
                                         .example = "cluster-id --bootstrap-server localhost:9092",
                                         .dialect = CLI_KAFKA, /* its --help ends with 1 in Kafka */

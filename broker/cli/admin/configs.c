@@ -54,7 +54,7 @@ static bool expand_entity_options(struct tool *tool, struct configs_options *opt
     for (const struct entity_type *type = ENTITY_TYPES; type < ENTITY_TYPES + ENTITY_TYPE_COUNT; type++)
         if (type->defaults_option && tool_has(tool, type->defaults_option)) add_entity(options, type->name, NULL);
     if (spelled_out && spelled_out != options->types.count + options->names.count)
-        return TOOL_MISUSED(tool, "--entity-type and --entity-name do not go with short forms such as --topic");
+        return TOOL_MISUSED(tool, "--entity-type and --entity-name cannot be used with short forms such as --topic");
     struct names types = {.at = options->types.at, .count = options->types.count};
     if (types.count != 1 && !(types.count == QUOTA_PARTS_MAX && names_contain(&types, "users") && names_contain(&types, "clients")))
         return TOOL_MISUSED(tool, "give one --entity-type; only users and clients go together");
@@ -243,7 +243,7 @@ static bool describe_entities(struct tool *tool, const struct entity_type *type,
     if (name && !is_broker_entity(type) && !can_list_entities(tool)) return describe_entity(tool, type, name);
     if (!list_entities(tool, type, &all)) return false;
     if (name && tool->bootstrap.controllers && is_broker_entity(type) && !names_contain(&all, name))
-        return TOOL_FAIL(tool, "node %s is no controller: ask it with --bootstrap-server", name);
+        return TOOL_FAIL(tool, "node %s is not a controller: ask it with --bootstrap-server", name);
     if (name && (tool_has(tool, "--all") || names_contain(&all, name))) return describe_entity(tool, type, name);
     if (name) {
         const char *nearest = is_broker_entity(type) ? NULL : names_nearest(&all, name);
@@ -286,7 +286,7 @@ int command_configs(int argc, char **argv)
     struct tool tool = {.user = &to};
     const struct cli_option options[] = {
         {"--describe", .help = "show the settings that were changed"},
-        {"--all", .help = "and those from files and defaults"},
+        {"--all", .help = "also show settings from files and defaults"},
         {"--alter", NULL, "change settings", .only_with = "--add-config --add-config-file --delete-config"},
         {"--add-config", "KEY=VALUE,...", "set these; a list goes in brackets: KEY=[A,B]", .only_with = "--alter"},
         {"--add-config-file", "FILE", "set those of a properties file", .only_with = "--alter", .not_with = "--add-config"},
@@ -295,17 +295,17 @@ int command_configs(int argc, char **argv)
         {"--entity-name", "NAME", "which one; --describe shows all without it", .texts = &to.names},
         {"--entity-default", NULL, "the default for all brokers, clients, users or ips", .texts = &to.names},
         {"--topic", "TOPIC", .help = "short for --entity-type topics --entity-name TOPIC"},
-        {"--broker", "ID", .help = "the same for a broker"},
-        {"--broker-logger", "ID", .help = "for its log levels"},
-        {"--client", "ID", .help = "for the quotas of a client id"},
-        {"--user", "NAME", .help = "for those of a user"},
-        {"--ip", "ADDRESS", .help = "for those of an address"},
-        {"--group", "GROUP", .help = "for a group"},
-        {"--client-metrics", "NAME", .help = "for a subscription to clients' metrics"},
+        {"--broker", "ID", .help = "short for --entity-type brokers with this name"},
+        {"--broker-logger", "ID", .help = "the log levels of a broker"},
+        {"--client", "ID", .help = "the quotas of a client id"},
+        {"--user", "NAME", .help = "the quotas and credentials of a user"},
+        {"--ip", "ADDRESS", .help = "the quotas of an IP address"},
+        {"--group", "GROUP", .help = "the settings of a group"},
+        {"--client-metrics", "NAME", .help = "a client metrics subscription"},
         {"--broker-defaults", .help = "short for --entity-type brokers --entity-default"},
-        {"--client-defaults", .help = "the same for client ids"},
-        {"--user-defaults", .help = "for users"},
-        {"--ip-defaults", .help = "for addresses"},
+        {"--client-defaults", .help = "the defaults for client ids"},
+        {"--user-defaults", .help = "the defaults for users"},
+        {"--ip-defaults", .help = "the defaults for IP addresses"},
         TOOL_OPTIONS(tool),
         BOOTSTRAP_OPTION_CONTROLLER(&tool.bootstrap),
     };

@@ -74,7 +74,7 @@ static bool survey_features(struct feature_survey *survey, struct client *client
         if (!freshest || answer->finalized_features_epoch > freshest->finalized_features_epoch) freshest = answer;
     }
     if (!freshest) {
-        client_complain(client, "no node tells its features");
+        client_complain(client, "no node reports its features");
         return false;
     }
     survey->rows = arena_calloc(client_arena(client), range_count, sizeof *survey->rows);

@@ -52,7 +52,7 @@ static bool parse_kafka_release(struct tool *tool, const char *text, int *level)
         size_t size = strcspn(name, "-");
         if (strcmp(text, name) == 0 || (strncmp(text, name, size) == 0 && (text[size] == '\0' || text[size] == '.'))) return true;
     }
-    return TOOL_FAIL(tool, "'%s' is no Kafka release from %s to %s", text, RELEASES[0], RELEASES[RELEASE_LAST - RELEASE_FIRST]);
+    return TOOL_FAIL(tool, "'%s' is not a Kafka release from %s to %s", text, RELEASES[0], RELEASES[RELEASE_LAST - RELEASE_FIRST]);
 }
 
 static void add_feature_level(struct update_features_request *levels, struct slice name, int64_t level)
@@ -228,7 +228,7 @@ int command_features(int argc, char **argv)
     struct features_options to = {.node_id = -1};
     struct tool tool = {.user = &to};
     const struct cli_option options[] = {
-        {"--feature", "NAME=LEVEL", "may be given again; disable takes only the name", .texts = &to.features,
+        {"--feature", "NAME=LEVEL", "may be repeated; disable takes only the name", .texts = &to.features,
          .not_with = "describe version-mapping"},
         {"--release-version", "RELEASE", "the levels of a Kafka release, such as 4.3", .only_with = "upgrade downgrade version-mapping",
          .not_with = "--feature --metadata"},

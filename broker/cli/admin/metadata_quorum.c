@@ -266,8 +266,8 @@ int command_metadata_quorum(int argc, char **argv)
     struct tool tool = {.user = &id};
     const struct cli_option options[] = {
         {"--status", NULL, "the leader, the voters and the largest lag", .only_with = "describe"},
-        {"--replication", NULL, "how far each node has come", .only_with = "describe"},
-        {"--human-readable", NULL, "times as ages", .only_with = "--replication"},
+        {"--replication", NULL, "the replication progress of each node", .only_with = "describe"},
+        {"--human-readable", NULL, "show timestamps as time elapsed", .only_with = "--replication"},
         {"--controller-id", "ID", "the voter to remove", .integer = &id, .max = INT32_MAX, .only_with = "remove-controller", .letter = 'i'},
         {"--controller-directory-id", "ID", "the id of its directory", .only_with = "remove-controller", .letter = 'd'},
         {"--dry-run", NULL, "only say what would be done", .not_with = "describe"},

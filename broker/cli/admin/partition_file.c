@@ -71,12 +71,12 @@ static const char *read_partition_entry(struct file_reading *reading, json_t *ob
 {
     const char *topic = "";
     json_int_t partition = 0, offset = 0;
-    if (!UNPACK(reading, object, "{s:s}", "topic", &topic)) return "\"topic\" is missing, or no string";
+    if (!UNPACK(reading, object, "{s:s}", "topic", &topic)) return "\"topic\" is missing, or not a string";
     if (reading->kind != FILE_OF_TOPICS &&
         (!UNPACK(reading, object, "{s:I}", "partition", &partition) || partition < 0 || partition > INT32_MAX))
         return "\"partition\" is missing, or not the number of a partition";
     if (reading->kind == FILE_OF_OFFSETS && !UNPACK(reading, object, "{s:I}", "offset", &offset))
-        return "\"offset\" is missing, or no whole number";
+        return "\"offset\" is missing, or not a whole number";
     *entry = partition_entry_make(reading->arena, arena_copy(reading->arena, slice_str(topic)), (int32_t)partition);
     entry->offset = offset;
     if (reading->kind == FILE_OF_TOPICS) entry->label = TEXT_OF(reading->arena, "%s", topic);

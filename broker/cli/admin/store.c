@@ -21,7 +21,7 @@
 
 static const char USAGE[] =
     "usage: skiff store take-over [OPTION]...\n\n"
-    "Makes this cluster the owner of the object store that its brokers keep out of. The owner before stops writing\n"
+    "Makes this cluster the owner of the object store that its brokers refuse to write to. The previous owner stops writing\n"
     "and deleting there. Run it only when `skiff doctor` names it.\n";
 
 struct store_view {
@@ -71,7 +71,7 @@ static bool order_takeover(struct client *client, struct slice generation)
     if (message.n > 0)
         client_complain(client, "%.*s", SLICE_ARG(message));
     else
-        client_complain(client, "the cluster refuses: this needs the right ALTER_CONFIGS on the cluster");
+        client_complain(client, "the cluster refuses: this needs the ALTER_CONFIGS permission on the cluster");
     return false;
 }
 

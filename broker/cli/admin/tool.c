@@ -72,7 +72,7 @@ bool tool_check(const struct tool *tool, int16_t error, struct slice message)
 
 bool tool_check_single(const struct tool *tool, int32_t count)
 {
-    return count == 1 || TOOL_FAIL(tool, "the node has answered one question with %d results", count);
+    return count == 1 || TOOL_FAIL(tool, "the node has answered one request with %d results", count);
 }
 
 /* ---- questions ---- */

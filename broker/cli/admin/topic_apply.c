@@ -28,7 +28,7 @@ static const char USAGE[] = "usage: skiff topic apply NAME [SETTING=VALUE]...\n"
                             "          change, and nothing if the topic already is as described. Deletes nothing.\n"
                             "deleted   lists the deleted topics that can be brought back, and until when.\n"
                             "undelete  brings one back, with its records, settings and committed offsets.\n"
-                            "purge     removes one for good, before its time is over.\n";
+                            "purge     removes one permanently, before its time is over.\n";
 
 struct wanted_topic {
     struct client *client;

@@ -133,7 +133,7 @@ int topic_deleted_run(const struct cli_command *command, const char *bootstrap)
     if (command->word_count != (is_list ? 1 : 2))
         return cli_misused(command, "%s takes %s", command->words[0], is_list ? "no name" : "the name of one topic");
     if (id_text && (!uuid_parse(slice_str(id_text), &id) || uuid_is_zero(id)))
-        return cli_misused(command, "'%s' is no topic id; `skiff topic deleted` lists them", id_text);
+        return cli_misused(command, "'%s' is not a topic id; `skiff topic deleted` lists them", id_text);
     struct client *client = client_create(bootstrap, DELETED_TIMEOUT_MS, &reason);
     if (!client) return cli_failed(command, "%s", reason);
     const struct delete_topics_response *list = ask_about_deleted(client, DELETED_LIST, UUID_ZERO);

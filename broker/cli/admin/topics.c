@@ -33,7 +33,7 @@ static bool parse_replica_assignment(struct tool *tool, struct topics_options *o
     for (size_t i = 0; i < lists.count; i++) {
         struct ids *replicas = &options->assignment[i];
         if (!ids_parse(tool->arena, lists.at[i], ':', replicas))
-            return TOOL_FAIL(tool, "'%s' is no list of broker ids such as 0:1:2", lists.at[i]);
+            return TOOL_FAIL(tool, "'%s' is not a list of broker ids such as 0:1:2", lists.at[i]);
         if (ids_repeat(*replicas)) return TOOL_FAIL(tool, "Partition replica lists may not contain duplicate entries: %s", lists.at[i]);
         if (replicas->count != options->assignment[0].count)
             return TOOL_FAIL(tool, "Partition %zu has different replication factor: %s", i, lists.at[i]);
@@ -198,7 +198,7 @@ static bool keep_chosen_topics(struct tool *tool, const char *pattern, struct me
     struct uuid id = UUID_ZERO;
     bool *matches = NULL;
     int32_t kept = 0;
-    if (id_text && !uuid_parse(slice_str(id_text), &id)) return TOOL_FAIL(tool, "'%s' is no topic id: --describe shows them", id_text);
+    if (id_text && !uuid_parse(slice_str(id_text), &id)) return TOOL_FAIL(tool, "'%s' is not a topic id: --describe shows them", id_text);
     if (id_text && pattern)
         tool_print(tool, "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID\n");
     if (!(pattern && !tool->command.kafka_name ? match_names_first : topic_lookup_match)(tool, metadata, pattern, &matches)) return false;
@@ -264,23 +264,23 @@ int command_topics(int argc, char **argv)
         {"--topic-id", "ID", "describe the topic with this id", .only_with = "--describe"},
         {"--partitions", "N", "how many partitions (num.partitions)", .integer = &to.partitions, .min = INT32_MIN, .max = INT32_MAX,
          .only_with = "--create --alter"},
-        {"--partition", "N", "the same, as old tutorials shorten it", .number = &to.partitions, .only_with = "--create --alter"},
+        {"--partition", "N", "short for --partitions, as in old tutorials", .number = &to.partitions, .only_with = "--create --alter"},
         {"--replication-factor", "N", "copies of each partition (default.replication.factor)", .integer = &to.factor,
          .only_with = "--create"},
         {"--replica-assignment", "ID:ID,...", "the brokers of each partition, the preferred leader first", .only_with = "--create --alter"},
-        {"--config", "KEY=VALUE", "a setting of the topic; may be given again", .texts = &to.configs, .only_with = "--create --alter"},
+        {"--config", "KEY=VALUE", "a setting of the topic; may be repeated", .texts = &to.configs, .only_with = "--create --alter"},
         {"--delete-config", "KEY", "for old scripts: back to the default", .texts = &to.deleted_configs, .only_with = "--alter"},
-        {"--deleteConfig", "KEY", "the same, as Kafka 0.8 spells it", .texts = &to.deleted_configs, .only_with = "--alter"},
-        {"--if-exists", NULL, "a missing topic is no error", .only_with = "--topic --topic-id", .not_with = "--create --list"},
-        {"--if-not-exists", NULL, "an existing topic is no error", .only_with = "--create"},
+        {"--deleteConfig", "KEY", "Kafka 0.8's spelling of --delete-config", .texts = &to.deleted_configs, .only_with = "--alter"},
+        {"--if-exists", NULL, "a missing topic is not an error", .only_with = "--topic --topic-id", .not_with = "--create --list"},
+        {"--if-not-exists", NULL, "an existing topic is not an error", .only_with = "--create"},
         {"--exclude-internal", NULL, "leave out topics such as __consumer_offsets", .only_with = "--list --describe"},
         {"--under-replicated-partitions", NULL, "only partitions with a replica out of sync", .only_with = "--describe"},
         {"--unavailable-partitions", NULL, "only partitions without a leader", .only_with = "--describe"},
         {"--under-min-isr-partitions", NULL, "only those with fewer in sync than min.insync.replicas", .only_with = "--describe"},
-        {"--at-min-isr-partitions", NULL, "only those with exactly that many", .only_with = "--describe"},
+        {"--at-min-isr-partitions", NULL, "only partitions with exactly min.insync.replicas in sync", .only_with = "--describe"},
         {"--topics-with-overrides", NULL, "only topics with settings other than the defaults", .only_with = "--describe",
          .not_with = PARTITION_FILTERS},
-        {"--partition-size-limit-per-response", "N", "ask for so many partitions at a time (2000)", .number = &to.page_size},
+        {"--partition-size-limit-per-response", "N", "request this many partitions at a time (2000)", .number = &to.page_size},
         TOOL_OPTIONS(tool),
     };
     tool.command = (struct cli_command){.name = "topics",

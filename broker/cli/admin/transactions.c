@@ -265,20 +265,22 @@ int command_transactions(int argc, char **argv)
                          .coordinator_epoch = -1};
     const struct cli_option options[] = {
         {"--transactional-id", "ID", "whose transaction", .text = &t.id, .only_with = "describe forceTerminateTransaction"},
-        {"--transactionalId", "ID", "the same, as Kafka spells it there", .text = &t.id, .only_with = "forceTerminateTransaction"},
+        {"--transactionalId", "ID", "Kafka's other spelling of --transactional-id", .text = &t.id,
+         .only_with = "forceTerminateTransaction"},
         {"--duration-filter", "MS", "list only transactions that began longer ago", .integer = &t.duration_ms, .only_with = "list"},
         {"--transactional-id-pattern", "REGEX", "list only ids that match as a whole", .text = &t.id_pattern, .only_with = "list"},
         {"--topic", "TOPIC", "where to look, or to abort", .text = &t.topic, .only_with = "describe-producers find-hanging abort"},
         {"--partition", "N", "its partition", .integer = &t.partition, .max = INT32_MAX},
         {"--broker-id", "ID", "ask this broker's replicas, not the leaders", .integer = &t.broker, .max = INT32_MAX,
          .only_with = "describe-producers find-hanging"},
-        {"--max-transaction-timeout", "MINUTES", "pass over producers that wrote since (15)", .integer = &t.timeout_minutes,
+        {"--max-transaction-timeout", "MINUTES", "skip producers that wrote within this time (15)", .integer = &t.timeout_minutes,
          .max = INT32_MAX, .only_with = "find-hanging"},
         {"--start-offset", "OFFSET", "the transaction to abort, as find-hanging shows it", .integer = &t.start_offset, .max = INT64_MAX,
          .only_with = "abort"},
-        {"--producer-id", "ID", "or that of this producer, unchecked", .integer = &t.producer_id, .max = INT64_MAX, .only_with = "abort"},
-        {"--producer-epoch", "N", "with its epoch", .integer = &t.producer_epoch, .max = INT16_MAX},
-        {"--coordinator-epoch", "N", "and its coordinator's", .integer = &t.coordinator_epoch, .min = -1, .max = INT32_MAX},
+        {"--producer-id", "ID", "abort the transaction of this producer, unchecked", .integer = &t.producer_id, .max = INT64_MAX,
+         .only_with = "abort"},
+        {"--producer-epoch", "N", "the epoch of that producer", .integer = &t.producer_epoch, .max = INT16_MAX},
+        {"--coordinator-epoch", "N", "the epoch of its coordinator", .integer = &t.coordinator_epoch, .min = -1, .max = INT32_MAX},
         TOOL_OPTIONS(t.tool),
     };
     t.tool.command = (struct cli_command){
@@ -287,7 +289,7 @@ int command_transactions(int argc, char **argv)
                  "       skiff transactions forceTerminateTransaction  abort the transaction of an id, and fence its producer\n"
                  "       skiff transactions describe-producers         the producers of a partition\n"
                  "       skiff transactions find-hanging               open transactions that no coordinator will end\n"
-                 "       skiff transactions abort                      end such a one in one partition\n",
+                 "       skiff transactions abort                      abort a hanging transaction in one partition\n",
         .verbs = "list describe describe-producers find-hanging abort forceTerminateTransaction",
         .example = "--bootstrap-server localhost:9092 describe --transactional-id payments-1\n"
                    "--bootstrap-server localhost:9092 abort --topic orders --partition 0 --start-offset 550",

@@ -113,7 +113,7 @@ static bool check_all_coordinators_serve(struct txn_tool *t, const struct metada
     for (; topic && at.partition < topic->partitions_count; at.partition++)
         if (!ids_contain(brokers, topic->partitions[at.partition].leader_id))
             return check_replica_answer(t, &at, KAFKA_LEADER_NOT_AVAILABLE,
-                                        SLICE_LITERAL("it has no leader, so nobody can tell what hangs"));
+                                        SLICE_LITERAL("it has no leader, so hanging transactions cannot be detected"));
     return true;
 }
 

@@ -41,7 +41,7 @@ static int take_backup_place(const struct cli_command *command, struct backup_op
     if (options->directory && (id || options->may_rebuild || options->s3_endpoint || options->s3_region))
         return cli_misused(command, "--cluster-id, --from-segments, --s3-endpoint and --s3-region are for an object store: "
                                     "s3://BUCKET/PREFIX or file:///DIR");
-    if (id && !*id) return cli_misused(command, "'%.100s' is no cluster id", id);
+    if (id && !*id) return cli_misused(command, "'%.100s' is not a cluster id", id);
     return CLI_OK;
 }
 
@@ -75,7 +75,7 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
         {"--verify", NULL, "only check and list the topics; needs no cluster", .flag = &line->only_verifies},
         {"--replication-factor", "N", "instead of the one that each topic had", .number = &line->replication_factor},
         {"--config", "KEY=VALUE", "a setting for each restored topic; may be repeated", .texts = &line->configs},
-        {"--let-expire", NULL, "go on although retention.ms will delete old records", .flag = &line->options.may_expire},
+        {"--let-expire", NULL, "continue although retention.ms will delete old records", .flag = &line->options.may_expire},
         {"--cluster-id", "ID", "whose topics to take, if the store has those of several clusters", .text = &line->options.cluster_id},
         {"--from-segments", NULL, "take what the store has of a partition whose manifest is lost or old",
          .flag = &line->options.may_rebuild},

@@ -122,7 +122,7 @@ enum attempt job_judge(struct job *job, int16_t error, struct slice message)
 
 enum attempt job_misfit(struct job *job, int16_t api_key)
 {
-    return JOB_GIVE_UP(job, "the answer to %s is not about what was asked", api_name(api_key));
+    return JOB_GIVE_UP(job, "the response to %s does not match the request", api_name(api_key));
 }
 
 /* ---- questions ----------------------------------------------------------------------------------------------------- */

@@ -209,7 +209,7 @@ static enum attempt step_download(struct job *job, void *context)
     const struct fetch_response *answer = job_ask(job, leader.id, API_FETCH, &request);
     if (!answer) return ATTEMPT_AGAIN;
     if (answer->error_code) return job_judge(job, answer->error_code, SLICE_NULL);
-    if (answer->responses_count == 0) return JOB_AGAIN(job, "a quota holds the backup back");
+    if (answer->responses_count == 0) return JOB_AGAIN(job, "a quota throttles the backup");
     if (answer->responses_count != 1 || answer->responses->partitions_count != 1) return job_misfit(job, API_FETCH);
     const struct fetch_response_partitions *got = answer->responses->partitions;
     if (got->error_code == KAFKA_OFFSET_OUT_OF_RANGE || got->diverging_epoch.end_offset >= 0) return follow_log_start(job, d);

@@ -269,7 +269,7 @@ bool set_aside_restore(const struct backup_options *options)
         (void)printf("Remove the directory now. Other nodes may have set the same records aside: restore them only once.\n");
     else
         (void)fprintf(stderr, "skiff set-aside: %s\n%s\n", job.reason,
-                      is_ready ? "The same command goes on behind the last request that was answered." : "Nothing was restored.");
+                      is_ready ? "The same command resumes after the last request that was answered." : "Nothing was restored.");
     if (r.progress_fd >= 0) (void)close(r.progress_fd);
     buf_unref(repack_take(&r.merged));
     map_deinit(&r.markers);

@@ -199,7 +199,7 @@ static int read_command_option(struct cli_command *command, int argc, char **arg
         return value ? cli_misused(command, "%s takes no value", option->name) : CLI_OK;
     }
     if (command->dialect == CLI_SERVER) {
-        if (!next) return cli_misused(command, "a value is missing behind %s", option->name);
+        if (!next) return cli_misused(command, "a value is missing after %s", option->name);
         value = argv[++*at];
     }
     bool is_optional = option->argument[0] == '[';
@@ -229,7 +229,7 @@ static int check_option_company(const struct cli_command *command, const struct 
     if (option->only_with && cli_count(command, option->only_with) == 0)
         return cli_misused(command, "%s needs %s%s", option->name, strchr(option->only_with, ' ') ? "one of " : "", option->only_with);
     for (struct slice rest = slice_str(option->not_with), name; str_split(&rest, ' ', &name);)
-        if (given_value(command, name)) return cli_misused(command, "%s does not go with %.*s", option->name, SLICE_ARG(name));
+        if (given_value(command, name)) return cli_misused(command, "%s cannot be used with %.*s", option->name, SLICE_ARG(name));
     return CLI_OK;
 }
 
@@ -276,6 +276,6 @@ bool cli_parse_node_id(const struct cli_command *command, const char *word, int3
 {
     int64_t number = 0;
     if (str_parse_i64(slice_str(word), &number) && number >= 0 && checked_narrow_i32(number, id)) return true;
-    (void)cli_misused(command, "'%s' is no node id: give the number that node.id has", word);
+    (void)cli_misused(command, "'%s' is not a node id: give the number that node.id has", word);
     return false;
 }

@@ -30,7 +30,7 @@ bool text_file_read(const struct cli_command *command, const char *path, struct 
     else if (writer_size(&bytes) > TEXT_FILE_BYTES_MAX)
         status = cli_failed(command, "%s is larger than %d MiB: is it the right file?", path, TEXT_FILE_BYTES_MAX >> 20);
     else if (all.n && memchr(all.p, 0, all.n))
-        status = cli_failed(command, "%s has zero bytes: it is no text, or a part of it is UTF-16; save all of it as UTF-8", path);
+        status = cli_failed(command, "%s has zero bytes: it is not text, or a part of it is UTF-16; save all of it as UTF-8", path);
     *text = status == CLI_OK ? arena_copy(arena, all) : SLICE_NULL;
     writer_deinit(&bytes);
     writer_deinit(&decoded);

@@ -153,7 +153,7 @@ void console_warn(struct console *console, const char *text)
 {
     if (console_now_us() < console->quiet_until_us) return;
     console->quiet_until_us = console_now_us() + WARNING_PERIOD_US;
-    cli_note(console->command, "%s; trying on. To find the cause: skiff doctor --bootstrap-server %s", text, console->bootstrap.addresses);
+    cli_note(console->command, "%s; retrying. To find the cause: skiff doctor --bootstrap-server %s", text, console->bootstrap.addresses);
 }
 
 static void on_console_error(rd_kafka_t *handle, int err, const char *reason, void *user)
@@ -162,7 +162,7 @@ static void on_console_error(rd_kafka_t *handle, int err, const char *reason, vo
     (void)handle;
     console->is_broken |= err == RD_KAFKA_RESP_ERR__FATAL;
     if (err == RD_KAFKA_RESP_ERR__FATAL)
-        cli_note(console->command, "the client cannot go on: %s", reason);
+        cli_note(console->command, "the client cannot continue: %s", reason);
     else
         console_warn(console, reason);
 }

@@ -71,7 +71,7 @@ static int choose_first_offset(struct console *console, int64_t *offset)
     const char *reset = pairs_get(&console->settings, "auto.offset.reset", is_from_beginning ? "earliest" : "latest");
     bool is_earliest = strcasecmp(reset, "earliest") == 0 || strcasecmp(reset, "smallest") == 0;
     if (is_from_beginning && !is_earliest)
-        return cli_misused(console->command, "--from-beginning does not go with auto.offset.reset=%s", reset);
+        return cli_misused(console->command, "--from-beginning cannot be used with auto.offset.reset=%s", reset);
     pairs_set(&console->settings, "auto.offset.reset", reset);
     if (given) is_earliest = strcasecmp(given, "earliest") == 0;
     *offset = is_earliest ? RD_KAFKA_OFFSET_BEGINNING : RD_KAFKA_OFFSET_END;
@@ -88,7 +88,7 @@ static int choose_consumer_group(struct console *console, struct receiver *recei
     if (receiver->group && strcmp(group, receiver->group) != 0)
         return cli_misused(console->command, "--group %s and group.id=%s name two groups", receiver->group, group);
     if (receiver->partition != RECEIVER_ALL_PARTITIONS)
-        return cli_misused(console->command, "--partition does not go with the group %s, which assigns the partitions itself", group);
+        return cli_misused(console->command, "--partition cannot be used with the group %s, which assigns the partitions itself", group);
     receiver->group = group;
     return CLI_OK;
 }
@@ -117,20 +117,20 @@ int command_console_consumer(int argc, char **argv)
     struct console *console = &printer.console;
     const struct cli_option options[] = {
         {"--topic", "TOPIC", "the topic to read", .text = &printer.receiver.topic},
-        {"--include", "REGEX", "or all topics whose whole name matches", .text = &printer.receiver.pattern},
+        {"--include", "REGEX", "read all topics whose whole name matches", .text = &printer.receiver.pattern},
         {"--from-beginning", NULL, "begin with the oldest record, unless the group has an offset", .not_with = "--offset"},
         {"--group", "GROUP", "share the partitions with its members, and commit offsets", .text = &printer.receiver.group},
         {"--partition", "N", "read only this one", .integer = &printer.receiver.partition, .max = INT32_MAX, .only_with = "--topic"},
         {"--offset", "N", "begin there; or earliest, latest", .only_with = "--partition"},
-        {"--max-messages", "N", "end after so many records", .integer = &printer.count_max, .min = -1, .max = INT64_MAX},
-        {"--timeout-ms", "MS", "end when no record has come for so long", .integer = &printer.timeout_ms},
+        {"--max-messages", "N", "exit after this many records", .integer = &printer.count_max, .min = -1, .max = INT64_MAX},
+        {"--timeout-ms", "MS", "exit when no record has arrived for this long", .integer = &printer.timeout_ms},
         CONSOLE_OPTIONS(console, "consumer"),
         {"--formatter-property", "KEY=VALUE", "what is printed, see above; may be repeated", .texts = &console->format_properties},
-        {"--formatter-config", "FILE", .help = "the same, as KEY=VALUE lines"},
+        {"--formatter-config", "FILE", .help = "properties from a file, as KEY=VALUE lines"},
         {"--formatter", "CLASS", .help = "Default-, NoOp-, Offsets- or GroupMetadataMessageFormatter"},
         {"--key-deserializer", "CLASS", .help = "one of Kafka's, such as LongDeserializer"},
-        {"--value-deserializer", "CLASS", .help = "the same for values"},
-        {"--skip-message-on-error", NULL, "go on after a record that does not fit them", .flag = &printer.skips_errors},
+        {"--value-deserializer", "CLASS", .help = "the class that decodes values"},
+        {"--skip-message-on-error", NULL, "continue after a record that cannot be deserialized", .flag = &printer.skips_errors},
         {"--isolation-level", "read_committed|read_uncommitted", .help = HELP_SETS "isolation.level"},
         {"--enable-systest-events", NULL, .help = "print shutdown_complete at the end"},
         {"--property", "KEY=VALUE", HELP_OLD_NAME "--formatter-property", .texts = &console->format_properties},

@@ -76,7 +76,7 @@ static bool take_input_bytes(struct line_producer *producer, struct slice bytes)
     }
     writer_bytes(&producer->line, slice_make(bytes.p + from, bytes.n - from));
     if (writer_size(&producer->line) <= LINE_BYTES_MAX) return true;
-    cli_note(producer->sender.console->command, "line %lld has more than %d MiB: it and those behind it are not sent",
+    cli_note(producer->sender.console->command, "line %lld has more than %d MiB: it and those after it are not sent",
              (long long)producer->sender.sent + 1, LINE_BYTES_MAX >> 20);
     return false;
 }
@@ -133,8 +133,8 @@ int command_console_producer(int argc, char **argv)
     const struct cli_option options[] = {
         {"--topic", "TOPIC", .help = "where the records go"},
         CONSOLE_OPTIONS(&console, "producer"),
-        {"--reader-property", "KEY=VALUE", "how lines are cut, see above; may be repeated", .texts = &console.format_properties},
-        {"--reader-config", "FILE", .help = "the same, as KEY=VALUE lines"},
+        {"--reader-property", "KEY=VALUE", "how lines are parsed, see above; may be repeated", .texts = &console.format_properties},
+        {"--reader-config", "FILE", .help = "properties from a file, as KEY=VALUE lines"},
         {"--line-reader", "CLASS", .help = "only LineMessageReader"},
         {"--sync", NULL, .help = "wait for each record, and stop at the first that fails"},
         {"--compression-codec", "[CODEC]", .help = "none, gzip (without a value), snappy, lz4 or zstd"},

@@ -171,14 +171,14 @@ int command_consumer_perf_test(int argc, char **argv)
                              .date_format = "yyyy-MM-dd HH:mm:ss:SSS"};
     const struct cli_option options[] = {
         {"--topic", "TOPIC", "the topic to read", .text = &test.receiver.topic},
-        {"--include", "REGEX", "or all topics whose whole name matches", .text = &test.receiver.pattern},
+        {"--include", "REGEX", "read all topics whose whole name matches", .text = &test.receiver.pattern},
         {"--num-records", "N", "how many records", .integer = &test.wanted, .min = 1, .max = INT64_MAX},
         {"--group", "GROUP", "the group (a new one)", .text = &test.receiver.group},
         {"--from-latest", NULL, .help = "without a committed offset, read only new records"},
-        {"--timeout", "MS", "end when no record has come for so long (10000)", .integer = &test.timeout_ms, .max = INT64_MAX},
+        {"--timeout", "MS", "exit when no record has arrived for this long (10000)", .integer = &test.timeout_ms, .max = INT64_MAX},
         {"--show-detailed-stats", NULL, "a line for each interval, not one for all", .flag = &test.is_detailed},
-        {"--reporting-interval", "MS", "its length (5000)", .number = &test.interval_ms},
-        {"--date-format", "FORMAT", "of the times (yyyy-MM-dd HH:mm:ss:SSS)", .text = &test.date_format},
+        {"--reporting-interval", "MS", "the length of an interval (5000)", .number = &test.interval_ms},
+        {"--date-format", "FORMAT", "the format of timestamps (yyyy-MM-dd HH:mm:ss:SSS)", .text = &test.date_format},
         {"--hide-header", NULL, .help = "leave out the names of the columns"},
         {"--print-metrics", NULL, "add librdkafka's statistics, as JSON", .flag = &test.console.prints_metrics},
         {"--fetch-size", "BYTES", .help = HELP_SETS "max.partition.fetch.bytes"},

@@ -53,7 +53,7 @@ static bool refuse_input_line(const struct sender *sender, const char *missing, 
 {
     struct console *console = sender->console;
     struct slice shown = table_printable(&console->arena, slice_make(text.p, min_size(text.n, QUOTED_BYTES_MAX)));
-    cli_note(console->command, "No %s found on line number %lld: '%.*s'. The separator is %s; this line and those behind it are not sent",
+    cli_note(console->command, "No %s found on line number %lld: '%.*s'. The separator is %s; this line and those after it are not sent",
              missing, (long long)sender->sent + 1, SLICE_ARG(shown),
              strcmp(separator, "\t") == 0 ? "a tab" : CONSOLE_TEXT(console, "'%s'", separator));
     return false;

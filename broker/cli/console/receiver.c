@@ -58,7 +58,7 @@ static bool compile_topic_pattern(struct receiver *receiver)
     if (!error) return true;
     char why[CONSOLE_ERROR_MAX];
     (void)regerror(error, &receiver->expression, why, sizeof why);
-    cli_note(receiver->console->command, "'%s' is no POSIX regular expression such as 'orders.*|users': %s", receiver->pattern, why);
+    cli_note(receiver->console->command, "'%s' is not a POSIX regular expression such as 'orders.*|users': %s", receiver->pattern, why);
     return false;
 }
 
@@ -303,7 +303,7 @@ rd_kafka_message_t *receiver_next(struct receiver *receiver, int timeout_ms)
                                                                       : rd->consume_queue(receiver->queue, timeout_ms);
     if (!message || !message->err) return message;
     if (is_lasting_receive_error(message->err))
-        fail_receiver(receiver, "cannot read on", rd->message_errstr(message));
+        fail_receiver(receiver, "cannot continue reading", rd->message_errstr(message));
     else
         console_warn(receiver->console, rd->message_errstr(message));
     rd->message_destroy(message);

@@ -36,8 +36,8 @@ static const struct send_failure {
     {RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC, true, "create it with skiff topics --create"},
     {RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION, true, "a name has only a-z, A-Z, 0-9, '.', '_' and '-', and internal topics take no records"},
     {RD_KAFKA_RESP_ERR__MSG_TIMED_OUT, true, "no broker confirmed it within delivery.timeout.ms; skiff doctor looks for the cause"},
-    {RD_KAFKA_RESP_ERR__PURGE_QUEUE, true, "the command ended before a broker took it"},
-    {RD_KAFKA_RESP_ERR__PURGE_INFLIGHT, true, "the command ended before the broker answered, so it may be written"},
+    {RD_KAFKA_RESP_ERR__PURGE_QUEUE, true, "the command exited before a broker took it"},
+    {RD_KAFKA_RESP_ERR__PURGE_INFLIGHT, true, "the command exited before the broker answered, so it may be written"},
 };
 
 static bool has_replica_of_topic(struct client *client, int32_t node, const char *name)
@@ -63,7 +63,7 @@ static const char *explain_lacking_replicas(struct console *console, const char 
         if (facts && facts->skiff_clock_ms > 0 && !text)
             text = "start the missing brokers, or ask skiff doctor why replicas are not in sync";
         if (facts && facts->skiff_full_log_dirs_count > 0 && has_replica_of_topic(client, nodes[i].id, topic))
-            text = CONSOLE_TEXT(console, "the disk of node %d is full; skiff doctor says how to make room", nodes[i].id);
+            text = CONSOLE_TEXT(console, "the disk of node %d is full; skiff doctor says how to free space", nodes[i].id);
     }
     client_destroy(client);
     return text;

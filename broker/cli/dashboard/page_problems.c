@@ -18,8 +18,8 @@ struct problem_kind {
 };
 static const struct problem_kind NO_CONTROLLER = {
     "SkiffNoActiveController", "critical",
-    "Start the controllers that are down, or mend the network, until a majority runs. Do not empty any disk. If a majority of the disks is "
-    "gone for good, see `skiff recover --help`."};
+    "Start the controllers that are down, or fix the network, until a majority runs. Do not empty any disk. If a majority of the disks is "
+    "permanently lost, see `skiff recover --help`."};
 static const struct problem_kind NO_BROKER_ANSWERS = {
     "SkiffNodeDown", "critical", "Start the brokers. If they run, read their logs and check their addresses with `skiff doctor`."};
 static const struct problem_kind OFFLINE = {
@@ -28,15 +28,15 @@ static const struct problem_kind OFFLINE = {
 static const struct problem_kind UNDER_MIN_ISR = {
     "SkiffUnderMinIsr", "critical", "Start the missing brokers. A lower `min.insync.replicas` would put new records at risk."};
 static const struct problem_kind DISK_FAILED = {"SkiffDiskFailed", "critical",
-                                                "Read the error in the node's log, mend or replace the disk, and restart the node."};
+                                                "Read the error in the node's log, repair or replace the disk, and restart the node."};
 static const struct problem_kind DISK_FULL = {
     "SkiffDiskFull", "critical",
     "Enlarge the file system, or lower `retention.bytes` of a large topic, which deletes its oldest whole segments; 0 deletes all its "
     "records. Do not delete files by hand."};
 static const struct problem_kind NODE_DOWN = {
-    "SkiffNodeDown", "warning", "Read in its log why it ended, and start it. If it runs, check its address with `skiff doctor`."};
+    "SkiffNodeDown", "warning", "Read in its log why it exited, and start it. If it runs, check its address with `skiff doctor`."};
 static const struct problem_kind FENCED = {
-    "SkiffBrokerFenced", "warning", "Start it. If it runs, read its log: let a recovery finish, or mend its way to the controllers."};
+    "SkiffBrokerFenced", "warning", "Start it. If it runs, read its log: let a recovery finish, or fix its connection to the controllers."};
 static const struct problem_kind UNDER_REPLICATED = {
     "SkiffUnderReplicated", "warning",
     "Start the missing broker if it is down, and let it catch up. Do not restart another node meanwhile."};
@@ -56,12 +56,12 @@ static const struct problem_kind DISK_FILLING = {
     "SkiffDiskFilling", "warning",
     "Enlarge the file system, add a node, or lower `retention.ms` of a large topic, which deletes its older records."};
 static const struct problem_kind DISK_SLOW = {
-    "SkiffDiskSlow", "warning", "If only this node is slow, mend or replace its disk. Otherwise get faster disks or more nodes."};
+    "SkiffDiskSlow", "warning", "If only this node is slow, repair or replace its disk. Otherwise get faster disks or more nodes."};
 static const struct problem_kind OUT_OF_FILES = {
     "SkiffOutOfFiles", "warning", "Look for a client that leaks connections, or raise the limit (`LimitNOFILE` under systemd)."};
 static const struct problem_kind STORE_FAILING = {
     "SkiffStoreFailing", "warning",
-    "The node's log has the store's answer. Until that is mended, the brokers keep the records, and their disks fill."};
+    "The node's log has the store's response. Until that is fixed, the brokers keep the records, and their disks fill."};
 static const struct problem_kind GROUP_LAG = {
     "SkiffGroupLag", "warning",
     "Start its consumers, or add some, up to one for each partition. Retention may delete records before the group has read them."};
@@ -69,7 +69,7 @@ static const struct problem_kind REBALANCING = {"SkiffGroupLag", "warning", "It 
 static const struct problem_kind NOT_CHECKED = {"NotChecked", "warning",
                                                 "Give the dashboard a login with Describe on the cluster, in `admin.http.command.config`."};
 static const struct problem_kind UNFINISHED_UPGRADE = {
-    "SkiffMixedVersions", "warning", "Run `skiff features upgrade` when you no longer need the way back to the old version."};
+    "SkiffMixedVersions", "warning", "Run `skiff features upgrade` when you no longer need to downgrade to the old version."};
 static const struct problem_kind FEW_VOTERS = {"SkiffFewVoters", "warning", "Give another controller a vote with `skiff quorum add`."};
 static const struct problem_kind MIXED_VERSIONS = {"SkiffMixedVersions", "warning", "Finish the upgrade, one node at a time."};
 

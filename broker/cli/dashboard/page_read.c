@@ -58,7 +58,7 @@ static bool find_page_place(struct page_job *job, struct group_rows *rows, const
     if (is_offset || is_latest || slice_equal_str(text, "earliest") || find_cursor_place(rows, text)) return true;
     if (!parse_page_time(text, &ms))
         return page_fail(job, HTTP_BAD_REQUEST,
-                         "%s must be earliest, latest, an offset, a time such as 2026-01-31T12:00:00Z, or the 'next' of an answer, not "
+                         "%s must be earliest, latest, an offset, a time such as 2026-01-31T12:00:00Z, or the 'next' of a response, not "
                          "'%.*s'; from=-N gives the newest N records, up to %d",
                          name, SLICE_ARG(text), LIMIT_MAX);
     find_time_place(job, rows, ms);

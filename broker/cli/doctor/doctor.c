@@ -121,7 +121,7 @@ static int run_examination(struct cli_command command, int argc, char **argv, bo
     int status = CLI_OK;
     const struct cli_option options[] = {
         BOOTSTRAP_OPTIONS(&bootstrap),
-        {"--timeout-ms", "MS", "how long to wait for each answer (5000)", .number = &bootstrap.timeout_ms},
+        {"--timeout-ms", "MS", "how long to wait for each response (5000)", .number = &bootstrap.timeout_ms},
         CLI_OPTION_JSON(&is_json),
     };
     command.options = options;
@@ -129,7 +129,7 @@ static int run_examination(struct cli_command command, int argc, char **argv, bo
     command.example = "--bootstrap-server kafka1:9092,kafka2:9092";
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (command.word_count)
-        return cli_misused(&command, "'%s' belongs to no option: an address goes behind --bootstrap-server", command.words[0]);
+        return cli_misused(&command, "'%s' belongs to no option: an address goes after --bootstrap-server", command.words[0]);
     struct exam exam = take_exam(&command, &bootstrap);
     (is_json ? print_exam_json : print_exam_text)(&exam, is_short);
     client_destroy(exam.client);
@@ -140,9 +140,10 @@ int command_doctor(int argc, char **argv)
 {
     struct cli_command command = {
         .name = "doctor",
-        .usage = "usage: skiff doctor [OPTION]...\n\n"
-                 "Checks the addresses, clocks, disks, open files, versions and partitions of a cluster, and names a cure for each fault.\n"
-                 "Run it where the client runs, with the client's addresses. It changes nothing.\n" STATUS_HELP};
+        .usage =
+            "usage: skiff doctor [OPTION]...\n\n"
+            "Checks the addresses, clocks, disks, open files, versions and partitions of a cluster, and suggests a fix for each problem.\n"
+            "Run it where the client runs, with the client's addresses. It changes nothing.\n" STATUS_HELP};
     return run_examination(command, argc, argv, false);
 }
 

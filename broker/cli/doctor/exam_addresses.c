@@ -99,7 +99,7 @@ struct address_fault {
 
 static struct address_fault find_address_fault(struct exam *exam, const struct client_node *node, const struct visit *visit)
 {
-    static const char MEND_MAPPING[] = "mend the port mapping or the name";
+    static const char MEND_MAPPING[] = "fix the port mapping or the name";
     if (visit->err == ERR_UNRESOLVED)
         return (struct address_fault){"unresolved", "a name that does not resolve here",
                                       EXAM_TEXT(exam, "add %s to DNS or to /etc/hosts of every client", node->host)};
@@ -107,7 +107,7 @@ static struct address_fault find_address_fault(struct exam *exam, const struct c
         return (struct address_fault){"unreachable", "where nothing listens",
                                       "see that it runs, that its `listeners` cover this address, and that a container publishes the port"};
     if (visit->err == ERR_RESET || visit->err == ERR_CORRUPT || visit->err == ERR_LIMIT || visit->err == ERR_CLOSED)
-        return (struct address_fault){"not-a-broker", "where something else than a broker answers", MEND_MAPPING};
+        return (struct address_fault){"not-a-broker", "where something other than a broker answers", MEND_MAPPING};
     if (visit->err)
         return (struct address_fault){"unreachable", EXAM_TEXT(exam, "which is not reached from here (%s)", err_text(visit->err)),
                                       EXAM_TEXT(exam, "see that it runs, and that routes and firewalls let port %u through", node->port)};

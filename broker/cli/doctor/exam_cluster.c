@@ -23,7 +23,7 @@ static const struct partition_ailment {
 } AILMENTS[] = {
     {has_no_leader, FINDING_ERROR, "offline", "have no leader",
      "start the brokers that hold them: skiff topics --describe --unavailable-partitions"},
-    {refuses_safe_writes, FINDING_ERROR, "under-min-isr", "refuse acks=all for want of replicas",
+    {refuses_safe_writes, FINDING_ERROR, "under-min-isr", "refuse acks=all for lack of replicas",
      "start the missing brokers: skiff topics --describe --under-min-isr-partitions"},
     {view_is_under_replicated, FINDING_DEGRADED, "under-replicated", "lack an in-sync replica",
      "start the missing brokers, or let them catch up: skiff topics --describe --under-replicated-partitions"},
@@ -81,7 +81,7 @@ static void examine_groups(struct exam *exam)
     }
     if (!is_whole || checked < count)
         exam_add(exam, FINDING_OK, "not-checked", EXAM_NO_NODE,
-                 EXAM_TEXT(exam, "groups are not checked beyond %zu of them, for lack of an answer, a right or time", checked), NULL);
+                 EXAM_TEXT(exam, "groups are not checked beyond %zu of them, for lack of a response, permission or time", checked), NULL);
 }
 
 static void examine_setup(struct exam *exam, const struct cluster_view *view)
@@ -96,7 +96,7 @@ static void examine_setup(struct exam *exam, const struct cluster_view *view)
         exam_add(exam, FINDING_WARNING, "upgrade", EXAM_NO_NODE,
                  EXAM_TEXT(exam, "the upgrade is not finished: skiff.version is %d, and the nodes support %d, so newer features are off",
                            level, supported),
-                 "run skiff features upgrade when you no longer need the way back to the old version");
+                 "run skiff features upgrade when you no longer need to downgrade to the old version");
 }
 
 static void examine_members(struct exam *exam, const struct cluster_view *view)
@@ -106,7 +106,7 @@ static void examine_members(struct exam *exam, const struct cluster_view *view)
                  "ask as another user, or: skiff acls --add --cluster --operation Describe --allow-principal User:NAME");
     else if (view->active_controller == VIEW_UNKNOWN)
         exam_add(exam, FINDING_ERROR, "controller", EXAM_NO_NODE, "no controller is active, so no leader is replaced and no topic created",
-                 "start a majority of the voters, or mend the network between them; do not empty any disk");
+                 "start a majority of the voters, or fix the network between them; do not empty any disk");
     else
         exam_add(exam, FINDING_OK, "controller", view->active_controller,
                  EXAM_TEXT(exam, "node %d is the active controller", view->active_controller), NULL);
@@ -115,7 +115,7 @@ static void examine_members(struct exam *exam, const struct cluster_view *view)
         if (node->is_up && !node->is_broker) exam_config(exam, node->id, node->facts);
         if (node->is_up || (!node->is_broker && !node->is_voter)) continue;
         exam_add(exam, FINDING_DEGRADED, "node-down", node->id, EXAM_TEXT(exam, "node %d is down", node->id),
-                 "start it, or see its log; for one that is gone for good, see skiff node --help");
+                 "start it, or see its log; for one that is permanently lost, see skiff node --help");
     }
 }
 

@@ -64,7 +64,7 @@ static void examine_log_dir(struct exam *exam, int32_t node, const struct descri
         EXAM_TEXT(exam, "node %d has %.*s of %.*s free in %.*s", node, SLICE_ARG(usable), SLICE_ARG(total), SLICE_ARG(dir->log_dir));
     if (dir->error_code)
         exam_add(exam, FINDING_DEGRADED, "disk-failed", node, EXAM_TEXT(exam, "node %d cannot use %.*s", node, SLICE_ARG(dir->log_dir)),
-                 "its log has the error: mend or replace the disk, and restart the node");
+                 "its log has the error: repair or replace the disk, and restart the node");
     else if (is_full)
         exam_add(exam, FINDING_ERROR, "disk-full", node,
                  EXAM_TEXT(exam, "%s, and takes no records there (log.dir.reserved.bytes): the disk is full", text), MAKE_ROOM);
@@ -154,7 +154,7 @@ void exam_machine(struct exam *exam, const struct client_node *node)
     if (dirs && dirs->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED) return; /* exam_cluster() says so, once */
     if (facts->skiff_clock_ms <= 0)
         exam_add(exam, FINDING_WARNING, "not-checked", node->id,
-                 EXAM_TEXT(exam, "node %d does not tell its clock and its open files", node->id),
+                 EXAM_TEXT(exam, "node %d does not report its clock and its open files", node->id),
                  "upgrade it, or look at `date` and /proc/PID/limits on its host");
     if (facts->skiff_open_files > 0) examine_open_files(exam, node->id, facts->skiff_open_files, facts->skiff_open_files_max);
     examine_disks(exam, node->id, facts, dirs);

@@ -15,7 +15,7 @@ void exam_note_store(struct exam *exam, int32_t node, int32_t access)
 static const char *cure_for_store(enum store_access access)
 {
     if (access == STORE_ACCESS_OTHER_CLUSTER)
-        return "give this cluster another remote.log.storage.url. Only if the other cluster is gone for good: skiff store take-over";
+        return "give this cluster another remote.log.storage.url. Only if the other cluster is permanently lost: skiff store take-over";
     if (access == STORE_ACCESS_BEHIND)
         return "if the original still runs, stop this copy, or give it another remote.log.storage.url. If this cluster is an old copy and "
                "the original is lost: skiff recover. If this is the original, stop the copy, and run: skiff store take-over";

@@ -42,7 +42,8 @@ static const char *check_option_groups(struct parsing *p)
     const struct group_options *options = p->options;
     const char *action = p->rows[options->action].name;
     if (options->action == GROUP_OPTION_LIST || options->action == GROUP_OPTION_VALIDATE_REGEX) return NULL;
-    if (options->has[GROUP_OPTION_GROUP] && options->has[GROUP_OPTION_ALL_GROUPS]) return "--group and --all-groups exclude each other";
+    if (options->has[GROUP_OPTION_GROUP] && options->has[GROUP_OPTION_ALL_GROUPS])
+        return "--group and --all-groups cannot be used together";
     if (options->action == GROUP_OPTION_DELETE_OFFSETS && options->group_count != 1) return "--delete-offsets needs one --group";
     if (options->group_count == 0 && !options->has[GROUP_OPTION_ALL_GROUPS])
         return EXPLAIN(p->arena, "%s needs --group or --all-groups", action);
@@ -69,22 +70,23 @@ static const char *check_list(const struct group_options *options)
                                          "Assigning",          "Reconciling",         "NotReady"};
     static const char *const types[] = {"classic", "consumer", "streams"};
     if (!are_names(options->value[GROUP_OPTION_STATE], states, ARRAY_COUNT(states)))
-        return "--state takes of PreparingRebalance, CompletingRebalance, Stable, Dead, Empty, Assigning, Reconciling and NotReady";
-    if (!are_names(options->value[GROUP_OPTION_TYPE], types, ARRAY_COUNT(types))) return "--type takes of classic, consumer and streams";
+        return "--state takes any of PreparingRebalance, CompletingRebalance, Stable, Dead, Empty, Assigning, Reconciling and NotReady";
+    if (!are_names(options->value[GROUP_OPTION_TYPE], types, ARRAY_COUNT(types)))
+        return "--type takes any of classic, consumer and streams";
     return NULL;
 }
 
 static const char *check_describe(const struct group_options *options)
 {
     if (options->has[GROUP_OPTION_STATE] + options->has[GROUP_OPTION_OFFSETS] + options->has[GROUP_OPTION_MEMBERS] > 1)
-        return "--offsets, --members and --state exclude each other";
+        return "--offsets, --members and --state cannot be used together";
     return options->value[GROUP_OPTION_STATE] ? "--state takes no value with --describe" : NULL;
 }
 
 static const char *check_topics(const struct group_options *options)
 {
     if (options->action == GROUP_OPTION_DELETE_OFFSETS) return options->topic_count ? NULL : "--delete-offsets needs --topic";
-    if (options->topic_count && options->has[GROUP_OPTION_ALL_TOPICS]) return "--topic and --all-topics exclude each other";
+    if (options->topic_count && options->has[GROUP_OPTION_ALL_TOPICS]) return "--topic and --all-topics cannot be used together";
     if (options->topic_count || options->has[GROUP_OPTION_ALL_TOPICS] || options->reset == GROUP_OPTION_FROM_FILE) return NULL;
     return "--reset-offsets needs --topic or --all-topics";
 }
@@ -95,7 +97,7 @@ static const char *check_reset(struct parsing *p)
     if (count_given(options, GROUP_OPTION_TO_EARLIEST, GROUP_OPTION_FROM_FILE, &options->reset) != 1)
         return "--reset-offsets needs one of --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, --to-datetime, "
                "--by-duration and --from-file";
-    if (options->has[GROUP_OPTION_DRY_RUN] && options->has[GROUP_OPTION_EXECUTE]) return "--dry-run and --execute exclude each other";
+    if (options->has[GROUP_OPTION_DRY_RUN] && options->has[GROUP_OPTION_EXECUTE]) return "--dry-run and --execute cannot be used together";
     const char *text = options->value[options->reset];
     struct slice value = slice_str(text);
     bool is_fine = true;

@@ -16,7 +16,7 @@ static bool take_skiff_metadata(struct migration *migration, const struct raft_r
     struct image image;
     raft_status(recovery->raft, &status);
     if (status.membership.outgoing.count > 0)
-        return findings_refuse(&migration->findings, "the voters are being changed: let the cluster end that");
+        return findings_refuse(&migration->findings, "the voters are being changed: let the cluster finish that");
     for (const struct raft_member *voter = status.membership.current.voters; own->n_voters < status.membership.current.count; voter++)
         own->voters[own->n_voters++] = handover_voter(&migration->arena, voter->id, voter->directory_id);
     own->self = handover_voter(&migration->arena, migration->raft.node_id, raft_recovery_directory_id(recovery));
@@ -77,8 +77,8 @@ static enum err check_aborts_of_log(struct migration *migration, const struct su
         enum err seal_err =
             file_map((const char *)arena_printf(&migration->arena, "%s/%.*s" SEAL_SUFFIX, log->path, SLICE_ARG(base)).p, &seal);
         if (err || seal_err || abort_seal_end(seal, entries, base_offset) < 0)
-            findings_refuse(&migration->findings, "%s/%s may be incomplete: let Skiff run until it logs that it has made it again",
-                            log->path, name);
+            findings_refuse(&migration->findings, "%s/%s may be incomplete: let Skiff run until it logs that it has rebuilt it", log->path,
+                            name);
         file_unmap(entries);
         file_unmap(seal);
     }

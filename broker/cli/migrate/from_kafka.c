@@ -239,7 +239,8 @@ static const char *check_adopted_partition(const struct partition_record *p)
     if (!p) return "is missing in Kafka's metadata";
     if (p->replicas_count > REPLICAS_MAX) return "has more replicas than Skiff allows";
     if (p->leader_epoch < -1 || max_i32(p->partition_epoch, p->leader_epoch) == INT32_MAX) return "has an impossible epoch";
-    if (p->adding_replicas_count > 0 || p->removing_replicas_count > 0) return "is being reassigned: wait for the end, or cancel that";
+    if (p->adding_replicas_count > 0 || p->removing_replicas_count > 0)
+        return "is being reassigned: wait until that finishes, or cancel it";
     return NULL;
 }
 

@@ -192,7 +192,7 @@ static int end_migration(struct migration *migration, const struct cli_command *
         if (!err) err = env_commit_wait(migration->env, NULL, 0, &path, 1);
     }
     findings_print(&migration->findings);
-    if (err) return cli_failed(command, "cannot write: %s. No record is lost: mend that, and run the same command again", err_text(err));
+    if (err) return cli_failed(command, "cannot write: %s. No record is lost: fix that, and run the same command again", err_text(err));
     (void)printf("The directories of node %d are now %s's. Start %s when all nodes have come this far.\n", migration->raft.node_id,
                  direction->to, direction->to);
     return CLI_OK;

@@ -168,7 +168,7 @@ static enum err check_surveyed_log(struct migration *migration, const struct sur
         findings_remark(&migration->findings, "%s is no replica of this node any more, and will be set aside", log->path);
     for (size_t i = 0; i < log->files.count; i++)
         if (plog_is_unfinished_work(log->files.entries[i].name))
-            findings_refuse(&migration->findings, "%s/%s is left from a compaction or a repair: start %s once more, and let it end that",
+            findings_refuse(&migration->findings, "%s/%s is left from a compaction or a repair: start %s once more, and let it finish that",
                             log->path, log->files.entries[i].name, migration->direction->from);
     return ERR_OK;
 }
@@ -209,7 +209,7 @@ static void check_dir_is_current(struct migration *migration, const struct migra
     const char *from = migration->direction->from;
     if (file_read_wait(migration->env, dir->path, CHECKPOINT_CLEAN_SHUTDOWN, SMALL_FILE_BYTES_MAX, &mark) ||
         !uuid_is_zero(dir->meta.journal_id)) {
-        findings_refuse(&migration->findings, "%s was not closed cleanly: let %s run on it, stop it with SIGTERM, and wait for its end",
+        findings_refuse(&migration->findings, "%s was not closed cleanly: let %s run on it, stop it with SIGTERM, and wait until it exits",
                         dir->path, from);
     } else if (broker) {
         int64_t epoch = parse_marked_epoch(buf_slice(mark));
@@ -239,7 +239,7 @@ static void check_log_dir(struct migration *migration, const struct migrated_dir
     if (folder_list(migration->env, &migration->arena, dir->path, &folder)) return; /* survey_each_log() says that */
     for (size_t i = 0; i < folder.count; i++)
         if (str_ends_with(folder.entries[i].name, "-future"))
-            findings_refuse(&migration->findings, "%s/%s is being moved between directories: let %s end that", dir->path,
+            findings_refuse(&migration->findings, "%s/%s is being moved between directories: let %s finish that", dir->path,
                             folder.entries[i].name, migration->direction->from);
 }
 

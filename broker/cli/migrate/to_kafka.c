@@ -95,7 +95,7 @@ static void export_configs(const struct exporting *out, enum config_resource typ
         const struct image_config *config = &configs->items[i];
         struct config_record record = {(int8_t)type, slice_str(owner), slice_str(config->name), slice_str(config->value)};
         if (strncmp(config->name, NOTE_OFFLINE, strlen(NOTE_OFFLINE)) == 0)
-            findings_refuse(out->findings, "a replica of %s is in a log directory that is offline: mend or remove that directory first",
+            findings_refuse(out->findings, "a replica of %s is in a log directory that is offline: repair or remove that directory first",
                             owner);
         else if (type == CONFIG_RESOURCE_TOPIC && strcmp(config->name, "remote.storage.enable") == 0 && topic_flag_is_on(record.value))
             findings_refuse(out->findings, "%s is tiered, and Kafka cannot read Skiff's objects: mirror it, or switch that off", owner);
@@ -156,7 +156,7 @@ static void export_partition(const struct exporting *out, const struct image_top
         findings_refuse(out->findings, "no replica of %s-%d is known to have all its records: elect a leader for it first", topic->name,
                         index);
     if (image_reassignment_get(out->image, topic->id, index))
-        findings_refuse(out->findings, "%s-%d is being reassigned: wait for the end, or cancel that", topic->name, index);
+        findings_refuse(out->findings, "%s-%d is being reassigned: wait until that finishes, or cancel it", topic->name, index);
     kraft_snapshot_add(out->snapshot, KMSG_PARTITION_RECORD, PARTITION_VERSION, &record);
 }
 

@@ -54,7 +54,7 @@ int command_node(int argc, char **argv)
         CLI_OPTION_CLIENT_CONFIG(&client_config),
         CLI_OPTION_JSON(&job.is_json),
         {"--throttle", "BYTES", "what each receiving broker copies in a second (50M; a refill: no limit)", .bytes = &job.throttle},
-        {"--timeout", "SECONDS", "stop waiting after so long; the cluster goes on", .number = &job.timeout_s},
+        {"--timeout", "SECONDS", "stop waiting after this long; the cluster continues", .number = &job.timeout_s},
         {"--dry-run", NULL, "only check, and say how much there is to copy", .flag = &job.is_dry_run},
         {"--allow-fewer-racks", NULL, "drain the last broker of a rack", .flag = &job.allows_fewer_racks},
     };

@@ -256,7 +256,7 @@ int command_check_log(int argc, char **argv)
 {
     struct audit audit = {.index_interval_bytes = plog_config_default.index_interval_bytes};
     const struct cli_option options[] = {
-        {"--rebuild-indexes", NULL, "make wrong and missing indexes again; the node must be stopped", .flag = &audit.wants_rebuild},
+        {"--rebuild-indexes", NULL, "rebuild wrong and missing indexes; the node must be stopped", .flag = &audit.wants_rebuild},
         {"--index-interval-bytes", "N", "bytes between their entries (4096)", .integer = &audit.index_interval_bytes, .max = INT32_MAX,
          .only_with = "--rebuild-indexes"},
         CLI_OPTION_JSON(&audit.is_json),
@@ -266,7 +266,7 @@ int command_check_log(int argc, char **argv)
         .usage = "usage: skiff check-log DIR... [OPTION]...\n\n"
                  "Reads every batch of a log directory or of one partition, and checks CRCs, offsets, epochs and indexes.\n"
                  "It never changes a .log file.\n\n"
-                 "Exit status: 0 all is sound; 1 faults remain; 2 misuse; 3 no fault so far, but the node runs or must recover.\n",
+                 "Exit status: 0 no faults; 1 faults remain; 2 misuse; 3 no fault so far, but the node runs or must recover.\n",
         .example = "/tmp/kafka-logs\n/tmp/kafka-logs/events-0 --rebuild-indexes",
         .options = options,
         .option_count = ARRAY_COUNT(options),

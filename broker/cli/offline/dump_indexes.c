@@ -214,7 +214,7 @@ bool dump_leader_epochs(struct dump *dump, struct dump_file *file)
     if (!dump_file_read(dump, file, 0, file->size, &text)) return false;
     epoch_cache_init(&epochs);
     bool is_good = text.n == 0 || epoch_cache_parse(&epochs, text);
-    if (!is_good) cli_note(dump->command, "%s is damaged: it is no whole list of rising epochs and offsets", dump->path);
+    if (!is_good) cli_note(dump->command, "%s is damaged: it is not a whole list of rising epochs and offsets", dump->path);
     for (uint32_t i = 0; i < epochs.count; i++) {
         dump_begin_row(dump, "epoch", "");
         dump_number(dump, "leaderEpoch", epochs.entries[i].epoch);

@@ -28,7 +28,7 @@ static bool dump_file_of_kind(struct dump *dump, const struct dumped_kind *kind)
 {
     struct dump_file file;
     if (kind->suffix[0] == '.' && !str_parse_i64(slice_make(dump->name, strcspn(dump->name, ".")), &dump->base_offset)) {
-        cli_note(dump->command, "%s is no file of a partition: those are named by their first offset, as 00000000000000000000%s",
+        cli_note(dump->command, "%s is not a file of a partition: those are named by their first offset, as 00000000000000000000%s",
                  dump->path, kind->suffix);
         return false;
     }
@@ -96,16 +96,16 @@ int command_dump_log(int argc, char **argv)
     const struct cli_option options[] = {
         {"--files", "FILE", .help = DUMPED_FILES ", with commas or blanks between"},
         {"--deep-iteration", NULL, "a line for each record", .flag = &dump.shows_records},
-        {"--print-data-log", NULL, .help = "with its key and value"},
-        {"--skip-record-metadata", NULL, "and nothing else", .flag = &dump.skips_metadata},
-        {"--offsets-decoder", NULL, "the records are those of __consumer_offsets", .flag = &dump.decodes_offsets},
-        {"--transaction-log-decoder", NULL, "or those of __transaction_state", .flag = &dump.decodes_transactions,
+        {"--print-data-log", NULL, .help = "print each record with its key and value"},
+        {"--skip-record-metadata", NULL, "omit the metadata of each record", .flag = &dump.skips_metadata},
+        {"--offsets-decoder", NULL, "decode records of __consumer_offsets", .flag = &dump.decodes_offsets},
+        {"--transaction-log-decoder", NULL, "decode records of __transaction_state", .flag = &dump.decodes_transactions,
          .not_with = "--offsets-decoder"},
-        {"--share-group-state-decoder", NULL, "or those of __share_group_state", .flag = &dump.decodes_share_states,
+        {"--share-group-state-decoder", NULL, "decode records of __share_group_state", .flag = &dump.decodes_share_states,
          .not_with = "--offsets-decoder --transaction-log-decoder"},
         {"--key-decoder-class", "[CLASS]", "StringDecoder, LongDecoder or IntegerDecoder", .text = &key_class},
-        {"--value-decoder-class", "[CLASS]", "the same for values", .text = &value_class},
-        {"--max-bytes", "N", "read only so much of each .log file", .integer = &dump.bytes_max, .max = INT32_MAX},
+        {"--value-decoder-class", "[CLASS]", "the class that decodes values", .text = &value_class},
+        {"--max-bytes", "N", "read only this much of each .log file", .integer = &dump.bytes_max, .max = INT32_MAX},
         {"--verify-index-only", NULL, "compare an index with its segment, and print only faults", .flag = &dump.only_verifies},
         {"--index-sanity-check", NULL, "check only the size and the ends of an index", .flag = &dump.only_checks_sanity},
         CLI_OPTION_JSON(&dump.is_json),

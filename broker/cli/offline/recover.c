@@ -179,7 +179,7 @@ static int write_new_quorum(struct recover_run *run)
     enum err err = raft_recovery_commit(&run->recovery, writer_slice(&state));
     writer_deinit(&state);
     if (err != ERR_OK)
-        return cli_failed(run->command, "cannot write to %s: %s: mend that, and run this again", run->dirs.controller, err_text(err));
+        return cli_failed(run->command, "cannot write to %s: %s: fix that, and run this again", run->dirs.controller, err_text(err));
     (void)printf("Node %d is now the only voter of generation %u. Next:\n"
                  "  1. Start it, and then restart the other surviving nodes.\n"
                  "  2. Start empty nodes under the ids of the lost ones.\n"

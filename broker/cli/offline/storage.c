@@ -119,7 +119,7 @@ static void warn_unless_standalone(const struct storage_run *run)
     while (str_split(&servers, ',', &server)) count += str_trim(server).n > 0;
     if (count < 2) return;
     cli_note(run->command,
-             "--standalone has no effect: to found a cluster, the node will wait for all %d controllers of "
+             "--standalone has no effect: to bootstrap a cluster, the node will wait for all %d controllers of "
              "controller.quorum.bootstrap.servers. Start them all, or name only this node there",
              count);
 }
@@ -203,12 +203,12 @@ int command_storage(int argc, char **argv)
         {"--cluster-id", "ID", "the id that a new cluster gets", .text = &run.given_id, .letter = 't'},
         {"--add-scram", "USER", "a user of a new cluster: SCRAM-SHA-512=[name=admin,password=secret]", .texts = &run.users, .letter = 'S'},
         {"--ignore-formatted", NULL, "no effect: a directory of the same cluster is always accepted", .letter = 'g'},
-        {"--standalone", NULL, "no effect: the config says which nodes found the cluster", .letter = 's'},
-        {"--no-initial-controllers", NULL, "the same", .letter = 'N'},
-        {"--initial-controllers", "LIST", "the same", .letter = 'I'},
+        {"--standalone", NULL, "no effect: the config says which nodes bootstrap the cluster", .letter = 's'},
+        {"--no-initial-controllers", NULL, "no effect, like --standalone", .letter = 'N'},
+        {"--initial-controllers", "LIST", "no effect, like --standalone", .letter = 'I'},
         {"--release-version", "VERSION", "no effect: a new cluster has the newest features, or those of the setting initial.features",
          .letter = 'r'},
-        {"--feature", "NAME=LEVEL", "the same", .letter = 'f'},
+        {"--feature", "NAME=LEVEL", "no effect, like --release-version", .letter = 'f'},
     };
     struct cli_command command = {.name = "storage",
                                   .usage = USAGE,

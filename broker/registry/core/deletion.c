@@ -41,7 +41,7 @@ static bool check_version_deletion(struct rest_call *call, const struct subject_
 {
     if (version->is_deleted && !is_permanent)
         return rest_refuse(call, REGISTRY_VERSION_IS_DELETED,
-                           "Version %d of '%s' is soft deleted already: permanent=true removes it for good.", version->number,
+                           "Version %d of '%s' is soft deleted already: permanent=true removes it permanently.", version->number,
                            call->subject);
     if (!rest_check_writable(call) || !rest_check_unreferenced(call, version, is_permanent, NULL)) return false;
     return version->is_deleted || !is_permanent ||
@@ -67,8 +67,8 @@ static bool check_subject_deletion(struct rest_call *call, const struct subject 
 {
     bool is_deleted = count_live_versions(subject) == 0;
     if (is_deleted && !is_permanent)
-        return rest_refuse(call, REGISTRY_SUBJECT_IS_DELETED, "Subject '%s' is soft deleted already: permanent=true removes it for good.",
-                           subject->name);
+        return rest_refuse(call, REGISTRY_SUBJECT_IS_DELETED,
+                           "Subject '%s' is soft deleted already: permanent=true removes it permanently.", subject->name);
     if (!rest_check_writable(call)) return false;
     if (!is_deleted && is_permanent)
         return rest_refuse(call, REGISTRY_SUBJECT_IS_NOT_DELETED, "Subject '%s' must be deleted without permanent=true first.",

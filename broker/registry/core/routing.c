@@ -308,7 +308,8 @@ static bool take_version_segment(struct rest_call *call, const char *text)
 {
     int64_t number = VERSION_LATEST;
     if (strcmp(text, "latest") != 0 && (!str_parse_i64(slice_str(text), &number) || number == 0 || number < -1 || number > INT32_MAX))
-        return rest_refuse(call, REGISTRY_INVALID_VERSION, "'%s' is no version: give a number from 1 to 2147483647, or \"latest\".", text);
+        return rest_refuse(call, REGISTRY_INVALID_VERSION, "'%s' is not a version: give a number from 1 to 2147483647, or \"latest\".",
+                           text);
     call->version = (int32_t)number;
     return true;
 }
@@ -324,13 +325,13 @@ static bool take_path_segment(struct rest_call *call, struct slice placeholder, 
         call->subject = rest_resolve_subject(call, text);
         call->names_context |= subject_context(text).n > 0;
         if (!*subject_without_context(call->subject))
-            return rest_refuse(call, REGISTRY_INVALID_SUBJECT, "'%s' is a context: name a subject behind it.", text);
+            return rest_refuse(call, REGISTRY_INVALID_SUBJECT, "'%s' is a context: name a subject after it.", text);
         if (subject_context(call->subject).n > SUBJECT_BYTES_MAX) /* each reference of the request would get a copy */
             return rest_refuse(call, REGISTRY_INVALID_SUBJECT, "The subject's context has more than %d bytes.", SUBJECT_BYTES_MAX);
     }
     if (!slice_equal_str(placeholder, "ID")) return true;
     if (!str_parse_i64(slice_str(text), &id) || id < INT32_MIN || id > INT32_MAX)
-        return rest_refuse(call, REGISTRY_NO_ROUTE, "'%s' is no id: give a number.", text);
+        return rest_refuse(call, REGISTRY_NO_ROUTE, "'%s' is not an id: give a number.", text);
     call->id = (int32_t)id;
     return true;
 }

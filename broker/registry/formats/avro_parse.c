@@ -106,7 +106,7 @@ static const struct tree *avro_real_of_string(struct work *work, const struct tr
     char *end;
     double value = strtod(text, &end);
     bool is_number = strspn(text, "0123456789+-.eE") == string->text.n && end > text && *end == 0;
-    if (!is_number && word_index(special, string->text) < 0) work_fail(work, "The default of the field %.*s is no number", BRIEF(field));
+    if (!is_number && word_index(special, string->text) < 0) work_fail(work, "The default of the field %.*s is not a number", BRIEF(field));
     return tree_new_real(work, value, false);
 }
 

@@ -99,7 +99,7 @@ static bool js_reads_number(struct js_comparison *c, const struct js_node *reade
     const char *type = !writing                                ? "MULTIPLE_OF_ADDED"
                        : js_divides(c->work, writing, reading) ? "MULTIPLE_OF_EXPANDED"
                                                                : "MULTIPLE_OF_CHANGED";
-    return JS_REFUSE(c, type, AT(at, "multipleOf"), "only the %s schema demands multiples of %.*s", c->sides.reader, BRIEF(reading->text));
+    return JS_REFUSE(c, type, AT(at, "multipleOf"), "only the %s schema requires multiples of %.*s", c->sides.reader, BRIEF(reading->text));
 }
 
 static bool js_reads_string(struct js_comparison *c, const struct js_node *reader, const struct js_node *writer, const struct place *at)
@@ -311,7 +311,7 @@ static bool js_reads_array(struct js_comparison *c, const struct js_node *reader
                                          : js_reads(c, reader->parts.at[i], writer->parts.at[i], place);
     }
     if (js_wants_unique(c->work, reader) && !js_wants_unique(c->work, writer)) {
-        ok = JS_REFUSE(c, "UNIQUE_ITEMS_ADDED", AT(at, "uniqueItems"), "only the %s schema demands that items differ", c->sides.reader);
+        ok = JS_REFUSE(c, "UNIQUE_ITEMS_ADDED", AT(at, "uniqueItems"), "only the %s schema requires that items differ", c->sides.reader);
     }
     return js_reads_further(c, reader, writer, at) && ok;
 }

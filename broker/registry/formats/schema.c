@@ -48,7 +48,7 @@ static struct slice schema_hand_over(struct arena *arena, struct slice text)
 static struct slice schema_message(struct arena *arena, struct slice text)
 {
     struct slice copy = schema_hand_over(arena, text);
-    return copy.p ? copy : SLICE_LITERAL("The answer is too large for the memory of a request");
+    return copy.p ? copy : SLICE_LITERAL("The response is too large for the memory of a request");
 }
 
 static struct slice schema_own_text(struct work *work, struct slice text)

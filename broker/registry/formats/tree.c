@@ -237,7 +237,7 @@ struct tree *tree_parse(struct work *work, struct slice text, enum tree_dialect 
     struct tree_parser p = {work, text, 0, dialect};
     struct tree *tree = tree_read_value(&p, 0);
     tree_skip_blanks(&p);
-    if (p.at < text.n) tree_refuse(&p, "there is text behind the end");
+    if (p.at < text.n) tree_refuse(&p, "there is text after the end");
     return tree;
 }
 

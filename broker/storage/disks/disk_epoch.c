@@ -12,7 +12,7 @@ static void write_epoch_later(struct log_dir *dir)
         log_line(env_logger(dir->env), LOG_WARN, "log",
                  "log directory %s has no space for " CHECKPOINT_META
                  ", without which this broker cannot join the cluster. It deletes what "
-                 "retention lets go, and tries again each second; free some space if that is not enough",
+                 "retention allows, and tries again each second; free some space if that is not enough",
                  dir->path);
     dir->is_meta_due = true;
     log_dir_on_no_space(dir);

@@ -124,12 +124,13 @@ enum err log_dir_begin_journal(struct log_dir *dir, char *reason, size_t reason_
     enum err err = log_dir_retire_journal(dir);
     if (err == ERR_OK) err = bytes > 0 ? create_dir_journal(dir, bytes) : journal_remove(dir->env, dir->path);
     if (err == ERR_NO_SPACE && bytes > 0)
-        log_line(env_logger(dir->env), LOG_WARN, "log",
-                 "log directory %s has no space to begin its journal of %lld bytes (log.journal.bytes). Each partition is flushed for "
-                 "itself, which is as safe but slower. Free some space and restart this node",
-                 dir->path, (long long)bytes);
+        log_line(
+            env_logger(dir->env), LOG_WARN, "log",
+            "log directory %s has no space to begin its journal of %lld bytes (log.journal.bytes). Each partition is flushed separately"
+            ", which is as safe but slower. Free some space and restart this node",
+            dir->path, (long long)bytes);
     if (err == ERR_OK || err == ERR_NO_SPACE) return ERR_OK;
-    (void)snprintf(reason, reason_size, "%s/" JOURNAL_FILE " cannot be begun: %s. With log.journal.bytes=0 the node needs none", dir->path,
-                   err_text(err));
+    (void)snprintf(reason, reason_size, "%s/" JOURNAL_FILE " cannot be created: %s. With log.journal.bytes=0 the node needs none",
+                   dir->path, err_text(err));
     return err;
 }

@@ -60,7 +60,7 @@ static void log_change(const struct log_dir *dir)
         log_line(
             logger, LOG_WARN, "log",
             "log directory %s is full and takes no records: %.1f of %.1f MiB are free, %.1f MiB stay reserved (log.dir.reserved.bytes). "
-            "Delete topics or records, let topics keep less (retention.ms, retention.bytes), or enlarge the file system",
+            "Delete topics or records, lower retention (retention.ms, retention.bytes), or enlarge the file system",
             dir->path, free_mb, total_mb, (double)reserved_bytes(dir) / MEBIBYTE);
     else
         log_line(logger, LOG_INFO, "log", "log directory %s has space again and takes records: %.1f of %.1f MiB are free", dir->path,
@@ -138,7 +138,7 @@ static void refuse_low_priority(struct log_dir *dir)
     struct log_dir_space *space = &dir->space;
     (void)snprintf(space->refusal, sizeof space->refusal,
                    "Node %d has not taken these records: its log directory %s has %.1f of %.1f MiB free, and a topic of this disk.priority "
-                   "needs %.1f MiB (log.dir.priority.bytes). Make room there, or set disk.priority=normal on the topic.",
+                   "needs %.1f MiB (log.dir.priority.bytes). Free space there, or set disk.priority=normal on the topic.",
                    dir->disks->options.node_id, dir->entry, (double)space->free_bytes / MEBIBYTE, (double)space->total_bytes / MEBIBYTE,
                    (double)scarce_limit_of(dir) / MEBIBYTE);
     dir->produce_refusal = space->refusal;
@@ -163,7 +163,7 @@ static void refuse_producers(struct log_dir *dir)
     (void)snprintf(
         space->refusal, sizeof space->refusal,
         "Node %d has not taken these records: its log directory %s is full, %.1f of %.1f MiB are free and %.1f MiB stay reserved. "
-        "Delete topics or records there, let topics keep less (retention.ms, retention.bytes), or enlarge the file system.",
+        "Delete topics or records there, lower retention (retention.ms, retention.bytes), or enlarge the file system.",
         dir->disks->options.node_id, dir->entry, (double)space->free_bytes / MEBIBYTE, (double)space->total_bytes / MEBIBYTE,
         (double)reserved_bytes(dir) / MEBIBYTE);
     dir->produce_refusal = space->refusal;
@@ -320,7 +320,7 @@ static void warn_of_filling(struct log_dir *dir, int64_t now_us)
         space->warn_again_us = saturating_add_i64(now_us, horizon_ms * 1000 / WARNINGS_PER_HORIZON);
         log_line(env_logger(dir->env), LOG_WARN, "log",
                  "log directory %s will be full in about %lld min if it goes on filling like this: %.1f of %.1f MiB are free. "
-                 "Let topics keep less (retention.ms, retention.bytes), move replicas away, or enlarge the file system",
+                 "Lower retention (retention.ms, retention.bytes), move replicas away, or enlarge the file system",
                  dir->path, (long long)(seconds + 59) / 60, (double)space->free_bytes / MEBIBYTE, (double)space->total_bytes / MEBIBYTE);
     } else if (seconds * 1000 >= 2 * horizon_ms && space->warn_again_us != 0) {
         space->warn_again_us = 0;

@@ -336,7 +336,7 @@ static bool change_layout(struct layout_dir *dir, uint32_t count)
     enum err err = reshard_dir(dir, count);
     if (!err) env_mark(dir->env, "the number of shards has changed");
     if (err)
-        log_line(env_logger(dir->env), LOG_ERROR, "log", "%s cannot be divided among %u shards: %s. The next start goes on with that",
+        log_line(env_logger(dir->env), LOG_ERROR, "log", "%s cannot be divided among %u shards: %s. The next start continues with that",
                  dir->path, count, err_text(err));
     else
         log_line(env_logger(dir->env), LOG_INFO, "log", "%s has changed to num.shards=%u", dir->path, count);
@@ -352,7 +352,7 @@ static const struct layout_dir *find_deciding_dir(struct layout_dir *dirs, size_
     for (size_t i = 0; i < count; i++) has_unreadable |= !dirs[i].is_readable;
     for (struct layout_dir *dir = dirs; dir < dirs + count; dir++) {
         if (has_unreadable && dir->count > 0 && dir->count != wanted && !dir->obstacle && has_any_data(dir))
-            dir->obstacle = "must match another log directory, which cannot be read: mend that one, or take it out of log.dirs";
+            dir->obstacle = "must match another log directory, which cannot be read: fix that one, or take it out of log.dirs";
         has_obstacle |= dir->obstacle != NULL;
     }
     for (struct layout_dir *dir = dirs; has_obstacle && dir < dirs + count; dir++) {
@@ -373,7 +373,7 @@ struct shard_layout shard_layout_settle(struct env *env, const char *const *log_
     const struct layout_dir *deciding = find_deciding_dir(dirs, dir_count, wanted);
     struct shard_layout layout = {.count = deciding ? deciding->count : wanted};
     if (layout.count != wanted)
-        log_line(env_logger(env), LOG_WARN, "log", "num.shards is %u, but this node goes on with %u, because %s %s", wanted, layout.count,
+        log_line(env_logger(env), LOG_WARN, "log", "num.shards is %u, but this node continues with %u, because %s %s", wanted, layout.count,
                  deciding->path, deciding->obstacle);
     for (size_t i = 0; i < dir_count; i++) {
         if (dirs[i].count > 0) set_unused_folders_aside(&dirs[i], dirs[i].has_meta ? dirs[i].count : layout.count);

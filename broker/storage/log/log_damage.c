@@ -87,7 +87,7 @@ void plog_doubt_epochs(struct plog *log)
     if (log->doubts_epochs) return;
     log->doubts_epochs = true;
     log_line(env_logger(log->shared->env), LOG_ERROR, "log",
-             "%s/%s contradicts the batches, which are served all the same. A start makes that file again if it is missing, but then cuts "
+             "%s/%s contradicts the batches, which are served all the same. A start rebuilds that file if it is missing, but then cuts "
              "the log at its first bad batch. So stop the node, and delete the file only if `skiff check-log` finds no other damage",
              log->directory, LEADER_EPOCH_FILE);
 }

@@ -171,7 +171,7 @@ static void conclude_inspection(struct care_job *job)
     if (needs_index) install_new_index(in);
     if (needs_index && !in->search.believes_offsets) {
         job->care->rebuilt_indexes++;
-        log_line(logger, LOG_WARN, "log", "%s/%020lld.log had a wrong or missing index, which is made again from its batches",
+        log_line(logger, LOG_WARN, "log", "%s/%020lld.log had a wrong or missing index, which is rebuilt from its batches",
                  job->log->directory, (long long)job->segment->base_offset);
     }
     if (needs_index && job->segment->is_closed)

@@ -186,7 +186,7 @@ static enum err judge_damage(struct recovery *recovery, const struct damage *dam
     enum err err = recovery_is_torn(recovery, damage, &is_torn);
     if (err) return err;
     if (is_torn) report->found = PLOG_CUT;
-    explain_damage(recovery, damage, is_torn ? "a torn write that no flush had covered" : "no power cut does this");
+    explain_damage(recovery, damage, is_torn ? "a torn write that no flush had covered" : "a power failure cannot cause this");
     return ERR_OK;
 }
 

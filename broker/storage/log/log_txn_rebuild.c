@@ -95,7 +95,7 @@ static void install_rebuilt_aborts(struct care_job *job)
     struct file_set set;
     job->care->rebuilt_indexes++;
     env_mark(job->env, "log: an index of aborted transactions was made again");
-    log_line(env_logger(job->env), LOG_INFO, "log", "%s/%020lld" ABORTS_SUFFIX " had no fitting seal, and is made again from the batches",
+    log_line(env_logger(job->env), LOG_INFO, "log", "%s/%020lld" ABORTS_SUFFIX " had no matching checksum, and is rebuilt from the batches",
              job->log->directory, (long long)job->segment->base_offset);
     segment_replace_aborts(job->segment, &r->entries, r->walk.next_offset);
     file_set_init(&set);

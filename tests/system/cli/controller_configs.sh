@@ -36,9 +36,9 @@ for node in 0 1; do
   check "controller $node takes a setting" controller configs --alter --broker $node --add-config num.io.threads=3
   says "and shows it with its file" "node.id=$node .*num.io.threads=3 .*process.roles=controller " controller configs --describe --broker $node --all
 done
-says "only a broker knows its own file" 'node 2 is no controller.* status 1' controller configs --describe --broker 2
+says "only a broker knows its own file" 'node 2 is not a controller.* status 1' controller configs --describe --broker 2
 says "an unknown node" 'No node with id 7.* status 1' controller configs --alter --broker 7 --add-config num.io.threads=3
-for refused in 'node.id=3:dynamically' 'max.connections=0:everybody out' 'max.connections.per.ip=0:nobody could connect' \
+for refused in 'node.id=3:dynamically' 'max.connections=0:refuse all clients' 'max.connections.per.ip=0:nobody could connect' \
   'max.connections.per.ip.overrides=x:overrides=x' 'cordoned.log.dirs=*:ask the broker' 'cordoned.log.dirs=/x:ask the broker'; do
   says "controllers refuse ${refused%:*}" "${refused#*:}.* status 1" controller configs --alter --broker 2 --add-config "${refused%:*}"
 done

@@ -21,7 +21,7 @@ must "its name is free" run topics --create --topic orders --partitions 2 --repl
 says "the newer topic is not replaced" 'never replaces a newer topic.* status 1' undelete orders
 must "that is deleted, too" run topics --delete --topic orders
 says "two of one name need an id" '2 deleted topics have this name.* status 1' undelete orders
-says "which must be one" 'is no topic id.* status 2' undelete orders --id 7
+says "which must be one" 'is not a topic id.* status 2' undelete orders --id 7
 says "an unknown name is refused" 'no deleted topic of this name is kept.* status 1' undelete other
 
 says "the topic comes back" '^orders: undeleted, partitions 1 status 0' undelete orders --id="$id"

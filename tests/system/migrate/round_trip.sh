@@ -65,7 +65,7 @@ refuses_with "a broker of ZooKeeper" "must move to KRaft first" 'sed -i "s/^vers
 # A folder in place of its temporary file makes a write fail in the middle.
 mkdir "$work/cluster/3/data-2/meta.properties.tmp"
 check "a failed write says what to do" shows "run the same command again" eval '! give_files adopt 3'
-check "the node does not start meanwhile" shows "skiff adopt. has not ended" eval '! "$ours" server --config "$(config_of 3)"'
+check "the node does not start meanwhile" shows "skiff adopt. has not finished" eval '! "$ours" server --config "$(config_of 3)"'
 refuses "nor does it go back" "skiff adopt. was interrupted" export-kafka 3 "$work"/*.handover
 rmdir "$work/cluster/3/data-2/meta.properties.tmp"
 rm "$work/cluster/3/data/.kafka_cleanshutdown" # as a Kafka does that tries to start

@@ -49,7 +49,7 @@ must "4 new connections a second" limits broker max.connection.creation.rate=4
 report=$(limits connect 12)
 same "nobody is turned away" 12 "$(told answered "$report")"
 at_least "but they wait" 1000 "$(told ms "$report")" ms
-check "a rate of 0 is refused" shows 'it would keep everybody out' refusal broker max.connection.creation.rate=0
+check "a rate of 0 is refused" shows 'it would refuse all clients' refusal broker max.connection.creation.rate=0
 must "no limit any more" limits broker max.connection.creation.rate=
 must "4 a second of this address" limits quota ip 127.0.0.1 connection_creation_rate=4
 report=$(limits connect 12)

@@ -3,7 +3,7 @@
 # active controller is killed, and is removed. Then another node loses its disk.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-check "a word that is no id is refused" fails_with 2 "'three' is no node id" "$program" node drain three
+check "a word that is no id is refused" fails_with 2 "'three' is not a node id" "$program" node drain three
 check "and so is a throttle of 0" fails_with 2 "positive number of bytes" "$program" node drain 3 --throttle 0
 
 configure_roles 4 3 0

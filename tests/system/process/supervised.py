@@ -144,7 +144,7 @@ def test_each_loop_that_stands_still_starves_the_watchdog(place):
     for loop in ("main", "controller"):
         with stopped_thread(service.node.pid, loop):
             service.hear().clear()
-            wait_until(lambda: f"the {loop} loop has stood still" in place.log())
+            wait_until(lambda: f"the {loop} loop has stalled" in place.log())
             assert service.hear().count("WATCHDOG=1") <= 1  # for the turn before the stop
             service.heard.clear()
         service.expect("WATCHDOG=1")
@@ -174,7 +174,7 @@ def test_a_node_ends_if_its_parent_was_gone_before_it_started(place):
     parent.wait()
     parent.stdout.close()
     (place.path / "go").write_text("")
-    wait_until(lambda: "the parent process has ended" in place.log() and not place.data())
+    wait_until(lambda: "the parent process has exited" in place.log() and not place.data())
 
 
 def test_a_node_outlives_the_thread_that_started_it(place):

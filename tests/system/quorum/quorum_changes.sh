@@ -13,7 +13,7 @@ check "which cannot be removed" fails_with 'Node 0 is the only voter' quorum rem
 for node in 1 2; do must "node $node starts" cluster restart "$node"; done
 must "both join by themselves" await 30 voters_are 0,1,2
 check "the first node asks for a config that names the others" await 10 has_logged 0 'names only itself'
-same "they have joined in one change" 1 "$(node_log 0 | grep -c 'a change is on its way')"
+same "they have joined in one change" 1 "$(node_log 0 | grep -c 'a change is in progress')"
 must "three brokers serve" await 30 "$probe" ready 3 "$(address_of 0)"
 
 client_start "$bootstrap" changes --rate 2000 --lines 10000

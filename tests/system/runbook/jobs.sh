@@ -195,7 +195,7 @@ page_secure_a_cluster() {
   step 5 'principal=User:app'
   for node in 0 1 2; do on_node "$node" && step 6; done
   must "$page: nor has the application" client_finish
-  matches "$page: a stranger is refused" 'demands TLS or SASL' "$(SKIFF_COMMAND_CONFIG= admin topics --list 2>&1)"
+  matches "$page: a stranger is refused" 'requires TLS or SASL' "$(SKIFF_COMMAND_CONFIG= admin topics --list 2>&1)"
   # The checks after a page need no login.
   given cluster stop
   for node in 0 1 2; do sed -i 's/:SASL_SSL/:PLAINTEXT/g; /^authorizer/d' "$(config_of "$node")"; done

@@ -95,7 +95,7 @@ def jaas_files():
 def mistakes():
     says("a backslash does not show a password", "backslash", {"ssl.key.password": r"a\xhidden"}, status=0)
     says("nor a missing equals sign", "must follow ssl.key.password", {"ssl.key.password-hidden": ""}, status=0)
-    says("nor a password on the next line", "no setting", {"ssl.key.password": "\nhidden.word"}, status=0)
+    says("nor a password on the next line", "not a setting", {"ssl.key.password": "\nhidden.word"}, status=0)
     says("nor a backslash on the line before it", "swallows", {"num.io.threads": "8 \\", "ssl.key.password": "hidden"})
     says("nor a default in a placeholder", "cannot be filled", {"ssl.key.password": "${env:APP_NONE:-hidden}"})
     for words in (("--override", "ssl.key.pasword=hidden"), ("--override", "ssl.key.password:hidden"), ("ssl.key.password=hidden",)):

@@ -42,7 +42,7 @@ for node in 0 1; do
   must "both commit without it" both_commit
   must "node $node is started again" cluster restart $node
   must "it keeps its $shards shards" is_back $node $shards
-  check "and says why" shows "num.shards is 1, but this node goes on with $shards, because .* was not stopped cleanly" node_log $node
+  check "and says why" shows "num.shards is 1, but this node continues with $shards, because .* was not stopped cleanly" node_log $node
 done
 restart_with 0 1
 stop_and_count

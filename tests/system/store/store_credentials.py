@@ -88,7 +88,7 @@ def test_a_role_is_assumed_with_the_credentials_of_its_source(kit):
     profiles = {"first": ("source_profile = keys\nexternal_id = a&b\nduration_seconds = 900\nrole_session_name = mine", "OK"),
                 "second": ("source_profile = first", "OK"), "machine": ("credential_source = Ec2InstanceMetadata", "OK"),
                 "container": ("credential_source = EcsContainer", "LOGIN .*'EcsContainer', the source .* has no credentials"),
-                "circle": ("source_profile = circle", "LOGIN .*in a circle"), "lost": ("source_profile = x", "LOGIN .*source_profile is 'x'"),
+                "circle": ("source_profile = circle", "LOGIN .*forms a cycle"), "lost": ("source_profile = x", "LOGIN .*source_profile is 'x'"),
                 "odd": ("credential_source = x", "LOGIN .*give EcsContainer"), "mfa": ("source_profile = keys\nmfa_serial = 1", "LOGIN .*mfa")}
     kit.write(".aws/credentials", f"[keys]\n{KEYS}[other]\nrole_arn = other\nsource_profile = keys\n")
     kit.write(".aws/config", "".join(f"[profile {name}]\nrole_arn = {ROLE}\n{lines}\n" for name, (lines, _) in profiles.items()))

@@ -61,15 +61,14 @@ START_TEST(a_stored_retention_of_nothing_does_not_count)
 {
     store_broker("", "log.retention.ms", "0");
     ck_assert_int_eq(retention_ms(), 3600000);
-    ck_assert_str_eq(lines,
-                     "log.retention.ms=0 is stored for all brokers and does not count: it must be a whole number: -1 or less, or 1 or "
-                     "more. To remove it: kafka-configs --alter --entity-type brokers --entity-default --delete-config "
-                     "log.retention.ms\n");
+    ck_assert_str_eq(lines, "log.retention.ms=0 is stored for all brokers and is ignored: it must be a whole number: -1 or less, or 1 or "
+                            "more. To remove it: kafka-configs --alter --entity-type brokers --entity-default --delete-config "
+                            "log.retention.ms\n");
     store_broker("0", "log.retention.ms", "5000");
     ck_assert_int_eq(retention_ms(), 5000);
     store_broker("0", "log.retention.ms", "0");
     ck_assert_int_eq(retention_ms(), 3600000);
-    ck_assert_ptr_nonnull(strstr(lines, "stored for broker 0 and does not count"));
+    ck_assert_ptr_nonnull(strstr(lines, "stored for broker 0 and is ignored"));
     store(SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, "t", "retention.ms", "0");
     ck_assert_msg(retention_ms() == 0, "a topic may keep nothing");
 }
@@ -81,7 +80,7 @@ START_TEST(a_stored_value_of_a_topic_is_reported_with_its_topic)
     struct topic_settings settings;
     topic_settings_resolve(&topic_settings_default, &meta.image, 0, image_topic_by_name(&meta.image, SLICE_LITERAL("t")), &settings);
     ck_assert_int_eq(settings.gzip_level, -1);
-    ck_assert_ptr_nonnull(strstr(lines, "compression.gzip.level=0 is stored for topic t and does not count"));
+    ck_assert_ptr_nonnull(strstr(lines, "compression.gzip.level=0 is stored for topic t and is ignored"));
     ck_assert_ptr_nonnull(strstr(lines, "--entity-type topics --entity-name t --delete-config compression.gzip.level"));
 }
 END_TEST

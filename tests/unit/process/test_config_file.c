@@ -68,8 +68,8 @@ static const struct {
     const char *rack, *warning;
 } saved[] = {
     {BYTES("broker.rack=M\xc3\xbcnchen\nnode.id=7"), "M\xc3\xbcnchen", ""},
-    {BYTES("broker.rack=M\xfcnchen\nnode.id=7"), "M\xc3\xbcnchen", ":1: this is no UTF-8: the file is read as Windows-1252"},
-    {BYTES("# a\n#b \x96\nbroker.rack=x\nnode.id=7"), "x", ":2: this is no UTF-8"},
+    {BYTES("broker.rack=M\xfcnchen\nnode.id=7"), "M\xc3\xbcnchen", ":1: this is not UTF-8: the file is read as Windows-1252"},
+    {BYTES("# a\n#b \x96\nbroker.rack=x\nnode.id=7"), "x", ":2: this is not UTF-8"},
     {BYTES("\xff\xfe"
            "b\0r\0o\0k\0e\0r\0.\0r\0a\0c\0k\0=\0\xfc\0\r\0\n\0n\0o\0d\0e\0.\0i\0d\0=\0007\0\r\0\n\0"),
      "\xc3\xbc", ""},

@@ -98,7 +98,7 @@ START_TEST(a_gap_in_the_network_is_no_news_of_what_nobody_else_has)
     sim_net_heal(cluster.sim);
     sim_run_for(cluster.sim, 8 * SIM_SECOND);
     char heard[64];
-    snprintf(heard, sizeof heard, "INFO broker %d is heard of again", absent);
+    snprintf(heard, sizeof heard, "INFO broker %d is reachable again", absent);
     ck_assert_told(heard);
     ck_assert_msg(count_lines("offline") + count_lines("online") == 0, "%s", lines);
     ck_assert(controllers_are_settled(&cluster));
@@ -271,7 +271,7 @@ START_TEST(a_shutdown_that_waits_for_another_broker_is_explained)
     sim_node_pause(cluster.brokers[(broker->id + 1) % 3].host.node);
     broker->wants_shutdown = true;
     sim_run_for(cluster.sim, 6 * SIM_SECOND);
-    ck_assert_told("may not end yet: another broker has not applied");
+    ck_assert_told("may not exit yet: another broker has not applied");
     controllers_end(&cluster);
 }
 END_TEST

@@ -179,7 +179,7 @@ START_TEST(one_voter_becomes_three_in_one_change)
     ck_assert_int_eq(raft_rig_lines(rig, 0, "a third controller must start first"), 1);
     start("2");
     ck_assert_str_eq(voters(), "012");
-    ck_assert_int_eq(raft_rig_lines(rig, 0, "a change is on its way"), 1);
+    ck_assert_int_eq(raft_rig_lines(rig, 0, "a change is in progress"), 1);
     ck_assert_int_eq(change_to("01"), RAFT_CHANGE_BEGUN);
     run_seconds(5);
     ck_assert_str_eq(voters(), "01"); /* the operator's word counts until node 2 starts again */

@@ -41,7 +41,7 @@ START_TEST(d_removal_a_batch_of_segments_has_one_line_for_each_reason)
     CHECK_EQ(plog_delete_old_segments(bench.log, -1, 0, 0, 35), 3);
     (void)snprintf(expected, sizeof expected,
                    "removing offsets 0 to 9 (%lld bytes) of topic-0: DeleteRecords, retention or the leader has moved the log start to "
-                   "offset 15\nremoving offsets 10 to 29 (%lld bytes) of topic-0: retention.ms or retention.bytes lets go of what is "
+                   "offset 15\nremoving offsets 10 to 29 (%lld bytes) of topic-0: retention.ms or retention.bytes expires what is "
                    "committed below offset 35\n",
                    bytes, 2 * bytes);
     bench_pass(&bench, SIM_SECOND);

@@ -39,7 +39,7 @@ START_TEST(a_wrong_schema_is_explained)
     static const char *const rows[][2] = {
         {"", "line 1, column 1: expected a value"},
         {"{`type`:\n`int`,}", "line 2, column 7: expected a name"},
-        {"`int` 1", "behind the end"},
+        {"`int` 1", "after the end"},
         {"`\\ud800`", "surrogate"},
         {"`\xff`", "not valid UTF-8"},
         {"{`type`:{`type`:`int`}}", "A type is a name"},

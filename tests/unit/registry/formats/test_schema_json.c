@@ -23,7 +23,7 @@ START_TEST(a_wrong_schema_is_explained)
 {
     static const char *const rows[][2] = {
         {"[]", "Expected an object or a boolean for \"#\", but found []"},
-        {"{} // a comment", "behind the end"},
+        {"{} // a comment", "after the end"},
         {"{`type`:`text`}", "Unknown type \"text\""},
         {OPEN("`a`:`string`"), "for \"a\", but found \"string\""},
         {"{`required`:true}", "Expected an array for \"required\""},
