@@ -101,6 +101,4 @@ NODISCARD enum err codec_encode_answer_pieces(int16_t api_key, int16_t api_versi
 /* The number of bytes that codec_encode() would write, with all records. */
 NODISCARD enum err codec_size(enum kmsg kmsg, int16_t version, const void *message, size_t *size);
 
-/* -- for logs and tests (codec_text.c) ----------------------------------------------------------------------------- */
-
 #endif

@@ -67,6 +67,8 @@ struct router {
     size_t index; /* in client_nodes(), modulo their count */
     /* Optional, in place of client_ask(). */
     void *(*ask)(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request);
+    /* For a caller that retries until a deadline of its own: only one node is tried, and silent ones are passed over. */
+    bool is_single_try;
 };
 /* The node that got the last request, and gets the next. */
 int32_t router_node(const struct router *router);

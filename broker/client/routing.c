@@ -15,10 +15,13 @@ void *router_ask_any(struct router *router, int16_t api_key, int16_t version, co
 {
     size_t count = 0;
     void *response = NULL;
-    (void)client_nodes(router->client, &count);
+    const struct client_node *nodes = client_nodes(router->client, &count);
     for (size_t i = 0; i < count && !response; i++) {
         if (i > 0) router->index++;
-        response = (router->ask ? router->ask : client_ask)(router->client, router_node(router), api_key, version, request);
+        const struct client_node *node = &nodes[router->index % count];
+        if (router->is_single_try && node->is_silent && i + 1 < count) continue;
+        response = (router->ask ? router->ask : client_ask)(router->client, node->id, api_key, version, request);
+        if (router->is_single_try) break;
     }
     return response;
 }
@@ -36,7 +39,7 @@ bool client_is_coordinator_moving(int16_t error)
 
 static int16_t find_coordinator(struct client *client, struct slice group, int try_number, int32_t *coordinator)
 {
-    struct router router = {.client = client, .index = (size_t)try_number};
+    struct router router = {.client = client, .index = (size_t)try_number, .is_single_try = true};
     const struct find_coordinator_response *response = router_find_coordinator(&router, CLIENT_KEY_GROUP, group);
     if (response && response->error_code == KAFKA_GROUP_AUTHORIZATION_FAILED) return response->error_code;
     if (response && response->error_code)

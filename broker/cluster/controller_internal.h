@@ -111,7 +111,6 @@ void controller_set_active(struct controller_channel *cc, bool is_active, int64_
 /* Sends what is due at the end of this turn of the loop. */
 static inline void controller_schedule(struct controller_channel *cc) { env_at_turn_end(cc->env, &cc->pump); }
 
-/* Gets the answer to a request. If `err` is not ERR_OK there is none, and `body` is empty. */
 void controller_send(struct controller_channel *cc, struct controller_rpc *rpc, enum private_api api, const ProtobufCMessage *message,
                      const ProtobufCMessageDescriptor *response, controller_answer_fn *done);
 Skiff__Sender controller_sender(struct controller_channel *cc);

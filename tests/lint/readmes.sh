@@ -9,6 +9,7 @@ faults_of() { # FOLDER
   local page=$1/README.md names name file
   [[ -e $page ]] || { echo "it is missing"; return; }
   (($(wc -w <"$page") <= words_max)) || echo "it has more than $words_max words"
+  # shellcheck disable=SC2016 # the backquotes are Markdown
   mapfile -t names < <(grep -oP '`\K[\w*]*\w[\w*]*(?=(\.[ch*]|\.\[ch\])?`)' "$page")
   for file in "$1"/*.c; do
     file=${file##*/}

@@ -90,7 +90,8 @@ bool tool_connect(struct tool *tool)
 {
     if (tool->client) return true;
     tool->client = bootstrap_connect(&tool->command, &tool->bootstrap);
-    if (tool->client) tool->router = (struct router){tool->client, client_seed_index(tool->client), ask_with_progress};
+    if (tool->client)
+        tool->router = (struct router){.client = tool->client, .index = client_seed_index(tool->client), .ask = ask_with_progress};
     return tool->client != NULL;
 }
 

@@ -71,7 +71,7 @@ static bool look_up_brokers(struct job *job, const char *addresses)
     if (job->client) client_destroy(job->client);
     job->client = client;
     job->connects++;
-    job->router = (struct router){client, job->connects, ask_unless_silent};
+    job->router = (struct router){.client = client, .index = job->connects, .ask = ask_unless_silent, .is_single_try = true};
     return true;
 }
 

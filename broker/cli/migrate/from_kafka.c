@@ -29,6 +29,14 @@ struct adoption {
     bool has_min_isr, has_subnets;
 };
 
+static char *adopted_text(struct adoption *adoption, struct slice text)
+{
+    char *copy = arena_text(&adoption->kafka.arena, text);
+    if (strlen(copy) != text.n)
+        findings_refuse(adoption->findings, "the name or value that begins with '%s' has a zero byte: remove it", copy);
+    return copy;
+}
+
 static bool is_one_of(struct slice name, const char *list)
 {
     for (struct slice rest = slice_str(list), word; str_split(&rest, ' ', &word);)
@@ -79,8 +87,8 @@ static void adopt_listeners(struct adoption *adoption, const struct register_bro
         const struct register_broker_record_end_points *point = &broker->end_points[i];
         Skiff__Listener *listener = body->listeners[i] = arena_alloc(arena, sizeof *listener);
         skiff__listener__init(listener);
-        listener->name = arena_text(&adoption->kafka.arena, point->name);
-        listener->host = arena_text(&adoption->kafka.arena, point->host);
+        listener->name = adopted_text(adoption, point->name);
+        listener->host = adopted_text(adoption, point->host);
         listener->port = point->port;
         listener->security_protocol = (uint32_t)point->security_protocol;
     }
@@ -102,7 +110,7 @@ static void adopt_broker(struct adoption *adoption, struct register_broker_recor
     body.broker_epoch = body.unfenced_epoch = broker->broker_epoch;
     body.registered_index = 1;
     body.incarnation_id = pb_uuid_data(&broker->incarnation_id);
-    body.rack = arena_text(&adoption->kafka.arena, broker->rack);
+    body.rack = adopted_text(adoption, broker->rack);
     body.flush_policy = SKIFF__FLUSH_POLICY__FLUSH_POLICY_FSYNC; /* only a broker that has flushed everything is adopted */
     adopt_listeners(adoption, broker, &body);
     body.n_directory_ids = (size_t)max_i32(broker->log_dirs_count, 0);
@@ -159,9 +167,8 @@ static void adopt_config(struct adoption *adoption, const struct config_record *
     }
     struct slice value = setting ? setting_canonical(setting, str_trim(record->value), &adoption->kafka.arena) : record->value;
     adoption->has_min_isr |= record->resource_type == CONFIG_RESOURCE_BROKER && slice_equal_str(record->name, MIN_ISR);
-    records_add_config(&adoption->records, (Skiff__ConfigResource)record->resource_type,
-                       arena_text(&adoption->kafka.arena, record->resource_name), arena_text(&adoption->kafka.arena, record->name),
-                       arena_text(&adoption->kafka.arena, value));
+    records_add_config(&adoption->records, (Skiff__ConfigResource)record->resource_type, adopted_text(adoption, record->resource_name),
+                       adopted_text(adoption, record->name), adopted_text(adoption, value));
     records_cut(&adoption->records);
 }
 
@@ -183,9 +190,9 @@ static void adopt_quota(struct adoption *adoption, const struct client_quota_rec
             return;
         }
         entity.has[type] = true;
-        entity.names[type] = is_default ? NULL : arena_text(&adoption->kafka.arena, part->entity_name);
+        entity.names[type] = is_default ? NULL : adopted_text(adoption, part->entity_name);
     }
-    records_add_quota(&adoption->records, &entity, arena_text(&adoption->kafka.arena, record->key), &record->value);
+    records_add_quota(&adoption->records, &entity, adopted_text(adoption, record->key), &record->value);
     records_cut(&adoption->records);
 }
 
@@ -245,7 +252,7 @@ static const char *check_adopted_partition(const struct partition_record *p)
 
 static void adopt_topic(struct adoption *adoption, const struct kraft_topic *topic)
 {
-    records_add_topic(&adoption->records, topic->record->topic_id, slice_str(arena_text(&adoption->kafka.arena, topic->record->name)));
+    records_add_topic(&adoption->records, topic->record->topic_id, slice_str(adopted_text(adoption, topic->record->name)));
     for (int32_t i = 0; i < (int32_t)map_count(&topic->partitions); i++) {
         const struct partition_record *partition = map_get(&topic->partitions, MAP_KEY(&i));
         const char *wrong = check_adopted_partition(partition);
@@ -265,9 +272,9 @@ static void adopt_acl(struct adoption *adoption, const struct access_control_ent
                       .pattern = record->pattern_type,
                       .operation = record->operation,
                       .permission = record->permission_type,
-                      .name = slice_str(arena_text(&adoption->kafka.arena, record->resource_name)),
-                      .principal = slice_str(arena_text(&adoption->kafka.arena, record->principal)),
-                      .host = slice_str(arena_text(&adoption->kafka.arena, record->host))};
+                      .name = slice_str(adopted_text(adoption, record->resource_name)),
+                      .principal = slice_str(adopted_text(adoption, record->principal)),
+                      .host = slice_str(adopted_text(adoption, record->host))};
     const char *wrong = acl_check(&acl);
     if (!wrong && adoption->has_subnets && memchr(acl.host.p, '/', acl.host.n))
         wrong = ARENA_TEXT(&adoption->kafka.arena, "its host %.*s is a subnet, and Skiff matches only single addresses and *",
@@ -284,7 +291,7 @@ static void adopt_scram_user(struct adoption *adoption, const struct user_scram_
 {
     Skiff__ScramRecord user;
     skiff__scram_record__init(&user);
-    user.name = arena_text(&adoption->kafka.arena, record->name);
+    user.name = adopted_text(adoption, record->name);
     user.mechanism = (uint8_t)record->mechanism;
     user.iterations = record->iterations;
     user.salt = pb_lend_bytes(record->salt);

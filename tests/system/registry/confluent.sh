@@ -23,4 +23,4 @@ RestServerErrorException RestException 500
 LIST
 generate_avro_classes "$SCHEMA_REGISTRY"/core/src/test/avro/{subrecord.avsc,record.avsc} || exit 1
 compile_with_checkout "$folder"/confluent/*.java "$stand_ins"/*.java || exit 1
-CLASSPATH=$checkout_classes SKIFF_SERVER=${SKIFF_SERVER:-$folder/../../../build/release/skiff} run_python_test
+CLASSPATH=$checkout_classes SKIFF_SERVER=${SKIFF_SERVER:-$folder/../../../build/release/skiff} run_python_test "$@"

@@ -256,6 +256,7 @@ const char *consumer_upgrade(struct group_shard *shard, struct group *group, con
 bool consumer_can_downgrade(const struct group_shard *shard, const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
+    if (consumer->classic_count == 0) return false; /* true of all share and streams groups */
     if (!shard->config->may_downgrade || consumer->classic_count != group_size(group)) return false;
     if ((int64_t)group_size(group) > shard->config->group_max_size || consumer->is_too_large_to_downgrade) return false;
     if (consumer->bytes > GROUP_BATCH_BYTES_MAX) return false;
