@@ -132,7 +132,7 @@ static void tell_set_aside(const struct replica_aside *aside, const char *path)
     log_line(
         env_logger(env), LOG_ERROR, "replica",
         "%s: offsets %lld to %lld may have been acknowledged, but are not part of the partition's history any more. They are set aside "
-        "in %s: see docs/operate/corruption.md",
+        "in %s: see docs/operate/corruption.md#records-that-are-set-aside",
         REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, path);
 }
 

@@ -7,7 +7,7 @@
 
 #define TIER_IS_AHEAD                                                                                                                      \
     "the object store has a later history than this cluster's metadata, so nothing is copied or deleted. Another cluster with this id "    \
-    "uses the store, or this one was started from old copies of its directories: see docs/operate/tiered-storage.md"
+    "uses the store, or this one was started from old copies of its directories: see docs/operate/tiered-storage.md#who-owns-the-store"
 
 typedef void tier_step_fn(struct tier_job *job);
 

@@ -72,6 +72,7 @@ static void print_exam_json(struct exam *exam, bool is_short)
         json_put_known(&json, "node", finding->node);
         json_put_text(&json, "text", slice_str(finding->text));
         json_put_text(&json, "cure", slice_str(finding->cure));
+        json_put_text(&json, "manual", slice_str(exam_link(finding)));
         json_end(&json);
     }
     json_end(&json);
@@ -90,6 +91,7 @@ static void print_exam_text(struct exam *exam, bool is_short)
     for (const struct finding *finding = exam->first; finding && !is_short; finding = finding->next) {
         terminal_printf(stdout, "%-9s%s\n", LEVELS[finding->level].name, finding->text);
         if (finding->cure) terminal_printf(stdout, "%-9s%s\n", "  cure", finding->cure);
+        if (exam_link(finding)) terminal_printf(stdout, "%-9s%s\n", "  see", exam_link(finding));
     }
     terminal_printf(stdout, is_short ? "%s: %s" : "\n%s: %s", LEVELS[exam->level].verdict, summarize_exam(exam));
     for (const struct finding *finding = exam->first; finding && is_short && exam->level == FINDING_WARNING; finding = finding->next)

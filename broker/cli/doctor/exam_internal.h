@@ -44,6 +44,8 @@ struct exam {
 
 /* `cure` is NULL with FINDING_OK. */
 void exam_add(struct exam *exam, enum finding_level level, const char *check, int32_t node, const char *text, const char *cure);
+/* The heading in the manual; NULL with FINDING_OK. */
+const char *exam_link(const struct finding *finding);
 
 /* Checks the bootstrap addresses and the advertised ones, and calls exam_machine() for each broker that is where it says. */
 void exam_addresses(struct exam *exam, const char *bootstrap);

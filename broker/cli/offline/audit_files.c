@@ -85,7 +85,8 @@ void audit_summarize(const struct audit *audit)
     if (audit->findings[AUDIT_INDEX] && !audit->wants_rebuild)
         (void)puts("Wrong indexes cost no records: --rebuild-indexes makes them again.");
     if (audit->findings[AUDIT_DAMAGE])
-        (void)puts("This command repairs no damage: that takes another replica or a backup (docs/reference/file-formats.md). Delete no segments by hand.");
+        (void)puts("This command repairs no damage: that takes another replica or a backup (docs/operate/corruption.md). Delete no "
+                   "segments by hand.");
 }
 
 /* ---- files ---- */

@@ -13,7 +13,7 @@ function problemNotice({ severity, text, advice, alert }) {
       el('p', el('strong', what)),
       details.map((line) => el('p.soft', line)),
       el('p', advice.split('`').map((part, i) => (i % 2 ? el('code', part) : part))),
-      el('p.soft', el('small', badge(severity, severity), alert === 'NotChecked' ? '' : ` · the steps are in docs/operate/runbook.md: ${alert}`)),
+      el('p.soft', el('small', badge(severity, severity), alert === 'NotChecked' ? '' : ` · the steps are in docs/operate/runbook.md#${alert.toLowerCase()}`)),
   );
 }
 
