@@ -18,7 +18,6 @@ if [[ $(pkg-config --variable=systemdsystemunitdir systemd 2>/dev/null) == /lib/
 fi
 rm "$docs/LICENSE"
 install -m 644 deploy/package/debian/copyright "$docs"
-install -D -m 644 deploy/package/debian/lintian-overrides "$tree/usr/share/lintian/overrides/skiff"
 install -D -m 755 -t "$tree/usr/share/skiff" deploy/sysv/kafka # postinst copies these two, if the name is free
 install -m 644 -t "$tree/usr/share/skiff" deploy/systemd/kafka.service
 install -D -t "$tree/DEBIAN" deploy/package/debian/{postinst,prerm,postrm}

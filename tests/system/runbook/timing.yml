@@ -1,5 +1,5 @@
 # For `promtool test rules`: what alerts.sh cannot show, because it has one cluster and drops the rules' waiting times.
-rule_files: [../../deploy/monitoring/alerts.yml]
+rule_files: [../../../deploy/monitoring/alerts.yml]
 tests:
   - name: a restart raises no alert
     interval: 1m

@@ -89,7 +89,7 @@ class Kit(contextlib.ExitStack):
     def environment(self, **variables):
         if not variables.get("AWS_EC2_METADATA_SERVICE_ENDPOINT", "").startswith("http://127.0.0.1:"):
             variables["AWS_EC2_METADATA_DISABLED"] = "true"
-        kept = {name: value for name, value in os.environ.items() if name.startswith("CK_") or name.endswith("SAN_OPTIONS")}
+        kept = {name: value for name, value in os.environ.items() if name.startswith(("CK_", "TEST_SUFFIX")) or name.endswith("SAN_OPTIONS")}
         kept.pop("CK_TAP_LOG_FILE_NAME", None)
         return {**kept, "HOME": self.folder, **variables}
 

@@ -25,10 +25,11 @@ done
 for node in 1 2; do must "node $node is upgraded" upgrade_node "$node"; done
 check "the cluster copies" adds_to_store
 check "the store has no owner so far" eval '! has_owner'
+check "the release can restore from it" await_slowly shows "years.*records $stored" "$released" restore --verify "file://$objects"
 must "skiff.version is raised" tool features upgrade
 check "the store is claimed without a command" await_slowly shows "all brokers see the same object store" tool doctor
 check "and has an owner" has_owner
 check "the cluster goes on copying" adds_to_store
 check "all records are read" has_numbered years 0 "$stored"
 must "the cluster stops" cluster stop
-check "the release can restore from this store" shows "years.*records $stored" "$released" restore --verify "file://$objects"
+check "the store can be restored" shows "years.*records $stored" "$today" restore --verify "file://$objects"
