@@ -1,5 +1,5 @@
-/* How a request reaches the shards that have its partitions, groups or transactional ids (docs/operate/production.md). Its *home* is the shard with
- * its connection, which also answers.
+/* How a request reaches the shards that have its partitions, groups or transactional ids (docs/operate/production.md). Its *home* is the
+ * shard with its connection, which also answers.
  *
  *   shard_produce.c, shard_fetch.c   Home handles the request, and sends each shard its part of the replica manager's struct.
  *   shard_relay.c, shard_routes.c    Other requests go whole to each shard that has a part. Its handler answers as a broker would that

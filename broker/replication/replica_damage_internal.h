@@ -1,5 +1,5 @@
-/* Damage in the logs of a running node (broker/storage/log/damage.h, docs/operate/corruption.md). replica_scrub.c looks for it, replica_repair.c
- * repairs it. */
+/* Damage in the logs of a running node (broker/storage/log/damage.h, docs/operate/corruption.md). replica_scrub.c looks for it,
+ * replica_repair.c repairs it. */
 #ifndef SKIFF_BROKER_REPLICATION_REPLICA_DAMAGE_INTERNAL_H
 #define SKIFF_BROKER_REPLICATION_REPLICA_DAMAGE_INTERNAL_H
 

@@ -49,7 +49,8 @@ static void store_rebuilt_manifest(struct tier_job *job)
     if (rebuild.gap_start < rebuild.gap_end) {
         buf_unref(bytes);
         (void)snprintf(reason, sizeof reason,
-                       "the object store lacks its manifest, and offsets %lld to %lld. Check remote.log.storage.url; see docs/operate/tiered-storage.md if "
+                       "the object store lacks its manifest, and offsets %lld to %lld. Check remote.log.storage.url; see "
+                       "docs/operate/tiered-storage.md if "
                        "the objects are lost",
                        (long long)rebuild.gap_start, (long long)rebuild.gap_end - 1);
         tier_job_fail(job, reason);

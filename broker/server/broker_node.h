@@ -6,8 +6,8 @@
  * The broker is *active* once the controller has unfenced it for the first time. Requests that come earlier wait for that: otherwise a
  * client that connects while the node starts would be told that nothing is there.
  *
- * All of that is a *shard*, of which a broker may have several, each on a loop of its own (docs/operate/production.md). The first one runs on the env
- * that creates the node, and the functions here are for its thread. */
+ * All of that is a *shard*, of which a broker may have several, each on a loop of its own (docs/operate/production.md). The first one runs
+ * on the env that creates the node, and the functions here are for its thread. */
 #ifndef SKIFF_BROKER_SERVER_BROKER_NODE_H
 #define SKIFF_BROKER_SERVER_BROKER_NODE_H
 

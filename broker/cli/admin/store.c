@@ -1,5 +1,5 @@
-/* `skiff store take-over`: makes this cluster the owner of its object store (docs/operate/tiered-storage.md). The brokers do the work when they find
- * remote.log.storage.take.over set to their generation. That rises with the takeover, so an order counts once. */
+/* `skiff store take-over`: makes this cluster the owner of its object store (docs/operate/tiered-storage.md). The brokers do the work when
+ * they find remote.log.storage.take.over set to their generation. That rises with the takeover, so an order counts once. */
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"

@@ -1,4 +1,5 @@
-/* `skiff doctor` and `skiff health` (docs/operate/troubleshooting.md): one examination from the client's side, told at length or in a line. */
+/* `skiff doctor` and `skiff health` (docs/operate/troubleshooting.md): one examination from the client's side, told at length or in a line.
+ */
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"

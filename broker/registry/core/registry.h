@@ -1,6 +1,6 @@
-/* The REST API of the schema registry (docs/use/schema-registry.md) as a function: a request and a catalog go in, an answer comes out, and with it the
- * records that make the answer true. The catalog does not change here. The caller appends the records, and answers when they are stored.
- * One owner thread: the catalog's. */
+/* The REST API of the schema registry (docs/use/schema-registry.md) as a function: a request and a catalog go in, an answer comes out, and
+ * with it the records that make the answer true. The catalog does not change here. The caller appends the records, and answers when they
+ * are stored. One owner thread: the catalog's. */
 #ifndef SKIFF_BROKER_REGISTRY_CORE_REGISTRY_H
 #define SKIFF_BROKER_REGISTRY_CORE_REGISTRY_H
 

@@ -1,4 +1,5 @@
-/* The bytes of a journal: building a frame, and finding out what a journal file holds. Pure. docs/reference/file-formats.md shows the layout.
+/* The bytes of a journal: building a frame, and finding out what a journal file holds. Pure. docs/reference/file-formats.md shows the
+ * layout.
  *
  * Terms
  *

@@ -1,5 +1,5 @@
-/* Whole nodes with several shards (docs/operate/production.md): what spans them, and the change of their number. tests/unit/unit.mk also runs other
- * programs of this folder on such nodes. */
+/* Whole nodes with several shards (docs/operate/production.md): what spans them, and the change of their number. tests/unit/unit.mk also
+ * runs other programs of this folder on such nodes. */
 #include "tests/node/fixture/nodes.h"
 
 #include "broker/storage/log/checkpoint.h"

@@ -17,7 +17,7 @@ commit("accounting", "payments", 10_000)
 
 tab = Chromium(subprocess.DEVNULL)
 try:
-    tab.call("Emulation.setDeviceMetricsOverride", width=1000, height=660, deviceScaleFactor=1, mobile=False)
+    tab.call("Emulation.setDeviceMetricsOverride", width=1000, height=725, deviceScaleFactor=1, mobile=False)
     tab.call("Emulation.setScrollbarsHidden", hidden=True)
     tab.call("Page.navigate", url=f"http://{address(0)}/")
     until(lambda: tab.js("document.querySelectorAll('tr').length > 3"))

@@ -94,7 +94,7 @@ same "also one that looks alike" "null down" "$(field 1 pid) $(field 1 role)"
 must "clean" cluster clean
 check "nothing is left" test ! -e "$work/cluster"
 said=$(cluster --wait start --nodes 1 --port 0 --set num.partitions=many 2>&1)
-matches "--wait tells at once why a node cannot start" 'num\.partitions.*node 0 ended' "${said//$'\n'/ }"
+matches "--wait tells at once why a node cannot start" 'num\.partitions.*node 0 exited' "${said//$'\n'/ }"
 must "clean again" cluster clean
 must "--set says otherwise" cluster start --nodes 3 --port 0 --set default.replication.factor=1
 same "then nothing else is set" "1 " "$(setting 0 default.replication.factor) $(setting 0 min.insync.replicas)"
