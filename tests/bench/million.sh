@@ -1,4 +1,4 @@
-# Sourced by bench.sh: three nodes with very many partitions, three replicas each and no records. docs/reference/benchmarks.md explains the method.
+# Sourced by bench.sh: three nodes with very many partitions, three replicas each and no records. README.md explains the method.
 
 TOPIC_PARTITIONS=10000
 

@@ -1,4 +1,4 @@
-# Sourced by bench.sh: one node with one shard, then with two. docs/reference/benchmarks.md explains the method.
+# Sourced by bench.sh: one node with one shard, then with two. README.md explains the method.
 
 thread_ticks() { awk '{ print $1, $14 + $15 }' /proc/"${pids[0]}"/task/*/stat; }
 busiest_since() { thread_ticks | awk 'NR == FNR { then[$1] = $2; next } $2 - then[$1] > most { most = $2 - then[$1] } END { print most + 0 }' "$1" -; }

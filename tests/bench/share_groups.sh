@@ -1,4 +1,4 @@
-# Sourced by bench.sh, after transactions.sh: share groups (KIP-932). docs/reference/benchmarks.md explains the method.
+# Sourced by bench.sh, after transactions.sh: share groups (KIP-932). README.md explains the method.
 
 share_partitions=10 share_backlog=150000 # records of each partition
 

@@ -1,4 +1,4 @@
-# Sourced by bench.sh: compaction, recovery, restarts and cold reads, on one node. docs/reference/benchmarks.md explains the method.
+# Sourced by bench.sh: compaction, recovery, restarts and cold reads, on one node. README.md explains the method.
 
 data=$work/cluster/0/data
 

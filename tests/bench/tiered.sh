@@ -1,4 +1,4 @@
-# Sourced by bench.sh, after storage.sh: tiered storage, on one node. docs/reference/benchmarks.md explains the method.
+# Sourced by bench.sh, after storage.sh: tiered storage, on one node. README.md explains the method.
 
 tier_store=$work/store
 

@@ -1,4 +1,4 @@
-# Sourced by bench.sh: transactions and the consumer protocol (KIP-848). docs/reference/benchmarks.md explains the method.
+# Sourced by bench.sh: transactions and the consumer protocol (KIP-848). README.md explains the method.
 
 # Records the numbers that a command of the load generator prints, in their order. The metric `-` skips one.
 record_load() { # "METRIC..." COMMAND...

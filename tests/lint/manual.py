@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The form of the manual: its size, its lines, its words, its index, and a test for each example. Reports in TAP; -v prints each page's size."""
+"""The manual's size, lines, words and index, and a test for each example. Reports in TAP; -v prints each page's size."""
 
 import os
 import re
