@@ -27,7 +27,7 @@ CHART_PANELS = [
     ("kill-leader-to-next-ack-ms", "Pause when a leader is killed", "ms"),
     ("produce-rf1-cpu-s-per-gb", "CPU to produce 1 GB, one replica", "s"),
     ("consume-cpu-s-per-gb", "CPU to consume 1 GB", "s"),
-    ("1000-producers-cpu-us", "CPU for a small request", "µs"),
+    ("1000-producers-cpu-us", "CPU per request, 1,000 producers", "µs"),
 ]
 PANEL_WIDTH, PANEL_HEIGHT, BAR_WIDTH, PANELS_IN_ROW = 280, 88, 140, 3
 
