@@ -23,7 +23,7 @@ static char *format_on_heap(const char *format, va_list arguments, size_t *size)
 }
 
 /* Formats twice, once with blanks for the format's own control characters. What is still a control there is an argument's. */
-void terminal_vprintf(FILE *out, const char *format, va_list arguments)
+char *terminal_vformat(const char *format, va_list arguments)
 {
     char *blank_format = mem_strdup(format);
     for (char *at = blank_format; (at = strpbrk(at, "\n\t"));) *at = ' ';
@@ -32,10 +32,16 @@ void terminal_vprintf(FILE *out, const char *format, va_list arguments)
     charset_make_printable((uint8_t *)blank, size);
     for (size_t i = 0; i < size; i++)
         if (blank[i] == '?') text[i] = '?';
-    (void)fwrite(text, 1, size, out);
     mem_free(blank);
-    mem_free(text);
     mem_free(blank_format);
+    return text;
+}
+
+void terminal_vprintf(FILE *out, const char *format, va_list arguments)
+{
+    char *text = terminal_vformat(format, arguments);
+    (void)fputs(text, out);
+    mem_free(text);
 }
 
 void terminal_printf(FILE *out, const char *format, ...)

@@ -161,14 +161,14 @@ static bool describe_node_features(struct tool *tool)
         struct update_features_request_feature_updates now = {.feature = range->name,
                                                               .max_version_level = feature_survey_level(answer, range->name)};
         NAMES_ADD(&lines,
-                  "Feature: %-40.*s  SupportedMinVersion: %-15s  SupportedMaxVersion: %-15s  FinalizedVersionLevel: %-15s  Epoch: %s\n",
+                  "Feature: %-40.*s  SupportedMinVersion: %-15s  SupportedMaxVersion: %-15s  FinalizedVersionLevel: %-15s  Epoch: %s",
                   SLICE_ARG(range->name), feature_level_text(tool->arena, range->name, range->min_version),
                   feature_level_text(tool->arena, range->name, range->max_version),
                   feature_level_text(tool->arena, range->name, now.max_version_level), epoch);
         put_feature_level(tool, &now, NULL, NULL);
     }
     names_sort(&lines);
-    tool_print(tool, "%s", names_join(&lines, ""));
+    for (size_t i = 0; i < lines.count; i++) tool_print(tool, "%s\n", lines.at[i]);
     return true;
 }
 

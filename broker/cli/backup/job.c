@@ -1,8 +1,10 @@
 #include "broker/cli/backup/job.h"
 
+#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
+#include "common/mem.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -33,12 +35,12 @@ void job_deinit(struct job *job)
 
 bool job_fail(struct job *job, const char *format, ...)
 {
-    char reason[sizeof job->reason];
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(reason, sizeof reason, format, arguments);
+    char *reason = terminal_vformat(format, arguments);
     va_end(arguments);
-    memcpy(job->reason, reason, strlen(reason) + 1);
+    (void)snprintf(job->reason, sizeof job->reason, "%s", reason);
+    mem_free(reason);
     return false;
 }
 

@@ -29,7 +29,7 @@ struct job {
 
 void job_init(struct job *job, const struct backup_options *options);
 void job_deinit(struct job *job);
-/* Sets the reason, which may be among the arguments. Returns false. */
+/* Sets the reason, which may be among the arguments. Their control characters become '?'. Returns false. */
 bool job_fail(struct job *job, const char *format, ...) PRINTF_LIKE(2, 3);
 /* A copy without characters that could control a terminal: in job_scratch(), or in the job's arena before job_connect(). */
 const char *job_printable(struct job *job, struct slice text);

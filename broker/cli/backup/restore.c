@@ -354,7 +354,7 @@ static bool end_restore(struct job *job, bool ok, const char *success)
     if (ok)
         terminal_printf(stdout, "%s\n", success);
     else
-        terminal_printf(stderr, "skiff restore: %s\n", job->reason);
+        (void)fprintf(stderr, "skiff restore: %s\n", job->reason);
     store_reader_close(job->store);
     job_deinit(job);
     return ok;

@@ -130,7 +130,7 @@ bool backup_save(const struct backup_options *options)
     if (ok)
         terminal_printf(stdout, "The backup in %s is complete.\n", options->directory);
     else
-        terminal_printf(stderr, "skiff backup: %s\n", job.reason);
+        (void)fprintf(stderr, "skiff backup: %s\n", job.reason);
     job_deinit(&job);
     return ok;
 }

@@ -140,15 +140,16 @@ static int delete_groups_as_kafka(struct client *client, const struct slice *gro
         int16_t error = delete_group_with_progress(client, groups[i]);
         struct slice name = table_printable(deleted.arena, groups[i]);
         if (error)
-            NAMES_ADD(&refused, "* Group '%.*s' could not be deleted due to: %s\n", SLICE_ARG(name), kafka_error_message(error));
+            NAMES_ADD(&refused, "* Group '%.*s' could not be deleted due to: %s", SLICE_ARG(name), kafka_error_message(error));
         else
             NAMES_ADD(&deleted, "'%.*s'", SLICE_ARG(name));
         status |= kafka_error_is_retriable(error);
     }
     if (refused.count)
-        terminal_printf(stdout, "\nError: Deletion of some consumer groups failed:\n%s", names_join(&refused, ""));
+        terminal_printf(stdout, "\nError: Deletion of some consumer groups failed:\n");
     else
         terminal_printf(stdout, "Deletion of requested consumer groups (%s) was successful.\n", names_join(&deleted, ", "));
+    for (size_t i = 0; i < refused.count; i++) terminal_printf(stdout, "%s\n", refused.at[i]);
     if (refused.count && deleted.count)
         terminal_printf(stdout, "\nThese consumer groups were deleted successfully: %s\n", names_join(&deleted, ", "));
     return status;
