@@ -37,3 +37,7 @@ long-sim: ## long: many seeds of each simulator (LONG_SIM_TIMES=N: N times as ma
 	  'build/mutants/sim --faults restore,unclean,kill' $(call IN_ASAN,$(UNIT_SLOW)) $(SHARDED_PROGRAMS:%='TEST_SHARDS=3 %') \
 	  'tests/sim/marks.py $(LONG_SIM_MARKS)'
 .PHONY: long-sim
+
+model: ## long: Spin explores a model of replication
+	@deploy/deps.sh long
+	@tests/run.py --name $@ -t 1800 $(patsubst %,'tests/sim/model/check.py %',$(shell tests/sim/model/check.py --list))
